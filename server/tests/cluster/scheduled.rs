@@ -89,7 +89,9 @@ async fn cron_jobs_run_as_their_owners_and_one_run_at_a_time() {
         "SELECT bool_or(return_message ~ 'not permitted to log in') FROM cron.job_run_details";
     until(&client, refused, "t").await;
 
-    assert_eq!(failure(&client, "SET cron.database_name = other").await, "55P02");
+    for scope in ["", "ALTER ROLE app", "ALTER DATABASE postgres"] {
+        assert_eq!(failure(&client, &format!("{scope} SET cron.log_run = off")).await, "55P02");
+    }
     run(&client, "ALTER SYSTEM SET cron.database_name = other").await;
     until(&client, "SELECT state FROM sharddb.jobs WHERE kind = 'cron'", "succeeded").await;
 }

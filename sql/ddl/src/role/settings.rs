@@ -86,6 +86,10 @@ impl Ddl<'_> {
         check_may_set(name, self.view().is_superuser)?;
         sql::state::identity::warn_if_ignored(self.shared, name, value);
         match value {
+            // SET refuses these with the right words.
+            Some(_) if guc::system::is_cluster_wide(name) => {
+                self.shared.guc.lock().clone().set(name, value, false)
+            }
             Some(value) if !guc::parameter(name).is_some_and(|found| found.is_role()) => {
                 guc::check(name, value).map(drop)
             }
