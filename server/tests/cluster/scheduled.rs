@@ -112,6 +112,7 @@ async fn rows_expire_with_triggers_and_foreign_keys_beside_locks_and_a_kill() {
     let mut cluster = Cluster::start(3).await;
     let (client, holder) = (cluster.client(0).await, cluster.client(1).await);
     run(&client, SESSIONS).await;
+    run(&client, "ALTER ROLE app SET pgaudit.log = write").await;
     run(&client, "ALTER SYSTEM SET sharddb.row_expiry = off").await;
     run(&client, "ALTER TABLE sessions SET (expire_column = seen, expire_after = '1 day', expire_every = '1 s', expire_batch_rows = 64);
         ALTER TABLE sessions RENAME seen TO \"Last seen\"; ALTER TABLE sessions SET (expire_column = \"Last seen\")").await;
@@ -132,6 +133,7 @@ async fn rows_expire_with_triggers_and_foreign_keys_beside_locks_and_a_kill() {
     until(&client, "SELECT error ~ 'foreign key' FROM sharddb.jobs", "t").await;
     until(&client, "SELECT id FROM carts ORDER BY 1", "7|150|299|300").await;
     run(&holder, "COMMIT").await;
+    assert!(cluster.nodes.iter().any(|node| node.log().contains(",WRITE,DELETE,")));
 
     let address = "SELECT rpc_address FROM sharddb.jobs JOIN sharddb.nodes USING (node_id)";
     let address = value(&client, address).await;

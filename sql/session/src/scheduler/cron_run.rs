@@ -71,7 +71,12 @@ impl CronJob {
 pub(super) fn connect(engine: &Arc<Engine>, database: Oid) -> JobResult<Session> {
     let catalog = engine.catalog().current();
     let database = catalog.database(database).ok_or(JobError::Lost)?;
-    let settings = [("application_name", "pg_cron scheduler"), ("search_path", "pg_catalog")];
+    let settings = [
+        ("application_name", "pg_cron scheduler"),
+        ("search_path", "pg_catalog"),
+        ("pgaudit.log", "none"),
+        ("pgaudit.role", ""),
+    ];
     Ok(engine.connect_for_job((oldest_superuser(&catalog)?, database), &settings)?)
 }
 

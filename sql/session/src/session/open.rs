@@ -37,7 +37,7 @@ impl Engine {
         self.connect_with(self.catalog().current(), database)
     }
 
-    /// The same as any role, and also with its time zone. The statements stay out of `pg_stat_statements`.
+    /// The same as any role, and also with its time zone and audit. The statements stay out of `pg_stat_statements`.
     pub(crate) fn connect_for_job(
         self: &Arc<Engine>,
         (role, database): (&Role, &Database),
@@ -50,7 +50,9 @@ impl Engine {
 
         let usual = login::parameters(&catalog, role, database.oid, &params)?;
         let mut guc = Guc::new(role.oid, &role.name, role.is_superuser);
-        for name in INHERITED.into_iter().chain(["TimeZone"]) {
+        let names = crate::state::guc::parameters().iter().map(|own| own.name);
+        let audit = names.filter(|name| name.starts_with("pgaudit."));
+        for name in INHERITED.into_iter().chain(["TimeZone"]).chain(audit) {
             guc.set_initial(name, usual.get(name).unwrap_or_default())?;
         }
         settings.iter().try_for_each(|(name, value)| guc.set_initial(name, value))?;
