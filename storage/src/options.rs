@@ -16,7 +16,7 @@ pub struct EngineOptions {
     pub write_buffer_bytes: usize,
     /// Number of threads for flushes and compactions.
     pub background_jobs: u32,
-    /// Number of files kept open. -1 is no limit.
+    /// Number of table files kept open. -1 is no limit.
     pub open_files_max: i32,
     /// If less than this is free beyond what compactions need, writes of users are refused. It is
     /// reserved for the log and for clean-up, which stops at half of it.

@@ -44,6 +44,9 @@ pub(crate) const FULL_BUFFERS_MANY: u64 = 2;
 /// would be far more than was allowed.
 const FEW_OPEN_FILES: i32 = 256;
 
+/// RocksDB keeps so many of its open files for others than table files.
+const OTHER_FILES: i32 = 10;
+
 /// What recovery makes of a damaged record in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BadRecord {
@@ -97,9 +100,10 @@ fn process_options(options: &EngineOptions, bad_record: BadRecord) -> Options {
     db.set_max_subcompactions((options.background_jobs / 4).max(1));
     // On a small machine a writer that spins takes the core from the one that it waits for.
     db.set_enable_write_thread_adaptive_yield(options.background_jobs > 2);
-    db.set_max_open_files(options.open_files_max);
+    let reserved = if options.open_files_max < 0 { 0 } else { OTHER_FILES };
+    db.set_max_open_files(options.open_files_max.saturating_add(reserved));
     if (0..FEW_OPEN_FILES).contains(&options.open_files_max) {
-        db.set_table_cache_num_shard_bits(2);
+        db.set_table_cache_num_shard_bits(0);
     }
     db.set_db_write_buffer_size(options.write_buffer_bytes);
     db.set_max_total_wal_size(LOG_BYTES_MAX);
