@@ -8,8 +8,11 @@ use tokio::time::{Instant, sleep};
 
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// While there is space, it rests so many times as long as it has worked.
+/// While there are space and writes, it rests so many times as long as it has worked.
 const REST_FACTOR: u32 = 2;
+
+/// A store that writes fewer keys in a pause is idle.
+const BUSY_KEYS: u64 = 500;
 
 pub(super) async fn run(disk: Engine, reporter: Reporter) {
     loop {
@@ -17,8 +20,10 @@ pub(super) async fn run(disk: Engine, reporter: Reporter) {
         reporter.report(tokio::task::spawn_blocking(move || own.reclaim()).await);
 
         let rested = Instant::now() + begun.elapsed() * REST_FACTOR;
+        let written = disk.keys_written();
         sleep(PAUSE).await;
-        while Instant::now() < rested && disk.space() == DiskState::Healthy {
+        let is_busy = disk.keys_written() >= written + BUSY_KEYS;
+        while is_busy && Instant::now() < rested && disk.space() == DiskState::Healthy {
             sleep(PAUSE).await;
         }
     }
