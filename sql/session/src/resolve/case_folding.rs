@@ -34,6 +34,14 @@ impl StatementContext {
 
     /// Why an index needs REINDEX, if it does.
     pub(crate) fn outdated_rules(&self, table: &Table, index: &Index) -> Option<&'static str> {
+        if index.method == catalog::IndexMethod::Brin
+            && index.is_valid()
+            && !index.is_stored()
+            && table.has_rows()
+            && self.shared.engine.client().active_version() >= base::Version::BRIN
+        {
+            return Some("it has no entries, so queries read all rows");
+        }
         if index.has_trigrams() && !index.has_unicode_trigrams && self.folds_all_letters() {
             return Some("its trigrams have only ASCII letters");
         }
