@@ -31,6 +31,10 @@ async fn a_statement_pins_only_its_partitions() {
         ("SELECT * FROM t WHERE day BETWEEN $1 AND $1 + 1 FOR UPDATE", "t7 t8"),
         ("INSERT INTO t SELECT g, 2 FROM generate_series($1, 8) g", "t7 t8"),
         ("INSERT INTO t VALUES ($1, 1) ON CONFLICT (day, id) DO UPDATE SET n = 1", "t7"),
+        (
+            "SELECT * FROM t a JOIN t b USING (day) LEFT JOIN t c ON c.day = a.day WHERE b.day = $1",
+            "t7",
+        ),
         ("INSERT INTO child VALUES ($1, 1)", "t7"),
         ("UPDATE t SET n = 1 WHERE day = $1", "t7"),
         ("UPDATE t SET day = 9, id = 2 WHERE day = $1", "t7 t9"),

@@ -4,6 +4,7 @@
 
 use crate::partition_tree::PartitionTree;
 use schema::descriptor::{ColumnId, ForeignKey, Table};
+use smallvec::SmallVec;
 use std::sync::Arc;
 use types::{Datum, SqlResult};
 
@@ -33,8 +34,8 @@ pub struct ChildKey {
     pub key: ForeignKey,
     /// The table that it belongs to.
     pub table: Arc<Table>,
-    /// The tables that hold the rows of that table, with the key's columns there.
-    pub holders: Vec<(Arc<Table>, Vec<ColumnId>)>,
+    /// If that table is partitioned: its tree, and the key's columns in each of [`PartitionTree::shapes`].
+    pub partitions: Option<(Arc<PartitionTree>, Vec<Vec<ColumnId>>)>,
 }
 
 impl ParentKey {
@@ -56,6 +57,15 @@ impl ParentKey {
 }
 
 impl ChildKey {
+    /// The tables that hold the referencing rows, with the key's columns there.
+    pub fn holders(&self) -> SmallVec<[(&Arc<Table>, &Vec<ColumnId>); 1]> {
+        let Some((tree, columns)) = &self.partitions else {
+            return [(&self.table, &self.key.columns)].into();
+        };
+        let leaves = tree.nodes.iter().filter(|node| node.fork.is_none());
+        leaves.map(|leaf| (&leaf.table, &columns[leaf.shape])).collect()
+    }
+
     /// The key that this one stands for in another table above: a foreign key that refers to a partitioned
     /// table has a copy for each partition.
     pub fn above(&self, table: &Table) -> Option<&ForeignKey> {

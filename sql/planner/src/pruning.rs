@@ -4,7 +4,7 @@
 //! each scan of its table refuse all its rows.** That plan gives the same result without them, and so does every other plan.
 
 use crate::PlanContext;
-use crate::optimize::Optimizer;
+use crate::optimize::{Optimizer, derive_conditions};
 use plan::BoundStatement;
 use plan::eval::Env;
 use plan::expr::{ColId, Expr, ExprKind};
@@ -24,6 +24,8 @@ use types::{Datum, Oid, SqlResult};
 pub struct Pruning {
     /// By table, and whether it is the target of an UPDATE or DELETE.
     tables: BTreeMap<(Oid, bool), TableTests>,
+    /// MERGE is planned for all partitions, whichever it reads.
+    merged: usize,
 }
 
 struct TableTests {
@@ -53,12 +55,14 @@ impl Pruning {
         }
         if bound.options.as_ref().is_some_and(|own| own.disabled.has(Methods::PARTITION_PRUNING)) {
             tables.values_mut().for_each(|tests| tests.needs_all = true);
-            return Ok(Pruning { tables });
+            return Ok(Pruning { tables, merged: 0 });
         }
 
         let PlanContext { settings, catalog, .. } = *context;
         let rel = without_table_oids(bound, &|oid| tables.keys().any(|(table, _)| *table == oid));
-        let rel = Optimizer { columns: bound.columns.clone(), settings, catalog }.optimize(rel)?;
+        let mut rel =
+            Optimizer { columns: bound.columns.clone(), settings, catalog }.optimize(rel)?;
+        derive_conditions(&mut rel);
         let params =
             (!bound.explain.is_some_and(|options| options.generic)).then_some(bound.params.len());
         each_scan(&rel, &mut |id, scan, conditions| {
@@ -70,7 +74,9 @@ impl Pruning {
         for name in unseen.into_values() {
             tables.entry(name).and_modify(|tests| tests.needs_all = true);
         }
-        Ok(Pruning { tables })
+        let mut merged = 0;
+        rel.visit(&mut |rel| merged += rel.targets().len().saturating_sub(1));
+        Ok(Pruning { tables, merged })
     }
 
     /// The partitioned tables, each with whether it is the target of an UPDATE or DELETE.
@@ -86,6 +92,12 @@ impl Pruning {
     /// About how many partitions there are to select from.
     pub fn candidates(&self) -> usize {
         self.prunable().map(|(_, tests)| tests.tree.nodes.len() - 1).sum()
+    }
+
+    /// About how many partitions every run needs.
+    pub fn unprunable(&self) -> usize {
+        let whole = self.tables.values().filter(|tests| tests.needs_all);
+        self.merged + whole.map(|tests| tests.tree.nodes.len() - 1).sum::<usize>()
     }
 
     pub fn select(&self, env: &Env<'_>) -> Selection {

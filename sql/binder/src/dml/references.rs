@@ -62,17 +62,14 @@ impl Binder<'_> {
             // The keys of partitions repeat that of the partitioned table.
             for key in refers.filter(|key| child.acts_by(key)) {
                 // Tables that inherit from others have foreign keys of their own, partitions do not.
-                let tables = match child.is_partitioned() {
-                    true => self.holders(&child),
-                    false => vec![child.clone()],
-                };
-
-                let mut holders = Vec::with_capacity(tables.len());
-                for holder in tables {
-                    let columns = same_columns(&child, &key.columns, &holder)?;
-                    holders.push((holder, columns));
+                let mut partitions = None;
+                if child.is_partitioned() {
+                    let tree = self.context.catalog.partition_tree(&child)?;
+                    let columns =
+                        tree.shapes.iter().map(|leaf| same_columns(&child, &key.columns, leaf));
+                    partitions = Some((tree.clone(), columns.collect::<SqlResult<_>>()?));
                 }
-                out.push(ChildKey { key: key.clone(), table: child.clone(), holders });
+                out.push(ChildKey { key: key.clone(), table: child.clone(), partitions });
             }
         }
 

@@ -25,6 +25,7 @@ mod run_condition;
 mod selectivity;
 mod shared_join;
 mod shared_subqueries;
+mod transitive;
 mod unnest;
 mod window_aggregates;
 
@@ -42,6 +43,7 @@ pub(crate) use run_condition::run_condition;
 pub(crate) use selectivity::{has_frequent_keys, search_selectivity};
 pub use selectivity::{is_skewed, restriction_selectivity, selectivity};
 pub use shared_subqueries::share_between_writes;
+pub(crate) use transitive::derive_conditions;
 pub use unnest::decorrelate_lateral;
 
 use crate::check::Checker;

@@ -169,14 +169,15 @@ impl Part {
     }
 }
 
-/// Finds a place in the union for each column of a scan. Hidden columns may share a name.
+/// Finds a place in the union for each stored column of a scan. Hidden columns may share a name.
 fn place_columns(
     scan: &Get,
     union: &mut Vec<UnionColumn>,
     metas: &mut Vec<ColumnMeta>,
 ) -> BTreeMap<usize, ColId> {
     let mut places = BTreeMap::from_iter(scan.row_key.map(|key| (1, key)));
-    for (id, position) in &scan.columns {
+    for (id, position) in scan.columns.iter().filter(|(_, at)| !scan.table.columns[*at].is_unstored)
+    {
         let (name, ty) = (&scan.table.columns[*position].name, scan.table.columns[*position].ty);
         let is_free = |at: &usize| {
             union[*at].name == *name && union[*at].ty == ty && !places.contains_key(at)

@@ -159,7 +159,7 @@ impl PhysicalPlanner<'_> {
 
     fn has_effect(&self, exprs: &[Expr]) -> bool {
         let is_effect = |e: &Expr| match &e.kind {
-            ExprKind::Awaited { at, .. } => self.awaited[*at].is_volatile(),
+            ExprKind::Awaited { at, .. } => self.awaited[*at - self.first_awaited].is_volatile(),
             _ => is_volatile(e),
         };
         exprs.iter().any(|expr| expr.any(&is_effect))

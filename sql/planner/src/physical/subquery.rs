@@ -169,7 +169,7 @@ impl PhysicalPlanner<'_> {
         let args = self.exprs(args.into_iter().map(|(_, arg)| arg).collect(), layout)?;
 
         // A subquery may depend on a query further out alone. All rows at hand have the same value then.
-        let changes = matches!(&self.awaited[at], Awaited::Query(sub) if sub.is_volatile);
+        let changes = matches!(&self.awaited[at - self.first_awaited], Awaited::Query(sub) if sub.is_volatile);
         let asks_row = |e: &Expr| matches!(e.kind, ExprKind::Slot(_)) || is_volatile(e);
         let once = !changes && !args.iter().any(|arg| arg.any(&asks_row));
         expr.kind = ExprKind::Awaited { at, args, once };

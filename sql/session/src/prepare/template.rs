@@ -13,14 +13,14 @@ use plan::partition_tree::Selection;
 use plan::walk::deep;
 use planner::{PlanContext, Pruning};
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 use types::{Datum, Settings, SqlResult};
 
-/// Lists of values combine partitions without end. After so many combinations, a run that needs one partition in
-/// [`COMBINED_SHARE`] takes the plan for all, whose scans prune themselves.
-const COMBINATIONS_MAX: u64 = 64;
-const COMBINED_SHARE: usize = 16;
+/// Instances that overlap plan the same partitions again and again, as for lists of values. Once they have planned so many more
+/// than there are, a run that needs one partition in [`WIDE_SHARE`] takes the plan for all, whose scans prune themselves.
+const REPEATED_MAX: usize = 256;
+const WIDE_SHARE: usize = 16;
 
 pub(super) struct Template {
     id: u64,
@@ -28,8 +28,8 @@ pub(super) struct Template {
     expansion: Expansion<'static>,
     /// Those under which its literals were read.
     settings: Settings,
-    /// How many of its instances have had several partitions of one table.
-    combinations: AtomicU64,
+    /// The partitions of all its instances that may overlap.
+    planned: AtomicUsize,
 }
 
 struct Expansion<'a> {
@@ -60,7 +60,7 @@ pub(super) fn plan_pruned(
         bound: bound.clone(),
         expansion: Expansion { pruning, unbound: unbound.map(UnboundStatement::into_owned) },
         settings: Settings { names: None, ..settings.clone() },
-        combinations: AtomicU64::new(0),
+        planned: AtomicUsize::new(0),
     });
     let mut own = plan_expanded(bound, meter, noting, settings)?;
     (own.template, own.bound) = (Some(Box::new(template)), None);
@@ -117,11 +117,13 @@ impl Template {
         });
 
         // The plan for all would wait for DDL on any of them.
-        let is_combined = selection.0.iter().any(|(_, leaves)| leaves.len() > 1);
-        let selected: usize = selection.0.iter().map(|(_, leaves)| leaves.len()).sum();
-        if is_combined
-            && self.combinations.load(Relaxed) >= COMBINATIONS_MAX
-            && selected * COMBINED_SHARE >= pruning.candidates()
+        let (common, sizes) =
+            (pruning.unprunable(), selection.0.iter().map(|(_, leaves)| leaves.len()));
+        let may_overlap = common > 0 || sizes.clone().any(|size| size > 1);
+        let (needed, all) = (common + sizes.sum::<usize>(), common + pruning.candidates());
+        if may_overlap
+            && self.planned.load(Relaxed) >= all + REPEATED_MAX
+            && needed * WIDE_SHARE >= all
             && view.catalog.fences().is_empty()
         {
             selection = Selection::default();
@@ -132,7 +134,9 @@ impl Template {
         if let Some(planned) = known.as_ref().and_then(|known| known.for_view(view)) {
             return Ok(Arc::new(planned));
         }
-        self.combinations.fetch_add(u64::from(is_combined && known.is_none()), Relaxed);
+        if may_overlap && known.is_none() {
+            self.planned.fetch_add(needed, Relaxed);
+        }
 
         let (meter, noting, settings) =
             (Meter::start(), view.noting(), naming(view, &self.settings));

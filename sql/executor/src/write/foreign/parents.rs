@@ -367,7 +367,7 @@ impl QueueRun<'_> {
     ) -> ExecResult<Option<(usize, Key)>> {
         let mut first: Option<(usize, Key)> = None;
         // The rows of a partitioned table lie in several tables, and each has its own columns.
-        for (table, columns) in &child.holders {
+        for (table, columns) in child.holders() {
             // With a table its references are gone.
             let Some(table) = self.host.table_now(table) else { continue };
             let referenced = (&*target.table, child.key.referenced_columns.as_slice());

@@ -83,12 +83,13 @@ impl QueueRun<'_> {
     ) -> SqlResult<Option<Vec<(usize, Span)>>> {
         let child = &target.children[number];
         let referenced = (&*target.table, child.key.referenced_columns.as_slice());
-        if left.len() * child.holders.len() > KEYS_MAX {
+        let holders = child.holders();
+        if left.len() * holders.len() > KEYS_MAX {
             return Ok(None);
         }
 
         let mut spans = Vec::new();
-        for (table, columns) in &child.holders {
+        for (table, columns) in holders {
             let Some(table) = self.host.table_now(table) else { continue };
             let own = (&*table, columns.as_slice());
             let fitting = |(at, left): (usize, &RemovedKey)| {
