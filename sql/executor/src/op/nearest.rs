@@ -21,6 +21,8 @@ const BREADTH: usize = 40;
 
 /// At that breadth, one and a half times the root of the lists are read, and at least so many.
 const PROBES_MIN: usize = 8;
+/// Projected centres rank their lists less exactly, which costs recall while few are read.
+const PROJECTED_PROBES_MIN: usize = 80;
 
 /// Lists are read with one request for each range while they hold about this much together.
 const AT_ONCE_BYTES: usize = 16 << 20;
@@ -113,6 +115,14 @@ fn damaged() -> SqlError {
     SqlError::internal("malformed index of vectors")
 }
 
+/// The lists that a search of an `hnsw` index reads at [`BREADTH`].
+fn default_probes(index: &Index, quantizer: Quantizer<'_>) -> usize {
+    let lists = quantizer.lists();
+    let is_projected = index.quantizer.len() < lists * quantizer.code_bytes();
+    let floor = if is_projected { PROJECTED_PROBES_MIN.min(lists / 8) } else { 0 };
+    (lists.isqrt() * 3 / 2).max(floor).max(PROBES_MIN)
+}
+
 impl Wanted {
     /// `operands`: the vector, LIMIT, OFFSET, and the share of rows that pass the other conditions.
     pub(super) fn new(
@@ -129,7 +139,7 @@ impl Wanted {
         };
         let code = quantizer.code(value, ty)?;
         let probes = match index.method {
-            IndexMethod::Hnsw => (PROBES_MIN.max(quantizer.lists().isqrt() * 3 / 2)
+            IndexMethod::Hnsw => (default_probes(index, quantizer)
                 * setting("hnsw.ef_search", BREADTH))
             .div_ceil(BREADTH),
             _ => setting("ivfflat.probes", 1),
