@@ -2,6 +2,7 @@
 
 use crate::check::{error_of, export, ingest, problems, run, storage_of};
 use crate::common::{Cluster, eventually, value};
+use crate::http::metric;
 use base::layout::{CHUNK_INDEX, PRIMARY_INDEX};
 use serde_json::json;
 use tokio_postgres::error::SqlState;
@@ -120,4 +121,29 @@ async fn chunks_follow_their_rows_after_a_split() {
     })
     .await;
     assert!(problems(&client, "t").await.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_parallel_join_does_not_encode_more_than_a_message_holds() {
+    let mut cluster = Cluster::start(1).await;
+    let proxy = cluster.add(Some("proxy")).await;
+    let client = cluster.client(proxy).await;
+    run(
+        &client,
+        &format!(
+            "{TABLE}; INSERT INTO t VALUES (1, 1, repeat('a', 2000000));
+        CREATE TABLE u AS SELECT 1 AS n FROM generate_series(1, 100); ANALYZE;
+        SET sharddb.parallel_join_rows = 1; SET sharddb.delegation = off"
+        ),
+    )
+    .await;
+
+    let joined = "EXPLAIN ANALYZE SELECT body FROM t JOIN u ON hits = n";
+    eventually("the gateway takes over", async || {
+        let plan = crate::common::rows(&client, joined).await;
+        assert!(plan[0][0].contains("rows=100 loops=1"), "{plan:?}");
+        metric(cluster.nodes[proxy].http, "sharddb_join_task_retries_total") > 0.0
+    })
+    .await;
+    assert!(metric(cluster.nodes[0].http, "sharddb_join_sent_bytes_total") < 1e8);
 }

@@ -117,7 +117,8 @@ pub fn inline(row: &[u8], columns: &[ColumnId], chunks: &[Bytes]) -> SqlResult<B
     wanted.retain(|own| columns.contains(&own.column));
     let bytes: usize = wanted.iter().map(|own| own.bytes).sum();
     crate::row_encoder::check_size("row", bytes, u32::MAX as usize / 2)?;
-    let _reserved = types::memory::reserve(2 * bytes)?;
+    // The values, the row, and what decoding makes of it.
+    let _reserved = types::memory::reserve(4 * bytes)?;
 
     let mut chunks = chunks.iter();
     let values: Vec<_> =

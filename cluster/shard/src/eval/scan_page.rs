@@ -24,7 +24,7 @@ const LOOK_EVERY: u64 = 128;
 /// Rows that a fragment takes at once: after them it looks at the time.
 const AT_ONCE_MAX: u64 = 1_024;
 
-/// Rows with more bytes of large values are left to the coordinator, which reads them in several messages.
+/// A page ends after so many bytes of large values. A row with more is left to the coordinator.
 const RESOLVED_BYTES_MAX: usize = 4 << 20;
 
 /// What a page does about the large values that its fragment reads. Each is tried if the one before it fails.
@@ -94,6 +94,7 @@ pub(super) struct Page<'a> {
     bytes_max: usize,
     is_done: bool,
     references: References<'a>,
+    resolved_bytes: usize,
     /// It ends in front of the last row that it was given.
     pub(super) lacks_last_row: bool,
 }
@@ -148,6 +149,7 @@ impl<'a> Page<'a> {
             bytes_max,
             is_done: false,
             references,
+            resolved_bytes: 0,
             lacks_last_row: false,
         })
     }
@@ -237,10 +239,11 @@ impl<'a> Page<'a> {
                     .ok_or_else(KvError::unresolved);
             };
             self.is_done = run.push_resolved(key, value, &values)? == RowFlow::Done;
+            self.resolved_bytes += total_bytes(&chunks);
         }
 
         self.took(1);
-        Ok(self.flow(self.is_late()))
+        Ok(self.flow(self.resolved_bytes >= RESOLVED_BYTES_MAX || self.is_late()))
     }
 
     /// Rows that [`Page::push_rows`] may take now; `None` when there is no fragment to take them.

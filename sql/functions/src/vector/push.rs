@@ -62,7 +62,11 @@ impl Vector {
             Vector::Date(v) => raw.as_date().map(|x| v.push(Some(x))).is_some(),
             Vector::Timestamp(v) => raw.as_timestamp().map(|x| v.push(Some(x))).is_some(),
             Vector::Timestamptz(v) => raw.as_timestamptz().map(|x| v.push(Some(x))).is_some(),
-            Vector::Text(v) => raw.as_text().transpose()?.map(|x| v.push(Some(x))).is_some(),
+            Vector::Text(v) => {
+                // Otherwise a join would copy a large text for each partner.
+                let short = raw.as_text().transpose()?.filter(|x| x.len() < LARGE_BYTES);
+                short.map(|x| v.push(Some(x))).is_some()
+            }
             // A number with another scale has no place in the vector.
             Vector::Decimal(v) => raw.as_decimal().is_some_and(|(x, scale)| v.push(x, scale)),
             Vector::Any(_) | Vector::Const(..) => false,

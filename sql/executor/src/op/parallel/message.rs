@@ -6,7 +6,9 @@ use base::codec::{Blob, CodecError};
 use base::{KvError, NodeId, Span, Timestamp};
 use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
+use functions::vector::Vector;
 use plan::Batch;
+use types::memory::estimated_size;
 use types::{SqlError, SqlState};
 
 /// One run of a parallel join.
@@ -164,6 +166,19 @@ impl Chunk {
         match self {
             Chunk::Local(batch) => Ok(batch),
             Chunk::Encoded(bytes) => decode_batch(&bytes),
+        }
+    }
+
+    /// About the size of its encoding, in which no value is shared.
+    pub(super) fn encoded_bytes(&self) -> usize {
+        let of_column = |column: &Vector| match column {
+            Vector::Any(values) => values.iter().map(estimated_size).sum(),
+            Vector::Const(value, rows) => estimated_size(value) * rows,
+            typed => typed.memory(),
+        };
+        match self {
+            Chunk::Local(batch) => batch.columns.iter().map(|column| of_column(column)).sum(),
+            Chunk::Encoded(bytes) => bytes.len(),
         }
     }
 

@@ -7,7 +7,8 @@ use super::message::{
 use super::task::{LoadedStage, Task};
 use crate::errors::{ExecError, ExecResult};
 use crate::spill::TempSpace;
-use base::{BoxFuture, KvResult, NodeId};
+use base::limits::FRAME_BYTES_MAX;
+use base::{BoxFuture, KvError, KvResult, NodeId};
 use parking_lot::Mutex;
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -116,6 +117,13 @@ impl Worker {
                 | Answer::Fetched { rows, .. },
             ) = &mut answer
             {
+                // A join can repeat a large value in many rows. The gateway then does the work without this node.
+                let bytes: usize = rows.iter().map(Chunk::encoded_bytes).sum();
+                if bytes > FRAME_BYTES_MAX {
+                    let (bytes, limit) = (bytes as u64, FRAME_BYTES_MAX as u64);
+                    return JoinResponse(Err(Failure::Kv(KvError::TooLarge { bytes, limit })));
+                }
+
                 for chunk in rows {
                     let bytes = chunk.to_blob();
                     self.counts.sent_bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
