@@ -17,7 +17,7 @@ mod peer;
 #[path = "../../src/pg/hba/rule.rs"]
 mod rule;
 #[path = "../../src/pg/sso/mod.rs"]
-#[expect(unused_imports, reason = "they are for logins")]
+#[expect(unused_imports, clippy::disallowed_methods, reason = "they are for logins")]
 mod sso;
 
 /// Where `sso` looks for it.

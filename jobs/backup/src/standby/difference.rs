@@ -82,6 +82,7 @@ impl LocalRows {
             self.page.extend(page.rows);
             page.resume.into_iter().for_each(|rest| self.spans.push_front(rest));
         }
-        Ok(self.page.pop_front_if(|(own, _)| own[..] <= *key))
+        let is_due = self.page.front().is_some_and(|(own, _)| own[..] <= *key);
+        Ok(if is_due { self.page.pop_front() } else { None })
     }
 }
