@@ -52,7 +52,10 @@ impl Catalog {
 
         // First the version: what is pinned in a new epoch must know the fences that were set in between.
         self.adopt(grant.catalog_version, None).await?;
-        if self.lease_epoch() != grant.epoch {
+
+        // A restart loses the unlogged fences without ending the epoch.
+        let is_first = self.lease.until.load(Ordering::Acquire) == 0;
+        if is_first || self.lease_epoch() != grant.epoch {
             self.recover_unlogged().await?;
         }
         self.client.learn_read_leases(grant.epoch).await?;

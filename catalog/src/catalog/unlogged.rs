@@ -218,7 +218,7 @@ impl Catalog {
         Ok(is_accepted)
     }
 
-    /// Before an epoch of the lease begins: fetches what this process has missed from the owners of possible anchors.
+    /// Before the first lease and each new epoch: fetches what this process has missed from the owners of possible anchors.
     pub(super) async fn recover_unlogged(&self) -> Result<(), CatalogError> {
         let mut nodes = BTreeSet::new();
         for (_, row) in &self.current.read().fences.logged {
