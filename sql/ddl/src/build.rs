@@ -90,6 +90,7 @@ impl Ddl<'_> {
     ) -> SqlResult<(TxnScanPage, bool)> {
         let (mut all, mut read) =
             (TxnScanPage { resume: Some(row_span(table)), ..TxnScanPage::default() }, 0);
+
         while let Some(span) = all.resume.take_if(|_| read < bytes) {
             let page = self
                 .read_page(

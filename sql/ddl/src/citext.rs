@@ -56,6 +56,7 @@ impl Ddl<'_> {
         if is_concurrent {
             return Some("that needs REINDEX without CONCURRENTLY".to_owned());
         }
+
         tables.iter().find_map(|table| {
             let reason = match table {
                 _ if is_partitioned_by(table, ty) => "is partitioned by it",

@@ -85,6 +85,7 @@ impl Caches {
     fn new(options: &EngineOptions, limits: Limits) -> Caches {
         let (block_bytes, hot_bytes) =
             (options.scan_cache_bytes / 3, options.scan_cache_bytes / 16);
+
         Caches {
             clock: AtomicU64::new(0),
             partitions: (0..PARTITIONS).map(|_| Partition::new(limits)).collect(),

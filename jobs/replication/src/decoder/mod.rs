@@ -114,6 +114,7 @@ impl Decoder {
             options,
             host,
         );
+
         Ok(Decoder {
             client: catalog.client().clone(),
             position,

@@ -84,6 +84,7 @@ impl Get {
             table,
             alias,
             columns,
+
             parent_alias: None,
             predicates: Vec::new(),
             unproven: Vec::new(),

@@ -164,6 +164,7 @@ impl Part {
                 id
             });
         }
+
         let input = Box::new(LogicalPlan::Get(self.scan));
         (LogicalPlan::Extend { input, exprs }, self.columns.into_values().collect())
     }

@@ -54,6 +54,7 @@ impl<'a> UnboundStatement<'a> {
             targets,
             ..BindContext::new(&self.sql, catalog, settings)
         };
+
         match &self.scope {
             Scope::Client => binder::bind_statement(&self.statement, &context),
             Scope::Function(parameters, sources) => {

@@ -54,6 +54,7 @@ impl Problem {
             Problem::WrongRowKey => "wrong_row_key",
             Problem::UnreadableRow => "unreadable_row",
             Problem::DanglingChunk => "dangling_chunk",
+
             Problem::ReplicaMismatch => "replica_mismatch",
             Problem::ReplicaUnavailable => "replica_unavailable",
             Problem::UnlistedTransaction => "unlisted_transaction",
