@@ -246,8 +246,8 @@ pub(crate) async fn watch(
                 seen = tokio::time::Instant::now();
                 show(&bar, done.parse().unwrap_or(0), total.parse().unwrap_or(0));
                 bar.set_message(if state == "paused" { state.clone() } else { error.clone() });
-                if state == "succeeded" || (is_continuous && state == "running" && !time.is_empty())
-                {
+                let has_data = !time.is_empty() && (kind != backup::STANDBY || total.is_empty());
+                if state == "succeeded" || (is_continuous && state == "running" && has_data) {
                     bar.finish_and_clear();
                     if let Some(roles) = role_notice(&description) {
                         print_line(&format!("note: {roles}"));

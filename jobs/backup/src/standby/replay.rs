@@ -33,11 +33,16 @@ pub(super) async fn run(
     progress: Progress,
 ) -> JobResult<()> {
     let base = progress.base.clone().filter(|_| progress.position == Timestamp::ZERO);
+    let is_first_load = base.is_some() || claim.job.total > 0;
     let mut replica = Replica::open(catalog, claim, progress).await?;
     if let Some(base) = base {
         let end = table_span(FIRST_USER_OID).start;
         difference::apply(Step::begin(&mut replica), &archive, &base, end).await?;
-        claim.share(LOAD, Vec::new(), |_| {}).await?;
+    }
+
+    // The job shows a progress until all nodes know the first catalog.
+    if is_first_load {
+        claim.share(LOAD, Vec::new(), |job| job.total = 0).await?;
     }
 
     let (mut polls, mut has_error) = (0_u32, claim.job.error.is_some());

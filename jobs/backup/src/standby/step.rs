@@ -153,7 +153,7 @@ impl<'a> Step<'a> {
         let progress = Progress { position, highest, ..replica.progress.clone() };
         let advance = |job: &mut Job| {
             (job.checkpoint, job.as_of) = (progress.to_bytes(), time);
-            (job.done, job.total) = (job.done + bytes, 0);
+            job.done += bytes;
         };
         replica.claim.save_in(&mut txn, advance).await?;
 

@@ -69,6 +69,16 @@ pub(super) fn call<'a>(
         }
 
         let Status { job, position } = standby::status(engine.client()).await?;
+
+        // The caller's next statement must find the tables of this position.
+        let mut txn = engine.client().begin(txn::Isolation::RepeatableRead, true);
+        if is_position
+            && catalog::standby::is_outdated(&engine.catalog().current(), &mut txn).await?
+        {
+            engine.catalog().publish_all().await?;
+        }
+        drop(txn);
+
         let (id, is_paused) = ([Datum::Int8(job.id as i64)], job.state == JobState::Paused);
         Ok(match name {
             "promote" => match (&args[0], time_arg(&args[1])) {
