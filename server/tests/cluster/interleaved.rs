@@ -143,9 +143,15 @@ impl World {
             };
             let others: Vec<String> =
                 self.sessions.keys().filter(|n| *n != name).cloned().collect();
-            for other in others {
-                out.extend(self.outcome(&other).await);
+
+            // One that ends may have kept an earlier one waiting. As in PostgreSQL, holders of a row's lock do not queue for a stronger one.
+            let (mut ended, mut known) = (BTreeMap::new(), None);
+            while known.replace(ended.len()) != Some(ended.len()) {
+                for other in &others {
+                    ended.extend(self.outcome(other).await.map(|outcome| (other, outcome)));
+                }
             }
+            out.extend(ended.into_values());
             out
         })
     }
