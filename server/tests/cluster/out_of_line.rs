@@ -132,18 +132,20 @@ async fn a_parallel_join_does_not_encode_more_than_a_message_holds() {
         &client,
         &format!(
             "{TABLE}; INSERT INTO t VALUES (1, 1, repeat('a', 2000000));
-        CREATE TABLE u AS SELECT 1 AS n FROM generate_series(1, 100); ANALYZE;
+        CREATE TABLE u AS SELECT n FROM generate_series(1, 100) n; ANALYZE;
         SET sharddb.parallel_join_rows = 1; SET sharddb.delegation = off"
         ),
     )
     .await;
 
-    let joined = "EXPLAIN ANALYZE SELECT body FROM t JOIN u ON hits = n";
-    eventually("the gateway takes over", async || {
-        let plan = crate::common::rows(&client, joined).await;
-        assert!(plan[0][0].contains("rows=100 loops=1"), "{plan:?}");
-        metric(cluster.nodes[proxy].http, "sharddb_join_task_retries_total") > 0.0
-    })
-    .await;
+    let runs_on = async |node: &str, copies: usize| {
+        let sql = format!(
+            "EXPLAIN ANALYZE SELECT {}n FROM t JOIN u ON hits = n",
+            "body, ".repeat(copies)
+        );
+        crate::common::rows(&client, &sql).await.concat().concat().contains(&format!("{node}=1"))
+    };
+    eventually("the other node takes tasks", async || runs_on("n1", 1).await).await;
+    assert!(runs_on("n2", 70).await);
     assert!(metric(cluster.nodes[0].http, "sharddb_join_sent_bytes_total") < 1e8);
 }
