@@ -8,7 +8,7 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 from pathlib import Path
 
@@ -37,6 +37,9 @@ class Runner:
         lanes = [(with_servers, ports[job * share : (job + 1) * share]) for job in range(jobs)] + [(others, ports)]
         with ThreadPoolExecutor(len(lanes)) as pool:
             for lane in [pool.submit(self.work, *lane) for lane in lanes]:
+                # Only this thread runs signal handlers, and a signal that reaches another one does not wake it.
+                while not wait([lane], timeout=0.1).done:
+                    pass
                 lane.result()
 
     def work(self, units: Iterator[Unit], ports: range) -> None:
