@@ -554,6 +554,7 @@ fn the_log_is_retained_for_an_absent_voter_but_not_for_a_non_voter() {
         let last_seen = log(&cluster).last_index;
         cluster.crash(if is_voter { NodeId(1 + leader.0 % 3) } else { NodeId(4) });
         for round in 0..10 {
+            fill(&mut cluster, 4_000 + round, 1);
             (0..60).for_each(|n| assert!(cluster.write(key(1, 5_000 + 100 * round + n), &[7; 50])));
             cluster.run(Duration::from_millis(500));
             assert_eq!(cluster.waiting(), 0, "writes are throttled");
