@@ -48,6 +48,47 @@ async fn only_statements_that_name_a_value_touch_it() {
     assert!(problem().await.starts_with("dangling_chunk"));
 }
 
+/// Each adds a hit to both rows of `t`.
+const COUNTING: [&str; 6] = [
+    "UPDATE t SET hits = hits + 1 FROM u WHERE n = id",
+    "UPDATE t SET hits = hits + 1 FROM u WHERE n = id + 0 AND hits >= 0 RETURNING hits",
+    "UPDATE t SET hits = hits + 1 WHERE id < 9 AND EXISTS (SELECT FROM u WHERE n >= id)",
+    "INSERT INTO t SELECT n, 1, '' FROM u ON CONFLICT (id) DO UPDATE SET hits = t.hits + 1",
+    "MERGE INTO t USING u ON n = id WHEN MATCHED THEN UPDATE SET hits = hits + 1",
+    "MERGE INTO t USING u ON n = id + 0 WHEN MATCHED THEN UPDATE SET hits = hits + 1
+     WHEN NOT MATCHED THEN INSERT VALUES (n) WHEN NOT MATCHED BY SOURCE THEN DELETE",
+];
+
+#[tokio::test]
+async fn joins_upserts_and_merge_do_not_read_what_they_keep() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(&client, "CREATE TABLE u AS SELECT generate_series(1, 2) n").await;
+    let partitioned =
+        "PARTITION BY LIST (id); CREATE TABLE p (body text, hits int, id int NOT NULL);
+        ALTER TABLE t ATTACH PARTITION p DEFAULT";
+
+    for (leaf, rest) in [("t", ""), ("p", partitioned)] {
+        run(&client, &format!("DROP TABLE IF EXISTS t; {TABLE} {rest}")).await;
+        run(&client, "INSERT INTO t SELECT n, 0, repeat('a', 9000) FROM u").await;
+        let chunks = export(&cluster, storage_of(&client, leaf).await, CHUNK_INDEX);
+        chunks.iter().for_each(|chunk| ingest(&cluster, chunk, &json!({ "value": "00" })));
+        assert_eq!(error_of(&client, "TABLE t").await, SqlState::DATA_CORRUPTED);
+
+        for method in ["hashjoin", "mergejoin", "nestloop"] {
+            let none = "SET enable_hashjoin = 0; SET enable_mergejoin = 0; SET enable_nestloop = 0";
+            for sql in COUNTING {
+                run(&client, &format!("{none}; SET enable_{method} = 1; {sql}")).await;
+            }
+        }
+        run(&client, "DELETE FROM t USING u WHERE id = n + 1").await;
+
+        ingest(&cluster, &chunks[0], &chunks[0]);
+        assert_eq!(value(&client, "SELECT hits FROM t WHERE body = repeat('a', 9000)").await, "18");
+        assert!(problems(&client, leaf).await.is_empty());
+    }
+}
+
 #[tokio::test]
 async fn an_inline_value_moves_when_its_row_is_written() {
     let cluster = Cluster::start(1).await;

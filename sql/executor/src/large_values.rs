@@ -6,9 +6,11 @@ use base::layout::table_of;
 use base::{BoxFuture, Key, Span};
 use bytes::Bytes;
 use futures::future::{Either, Ready, ready};
+use plan::batch::add_slots;
 use plan::physical::{Scan, WriteTarget};
 use schema::large_values::{chunks_of, inline, references, with_placeholders};
 use schema::{ColumnId, stored_columns};
+use std::collections::BTreeSet;
 use txn::{Txn, TxnScan, TxnScanPage};
 
 /// Bytes of large values that are fetched at a time.
@@ -126,8 +128,51 @@ pub(crate) async fn resolve_constrained(
     rows: &mut [Option<Bytes>],
     txn: &mut Txn,
 ) -> ExecResult<()> {
-    resolve(target.table.storage_id, rows.iter_mut().flatten(), || constrained(target), txn)
-        .await?;
+    resolve_only(target, || constrained(target), rows, txn).await
+}
+
+/// [`resolve`] for rows that an update of the `assigned` positions replaces. The `unread` columns become placeholders,
+/// unless this table needs them: a partition may have keys, checks and triggers of its own.
+pub(crate) async fn resolve_replaced(
+    target: &WriteTarget,
+    (assigned, unread): (&[usize], &[String]),
+    rows: &mut [Option<Bytes>],
+    txn: &mut Txn,
+) -> ExecResult<()> {
+    resolve_only(target, || read_by_update(target, assigned, unread), rows, txn).await
+}
+
+fn read_by_update(target: &WriteTarget, assigned: &[usize], unread: &[String]) -> Vec<ColumnId> {
+    let table = &target.table;
+    let mut read: BTreeSet<usize> =
+        table.key.iter().filter_map(|key| table.position(key.column)).collect();
+    let partition_keys = target.memberships.iter().flat_map(|level| &level.key);
+    partition_keys.for_each(|expr| add_slots(expr, &mut read));
+
+    // Chunks move with their row's key or partition.
+    let mut written = assigned.iter().chain(target.generated.iter().map(|(at, _)| at));
+    let needs_all = written.any(|at| read.contains(at))
+        || target.triggers.is_some()
+        || target.seen_by.is_some()
+        || target.published_in.is_some();
+
+    (target.generated.iter().map(|(_, expr)| expr))
+        .chain(target.checks.iter().chain(&target.view_checks).map(|(_, expr)| expr))
+        .chain(target.policy_checks.iter().map(|check| &check.condition))
+        .for_each(|expr| add_slots(expr, &mut read));
+    let columns = table.columns.iter().enumerate().filter(|(at, own)| {
+        !own.is_dropped && (needs_all || read.contains(at) || !unread.contains(&own.name))
+    });
+    columns.map(|(_, own)| own.id).chain(constrained(target)).collect()
+}
+
+async fn resolve_only(
+    target: &WriteTarget,
+    columns: impl FnOnce() -> Vec<ColumnId>,
+    rows: &mut [Option<Bytes>],
+    txn: &mut Txn,
+) -> ExecResult<()> {
+    resolve(target.table.storage_id, rows.iter_mut().flatten(), columns, txn).await?;
     for row in rows.iter_mut().flatten().filter(|row| has_references(row)) {
         *row = with_placeholders(row, |_| true)?.into_owned().into();
     }
@@ -135,8 +180,8 @@ pub(crate) async fn resolve_constrained(
 }
 
 fn constrained(target: &WriteTarget) -> Vec<ColumnId> {
-    let (table, mut positions) = (&target.table, std::collections::BTreeSet::new());
-    target.predicates.iter().for_each(|(_, expr)| plan::batch::add_slots(expr, &mut positions));
+    let (table, mut positions) = (&target.table, BTreeSet::new());
+    target.predicates.iter().for_each(|(_, expr)| add_slots(expr, &mut positions));
     let indexed = table
         .indexes
         .iter()

@@ -30,6 +30,11 @@ pub(super) fn fragment(scan: &Scan, env: &Env<'_>, left: Option<u64>) -> SqlResu
         },
     };
 
+    // A locking scan gets its placeholders from the locks.
+    let has_placeholders = scan.lock.is_none() && env.settings.inline_bytes_max.is_some();
+    let unread =
+        (0..scan.columns.len()).filter(|at| has_placeholders && scan.columns[*at].is_unread);
+
     // A limit would be too early for rows that may still fall out.
     let limited = !is_checked_again(scan);
     Ok(Fragment {
@@ -39,6 +44,7 @@ pub(super) fn fragment(scan: &Scan, env: &Env<'_>, left: Option<u64>) -> SqlResu
         limit: left.filter(|_| limited).unwrap_or(0),
         output,
         runtime_filters: Vec::new(),
+        unread: unread.collect(),
     })
 }
 

@@ -24,6 +24,7 @@ use plan::batch::{BATCH_ROWS, add_slots};
 use plan::eval::{Env, SearchedArrays, filter_batch};
 use plan::expr::Expr;
 use schema::large_values::{chunks_of, inline, with_placeholders};
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType};
@@ -84,6 +85,8 @@ pub(super) struct Run {
     reader: Reader,
     /// The ids of the columns, by slot.
     ids: Vec<u32>,
+    /// Those whose large values become placeholders.
+    unread: Vec<u32>,
     /// `None` if it takes no blocks.
     of_blocks: Option<Wanted>,
     /// Rows that came one by one, and on which the filter has not run.
@@ -124,7 +127,9 @@ impl Run {
     ) -> Run {
         let is_costly = fragment.is_costly();
         let of_blocks = fragment.takes_blocks().then(|| Wanted::new(&fragment.columns)).flatten();
-        let Fragment { columns, with_key, filter, limit, output, runtime_filters } = fragment;
+        let Fragment { columns, with_key, filter, limit, output, runtime_filters, unread } =
+            fragment;
+        let unread = unread.into_iter().map(|slot| columns[slot].0).collect();
         let ids = columns.iter().map(|(id, ..)| *id).collect();
         let reader = Reader::new(columns, with_key);
 
@@ -144,6 +149,7 @@ impl Run {
             sink,
             reader,
             ids,
+            unread,
             of_blocks,
             pending,
             passed,
@@ -232,6 +238,15 @@ impl Run {
         filter_batch(filter, &batch, &env)
     }
 
+    /// A row with placeholders in the unread columns.
+    #[inline]
+    fn masked<'r>(&self, row: &'r [u8]) -> KvResult<Cow<'r, [u8]>> {
+        if self.unread.is_empty() {
+            return Ok(Cow::Borrowed(row));
+        }
+        with_placeholders(row, |id| self.unread.contains(&id)).map_err(damaged)
+    }
+
     /// True if the filter rejects a row. It fails if that depends on a large value.
     fn rejects(&mut self, key: &[u8], row: &[u8]) -> SqlResult<bool> {
         let Some(filter) = &self.filter else { return Ok(false) };
@@ -290,6 +305,7 @@ impl FragmentRun for Run {
         // Rows go on in their order.
         self.flush_passed().map_err(sql)?;
 
+        let value = &*self.masked(value)?;
         self.reader.push(key, value, &mut self.pending.columns).map_err(sql)?;
         self.pending.rows += 1;
         self.pending.bytes += value.len();
@@ -321,7 +337,7 @@ impl FragmentRun for Run {
 
     fn chunks_of(&mut self, key: &[u8], value: &[u8]) -> KvResult<Option<Vec<Chunk>>> {
         let storage = split_key(key).map_or(0, |(storage, ..)| storage);
-        let chunks = chunks_of(storage, value, &self.ids).map_err(damaged)?;
+        let chunks = chunks_of(storage, &self.masked(value)?, &self.ids).map_err(damaged)?;
 
         // An error of the filter comes again when it is this row's turn.
         Ok((chunks.is_empty() || !self.rejects(key, value).unwrap_or(false)).then_some(chunks))
@@ -330,7 +346,7 @@ impl FragmentRun for Run {
     fn push_resolved(&mut self, key: &[u8], value: &[u8], chunks: &[Bytes]) -> KvResult<RowFlow> {
         match chunks {
             [] => self.push(key, value),
-            _ => self.push(key, &inline(value, &self.ids, chunks).map_err(sql)?),
+            _ => self.push(key, &inline(&self.masked(value)?, &self.ids, chunks).map_err(sql)?),
         }
     }
 

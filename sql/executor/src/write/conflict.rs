@@ -6,10 +6,11 @@ use super::inserter::Inserter;
 use super::row::{
     belongs, check_policies, check_shown, complete, is_member, know_entries, know_replaced,
 };
+use super::stored_row::with_values;
 use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{second_time, spilling, written};
 use crate::errors::{ExecError, ExecResult};
-use crate::large_values::{resolve, resolve_constrained};
+use crate::large_values::{resolve_constrained, resolve_replaced};
 use crate::op::mismatch;
 use crate::reuse;
 use crate::state::Cx;
@@ -357,8 +358,8 @@ impl Arbitration<'_> {
     async fn read_large(&self, row: Bytes, cx: &mut Cx<'_>) -> ExecResult<Vec<Datum>> {
         let (target, mut rows) = (self.plan.target, [Some(row)]);
         if self.conflict.update.is_some() {
-            resolve(target.table.storage_id, rows[0].as_mut(), || self.reader.columns(), cx.txn)
-                .await?;
+            let assigned = self.conflict.assigned();
+            resolve_replaced(target, (&assigned, self.plan.unread), &mut rows, cx.txn).await?;
         } else {
             resolve_constrained(target, &mut rows, cx.txn).await?;
         }
@@ -520,8 +521,10 @@ impl Arbitration<'_> {
             return Err(leaves_partition().into());
         }
 
-        check_policies(self.plan.target, &self.conflict.new_policies, &new, cx).await?;
-        complete(self.plan.target, &mut new, cx).await?;
+        if let Err(error) = self.complete(&mut new, cx).await {
+            let table = &self.plan.target.table;
+            return Err(Box::pin(with_values(error, table, previous.as_ref(), cx)).await?);
+        }
         know_replaced(self.plan.target, &old, &new, cx).await?;
         let env = cx.state.env();
         changes.update(self.plan.target, (row_key.clone(), previous.as_ref()), &old, &new, &env)?;
@@ -536,6 +539,11 @@ impl Arbitration<'_> {
             false => self.buffers.old = old,
         }
         Ok(Some(new))
+    }
+
+    async fn complete(&self, new: &mut [Datum], cx: &mut Cx<'_>) -> ExecResult<()> {
+        check_policies(self.plan.target, &self.conflict.new_policies, new, cx).await?;
+        complete(self.plan.target, new, cx).await
     }
 
     /// Notes what the keys of a row hold from now on.

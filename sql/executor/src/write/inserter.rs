@@ -18,12 +18,14 @@ pub(super) struct Inserter<'a> {
     pub(super) tells_replaced: bool,
     /// Behind that stand the stamp and the columns of the row that it has replaced.
     pub(super) tells_old: bool,
+    /// See [`InsertNode::unread`].
+    pub(super) unread: &'a [String],
 }
 
 impl<'a> Inserter<'a> {
     /// Without ON CONFLICT.
     pub(super) fn new(target: &'a Arc<WriteTarget>) -> Inserter<'a> {
-        Inserter { target, conflict: None, tells_replaced: false, tells_old: false }
+        Inserter { target, conflict: None, tells_replaced: false, tells_old: false, unread: &[] }
     }
 
     /// The way into the table that an INSERT names.
@@ -34,6 +36,7 @@ impl<'a> Inserter<'a> {
             conflict: plan.conflict.as_ref(),
             tells_replaced,
             tells_old,
+            unread: &plan.unread,
         }
     }
 

@@ -72,6 +72,8 @@ pub struct InsertNode {
     pub tells_old: bool,
     /// Behind that stands the OID of its partition.
     pub tells_place: bool,
+    /// The names of the columns whose old values DO UPDATE does not look at.
+    pub unread: Vec<String>,
 }
 
 /// ON CONFLICT.
@@ -179,6 +181,8 @@ pub struct MergeNode {
     pub spread: Option<InheritedMerge>,
     /// What policies ask of the rows, over the positions of the table.
     pub policies: MergePolicies,
+    /// The names of the columns whose old values the clauses do not look at.
+    pub unread: Vec<String>,
 }
 
 /// The tables that hold the rows of a MERGE's table.

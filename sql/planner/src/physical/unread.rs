@@ -1,18 +1,53 @@
-//! The columns whose old values an UPDATE or DELETE does not look at. Its scan does not fetch their large values.
+//! The columns whose old values a write does not look at. Their large values are not fetched.
 
 use super::NeededColumns;
+use plan::expr::parts::read_by;
 use plan::expr::{ColId, Expr, ExprKind};
-use plan::logical::{LogicalPlan, Target};
-use plan::physical::{Op, PhysicalPlan, WriteTarget};
+use plan::logical::{Insert, LogicalPlan, Merge, MergeAction, MergePolicies, Target};
+use plan::physical::{Op, PhysicalPlan, Scan, WriteTarget};
 use schema::stored_columns;
+use std::sync::Arc;
 
-/// Those of the columns `old`. `returned`: what operators above read.
+/// Such columns of one write.
+#[derive(Default)]
+pub(super) struct UnreadColumns {
+    /// Their old values in the input.
+    ids: Vec<ColId>,
+    /// Partitions and inheriting tables have the same names, but other positions.
+    pub(super) names: Vec<String>,
+}
+
+/// Of ON CONFLICT DO UPDATE. `returned`: what operators above read.
+pub(super) fn of_upsert(insert: &Insert, returned: &NeededColumns) -> UnreadColumns {
+    let Some(update) = insert.conflict.as_ref().and_then(|own| own.update.as_ref()) else {
+        return UnreadColumns::default();
+    };
+    let policies = update.old_policies.iter().chain(&update.new_policies);
+    let read = read_by(policies.map(|check| &check.condition).chain(&update.filter));
+    let rows = (&LogicalPlan::Unit, &update.old[..]);
+    columns(&insert.target, rows, &update.assignments, &(&read | returned))
+}
+
+pub(super) fn of_merge(merge: &Merge, returned: &NeededColumns) -> UnreadColumns {
+    let MergePolicies { updated, deleted, changed, inserted: _ } = &merge.policies;
+    let mut read = read_by(updated.iter().chain(deleted).chain(changed).map(|own| &own.condition));
+    let mut assignments = Vec::new();
+    for when in &merge.clauses {
+        read.extend(read_by(when.condition.iter().chain(when.action.exprs())));
+        if let MergeAction::Update(own) = &when.action {
+            assignments.extend_from_slice(own);
+        }
+    }
+    columns(&merge.target, (&merge.input, &merge.old), &assignments, &(&read | returned))
+}
+
+/// `old` is empty if the input does not have the old rows. `returned`: what is read elsewhere.
 pub(super) fn columns(
     target: &Target,
     (input, old): (&LogicalPlan, &[ColId]),
     assignments: &[(usize, Expr)],
     returned: &NeededColumns,
-) -> Vec<ColId> {
+) -> UnreadColumns {
     // The fields are listed so that a new one is not overlooked. Children refer to indexed columns.
     let Target {
         table,
@@ -34,7 +69,7 @@ pub(super) fn columns(
     // Chunks lie under their row's key, so they move with it.
     let may_move = assignments.iter().chain(generated).any(|(at, _)| is_key(table.columns[*at].id));
     if may_move || triggers.is_some() || seen_by.is_some() {
-        return Vec::new();
+        return UnreadColumns::default();
     }
 
     let mut read = returned.clone();
@@ -55,18 +90,43 @@ pub(super) fn columns(
             || table.indexes.iter().any(|index| stored_columns(table, index).any(|own| own == id))
             || parents.iter().any(|parent| parent.key.columns.contains(&id))
     };
-    let unread = table.columns.iter().zip(old.iter().zip(new)).filter(|(column, (old, new))| {
-        !read.contains(*old) && !read.contains(*new) && !is_constrained(column.id)
-    });
-    unread.map(|(_, (old, _))| *old).collect()
+    let mut unread = UnreadColumns::default();
+    for (at, (column, new)) in table.columns.iter().zip(new).enumerate() {
+        let is_read = read.contains(new) || old.get(at).is_some_and(|old| read.contains(old));
+        if !is_read && !is_constrained(column.id) {
+            unread.ids.extend(old.get(at));
+            unread.names.extend(column.is_visible().then(|| column.name.clone()));
+        }
+    }
+    unread
 }
 
-/// Placeholders pass no other operator, and do not enter a change log.
-pub(super) fn mark(unread: &[ColId], input: &mut PhysicalPlan, target: &WriteTarget) {
-    if let Op::Scan(scan) = &mut input.op
-        && scan.lock.is_some()
-        && target.published_in.is_none()
-    {
-        scan.columns.iter_mut().for_each(|own| own.is_unread = unread.contains(&own.column));
+/// Tells the scans of the target. Placeholders do not enter a change log.
+pub(super) fn mark(unread: &UnreadColumns, input: &mut PhysicalPlan, target: &WriteTarget) {
+    if unread.ids.is_empty() || target.published_in.is_some() {
+        return;
+    }
+    let mark_scan = |scan: &mut Scan| {
+        scan.columns.iter_mut().for_each(|own| own.is_unread = unread.ids.contains(&own.column));
+    };
+
+    // Placeholders pass only operators that look at no column without naming it in an expression.
+    let mut nodes = vec![input];
+    while let Some(node) = nodes.pop() {
+        match &mut node.op {
+            Op::Scan(scan) => mark_scan(scan),
+            Op::LookupJoin(join) => {
+                mark_scan(&mut join.right);
+                nodes.push(&mut join.left);
+            }
+            Op::HashJoin(join) => nodes.extend([&mut join.left, &mut join.right]),
+            Op::MergeJoin(join) => nodes.extend([&mut join.left, &mut join.right]),
+            Op::NestedLoop(join) => nodes.extend([&mut join.left, &mut join.right]),
+            Op::Filter { input, .. } | Op::Project { input, .. } | Op::Sort { input, .. } => {
+                nodes.push(input);
+            }
+            Op::Materialize { input } => nodes.extend(Arc::get_mut(input)),
+            _ => {}
+        }
     }
 }

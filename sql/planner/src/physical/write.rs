@@ -27,6 +27,7 @@ impl PhysicalPlanner<'_> {
     ) -> SqlResult<PhysicalPlan> {
         self.is_read_only = false;
         let old = if_read(insert.old_columns(), returned);
+        let unread = unread::of_upsert(&insert, returned).names;
         let Insert { target, input, values, conflict, routes, replaced, placed } = insert;
 
         let input = self.rel(input, &read_by(&values))?;
@@ -59,6 +60,7 @@ impl PhysicalPlanner<'_> {
             tells_replaced,
             tells_old,
             tells_place,
+            unread,
         };
         Ok(self.node(Op::Insert(Box::new(node)), columns, rows))
     }
@@ -312,6 +314,7 @@ impl PhysicalPlanner<'_> {
         rows: f64,
     ) -> SqlResult<PhysicalPlan> {
         self.is_read_only = false;
+        let unread = unread::of_merge(&merge, needed);
         let Merge { target, input, source_mark, row_key, old, clauses, holders, policies, outcome } =
             merge;
         let mut below: NeededColumns = self.below(&input, needed);
@@ -325,7 +328,7 @@ impl PhysicalPlanner<'_> {
             when.condition.iter().for_each(|e| e.free_columns(&mut below));
             when.action.exprs().into_iter().for_each(|e| e.free_columns(&mut below));
         }
-        let input = self.rel(input, &below)?;
+        let mut input = self.rel(input, &below)?;
         let has_volatile_conditions =
             clauses.iter().flat_map(|when| &when.condition).any(Expr::has_volatile);
         let clauses = clauses.into_iter().map(|when| self.merge_clause(when, &input.columns));
@@ -344,6 +347,7 @@ impl PhysicalPlanner<'_> {
             inserted: self.policies(policies.inserted, &target.new)?,
         };
         let target = self.target(target)?;
+        unread::mark(&unread, &mut input, &target);
         let spread = match holders {
             Some(holders) => Some(self.inherited_merge(holders, &target.table, &input)?),
             None => None,
@@ -359,6 +363,7 @@ impl PhysicalPlanner<'_> {
             has_volatile_conditions,
             spread,
             policies,
+            unread: unread.names,
         };
         Ok(self.node(Op::Merge(Box::new(node)), if_read(columns, needed), rows))
     }

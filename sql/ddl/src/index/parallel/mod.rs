@@ -104,6 +104,7 @@ impl Ddl<'_> {
             limit: 0,
             output,
             runtime_filters: Vec::new(),
+            unread: Vec::new(),
         };
 
         Ok(Some(SortTask {

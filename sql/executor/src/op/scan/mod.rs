@@ -392,10 +392,10 @@ impl ScanOp {
         fragment.runtime_filters = runtime_filters.to_vec();
 
         // The locks read these columns again. No row has one with id 0.
-        for ((id, ..), _) in
-            fragment.columns.iter_mut().zip(&scan.columns).filter(|(_, own)| own.is_unread)
-        {
-            *id = 0;
+        for ((id, ..), own) in fragment.columns.iter_mut().zip(&scan.columns) {
+            if own.is_unread && scan.lock.is_some() {
+                *id = 0;
+            }
         }
 
         if fragment.has_huge_value() {

@@ -9,6 +9,7 @@ use crate::write::row::{
     check_policies_of, check_routed, complete, is_member, know_entries, know_replaced,
 };
 use crate::write::row_writer::IDS_MAX;
+use crate::write::stored_row::with_values;
 use crate::write::triggers::{self, TriggerOp, TriggerRow};
 use crate::write::update_strength;
 use crate::write::{RowChange, has_triggers_before_rows, routed, second_time, spilling};
@@ -376,7 +377,13 @@ impl<'p> MergeWriter<'p> {
             return Box::pin(self.insert(named, &plan.policies.changed, cx)).await;
         }
 
-        let written = self.complete(&plan.policies.changed, at, &mut new, cx).await?;
+        let written = match self.complete(&plan.policies.changed, at, &mut new, cx).await {
+            Ok(written) => written,
+            Err(error) => {
+                let previous = row.previous.as_ref();
+                return Err(Box::pin(with_values(error, &target.table, previous, cx)).await?);
+            }
+        };
         if self.is_stored {
             self.check_untouched(&row.key, TriggerOp::UPDATE, cx).await?;
             know_replaced(target, old, &new, cx).await?;

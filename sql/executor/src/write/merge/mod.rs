@@ -10,7 +10,7 @@ use super::old_row;
 use super::returning::ReturningRows;
 use super::target_rows::{Locks, TargetRows};
 use crate::errors::ExecResult;
-use crate::large_values::resolve;
+use crate::large_values::resolve_replaced;
 use crate::op::{Operator, Step, mismatch};
 use crate::state::Cx;
 use actions::{MatchedRow, MergeWriter};
@@ -62,7 +62,7 @@ impl MergeOp {
             TargetRows::new((&mut self.input, &mut known), (node, &plan.input), locks, cx).await?;
 
         while let Some(batch) = &found.next(cx).await? {
-            let held = held_rows(plan, batch, cx).await?;
+            let held = held_rows(&writer, batch, cx).await?;
             for row in 0..batch.rows {
                 cx.state.env().go_on(row)?;
                 let here = BatchRow { batch, row };
@@ -172,8 +172,12 @@ fn matched_row(
 
 /// The input has the columns of the named table. Partitions and tables that inherit have their own, so their rows are
 /// read again.
-async fn held_rows(plan: &MergeNode, batch: &Batch, cx: &mut Cx<'_>) -> ExecResult<HeldRows> {
-    let mut out = HeldRows::new();
+async fn held_rows(
+    writer: &MergeWriter<'_>,
+    batch: &Batch,
+    cx: &mut Cx<'_>,
+) -> ExecResult<HeldRows> {
+    let (plan, mut out) = (writer.plan, HeldRows::new());
     let Some(spread) = &plan.spread else { return Ok(out) };
     for (at, holder) in spread.holders.iter().enumerate() {
         let table = Datum::Oid(holder.target.table.oid);
@@ -183,8 +187,9 @@ async fn held_rows(plan: &MergeNode, batch: &Batch, cx: &mut Cx<'_>) -> ExecResu
         let keys: Vec<Key> = keys.into_iter().collect();
         for chunk in keys.chunks(BATCH_ROWS) {
             let reader = RowReader::new(&holder.target.table)?;
-            let (storage, mut rows) = (holder.target.table.storage_id, cx.txn.get(chunk).await?);
-            resolve(storage, rows.iter_mut().flatten(), || reader.columns(), cx.txn).await?;
+            let mut rows = cx.txn.get(chunk).await?;
+            let columns = (&writer.tables[at].assigned[..], &plan.unread[..]);
+            resolve_replaced(&holder.target, columns, &mut rows, cx.txn).await?;
             for (key, row) in chunk.iter().zip(rows) {
                 if let Some(row) = row {
                     out.insert(key.clone(), (at, reader.read(&row)?));

@@ -45,6 +45,8 @@ async fn statement(connection: &mut Connection, id: u64) -> SqlResult<()> {
     );
 
     let lock = world.pick(&["FOR UPDATE", "FOR KEY SHARE"]);
+    let source = format!("generate_series(0, {row}) n");
+    let joined = world.pick(&["id = n", "abs(id) = n"]);
     let texts = [
         format!("UPDATE document SET hits = hits + 1 WHERE {test}"),
         format!("UPDATE document SET hits = hits + 1 WHERE {test} RETURNING {IS_WRONG}"),
@@ -54,6 +56,11 @@ async fn statement(connection: &mut Connection, id: u64) -> SqlResult<()> {
         format!("DELETE FROM document WHERE id IN ({row}, -1 - {row})"),
         format!("{insert} DO UPDATE SET hits = 0 RETURNING {IS_WRONG}"),
         format!("{insert} DO UPDATE SET {edit}"),
+        format!("{insert} DO UPDATE SET hits = 1"),
+        format!("UPDATE document SET hits = n FROM {source} WHERE {joined}"),
+        format!(
+            "MERGE INTO document USING {source} ON {joined} WHEN MATCHED THEN UPDATE SET hits = n"
+        ),
         format!("SELECT {IS_WRONG} FROM document WHERE {test}"),
         format!("SELECT {IS_WRONG} FROM document WHERE {test} {lock}"),
         format!("SELECT sum({IS_WRONG}) FROM document"),
