@@ -83,81 +83,109 @@ pub fn run(seed: u64, themes: Themes) -> Outcome {
     let cluster = Cluster::start(&executor, nodes, climate.limits.clone(), (scenario, themes));
     let clients = Clients::new(cluster.clone());
     if found(&clients) {
-        let arrive = || step(&clients, "the operator's arrival", Operator::arrive(clients.clone()));
-        let operator = (themes.has(Theme::Upgrade)).then(arrive).flatten();
-        if is_placed {
-            step(&clients, "the start of placement", placement::switch_on(clients.clone()));
-        }
-
-        if themes.has(Theme::Colocation) {
-            step(&clients, "the first splits", colocation::begin(clients.clone()));
-        }
-
-        let has_mirror = themes.has(Theme::Jobs) && !scenario.has_sql();
-        let mirror = has_mirror
-            .then(|| step(&clients, "the start of the mirror", mirror::begin(clients.clone())))
-            .flatten();
-
-        // Until now the network was calm, so that the cluster could form and fill its tables.
-        cluster.network.set_weather(climate.weather);
-        (1..=CLIENTS).for_each(|number| clients.start(number));
-
-        let end = executor.now() + STORM.as_nanos() as u64;
-        let trouble = &climate.trouble;
-        let nemeses =
-            (0..trouble.nemeses).map(|_| nemesis::run(clients.clone(), trouble.clone(), end));
-        let storm = join_all(nemeses);
-        let tinkering = join_all(operator.clone().map(|operator| operator.tinker(end)));
-        let losses =
-            join_all(is_placed.then(|| placement::disturb(clients.clone(), nodes.1 > 1, end)));
-        if let Some(pause) = ddl_pause(&executor, scenario, themes) {
-            executor.spawn(Owner::OUTSIDE, Box::pin(ddl_fault::run(clients.clone(), pause, end)));
-        }
-        if executor.chance(0.5) {
-            executor.spawn(Owner::OUTSIDE, Box::pin(regroup::run(clients.clone(), end)));
-        }
-        if themes.has(Theme::NonVoters) {
-            executor.spawn(Owner::OUTSIDE, Box::pin(crate::non_voters::run(clients.clone(), end)));
-        }
-        let copies = Arc::new(Mutex::new(Copies::new()));
-        if themes.has_jobs() {
-            executor.spawn(
-                Owner::OUTSIDE,
-                Box::pin(disturb_jobs(clients.clone(), mirror, end, copies.clone())),
-            );
-        }
-        let storm = async move { drop(join3(storm, tinkering, losses).await) };
-        let is_whole = if themes.has(Theme::Recovery) {
-            executor.spawn(Owner::OUTSIDE, Box::pin(storm));
-            recover(&clients)
-        } else {
-            until_done(&clients, STORM + LAST_FAULT_MAX, storm);
-            true
-        };
-
-        cluster.heal();
-        if let Some(operator) = operator {
-            step(&clients, "the upgrade", operator.complete());
-        }
-        clients.calm_since.store(executor.now(), Ordering::Relaxed);
-        if climate.has_silence {
-            silence(&executor, &cluster);
-        }
-        clients.is_over.store(true, Ordering::Relaxed);
-        if is_whole {
-            finish(&clients, themes, mirror);
-        }
-        if themes.has_jobs() {
-            let copies = std::mem::take(&mut *copies.lock());
-            check_jobs(&clients, mirror, copies);
-        }
+        exercise(&clients, climate, nodes.1);
     }
 
     if cluster.contradicted_commits() > 0 {
         clients.violation("the record of a transaction has contradicted its coordinator".into());
     }
-    let (violations, mut tally) =
-        clients.model.with(|known| (known.violations.clone(), known.tally.clone()));
+    let violations = clients.model.with(|known| known.violations.clone());
+    let (tally, trace_hash) = (tally(&clients), executor.trace_hash());
+    cluster.end();
+    Outcome { trace_hash, violations, tally }
+}
+
+/// Runs the workload under faults, heals the cluster, and checks it.
+fn exercise(clients: &Clients, climate: Climate, founders: u64) {
+    let cluster = &clients.cluster;
+    let (executor, scenario, themes) = (&cluster.executor, cluster.scenario(), cluster.themes());
+    let arrive = || step(clients, "the operator's arrival", Operator::arrive(clients.clone()));
+    let operator = (themes.has(Theme::Upgrade)).then(arrive).flatten();
+    if themes.has(Theme::Placement) {
+        step(clients, "the start of placement", placement::switch_on(clients.clone()));
+    }
+
+    if themes.has(Theme::Colocation) {
+        step(clients, "the first splits", colocation::begin(clients.clone()));
+    }
+
+    let has_mirror = themes.has(Theme::Jobs) && !scenario.has_sql();
+    let mirror = has_mirror
+        .then(|| step(clients, "the start of the mirror", mirror::begin(clients.clone())))
+        .flatten();
+
+    // Until now the network was calm, so that the cluster could form and fill its tables.
+    cluster.network.set_weather(climate.weather);
+    (1..=CLIENTS).for_each(|number| clients.start(number));
+
+    let copies = Arc::new(Mutex::new(Copies::new()));
+    let jobs = (mirror, copies.clone());
+    let storm = start_faults(clients, &climate.trouble, founders, operator.clone(), jobs);
+    let is_whole = if themes.has(Theme::Recovery) {
+        executor.spawn(Owner::OUTSIDE, Box::pin(storm));
+        recover(clients)
+    } else {
+        until_done(clients, STORM + LAST_FAULT_MAX, storm);
+        true
+    };
+
+    cluster.heal();
+    if let Some(operator) = operator {
+        step(clients, "the upgrade", operator.complete());
+    }
+    clients.calm_since.store(executor.now(), Ordering::Relaxed);
+    if climate.has_silence {
+        silence(executor, cluster);
+    }
+    clients.is_over.store(true, Ordering::Relaxed);
+    if is_whole {
+        finish(clients, themes, mirror);
+    }
+    if themes.has_jobs() {
+        let copies = std::mem::take(&mut *copies.lock());
+        check_jobs(clients, mirror, copies);
+    }
+}
+
+/// Spawns the disturbances that nothing waits for, and returns the others.
+fn start_faults(
+    clients: &Clients,
+    trouble: &Trouble,
+    founders: u64,
+    operator: Option<Operator>,
+    (mirror, copies): (Option<u64>, Arc<Mutex<Copies>>),
+) -> impl Future<Output = ()> + Send + use<> {
+    let cluster = &clients.cluster;
+    let (executor, scenario, themes) = (&cluster.executor, cluster.scenario(), cluster.themes());
+    let end = executor.now() + STORM.as_nanos() as u64;
+    let nemeses = (0..trouble.nemeses).map(|_| nemesis::run(clients.clone(), trouble.clone(), end));
+    let storm = join_all(nemeses);
+    let tinkering = join_all(operator.map(|operator| operator.tinker(end)));
+    let losses = join_all(
+        themes
+            .has(Theme::Placement)
+            .then(|| placement::disturb(clients.clone(), founders > 1, end)),
+    );
+
+    if let Some(pause) = ddl_pause(executor, scenario, themes) {
+        executor.spawn(Owner::OUTSIDE, Box::pin(ddl_fault::run(clients.clone(), pause, end)));
+    }
+    if executor.chance(0.5) {
+        executor.spawn(Owner::OUTSIDE, Box::pin(regroup::run(clients.clone(), end)));
+    }
+    if themes.has(Theme::NonVoters) {
+        executor.spawn(Owner::OUTSIDE, Box::pin(crate::non_voters::run(clients.clone(), end)));
+    }
+    if themes.has_jobs() {
+        executor
+            .spawn(Owner::OUTSIDE, Box::pin(disturb_jobs(clients.clone(), mirror, end, copies)));
+    }
+    async move { drop(join3(storm, tinkering, losses).await) }
+}
+
+/// The counts of the clients, with those of the nodes.
+fn tally(clients: &Clients) -> BTreeMap<(&'static str, &'static str), u64> {
+    let (cluster, mut tally) = (&clients.cluster, clients.model.with(|known| known.tally.clone()));
     let lives = cluster.ids().into_iter().filter_map(|id| cluster.life(id));
     tally
         .insert(("intent", "replaced"), lives.map(|life| life.node.store.replaced_intents()).sum());
@@ -171,9 +199,7 @@ pub fn run(seed: u64, themes: Themes) -> Outcome {
         *tally.entry(("entry", "sorted remotely")).or_default() += life.node.sorts.entries_sent();
     }
     cluster.add_to(&mut tally);
-    let trace_hash = executor.trace_hash();
-    cluster.end();
-    Outcome { trace_hash, violations, tally }
+    tally
 }
 
 /// Loses nodes and recovers. False if commits may be lost: then it has made the only checks that apply.
