@@ -258,6 +258,14 @@ pub enum Bug {
     TaskReadsNotNoted,
     /// A follower acknowledges entries before they are synced.
     AcknowledgedBeforeSync,
+    /// Garbage collection removes versions that are hidden only above the safe point.
+    CollectorPassesSafePoint,
+    /// Written keys are collected, and forgotten, before the safe point has passed them.
+    GarbageRipensEarly,
+    /// A new leader collects only what it has written itself.
+    NewLeaderForgetsGarbage,
+    /// A range does not collect what the range that it has absorbed has written.
+    MergeForgetsGarbage,
     /// A leader counts its own copy of an entry before it is synced.
     OwnCopyCountsBeforeSync,
     /// A sync is taken to cover what was written while it ran.

@@ -6,17 +6,15 @@ use crate::call::Call;
 use crate::command::proposal::{Plan, replicate};
 use crate::eval;
 use crate::replica::Replica;
-use crate::replica::garbage::{Estimate, SMALL_BYTES, Task, URGENT_SHARE};
+use crate::replica::garbage::{Estimate, Task, URGENT_SHARE};
 use crate::store::Store;
+use base::zoo::Bug;
 use base::{Key, KvError, KvResult, RangeId, Span, SpanSet, Timestamp};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use storage::Keyspace;
 use storage::mvcc::gc::Probe;
 use storage::mvcc::{self, Quantiles};
-
-/// A seek costs as much as a scan of so many bytes.
-const SEEK_BYTES: u64 = 8 << 10;
 
 /// Most single keys of one command.
 const PAGE_KEYS: usize = 128;
@@ -81,11 +79,12 @@ impl Collector<'_> {
         let parts: Vec<Span> = self.replica.replication.descriptor().spans.parts_of(span).collect();
         let bytes: u64 = parts.iter().map(|part| self.bytes_of(part)).sum();
 
+        let thresholds = self.replica.env.config.gc;
         let pays = match task {
-            Task::Keys(_, keys) if bytes > SEEK_BYTES * keys.len() as u64 => {
+            Task::Keys(_, keys) if bytes > thresholds.seek_bytes * keys.len() as u64 => {
                 return self.remove(keys.points().into(), PAGE_KEYS).await;
             }
-            Task::Probe(_) if bytes > SMALL_BYTES => {
+            Task::Probe(_) if bytes > thresholds.small_bytes => {
                 let probes = self.probe(&parts, bytes).await?;
                 if self.replica.garbage.set_estimate(span, estimate(&probes, bytes)) {
                     true
@@ -93,7 +92,7 @@ impl Collector<'_> {
                     return self.remove_dense_part(span, &probes, bytes).await;
                 }
             }
-            Task::Vacuum(_) if bytes > SMALL_BYTES => {
+            Task::Vacuum(_) if bytes > thresholds.small_bytes => {
                 estimate(&self.probe(&parts, bytes).await?, bytes).share >= VACUUM_SHARE_MIN
             }
             _ => true,
@@ -157,6 +156,11 @@ impl Collector<'_> {
     /// Collects spans page by page. A page reads at most `spans_max` of them.
     async fn remove(&self, mut spans: VecDeque<Span>, spans_max: usize) -> KvResult<()> {
         eval::gc::raise_safe_point(&Call::own(self.replica), self.safe_point).await?;
+        let horizon = if Bug::CollectorPassesSafePoint.is_planted() {
+            Timestamp::MAX
+        } else {
+            self.safe_point
+        };
         while !spans.is_empty() {
             let call = Call::own(self.replica);
             let (begun, view) = (call.now(), call.pin(call.leading().await?).await?);
@@ -166,7 +170,7 @@ impl Collector<'_> {
                 let (batch, next) = mvcc::gc::collect(
                     &view.snapshot,
                     &span,
-                    self.safe_point,
+                    horizon,
                     None,
                     config.gc_versions_max,
                 )?;

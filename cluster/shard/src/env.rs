@@ -113,6 +113,7 @@ pub struct StoreConfig {
     pub resolved_span_min: usize,
     /// Versions that one garbage collection command removes.
     pub gc_versions_max: usize,
+    pub gc: crate::GcThresholds,
 }
 
 impl Default for StoreConfig {
@@ -137,6 +138,7 @@ impl Default for StoreConfig {
             relogged_bytes_max: 64,
             resolved_span_min: 512,
             gc_versions_max: 4_096,
+            gc: Default::default(),
         }
     }
 }

@@ -34,5 +34,6 @@ mod survey;
 pub use disks::Disks;
 pub use env::{Coordinator, Lookup, Oracle, Route, StoreConfig, StoreEnv, WaitReporter};
 pub use locks::counts::LockWaits;
+pub use replica::garbage::GcThresholds;
 pub use store::Store;
 pub use survey::{Findings, Survey};

@@ -76,6 +76,7 @@ impl Store {
     /// A store without ranges.
     pub fn new(env: StoreEnv) -> Arc<Store> {
         let waits = Arc::new(MetaWaits::new(Arc::clone(&env.peers)));
+        let garbage_budget = Arc::new(crate::replica::garbage::Budget::new(env.config.gc));
         let env = Arc::new(Env {
             given: env,
             waits,
@@ -91,7 +92,7 @@ impl Store {
             is_stopping: Default::default(),
             ingested_keys: Default::default(),
             journal_bytes: Arc::default(),
-            garbage_budget: Arc::default(),
+            garbage_budget,
         });
 
         let ranges = ReplicaSet { env, replicas: RwLock::default(), by_start: RwLock::default() };

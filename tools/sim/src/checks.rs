@@ -3,8 +3,10 @@
 use crate::clients::Clients;
 use crate::cluster::Cluster;
 use crate::executor::Executor;
+use crate::garbage;
 use crate::history;
 use crate::mirror;
+use crate::theme::Theme;
 use crate::workload::{bank, bulk, counter, ledger, lists, row_key, spill, statements, tags};
 use base::api::lock::{LockStrength, LockWait};
 use base::{BoxFuture, Key, KvResult, Span, SpanSet};
@@ -28,10 +30,7 @@ const INTENTS_MAX: Duration = Duration::from_secs(60);
 
 /// Runs all checks; findings go to the model.
 pub(crate) async fn run(clients: Clients, mirror: Option<u64>) {
-    match clients.cluster.scenario().has_sql() {
-        true => statements::check_at_end(&clients, RECOVERY_MAX).await,
-        false => check_keys(clients.clone()).await,
-    }
+    check_workload(&clients).await;
 
     // These two look again for a while: replicas catch up, and garbage collection resolves intents.
     // Followers apply in batches, so they are never level while the mirror writes.
@@ -39,6 +38,20 @@ pub(crate) async fn run(clients: Clients, mirror: Option<u64>) {
     check_replicas(&clients.cluster, &clients).await;
     mirror::insist(&clients, mirror, Order::Resume).await;
     check_intents(&clients).await;
+
+    if clients.cluster.themes().has(Theme::Garbage) {
+        if let Err(problem) = garbage::check_collected(&clients.cluster).await {
+            clients.violation(problem);
+        }
+        check_workload(&clients).await;
+    }
+}
+
+async fn check_workload(clients: &Clients) {
+    match clients.cluster.scenario().has_sql() {
+        true => statements::check_at_end(clients, RECOVERY_MAX).await,
+        false => check_keys(clients.clone()).await,
+    }
 }
 
 /// The checks of the workloads on keys and values.

@@ -23,6 +23,7 @@ mod clock;
 mod cluster;
 mod colocation;
 mod executor;
+mod garbage;
 mod history;
 mod limits;
 mod mirror;

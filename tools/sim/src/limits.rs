@@ -1,10 +1,12 @@
 //! The limits of a world, drawn from its seed.
 
+use crate::garbage;
+use crate::theme::{Theme, Themes};
 use base::NodeId;
 use rand::Rng;
 use rand_chacha::ChaCha8Rng;
-use shard::StoreConfig;
 use shard::raft::RaftStoreConfig;
+use shard::{GcThresholds, StoreConfig};
 use std::time::Duration;
 use txn::TxnConfig;
 
@@ -18,6 +20,7 @@ pub struct Limits {
     pub log_entries_max: u64,
     /// How old versions get before they are collected.
     pub gc_retention: Duration,
+    pub gc_thresholds: GcThresholds,
     /// How long a silent transaction keeps its row locks.
     pub lock_expiry: Duration,
     /// How long the applier usually takes for a round, at most.
@@ -40,7 +43,15 @@ impl Limits {
             lock_expiry: Duration::from_secs([12, 60][rng.random_range(0..2)]),
             sync_time: Duration::from_micros([400, 2_000, 10_000][rng.random_range(0..3)]),
             partitions: 1..=3,
+            gc_thresholds: GcThresholds::default(),
             apply_time: Duration::from_micros([400, 400, 8_000][rng.random_range(0..3)]),
+        }
+    }
+
+    /// Lowers those that the themes are about.
+    pub(crate) fn adapt(&mut self, themes: Themes) {
+        if themes.has(Theme::Garbage) {
+            (self.gc_retention, self.gc_thresholds) = (garbage::RETENTION, garbage::THRESHOLDS);
         }
     }
 
@@ -69,6 +80,7 @@ impl Limits {
             ts_cache_bytes: if is_small { 2 << 10 } else { usual.ts_cache_bytes },
             ts_caches_bytes: usual.ts_caches_bytes / self.shrink,
             gc_versions_max: if is_small { 256 } else { usual.gc_versions_max },
+            gc: self.gc_thresholds,
             lock_expiry: self.lock_expiry,
             page_bytes_max: usual.page_bytes_max / self.shrink,
             block_rows: 3,

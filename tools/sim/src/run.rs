@@ -266,6 +266,12 @@ struct Climate {
 impl Climate {
     /// Keeps the faults that fit.
     fn adapt(&mut self, executor: &Executor, themes: Themes) {
+        self.limits.adapt(themes);
+        if themes.has(Theme::Garbage) {
+            // Each takes keys from the leader that has noted their writes.
+            self.trouble.kinds.extend([Fault::Split, Fault::Merge, Fault::Transfer, Fault::Crash]);
+        }
+
         if themes.places() {
             // The nemeses' moves take voters away, and two silent nodes may be a minority here.
             self.trouble.kinds.retain(|kind| *kind != Fault::Move);

@@ -45,13 +45,16 @@ pub enum Theme {
     ForeignKeys,
     /// Values of a few bytes are stored out of line.
     LargeValues,
+    /// The same with old snapshots, while garbage is collected early, and as in large ranges.
+    Garbage,
     /// Ranges split, merge and move, but nothing fails and no client cancels. So each error needs another cause.
     Faultless,
 }
 
 impl Theme {
     /// Those that bring their own workload in SQL. The first that a run has counts.
-    pub(crate) const WITH_WORKLOAD: [Theme; 10] = [
+    pub(crate) const WITH_WORKLOAD: [Theme; 11] = [
+        Theme::Garbage,
         Theme::LargeValues,
         Theme::ForeignKeys,
         Theme::CachedTables,

@@ -13,7 +13,6 @@ use crate::command::proposal::{Plan, replicate};
 use crate::conflict::dispatch::Dispatch;
 use crate::conflict::recover::recover;
 use crate::conflict::{Conflicts, Purpose};
-use crate::replica::garbage::SMALL_BYTES;
 use base::api::end_txn::{EndTxnAction, EndTxnRequest};
 use base::api::gc::{GcRequest, GcResponse};
 use base::api::prewrite::Staging;
@@ -64,7 +63,9 @@ async fn remove_versions(
     let Some((span, later)) = spans.split_first() else { return Ok(None) };
 
     // Each round begins with such a request, wherever the garbage is.
-    if resume.is_none() && super::stats::bytes_of(&call.replica.env.engine, span) > SMALL_BYTES {
+    if resume.is_none()
+        && super::stats::bytes_of(&call.replica.env.engine, span) > call.config().gc.small_bytes
+    {
         return Ok(Some(span.start.clone()));
     }
 

@@ -134,7 +134,9 @@ async fn complete(
     }
     replica.saw(drawn);
     replica.note_lock_mark(drawn);
-    replica.garbage.suspect_all(drawn);
+    if !Bug::MergeForgetsGarbage.is_planted() {
+        replica.garbage.suspect_all(drawn);
+    }
     replica.journal.raise_floor(drawn);
     if !replica.inherit_in_term(term, locks) {
         return Err(replica.not_leader());

@@ -4,6 +4,7 @@
 //! point has passed them. Then single keys are collected at once, and a span once probes find enough garbage in it.
 
 use base::layout::INDEX_PREFIX_LEN;
+use base::zoo::Bug;
 use base::{Key, MonoTime, RowBuffer, Span, Timestamp};
 use parking_lot::Mutex;
 use std::collections::btree_map::Entry;
@@ -18,12 +19,10 @@ pub(crate) const SMALL_BYTES: u64 = 4 << 20;
 /// A larger one is due at once with this share of garbage.
 pub(crate) const URGENT_SHARE: f64 = 0.25;
 
-/// From this share on, it is due when share times age reaches [`SHARE_TIME`].
+/// From this share on, it is due when share times age reaches [`GcThresholds::share_time`].
 const SHARE_MIN: f64 = 1.0 / 32.0;
-const SHARE_TIME: Duration = Duration::from_secs(120);
 
-/// With less garbage it is swept: after this time at the earliest, and at this pace for the whole node.
-const SWEEP_AGE_MIN: Duration = Duration::from_secs(3600);
+/// With less garbage it is swept, at this pace for the whole node.
 const SWEEP_BYTES_PER_SECOND: u64 = 1 << 20;
 /// Sweeps may be so far ahead of their pace, which is more than a round.
 const SWEEP_LEAD: Duration = Duration::from_secs(60);
@@ -31,8 +30,7 @@ const SWEEP_LEAD: Duration = Duration::from_secs(60);
 /// So many writes pay for another estimate.
 const WRITES_PER_ESTIMATE: u64 = 1024;
 
-/// Most keys in one list, and most bytes in all lists of a node.
-const LISTED_KEYS_MAX: usize = 4096;
+/// Most bytes in all lists of keys of a node.
 const LISTED_BYTES_MAX: usize = 4 << 20;
 
 /// Most generations that wait for the safe point. An old snapshot may hold it back for long.
@@ -40,15 +38,47 @@ const GENERATIONS_MAX: usize = 16;
 
 type Index = [u8; INDEX_PREFIX_LEN];
 
+/// What decides between the methods of garbage collection. A simulation needs low ones to reach them all.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct GcThresholds {
+    /// A span with no more bytes is read without probes. At least a byte for each probe.
+    pub small_bytes: u64,
+    /// A seek costs as much as a scan of so many bytes.
+    pub seek_bytes: u64,
+    /// Most written keys that are listed for one index.
+    pub listed_keys_max: usize,
+    /// How long a span waits, times its share of garbage.
+    pub share_time: Duration,
+    /// How long one with next to no garbage waits at least.
+    pub sweep_age_min: Duration,
+}
+
+impl Default for GcThresholds {
+    fn default() -> GcThresholds {
+        GcThresholds {
+            small_bytes: SMALL_BYTES,
+            seek_bytes: 8 << 10,
+            listed_keys_max: 4096,
+            share_time: Duration::from_secs(120),
+            sweep_age_min: Duration::from_secs(3600),
+        }
+    }
+}
+
 /// What the replicas of a node share.
 #[derive(Default)]
 pub(crate) struct Budget {
+    thresholds: GcThresholds,
     listed_bytes: AtomicUsize,
     /// When the sweeps so far would end at their pace.
     sweeps_end: Mutex<MonoTime>,
 }
 
 impl Budget {
+    pub(crate) fn new(thresholds: GcThresholds) -> Budget {
+        Budget { thresholds, ..Budget::default() }
+    }
+
     fn admits_sweep(&self, bytes: u64, now: MonoTime) -> bool {
         let mut end = self.sweeps_end.lock();
         let admits = *end < now + SWEEP_LEAD;
@@ -73,7 +103,8 @@ impl KeyList {
     /// False if there is no room.
     fn push(&mut self, key: &[u8]) -> bool {
         let listed = &self.budget.listed_bytes;
-        let has_room = self.keys.len() < LISTED_KEYS_MAX && listed.load(Relaxed) < LISTED_BYTES_MAX;
+        let has_room = self.keys.len() < self.budget.thresholds.listed_keys_max
+            && listed.load(Relaxed) < LISTED_BYTES_MAX;
         if has_room {
             listed.fetch_add(key.len(), Relaxed);
             self.keys.push(key, &[]);
@@ -210,8 +241,8 @@ impl Backlog {
         let Some(estimate) = self.estimate else { return Some(Task::Probe(self.writes.span())) };
 
         // No span has its second sweep before all others could have their first.
-        let is_old = age >= SWEEP_AGE_MIN.max(sweep_time(store_bytes));
-        if (share >= SHARE_MIN && age.mul_f64(share) >= SHARE_TIME)
+        let is_old = age >= budget.thresholds.sweep_age_min.max(sweep_time(store_bytes));
+        if (share >= SHARE_MIN && age.mul_f64(share) >= budget.thresholds.share_time)
             || (is_old && budget.admits_sweep(estimate.bytes, now))
         {
             return Some(Task::Scan(self.writes.span()));
@@ -347,7 +378,9 @@ impl State {
     }
 
     fn ripen(&mut self, safe_point: Timestamp, now: MonoTime) {
-        let passed = self.waiting.iter().take_while(|old| old.max_ts <= safe_point).count();
+        let is_ripe =
+            |old: &&Generation| old.max_ts <= safe_point || Bug::GarbageRipensEarly.is_planted();
+        let passed = self.waiting.iter().take_while(is_ripe).count();
         for (index, mut writes) in self.waiting.drain(..passed).flat_map(|old| old.indexes) {
             if let Some(keys) = writes.keys.take() {
                 self.tasks.push_back(Arc::new(Task::Keys(writes.span(), keys)));

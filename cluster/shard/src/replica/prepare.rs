@@ -59,7 +59,9 @@ impl Replica {
             self.saw(low_water);
             self.intents.set(term, intents);
             self.checks.set(term, checks);
-            self.garbage.suspect_all(low_water);
+            if !Bug::NewLeaderForgetsGarbage.is_planted() {
+                self.garbage.suspect_all(low_water);
+            }
             if !Bug::JournalOutlivesTerm.is_planted() {
                 self.journal.raise_floor(low_water);
             }

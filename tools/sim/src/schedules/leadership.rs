@@ -24,6 +24,7 @@ pub fn place_leaders(seed: u64) -> Result<(), String> {
         shrink: 1,
         log_entries_max: 2_000,
         gc_retention: Duration::from_secs(300),
+        gc_thresholds: Default::default(),
         lock_expiry: Duration::from_secs(300),
         apply_time: Duration::from_micros(400),
         sync_time: Duration::from_micros(400),

@@ -9,6 +9,7 @@ mod costs;
 mod cron;
 mod delegation;
 mod disks;
+mod garbage;
 mod index_builds;
 mod joins;
 mod key_checks;
@@ -40,6 +41,7 @@ pub use costs::CostScript;
 pub use leadership::place_leaders;
 
 use crate::scenario::Scenario;
+use crate::theme::Theme;
 use base::BoxFuture;
 use base::zoo::Bug;
 use script::{Script, Verdict};
@@ -51,22 +53,24 @@ pub struct Schedule {
     pub bug: Option<Bug>,
     /// It only decides whether the nodes serve SQL, whose own requests would walk into traps.
     scenario: Scenario,
+    theme: Theme,
     steps: fn(Script) -> BoxFuture<'static, Verdict>,
 }
 
 impl Schedule {
     /// Runs it; the seed only varies delays. The error names the broken promise. A step that cannot be taken panics.
     pub fn run(&self, seed: u64) -> Result<(), String> {
-        Script::run(seed, self.scenario, self.steps)
+        Script::run(seed, (self.scenario, self.theme), self.steps)
     }
 }
 
 macro_rules! schedules {
-    ($($scenario:ident: [$($steps:path => $bug:expr,)*])*) => {
+    ($($scenario:ident, $theme:ident: [$($steps:path => $bug:expr,)*])*) => {
         &[$($(Schedule {
             name: stringify!($steps),
             bug: $bug,
             scenario: Scenario::$scenario,
+            theme: Theme::$theme,
             steps: |script| Box::pin($steps(script)),
         },)*)*]
     };
@@ -74,7 +78,7 @@ macro_rules! schedules {
 
 /// All of them.
 pub const SCHEDULES: &[Schedule] = schedules! {
-    Schema: [
+    Schema, Plain: [
         periods::period_shrinks_under_a_reference => Some(Bug::PeriodOnlyKeyShared),
         periods::reference_to_a_shrinking_period => None,
         periods::periods_overlap_after_a_lost_lock => Some(Bug::PredicateLockNotChecked),
@@ -145,7 +149,14 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leases::ddl_after_losing_its_anchor => None,
         leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
     ]
-    Mixed: [
+    Mixed, Garbage: [
+        garbage::snapshot_between_two_writes => Some(Bug::CollectorPassesSafePoint),
+        garbage::snapshot_between_two_writes => Some(Bug::GarbageRipensEarly),
+        garbage::transfer => Some(Bug::NewLeaderForgetsGarbage),
+        garbage::merge => Some(Bug::MergeForgetsGarbage),
+        garbage::split_and_crash => None,
+    ]
+    Mixed, Plain: [
         recoveries::commit_only_in_the_log => Some(Bug::RecoverySkipsLog),
         recoveries::two_replicas_lag => Some(Bug::RecoveryKeepsLaggards),
         recoveries::meta_lags => Some(Bug::RecoveryReusesIds),

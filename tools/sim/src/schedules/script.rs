@@ -58,10 +58,10 @@ pub(super) struct Script {
 impl Script {
     pub(super) fn run(
         seed: u64,
-        scenario: Scenario,
+        (scenario, theme): (Scenario, Theme),
         steps: fn(Script) -> BoxFuture<'static, Verdict>,
     ) -> Verdict {
-        let script = Script::start(seed, scenario);
+        let script = Script::start_with(seed, scenario, theme);
         let verdict = script.block_on(steps(script.clone()));
         script.cluster.end();
         verdict
@@ -73,7 +73,7 @@ impl Script {
 
     pub(super) fn start_with(seed: u64, scenario: Scenario, theme: Theme) -> Script {
         let executor = Executor::new(seed);
-        let limits = Limits {
+        let mut limits = Limits {
             shrink: 1,
             log_entries_max: 2_000,
             gc_retention: TIME_MAX,
@@ -81,7 +81,9 @@ impl Script {
             apply_time: Duration::from_micros(400),
             sync_time: Duration::from_micros(400),
             partitions: 2..=2,
+            gc_thresholds: Default::default(),
         };
+        limits.adapt(theme.into());
         let cluster = Cluster::start(&executor, (PROXY, 3), limits, (scenario, theme.into()));
 
         let script = Script { cluster };
@@ -175,6 +177,20 @@ impl Script {
         while self.writer(row, value).commit().await.is_err() {
             self.sleep(100).await;
         }
+    }
+
+    /// Commits the same value to some rows.
+    pub(super) async fn write_all(&self, rows: std::ops::Range<u32>, value: i64) {
+        let mut txn = self.begin(PROXY);
+        rows.for_each(|row| txn.put_unconditional(key(row), number(value)));
+        txn.commit().await.expect("a commit");
+    }
+
+    /// A transaction of the proxy that holds a snapshot.
+    pub(super) async fn snapshot(&self) -> Txn {
+        let mut txn = self.client(PROXY).begin(Isolation::RepeatableRead, true);
+        get(&mut txn, 0).await.expect("a snapshot");
+        txn
     }
 
     /// Reads a row at a fresh snapshot.

@@ -107,6 +107,13 @@ fn seeds_with_large_values() {
 }
 
 #[test]
+fn seeds_with_garbage_collection() {
+    const BESIDE: [sim::Theme; 4] = [Plain, Spills, Faultless, Placement];
+    let themes = |seed: u64| Themes::of(&[Garbage, BESIDE[seed as usize % BESIDE.len()]]);
+    run_seeds(themes, testkit::seeds(1..7), &["old snapshot done", "vacuum done"]);
+}
+
+#[test]
 fn seeds_with_temporary_tables() {
     run_seeds(|_| TemporaryTables.into(), sql_seeds(1..4), &["temporary row done"]);
 }

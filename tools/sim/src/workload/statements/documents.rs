@@ -2,6 +2,8 @@
 //! reader compares the two.
 
 use super::connection::Connection;
+use crate::theme::Theme;
+use std::time::Duration;
 use types::SqlResult;
 
 pub(super) const TABLES: &str = "
@@ -13,7 +15,27 @@ const IS_WRONG: &str = "(body IS DISTINCT FROM 'text ' || edition)::int";
 
 /// One operation, with its name.
 pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, SqlResult<()>) {
+    if connection.themes().has(Theme::Garbage) && connection.world().chance(0.06) {
+        return match connection.world().chance(0.3) {
+            true => ("old snapshot", old_snapshot(connection).await),
+            false => ("vacuum", connection.run("VACUUM document").await),
+        };
+    }
     ("document", transaction(connection, id).await)
+}
+
+/// A snapshot keeps its rows and their values through rounds of garbage collection. Only a fault may end it.
+async fn old_snapshot(connection: &mut Connection) -> SqlResult<()> {
+    let query = format!("SELECT id, hits, edition, {IS_WRONG} FROM document ORDER BY id");
+    connection.run("BEGIN ISOLATION LEVEL REPEATABLE READ").await?;
+    let before = connection.rows(&query).await?;
+    connection.world().sleep(Duration::from_secs(7)).await;
+
+    let after = connection.rows(&query).await;
+    let has_faults = !connection.themes().has(Theme::Faultless);
+    let holds = after.as_ref().map_or(has_faults, |after| *after == before);
+    connection.expect(holds, || format!("a snapshot had {before:?}, and now {after:?}"));
+    after.map(drop)
 }
 
 async fn transaction(connection: &mut Connection, id: u64) -> SqlResult<()> {

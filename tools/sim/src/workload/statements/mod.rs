@@ -86,7 +86,7 @@ impl Workload {
     fn of(clients: &Clients) -> Workload {
         match (clients.cluster.themes().first_of(&Theme::WITH_WORKLOAD), clients.cluster.scenario())
         {
-            (Theme::LargeValues, _) => Workload::Documents,
+            (Theme::LargeValues | Theme::Garbage, _) => Workload::Documents,
             (Theme::ForeignKeys, _) => Workload::Gifts,
             (Theme::CachedTables, _) => Workload::Prices,
             (Theme::Delegation, _) => Workload::Payments,
