@@ -266,6 +266,30 @@ pub enum Bug {
     NewLeaderForgetsGarbage,
     /// A range does not collect what the range that it has absorbed has written.
     MergeForgetsGarbage,
+    /// An update deletes the chunks of a large value that it keeps.
+    KeptChunksRemoved,
+    /// A row with a new key refers to the chunks under its old one.
+    MovedRowSharesChunks,
+    /// A writer does not notice that a locked row has large values.
+    LockedReferencesMissed,
+    /// A writer does not notice that a row which it has inserted has large values.
+    OwnReferencesMissed,
+    /// The large values of a row that has changed before its lock are read at the statement's snapshot.
+    ChunksOnlyAtSnapshot,
+    /// A write does not reach the hot span of its key.
+    HotSpanMissesWrite,
+    /// A hot span serves a snapshot below its newest version.
+    HotSpanTooYoung,
+    /// A scan that has passed newer versions makes a hot span.
+    HotSpanOfOldSnapshot,
+    /// A late version replaces a newer one in a hot span.
+    HotSpanTakesOlderVersion,
+    /// A hot span takes a version below a tombstone that it does not have.
+    HotSpanIgnoresFloor,
+    /// A lock request with a limit goes on after it has locked enough rows.
+    LockLimitIgnored,
+    /// A repeated lock request with a limit leaves the locks of its first copy.
+    RepeatedLimitKeepsLocks,
     /// A leader counts its own copy of an entry before it is synced.
     OwnCopyCountsBeforeSync,
     /// A sync is taken to cover what was written while it ran.

@@ -7,6 +7,7 @@ use crate::view::View;
 use crate::view_scope::ViewScope;
 use base::chunks::{Chunk, has_references, owner_of};
 use base::layout::{CHUNK_INDEX, FIRST_USER_OID, PRIMARY_INDEX, split_key, table_of};
+use base::zoo::Bug;
 use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +36,9 @@ pub struct PreviousRow {
 
 impl LargeValues {
     pub(crate) fn note_write(&mut self, key: &Key) {
-        if let Some((storage, CHUNK_INDEX, _)) = split_key(key) {
+        if let Some((storage, CHUNK_INDEX, _)) = split_key(key)
+            && !Bug::OwnReferencesMissed.is_planted()
+        {
             self.storages.insert(storage);
         }
     }
@@ -44,6 +47,7 @@ impl LargeValues {
         if (has_references(row) || !self.storages.is_empty())
             && let Some((storage @ FIRST_USER_OID.., PRIMARY_INDEX, _)) = split_key(key)
             && (has_references(row) || self.storages.contains(&storage))
+            && !Bug::LockedReferencesMissed.is_planted()
         {
             self.storages.insert(storage);
             self.last_locked = Some(Box::new((key.clone(), observed, row.clone())));
@@ -107,10 +111,13 @@ impl Txn {
                 unless_collected(self.fill_chunks(chunks, &mut found).await)?;
             }
 
-            if found.contains(&None) {
+            if let Some(missing) = found.iter().position(Option::is_none) {
+                if Bug::ChunksOnlyAtSnapshot.is_planted() && !matches!(self.view, View::Open) {
+                    return Err(KvError::missing_chunk(&chunks[missing].key));
+                }
                 let mut latest = ViewScope::latest(&mut *self).await?;
                 latest.fill_chunks(chunks, &mut found).await?;
-                for at in 0..chunks.len() {
+                for at in missing..chunks.len() {
                     if found[at].is_none() {
                         found[at] = Some(latest.superseded_chunk(&chunks[at].key).await?);
                     }

@@ -11,6 +11,7 @@ use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::api::{RangeOp, RangeResponse};
 use base::codec::Since;
+use base::zoo::Bug;
 use base::{BoxFuture, Key, KvError, KvResult, Version};
 
 impl Txn {
@@ -52,7 +53,7 @@ impl Txn {
                 .send(route, SendOptions::new(Some(id), self.lock_wait()), make)
                 .await
             {
-                Ok(sent) if !is_repeated => sent,
+                Ok(sent) if !is_repeated || Bug::RepeatedLimitKeepsLocks.is_planted() => sent,
                 Err(Failed::Error { error: KvError::Cancelled, .. }) => {
                     return Err(KvError::TxnAborted { txn: id });
                 }

@@ -94,12 +94,17 @@ impl HotSpan {
     /// Takes a stored version. `None` if the span has to go.
     fn apply(&mut self, entry: &[u8], stored: &[u8]) -> Option<()> {
         let (key, ts) = split_version_key(entry).ok()?;
-        (ts > self.floor && stored.len() < SPAN_BYTES).then_some(())?;
+        let is_known = ts > self.floor || Bug::HotSpanIgnoresFloor.is_planted();
+        (is_known && stored.len() < SPAN_BYTES).then_some(())?;
         let row = HotRow::new(key, RawVersion::parse(stored).ok()?.value, ts);
         let (size, is_live) = (row.size(), row.is_live);
 
         match self.rows.binary_search_by(|own| own.key().cmp(key)) {
-            Ok(place) if self.rows[place].ts > ts => return Some(()),
+            Ok(place)
+                if self.rows[place].ts > ts && !Bug::HotSpanTakesOlderVersion.is_planted() =>
+            {
+                return Some(());
+            }
             Ok(place) => self.bytes -= std::mem::replace(&mut self.rows[place], row).size(),
             Err(place) => self.rows.insert(place, row),
         }
@@ -158,7 +163,8 @@ pub(crate) enum Lookup {
 pub(crate) fn find(snapshot: &Snapshot, key: &[u8], at: Timestamp) -> Lookup {
     let caches = &snapshot.caches;
     let found = caches.hot_spans.find(caches, Keyspace::Data, key, |_, entry| {
-        Some(match entry.valid_from.is_valid_for(snapshot.begun) && entry.value.since <= at {
+        let is_visible = entry.value.since <= at || Bug::HotSpanTooYoung.is_planted();
+        Some(match entry.valid_from.is_valid_for(snapshot.begun) && is_visible {
             true => Lookup::Found(entry.value.clone(), KeyBuf::from_slice(&entry.end)),
             false => Lookup::TooNew,
         })
@@ -181,7 +187,7 @@ pub(super) fn begin_write(caches: &Caches, state: &mut State, write: Tick, op: B
     let (BatchOp::Put(key, _) | BatchOp::Delete(key)) = op else { return };
     let before = state.hot_spans[0].range_mut::<[u8], _>((Unbounded, Included(key))).next_back();
     let Some((start, entry)) =
-        before.filter(|(_, entry)| key < &entry.end[..] && !Bug::PageOutlivesWrite.is_planted())
+        before.filter(|(_, entry)| key < &entry.end[..] && !Bug::HotSpanMissesWrite.is_planted())
     else {
         return;
     };

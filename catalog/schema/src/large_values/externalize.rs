@@ -8,6 +8,7 @@ use crate::row_encoder::check_size;
 use base::Key;
 use base::chunks::{SUFFIX_BYTES, VALUE_ID_BYTES};
 use base::layout::{FIRST_USER_OID, INDEX_PREFIX_LEN, KEY_BYTES_MAX, VALUE_BYTES_MAX};
+use base::zoo::Bug;
 use bytes::Bytes;
 use types::tuple::{self, RawValue};
 use types::{Datum, SqlError, SqlResult, sqlstate};
@@ -66,8 +67,13 @@ pub fn externalize(
         let address = [owner, &id.to_be_bytes(), &digest].concat();
         debug_assert_eq!(address.len(), owner.len() + VALUE_ID_BYTES);
 
-        if let Some(at) = before.filter(|at| old[*at].address == address) {
-            out.kept.push((id, old.remove(at).encode()));
+        let is_same = |at: &usize| {
+            old[*at].address == address
+                || Bug::MovedRowSharesChunks.is_planted() && *old[*at].digest == digest
+        };
+        if let Some(at) = before.filter(is_same) {
+            let kept = if Bug::KeptChunksRemoved.is_planted() { old[at] } else { old.remove(at) };
+            out.kept.push((id, kept.encode()));
         } else if let Datum::Uuid(_) = value {
             let message = "could not serialize access due to concurrent update";
             return Err(SqlError::new(sqlstate::T_R_SERIALIZATION_FAILURE, message));

@@ -6,6 +6,7 @@ use super::lock;
 use crate::call::Call;
 use base::KvResult;
 use base::api::lock::{LockRequest, LockResponse, LockWait, LockedValue};
+use base::zoo::Bug;
 
 pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockResponse> {
     let (limit, mut rest) = (request.limit.0 as usize, &request.keys[..]);
@@ -19,9 +20,8 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
 
         let place = |key| sorted.partition_point(|own| own < key);
         values.extend(keys.iter().map(|key| response.values[place(key)].clone()));
-        if rest.is_empty()
-            || response.values.iter().any(|own| matches!(own, LockedValue::Held { .. }))
-        {
+        let has_locked = response.values.iter().any(|own| matches!(own, LockedValue::Held { .. }));
+        if rest.is_empty() || has_locked && !Bug::LockLimitIgnored.is_planted() {
             return Ok(LockResponse { values, ..response });
         }
     }

@@ -6,6 +6,7 @@ use crate::counts::Event;
 use crate::dead_spans::behind_row;
 use crate::mvcc::RowSink;
 use crate::{KeyBuf, Keyspace, StorageResult};
+use base::zoo::Bug;
 use base::{StoredRows, Timestamp};
 use std::ops::ControlFlow;
 
@@ -95,7 +96,8 @@ impl Scan {
         let mut recorder = Recorder { sink, copy: fits.then_some(copy) };
         let flow = self.feed_forward(&mut recorder)?;
 
-        if let Some(copy) = recorder.copy.filter(|_| !self.has_passed_newer) {
+        let is_current = !self.has_passed_newer || Bug::HotSpanOfOldSnapshot.is_planted();
+        if let Some(copy) = recorder.copy.filter(|_| is_current) {
             let stop = copy.last_key().filter(|_| flow.is_break()).map(behind_row);
             let end = stop.as_deref().unwrap_or(&self.span.end[..]);
             hot_spans::keep(self.sweep.snapshot(), (&self.span.start, end), self.at, copy);

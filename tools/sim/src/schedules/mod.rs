@@ -10,9 +10,11 @@ mod cron;
 mod delegation;
 mod disks;
 mod garbage;
+mod hot_spans;
 mod index_builds;
 mod joins;
 mod key_checks;
+mod large_values;
 mod leader_draws;
 mod leaders;
 mod leadership;
@@ -29,6 +31,7 @@ mod savepoints;
 mod script;
 mod sequences;
 mod short_writes;
+mod skip_locked;
 mod snapshots;
 mod span_sets;
 mod stalls;
@@ -115,6 +118,11 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         index_builds::orders_for_a_build => None,
         standby::readers_beside_replayed_ddl => Some(Bug::ReplayedDdlMissed),
         standby::promotion_beside_a_paused_step => None,
+        large_values::value_is_kept => Some(Bug::KeptChunksRemoved),
+        large_values::key_is_used_again => Some(Bug::MovedRowSharesChunks),
+        large_values::stored_row_is_deleted => Some(Bug::LockedReferencesMissed),
+        large_values::own_row_is_deleted => Some(Bug::OwnReferencesMissed),
+        large_values::value_changes_before_the_lock => Some(Bug::ChunksOnlyAtSnapshot),
         cron::each_minute_once_through_faults => None,
         cron::run_outlives_its_scheduler => None,
         nodes::panic_in_every_loop => None,
@@ -182,6 +190,11 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         caches::write_into_a_page => Some(Bug::PageOutlivesWrite),
         caches::reader_older_than_a_write => Some(Bug::StaleEntryCached),
         caches::reader_older_than_a_write => Some(Bug::YoungEntryRead),
+        hot_spans::write_after_the_copy => Some(Bug::HotSpanMissesWrite),
+        hot_spans::write_after_the_copy => Some(Bug::HotSpanTooYoung),
+        hot_spans::write_before_the_copy => Some(Bug::HotSpanOfOldSnapshot),
+        hot_spans::versions_out_of_order => Some(Bug::HotSpanTakesOlderVersion),
+        hot_spans::versions_out_of_order => Some(Bug::HotSpanIgnoresFloor),
         caches::local_calls => None,
         tickets::commit_after_the_fence => Some(Bug::FencedTicketCommits),
         tickets::coordinator_dies_while_staging => Some(Bug::ClaimedTicketFenced),
@@ -274,6 +287,8 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         savepoints::locks_go_back_after_a_split_and_a_crash => None,
         savepoints::two_new_leaders_of_meta => Some(Bug::RunningTxnExpires),
         locks::ascending_order_beside_a_spill => Some(Bug::LocksAheadOfIntent),
+        skip_locked::first_free_row => Some(Bug::LockLimitIgnored),
+        skip_locked::retry_finds_another_row => Some(Bug::RepeatedLimitKeepsLocks),
         locks::wait_for_an_unresolved_row => None,
         locks::ascending_order_across_ranges => None,
         locks::delete_of_a_spilled_parent => Some(Bug::OwnIntentIsAnyLock),
