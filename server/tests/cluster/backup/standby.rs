@@ -138,3 +138,53 @@ async fn a_standby_follows_ddl_over_a_pruned_gap_and_hands_back() {
     assert_eq!(dump(&third.url(0)), dump(&second.url(0)));
     succeeds(&["check", "--url", &third.url(0)]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_standby_has_exactly_the_large_values_of_its_rows() {
+    let (first, second) = tokio::join!(Cluster::start(1), Cluster::start(1));
+    let dir = tempfile::tempdir().expect("a folder");
+    let (place, primary, standby) =
+        (url_of(dir.path()), first.client(0).await, second.client(0).await);
+    let backup = ["backup", "create", &place, "--url", &first.url(0)];
+    let compare = async || {
+        let all = "SELECT id, hits, md5(body) FROM t ORDER BY id";
+        assert_eq!(rows(&standby, all).await, rows(&primary, all).await);
+        assert_eq!(value(&standby, "SELECT count(*) FROM sharddb.check('t')").await, "0");
+    };
+    run(&primary, "CREATE TABLE t (id int PRIMARY KEY, hits int, body text)").await;
+    run(
+        &primary,
+        "INSERT INTO t SELECT g, 0, repeat(g::text, 70000 * g) FROM generate_series(1, 8) g",
+    )
+    .await;
+    succeeds(&backup);
+    run(&standby, &format!("SELECT sharddb.follow_backup('{place}')")).await;
+
+    // Values stay, go, move, return under their old keys, and are rewritten.
+    for change in [
+        "UPDATE t SET hits = 1; DELETE FROM t WHERE id = 1; UPDATE t SET id = 9 WHERE id = 8",
+        "INSERT INTO t VALUES (1, 0, repeat('1', 70000)); UPDATE t SET body = '' WHERE id = 2",
+        "ALTER TABLE t ALTER hits TYPE text",
+    ] {
+        run(&primary, change).await;
+        ship(&primary, &standby, &place).await;
+        compare().await;
+    }
+
+    // No layer that the standby gets has the tombstones of these chunks.
+    run(&standby, "SELECT pg_wal_replay_pause()").await;
+    run(&primary, "DELETE FROM t WHERE id = 3; UPDATE t SET body = body || id WHERE id > 5").await;
+    succeeds(&backup);
+    succeeds(&[&backup[..], &["--full"]].concat());
+    succeeds(&["backup", "prune", &place, "--keep-days", "0"]);
+    run(&standby, "SELECT pg_wal_replay_resume()").await;
+    ship(&primary, &standby, &place).await;
+    second.logs(0, "a standby has a gap").await;
+    compare().await;
+
+    promote(&second.url(0), &[]);
+    for client in [&primary, &standby] {
+        run(client, "UPDATE t SET hits = 2; DELETE FROM t WHERE id = 4").await;
+    }
+    compare().await;
+}
