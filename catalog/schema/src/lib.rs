@@ -10,6 +10,8 @@ mod copied;
 mod definitions;
 pub mod descriptor;
 pub mod fence;
+#[cfg(test)]
+mod kept_bytes;
 pub mod large_values;
 pub mod layout;
 pub mod map;

@@ -72,6 +72,13 @@ pub fn get_field<T: Wire>(value: &[u8]) -> Result<T, Malformed> {
     if input.0.is_empty() { Ok(out) } else { Err(Malformed("a field is too long")) }
 }
 
+/// For tests of stored records: a value must have the bytes that releases have written, and be read from them.
+#[track_caller]
+pub fn assert_kept_bytes<T: Wire + PartialEq + std::fmt::Debug>(value: &T, kept: &[u8]) {
+    assert_eq!(value.to_bytes(), kept);
+    assert_eq!(get_field::<T>(kept).as_ref(), Ok(value));
+}
+
 /// The value of a field that was found, or what its absence means.
 pub fn or_absent<T: Wire>(found: Option<T>, name: &'static str) -> Result<T, Malformed> {
     found.or_else(T::absent).ok_or(Malformed(name))

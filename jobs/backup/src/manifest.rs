@@ -151,3 +151,15 @@ impl Archive {
         self.write(LATEST, &layer.name().to_bytes()).await.map(drop)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use catalog::record::assert_kept_bytes;
+
+    #[test]
+    fn kept_bytes_are_read() {
+        let file = DataFile { interval: Some((Timestamp(7), Timestamp(9))), ..DataFile::default() };
+        assert_kept_bytes(&file, &[2, 1, 0, 4, 3, 1, 7, 9, 0]);
+    }
+}

@@ -83,6 +83,11 @@ mod tests {
     }
 
     #[test]
+    fn a_key_has_its_kept_bytes() {
+        assert_eq!(range_key((RangeId(2), 3)), b"R\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0\x03");
+    }
+
+    #[test]
     fn records_of_spans_become_records_of_ranges() {
         let mut state = MetaState::default();
         let mut disk: BTreeMap<Bytes, Bytes> = state.pairs().into_iter().collect();

@@ -252,3 +252,15 @@ impl Progress {
             .await
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use catalog::record::assert_kept_bytes;
+
+    #[test]
+    fn kept_bytes_are_read() {
+        let restore = Restore { callers: vec![10], ..Restore::default() };
+        assert_kept_bytes(&restore, &[1, 1, 0, 5, 2, 1, 10, 0]);
+    }
+}

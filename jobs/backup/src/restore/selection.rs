@@ -392,3 +392,14 @@ pub fn displaced_oids(numbers: &BTreeMap<Oid, Oid>) -> Vec<(Oid, Oid)> {
 fn paired(pairs: &[(Oid, Oid)], old: Oid) -> Option<Oid> {
     pairs.binary_search_by_key(&old, |(old, _)| *old).ok().map(|at| pairs[at].1)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use catalog::record::assert_kept_bytes;
+
+    #[test]
+    fn kept_bytes_are_read() {
+        assert_kept_bytes(&Selection { is_verbatim: true, ..Selection::default() }, &[7, 1, 1, 0]);
+    }
+}

@@ -134,3 +134,28 @@ pub(crate) async fn revert(env: Env, claim: Claim) -> JobResult<()> {
     let changes = control::remove_marker(&mut txn).await?;
     commit_and_publish(&env.catalog, txn, changes).await
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use catalog::record::assert_kept_bytes;
+
+    #[test]
+    fn kept_bytes_are_read() {
+        let mut source = Source { cluster: "c".into(), ..Source::default() };
+        source.location.url = "u".into();
+        assert_kept_bytes(&source, &[1, 5, 1, 2, 1, b'u', 0, 2, 2, 1, b'c', 0]);
+
+        let mut loading = Progress { is_loading: true, ..Progress::default() };
+        loading.base.insert(Layer::default()).upto = Timestamp(7);
+        assert_kept_bytes(&loading, &[1, 5, 1, 1, 1, 7, 0, 2, 1, 1, 0]);
+
+        let promoted = Progress {
+            position: Timestamp(8),
+            highest: 9,
+            is_promoted: true,
+            ..Progress::default()
+        };
+        assert_kept_bytes(&promoted, &[3, 1, 8, 4, 1, 9, 5, 1, 1, 0]);
+    }
+}

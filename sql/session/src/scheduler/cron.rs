@@ -219,3 +219,15 @@ impl Scheduler {
         self.running.extend(runs.into_iter().map(|run| run.start(&self.claim)));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use catalog::record::assert_kept_bytes;
+
+    #[test]
+    fn kept_bytes_are_read() {
+        let cursor = Cursor { job: 4, schedule: "@daily".into(), since: 9, ..Cursor::default() };
+        assert_kept_bytes(&vec![cursor], b"\x01\x01\x01\x08\x02\x07\x06@daily\x03\x01\x12\0");
+    }
+}

@@ -395,6 +395,20 @@ mod tests {
     use super::*;
     use crate::oid;
 
+    #[test]
+    fn a_tree_has_its_kept_bytes() {
+        // In one dimension: parents at -100 and 100, with leaves at 0, and at -10 and 10 from them.
+        let code = |at: i8| {
+            [&1f32.to_le_bytes()[..], &f32::from(at).powi(2).to_le_bytes(), &[at as u8]].concat()
+        };
+        let codes = [-100, 100, 0, -10, 10].map(code).concat();
+        let bytes = [&[0x40, 0, 1, 0, 2, 0, 1, 0, 3][..], &codes].concat();
+
+        let tree = Quantizer::of(&bytes).unwrap().tree.unwrap();
+        let list_of = |at: f32| tree.list_of(&Code::of(&[at]));
+        assert_eq!((tree.lists(), [-80.0, 85.0, 120.0].map(list_of)), (3, [0, 1, 2]));
+    }
+
     /// Entries are stored: a row is removed from its index by making its entry again.
     #[test]
     fn an_entry_has_its_kept_bytes() {

@@ -1,0 +1,55 @@
+//! The stored bytes of fields that no directory in `testdata/directory` has. They never change.
+
+use crate::layout::{CHANGE_COUNT_TABLE, counter_key};
+use crate::record::{assert_kept_bytes, get_field};
+use crate::sampled_keys::SampledKey;
+use crate::wire::Wire;
+use crate::{BoundValue, Column, ColumnStatistics, Index, Table};
+use std::fmt::Debug;
+use types::SqlType;
+
+/// A change adds exactly these bytes to a record: a tag, a length and a value.
+#[track_caller]
+fn assert_field<T: Wire + PartialEq + Debug>(mut record: T, change: fn(&mut T), field: &[u8]) {
+    let before = record.to_bytes();
+    change(&mut record);
+    let after = record.to_bytes();
+
+    let same = before.iter().zip(&after).take_while(|(a, b)| a == b).count();
+    assert_eq!(after, [&before[..same], field, &before[same..]].concat());
+    assert_eq!(get_field(&after), Ok(record));
+}
+
+#[test]
+fn fields_of_columns() {
+    let column = || Column::new(1, 1, "a", SqlType::INT4);
+    assert_field(column(), |own| own.missing_encoded = Some("v".into()), &[19, 3, 1, 1, b'v']);
+    assert_field(column(), |own| own.is_unstored = true, &[50, 1, 1]);
+    assert_field(column(), |own| own.is_retagged = true, &[51, 1, 1]);
+}
+
+#[test]
+fn fields_of_indexes() {
+    assert_field(Index::default(), |own| own.is_ordered_brin = true, &[60, 1, 1]);
+    assert_field(Index::default(), |own| own.has_unicode_trigrams = true, &[90, 1, 1]);
+    assert_field(Index::default(), |own| own.is_marked_invalid = true, &[91, 1, 1]);
+    assert_field(Index::default(), |own| own.is_marked_unready = true, &[92, 1, 1]);
+}
+
+#[test]
+fn fields_of_tables() {
+    assert_field(Table::default(), |own| own.toast_options.push("o".into()), &[90, 3, 1, 1, b'o']);
+    assert_field(BoundValue::default(), |own| own.encoded = Some("v".into()), &[3, 3, 1, 1, b'v']);
+}
+
+#[test]
+fn sampled_search_keys() {
+    let search_keys = vec![SampledKey { key: vec![0, 200], rows: 9, ..SampledKey::default() }];
+    let statistics = ColumnStatistics { search_keys, ..ColumnStatistics::default() };
+    assert_kept_bytes(&statistics, &[7, 11, 1, 1, 4, 2, 0, 200, 1, 2, 1, 9, 0, 0]);
+}
+
+#[test]
+fn keys_of_change_counts() {
+    assert_eq!(counter_key(CHANGE_COUNT_TABLE, 1)[..7], [8, 0, 0, 0, 24, 0, 1]);
+}
