@@ -106,3 +106,10 @@ pub(crate) fn all_pairs(left: LogicalPlan, right: LogicalPlan, lateral: bool) ->
     let (left, right) = (Box::new(left), Box::new(right));
     LogicalPlan::Join { kind: JoinKind::Inner, left, right, on: Expr::bool(true), lateral }
 }
+
+/// Tells a hypothetical-set aggregate how a key is sorted, and as which type.
+pub(crate) fn sort_flags(key: &plan::logical::SortKey, ty: SqlType) -> Expr {
+    let descending = if key.desc { functions::DESCENDING } else { 0 };
+    let nulls_first = if key.nulls_first { functions::NULLS_FIRST } else { 0 };
+    int8(descending | nulls_first | i64::from(ty.oid))
+}

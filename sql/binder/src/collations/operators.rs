@@ -1,7 +1,7 @@
 //! The collations of the columns that operators compute, and the rules by which they sort and group.
 
 use super::{Assigner, Derived, relabel};
-use crate::make::{add_columns, oid_constant};
+use crate::make::{add_columns, oid_constant, sort_flags};
 use functions::Aggregate;
 use plan::expr::{ColId, Expr};
 use plan::logical::{
@@ -9,8 +9,8 @@ use plan::logical::{
     SortKey, WindowCall, WindowFunction,
 };
 use plan::walk::deep;
+use types::SqlResult;
 use types::collation::Rules;
-use types::{SqlError, SqlResult};
 
 impl Assigner<'_, '_> {
     /// Inputs come first: expressions read their columns.
@@ -195,7 +195,30 @@ impl Assigner<'_, '_> {
         Ok(())
     }
 
+    /// Each key of a hypothetical-set aggregate shares a collation with its direct argument alone.
+    fn hypothetical(&mut self, call: &mut AggregateCall) -> SqlResult<Derived> {
+        let (direct, rest) = call.args.split_at_mut(call.order.len());
+        let (values, flags) = rest.split_at_mut(call.order.len());
+        for (at, key) in call.order.iter_mut().enumerate() {
+            let pair = self.all([&mut direct[at], &mut values[at]])?;
+            let derived = self.needed(pair)?;
+            self.expr(&mut key.expr)?;
+            if let Some(rules) = self.order(derived, values[at].ty) {
+                relabel(&mut key.expr, Some(rules));
+                flags[at] = sort_flags(key, rules.sql_type());
+            }
+        }
+        self.all(&mut call.filter)?;
+        Ok(Derived::Nothing)
+    }
+
     fn aggregate(&mut self, call: &mut AggregateCall) -> SqlResult<Derived> {
+        if matches!(call.function.name, "rank" | "dense_rank" | "percent_rank" | "cume_dist")
+            && call.args.len() == 3 * call.order.len()
+        {
+            return self.hypothetical(call);
+        }
+
         let derived = self.all(&mut call.args)?;
         self.all(&mut call.filter)?;
         self.sort_keys(&mut call.order)?;
@@ -205,13 +228,6 @@ impl Assigner<'_, '_> {
 
         let rules: Vec<Option<Rules>> =
             call.args.iter().map(|arg| self.order(derived, arg.ty)).collect();
-        let is_hypothetical =
-            matches!(call.function.name, "rank" | "dense_rank" | "percent_rank" | "cume_dist");
-        if is_hypothetical && rules.iter().any(Option::is_some) {
-            return Err(SqlError::not_supported(
-                "hypothetical-set aggregates are not supported for texts with a locale",
-            ));
-        }
 
         // DISTINCT gives its values in their order.
         if call.distinct

@@ -5,7 +5,7 @@ use super::arguments::Args;
 use super::call::{CallName, call_name, is_aggregate, is_window, no_function, spread_all};
 use crate::Binder;
 use crate::deparse::tree::Form;
-use crate::make::{columns_read, int4, type_oids};
+use crate::make::{columns_read, sort_flags, type_oids};
 use crate::query::Clause;
 use crate::resolve::Choice;
 use crate::scope::Scope;
@@ -467,19 +467,12 @@ impl Binder<'_> {
         for (direct, key) in direct.into_iter().zip(order) {
             // Rows are compared key by key, so both values of a pair need one type.
             let (mut pair, _) = self.unify(vec![key.expr.clone(), direct], "WITHIN GROUP")?;
+            sorting.push(sort_flags(key, pair[0].ty));
             wanted.extend(pair.pop());
             found.extend(pair.pop());
-            sorting.push(sort_flags(key));
         }
         wanted.append(&mut found);
         wanted.append(&mut sorting);
         Ok(wanted)
     }
-}
-
-/// How a key is sorted, as an argument of the aggregate.
-fn sort_flags(key: &SortKey) -> Expr {
-    let descending = if key.desc { functions::DESCENDING } else { 0 };
-    let nulls_first = if key.nulls_first { functions::NULLS_FIRST } else { 0 };
-    int4(descending | nulls_first)
 }

@@ -5,15 +5,15 @@
 //! the group's row, and how it is sorted.
 
 use super::{gathering, start};
-use crate::native::int4_of;
+use crate::native::integer_of;
 use crate::{AggState, Aggregate, EvalContext};
 use std::cmp::Ordering;
 use types::oid::*;
 use types::{Datum, SqlResult, compare};
 
-/// Bits of the third argument.
-pub const DESCENDING: i32 = 1;
-pub const NULLS_FIRST: i32 = 2;
+/// Bits of the third argument. Its lower half is the type as which the values are compared.
+pub const DESCENDING: i64 = 1 << 32;
+pub const NULLS_FIRST: i64 = 2 << 32;
 
 /// What is asked.
 trait Question: Send + Default {
@@ -78,7 +78,7 @@ struct Hypothetical<Q> {
 /// Compares a row of the group with the hypothetical one.
 fn order(row: &[Datum], wanted: &[Datum], sorting: &[Datum]) -> SqlResult<Ordering> {
     for ((row, wanted), sorting) in row.iter().zip(wanted).zip(sorting) {
-        let sorting = int4_of(sorting)?;
+        let sorting = integer_of(sorting)?;
         let is_null = |value: &Datum| matches!(value, Datum::Null);
         let nulls_first = sorting & NULLS_FIRST != 0;
 
@@ -89,8 +89,10 @@ fn order(row: &[Datum], wanted: &[Datum], sorting: &[Datum]) -> SqlResult<Orderi
             (false, true) if !nulls_first => Ordering::Less,
             (true, false) | (false, true) => Ordering::Greater,
             // DESC turns only the values around. NULLs have their own flag.
-            (false, false) if sorting & DESCENDING != 0 => compare::cmp(wanted, row),
-            (false, false) => compare::cmp(row, wanted),
+            (false, false) if sorting & DESCENDING != 0 => {
+                compare::cmp_as(sorting as Oid, wanted, row)
+            }
+            (false, false) => compare::cmp_as(sorting as Oid, row, wanted),
         };
         if order.is_ne() {
             return Ok(order);
@@ -114,9 +116,7 @@ impl<Q: Question> AggState for Hypothetical<Q> {
             Ordering::Less => {
                 self.counts.before += 1;
                 // The rows come sorted, so equal ones follow each other.
-                let is_new = self.last.len() != row.len()
-                    || self.last.iter().zip(row).any(|(a, b)| !compare::eq(a, b));
-                if is_new {
+                if self.last.is_empty() || order(row, &self.last, sorting)?.is_ne() {
                     self.counts.distinct_before += 1;
                     self.last = row.to_vec();
                 }
