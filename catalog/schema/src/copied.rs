@@ -169,7 +169,8 @@ impl CatalogSnapshot {
 fn check_version(table: &Table, active: Version) -> SqlResult<()> {
     let feature = match table {
         _ if active < Version::DDL_WITHOUT_REWRITE
-            && table.stored_columns().any(|own| own.is_unstored || own.is_retagged) =>
+            && (table.has_former_key
+                || table.stored_columns().any(|own| own.is_unstored || own.is_retagged)) =>
         {
             "rows in the form of a later release"
         }

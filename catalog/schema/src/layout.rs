@@ -16,6 +16,7 @@
 
 use crate::buckets::{in_each_bucket, insert_bucket};
 use crate::descriptor::{ColumnId, Index, IndexColumn, Oid, Sequence, Table};
+use crate::former_key::begin_key;
 use crate::row_encoder::{RowEncoder, stored_columns};
 use base::codec::{Direction, KeyReader};
 use base::{Key, Span, layout};
@@ -179,7 +180,12 @@ fn put_values(
     values: &[Datum],
     out: &mut Vec<u8>,
 ) -> SqlResult<()> {
-    for (column, value) in columns.iter().zip(values) {
+    let places = match values.first() {
+        Some(row_id) if table.is_split_key(columns) => begin_key(row_id, columns.len(), out),
+        _ => 0..columns.len(),
+    };
+    let values = &values[places.start..];
+    for (column, value) in columns[places].iter().zip(values) {
         types::key::put(value, key_type(table, column)?, column.direction, out);
     }
     Ok(())
@@ -230,10 +236,15 @@ pub fn counter_id(key: &[u8]) -> Option<(u32, &[u8])> {
 
 pub(crate) fn put_columns(
     table: &Table,
-    columns: &[IndexColumn],
+    mut columns: &[IndexColumn],
     row: &[Datum],
     out: &mut Vec<u8>,
 ) -> SqlResult<()> {
+    if table.is_split_key(columns) {
+        let row_id = &row[position(table, columns[0].column)?];
+        columns = &columns[begin_key(row_id, columns.len(), out)];
+    }
+
     let (start, mut has_sort_keys) = (out.len(), false);
     for column in columns {
         let position = position(table, column.column)?;

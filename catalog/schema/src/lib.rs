@@ -10,6 +10,7 @@ mod copied;
 mod definitions;
 pub mod descriptor;
 pub mod fence;
+pub mod former_key;
 #[cfg(test)]
 mod kept_bytes;
 pub mod large_values;

@@ -34,6 +34,22 @@ fn row_key(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     Ok(Datum::Bytea(key.into()))
 }
 
+/// The same by the storage id and the row id, in a table with a former key.
+static ROW_ID_KEY: Function = Function {
+    volatility: Volatility::Stable,
+    ..Function::new("row_id_key", &[oid::OID, oid::INT8], oid::BYTEA, row_id_key)
+};
+
+fn row_id_key(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
+    let [Datum::Oid(storage), row_id] = args else {
+        return Err(SqlError::internal("a row's key has other arguments"));
+    };
+    let mut key = index_prefix(*storage, PRIMARY_INDEX);
+    schema::former_key::begin_key(row_id, 1, &mut key);
+    types::key::put(row_id, SqlType::INT8, Direction::Asc, &mut key);
+    Ok(Datum::Bytea(key.into()))
+}
+
 /// A row that a write gives to RETURNING.
 pub(crate) struct WrittenRow<'a> {
     table: &'a Table,
@@ -99,6 +115,13 @@ impl<'a> WrittenRow<'a> {
                 descends,
             ]);
         }
-        Some(function_call(&ROW_KEY, args, SqlType::BYTEA))
+        if !holder.has_former_key {
+            return Some(function_call(&ROW_KEY, args, SqlType::BYTEA));
+        }
+
+        let row_id = args.drain(2..5).next()?;
+        let by_id = function_call(&ROW_ID_KEY, vec![args[0].clone(), row_id], SqlType::BYTEA);
+        let keys = vec![by_id, function_call(&ROW_KEY, args, SqlType::BYTEA)];
+        Some(Expr::new(ExprKind::Coalesce(keys), SqlType::BYTEA))
     }
 }

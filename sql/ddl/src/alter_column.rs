@@ -399,10 +399,12 @@ impl Ddl<'_> {
 
         // Without its primary key the table gets a row id in every row.
         if before.is_key_column(id) {
-            table.add_row_id();
+            if !table.has_former_key {
+                table.add_row_id();
+            }
             self.move_storage(&mut table).await?;
             let new = self.replace_table(&before, table).await?;
-            self.rewrite(&before, &new, &mut FreshRowIds).await?;
+            self.rewrite(&before, &new, &mut FreshRowIds(new.columns.len())).await?;
         } else {
             indexes.iter().for_each(|index| self.abandon(&before, Some(*index)));
             self.replace_table(&before, table).await?;
@@ -449,12 +451,12 @@ pub(super) fn is_about(table: &Table, index: &Index, column: ColumnId) -> bool {
         || index.columns.iter().any(|key| is_computed_from(table, key.column, column))
 }
 
-/// Makes room for the row id of a table that has lost its primary key.
-pub(super) struct FreshRowIds;
+/// Makes room for the row id of a table that has lost its primary key, and now has so many columns.
+pub(super) struct FreshRowIds(pub(super) usize);
 
 impl RowChange for FreshRowIds {
     fn change<'a>(&'a mut self, mut row: Vec<Datum>, _: &'a mut dyn TxnOwner) -> Changed<'a> {
-        row.push(Datum::Null);
+        row.resize(self.0, Datum::Null);
         changed(Ok(row))
     }
 }

@@ -1,11 +1,12 @@
 //! DROP: objects and what depends on them.
 
+use super::alter_column::FreshRowIds;
 use super::messages::{not_of_kind, system_catalog, with_article};
 use super::related::owned_sequences;
 use super::schema::check_schema_exists;
 use super::{Ddl, is_missing};
 use base::layout::PRIMARY_INDEX;
-use catalog::{ColumnId, Oid, Relation, TableKind};
+use catalog::{ColumnId, Oid, Relation, Table, TableKind};
 use grammar::ast::{DropObjects, ObjectName, ObjectType};
 use sql::common::names::{parts, simple};
 use sql::depend::{Address, RELATION};
@@ -125,7 +126,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// Drops an index that nothing else needs; the primary key takes the rows to new storage.
+    /// Drops an index that nothing else needs.
     pub(super) async fn remove_index(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
         // Sessions that still know the index would go on to write entries, which would stay behind.
         self.fence(table).await?;
@@ -146,13 +147,29 @@ impl Ddl<'_> {
             return self.follow(old, &[]).await;
         }
 
-        // The key stays what it is; only its declaration goes. Uniqueness is enforced no more, so
-        // the rows need a key that cannot clash.
-        new.add_row_id();
-        self.move_storage(&mut new).await?;
-        let new = self.replace_table(&old, new).await?;
-        self.rewrite(&old, &new, &mut super::alter_column::FreshRowIds).await?;
+        // Uniqueness is enforced no more, so new rows need a key that cannot clash.
+        if self.can_retire_key(&old) {
+            new.retire_key();
+            self.replace_table(&old, new).await?;
+        } else {
+            new.add_row_id();
+            self.move_storage(&mut new).await?;
+            let new = self.replace_table(&old, new).await?;
+            self.rewrite(&old, &new, &mut FreshRowIds(new.columns.len())).await?;
+        }
         self.follow(old, &[]).await
+    }
+
+    /// False if the encoding of the rows' keys needs their index, or may change with a type.
+    fn can_retire_key(&self, table: &Table) -> bool {
+        let may_change =
+            |ty: Oid| types::is_row_type(ty) || types::oid::is_citext(types::code_of(ty));
+        let mut columns = table.key.iter().filter_map(|key| table.column(key.column));
+        self.shared.engine.client().active_version() >= base::Version::DDL_WITHOUT_REWRITE
+            && table.has_rows()
+            && table.buckets(PRIMARY_INDEX) == 0
+            && table.key.iter().all(|key| key.is_current())
+            && !columns.any(|column| types::has_part(column.ty.oid, &may_change))
     }
 }
 

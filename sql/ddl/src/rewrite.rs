@@ -76,6 +76,7 @@ impl Ddl<'_> {
     pub(super) async fn move_storage(&mut self, table: &mut Table) -> SqlResult<()> {
         self.abandon(table, None);
         table.columns.iter_mut().for_each(|column| column.is_retagged = false);
+        table.forget_former_key();
         table.storage_id = self.new_oid().await?;
         self.note_storage(table.storage_id);
         Ok(())

@@ -60,7 +60,8 @@ impl Ddl<'_> {
         match found.max(between(column.ty, to)) {
             Conversion::Retagged if !may_retag => Conversion::Rewritten,
             Conversion::Relabelled
-                if !indexes_with_other_entries(table, column, new.ty).is_empty() =>
+                if table.has_former_key && table.is_key_column(column.id)
+                    || !indexes_with_other_entries(table, column, new.ty).is_empty() =>
             {
                 Conversion::Rewritten
             }

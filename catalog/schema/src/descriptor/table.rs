@@ -32,6 +32,9 @@ pub struct Table {
     /// Columns that make up the key of a row, in key order: the primary key's, or the hidden row
     /// id alone.
     pub key: Vec<IndexColumn>,
+    /// The columns of a [dropped primary key](crate::former_key) follow the row id there. Since
+    /// [`base::Version::DDL_WITHOUT_REWRITE`].
+    pub has_former_key: bool,
     /// The primary key (if declared) and the secondary indexes.
     pub indexes: Vec<Index>,
     pub checks: Vec<Check>,
@@ -118,6 +121,7 @@ record!(Table {
     81: trigger_comments,
     82: truncations,
     90: toast_options,
+    50: has_former_key,
 });
 
 impl Object for Table {

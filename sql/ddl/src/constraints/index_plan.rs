@@ -71,6 +71,7 @@ impl Ddl<'_> {
         let constraint_oid = self.new_oid().await?;
 
         // A table without a primary key is stored by a hidden row number, which the key replaces.
+        table.forget_former_key();
         if let Some(position) = table.row_id().and_then(|hidden| table.position(hidden.id)) {
             table.columns[position].is_dropped = true;
         }

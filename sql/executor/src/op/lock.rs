@@ -199,7 +199,7 @@ async fn follow(
 ) -> ExecResult<()> {
     for (at, LockTarget { lock, .. }) in targets.iter().enumerate() {
         let may_move = recheck.tables.iter().any(|own| {
-            own.target == at && (own.table.is_partition() || own.table.row_id().is_none())
+            own.target == at && (own.table.is_partition() || own.table.has_updatable_key())
         });
         if !may_move || lock.wait == LockWait::Skip {
             continue;

@@ -5,6 +5,7 @@ use super::foreign::{self, ExclusionCheck};
 use super::inserter::Inserter;
 use super::row::{
     belongs, check_policies, check_shown, complete, is_member, know_entries, know_replaced,
+    leave_former_key,
 };
 use super::stored_row::with_values;
 use super::triggers::{self, TriggerOp, TriggerRow};
@@ -525,6 +526,7 @@ impl Arbitration<'_> {
             let table = &self.plan.target.table;
             return Err(Box::pin(with_values(error, table, previous.as_ref(), cx)).await?);
         }
+        leave_former_key(&self.plan.target.table, &old, &mut new, cx).await?;
         know_replaced(self.plan.target, &old, &new, cx).await?;
         let env = cx.state.env();
         changes.update(self.plan.target, (row_key.clone(), previous.as_ref()), &old, &new, &env)?;

@@ -6,7 +6,8 @@ use crate::state::Cx;
 use plan::eval::{self, Env, eval_condition, eval_row};
 use plan::logical::PolicyCheck;
 use plan::physical::WriteTarget;
-use schema::descriptor::Index;
+use schema::descriptor::{Index, Table};
+use schema::layout::is_stored_alike;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// Computes generated columns and checks everything that depends on the row alone. Its expressions may call
@@ -20,7 +21,26 @@ pub(super) async fn complete(
     check_shown(target, row, cx).await
 }
 
-/// The same for a row that another one may be in the way of. Views ask only about rows that are written.
+/// Gives a row an id if an update takes it away from its [former key](schema::former_key), where another row may be.
+pub(super) async fn leave_former_key(
+    table: &Table,
+    old: &[Datum],
+    new: &mut [Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    if !table.has_former_key {
+        return Ok(());
+    }
+    let position = |at: usize| table.position(table.key[at].column);
+    let is_moved =
+        (1..table.key.len()).filter_map(position).any(|at| !is_stored_alike(&old[at], &new[at]));
+    if let Some(at) = position(0).filter(|at| is_moved && matches!(new[*at], Datum::Null)) {
+        new[at] = Datum::Int8(cx.state.host.row_ids(table, 1).await?);
+    }
+    Ok(())
+}
+
+/// [`complete`] for a row that another one may be in the way of. Views ask only about rows that are written.
 pub(super) async fn complete_proposed(
     target: &WriteTarget,
     row: &mut [Datum],

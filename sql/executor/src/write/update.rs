@@ -3,7 +3,10 @@
 use super::changes::Changes;
 use super::inherited_write::tell;
 use super::returning::ReturningRows;
-use super::row::{check_policies, check_routed, complete, is_member, know_entries, know_replaced};
+use super::row::{
+    check_policies, check_routed, complete, is_member, know_entries, know_replaced,
+    leave_former_key,
+};
 use super::stored_row::{FoundRow, with_values};
 use super::target_rows::{Locks, TargetRows};
 use super::triggers::{self, TriggerOp, TriggerRow};
@@ -309,6 +312,7 @@ impl Work<'_> {
         let target = &self.plan.target;
         let Buffers { found, old, new, changes, returned } = &mut *self.buffers;
         complete(target, new, cx).await?;
+        leave_former_key(&target.table, old, new, cx).await?;
         know_replaced(target, old, new, cx).await?;
 
         // The triggers of a view have done the work already.

@@ -27,6 +27,7 @@ pub(crate) fn is_superseded(table: &Table) -> bool {
 /// True if all that a plan can read of a table is complete under another descriptor of it.
 pub fn has_storage_of(other: &Table, planned: &Table) -> bool {
     other.storage_id == planned.storage_id
+        && (planned.has_former_key || !other.has_former_key)
         && !planned.indexes.iter().any(|index| is_missing_in(other, index))
 }
 

@@ -140,6 +140,7 @@ fn key_text(table: &Table, key: &Key, with_values: bool) -> Option<String> {
 
     let (bucket, rest) = layout::split_bucket(rest);
     shown.extend(bucket.map(|bucket| format!("/#{bucket}")));
+    let (columns, rest) = table.encoded_columns(columns, rest);
     let mut reader = base::codec::KeyReader::new(rest);
     let settings = types::Settings::default();
     for column in columns {

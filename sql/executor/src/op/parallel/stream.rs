@@ -120,7 +120,7 @@ fn index_columns(scan: &Scan) -> Vec<LeadingColumn> {
     let table = &scan.table;
     let columns = match table.index(scan.index) {
         _ if table.buckets(scan.index) > 0 => &[][..],
-        _ if scan.index == PRIMARY_INDEX => &table.key[..],
+        _ if scan.index == PRIMARY_INDEX && !table.has_former_key => &table.key[..],
         index => index.map_or(&[][..], |index| &index.columns[..]),
     };
     let columns = columns.iter().map_while(|key| leading_column(key, table.column(key.column)?.ty));

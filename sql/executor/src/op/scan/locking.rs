@@ -290,7 +290,7 @@ impl ScanOp {
 /// Whether a row may still be wanted after it has left its key. SKIP LOCKED leaves it out: its mover had locked it.
 fn follows_rows(scan: &Scan, lock: RowLock) -> bool {
     let is_by_key = scan.index == PRIMARY_INDEX && scan.keys.is_point();
-    let may_move = scan.table.is_partition() || (scan.table.row_id().is_none() && !is_by_key);
+    let may_move = scan.table.is_partition() || (scan.table.has_updatable_key() && !is_by_key);
     may_move && lock.wait != LockWait::Skip && !Bug::MovedRowSkipped.is_planted()
 }
 

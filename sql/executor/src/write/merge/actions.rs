@@ -7,6 +7,7 @@ use crate::state::Cx;
 use crate::write::changes::Changes;
 use crate::write::row::{
     check_policies_of, check_routed, complete, is_member, know_entries, know_replaced,
+    leave_former_key,
 };
 use crate::write::row_writer::IDS_MAX;
 use crate::write::stored_row::with_values;
@@ -377,6 +378,8 @@ impl<'p> MergeWriter<'p> {
             return Box::pin(self.insert(named, &plan.policies.changed, cx)).await;
         }
 
+        // RETURNING needs the id before the row is complete, and a generated key column changes only then.
+        leave_former_key(&target.table, old, &mut new, cx).await?;
         let written = match self.complete(&plan.policies.changed, at, &mut new, cx).await {
             Ok(written) => written,
             Err(error) => {
@@ -386,6 +389,7 @@ impl<'p> MergeWriter<'p> {
         };
         if self.is_stored {
             self.check_untouched(&row.key, TriggerOp::UPDATE, cx).await?;
+            leave_former_key(&target.table, old, &mut new, cx).await?;
             know_replaced(target, old, &new, cx).await?;
             let changes = &mut self.tables[at].changes;
             changes.update(

@@ -50,8 +50,10 @@ impl Comparison<'_> {
     /// Names a row that may not exist.
     fn row_text(&self, key: &Key) -> String {
         let table = self.table;
-        let columns = table.key.iter().filter_map(|part| table.column(part.column));
-        match split_key(key).and_then(|(_, _, encoded)| read_key(table, &table.key, encoded).ok()) {
+        let (parts, encoded) =
+            table.encoded_columns(&table.key, split_key(key).map_or(&[], |own| own.2));
+        let columns = parts.iter().filter_map(|part| table.column(part.column));
+        match read_key(table, parts, encoded).ok() {
             Some(values) => format!("row {}", key_text(columns.zip(&values))),
             None => format!("key {key}"),
         }
