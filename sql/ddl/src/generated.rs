@@ -174,7 +174,7 @@ impl Ddl<'_> {
 }
 
 /// Each step sees what those before it have computed.
-struct Regeneration(Vec<ComputeColumn>);
+pub(super) struct Regeneration(pub(super) Vec<ComputeColumn>);
 
 impl RowChange for Regeneration {
     fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a> {

@@ -38,6 +38,8 @@ impl Ddl<'_> {
         self.note_needs(&mut descriptor);
         if let Descriptor::Table(table) = &descriptor {
             self.note_storage(table.storage_id);
+        } else {
+            self.before_redefinition(None, &descriptor).await?;
         }
         let made_type = match &descriptor {
             Descriptor::Type(ty) => Some((self.view().catalog.definition(ty), ty.clone())),
@@ -83,6 +85,9 @@ impl Ddl<'_> {
         old: &Descriptor,
         mut new: Descriptor,
     ) -> SqlResult<Descriptor> {
+        if !matches!(new, Descriptor::Table(_)) {
+            self.before_redefinition(Some(old), &new).await?;
+        }
         self.number_parts(&mut new).await?;
         self.note_needs(&mut new);
         let replaced = store::replace(&mut self.tx.txn, &mut self.tx.changes, old, new).await;

@@ -332,7 +332,7 @@ impl Ddl<'_> {
             Step::Remove(index) => (index, None),
         };
 
-        self.mark_unstored(&old, &mut new);
+        self.mark_unstored(&old, &mut new).await?;
         let at = new.indexes.iter().position(|known| known.oid == index);
         let at = at.ok_or_else(catalog_changed)?;
         if state.is_none_or(|state| state == IndexState::Failed) {

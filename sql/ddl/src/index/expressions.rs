@@ -3,6 +3,7 @@
 //! **A new index never takes over a stale value.** It shares a column only if the expression still gives what each row
 //! has there: a function or a dictionary may have changed.
 
+use super::redefinition::definitions_of;
 use crate::Ddl;
 use crate::rewrite::CHUNK_BYTES;
 use base::Version;
@@ -25,7 +26,15 @@ impl Ddl<'_> {
             else {
                 continue;
             };
-            key.column = match self.shared_column(table, &column, predicate).await? {
+
+            // An exclusion constraint cannot call user-defined functions for the rows that it meets.
+            let shared = match index.exclusion.is_empty()
+                || definitions_of(&self.view.catalog, &column).is_empty()
+            {
+                true => self.shared_column(table, &column, predicate).await?,
+                false => None,
+            };
+            key.column = match shared {
                 Some(shared) => shared,
                 None => own_column(table, column, predicate.is_some()),
             };

@@ -3,10 +3,12 @@
 mod backfill;
 mod concurrent;
 mod expressions;
+mod function_purity;
 pub(crate) mod job;
 pub(crate) mod job_worker;
 pub(crate) mod parallel;
 mod rebuild;
+mod redefinition;
 mod unstored;
 mod vectors;
 
@@ -304,7 +306,7 @@ impl Ddl<'_> {
         old: &Arc<Table>,
         mut table: Table,
     ) -> SqlResult<()> {
-        if self.mark_unstored(old, &mut table) {
+        if self.mark_unstored(old, &mut table).await? {
             return Box::pin(self.build_on_unstored(old, table)).await;
         }
         expressions::share_new_columns(old, &mut table);

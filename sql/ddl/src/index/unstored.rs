@@ -2,24 +2,48 @@
 //!
 //! A writer finds a row's old entries by computing the expression again. So **nothing but the row may decide its value.**
 
+use super::function_purity::{Body, is_plain, is_printer, is_text_search};
+use super::redefinition::definitions_of;
 use crate::Ddl;
 use base::{BoxFuture, Version};
-use catalog::{Column, DependencyKind, Oid, Table};
+use catalog::{Column, Oid, Table, TableKind};
 use functions::Volatility;
 use grammar::ast::CreateIndex;
-use plan::expr::{Expr, ExprKind};
+use plan::expr::{Callee, Expr, ExprKind};
 use plan::simplify::is_stable_cast;
+use sql::resolve::stored::columns_in;
+use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{SqlResult, SqlType, oid};
+use types::{Datum, SqlResult, oid};
 
 impl Ddl<'_> {
     /// Decides about the hidden columns that a table has got since `old`. True if rows need none of them.
-    pub(super) fn mark_unstored(&mut self, old: &Table, table: &mut Table) -> bool {
+    pub(super) async fn mark_unstored(
+        &mut self,
+        old: &Table,
+        table: &mut Table,
+    ) -> SqlResult<bool> {
+        let is_excluded = |own: &Column| {
+            table.indexes.iter().any(|index| index.is_exclusion() && index.has_column(own.id))
+        };
+        let excluded: Vec<_> = table
+            .computed_columns()
+            .filter(|own| is_excluded(own))
+            .map(|own| own.generated.clone())
+            .collect();
+
         let added = &mut table.columns[old.columns.len()..];
         for column in added.iter_mut() {
-            column.is_unstored = self.is_reproducible(old, column);
+            // Who changes a definition has to find this index. One that changes during the wait may name others.
+            let locked = definitions_of(&self.view().catalog, column);
+            for oid in &locked {
+                self.lock(*oid).await?;
+            }
+            column.is_unstored = locked == definitions_of(&self.view().catalog, column)
+                && (locked.is_empty() || !excluded.contains(&column.generated))
+                && self.is_reproducible(old, column);
         }
-        added.iter().all(|column| column.is_unstored)
+        Ok(added.iter().all(|column| column.is_unstored))
     }
 
     /// True if a new index will leave the rows alone. Errors are left to the build.
@@ -67,38 +91,76 @@ impl Ddl<'_> {
             return false;
         }
 
-        // A user's function can be replaced, also one that is inlined.
-        let named = grammar::References::of(text);
-        let is_of_extension = |oid: &Oid| {
-            let mut needs =
-                view.catalog.object(*oid).into_iter().flat_map(|own| &own.header().dependencies);
-            needs.any(|needed| needed.kind == DependencyKind::Extension)
+        // Another session could not rewrite a temporary table.
+        let definitions = definitions_of(&view.catalog, column);
+        if table.kind == TableKind::Temporary && !definitions.is_empty() {
+            return false;
+        }
+        let functions = definitions.iter().filter_map(|oid| view.catalog.function(*oid));
+        let bodies = functions.map(|own| {
+            Body::new(&view.catalog, self.shared.database, own).filter(Body::is_self_contained)
+        });
+        let (Some(bodies), Ok(planned)) =
+            (bodies.collect::<Option<Vec<_>>>(), view.stored_expression(table, text))
+        else {
+            return false;
         };
-        let mut read = table.visible_columns().filter(|own| named.columns.contains(&own.attnum));
 
-        named.functions.iter().chain(&named.operators).all(is_of_extension)
-            && !read.any(|own| own.is_virtual)
-            && view
-                .stored_expression(table, text)
-                .is_ok_and(|planned| planned.expr().is_none_or(|expr| !expr.any(&needs_storing)))
+        // A whole row has more columns than the text names, and gains others.
+        let (named, mut read) = (columns_in(text, table), Vec::new());
+        planned.pushable(&mut read);
+        let rules = Rules {
+            has_pure_calls: !bodies.is_empty() && bodies.iter().all(Body::is_pure),
+            definitions,
+        };
+        read.iter().all(|(id, ..)| named.contains(id))
+            && column.ty.oid != table.row_type
+            && planned.expr().is_none_or(|expr| !expr.any(&|part| rules.needs_storing(part)))
     }
 }
 
-fn needs_storing(expr: &Expr) -> bool {
-    // A composite type can gain fields. Searches recheck each row, and to parse its document again would be slow.
-    if types::has_part(expr.ty.oid, &types::is_row_type) || expr.ty.oid == oid::TSVECTOR {
-        return true;
+/// What the nodes of one expression are judged by.
+struct Rules {
+    /// The functions that are not inlined can be trusted.
+    has_pure_calls: bool,
+    /// The objects that cannot change unnoticed.
+    definitions: BTreeSet<Oid>,
+}
+
+impl Rules {
+    fn needs_storing(&self, expr: &Expr) -> bool {
+        // A composite type can gain fields. That changes no other field, and keys of the type are made anew then.
+        let is_composite = |own: &Expr| types::has_part(own.ty.oid, &types::is_row_type);
+        let mut takes_composite = false;
+        expr.children(&mut |child| takes_composite |= is_composite(child));
+
+        match &expr.kind {
+            ExprKind::Field(..) | ExprKind::Subscript(..) | ExprKind::Row(..) => false,
+            _ if takes_composite => true,
+            ExprKind::Awaited { args, .. } => {
+                !self.has_pure_calls || args.iter().any(|arg| !is_plain(arg.ty.oid))
+            }
+            ExprKind::Call(callee, args) => {
+                callee.volatility() != Volatility::Immutable && !self.is_fixed_call(callee, args)
+            }
+            ExprKind::Cast { arg, .. } => {
+                let (from, to) = (types::plain_type(arg.ty), expr.ty);
+                let is_fixed = is_plain(from.oid) && (is_plain(to.oid) || to.oid == oid::BYTEA);
+                from.oid != to.oid && !is_fixed && !is_stable_cast(from, to)
+            }
+            _ => false,
+        }
     }
 
-    let as_text =
-        |ty: SqlType| if oid::is_citext(types::code_of(ty.oid)) { SqlType::TEXT } else { ty };
-    match &expr.kind {
-        ExprKind::Awaited { .. } => true,
-        ExprKind::Call(callee, _) => callee.volatility() != Volatility::Immutable,
-        ExprKind::Cast { arg, .. } => {
-            let (from, to) = (as_text(types::plain_type(arg.ty)), as_text(expr.ty));
-            from.oid != to.oid && !is_stable_cast(from, to)
+    /// True for a stable function that is immutable with these arguments.
+    fn is_fixed_call(&self, callee: &Callee, args: &[Expr]) -> bool {
+        match (callee, args.first().and_then(Expr::as_const)) {
+            (Callee::Function(function), Some(Datum::Oid(configuration)))
+                if is_text_search(function.name) =>
+            {
+                *configuration <= types::BUILT_IN_MAX || self.definitions.contains(configuration)
+            }
+            _ => is_printer(callee.name()) && args.iter().all(|arg| is_plain(arg.ty.oid)),
         }
-        _ => false,
     }
 }

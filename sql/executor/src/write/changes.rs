@@ -629,7 +629,7 @@ pub(crate) fn changes_key(table: &Table, old: &[Datum], new: &[Datum]) -> bool {
 }
 
 /// True for a value that was not assigned to, as far as that is seen at once.
-fn is_untouched(old: &Datum, new: &Datum) -> bool {
+pub(super) fn is_untouched(old: &Datum, new: &Datum) -> bool {
     match (old, new) {
         (Datum::Null, Datum::Null) => true,
         (Datum::Bool(a), Datum::Bool(b)) => a == b,

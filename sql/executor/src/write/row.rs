@@ -57,14 +57,16 @@ pub(super) async fn complete_proposed(
     .await
 }
 
-/// Conditions of partial indexes may call functions of users, too. What finds the entries of a row does not wait, so
+/// Expressions and conditions of indexes may call functions of users, too. What finds the entries of a row does not wait, so
 /// the answers are asked for before.
 pub(super) async fn know_entries(
     target: &WriteTarget,
     row: &[Datum],
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
-    if target.predicates.is_empty() || cx.state.plan.awaited.is_empty() {
+    if cx.state.plan.awaited.is_empty()
+        || target.predicates.is_empty() && super::unstored::columns(target).next().is_none()
+    {
         return Ok(());
     }
     cx.evaluate(|env| predicates(target, &super::unstored::filled(target, row, env)?, env)).await

@@ -1,5 +1,6 @@
 //! Computes the indexed expressions that stored rows lack, so that their entries are found.
 
+use super::changes::is_untouched;
 use super::fragment::is_transient;
 use crate::errors::ExecResult;
 use crate::state::Cx;
@@ -35,7 +36,7 @@ pub(super) fn filled<'r>(
     Ok(out)
 }
 
-/// The same in place. The predicate of a partial index may call a user-defined function.
+/// The same in place. An expression may call a user-defined function.
 pub(super) async fn fill(
     target: &WriteTarget,
     row: &mut Vec<Datum>,
@@ -45,4 +46,14 @@ pub(super) async fn fill(
         *row = Box::pin(cx.evaluate(|env| filled(target, row, env).map(Cow::into_owned))).await?;
     }
     Ok(())
+}
+
+/// Spares an old row the expressions that read the same values in its complete successor.
+pub(super) fn copy_unchanged(target: &WriteTarget, old: &mut [Datum], new: &[Datum]) {
+    for (at, expr) in columns(target) {
+        if !expr.any(&|own| own.as_slot().is_some_and(|slot| !is_untouched(&old[slot], &new[slot])))
+        {
+            old[*at] = new[*at].clone();
+        }
+    }
 }

@@ -231,7 +231,6 @@ impl Work<'_> {
         old.extend(
             plan.old.iter().map(|slot| slot.map_or(Datum::Null, |slot| found[slot].clone())),
         );
-        super::unstored::fill(&plan.target, old, cx).await?;
         new.clone_from(old);
         cx.evaluate(|env| {
             for (position, expr) in &plan.assignments {
@@ -313,6 +312,8 @@ impl Work<'_> {
         let Buffers { found, old, new, changes, returned } = &mut *self.buffers;
         complete(target, new, cx).await?;
         leave_former_key(&target.table, old, new, cx).await?;
+        super::unstored::copy_unchanged(target, old, new);
+        super::unstored::fill(target, old, cx).await?;
         know_replaced(target, old, new, cx).await?;
 
         // The triggers of a view have done the work already.

@@ -6,7 +6,7 @@ use super::keys::Conditions;
 use super::restrictions::by_tid_range;
 use super::search::SearchConditions;
 use super::skip_scan::scan_paths;
-use super::unstored::UnstoredColumns;
+use super::unstored::{UnstoredColumns, prefer_text_search, text_search};
 use super::{NeededColumns, PhysicalPlanner, bitmap, place, search, with_read};
 use crate::optimize::{may_go_first, selectivity, table_rows, whole_rows};
 use base::layout::PRIMARY_INDEX;
@@ -33,7 +33,8 @@ pub(super) fn best_access(
 ) -> (AccessPath, Option<SearchConditions>) {
     let access = cheapest(get, scan_paths(get, parts, read));
     let search = search::find(get, parts, &get.own_columns(), &access);
-    let best = match search.or_else(|| bitmap::find(get, parts, &access)) {
+    let search = search.or_else(|| bitmap::find(get, parts, &access));
+    let best = match search.or_else(|| text_search(get, parts).filter(|_| access.is_whole)) {
         None => (access, None),
         search => (AccessPath::whole_table(get), search),
     };
@@ -76,7 +77,8 @@ impl PhysicalPlanner<'_> {
             note_scan(&get);
         }
 
-        let search = search.map(|found| self.index_search(&get, &parts, found)).transpose()?;
+        let mut search = search.map(|found| self.index_search(&get, &parts, found)).transpose()?;
+        search.iter_mut().for_each(|search| prefer_text_search(&get, search));
         let partition = self.partition_tests(&get, &parts)?;
         let facts = Conditions::new(&get, &parts).facts();
         let unstored = UnstoredColumns::of(&get, access.index, access.covering);

@@ -1,13 +1,17 @@
 //! Hidden columns that only index entries hold. A scan of rows finds NULL there, so their expressions take their place again.
 
+use super::search::{SearchConditions, candidate};
 use super::{NeededColumns, PhysicalPlanner, with_read};
 use base::layout::PRIMARY_INDEX;
 use plan::expr::parts::replace;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::Get;
-use plan::physical::{Op, PhysicalPlan, Scan};
+use plan::physical::{IndexSearch, Op, PhysicalPlan, Scan};
 use schema::Table;
-use types::SqlResult;
+use types::{SqlResult, oid};
+
+/// The keys that a text search may hold in memory, however large a share of the table they are.
+const TEXT_SEARCH_ROWS: usize = 1_000_000;
 
 /// The unstored columns of a table, with their expressions over its stored ones.
 #[derive(Default)]
@@ -106,4 +110,25 @@ pub(super) fn emits_placeholders(scan: &Scan) -> bool {
 pub(super) fn stored_of<'a>(table: &'a Table, old: &'a [ColId]) -> impl Iterator<Item = ColId> {
     let is_stored = |at: usize| table.columns.get(at).is_none_or(|own| !own.is_unstored);
     (0..old.len()).filter(move |at| is_stored(*at)).map(|at| old[at])
+}
+
+/// True if a scan of rows has to parse their documents for a condition.
+fn parses_documents(get: &Get, part: &Expr) -> bool {
+    let is_unstored = |id| get.table_column(id).is_some_and(|own| own.is_unstored);
+    part.any(&|own| own.ty.oid == oid::TSVECTOR && own.as_column().is_some_and(is_unstored))
+}
+
+/// A search for such conditions, which beats a scan even for common words.
+pub(super) fn text_search(get: &Get, parts: &[Expr]) -> Option<SearchConditions> {
+    if get.computed.is_empty() || !parts.iter().any(|part| parses_documents(get, part)) {
+        return None;
+    }
+    Some(candidate(get, parts, &get.own_columns())?.0)
+}
+
+/// Keeps it from giving way to a scan when it runs.
+pub(super) fn prefer_text_search(get: &Get, search: &mut IndexSearch) {
+    if search.condition.iter().any(|part| parses_documents(get, part)) {
+        search.rows_max = search.rows_max.map(|rows| rows.max(TEXT_SEARCH_ROWS));
+    }
 }

@@ -201,7 +201,10 @@ impl ScanOp {
         }
 
         if let Some(filter) = &scan.filter {
-            batch = cx.filtered(filter, batch).await?;
+            batch = match self.is_matched {
+                true => Box::pin(super::text_match::filter_rest(filter, batch, cx)).await?,
+                false => cx.filtered(filter, batch).await?,
+            };
         }
         self.finish(scan, batch, true, cx).await
     }
@@ -218,7 +221,10 @@ impl ScanOp {
                 self.unfiltered.0.push_back(batch);
                 return Ok(());
             }
-            batch = cx.filtered(filter, batch).await?;
+            batch = match self.is_matched {
+                true => Box::pin(super::text_match::filter_rest(filter, batch, cx)).await?,
+                false => cx.filtered(filter, batch).await?,
+            };
         }
         if batch.rows == 0 {
             cx.state.pool.recycle(batch);

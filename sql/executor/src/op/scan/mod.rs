@@ -14,6 +14,7 @@ mod pages;
 mod point;
 mod reachability;
 mod sample;
+mod text_match;
 mod writing;
 
 pub(crate) use fetch::RowKeys;
@@ -55,6 +56,8 @@ pub(super) struct ScanOp {
     id: usize,
     /// False for a variant of that scan, to which the plan's method does not apply.
     is_planned: bool,
+    /// All `points` satisfy the text matches among the filters.
+    is_matched: bool,
     method: ScanMethod,
     source: Source,
     fetch: Fetch,
@@ -151,6 +154,7 @@ impl Step for ScanOp {
         let ScanOp {
             id: _,
             is_planned: _,
+            is_matched: _,
             method: _,
             left: _,
             page_rows: _,
@@ -244,6 +248,7 @@ impl ScanOp {
         ScanOp {
             id,
             is_planned: true,
+            is_matched: false,
             method: ScanMethod::general(scan),
             source: Source::Unstarted,
             fetch: Fetch::Lookup,
@@ -417,9 +422,11 @@ impl ScanOp {
 
     /// Replaces the whole table by the rows that an index finds.
     async fn search(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
+        self.is_matched = false;
         if let Some(search) = scan.search.as_ref().filter(|_| !self.spans.is_empty())
-            && let Some(keys) = search::find(self.id, scan, search, cx).await?
+            && let Some(mut keys) = search::find(self.id, scan, search, cx).await?
         {
+            self.is_matched = text_match::decide(scan, search, &mut keys, cx).await?;
             self.spans.clear();
             self.points = keys.into();
             self.arrange(scan);
