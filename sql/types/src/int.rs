@@ -85,6 +85,19 @@ pub(crate) fn parse_oid(input: &str, type_name: &str) -> SqlResult<u32> {
     }
 }
 
+/// The same in PostgreSQL 18, where a leading zero begins an octal number.
+pub(crate) fn parse_c_oid(input: &str, type_name: &str) -> SqlResult<u32> {
+    let text = input.trim_ascii();
+    if !matches!(text.strip_prefix(['+', '-']).unwrap_or(text).as_bytes(), [b'0', b'0'..=b'9', ..])
+    {
+        return parse_oid(input, type_name);
+    }
+    let value =
+        i128::from_str_radix(text, 8).map_err(|_| SqlError::invalid_text(type_name, input))?;
+    parse_oid(&value.to_string(), type_name)
+        .map_err(|_| SqlError::text_out_of_range(type_name, input))
+}
+
 /// Appends decimal digits without going through the formatting machinery.
 pub(crate) fn format(value: i64, out: &mut String) {
     let mut buffer = [0u8; 20];

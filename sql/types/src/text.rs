@@ -70,6 +70,9 @@ fn parse_plain(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Datum
 fn parse_special(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Datum> {
     Ok(match ty.oid {
         oid::VOID => Datum::Text("".into()),
+        oid::OID | oid::XID | oid::CID if settings.version.is_18() => {
+            Datum::Oid(int::parse_c_oid(input, &ty.name())?)
+        }
         // C's `strtoull` reads these, and it takes any text: `'x'::xid` is 0.
         oid::XID8 => Datum::Int8(snapshot::parse_id(input) as i64),
         oid::OID => Datum::Oid(int::parse_oid(input, "oid")?),

@@ -13,6 +13,15 @@ use types::{Datum, oid};
 impl Binder<'_> {
     /// The function that takes the place of a built-in function or operator. It may change the arguments instead.
     pub(super) fn revise(&self, name: &str, args: &mut [Expr]) -> Option<&'static Function> {
+        if let ("timezone", [zone, _])
+        | (
+            "date_trunc" | "date_add" | "date_subtract" | "generate_series" | "make_timestamptz",
+            [_, _, .., zone],
+        ) = (name, &mut *args)
+        {
+            self.qualify_zone(zone);
+        }
+
         let [first, second, ..] = args else { return None };
         let is_quarter =
             |unit: &str| ["quarter", "qtr"].iter().any(|own| own.eq_ignore_ascii_case(unit));
@@ -35,6 +44,28 @@ impl Binder<'_> {
                 None
             }
             _ => None,
+        }
+    }
+
+    /// In a query, an abbreviation of the session's zone goes before its default meaning. Definitions cannot follow the session.
+    fn qualify_zone(&self, zone: &mut Expr) {
+        let is_definition = self.view_depth > 0
+            || self.parameters.is_some()
+            || self.is_kept()
+            || self.checks_immutability
+            || self.bindings.is_some()
+            || self.has_legacy_resolution();
+        let name = if let Some(Datum::Text(name)) = zone.as_const() { Some(&**name) } else { None };
+        if !is_definition
+            && crate::collations::is_collatable(zone.ty)
+            && self.context.settings.version.is_18()
+            && types::datetime::redefines_abbreviation(name, self.context.settings)
+        {
+            *zone = function_call(
+                functions::lookup("timezone.qualified")[0],
+                vec![zone.clone()],
+                zone.ty,
+            );
         }
     }
 

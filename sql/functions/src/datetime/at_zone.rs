@@ -84,7 +84,14 @@ fn shifted<const IS_BACK: bool>(args: Args<'_>, context: Context<'_, '_>) -> Sql
     datetime::add_timestamptz_interval(micros_of(&args[0])?, span, settings).map(Datum::Timestamptz)
 }
 
+/// Gives the name of a zone the meaning that it has in the session.
+fn qualified(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    let name = datetime::qualified_abbreviation(text_of(&args[0])?, context.settings);
+    Ok(name.map_or_else(|| args[0].clone(), |name| Datum::Text(name.into())))
+}
+
 pub(super) const FUNCTIONS: &[Function] = &[
+    Function::new("timezone.qualified", &[INTERNAL], TEXT, qualified).stable(),
     Function::new("date_add", &[TIMESTAMPTZ, INTERVAL], TIMESTAMPTZ, shifted::<false>).stable(),
     Function::new("date_add", &[TIMESTAMPTZ, INTERVAL, TEXT], TIMESTAMPTZ, shifted::<false>),
     Function::new("date_subtract", &[TIMESTAMPTZ, INTERVAL], TIMESTAMPTZ, shifted::<true>).stable(),

@@ -292,7 +292,10 @@ pub fn is_stable_cast(from: SqlType, to: SqlType) -> bool {
         matches!(t.oid, o::INT2 | o::INT4 | o::INT8 | o::FLOAT4 | o::FLOAT8 | o::NUMERIC)
     };
     let is_plain = plain(from) && plain(to) && (!digits(from) || number(to));
-    is_plain || (dated(from) && dated(to))
+
+    // The text of an OID may be octal, by the session's version.
+    let parses_oid = to.oid == o::OID && from.oid != o::OID && !number(from);
+    is_plain && !parses_oid || (dated(from) && dated(to))
 }
 
 /// `x = 1 OR x = 2 OR …` over one column, as if it had been written with IN.

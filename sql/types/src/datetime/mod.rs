@@ -54,7 +54,7 @@ pub use trunc::{date_bin, date_trunc, date_trunc_interval};
 pub use tzdata::{NamedZone, TZDATA_VERSION};
 pub use words::{Unit, is_hour_or_less};
 pub(crate) use zone::{local_offset, posix_zone};
-pub use zone::{offset_zone, zone_of_text};
+pub use zone::{offset_zone, qualified_abbreviation, redefines_abbreviation, zone_of_text};
 pub use zones::{ZoneAt, abbreviations_at, zones_at};
 
 use crate::{SqlError, sqlstate};

@@ -86,8 +86,36 @@ pub(crate) fn session_abbreviation(name: &str, settings: &Settings) -> Option<Ti
     }
 }
 
+/// True if the session's zone gives an abbreviation another meaning than its default. `None` stands for any that is in use.
+pub fn redefines_abbreviation(name: Option<&str>, settings: &Settings) -> bool {
+    /// The middle of January and of July 2025.
+    const SEASONS: [i64; 2] = [1_737_000_000, 1_752_600_000];
+
+    SEASONS.iter().any(|at| {
+        let current = settings.time_zone.offset_at(*at).1;
+        let name = name.unwrap_or(&current);
+        let offset = |zone: TimeZone| zone.offset_at(*at).0;
+        let own = session_abbreviation(name, settings).map(offset);
+        name.starts_with(char::is_alphabetic)
+            && own.is_some()
+            && own != abbreviated_zone(name).map(offset)
+    })
+}
+
+/// Stands between a zone and one of its abbreviations. No text of a user has it.
+const QUALIFIER: char = '\0';
+
+/// An abbreviation of the session's zone as [`zone_of_text`] finds it without the session.
+pub fn qualified_abbreviation(name: &str, settings: &Settings) -> Option<String> {
+    let TimeZone::Named(zone) = session_abbreviation(name, settings)? else { return None };
+    Some(format!("{}{QUALIFIER}{name}", zone.name()))
+}
+
 /// The zone of `AT TIME ZONE 'text'`: an abbreviation, a name or a POSIX specification.
 pub fn zone_of_text(name: &str) -> Option<TimeZone> {
+    if let Some((zone, abbreviation)) = name.split_once(QUALIFIER) {
+        return NamedZone::find(zone)?.abbreviated(abbreviation).map(TimeZone::Named);
+    }
     abbreviated_zone(name)
         .or_else(|| NamedZone::find(name).map(TimeZone::Named))
         .or_else(|| posix_zone(name))

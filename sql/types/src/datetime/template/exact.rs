@@ -30,7 +30,7 @@ pub fn parse_exactly(input: &str, template: &str) -> SqlResult<Moment> {
 
     check_separators(&tokens)?;
 
-    let found = scan(input, &tokens, true, Default::default())?;
+    let found = scan(input, &tokens, true, &Default::default())?;
     let (day, clock) = (day_of(&found, input)?, clock_of(&found, input)?);
     let seconds_east = offset_of(&found, input)?.unwrap_or(0);
 

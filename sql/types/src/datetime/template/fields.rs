@@ -3,7 +3,7 @@
 use super::reader::Reader;
 use super::scan::FieldValues;
 use super::tokens::Field;
-use crate::datetime::zone::abbreviated_zone;
+use crate::datetime::zone::{abbreviated_zone, session_abbreviation};
 use crate::{SqlError, SqlResult, sqlstate};
 
 /// No abbreviation of a time zone is longer.
@@ -149,8 +149,9 @@ impl Reader<'_> {
         let letters =
             rest.bytes().take(ABBREVIATION_MAX).take_while(u8::is_ascii_alphabetic).count();
         if field == Field::ZoneName && letters > 0 {
-            let longest =
-                (1..=letters).rev().find_map(|end| Some((abbreviated_zone(&rest[..end])?, end)));
+            let zone_of =
+                |name| session_abbreviation(name, self.settings).or_else(|| abbreviated_zone(name));
+            let longest = (1..=letters).rev().find_map(|end| Some((zone_of(&rest[..end])?, end)));
             let unknown =
                 || self.invalid(rest).with_detail("Time zone abbreviation is not recognized.");
             let (zone, end) = longest.ok_or_else(unknown)?;

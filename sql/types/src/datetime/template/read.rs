@@ -12,7 +12,7 @@ use crate::{Settings, SqlError, SqlResult, TimeZone, sqlstate};
 
 /// `to_date(text, template)`.
 pub fn to_date(input: &str, template: &str, settings: &Settings) -> SqlResult<i32> {
-    let found = scan(input, &tokens_of(template), false, settings.lc_time)?;
+    let found = scan(input, &tokens_of(template), false, settings)?;
     let day = day_of(&found, input)?;
 
     // A date has no time, but a wrong time is still an error.
@@ -25,7 +25,7 @@ pub fn to_date(input: &str, template: &str, settings: &Settings) -> SqlResult<i3
 
 /// `to_timestamp(text, template)`.
 pub fn to_timestamp(input: &str, template: &str, settings: &Settings) -> SqlResult<i64> {
-    let found = scan(input, &tokens_of(template), false, settings.lc_time)?;
+    let found = scan(input, &tokens_of(template), false, settings)?;
     let day = day_of(&found, input)?;
     let clock = clock_of(&found, input)?;
     let zone = offset_of(&found, input)?.map(TimeZone::fixed);

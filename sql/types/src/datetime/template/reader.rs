@@ -13,6 +13,7 @@ pub(super) struct Reader<'a> {
     pub(super) after_minus: bool,
     /// Has the names of months and days.
     pub(super) locale: FormatLocale,
+    pub(super) settings: &'a crate::Settings,
 }
 
 const FIXED_WIDTH_HINT: &str =

@@ -61,7 +61,7 @@ pub(super) fn scan(
     input: &str,
     tokens: &[Token],
     is_strict: bool,
-    locale: FormatLocale,
+    settings: &crate::Settings,
 ) -> SqlResult<FieldValues> {
     let mut found = FieldValues::default();
     let mut rest = input;
@@ -102,8 +102,9 @@ pub(super) fn scan(
                 let exact = !fill && ordinal.is_none() && starts_with_digit(tokens.get(at + 1));
                 // A minus sign that was taken for one separator too many belongs to the zone.
                 let after_minus = surplus > 0 && input[..input.len() - rest.len()].ends_with('-');
-                let locale = if *is_translated { locale } else { FormatLocale::default() };
-                let reader = Reader { rest, name, exact, after_minus, locale };
+                let locale =
+                    if *is_translated { settings.lc_time } else { FormatLocale::default() };
+                let reader = Reader { rest, name, exact, after_minus, locale, settings };
                 rest = behind_field(reader, *field, ordinal.is_some(), &mut found)?;
                 surplus = if is_strict || is_fixed { 0 } else { skip_spaces(&mut rest) };
             }
