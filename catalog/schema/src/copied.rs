@@ -35,9 +35,14 @@ impl CatalogSnapshot {
 
         match &mut object {
             Descriptor::Type(ty) => self.keep_hashes(Arc::make_mut(ty), number, active)?,
-            Descriptor::Database(own) if own.has_revised_stems && active < Version::INTEGRITY => {
+            Descriptor::Database(own)
+                if own.has_revised_stems && active < Version::INTEGRITY
+                    || own.has_stems_of_18 && active < Version::UNICODE_KEYS =>
+            {
                 self.check_no_stems()?;
-                Arc::make_mut(own).has_revised_stems = false;
+                let own = Arc::make_mut(own);
+                own.has_revised_stems &= active >= Version::INTEGRITY;
+                own.has_stems_of_18 = false;
             }
             Descriptor::Table(table) => {
                 let table = Arc::make_mut(table);

@@ -45,6 +45,11 @@ impl Ddl<'_> {
             None => self.shared.engine.client().active_version() >= base::Version::INTEGRITY,
         };
 
+        database.has_stems_of_18 = match template.as_ref().filter(|_| !is_bare) {
+            Some(template) => template.has_stems_of_18,
+            None => self.wants_stems_of_18(0),
+        };
+
         // The other options can only ask for what each database has, so they are not kept.
         for (name, value) in options {
             set_option(&mut database, name, value.as_deref())?;

@@ -67,6 +67,7 @@ mod select_rule;
 mod sequence;
 mod statement;
 mod statistics;
+mod stems;
 mod storage_options;
 mod stored;
 mod table;

@@ -55,7 +55,17 @@ impl Ddl<'_> {
                 self.create(preset.into()).await?;
             }
         }
-        Ok(())
+
+        match change {
+            FunctionOption::Set(name, _)
+            | FunctionOption::SetCurrent(name)
+            | FunctionOption::Reset(Some(name))
+                if parts(name).join(".") == types::PostgresVersion::PARAMETER =>
+            {
+                Box::pin(self.choose_stems(database)).await
+            }
+            _ => Ok(()),
+        }
     }
 
     /// SET and RESET in a list of settings that are kept: those of a function (`None`), of a database, or of all (0).

@@ -74,9 +74,9 @@ pub trait CatalogView: Send + Sync {
     fn has_locale(&self) -> bool {
         false
     }
-    /// See [`types::ObjectNames::has_revised_stems`].
-    fn has_revised_stems(&self) -> bool {
-        false
+    /// See [`types::ObjectNames::stems`].
+    fn stems(&self) -> types::textsearch::config::Stems {
+        Default::default()
     }
     /// The version of PostgreSQL that the session answers as; in a stored query, that of its making.
     fn postgres_version(&self) -> types::PostgresVersion {

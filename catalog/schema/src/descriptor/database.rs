@@ -4,6 +4,7 @@ use super::object::kind_of;
 use super::{AclItem, Header, Locale, Object, Oid};
 use crate::names::{Name, NameKind};
 use crate::record::{UnknownFields, record};
+use types::textsearch::config::Stems;
 
 /// A database: a namespace of schemas, chosen when a client connects.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -21,6 +22,8 @@ pub struct Database {
     pub locale: Locale,
     /// It was made under [`base::Version::INTEGRITY`] or later: see [`types::textsearch::config::is_revised`].
     pub has_revised_stems: bool,
+    /// Since [`base::Version::UNICODE_KEYS`].
+    pub has_stems_of_18: bool,
     pub unknown: UnknownFields,
 }
 record!(Database {
@@ -30,8 +33,19 @@ record!(Database {
     4: is_template,
     5: built_in,
     6: locale,
-    7: has_revised_stems
+    7: has_revised_stems,
+    8: has_stems_of_18
 });
+
+impl Database {
+    pub fn stems(&self) -> Stems {
+        match (self.has_stems_of_18, self.has_revised_stems) {
+            (true, _) => Stems::Postgres18,
+            (_, true) => Stems::Postgres15,
+            _ => Stems::Legacy,
+        }
+    }
+}
 
 /// The privileges for an object of the system, which has no descriptor.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -15,6 +15,7 @@ use functions::{Body, Function};
 use grammar::ast::{self, Span};
 use plan::expr::{Expr, ExprKind};
 use plan::logical::{FunctionSource, SortKey};
+use types::textsearch::config::{self, Stems};
 use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
@@ -147,10 +148,16 @@ impl Binder<'_> {
         let function = match declared.first() {
             Some(&(oid::REGCONFIG | oid::REGDICTIONARY)) if !self.checks_immutability => {
                 args[0] = self.implicit(args[0].clone(), SqlType::new(declared[0]))?;
-                let is_revised = |own: Oid| {
-                    types::textsearch::config::is_revised(own, declared[0])
-                        && self.context.catalog.has_revised_stems()
-                };
+                let stems = self.context.catalog.stems();
+                if let ExprKind::Const(Datum::Oid(own)) = &mut args[0].kind
+                    && stems == Stems::Postgres18
+                    && !self.is_kept()
+                    && !function.name.starts_with("reg")
+                {
+                    *own = config::twin_of(*own, declared[0]).unwrap_or(*own);
+                }
+                let is_revised =
+                    |own: Oid| config::is_revised(own, declared[0]) && stems != Stems::Legacy;
                 let is_built_in = matches!(args[0].as_const(), Some(&Datum::Oid(own @ ..=types::BUILT_IN_MAX)) if !is_revised(own));
                 if is_built_in { function } else { functions::with_catalog(function) }
             }

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::sync::LazyLock;
 use types::oid::REGCONFIG;
-use types::textsearch::config::{self, LANGUAGES, SIMPLE};
+use types::textsearch::config::{self, LANGUAGES, SIMPLE, Stems};
 use types::textsearch::{POSITION_MAX, WORD_MAX};
 use types::{Oid, Settings, SqlResult};
 
@@ -18,9 +18,9 @@ type Mappings = Vec<Vec<Dictionary>>;
 #[derive(Debug)]
 pub(super) struct Configuration(Cow<'static, [Vec<Dictionary>]>);
 
-/// Those of the languages, and then `simple`: each with the earlier stems and with the revised ones.
-static BUILT_IN: LazyLock<Vec<[Mappings; 2]>> = LazyLock::new(|| {
-    let of = |language: usize, is_revised: bool| {
+/// Those of the languages, and then `simple`: each with all kinds of [`Stems`].
+static BUILT_IN: LazyLock<Vec<[Mappings; 3]>> = LazyLock::new(|| {
+    let of = |language: usize, stems: Stems| {
         let mut mappings = vec![vec![Dictionary::SIMPLE]; KINDS.len() + 1];
         [Kind::Space, Kind::Tag, Kind::Protocol, Kind::Entity]
             .into_iter()
@@ -33,24 +33,27 @@ static BUILT_IN: LazyLock<Vec<[Mappings; 2]>> = LazyLock::new(|| {
             .position(|known| *known == "english" && matches!(*name, "hindi" | "russian"));
         for kind in [Kind::AsciiWord, Kind::AsciiPart, Kind::AsciiHyphenated] {
             mappings[kind as usize] =
-                vec![Dictionary::of_language(english.unwrap_or(language), is_revised)];
+                vec![Dictionary::of_language(english.unwrap_or(language), stems)];
         }
         for kind in [Kind::Word, Kind::Part, Kind::Hyphenated] {
-            mappings[kind as usize] = vec![Dictionary::of_language(language, is_revised)];
+            mappings[kind as usize] = vec![Dictionary::of_language(language, stems)];
         }
         mappings
     };
-    (0..=LANGUAGES.len()).map(|at| [of(at, false), of(at, true)]).collect()
+    (0..=LANGUAGES.len())
+        .map(|at| [Stems::Legacy, Stems::Postgres15, Stems::Postgres18].map(|stems| of(at, stems)))
+        .collect()
 });
 
 impl Configuration {
     pub(super) fn find(oid: Oid, settings: &Settings) -> SqlResult<Configuration> {
-        if let Some(at) =
-            config::language_of(oid, REGCONFIG).or((oid == SIMPLE).then_some(LANGUAGES.len()))
+        let plain =
+            config::language_of(oid, REGCONFIG).or((oid == SIMPLE).then_some(LANGUAGES.len()));
+        let twin = config::language_of_twin(oid, REGCONFIG).map(|at| (at, Stems::Postgres18));
+        if let Some((at, stems)) =
+            plain.map(|at| (at, super::stemmer::of_database(settings))).or(twin)
         {
-            let is_revised =
-                config::is_revised(oid, REGCONFIG) && super::stemmer::is_revised(settings);
-            return Ok(Configuration(Cow::Borrowed(&BUILT_IN[at][usize::from(is_revised)][..])));
+            return Ok(Configuration(Cow::Borrowed(&BUILT_IN[at][stems as usize][..])));
         }
 
         let found = settings.names.as_ref().and_then(|names| names.0.search_mappings(oid));

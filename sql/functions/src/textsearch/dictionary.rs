@@ -13,7 +13,7 @@ use types::memory::{Meter, share};
 use types::oid::REGDICTIONARY;
 use types::textsearch::config::{
     self, Definition, ISPELL_TEMPLATE, LANGUAGES, SIMPLE_DICTIONARY, SIMPLE_TEMPLATE,
-    SNOWBALL_TEMPLATE, SYNONYM_TEMPLATE, THESAURUS_TEMPLATE, UNACCENT_DICTIONARY,
+    SNOWBALL_TEMPLATE, SYNONYM_TEMPLATE, Stems, THESAURUS_TEMPLATE, UNACCENT_DICTIONARY,
 };
 use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -84,7 +84,7 @@ pub enum Dictionary {
     /// Stems, by the place of a language in [`LANGUAGES`].
     Snowball {
         language: usize,
-        is_revised: bool,
+        stems: Stems,
         stop_words: StopWords,
     },
     /// Hands the word on without its accents.
@@ -182,10 +182,10 @@ impl<'a> Options<'a> {
 impl Dictionary {
     pub(super) const SIMPLE: Dictionary = Dictionary::Simple { stop_words: None, accepts: true };
 
-    pub(super) fn of_language(language: usize, is_revised: bool) -> Dictionary {
+    pub(super) fn of_language(language: usize, stems: Stems) -> Dictionary {
         Dictionary::Snowball {
             language,
-            is_revised,
+            stems,
             stop_words: STOP_WORDS.get(LANGUAGES[language]).cloned(),
         }
     }
@@ -199,8 +199,11 @@ impl Dictionary {
         match oid {
             SIMPLE_DICTIONARY => Ok(Dictionary::SIMPLE),
             UNACCENT_DICTIONARY => Ok(Dictionary::Unaccent),
+            _ if let Some(language) = config::language_of_twin(oid, REGDICTIONARY) => {
+                Ok(Dictionary::of_language(language, Stems::Postgres18))
+            }
             _ if let Some(language) = config::language_of(oid, REGDICTIONARY) => {
-                Ok(Dictionary::of_language(language, stemmer::is_revised(settings)))
+                Ok(Dictionary::of_language(language, stemmer::of_database(settings)))
             }
             _ => {
                 let found =
@@ -212,7 +215,7 @@ impl Dictionary {
 
     /// Reads a definition, unless the cache has it.
     pub fn new(definition: Definition<'_>, settings: &Settings) -> SqlResult<Dictionary> {
-        type Key = (Vec<u8>, Option<Dictionary>, bool);
+        type Key = (Vec<u8>, Option<Dictionary>, Stems);
         static CACHE: LazyLock<SharedCache<Key, Dictionary>> =
             LazyLock::new(|| Cache::new(share(BUDGET_SHARE), usize::MAX).shared());
 
@@ -225,15 +228,14 @@ impl Dictionary {
             .then(|| Dictionary::find(definition.base, settings))
             .transpose()?;
 
-        let is_revised = stemmer::is_revised(settings);
-        let key = (definition.digest.to_vec(), base.clone(), is_revised);
+        let stems = stemmer::of_database(settings);
+        let key = (definition.digest.to_vec(), base.clone(), stems);
         if let Some(known) = CACHE.get(&key) {
             return Ok(known);
         }
 
         let meter = Meter::start();
-        let made =
-            Dictionary::read(definition.template, &Options::of(definition)?, base, is_revised)?;
+        let made = Dictionary::read(definition.template, &Options::of(definition)?, base, stems)?;
         CACHE.insert(key, made.clone(), size_of::<(Key, Dictionary)>() + meter.bytes());
         Ok(made)
     }
@@ -242,7 +244,7 @@ impl Dictionary {
         template: Oid,
         options: &Options<'_>,
         base: Option<Dictionary>,
-        is_revised: bool,
+        stems: Stems,
     ) -> SqlResult<Dictionary> {
         Ok(match template {
             SIMPLE_TEMPLATE => Dictionary::Simple {
@@ -255,7 +257,7 @@ impl Dictionary {
                     let message = format!("no Snowball stemmer available for language \"{name}\" and encoding \"UTF8\"");
                     SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
                 })?;
-                Dictionary::Snowball { language, is_revised, stop_words: options.stop_words() }
+                Dictionary::Snowball { language, stems, stop_words: options.stop_words() }
             }
 
             SYNONYM_TEMPLATE => {
@@ -299,11 +301,10 @@ impl Dictionary {
                 match (self, lower_case(word)) {
                     (_, word) if stops(stop_words, &word) => Answer::Forms(Vec::new()),
                     (Dictionary::Simple { accepts: false, .. }, _) => Answer::Unknown,
-                    (&Dictionary::Snowball { language, is_revised, .. }, word)
+                    (&Dictionary::Snowball { language, stems, .. }, word)
                         if word.len() <= STEMMED_MAX =>
                     {
-                        let stem = if is_revised { stemmer::revised_stem } else { stemmer::stem };
-                        one(stem(LANGUAGES[language], &word))
+                        one(stemmer::stem_by(stems, LANGUAGES[language], &word))
                     }
                     (_, word) => one(word),
                 }

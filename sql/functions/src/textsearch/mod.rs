@@ -21,6 +21,7 @@ mod rewrite;
 mod scripts;
 pub(crate) mod statistics;
 mod stemmer;
+mod stems_18;
 mod thesaurus;
 mod tokens;
 mod vectors;

@@ -2,21 +2,23 @@
 
 use rust_stemmers::{Algorithm, Stemmer};
 use types::Settings;
+use types::textsearch::config::Stems;
 
-/// The same as [`stem`], with the corrections that Snowball had made by PostgreSQL 15.
-pub(super) fn revised_stem(language: &str, word: &str) -> String {
-    match language {
-        "russian" => stem(language, &word.replace('ё', "е")),
-        "greek" => Some(stem(language, word))
-            .filter(|stem| !stem.is_empty())
-            .unwrap_or_else(|| word.to_owned()),
-        _ => stem(language, word),
-    }
+pub(super) fn of_database(settings: &Settings) -> Stems {
+    settings.names.as_ref().map(|names| names.0.stems()).unwrap_or_default()
 }
 
-/// Whether the database uses [`revised_stem`].
-pub(super) fn is_revised(settings: &Settings) -> bool {
-    settings.names.as_ref().is_some_and(|names| names.0.has_revised_stems())
+/// The same as [`stem`], with the changes that Snowball had made by a release of PostgreSQL.
+pub(super) fn stem_by(stems: Stems, language: &str, word: &str) -> String {
+    match (stems, language) {
+        (Stems::Legacy, _) => stem(language, word),
+        (_, "russian") => stem(language, &word.replace('ё', "е")),
+        (_, "greek") => Some(stem(language, word))
+            .filter(|stem| !stem.is_empty())
+            .unwrap_or_else(|| word.to_owned()),
+        (Stems::Postgres15, _) => stem(language, word),
+        (Stems::Postgres18, _) => super::stems_18::stem(language, word),
+    }
 }
 
 /// The stem of a word in small letters.

@@ -81,8 +81,8 @@ impl CatalogView for StatementContext {
         types::ObjectNames::has_locale(self)
     }
 
-    fn has_revised_stems(&self) -> bool {
-        types::ObjectNames::has_revised_stems(self)
+    fn stems(&self) -> types::textsearch::config::Stems {
+        types::ObjectNames::stems(self)
     }
 
     fn postgres_version(&self) -> types::PostgresVersion {

@@ -28,8 +28,8 @@ impl types::ObjectNames for StatementContext {
         self.locale().is_some_and(|locale| locale.order != 0 || locale.case_rules().is_some())
     }
 
-    fn has_revised_stems(&self) -> bool {
-        self.catalog.database(self.shared.database).is_some_and(|own| own.has_revised_stems)
+    fn stems(&self) -> types::textsearch::config::Stems {
+        self.catalog.database(self.shared.database).map(|own| own.stems()).unwrap_or_default()
     }
 
     fn search_mappings(&self, configuration: Oid) -> Option<Vec<(u8, Oid)>> {

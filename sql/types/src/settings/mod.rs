@@ -86,9 +86,9 @@ pub trait ObjectNames: Send + Sync {
         false
     }
 
-    /// True unless the database keeps the stems of an earlier release: see [`crate::textsearch::config::is_revised`].
-    fn has_revised_stems(&self) -> bool {
-        false
+    /// Those of the database.
+    fn stems(&self) -> crate::textsearch::config::Stems {
+        Default::default()
     }
 
     /// The dictionaries of a user's configuration of text search, each with its kind of token.

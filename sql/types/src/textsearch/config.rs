@@ -57,14 +57,38 @@ pub fn language_of(object: Oid, type_oid: Oid) -> Option<usize> {
     Some(offset / 2).filter(|at| offset.is_multiple_of(2) && *at < LANGUAGES.len())
 }
 
-/// True for the configurations and dictionaries whose stems were corrected with cluster version 7. Stems are stored, so
-/// older databases keep theirs, and only the catalog knows which ones a call means.
+/// The rules by which a database stems words. Stems are stored, so all of its sessions have the same.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum Stems {
+    /// Those from before cluster version 7.
+    #[default]
+    Legacy,
+    Postgres15,
+    Postgres18,
+}
+
+/// True for the configurations and dictionaries whose stems were corrected with cluster version 7. Only the catalog knows
+/// which ones a call means.
 pub fn is_revised(object: Oid, type_oid: Oid) -> bool {
     language_of(object, type_oid).is_some_and(|at| matches!(LANGUAGES[at], "greek" | "russian"))
 }
 
+/// Each built-in configuration and dictionary has a twin with the stems of 18, whose OID is so much lower. Only plans name
+/// it, for the sake of shards, which have no catalog.
+const TWIN_DISTANCE: Oid = 13_000;
+
+pub fn twin_of(object: Oid, type_oid: Oid) -> Option<Oid> {
+    language_of(object, type_oid).map(|_| object - TWIN_DISTANCE)
+}
+
+/// [`language_of`] for a twin.
+pub fn language_of_twin(twin: Oid, type_oid: Oid) -> Option<usize> {
+    language_of(twin.checked_add(TWIN_DISTANCE)?, type_oid)
+}
+
 /// The name of a built-in configuration or dictionary.
 pub fn name_of(object: Oid, type_oid: Oid) -> Option<String> {
+    let object = language_of_twin(object, type_oid).map_or(object, |_| object + TWIN_DISTANCE);
     let name = match (type_oid, object) {
         (oid::REGCONFIG, SIMPLE) | (oid::REGDICTIONARY, SIMPLE_DICTIONARY) => "simple",
         (oid::REGDICTIONARY, UNACCENT_DICTIONARY) => "unaccent",
