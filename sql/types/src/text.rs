@@ -81,7 +81,9 @@ fn parse_special(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Dat
         oid::HSTORE => Datum::Bytea(hstore::parse(input)?.into()),
         oid::VECTOR | oid::HALFVEC => vector::parse(input, ty.oid)?,
         oid::CUBE => cube::parse(input)?,
-        other if isn::is_isn(other) => Datum::Int8(isn::parse(input, other)?),
+        other if isn::is_isn(other) => {
+            Datum::Int8(isn::parse(input, other, settings.has_weak_isn)?)
+        }
         oid::XML => crate::xml::parse(input, settings.xml_is_document)?,
         oid::LTREE => ltree::parse(input, settings)?,
         // As for `jsonpath`, the canonical text stands for the condition.

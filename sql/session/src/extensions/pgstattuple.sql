@@ -45,5 +45,24 @@ CREATE FUNCTION pgstatindex(relname text, OUT version integer, OUT tree_level in
   OUT leaf_fragmentation float8)
 STRICT BEGIN ATOMIC SELECT * FROM pgstatindex(relname::regclass); END;
 
+-- Entries are written at once, so no list is pending.
+CREATE FUNCTION pgstatginindex(relname regclass, OUT version integer, OUT pending_pages integer, OUT pending_tuples bigint)
+STRICT LANGUAGE plpgsql AS $$
+BEGIN
+  IF NOT EXISTS (SELECT FROM pg_catalog.pg_class c JOIN pg_catalog.pg_am a ON a.oid = relam WHERE c.oid = $1 AND relkind = 'i' AND amname = 'gin') THEN
+    RAISE wrong_object_type USING MESSAGE = pg_catalog.format('relation "%s" is not a GIN index', $1);
+  END IF;
+  pending_pages := 0;
+  pending_tuples := 0;
+END $$;
+
+CREATE FUNCTION pgstathashindex(relname regclass, OUT version integer, OUT bucket_pages bigint, OUT overflow_pages bigint,
+  OUT bitmap_pages bigint, OUT unused_pages bigint, OUT live_items bigint, OUT dead_items bigint, OUT free_percent float8)
+STRICT LANGUAGE plpgsql AS $$
+BEGIN
+  RAISE feature_not_supported USING MESSAGE = 'pgstathashindex is not supported',
+    DETAIL = 'Hash indexes have no pages.', HINT = 'Use pg_relation_size.';
+END $$;
+
 CREATE FUNCTION pg_relpages(relname regclass) RETURNS bigint STRICT RETURN (pg_catalog.pg_relation_size(relname) + 8191) / 8192;
 CREATE FUNCTION pg_relpages(relname text) RETURNS bigint STRICT RETURN pg_relpages(relname::regclass);

@@ -63,8 +63,8 @@ fn expand(body: &str) -> Option<(&'static str, String)> {
     long.bytes().all(|byte| byte.is_ascii_digit()).then_some((kind, long))
 }
 
-/// Reads the long or the short form. `?` stands for the check digit, and a final `!` lets a wrong one pass.
-pub fn parse(input: &str, code: Oid) -> SqlResult<i64> {
+/// Reads the long or the short form. `?` stands for the check digit, and a final `!` lets a wrong one pass, as does the weak mode.
+pub fn parse(input: &str, code: Oid, is_weak: bool) -> SqlResult<i64> {
     let (wanted, unmarked) = (kind_of_type(code), input.strip_suffix('!'));
     let syntax = || invalid(format!("invalid input syntax for {wanted} number: \"{input}\""));
     let mut body = unmarked.unwrap_or(input).replace(['-', ' '], "").to_ascii_uppercase();
@@ -84,13 +84,14 @@ pub fn parse(input: &str, code: Oid) -> SqlResult<i64> {
     let last = check_digit(&long, [3, 1].into_iter().cycle(), 10);
     let is_short = long != body && ["ISBN", "ISSN"].contains(&kind);
     let right = if is_short { short_check_digit(&body) } else { last };
-    if unmarked.is_none() && ![right, '?'].contains(&given) {
+    let is_wrong = ![right, '?'].contains(&given);
+    if is_wrong && unmarked.is_none() && !is_weak {
         return Err(invalid(format!(
             "invalid check digit for {wanted} number: \"{input}\", should be {right}"
         )));
     }
     let number: i64 = format!("{long}{last}").parse().map_err(|_| syntax())?;
-    Ok(2 * number + i64::from(unmarked.is_some() && given != '?'))
+    Ok(2 * number + i64::from(is_wrong || unmarked.is_some() && given != '?'))
 }
 
 /// Fails unless the value belongs to this type.

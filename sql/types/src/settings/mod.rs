@@ -43,6 +43,8 @@ pub struct Settings {
     pub xml_is_document: bool,
     /// `sharddb.tid_aliases`: the text of a long `tid` is always an alias, as its binary form is.
     pub uses_tid_aliases: bool,
+    /// `isn.weak`: a wrong check digit marks a product number as invalid, and is no error.
+    pub has_weak_isn: bool,
     pub lc_monetary: FormatLocale,
     pub lc_numeric: FormatLocale,
     pub lc_time: FormatLocale,
@@ -136,6 +138,7 @@ impl Default for Settings {
             reads_stored_value: false,
             xml_is_document: false,
             uses_tid_aliases: false,
+            has_weak_isn: false,
 
             lc_monetary: FormatLocale::default(),
             lc_numeric: FormatLocale::default(),

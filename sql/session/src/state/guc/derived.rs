@@ -239,6 +239,7 @@ fn type_settings(guc: &Guc) -> Settings {
         interval_style: interval_style(text("intervalstyle")),
         extra_float_digits: text("extra_float_digits").parse().unwrap_or(1),
         uses_tid_aliases: parse_bool(text("sharddb.tid_aliases")).unwrap_or(false),
+        has_weak_isn: parse_bool(text("isn.weak")).unwrap_or(false),
         xml_is_document: text("xmloption") == "document",
         bytea_output: match text("bytea_output") {
             "escape" => ByteaOutput::Escape,
