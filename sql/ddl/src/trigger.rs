@@ -192,6 +192,10 @@ impl Ddl<'_> {
             Some(table) => self.keep_writers_out(&table, lock).await?,
             None => {}
         }
+        if !matches!(choice, TriggerChoice::Named(_)) && self.lacks_triggers(table) {
+            return Ok(());
+        }
+
         let table = self.lock_table(table).await?;
         let name = match choice {
             TriggerChoice::Named(name) => Some(fold(name)),
@@ -209,6 +213,10 @@ impl Ddl<'_> {
         // A partition's copies of row triggers are kept with the tables above it.
         let (mut path, mut is_found) = (Vec::new(), false);
         for holder in ancestors(&view.catalog, &table) {
+            if holder.oid == table.oid && table.triggers.is_empty() {
+                path.push(holder.oid);
+                continue;
+            }
             self.change_firings(holder.oid, |trigger| {
                 let is_named = name.as_ref().is_none_or(|name| *name == trigger.name);
                 if is_named && (trigger.is_for_rows || path.is_empty()) {
@@ -230,6 +238,19 @@ impl Ddl<'_> {
             }
         }
         Ok(())
+    }
+
+    /// True if a fenced table has nothing to enable or disable. Test suites ask for that with every table.
+    fn lacks_triggers(&mut self, table: Oid) -> bool {
+        let view = self.view();
+        view.catalog.referencing_tables(table).next().is_none()
+            && view.catalog.table(table).is_some_and(|own| {
+                own.triggers.is_empty()
+                    && own.foreign_keys.is_empty()
+                    && !own.skips_foreign_keys
+                    && !own.is_partition()
+                    && !own.is_partitioned()
+            })
     }
 
     /// A partition that is detached loses its copies of triggers, and with them their states.

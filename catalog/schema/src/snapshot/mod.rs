@@ -524,9 +524,39 @@ impl CatalogSnapshot {
     }
 
     fn apply(&mut self, changes: &[(&Oid, &Option<Descriptor>)]) {
+        let mut rest = changes.to_vec();
+        rest.retain(|(_, new)| !Option::as_ref(new).is_some_and(|new| self.replace_in_place(new)));
+
         // Two passes: a name may move from one object to another.
-        changes.iter().for_each(|(oid, _)| self.remove(**oid));
-        changes.iter().filter_map(|(_, object)| (*object).clone()).for_each(|o| self.add(o));
+        rest.iter().for_each(|(oid, _)| self.remove(**oid));
+        rest.iter().filter_map(|(_, object)| (*object).clone()).for_each(|o| self.add(o));
+    }
+
+    /// Replaces a table if that changes no key of the maps, most of which then stay shared.
+    fn replace_in_place(&mut self, object: &Descriptor) -> bool {
+        let (Descriptor::Table(new), Some(known @ Descriptor::Table(old))) =
+            (object, self.object(object.oid()))
+        else {
+            return false;
+        };
+        let facts = |own: &Table| (own.storage_id, own.kind, own.header.notes_needs);
+        let is_alike = [old, new].iter().all(|own| !own.is_partition() && !own.is_partitioned())
+            && facts(old) == facts(new)
+            && old.foreign_keys == new.foreign_keys
+            && column_types(old).eq(column_types(new))
+            && constraint_names(known) == constraint_names(object)
+            && known.parts() == object.parts()
+            && known.references() == object.references()
+            && known.names() == object.names();
+        if !is_alike {
+            return false;
+        }
+
+        self.name(Relation::Table(new.clone()));
+        new.all_indexes().for_each(|index| self.name(Relation::Index(new.clone(), index.oid)));
+        self.classes.insert((object.class(), new.oid), object.clone());
+        self.objects.insert(new.oid, object.clone());
+        true
     }
 
     /// True when two snapshots are known to differ in their fences at most.
