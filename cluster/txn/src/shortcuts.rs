@@ -20,9 +20,10 @@ pub enum Shortcut {
     RuntimeFilter,
     WritingFragment,
     OperatorReuse,
+    DeletedSpans,
 }
 
-const NAMES: [(&str, Shortcut); 15] = [
+const NAMES: [(&str, Shortcut); 16] = [
     ("local_call", Shortcut::LocalCall),
     ("read_lease", Shortcut::ReadLease),
     ("optimistic_snapshot", Shortcut::OptimisticSnapshot),
@@ -38,6 +39,7 @@ const NAMES: [(&str, Shortcut); 15] = [
     ("runtime_filter", Shortcut::RuntimeFilter),
     ("writing_fragment", Shortcut::WritingFragment),
     ("operator_reuse", Shortcut::OperatorReuse),
+    ("deleted_spans", Shortcut::DeletedSpans),
 ];
 
 /// A set of them.

@@ -173,6 +173,23 @@ async fn ten_times_the_rows_are_not_read() {
     }
 }
 
+#[tokio::test]
+async fn a_queue_is_not_read_from_its_start_again() {
+    let cluster = Cluster::start(3).await;
+    let client = cluster.client(1).await;
+    let table = "CREATE TABLE q (id int PRIMARY KEY, at int UNIQUE);
+        INSERT INTO q SELECT g, -g FROM generate_series(1, 5000) g; ANALYZE q";
+    rows(&client, table).await;
+    rows(&client, "SELECT sharddb.split_table('q', 100)").await;
+
+    for order in ["id", "id DESC", "at", "at DESC"] {
+        let pop = format!("DELETE FROM q WHERE id = (SELECT id FROM q ORDER BY {order} LIMIT 1)");
+        let many = format!("DELETE FROM q WHERE id NOT BETWEEN 300 AND 4700; {pop}; {pop}; {pop}");
+        let (read, plan) = read_in_plan(&client, &format!("{many}; {EXPLAIN} {pop}")).await;
+        assert!((1..=20).contains(&read), "{plan}");
+    }
+}
+
 /// Scripts of `testdata/sql` in which a line `# reads at most 10` stands above queries. Other tests check the answers.
 const SCRIPTS: [&str; 10] = [
     "query/bounded_reads",

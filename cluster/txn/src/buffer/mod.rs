@@ -4,6 +4,7 @@
 //! numbers tell them apart, here as in the intents that they may become.
 
 mod commit_size;
+mod deleted;
 mod hidden;
 mod slot;
 mod timeline;
@@ -15,6 +16,7 @@ use base::api::Write;
 use base::api::spill::{Boundaries, WriteStamp};
 use base::{FingerMap, Key, Span};
 use bytes::Bytes;
+use deleted::DeletedSpans;
 use slot::EarlierChange;
 use smallvec::SmallVec;
 use std::collections::btree_map::Entry;
@@ -64,6 +66,7 @@ pub(crate) struct WriteBuffer {
     empty: Vec<Span>,
     /// What locks have shown of own intents since the last spill.
     spilled_stamps: FingerMap<Key, WriteStamp>,
+    pub(crate) deleted: DeletedSpans,
 }
 
 impl WriteBuffer {
@@ -73,6 +76,7 @@ impl WriteBuffer {
             && self.undo.is_empty()
             && self.unchecked.is_empty()
             && self.empty.is_empty()
+            && self.deleted.is_empty()
     }
 
     /// For an unused one.
@@ -123,6 +127,10 @@ impl WriteBuffer {
 
     /// Changes a key; a guard from an earlier change of the key stays.
     pub(crate) fn change(&mut self, key: Key, change: Change, guard: Guard) {
+        if change.value().is_some() {
+            self.deleted.remove_key(&key);
+        }
+
         let stamp = self.timeline.stamp();
         let savepoint = self.timeline.savepoints.last().copied().unwrap_or(0);
         let mut note = |key: &Key, replaced: u64| {
@@ -263,6 +271,7 @@ impl WriteBuffer {
     }
 
     fn undo_key(&mut self, key: Key, from: u64) {
+        self.deleted.remove_key(&key);
         let Some(slot) = self.slots.get_mut(&key) else { return };
         while slot.stamp.sequence >= from {
             self.bytes -= slot.change.size();
@@ -289,6 +298,7 @@ impl WriteBuffer {
     /// The stamp for writes that do not pass the buffer.
     pub(crate) fn stamp(&mut self) -> WriteStamp {
         self.empty.clear();
+        self.deleted.clear();
         self.timeline.stamp()
     }
 
@@ -336,6 +346,7 @@ impl WriteBuffer {
 
         // Inserts may meet the intents there.
         self.empty.clear();
+        self.deleted.clear();
     }
 }
 

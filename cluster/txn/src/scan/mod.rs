@@ -1,5 +1,6 @@
 //! Scans: page by page through the ranges of a span, or a page of many ranges at once.
 
+mod deleted;
 mod each;
 mod local_run;
 mod scanner;
@@ -106,11 +107,17 @@ impl Txn {
         let plan = ReadPlan { at: ReadAt::Snapshot(copy.ts) };
         let mut page = TxnScanPage::default();
         self.begin_page(request.spans().filter(|_| copy.is_shared));
+        let whole = request.span.clone();
+        let has_skipped = self.skip_deleted(&mut request, copy.ts);
+
         let resume = loop {
-            let mut part = self
-                .scanner(plan)
-                .past_deleted(&request, page.rows_read)
-                .in_copy(&request, copy)?;
+            if request.span.is_empty() {
+                break None;
+            }
+            let passed = page.rows_read + u64::from(has_skipped);
+            let mut part =
+                self.scanner(plan).past_deleted(&request, passed).in_copy(&request, copy)?;
+            self.note_deleted(&whole, &request, &part);
             if copy.is_shared {
                 self.note_read(&request_part(&request, part.resume.as_ref()));
             }
@@ -134,10 +141,20 @@ impl Txn {
     /// The next page that is not empty, or the end.
     async fn scan_page(&mut self, mut request: TxnScan) -> KvResult<TxnScanPage> {
         let mut page = TxnScanPage::default();
+        let (whole, mut has_skipped) = (request.span.clone(), false);
+        if let Some((head, since)) = self.deleted_head(&request) {
+            let at = Box::pin(self.refresh_deleted(head, since)).await?;
+            has_skipped = self.skip_deleted(&mut request, at);
+            if request.span.is_empty() {
+                return Ok(page);
+            }
+        }
+
         let mut backoff = Backoff::default();
         loop {
             let plan = self.plan_read(&request.span, 1).await?;
-            let scanner = self.scanner(plan).past_deleted(&request, page.rows_read);
+            let passed = page.rows_read + u64::from(has_skipped);
+            let scanner = self.scanner(plan).past_deleted(&request, passed);
             let mut part = match scanner.one_range(&request).await {
                 Ok(part) => part,
                 Err(Failed::Recut { .. }) => {
@@ -149,6 +166,7 @@ impl Txn {
 
             self.accept(ReadTimes::default().with(part.read_ts)).await?;
             self.note_part(&request, &part);
+            self.note_deleted(&whole, &request, &part);
             self.finish_run(&mut part).await?;
             let resume = part.add_to(&request.span.start, &mut page);
             match resume {

@@ -150,6 +150,13 @@ impl Scanner<'_> {
         let rows = std::mem::take(&mut part.rows);
         let mut merged =
             merge(rows, self.changes(&covered, request.reverse), request.reverse).peekable();
+        let Span { start, end } = request.span.clone();
+        part.past_deleted = Some(match (merged.peek(), request.reverse) {
+            (Some((first, _)), false) => Span::new(first.clone(), end),
+            (Some((first, _)), true) => Span::new(start, first.after()),
+            (None, false) => Span::new(covered.end.clone(), end),
+            (None, true) => Span::new(start, covered.start.clone()),
+        });
         if is_merged && part.resume.is_some() && merged.peek().is_none() {
             return Ok(part);
         }
@@ -223,6 +230,8 @@ pub(super) struct Part {
     pub(super) resume: Option<Span>,
     /// What the range has not looked at, even if nobody wants it.
     pub(super) unread: Option<Span>,
+    /// If own changes were merged in: the request's span from its first possible row on.
+    pub(super) past_deleted: Option<Span>,
     pub(super) cuts: Vec<Key>,
     rows_read: u64,
 }
@@ -238,6 +247,7 @@ impl Part {
             unread: response.resume.clone().filter(|rest| !rest.is_empty()),
             resume: response.resume.filter(|rest| !rest.is_empty() && !response.done),
             run: None,
+            past_deleted: None,
             cuts: response.cuts,
             rows_read: response.rows_read,
         }

@@ -45,6 +45,7 @@ impl Txn {
     pub fn set_empty(&mut self, span: Span, on: bool) {
         if !on {
             self.private.exclude(span.clone());
+            self.buffer.deleted.clear();
         }
         self.buffer.set_empty(span, on);
     }
