@@ -88,7 +88,11 @@ pub(crate) fn entry(key: Key) -> IndexEntry {
     IndexEntry { key, value: Bytes::new(), is_unique: false }
 }
 
+/// Room for most entries, so that they need not grow.
+const USUAL_BYTES: usize = 48;
+
 fn put_start(table: &Table, index: &Index, place: usize, out: &mut Vec<u8>) {
+    out.reserve(USUAL_BYTES);
     out.extend(layout::index_prefix(table.storage_id, index.id));
     // An index has at most 32 columns.
     out.push(place as u8);

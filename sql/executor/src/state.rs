@@ -93,6 +93,7 @@ pub struct State {
     pub(crate) runtime_filters: RuntimeFilters,
     /// The search for nearest vectors below the sort that is reading its input.
     pub(crate) search_round: crate::op::SearchRound,
+    pub(crate) search_levels: crate::op::SearchLevels,
     /// What was read for subqueries before they run.
     pub(crate) ahead: PrefetchedRows,
     pub(crate) pool: BatchPool,
@@ -193,6 +194,7 @@ impl State {
             largest: Largest::default(),
             runtime_filters: RuntimeFilters::default(),
             search_round: Default::default(),
+            search_levels: Default::default(),
             ahead: PrefetchedRows::default(),
             pool,
             stored,

@@ -25,6 +25,7 @@ mod project_set;
 mod scan;
 mod scroll;
 mod search;
+mod search_levels;
 mod segments;
 mod set_op;
 mod sort;
@@ -41,6 +42,7 @@ pub use scan::key_set;
 pub(crate) use scan::{RowKeys, allowed_method};
 pub use scroll::ScanDirection;
 pub(crate) use scroll::build_scrolling;
+pub(crate) use search_levels::SearchLevels;
 
 use crate::deep::Deep;
 use crate::errors::{ExecResult, wrong_node};

@@ -6,6 +6,7 @@
 use super::nearest::{Wanted, demand};
 use super::nearest_shapes::ShapeSearch;
 use super::scan::{RowKeys, is_of_value};
+use super::search_levels::OccupiedLevels;
 use crate::errors::ExecResult;
 use crate::keys::{KeySet, disjoint, resolve};
 use crate::kv::present;
@@ -34,6 +35,8 @@ const GROWTH: usize = 16;
 const KEY_BYTES: usize = 64;
 /// So few rows are looked at without reading further entries.
 const FEW_ROWS: usize = 50;
+/// For more spans, one request costs less than a local call for each.
+const LOCAL_SPANS_MAX: usize = 2;
 /// How similar the texts are that each round of a search for the nearest ones finds. Then all rows are read.
 const SIMILARITIES: [f32; 4] = [0.7, 0.45, 0.25, 0.1];
 
@@ -47,11 +50,14 @@ pub(super) async fn find(
 ) -> ExecResult<Option<Vec<Key>>> {
     let table = &*scan.table;
     let round = cx.state.search_round.number as usize;
-    let rows = match cx.evaluate(|env| Resolver { table, env, round }.all(&search.wanted)).await {
-        // An arm of an OR may guard its value: `n <> 0 AND id = 10 / n`. The filter fails if it does not.
-        Err(error) if is_of_value(&error) && search.wanted.iter().any(is_union) => Rows::All,
-        other => other?,
-    };
+    let levels = OccupiedLevels::of_scan(id, table, &search.wanted, cx).await?;
+    let levels = levels.as_deref();
+    let rows =
+        match cx.evaluate(|env| Resolver { table, env, round, levels }.all(&search.wanted)).await {
+            // An arm of an OR may guard its value: `n <> 0 AND id = 10 / n`. The filter fails if it does not.
+            Err(error) if is_of_value(&error) && search.wanted.iter().any(is_union) => Rows::All,
+            other => other?,
+        };
 
     // The entries are needed only until the rows are known.
     let mark = cx.state.memory_mark();
@@ -71,6 +77,8 @@ enum Rows {
     All,
     /// Those of search keys. The spans are in order and apart.
     Behind(Vec<Span>),
+    /// The same for a range or a shape, without the spans of empty levels.
+    Pruned(Vec<Span>),
     /// Those of an ordered index, or the rows themselves.
     Keyed(u16, KeySet),
     /// Those whose vectors are nearest to one.
@@ -89,7 +97,7 @@ enum Rows {
 impl Rows {
     /// True for the entries of a range or a shape, which lie in several spans.
     fn is_spread(&self) -> bool {
-        matches!(self, Rows::Behind(spans) if spans.len() > 1)
+        matches!(self, Rows::Behind(spans) if spans.len() > 1) || matches!(self, Rows::Pruned(_))
     }
 }
 
@@ -98,6 +106,7 @@ struct Resolver<'a> {
     env: &'a Env<'a>,
     /// Of a search for the nearest rows.
     round: usize,
+    levels: Option<&'a OccupiedLevels>,
 }
 
 impl Resolver<'_> {
@@ -245,11 +254,20 @@ impl Resolver<'_> {
             Search::Range(from, to) => {
                 Rows::Behind(vec![range_span(self.table, index, place, from, to.as_deref())])
             }
-            Search::Some(least, parts) => {
-                let parts = parts.iter().map(|part| self.entries(index, place, part));
+            Search::Some(least, all) => {
+                let is_empty = |part: &Search| {
+                    self.levels.is_some_and(|own| own.exclude(index.id, place, part))
+                };
+                let parts = all
+                    .iter()
+                    .filter(|part| !is_empty(part))
+                    .map(|part| self.entries(index, place, part));
                 let parts: Vec<Rows> = parts.collect();
-                let spans = (*least == 1).then(|| spans_of(&parts)).flatten();
-                spans.map_or(Rows::Some(*least, parts), Rows::Behind)
+                match (*least == 1).then(|| spans_of(&parts)).flatten() {
+                    Some(spans) if parts.len() < all.len() => Rows::Pruned(spans),
+                    Some(spans) => Rows::Behind(spans),
+                    None => Rows::Some(*least, parts),
+                }
             }
         }
     }
@@ -283,7 +301,7 @@ fn read<'a>(
                 Ok(found.inspect(|_| cx.state.search_round.cut_off(*reach, *limit)))
             }
 
-            Rows::Behind(spans) => {
+            Rows::Behind(spans) | Rows::Pruned(spans) => {
                 let found = read_spans(spans, most, cx).await?;
                 let malformed = || SqlError::internal("malformed entry of a GIN index").into();
                 row_keys(found, |entry, _| row_key(table, &entry).ok_or_else(malformed))
@@ -311,7 +329,10 @@ type Entries = Vec<(Key, Bytes)>;
 
 /// What some spans hold; `None` if that is more than `most` entries.
 async fn read_spans(spans: &[Span], most: usize, cx: &mut Cx<'_>) -> ExecResult<Option<Entries>> {
-    if (2..=FIRST_ROWS).contains(&spans.len())
+    let are_local =
+        spans.len() <= LOCAL_SPANS_MAX && spans.iter().all(|span| cx.txn.is_local(span, false));
+    if !are_local
+        && (2..=FIRST_ROWS).contains(&spans.len())
         && let Some(entries) =
             Box::pin(cx.txn.probe_within(spans.to_vec(), most.min(FIRST_ROWS))).await?
     {
@@ -325,16 +346,39 @@ async fn read_spans(spans: &[Span], most: usize, cx: &mut Cx<'_>) -> ExecResult<
         while let Some(span) = rest.take() {
             // One more tells that there are too many. 0 is no limit.
             let limit_rows = most.checked_add(1).map_or(0, |enough| enough - out.len()) as u64;
-            let page = cx.txn.scan(TxnScan { limit_rows, ..TxnScan::forward(span) }).await?;
-            cx.state.charge(page.rows.iter().map(|(_, value)| KEY_BYTES + value.len()).sum())?;
-            out.extend(page.rows);
+            let rows;
+            (rows, rest) =
+                read_page(span, limit_rows, are_local && out.len() < FEW_ROWS, cx).await?;
+            cx.state.charge(rows.iter().map(|(_, value)| KEY_BYTES + value.len()).sum())?;
+            out.extend(rows);
             if out.len() > most {
                 return Ok(None);
             }
-            rest = page.resume;
         }
     }
     Ok(Some(out))
+}
+
+/// The first entries of a span, and its rest. `is_short`: a local call reads a few, which costs less than a request.
+async fn read_page(
+    span: Span,
+    limit_rows: u64,
+    is_short: bool,
+    cx: &mut Cx<'_>,
+) -> ExecResult<(Entries, Option<Span>)> {
+    if !is_short {
+        let page = cx.txn.scan(TxnScan { limit_rows, ..TxnScan::forward(span) }).await?;
+        return Ok((page.rows, page.resume));
+    }
+
+    let most = FEW_ROWS as u64 + 1;
+    let limit_rows = if limit_rows == 0 { most } else { limit_rows.min(most) };
+    let rest = cx.txn.scan_rows(&span, false, limit_rows, &mut cx.state.stored).await?;
+    let stored = &cx.state.stored;
+    let entry = |at| (Key::copy_from(stored.key(at)), Bytes::copy_from_slice(stored.value(at)));
+    let entries = (0..stored.len()).map(entry).collect();
+    cx.state.clear_stored();
+    Ok((entries, rest))
 }
 
 /// The keys of the rows that entries lead to, in order and each once.
@@ -361,6 +405,9 @@ async fn read_some(
 ) -> ExecResult<Option<Vec<Key>>> {
     if parts.len() < least {
         return Ok(Some(Vec::new()));
+    }
+    if let ([only], 1) = (parts, least) {
+        return read(table, only, most, cx).await;
     }
 
     // In a temporal table most periods overlap, but an entity has few of them. A short look tells.

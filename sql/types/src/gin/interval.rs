@@ -108,6 +108,10 @@ impl Class for Intervals {
         }
     }
 
+    fn has_levels(&self) -> bool {
+        true
+    }
+
     fn keys(&self, value: &Datum, ty: SqlType, out: &mut Vec<Vec<u8>>) {
         let all = intervals(value, ty);
         out.extend(all.is_empty().then(|| vec![EMPTY]));
@@ -136,6 +140,6 @@ impl Class for Intervals {
         let starts = |level| {
             Search::Range(key(level, low.saturating_sub(reach(level))), Some(key(level, high)))
         };
-        Search::any((0..=LEVEL_MAX).map(starts).chain(empty))
+        Search::Some(1, (0..=LEVEL_MAX).map(starts).chain(empty).collect())
     }
 }

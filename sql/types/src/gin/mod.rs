@@ -40,6 +40,11 @@ pub trait Class: Sync {
         false
     }
 
+    /// True if a key begins with a level, the magnitude of its value's size, and a search has ranges of keys for each level.
+    fn has_levels(&self) -> bool {
+        false
+    }
+
     /// Appends the keys of a value that is not NULL, in any order and maybe twice.
     fn keys(&self, value: &Datum, ty: SqlType, out: &mut Vec<Vec<u8>>);
 

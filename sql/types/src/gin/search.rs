@@ -1,7 +1,9 @@
 //! Which search keys the rows have that a condition may hold for.
 
+use std::collections::BTreeSet;
+
 /// A set of rows, described by search keys.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Search {
     /// All rows, also those without any key.
     Everything,
@@ -69,11 +71,14 @@ impl Search {
 }
 
 fn without_repeated(parts: Vec<Search>) -> Vec<Search> {
-    let mut kept: Vec<Search> = Vec::with_capacity(parts.len());
-    for part in parts {
-        if !kept.contains(&part) {
-            kept.push(part);
-        }
+    if parts.len() < 2 {
+        return parts;
     }
-    kept
+    let mut seen = BTreeSet::new();
+    let are_first: Vec<bool> = parts.iter().map(|part| seen.insert(part)).collect();
+    parts
+        .into_iter()
+        .zip(are_first)
+        .filter_map(|(part, is_first)| is_first.then_some(part))
+        .collect()
 }

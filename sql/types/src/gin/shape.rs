@@ -67,10 +67,32 @@ fn bounds(value: &Datum, type_oid: Oid, margin: f64) -> Bounds {
     })
 }
 
+/// Alternating runs of 1, 2, 4 … 64 set and clear bits, the lowest run set.
+const RUNS: [u128; 7] = [
+    u128::MAX / 3,
+    u128::MAX / 5,
+    u128::MAX / 0x11,
+    u128::MAX / 0x101,
+    u128::MAX / 0x1_0001,
+    u128::MAX / 0x1_0000_0001,
+    u64::MAX as u128,
+];
+
+/// Moves bit n to bit 2n.
+fn dilate(number: u64) -> u128 {
+    (0..6usize)
+        .rev()
+        .fold(u128::from(number), |bits, at| (bits | (bits << (1u32 << at))) & RUNS[at])
+}
+
+/// The inverse of [`dilate`]. It ignores the odd bits.
+fn contract(place: u128) -> u64 {
+    (0..6usize).fold(place & RUNS[0], |bits, at| (bits | (bits >> (1u32 << at))) & RUNS[at + 1])
+        as u64
+}
+
 fn key(level: u8, x: u64, y: u64) -> Vec<u8> {
-    let place = (0..64).fold(0u128, |place, bit| {
-        place | u128::from(x >> bit & 1) << (2 * bit + 1) | u128::from(y >> bit & 1) << (2 * bit)
-    });
+    let place = (dilate(x) << 1) | dilate(y);
     [&[level][..], &place.to_be_bytes()].concat()
 }
 
@@ -107,6 +129,10 @@ impl Class for Shapes {
         name == "<->" && is_shape(operand)
     }
 
+    fn has_levels(&self) -> bool {
+        true
+    }
+
     fn keys(&self, value: &Datum, ty: SqlType, out: &mut Vec<Vec<u8>>) {
         let [x, y] = bounds(value, crate::base_oid(ty.oid), 0.0);
         out.push(key(level_of((x.1 - x.0).max(y.1 - y.0)).max(LEVEL_MIN), x.0, y.0));
@@ -125,7 +151,7 @@ impl Class for Shapes {
         };
         let found =
             levels.flat_map(|level| cells(level, corners(level), if is_point { 16 } else { 4 }));
-        Search::any(found.chain([Search::Range(vec![LEVEL_MAX], None)]))
+        Search::Some(1, found.chain([Search::Range(vec![LEVEL_MAX], None)]).collect())
     }
 
     /// The bytes of a shape do not tell its type.
@@ -185,10 +211,7 @@ impl Origin {
     /// No shape with a key in the cell is nearer than this. Never negative, and never NaN.
     pub fn least_distance(&self, cell: Cell) -> f64 {
         let gap = |(from, to): (u64, u64), shift: u32| {
-            let along = |place: u128| {
-                (0..64u32)
-                    .fold(0u64, |all, bit| all | (((place >> (2 * bit + shift)) as u64 & 1) << bit))
-            };
+            let along = |place: u128| contract(place >> shift);
             // One step more for what `number` has rounded.
             let low = coordinate(along(cell.first).saturating_sub(1));
             let high =
@@ -197,5 +220,18 @@ impl Origin {
         };
 
         gap(self.0[0], 1).hypot(gap(self.0[1], 0)) * (1.0 - 1e-12)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_bit_has_its_place_on_the_curve() {
+        for bit in 0..64u32 {
+            assert_eq!(dilate(1 << bit), 1 << (2 * bit));
+            assert_eq!((contract(1 << (2 * bit)), contract(2 << (2 * bit))), (1 << bit, 0));
+        }
     }
 }
