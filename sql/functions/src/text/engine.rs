@@ -2,8 +2,13 @@
 //! those with look-around or back references need an engine that tries one way after the other.
 
 use super::backtracking::Backtracking;
-use super::longest::Longest;
+use super::longest::{Longest, Places};
+use super::regex_cache::build_and_cache;
 use super::regex_flags::Flags;
+use super::regex_interpreter::STEP_BUDGET;
+use super::regex_program::Program;
+use super::regex_translate::translate;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use types::SqlResult;
 
@@ -11,6 +16,7 @@ use types::SqlResult;
 pub(super) enum Engine {
     Linear(Linear),
     Backtracking(Arc<Backtracking>),
+    Interpreted(Box<Interpreted>),
 }
 
 /// A pattern without look-around.
@@ -41,6 +47,54 @@ impl Linear {
     }
 }
 
+/// A rare pattern, for one call. It is compiled only if the searches of that call take too long.
+pub(super) struct Interpreted {
+    program: Program,
+    steps_left: AtomicUsize,
+    /// As the call has given it.
+    source: (String, Flags),
+    /// `None` with look-around, where the first match counts.
+    translated: Option<(String, Flags)>,
+    longest: OnceLock<Option<Longest>>,
+    compiled: OnceLock<SqlResult<Arc<Engine>>>,
+}
+
+impl Interpreted {
+    /// `None` if the pattern has to be compiled, be it for its error.
+    pub(super) fn new(pattern: &str, flags: Flags) -> Option<Interpreted> {
+        let mut effective = flags;
+        let (translated, looks_back) = translate(pattern, &mut effective).ok()?;
+        Some(Interpreted {
+            program: Program::parse(&translated, effective)?,
+            steps_left: AtomicUsize::new(STEP_BUDGET),
+            source: (pattern.to_owned(), flags),
+            translated: (!looks_back).then_some((translated, effective)),
+            longest: OnceLock::new(),
+            compiled: OnceLock::new(),
+        })
+    }
+
+    /// See [`Program::find`].
+    fn first(&self, text: &str, from: usize) -> Option<Option<Places>> {
+        let mut steps_left = self.steps_left.swap(0, Ordering::Relaxed);
+        let found = self.program.find(text, from, &mut steps_left)?;
+        self.steps_left.store(steps_left, Ordering::Relaxed);
+        Some(found)
+    }
+
+    /// PostgreSQL's choice among the matches that begin where this one does.
+    fn preferred(&self, text: &str, first: &Places) -> Option<Places> {
+        let (pattern, flags) = self.translated.as_ref()?;
+        let longest =
+            self.longest.get_or_init(|| Longest::of(pattern, *flags).map(Longest::interpreted));
+        longest.as_ref()?.at(text, first[0]?.0, first.len())
+    }
+
+    fn compiled(&self) -> SqlResult<Arc<Engine>> {
+        self.compiled.get_or_init(|| build_and_cache(&self.source.0, self.source.1)).clone()
+    }
+}
+
 /// A match: the places of the whole and of each group.
 pub(super) struct RegexMatch<'t> {
     text: &'t str,
@@ -68,6 +122,10 @@ impl Engine {
         match self {
             Engine::Linear(linear) => Ok(linear.regex.is_match(text)),
             Engine::Backtracking(regex) => Ok(regex.find(text, 0)?.is_some()),
+            Engine::Interpreted(rare) => match rare.first(text, 0) {
+                Some(found) => Ok(found.is_some()),
+                None => rare.compiled()?.is_match(text),
+            },
         }
     }
 
@@ -76,6 +134,10 @@ impl Engine {
         let places: Option<Vec<_>> = match self {
             Engine::Linear(linear) => linear.find(text, from),
             Engine::Backtracking(regex) => regex.find(text, from)?,
+            Engine::Interpreted(rare) => match rare.first(text, from) {
+                Some(found) => found.map(|first| rare.preferred(text, &first).unwrap_or(first)),
+                None => return rare.compiled()?.find(text, from),
+            },
         };
         Ok(places.map(|places| RegexMatch { text, places }))
     }

@@ -4,7 +4,9 @@
 //! left. The `regex` crate takes the match that comes first in the order of the pattern instead.
 
 use super::regex_flags::Flags;
+use super::regex_interpreter::STEP_BUDGET;
 use super::regex_part::{Greediness, Kind, Part};
+use super::regex_program::Program;
 use super::regex_tree::{class_length, read};
 use regex_automata::hybrid::dfa::{Cache, DFA};
 use regex_automata::util::syntax;
@@ -22,8 +24,16 @@ pub(super) type Places = Vec<Option<(usize, usize)>>;
 pub(super) struct Longest {
     whole: Part,
     flags: Flags,
-    /// What finds the ends of matches, by pattern. `None` for a pattern that is too large for it.
-    machines: Mutex<HashMap<String, Option<(DFA, Cache)>>>,
+    /// The pattern is rare, so no DFA is built while the interpreter will do.
+    is_interpreted: bool,
+    machines: Mutex<Box<Machines>>,
+}
+
+/// What finds the ends of matches, by pattern. `None` for a pattern that it refuses.
+#[derive(Default)]
+struct Machines {
+    dfas: HashMap<String, Option<(DFA, Cache)>>,
+    programs: HashMap<String, Option<Program>>,
 }
 
 /// The search gave up: nothing is known.
@@ -37,7 +47,16 @@ impl Longest {
         if matches_in_one_way(pattern) || flags.expanded {
             return None;
         }
-        Some(Longest { whole: read(pattern)?, flags, machines: Mutex::default() })
+        Some(Longest {
+            whole: read(pattern)?,
+            flags,
+            is_interpreted: false,
+            machines: Mutex::default(),
+        })
+    }
+
+    pub(super) fn interpreted(self) -> Longest {
+        Longest { is_interpreted: true, ..self }
     }
 
     /// The match that begins at a place, where there is one; `None` if the search gives up.
@@ -48,6 +67,8 @@ impl Longest {
             flags: self.flags,
             machines: &mut machines,
             steps: 0,
+            is_interpreted: self.is_interpreted,
+            interpreter_steps_left: STEP_BUDGET,
             places: vec![None; groups],
         };
 
@@ -80,20 +101,40 @@ fn matches_in_one_way(pattern: &str) -> bool {
 struct Search<'s> {
     text: &'s str,
     flags: Flags,
-    machines: &'s mut HashMap<String, Option<(DFA, Cache)>>,
+    machines: &'s mut Machines,
     steps: usize,
+    is_interpreted: bool,
+    interpreter_steps_left: usize,
     places: Places,
 }
 
 impl Search<'_> {
     /// Where the matches of a part end that begin at a place, in ascending order.
     fn ends(&mut self, part: &Part, start: usize, limit: usize) -> Result<Vec<usize>> {
+        if self.is_interpreted
+            && let Ok(ends) = self.interpreted_ends(part, start, limit)
+        {
+            return Ok(ends);
+        }
+        self.dfa_ends(part, start, limit).or_else(|_| self.interpreted_ends(part, start, limit))
+    }
+
+    fn interpreted_ends(&mut self, part: &Part, start: usize, limit: usize) -> Result<Vec<usize>> {
+        let programs = &mut self.machines.programs;
+        if !programs.contains_key(&part.pattern) {
+            programs.insert(part.pattern.clone(), Program::parse(&part.pattern, self.flags));
+        }
+        let program = programs[&part.pattern].as_ref().ok_or(SearchLimit)?;
+        program.ends(self.text, start, limit, &mut self.interpreter_steps_left).ok_or(SearchLimit)
+    }
+
+    fn dfa_ends(&mut self, part: &Part, start: usize, limit: usize) -> Result<Vec<usize>> {
         let mut out = Vec::new();
         // Most parts are asked for again and again, so their patterns are copied only once.
-        if !self.machines.contains_key(&part.pattern) {
-            self.machines.insert(part.pattern.clone(), machine(&part.pattern, self.flags));
+        if !self.machines.dfas.contains_key(&part.pattern) {
+            self.machines.dfas.insert(part.pattern.clone(), machine(&part.pattern, self.flags));
         }
-        let Some(Some((dfa, cache))) = self.machines.get_mut(&part.pattern) else {
+        let Some(Some((dfa, cache))) = self.machines.dfas.get_mut(&part.pattern) else {
             return Err(SearchLimit);
         };
 

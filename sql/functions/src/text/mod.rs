@@ -25,6 +25,7 @@ mod regex_escape;
 mod regex_flags;
 mod regex_interpreter;
 mod regex_part;
+mod regex_program;
 mod regex_translate;
 mod regex_tree;
 mod regexp;

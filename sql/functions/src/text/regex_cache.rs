@@ -1,13 +1,12 @@
 //! Compiled regular expressions, which each thread keeps.
 
 use super::backtracking::Backtracking;
-use super::engine::{Engine, Linear};
+use super::engine::{Engine, Interpreted, Linear};
 use super::regex_errors::{
     invalid, invalid_count, invalid_escape, invalid_quantifier, invalid_range, too_complex,
     unbalanced_brackets,
 };
 use super::regex_flags::Flags;
-use super::regex_interpreter::interpret;
 use super::regex_translate::translate;
 use fancy_regex::{CompileError, Error, ParseError};
 use regex::RegexBuilder;
@@ -38,16 +37,7 @@ thread_local! {
 }
 
 pub(super) fn has_match(pattern: &str, flags: Flags, text: &str) -> SqlResult<bool> {
-    let flags = for_text(flags, text);
-    match cached(pattern, flags) {
-        Some(regex) => regex.is_match(text),
-        None if is_rare(pattern)
-            && let Some(found) = interpret(pattern, flags, text) =>
-        {
-            Ok(found)
-        }
-        None => compile(pattern, flags, text)?.is_match(text),
-    }
+    compile(pattern, flags, text)?.is_match(text)
 }
 
 /// Counts a use. Patterns that take turns with more others than the cache holds stay rare.
@@ -77,7 +67,13 @@ pub(super) fn compile(pattern: &str, flags: Flags, text: &str) -> SqlResult<Arc<
     if let Some(regex) = cached(pattern, flags) {
         return Ok(regex);
     }
+    match is_rare(pattern).then(|| Interpreted::new(pattern, flags)).flatten() {
+        Some(rare) => Ok(Arc::new(Engine::Interpreted(Box::new(rare)))),
+        None => build_and_cache(pattern, flags),
+    }
+}
 
+pub(super) fn build_and_cache(pattern: &str, flags: Flags) -> SqlResult<Arc<Engine>> {
     let meter = Meter::start();
     let regex = Arc::new(build(pattern, flags)?);
     COMPILED.with(|cache| {

@@ -1,106 +1,182 @@
-//! Matches a short text against the syntax tree of a pattern, by sets of positions. For a pattern that is used once, as
-//! those from a table are, this takes a small part of the time to compile it.
+//! A bounded backtracker. For a pattern that is used once, as those from a table are, it takes a small part of the time to
+//! compile that. It finds the same match as the compiled engines, or gives up when its steps are spent.
 
-use super::regex_flags::Flags;
-use super::regex_translate::translate;
+use super::longest::Places;
+use super::regex_program::{Instruction, Program};
 use regex_automata::util::look::{Look, LookMatcher};
-use regex_syntax::ParserBuilder;
-use regex_syntax::hir::{Class, Hir, HirKind, Repetition};
 
-/// One bit for each byte offset of the text, its end included.
-type Positions = u128;
+/// About the time that compiling takes.
+pub(super) const STEP_BUDGET: usize = 100_000;
 
-const PATTERN_BYTES_MAX: usize = 256;
-const DEPTH_MAX: u32 = 32;
+/// Clearing so many bits counts as a step.
+const BITS_PER_STEP: usize = 256;
 
-/// Nested repetitions multiply the work.
-const STEPS_MAX: u32 = 1000;
+impl Program {
+    /// The first match from a byte position on. The outer `None`: it has given up.
+    pub(super) fn find(
+        &self,
+        text: &str,
+        from: usize,
+        steps_left: &mut usize,
+    ) -> Option<Option<Places>> {
+        let mut run = Interpreter::new(self, text, (from, text.len()), steps_left)?;
+        let is_anchored = matches!(self.code.first(), Some(Instruction::Assert(Look::Start)));
+        let last = if is_anchored { from } else { text.len() };
 
-/// `None` if the pattern has to be compiled, be it for its error.
-pub(super) fn interpret(pattern: &str, mut flags: Flags, text: &str) -> Option<bool> {
-    // Counted groups can make a short pattern too complex.
-    if text.len() >= Positions::BITS as usize
-        || pattern.len() > PATTERN_BYTES_MAX
-        || pattern.contains("){")
-    {
-        return None;
+        for start in (from..=last).filter(|at| text.is_char_boundary(*at)) {
+            run.stack.push(Frame::Branch(0, start));
+            if let Some(end) = run.next_end(&self.code, None)? {
+                (run.slots[0], run.slots[1]) = (Some(start), Some(end));
+                return Some(Some(run.slots.chunks(2).map(|both| both[0].zip(both[1])).collect()));
+            }
+        }
+        Some(None)
     }
-    let (translated, _) =
-        translate(pattern, &mut flags).ok().filter(|(_, looks_back)| !looks_back)?;
-    let mut parser = ParserBuilder::new()
-        .case_insensitive(flags.case_insensitive)
-        .dot_matches_new_line(!flags.newline_stops)
-        .multi_line(flags.line_anchors)
-        .ignore_whitespace(flags.expanded)
-        .nest_limit(DEPTH_MAX)
-        .build();
 
-    let tree = parser.parse(&translated).ok()?;
-    let starts =
-        text.char_indices().fold(1 << text.len(), |all: Positions, (at, _)| all | (1 << at));
-    Some(Interpreter { text, steps_left: STEPS_MAX }.ends(&tree, starts)? != 0)
+    /// Where the matches end that begin at `start`, ascending and up to `limit`. `None`: it has given up.
+    pub(super) fn ends(
+        &self,
+        text: &str,
+        start: usize,
+        limit: usize,
+        steps_left: &mut usize,
+    ) -> Option<Vec<usize>> {
+        let (mut run, mut ends) =
+            (Interpreter::new(self, text, (start, limit), steps_left)?, Vec::new());
+        run.stack.push(Frame::Branch(0, start));
+        while let Some(end) = run.next_end(&self.code, None)? {
+            ends.push(end);
+        }
+
+        ends.sort_unstable();
+        ends.dedup();
+        Some(ends)
+    }
+}
+
+enum Frame {
+    /// An instruction and a position that are still to be tried.
+    Branch(usize, usize),
+    /// A slot with its former value.
+    Restore(usize, Option<usize>),
 }
 
 struct Interpreter<'a> {
     text: &'a str,
-    steps_left: u32,
+    /// Matches lie between these positions.
+    from: usize,
+    limit: usize,
+    stack: Vec<Frame>,
+    slots: Vec<Option<usize>>,
+    /// A bit for each position and instruction. No split is taken twice, so the time is linear in the text.
+    visited: Vec<u64>,
+    steps_left: &'a mut usize,
 }
 
-impl Interpreter<'_> {
-    /// Where the matches end that begin at these positions.
-    fn ends(&mut self, tree: &Hir, starts: Positions) -> Option<Positions> {
-        self.steps_left = self.steps_left.checked_sub(1)?;
-        let (text, bytes) = (self.text, self.text.as_bytes());
-        match tree.kind() {
-            _ if starts == 0 => Some(0),
-            HirKind::Empty => Some(starts),
-            HirKind::Literal(own) => {
-                Some(advance(starts, |at| bytes[at..].starts_with(&own.0).then_some(own.0.len())))
-            }
-            HirKind::Class(Class::Bytes(_)) => None,
-            HirKind::Class(Class::Unicode(class)) => Some(advance(starts, |at| {
-                let (c, ranges) = (text.get(at..)?.chars().next()?, class.ranges());
-                let range = ranges.get(ranges.partition_point(|range| range.end() < c))?;
-                (range.start() <= c).then_some(c.len_utf8())
-            })),
-            HirKind::Look(look) => {
-                let look = Look::from_repr(look.as_repr())?;
-                Some(advance(starts, |at| LookMatcher::new().matches(look, bytes, at).then_some(0)))
-            }
-
-            HirKind::Capture(group) => self.ends(&group.sub, starts),
-            HirKind::Concat(parts) => parts.iter().try_fold(starts, |at, part| self.ends(part, at)),
-            HirKind::Alternation(arms) => {
-                arms.iter().try_fold(0, |all: Positions, arm| Some(all | self.ends(arm, starts)?))
-            }
-            HirKind::Repetition(repetition) => self.repeat(repetition, starts),
-        }
+impl<'a> Interpreter<'a> {
+    fn new(
+        program: &Program,
+        text: &'a str,
+        (from, limit): (usize, usize),
+        steps_left: &'a mut usize,
+    ) -> Option<Self> {
+        let bits = program.code.len() * (limit.checked_sub(from)? + 1);
+        *steps_left = steps_left.checked_sub(bits / BITS_PER_STEP)?;
+        let (slots, visited) = (vec![None; 2 * program.groups], vec![0; bits.div_ceil(64)]);
+        Some(Interpreter { text, from, limit, stack: Vec::new(), slots, visited, steps_left })
     }
 
-    fn repeat(&mut self, repetition: &Repetition, starts: Positions) -> Option<Positions> {
-        let mut all =
-            (0..repetition.min).try_fold(starts, |at, _| self.ends(&repetition.sub, at))?;
-        let mut new = all;
-        for _ in repetition.min..repetition.max.unwrap_or(u32::MAX) {
-            new = self.ends(&repetition.sub, new)? & !all;
-            if new == 0 {
-                break;
+    /// Backtracks to the next match. `floor`: within a look-around, the frames that belong to the code around it.
+    fn next_end(&mut self, code: &[Instruction], floor: Option<usize>) -> Option<Option<usize>> {
+        while self.stack.len() > floor.unwrap_or(0) {
+            match self.stack.pop()? {
+                Frame::Restore(slot, former) => self.slots[slot] = former,
+                Frame::Branch(pc, at) => {
+                    if let Some(end) = self.follow(code, pc, at, floor.is_none())? {
+                        return Some(Some(end));
+                    }
+                }
             }
-            all |= new;
         }
-        Some(all)
+        Some(None)
     }
-}
 
-/// Moves each position on by the length of what matches there.
-fn advance(mut starts: Positions, length: impl Fn(usize) -> Option<usize>) -> Positions {
-    let mut ends: Positions = 0;
-    while starts != 0 {
-        let at = starts.trailing_zeros() as usize;
-        starts &= starts - 1;
-        if let Some(length) = length(at) {
-            ends |= 1 << (at + length);
+    /// Follows one branch until it matches or fails.
+    fn follow(
+        &mut self,
+        code: &[Instruction],
+        mut pc: usize,
+        mut at: usize,
+        is_memoized: bool,
+    ) -> Option<Option<usize>> {
+        while let Some(instruction) = code.get(pc) {
+            *self.steps_left = self.steps_left.checked_sub(1)?;
+            let mut offset = 1;
+            let holds = match instruction {
+                Instruction::Char(own) => self.consume(&mut at) == Some(*own),
+                Instruction::Any(except) => {
+                    self.consume(&mut at).is_some_and(|c| Some(c) != *except)
+                }
+                Instruction::Class(class) => self.consume(&mut at).is_some_and(|c| {
+                    let place = class.ranges().partition_point(|range| range.end() < c);
+                    class.ranges().get(place).is_some_and(|range| range.start() <= c)
+                }),
+                Instruction::Assert(look) => {
+                    LookMatcher::new().matches(*look, self.text.as_bytes(), at)
+                }
+                Instruction::LookAround { body, back, is_negated } => {
+                    self.look_around(body, *back, at)? != *is_negated
+                }
+
+                Instruction::Split(..)
+                    if is_memoized && !self.visit((at - self.from) * code.len() + pc) =>
+                {
+                    false
+                }
+                Instruction::Split(first, second) => {
+                    self.stack.push(Frame::Branch(pc.wrapping_add_signed(*second), at));
+                    offset = *first;
+                    true
+                }
+                Instruction::Jump(to) => {
+                    offset = *to;
+                    true
+                }
+                Instruction::Save(slot) => {
+                    self.stack.push(Frame::Restore(*slot, self.slots[*slot].replace(at)));
+                    true
+                }
+            };
+
+            if !holds {
+                return Some(None);
+            }
+            pc = pc.wrapping_add_signed(offset);
         }
+        Some(Some(at))
     }
-    ends
+
+    fn consume(&self, at: &mut usize) -> Option<char> {
+        self.text.get(*at..self.limit)?.chars().next().inspect(|c| *at += c.len_utf8())
+    }
+
+    /// True the first time.
+    fn visit(&mut self, bit: usize) -> bool {
+        let (word, mask) = (&mut self.visited[bit / 64], 1u64 << (bit % 64));
+        let is_first = *word & mask == 0;
+        *word |= mask;
+        is_first
+    }
+
+    /// Whether a body matches. It has no groups, so its frames can be dropped.
+    fn look_around(&mut self, body: &[Instruction], back: usize, at: usize) -> Option<bool> {
+        let before = self.text[..at].char_indices().rev().map(|(start, _)| start);
+        let Some(start) = std::iter::once(at).chain(before).nth(back) else { return Some(false) };
+
+        let floor = self.stack.len();
+        self.stack.push(Frame::Branch(0, start));
+        let end = self.next_end(body, Some(floor))?;
+        self.stack.truncate(floor);
+        Some(end.is_some())
+    }
 }
