@@ -63,46 +63,9 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
             compute(expr, settings);
         }
 
-        // What a custom plan makes of `coalesce($1, a)` and of `CASE WHEN $1 IS NULL THEN …`.
-        ExprKind::Coalesce(args) => {
-            if let Some(at) = args.iter().position(|arg| !arg.is_null_const())
-                && (is_const(&args[at]) || at + 1 == args.len())
-                && args[at].ty.oid == expr.ty.oid
-            {
-                // With its type, which tells a cast where to cut.
-                *expr = args.swap_remove(at);
-            }
-        }
-        ExprKind::Case { whens, otherwise } => {
-            let open = whens.iter().position(|(when, _)| !is_const(when) || when.is_true_const());
-            let chosen = match open {
-                Some(at) if whens[at].0.is_true_const() => Some(&mut whens[at].1),
-                Some(_) => return,
-                None => otherwise.as_deref_mut(),
-            };
-            match chosen {
-                Some(value) if value.ty.oid != expr.ty.oid => {}
-                Some(value) => *expr = std::mem::replace(value, Expr::bool(true)),
-                None => *expr = Expr::null(expr.ty),
-            }
-        }
-
-        ExprKind::InList { eq, arg, list, .. }
-            if eq.strict
-                && list.iter().all(Expr::is_null_const)
-                && !list.is_empty()
-                && !arg.any(&is_unfolded) =>
-        {
-            *expr = Expr::null(expr.ty);
-        }
-        // A hash table of a long list is faster than one comparison after the other.
-        ExprKind::InList { eq, arg, list, negated }
-            if list.len() >= HASHED_MIN && all_const(list) =>
-        {
-            if let Some(kind) = as_array(eq, arg, list, *negated) {
-                expr.kind = kind;
-            }
-        }
+        ExprKind::Coalesce(_) => fold_coalesce(expr),
+        ExprKind::Case { .. } => fold_case(expr),
+        ExprKind::InList { .. } => fold_in_list(expr),
         ExprKind::IsNull(arg, is_not) => {
             if let Some(tests) = null_tests(arg, *is_not) {
                 *expr = tests;
@@ -113,23 +76,74 @@ pub fn fold_node(expr: &mut Expr, settings: &Settings) {
                 *expr = opposite;
             }
         }
-        // `(a = 5) = true`, as some libraries write it. Indexes know the comparisons of a plain column.
-        ExprKind::Call(Callee::Operator(op), args)
-            if op.left == BOOL && matches!(op.symbol, "=" | "<>") =>
-        {
-            let at = usize::from(is_const(&args[0]));
-            if let Some(&Datum::Bool(value)) = args[1 - at].as_const()
-                && args[at].ty.oid == BOOL
-                && is_condition(&args[at])
-            {
-                if value == (op.symbol == "=") {
-                    *expr = args.swap_remove(at);
-                } else if let Some(opposite) = negated(&args[at]) {
-                    *expr = opposite;
-                }
-            }
-        }
+        ExprKind::Call(..) => fold_boolean_equality(expr),
         _ => {}
+    }
+}
+
+/// What a custom plan makes of `coalesce($1, a)`.
+fn fold_coalesce(expr: &mut Expr) {
+    if let ExprKind::Coalesce(args) = &mut expr.kind
+        && let Some(at) = args.iter().position(|arg| !arg.is_null_const())
+        && (is_const(&args[at]) || at + 1 == args.len())
+        && args[at].ty.oid == expr.ty.oid
+    {
+        // With its type, which tells a cast where to cut.
+        *expr = args.swap_remove(at);
+    }
+}
+
+/// What a custom plan makes of `CASE WHEN $1 IS NULL THEN …`.
+fn fold_case(expr: &mut Expr) {
+    let ExprKind::Case { whens, otherwise } = &mut expr.kind else { return };
+    let open = whens.iter().position(|(when, _)| !is_const(when) || when.is_true_const());
+    let chosen = match open {
+        Some(at) if whens[at].0.is_true_const() => Some(&mut whens[at].1),
+        Some(_) => return,
+        None => otherwise.as_deref_mut(),
+    };
+
+    match chosen {
+        Some(value) if value.ty.oid != expr.ty.oid => {}
+        Some(value) => *expr = std::mem::replace(value, Expr::bool(true)),
+        None => *expr = Expr::null(expr.ty),
+    }
+}
+
+fn fold_in_list(expr: &mut Expr) {
+    let ExprKind::InList { eq, arg, list, negated } = &mut expr.kind else { return };
+    if eq.strict
+        && list.iter().all(Expr::is_null_const)
+        && !list.is_empty()
+        && !arg.any(&is_unfolded)
+    {
+        *expr = Expr::null(expr.ty);
+    } else if list.len() >= HASHED_MIN
+        && all_const(list)
+        && let Some(kind) = as_array(eq, arg, list, *negated)
+    {
+        // A hash table of a long list is faster than one comparison after the other.
+        expr.kind = kind;
+    }
+}
+
+/// `(a = 5) = true`, as some libraries write it. Indexes know the comparisons of a plain column.
+fn fold_boolean_equality(expr: &mut Expr) {
+    let ExprKind::Call(Callee::Operator(op), args) = &mut expr.kind else { return };
+    if op.left != BOOL || !matches!(op.symbol, "=" | "<>") {
+        return;
+    }
+
+    let at = usize::from(is_const(&args[0]));
+    if let Some(&Datum::Bool(value)) = args[1 - at].as_const()
+        && args[at].ty.oid == BOOL
+        && is_condition(&args[at])
+    {
+        if value == (op.symbol == "=") {
+            *expr = args.swap_remove(at);
+        } else if let Some(opposite) = negated(&args[at]) {
+            *expr = opposite;
+        }
     }
 }
 
