@@ -18,7 +18,7 @@ use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// A statement gets no more copies once it has so many WITH queries: a chain of self-joins would double them at each step.
-const COPIES_MAX: usize = 100;
+const COPIES_MAX: usize = 5_000;
 
 /// A WITH query in sight.
 #[derive(Clone, Debug)]
@@ -59,6 +59,27 @@ impl Binder<'_> {
     /// Binds the queries of a WITH clause and brings their names in sight.
     pub fn with(&mut self, with: &ast::With, scope: &Scope<'_>) -> SqlResult<Vec<Cte>> {
         self.check_items(with)?;
+        let (mark, first_access, could_copy) =
+            (self.ctes.len(), self.accesses.get_mut().count(), self.may_copy());
+        let ctes = self.with_queries(with, scope)?;
+        if could_copy == self.may_copy()
+            || self.ctes[mark..].iter().all(|own| own.repeated.is_none())
+        {
+            return Ok(ctes);
+        }
+
+        // The copies that were made before the limit would take long to plan, and no condition would reach them.
+        self.ctes.truncate(mark);
+        let accesses = self.accesses.get_mut();
+        accesses.forget(first_access..accesses.count());
+        self.with_queries(with, scope)
+    }
+
+    fn may_copy(&self) -> bool {
+        !self.is_recording() && self.next_cte < COPIES_MAX
+    }
+
+    fn with_queries(&mut self, with: &ast::With, scope: &Scope<'_>) -> SqlResult<Vec<Cte>> {
         let mut out = Vec::with_capacity(with.cte_tables.len());
         for (at, cte) in self.with_in_order(with)?.into_iter().enumerate() {
             let query = self.with_query(cte, with.recursive, scope);
@@ -310,13 +331,13 @@ impl Binder<'_> {
     /// A copy of a NOT MATERIALIZED query that is read already, so that the conditions of each reader reach its tables.
     /// `at`: its place among the WITH queries in sight.
     fn bind_again(&mut self, entry: &CteEntry, at: usize) -> SqlResult<Option<Cte>> {
-        let may_copy = entry.is_read && !self.is_recording() && self.next_cte < COPIES_MAX;
+        let may_copy = entry.is_read && self.may_copy();
         let Some(query) = entry.repeated.as_ref().filter(|_| may_copy) else { return Ok(None) };
         let cte = self.new_cte_number();
 
         // It sees only the queries in front of it.
         let later = self.ctes.split_off(at);
-        let bound = self.query_within(&query.query, &query.scopes, None);
+        let bound = plan::walk::deep(|| self.query_within(&query.query, &query.scopes, None));
         self.ctes.extend(later);
         let BoundQuery { rel, output, .. } = bound?;
         let (name, columns) = (entry.name.clone(), column_ids(&output));
