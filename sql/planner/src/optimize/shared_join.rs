@@ -5,7 +5,7 @@
 //! Update p1 ◄─ Join (p1, other)    ►    Update p1 ◄─ group 1 ─┴─ Sort ◄─ Join (p0 UNION ALL p1, other)
 //! ```
 //!
-//! It does not hold for conditions that are volatile, or that differ between the partitions, as those on `tableoid` do.
+//! Volatile conditions on the target stay with each write. It does not hold for volatile views, policies and lateral items.
 
 use plan::ColumnMeta;
 use plan::expr::equal::same_query;
@@ -28,13 +28,15 @@ struct UnionColumn {
 
 /// The write to one table, taken apart.
 struct Part {
-    /// Without its input.
+    /// Of its input, only the volatile conditions are left.
     write: LogicalPlan,
     /// A projection of that input to what the write needs beside its own row. It reads the union's columns.
     join: LogicalPlan,
     scan: Get,
     /// The scan's columns by their places in the union.
     columns: BTreeMap<usize, ColId>,
+    /// The other columns of the union that are not NULL for this table.
+    constants: BTreeMap<usize, Datum>,
 }
 
 /// Rewrites a UNION ALL of writes, and answers the WITH query that they read then. Higher numbers than `cte` are shared already.
@@ -57,12 +59,10 @@ pub(super) fn share_join(
     let mut union = Vec::from([("partition", SqlType::INT4), ("ctid", SqlType::BYTEA)].map(column));
     let parts =
         places.iter().map(|write| Part::new(LogicalPlan::clone(write), cte, &mut union, metas));
-    let parts: Vec<Part> = parts.collect::<Option<_>>()?;
+    let mut parts: Vec<Part> = parts.collect::<Option<_>>()?;
+    unify_table_oids(&mut parts, &mut union, metas);
     let mut join = parts[0].join.clone();
-    if sources(&join, cte) == 0
-        || !is_pure(&join)
-        || !parts.iter().all(|part| same_query(&join, &part.join))
-    {
+    if sources(&join, cte) == 0 || !parts.iter().all(|part| same_query(&join, &part.join)) {
         return None;
     }
 
@@ -100,11 +100,22 @@ impl Part {
         union: &mut Vec<UnionColumn>,
         metas: &mut Vec<ColumnMeta>,
     ) -> Option<Part> {
-        let (input, row_key, assignments) = operands(&mut write)?;
-        let mut input = input.take();
+        let (place, row_key, assignments) = operands(&mut write)?;
+        let mut input = place.take();
         let LogicalPlan::Get(scan) = target_of(&mut input).take() else { return None };
         let columns =
             (scan.row_key == Some(row_key)).then(|| place_columns(&scan, union, metas))?;
+
+        // A function of the target's row sees what was written for the rows before it. One of the other tables runs once for all.
+        let volatile = take_volatile(&mut input);
+        if !is_pure(&input) {
+            return None;
+        }
+        let joined = input.column_set();
+        let (shared, own): (Vec<Expr>, Vec<Expr>) =
+            volatile.into_iter().partition(|part| part.reads_only(&joined));
+        let input = input.filter(Expr::and(shared));
+        *place = LogicalPlan::Unit.filter(Expr::and(own));
 
         // A subquery in SET reads other tables too.
         let mut exprs = Vec::new();
@@ -127,7 +138,7 @@ impl Part {
                 *id = renamed.get(id).copied().unwrap_or(*id);
             }
         });
-        Some(Part { write, join, scan, columns })
+        Some(Part { write, join, scan, columns, constants: BTreeMap::new() })
     }
 
     /// The write with its share of the join as input. `width`: that of the union.
@@ -135,7 +146,7 @@ impl Part {
         let own = self.columns.iter().map(|(at, id)| (*id, *at));
         let columns = own.chain(self.join.columns().into_iter().zip(width..)).collect();
         if let Some((input, ..)) = operands(&mut self.write) {
-            *input = LogicalPlan::CteRef {
+            *target_of(input) = LogicalPlan::CteRef {
                 cte,
                 name: NAME.to_owned(),
                 columns,
@@ -153,13 +164,14 @@ impl Part {
         union: &[UnionColumn],
         metas: &mut Vec<ColumnMeta>,
     ) -> Branch {
+        self.constants.insert(0, Datum::Int4(group));
         let mut exprs = Vec::new();
         for (at, own) in union.iter().enumerate() {
             self.columns.entry(at).or_insert_with(|| {
                 let id = add_column(metas, &own.name, own.ty);
                 exprs.push((
                     id,
-                    Expr::constant(if at == 0 { Datum::Int4(group) } else { Datum::Null }, own.ty),
+                    Expr::constant(self.constants.remove(&at).unwrap_or(Datum::Null), own.ty),
                 ));
                 id
             });
@@ -167,6 +179,49 @@ impl Part {
 
         let input = Box::new(LogicalPlan::Get(self.scan));
         (LogicalPlan::Extend { input, exprs }, self.columns.into_values().collect())
+    }
+}
+
+/// Takes the conjuncts with effects out of WHERE.
+fn take_volatile(input: &mut LogicalPlan) -> Vec<Expr> {
+    let LogicalPlan::Filter { input: below, predicate } = input else { return Vec::new() };
+    let (volatile, pure): (Vec<Expr>, Vec<Expr>) =
+        predicate.and_parts().iter().cloned().partition(has_effect);
+    *input = below.take().filter(Expr::and(pure));
+    volatile
+}
+
+/// `tableoid` is bound as a constant. One that is each table's own OID becomes a column of the union.
+fn unify_table_oids(parts: &mut [Part], union: &mut Vec<UnionColumn>, metas: &mut Vec<ColumnMeta>) {
+    // The joins differ in nothing else, so an expression has the same number in each.
+    let (mut counts, all) = (BTreeMap::<usize, usize>::new(), parts.len());
+    for part in parts.iter_mut() {
+        let (own, mut number) = (part.scan.table.oid, 0);
+        part.join.rewrite_exprs(&mut |expr| {
+            number += 1;
+            if matches!(expr.kind, ExprKind::Const(Datum::Oid(oid)) if oid == own) {
+                *counts.entry(number).or_default() += 1;
+            }
+        });
+    }
+
+    for (wanted, _) in counts.into_iter().filter(|(_, count)| *count == all) {
+        let at = union.len();
+        for part in parts.iter_mut() {
+            let mut number = 0;
+            part.constants.insert(at, Datum::Oid(part.scan.table.oid));
+            part.join.rewrite_exprs(&mut |expr| {
+                number += 1;
+                if number != wanted {
+                    return;
+                }
+                if at == union.len() {
+                    let id = add_column(metas, "tableoid", expr.ty);
+                    union.push(UnionColumn { name: String::new(), ty: expr.ty, id });
+                }
+                *expr = Expr::column(union[at].id, expr.ty);
+            });
+        }
     }
 }
 
