@@ -104,6 +104,14 @@ async fn no_node_joins_more_than_half() {
     let (mut cluster, client) = start(60_000).await;
     check_layouts(&cluster, &client, 60_000).await;
 
+    let appended =
+        "SELECT count(*) FROM (TABLE b UNION ALL TABLE b) u JOIN kind ON kind.id = other % 100";
+    for is_enabled in [false, true] {
+        rows(&client, &format!("SET enable_parallel_append = {is_enabled}")).await;
+        let plan = explain(&client, appended).await;
+        assert_eq!(plan.contains("Distribution: broadcast"), is_enabled, "{plan}");
+    }
+
     // Exchanges and hash tables spill.
     let notes = "SELECT count(note) FROM a JOIN b ON b.other = a.id";
     rows(&client, "SET work_mem = '64kB'; SET temp_file_limit = 1").await;

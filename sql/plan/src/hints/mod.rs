@@ -10,7 +10,7 @@ use types::Severity;
 
 /// A set of ways to scan, join, sort or group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Methods(u16);
+pub struct Methods(u32);
 
 impl Methods {
     pub const SEQ_SCAN: Methods = Methods(1);
@@ -28,6 +28,8 @@ impl Methods {
     pub const PARALLEL_JOIN: Methods = Methods(1 << 12);
     pub const JOIN_REORDERING: Methods = Methods(1 << 13);
     pub const PARTITION_PRUNING: Methods = Methods(1 << 14);
+    pub const PARALLEL_APPEND: Methods = Methods(1 << 15);
+    pub const GATHER_MERGE: Methods = Methods(1 << 16);
 
     pub const SCANS: Methods = Methods(0b1_1111);
     pub const JOINS: Methods = Methods(0b111 << 5);
@@ -49,6 +51,8 @@ impl Methods {
             "enable_hashagg" => Methods::HASH_AGGREGATE,
             "enable_material" => Methods::MATERIALIZE,
             "enable_parallel_hash" => Methods::PARALLEL_JOIN,
+            "enable_parallel_append" => Methods::PARALLEL_APPEND,
+            "enable_gathermerge" => Methods::GATHER_MERGE,
             "enable_partition_pruning" => Methods::PARTITION_PRUNING,
             "join_collapse_limit" => return Some((Methods::JOIN_REORDERING, value == "1")),
             _ => return None,

@@ -38,7 +38,9 @@ impl PhysicalPlanner<'_> {
         let presorted = if reads_all { 0 } else { presort(&mut node, &keys, is_pipeline) };
         if presorted == 0 {
             // Shards need to send only the first rows of each stretch.
-            if let Some(limit) = &limit {
+            if let Some(limit) = &limit
+                && self.allows(Methods::GATHER_MERGE)
+            {
                 push_top(&mut node, &keys, limit);
             }
             let (input, limit) = (Box::new(node), limit.map(Box::new));

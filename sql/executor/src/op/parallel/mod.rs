@@ -95,7 +95,7 @@ pub(super) fn size(mut node: &PhysicalPlan) -> u64 {
 /// What takes the place of an operator of this [`size`], if tasks may be worth their start.
 pub(super) fn gather(node: &PhysicalPlan, size: u64, state: &State) -> Option<Box<dyn Operator>> {
     let parallelism = state.host.parallelism(size)?;
-    if state.plan.options.as_ref().is_some_and(|own| own.disabled.has(Methods::PARALLEL_JOIN)) {
+    if !is_enabled(Methods::PARALLEL_JOIN, state) {
         return None;
     }
 
@@ -107,6 +107,10 @@ pub(super) fn gather(node: &PhysicalPlan, size: u64, state: &State) -> Option<Bo
         return None;
     }
     Some(Box::new(GatherOp { parallelism, running: None, merging: None }))
+}
+
+fn is_enabled(method: Methods, state: &State) -> bool {
+    state.plan.options.as_ref().is_none_or(|own| !own.disabled.has(method))
 }
 
 struct GatherOp {
@@ -134,7 +138,7 @@ impl GatherOp {
         node: &PhysicalPlan,
         cx: &mut Cx<'_>,
     ) -> ExecResult<Option<Box<dyn Operator>>> {
-        let top = top_code(node, cx.state);
+        let top = top_code(node, cx.state).filter(|_| is_enabled(Methods::GATHER_MERGE, cx.state));
         let mut distributed = match &node.op {
             Op::Sort { input, .. } if top.is_some() => &**input,
             _ => node,

@@ -16,6 +16,7 @@ use base::{BoxFuture, Span};
 use plan::Plan;
 use plan::eval::Env;
 use plan::expr::{Expr, ExprKind};
+use plan::hints::Methods;
 use plan::physical::{AggregateSlot, Awaited, HashJoin, Op, PhysicalPlan, Scan};
 use plan::pushable::is_pushable;
 use std::collections::{BTreeMap, BTreeSet};
@@ -270,7 +271,11 @@ fn is_portable(node: &PhysicalPlan, cx: &mut Cx<'_>) -> bool {
                 && plan.presorted.is_empty()
                 && plan.calls.iter().all(is_plain)
         }
-        Op::Append { inputs, order, .. } => order.is_empty() && !inputs.is_empty(),
+        Op::Append { inputs, order, .. } => {
+            order.is_empty()
+                && !inputs.is_empty()
+                && super::is_enabled(Methods::PARALLEL_APPEND, cx.state)
+        }
         _ => false,
     }
 }
