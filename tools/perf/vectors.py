@@ -5,9 +5,15 @@
 
 Needs numpy, psycopg and pgvector from PyPI. The vectors are made up: 200 overlapping clusters in 24 dimensions, mapped
 into the others with a little noise. One client asks for the ten nearest by Euclidean distance.
+
+Times are the processor time of the process that serves the connection, so each server is one node on this Linux machine.
+The last lines compare the first server with the others at its own recall, interpolating between their settings.
 """
 
 import argparse
+import re
+import socket
+import subprocess
 import time
 
 import numpy as np
@@ -16,6 +22,7 @@ from pgvector.psycopg import register_vector
 
 QUERIES = 500
 NEAREST = 10
+BREADTHS = [10, 20, 40, 80, 160]
 
 
 def vectors(count: int, dimensions: int) -> np.ndarray:
@@ -24,6 +31,14 @@ def vectors(count: int, dimensions: int) -> np.ndarray:
     latent = centres[random.integers(len(centres), size=count)] + random.normal(size=(count, 24))
     noise = random.normal(size=(count, dimensions))
     return (latent @ random.normal(size=(24, dimensions)) + noise).astype(np.float32)
+
+
+def processor_seconds(server: psycopg.Connection) -> float:
+    with socket.fromfd(server.fileno(), socket.AF_INET, socket.SOCK_STREAM) as own:
+        peer = f"sport = :{server.info.port} and dport = :{own.getsockname()[1]}"
+    pid = int(re.findall(r"pid=(\d+)", subprocess.check_output(["ss", "-tnp", peer], text=True))[0])
+    # What clock_getcpuclockid(3) returns.
+    return time.clock_gettime(~pid << 3 | 2)
 
 
 def load(port: int, rows: np.ndarray) -> psycopg.Connection:
@@ -36,21 +51,23 @@ def load(port: int, rows: np.ndarray) -> psycopg.Connection:
         for row in enumerate(rows):
             copy.write_row(row)
 
-    start = time.monotonic()
+    server.execute("SET maintenance_work_mem = '512MB'; SET max_parallel_maintenance_workers = 0")
+    start = processor_seconds(server)
     server.execute("CREATE INDEX ON perf_vectors USING hnsw (v vector_l2_ops)")
-    print(f"{port}: index in {time.monotonic() - start:.1f} s")
+    print(f"{port}: index in {processor_seconds(server) - start:.1f} s")
     server.execute("ANALYZE perf_vectors")
     return server
 
 
-def measure(server: psycopg.Connection, queries: np.ndarray, truth: list[set[int]]) -> str:
+def measure(server: psycopg.Connection, queries: np.ndarray, truth: list[set[int]]) -> tuple[float, float]:
+    """The recall, and microseconds a query."""
     sql = f"SELECT id FROM perf_vectors ORDER BY v <-> %b LIMIT {NEAREST}"
-    start = time.monotonic()
+    start = processor_seconds(server)
     found = [server.execute(sql, [query], prepare=True).fetchall() for query in queries]
-    rate = len(queries) / (time.monotonic() - start)
+    micros = (processor_seconds(server) - start) * 1e6 / len(queries)
 
     hits = sum(row[0] in right for rows, right in zip(found, truth) for row in rows)
-    return f"recall {hits / (len(queries) * NEAREST):.3f} at {rate:.0f} queries/s"
+    return hits / (len(queries) * NEAREST), micros
 
 
 def main() -> None:
@@ -65,10 +82,19 @@ def main() -> None:
     truth = [set(np.argpartition(squares - 2 * rows @ query, NEAREST)[:NEAREST].tolist()) for query in queries]
 
     servers = {port: load(port, rows) for port in args.ports}
-    for breadth in [40, 20, 40, 80, 160]:
+    curves: dict[int, list[tuple[float, float]]] = {port: [] for port in servers}
+    for breadth in BREADTHS:
         for port, server in servers.items():
             server.execute(f"SET hnsw.ef_search = {breadth}")
-            print(f"{port}: ef_search {breadth}: {measure(server, queries, truth)}")
+            recall, micros = min(measure(server, queries, truth) for _ in range(3))
+            curves[port].append((recall, micros))
+            print(f"{port}: ef_search {breadth}: recall {recall:.3f} in {micros:.0f} µs")
+
+    for port in args.ports[1:]:
+        recalls, times = zip(*curves[port])
+        for recall, micros in curves[args.ports[0]]:
+            if recalls[0] <= recall <= recalls[-1]:
+                print(f"recall {recall:.3f}: {np.interp(recall, recalls, times) / micros:.2f} times the rate of {port}")
 
 
 if __name__ == "__main__":
