@@ -94,6 +94,14 @@ impl Snapshot {
         )
     }
 
+    /// The same, with pages from the first entry on.
+    pub(crate) fn scan_whole(&self, lower: &[u8], upper: &[u8]) -> Iter {
+        Iter::with_pages(
+            Cursor::new(self, Keyspace::Data, Reach::Span, lower, upper),
+            Purpose::WholeSpan,
+        )
+    }
+
     /// The same for [`Keyspace::Locks`]. `are_many`: there may be many entries, or many may have been deleted of
     /// late, as after a load.
     pub(crate) fn scan_locks(&self, lower: &[u8], upper: &[u8], are_many: bool) -> Iter {

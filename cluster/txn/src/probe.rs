@@ -65,6 +65,7 @@ impl Txn {
         let limit_bytes =
             (rows_max as u64).saturating_mul(ROW_BYTES).clamp(ROW_BYTES, ANSWER_BYTES);
         let bytes = |rows: &[(Key, Bytes)]| rows.iter().map(|(_, row)| row.len()).sum::<usize>();
+        let mut answers = 0;
         while !left.is_empty() {
             if rows.len() > rows_max || (rows_max < usize::MAX && bytes(&rows) > LIMITED_BYTES_MAX)
             {
@@ -92,12 +93,14 @@ impl Txn {
                 continue;
             }
             self.note_optimistic(read);
-            let answers = found.into_iter().flat_map(|response| response.rows);
-            rows.extend(answers.map(|(key, value)| (key, value.0)));
+            answers += found.len();
+            for response in found {
+                rows.extend(response.rows.into_iter().map(|(key, value)| (key, value.0)));
+            }
         }
 
         // The rows of different answers may interleave.
-        if !rows.is_sorted_by(|(a, _), (b, _)| a < b) {
+        if answers > 1 && !rows.is_sorted_by(|(a, _), (b, _)| a < b) {
             rows.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
         }
         let visibility = self.visibility();

@@ -322,6 +322,7 @@ impl Route {
         let (lower, upper) = self.segment_bounds();
         match (self.mode, self.keyspace) {
             (ScanMode::Backward, _) => self.snapshot.iter(self.keyspace, lower, upper),
+            (ScanMode::ThroughMany, Keyspace::Data) => self.snapshot.scan_whole(lower, upper),
             (_, Keyspace::Data) => self.snapshot.scan(lower, upper),
             (mode, _) => self.snapshot.scan_locks(lower, upper, mode == ScanMode::ThroughMany),
         }

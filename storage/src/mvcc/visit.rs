@@ -34,7 +34,7 @@ impl<F: FnMut(&[u8], RawIntent<'_>) -> ControlFlow<()>> IntentSink for Each<'_, 
 pub enum ScanMode {
     /// In the order of their keys.
     Forward,
-    /// The same where a load has left many, of which some may be resolved by now: the next one passes them faster.
+    /// The same where there are many, such as the partly resolved intents of a load: the next one passes them faster.
     ThroughMany,
     /// Against their order.
     Backward,

@@ -10,11 +10,19 @@ use crate::sequencer::latches::LatchSpans;
 use base::api::probe::{ProbeRequest, ProbeResponse};
 use base::codec::Blob;
 use base::{Key, KvResult, Span};
+use bytes::BytesMut;
 use std::ops::ControlFlow;
 use storage::mvcc::{self, RowSink, ScanMode};
 
 /// What a row takes in an answer besides its bytes.
 const ROW_OVERHEAD: usize = 16;
+
+/// Spans with so many rows and bytes on average are cached, as the lists of a vector index.
+const LONG_SPAN_ROWS: usize = 16;
+const LONG_SPAN_BYTES: usize = 2 << 10;
+
+/// Most bytes of keys that share an allocation.
+const KEY_BLOCK_BYTES: usize = 8 << 10;
 
 pub(super) async fn run(call: &Call, request: ProbeRequest) -> KvResult<ProbeResponse> {
     let ProbeRequest { spans, at, limit_bytes } = request;
@@ -29,18 +37,43 @@ pub(super) async fn run(call: &Call, request: ProbeRequest) -> KvResult<ProbeRes
 }
 
 /// Rows that were found.
+#[derive(Default)]
 struct Rows {
     found: Vec<(Key, Blob)>,
+    /// The spans that were read.
+    spans: usize,
+    key_block: BytesMut,
     bytes: usize,
     bytes_max: usize,
     /// Where to go on, once there is no more room.
     resume: Option<Key>,
 }
 
+impl Rows {
+    /// For the entries of searches, which are many, and which their reader drops together.
+    fn share(&mut self, key: &[u8]) -> Key {
+        if self.key_block.capacity() < key.len() {
+            self.key_block =
+                BytesMut::with_capacity(self.bytes.min(KEY_BLOCK_BYTES).max(key.len()));
+        }
+        self.key_block.extend_from_slice(key);
+        Key(self.key_block.split().freeze())
+    }
+
+    /// How to read the next span, judging by those so far.
+    fn begin_span(&mut self) -> ScanMode {
+        let read = self.spans.max(1);
+        self.spans += 1;
+        let are_long =
+            self.found.len() >= read * LONG_SPAN_ROWS && self.bytes >= read * LONG_SPAN_BYTES;
+        if are_long { ScanMode::ThroughMany } else { ScanMode::Forward }
+    }
+}
+
 impl RowSink for Rows {
     /// Breaks when there is no more room.
     fn row(&mut self, key: &[u8], value: &[u8]) -> ControlFlow<()> {
-        let key = Key::copy_from(key);
+        let key = if value.is_empty() { self.share(key) } else { Key::copy_from(key) };
         self.bytes += key.len() + value.len() + ROW_OVERHEAD;
         if self.bytes >= self.bytes_max {
             self.resume = Some(key.after());
@@ -51,7 +84,7 @@ impl RowSink for Rows {
 }
 
 fn evaluate(read_view: &ReadView<'_>, spans: &[Span], bytes_max: usize) -> KvResult<Outcome<Rows>> {
-    let mut rows = Rows { found: Vec::new(), bytes: 0, bytes_max, resume: None };
+    let mut rows = Rows { bytes_max, ..Rows::default() };
     if read_view.view.is_free_of_intents {
         // An iterator looks beyond each span, and must not look into a gap.
         let own = &read_view.view.descriptor.spans;
@@ -90,12 +123,20 @@ fn read_stored(read_view: &ReadView<'_>, spans: &[Span], rows: &mut Rows) -> KvR
     let mut scan = mvcc::Scan::new(&read_view.view.snapshot, &all, read_view.at, false);
 
     for span in spans {
-        scan.skip_to(&span.start)?;
-        let _ = scan.visit(&mut |key, value| match key < &span.end[..] {
-            true => rows.row(key, value),
-            // This row lies behind the span, and may be the first one of the next span.
-            false => ControlFlow::Break(()),
-        })?;
+        let mode = rows.begin_span();
+        if mode == ScanMode::ThroughMany {
+            // With bounds of its own it leaves a page that answers the whole span.
+            let mut own = mvcc::Scan::with_mode(&read_view.view.snapshot, span, read_view.at, mode);
+            let _ = own.feed(rows)?;
+            read_view.note_scan(&own);
+        } else {
+            scan.skip_to(&span.start)?;
+            let _ = scan.visit(&mut |key, value| match key < &span.end[..] {
+                true => rows.row(key, value),
+                // This row lies behind the span, and may be the first one of the next span.
+                false => ControlFlow::Break(()),
+            })?;
+        }
         if rows.resume.is_some() {
             break;
         }
@@ -113,7 +154,8 @@ fn read_merged(
 ) -> KvResult<()> {
     let end = overlay.rest.clone().unwrap_or_else(|| span.end.clone());
     let span = Span::new(span.start.clone(), end);
-    let mut scan = mvcc::Scan::new(&read_view.view.snapshot, &span, read_view.at, false);
+    let mut scan =
+        mvcc::Scan::with_mode(&read_view.view.snapshot, &span, read_view.at, rows.begin_span());
     merged::feed(&mut scan, &overlay.written, false, rows)?;
     read_view.note_scan(&scan);
 

@@ -20,6 +20,8 @@ pub(crate) enum Purpose {
     /// The same, and it makes pages from the first entry on: RocksDB may have to pass many deleted ones before each,
     /// which the next scan should not do again.
     PastDeleted,
+    /// Like `Scan`, for a span that is read whole: its first page begins at the lower bound.
+    WholeSpan,
     /// Single keys here and there. RocksDB may leave out entries of other keys, so what it answers is no
     /// page.
     Points,
@@ -62,6 +64,12 @@ impl PageReader {
                 Some(gap) => self.make_page(gap.start()),
                 None => self.make_page(key),
             }
+            let found = self.iter.seek(key)?;
+            return self.arrive(found);
+        }
+
+        if self.purpose == Purpose::WholeSpan && key == &self.iter.lower[..] {
+            self.make_page(key);
             let found = self.iter.seek(key)?;
             return self.arrive(found);
         }

@@ -58,8 +58,15 @@ enum State {
 impl Scan {
     /// Starts before the first row of the span, or behind the last one if `reverse`.
     pub fn new(snapshot: &Snapshot, span: &Span, at: Timestamp, reverse: bool) -> Scan {
-        let state = if span.is_empty() { State::End } else { State::Start };
         let mode = if reverse { ScanMode::Backward } else { ScanMode::Forward };
+        Scan::with_mode(snapshot, span, at, mode)
+    }
+
+    /// With [`ScanMode::ThroughMany`], the scan caches all that it reads, and not only the rest of a long span.
+    #[inline]
+    pub fn with_mode(snapshot: &Snapshot, span: &Span, at: Timestamp, mode: ScanMode) -> Scan {
+        let state = if span.is_empty() { State::End } else { State::Start };
+        let reverse = mode == ScanMode::Backward;
         Scan {
             sweep: Sweep::new(snapshot, Keyspace::Data, (&span.start, &span.end), at, mode),
             span: span.clone(),
