@@ -1,6 +1,7 @@
 //! An index of vectors on three nodes: it grows with its table, and finds the nearest rows meanwhile.
 
 use crate::common::{Cluster, eventually, rows, value};
+use crate::rows_read::{EXPLAIN, read_in_plan};
 use tokio_postgres::Client;
 
 /// Points of a grid of 100 columns, by their numbers.
@@ -195,4 +196,51 @@ async fn two_levels_of_centres_find_the_neighbours() {
         assert_exact(&client, &format!("SELECT * FROM ({nearest}) s ORDER BY 1")).await;
     }
     assert_eq!(value(&client, "SELECT count(*) FROM sharddb.check()").await, "0");
+}
+
+/// The mean share of so many rows that a search reads. It has to find the nearest ten.
+async fn share_read(client: &Client, count: u32) -> f64 {
+    let table = format!(
+        "DROP TABLE IF EXISTS v; SELECT setseed(0.5);
+         CREATE TABLE v AS SELECT id, ARRAY[random(), random(), random()]::vector(3) e FROM generate_series(1, {count}) id;
+         CREATE INDEX near ON v USING hnsw (e vector_l2_ops); ANALYZE v"
+    );
+    run(client, &table).await;
+
+    let mut read = 0;
+    for at in 0..10 {
+        let query = format!("SELECT id FROM v ORDER BY e <-> '[0.{at}, 0.5, 0.{at}5]' LIMIT 10");
+        assert_exact(client, &query).await;
+        read += read_in_plan(client, &format!("{EXPLAIN} {query}")).await.0;
+    }
+    read as f64 / 10.0 / f64::from(count)
+}
+
+/// It reads 16 of 124 lists, and then 30 of 400.
+#[tokio::test]
+async fn a_search_reads_a_smaller_share_of_more_rows() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(&client, "CREATE EXTENSION vector").await;
+    let (small, large) = (share_read(&client, 1_000).await, share_read(&client, 10_000).await);
+    assert!((0.05..0.1).contains(&large) && large < small * 0.65, "{small}, then {large}");
+}
+
+#[tokio::test]
+async fn cached_lists_follow_writes() {
+    let cluster = Cluster::start(1).await;
+    let (client, older) = (cluster.client(0).await, cluster.client(0).await);
+    run(&client, "CREATE EXTENSION vector; CREATE TABLE points (id int PRIMARY KEY, v vector(3))")
+        .await;
+    run(&client, &insert(0, 1999)).await;
+    run(&client, "CREATE INDEX near ON points USING ivfflat (v) WITH (lists = 10)").await;
+    run(&client, "SET ivfflat.probes = 10").await;
+    run(&older, "SET ivfflat.probes = 10; BEGIN ISOLATION LEVEL REPEATABLE READ").await;
+    assert_eq!(found(&older, 20).await, 20);
+
+    for (shift, expected) in [("+", 0), ("-", 20)] {
+        run(&client, &format!("UPDATE points SET v = v {shift} '[0, 0, 50]' WHERE id % 97 = 0"))
+            .await;
+        assert_eq!([found(&client, 20).await, found(&older, 20).await], [expected, 20]);
+    }
 }

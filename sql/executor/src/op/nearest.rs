@@ -40,6 +40,8 @@ const GROWTH: usize = 4;
 #[derive(Default)]
 pub(crate) struct SearchRound {
     pub(super) number: u32,
+    /// Index entries that the scan has yet to count as read.
+    pub(super) entries_read: usize,
     /// The rows that the query wants, if the search has left some out; else 0.
     wanted: usize,
     /// For exact searches: no row that they have left out is nearer than this.
@@ -190,6 +192,7 @@ impl Wanted {
                     .await?
                 }
             };
+        cx.state.search_round.entries_read += at_once.as_ref().map_or(0, Vec::len);
         let done =
             at_once.map(|entries| best.add(&entries)).transpose()?.map_or(0, |()| first.len());
 
@@ -200,6 +203,7 @@ impl Wanted {
             let mut rest = Some(list_span(table, index, *list));
             while let Some(span) = rest.filter(|_| best.found.len() <= most) {
                 let page = cx.txn.scan(TxnScan::forward(span)).await?;
+                cx.state.search_round.entries_read += page.rows.len();
                 best.add(&page.rows)?;
                 rest = page.resume;
             }

@@ -431,6 +431,11 @@ impl ScanOp {
             self.points = keys.into();
             self.arrange(scan);
         }
+
+        let entries = take(&mut cx.state.search_round.entries_read);
+        if let Some(stats) = cx.state.stats_of(self.id) {
+            stats.rows_read += entries as u64;
+        }
         Ok(())
     }
 
