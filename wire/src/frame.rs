@@ -87,7 +87,7 @@ pub(crate) struct Frame {
 
 /// Takes the first complete frame off the input; `None` until all of it has arrived. Every error is
 /// FATAL: after a wrong type or length we cannot tell where the next message begins.
-#[inline]
+#[inline(always)]
 pub(crate) fn take(
     input: &mut BytesMut,
     limits: &Limits,
@@ -116,7 +116,7 @@ pub(crate) fn take(
 }
 
 /// Type and length of the first frame; `None` until both have arrived.
-#[inline]
+#[inline(always)]
 pub(crate) fn header(
     input: &[u8],
     limits: &Limits,
@@ -136,36 +136,44 @@ pub(crate) fn header(
 }
 
 /// The type of a frame, if it may arrive in the present state.
+#[inline]
 fn known(byte: u8, in_copy: bool) -> Result<Tag, WireError> {
-    let tag = Tag::from_byte(byte);
-    if in_copy && !tag.is_some_and(Tag::is_copy) {
-        let message = format!("unexpected message type 0x{byte:02X} during COPY from stdin");
-        return Err(WireError::fatal(PROTOCOL_VIOLATION, message));
-    }
-    tag.ok_or_else(|| {
-        WireError::fatal(PROTOCOL_VIOLATION, format!("invalid frontend message type {byte}"))
-    })
+    let tag = Tag::from_byte(byte).filter(|tag| !in_copy || tag.is_copy());
+    tag.ok_or_else(|| invalid_type(byte, in_copy))
+}
+
+#[cold]
+fn invalid_type(byte: u8, in_copy: bool) -> WireError {
+    let message = match in_copy {
+        true => format!("unexpected message type 0x{byte:02X} during COPY from stdin"),
+        false => format!("invalid frontend message type {byte}"),
+    };
+    WireError::fatal(PROTOCOL_VIOLATION, message)
 }
 
 /// Validates the length word. It counts itself, so it is never below [`LENGTH_BYTES`].
+#[inline]
 fn checked_length(length: i32, tag: Tag, limits: &Limits) -> Result<usize, WireError> {
     match usize::try_from(length) {
-        Ok(length) if length > tag.bytes_max(limits) => {
-            // Lengths that PostgreSQL would refuse too are a breach of the protocol; those between
-            // its gigabyte and our lower cap are a limit of ours.
-            let code = if tag.bytes_max(limits) == limits.message_bytes_max && length < 1 << 30 {
-                PROGRAM_LIMIT_EXCEEDED
-            } else {
-                PROTOCOL_VIOLATION
-            };
-            Err(WireError::fatal(code, "invalid message length").with_detail(format!(
-                "The message has {length} bytes, the limit is {}.",
-                tag.bytes_max(limits)
-            )))
-        }
+        Ok(length) if length > tag.bytes_max(limits) => Err(too_long(length, tag, limits)),
         Ok(length) if length >= LENGTH_BYTES => Ok(length),
-        _ => Err(WireError::fatal(PROTOCOL_VIOLATION, "invalid message length")),
+        _ => Err(invalid_length(PROTOCOL_VIOLATION)),
     }
+}
+
+#[cold]
+fn too_long(length: usize, tag: Tag, limits: &Limits) -> WireError {
+    // Lengths that PostgreSQL would refuse too are a breach of the protocol; those between
+    // its gigabyte and our lower cap are a limit of ours.
+    let limit = tag.bytes_max(limits);
+    let is_own_limit = limit == limits.message_bytes_max && length < 1 << 30;
+    invalid_length(if is_own_limit { PROGRAM_LIMIT_EXCEEDED } else { PROTOCOL_VIOLATION })
+        .with_detail(format!("The message has {length} bytes, the limit is {limit}."))
+}
+
+#[cold]
+fn invalid_length(code: &'static str) -> WireError {
+    WireError::fatal(code, "invalid message length")
 }
 
 #[cfg(test)]

@@ -131,6 +131,13 @@ impl Connection {
         result
     }
 
+    /// True if the next event will be a Describe or an Execute, or an error about one.
+    #[inline]
+    pub fn describe_or_execute_follows(&self) -> bool {
+        let tag = self.input.first().copied().and_then(Tag::from_byte);
+        matches!(tag, Some(Tag::Describe | Tag::Execute)) && !self.skip_until_sync
+    }
+
     /// The messages before the next Sync, which stay in the input. `None` unless it has arrived within so many bytes, and they
     /// are all valid messages of the extended protocol.
     pub fn peek_pipeline(&self, bytes_max: usize) -> Option<Vec<FrontendEvent>> {
@@ -265,16 +272,12 @@ impl Connection {
         self.decoded(frame, spare).map(Some).map_err(|error| self.recover(error))
     }
 
-    #[inline]
+    #[inline(always)]
     fn decoded(&self, frame: Frame, spare: Option<Box<Bind>>) -> Result<FrontendEvent, WireError> {
         // ASCII is the same in all character sets.
-        let charset = self.charset.as_deref().filter(|_| !frame.body.is_ascii());
-        let Some(charset) = charset else { return decode(&frame, spare) };
-        match decode(&charset::frame_in_utf8(&frame, charset)?, spare)? {
-            FrontendEvent::Bind(bind) => {
-                charset::bind_in_utf8(*bind, charset).map(Box::new).map(FrontendEvent::Bind)
-            }
-            event => Ok(event),
+        match self.charset.as_deref().filter(|_| !frame.body.is_ascii()) {
+            None => decode(&frame, spare),
+            Some(charset) => transcode(&frame, charset),
         }
     }
 
@@ -294,7 +297,18 @@ impl Connection {
     }
 }
 
+#[inline(never)]
+fn transcode(frame: &Frame, charset: &dyn Charset) -> Result<FrontendEvent, WireError> {
+    match decode(&charset::frame_in_utf8(frame, charset)?, None)? {
+        FrontendEvent::Bind(bind) => {
+            charset::bind_in_utf8(*bind, charset).map(Box::new).map(FrontendEvent::Bind)
+        }
+        event => Ok(event),
+    }
+}
+
 /// Decodes the body of a message whose state has been checked.
+#[inline(always)]
 fn decode(frame: &Frame, spare: Option<Box<Bind>>) -> Result<FrontendEvent, WireError> {
     let body = &frame.body;
 

@@ -92,6 +92,7 @@ impl Params {
         Ok(Params { body: body.freeze(), values, formats: self.formats.clone() })
     }
 
+    #[inline(always)]
     pub(super) fn decode(reader: &mut BodyReader<'_>, body: &Bytes) -> Result<Params, WireError> {
         let formats = Formats::decode(reader)?;
 

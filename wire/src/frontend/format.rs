@@ -41,6 +41,7 @@ impl Formats {
         Formats(SmallVec::from_slice(&[format]))
     }
 
+    #[inline(always)]
     pub(crate) fn decode(reader: &mut BodyReader<'_>) -> Result<Formats, WireError> {
         let count = reader.count(2)?;
         let mut formats = SmallVec::with_capacity(count);
