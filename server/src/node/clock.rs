@@ -4,7 +4,7 @@ use crate::memory::Job;
 use crate::time_slices::{self, in_long_time_slices, in_time_slices};
 use base::{BoxFuture, Clock, MonoTime};
 use rustix::time::{ClockId, clock_gettime};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 use tokio::runtime::Handle;
 
 /// This clock continues while the machine is suspended, as the clocks of other nodes do. With the
@@ -39,7 +39,8 @@ impl Clock for RealClock {
 
     fn wall_micros(&self) -> u64 {
         // A clock that shows a time before 1970 counts as 1970: no rule depends on the wall clock.
-        SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |d| d.as_micros() as u64)
+        let now = clock_gettime(ClockId::Realtime);
+        u64::try_from(now.tv_sec * 1_000_000 + now.tv_nsec / 1_000).unwrap_or(0)
     }
 
     fn secret(&self) -> u64 {

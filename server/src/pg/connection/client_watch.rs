@@ -95,11 +95,15 @@ impl Watch {
 
 /// The time slices for a message. One with a long text counts as long work from the start.
 pub(super) fn time_slices_of(event: &FrontendEvent) -> TimeSlices {
+    if is_long(event) { TimeSlices::long() } else { TimeSlices::new() }
+}
+
+pub(super) fn is_long(event: &FrontendEvent) -> bool {
     let bytes = match event {
         FrontendEvent::Query(sql) => sql.len(),
         FrontendEvent::Parse(parse) => parse.sql.len(),
         FrontendEvent::Bind(bind) => bind.params.size(),
         _ => 0,
     };
-    if bytes < LONG_MESSAGE_BYTES { TimeSlices::new() } else { TimeSlices::long() }
+    bytes >= LONG_MESSAGE_BYTES
 }

@@ -18,7 +18,7 @@ use super::proxy_protocol;
 use super::refusal::Refusal;
 use crate::metrics::{Metrics, Protocol};
 use crate::open_files::Place;
-use client_watch::{Watch, time_slices_of};
+use client_watch::{Watch, is_long, time_slices_of};
 use sql::{Session, TxnStatus};
 pub(super) use startup::turn_away;
 use startup::{converse, log_in};
@@ -98,30 +98,31 @@ async fn messages(
     // One future for all messages: it enters the list of those that wait for the stop only once.
     let mut stopping = pin!(stopped_in_task(stop));
     loop {
-        match client.next_event() {
+        let handled = match client.next_event() {
             Ok(Some(event)) => {
-                match measured(event, session, client, metrics, (&watch, stop_of_stream.as_ref()))
-                    .await
-                {
-                    Next::Continue => flush_if_large(client, session).await?,
-                    Next::Flush => is_owed = true,
-                    // The client has violated the protocol during COPY: the next event is the FATAL
-                    // error.
-                    Next::Ready if client.input.phase() == Phase::Closed => {}
-                    Next::Ready => {
-                        send_notifications(client, session);
-                        client.out.ready_for_query(status(session));
-                        is_owed = true;
-                        flush_if_large(client, session).await?;
-                    }
-                    Next::Close => return client.flush().await,
-                }
+                measured(event, session, client, metrics, (&watch, stop_of_stream.as_ref())).await
             }
             Ok(None) => {
                 if !pause(client, session, &watch, stopping.as_mut(), &mut is_owed).await? {
                     return Ok(());
                 }
+                continue;
             }
+            Err(error) => Err(error),
+        };
+
+        match handled {
+            Ok(Next::Continue) => flush_if_large(client, session).await?,
+            Ok(Next::Flush) => is_owed = true,
+            // The client has violated the protocol during COPY: the next event is the FATAL error.
+            Ok(Next::Ready) if client.input.phase() == Phase::Closed => {}
+            Ok(Next::Ready) => {
+                send_notifications(client, session);
+                client.out.ready_for_query(status(session));
+                is_owed = true;
+                flush_if_large(client, session).await?;
+            }
+            Ok(Next::Close) => return client.flush().await,
             Err(error) => {
                 if protocol_error(client, session, &error).await? {
                     return Ok(());
@@ -218,7 +219,7 @@ async fn idle_too_long(limit: Option<Duration>) {
     }
 }
 
-/// Handles one message and measures it. A statement is counted when it is executed, or when it
+/// Handles a message and measures it. A statement is counted when it is executed, or when it
 /// fails earlier, for example in Parse.
 async fn measured(
     event: FrontendEvent,
@@ -226,31 +227,26 @@ async fn measured(
     client: &mut Client,
     metrics: &Metrics,
     (watch, stop_of_stream): (&Watch, Option<&watch::Receiver<bool>>),
-) -> Next {
-    let (protocol, runs) = match &event {
-        FrontendEvent::Query(_) => (Protocol::Simple, true),
-        FrontendEvent::Execute(_) => (Protocol::Extended, true),
-        _ => (Protocol::Extended, false),
-    };
+) -> Result<Next, WireError> {
+    let is_simple = matches!(event, FrontendEvent::Query(_));
+    let (mut runs, delegated_before) = (is_simple, std::mem::take(&mut client.delegated_for));
 
     let (start, slices) = (Instant::now(), time_slices_of(&event));
-    let next =
-        if let Some(stop) = stop_of_stream.filter(|_| matches!(event, FrontendEvent::Query(_))) {
-            watch
-                .over(
-                    Box::pin(replication::query(event, session, client, stop)).as_mut(),
-                    slices,
-                    start,
-                )
-                .await
-        } else {
-            let work = pin!(dispatch(event, session, client));
-            watch.over(work, slices, start).await
-        };
+    let next = if let Some(stop) = stop_of_stream.filter(|_| is_simple) {
+        let mut work = Box::pin(replication::query(event, session, client, stop));
+        watch.over(work.as_mut(), slices, start).await
+    } else {
+        let work = pin!(dispatch_to_execute(event, session, client, &mut runs));
+        watch.over(work, slices, start).await?
+    };
 
     let failure = client.failure.take();
     if runs || failure.is_some() {
-        metrics.sql(protocol, start.elapsed() + std::mem::take(&mut client.delegated_for), failure);
+        let protocol = if is_simple { Protocol::Simple } else { Protocol::Extended };
+        metrics.sql(protocol, start.elapsed() + delegated_before, failure);
+        client.delegated_for = Duration::ZERO;
+    } else {
+        client.delegated_for += delegated_before;
     }
 
     // The statement's error has told the client that its session ends.
@@ -259,7 +255,29 @@ async fn measured(
             || watch.token.is_client_lost()
             || watch.token.has_transaction_timed_out()
     });
-    if is_fatal { Next::Close } else { next }
+    Ok(if is_fatal { Next::Close } else { next })
+}
+
+/// Handles a message, and goes on up to the Execute behind it: they share one watch and its time slices.
+async fn dispatch_to_execute(
+    mut event: FrontendEvent,
+    session: &mut Session,
+    client: &mut Client,
+    runs: &mut bool,
+) -> Result<Next, WireError> {
+    // After a long message the statement would count as long work too.
+    let is_alone = is_long(&event);
+    loop {
+        *runs |= matches!(event, FrontendEvent::Execute(_));
+        let next = dispatch(event, session, client).await;
+
+        let is_last = *runs || is_alone || !matches!(next, Next::Continue);
+        if is_last || !client.input.describe_or_execute_follows() || client.is_output_large() {
+            return Ok(next);
+        }
+        let Some(following) = client.next_event()? else { return Ok(next) };
+        event = following;
+    }
 }
 
 /// Answers a violation of the protocol. Returns true if the connection ends.
