@@ -214,9 +214,7 @@ impl Session {
     /// Tells the session what SHOW says of the server and of the client's socket.
     pub fn describe_connection(&self, server: &[(&str, String)], system: TcpSettings) {
         let mut guc = self.shared.guc.lock();
-        for (name, value) in server {
-            guc.store_initial((*name).to_owned(), value.clone());
-        }
+        guc.store_all_initial(server);
         guc.system_tcp = system;
     }
 

@@ -230,6 +230,15 @@ impl Guc {
         self.store(key, Some(value));
     }
 
+    /// The same for many parameters. The derived settings are computed once.
+    pub(crate) fn store_all_initial(&mut self, all: &[(&str, String)]) {
+        for (key, value) in all {
+            Arc::make_mut(&mut self.initial).insert((*key).to_owned(), value.clone());
+            self.replace_value((*key).to_owned(), Some(value.clone()));
+        }
+        self.derive();
+    }
+
     pub(crate) fn set_standby(&mut self, is_standby: bool) {
         if std::mem::replace(&mut self.is_standby, is_standby) != is_standby {
             self.report("in_hot_standby");
@@ -281,9 +290,15 @@ impl Guc {
     }
 
     fn store(&mut self, key: String, value: Option<String>) {
-        // The same value again needs neither a report nor new derived settings.
+        if self.replace_value(key, value) {
+            self.derive();
+        }
+    }
+
+    /// False for the same value again, which needs neither a report nor new derived settings.
+    fn replace_value(&mut self, key: String, value: Option<String>) -> bool {
         if self.values.get(&key) == value.as_ref() {
-            return;
+            return false;
         }
 
         // Clients keep their own copy of some parameters, such as `TimeZone`.
@@ -298,7 +313,7 @@ impl Guc {
             Some(value) => values.insert(key, value),
             None => values.remove(&key),
         };
-        self.derive();
+        true
     }
 
     fn report(&mut self, name: &'static str) {
