@@ -25,18 +25,17 @@ pub fn append(
     }
 
     let second = branches.split_off(branches.len() / 2);
-    let ((left, left_columns), (right, right_columns)) =
-        (half(branches, metas), half(second, metas));
-    let (left, right) = (Box::new(left), Box::new(right));
-    LogicalPlan::SetOp(SetOp {
-        kind: SetOpKind::Union,
-        all: true,
-        columns,
-        left,
-        left_columns,
-        right,
-        right_columns,
-    })
+    union_all(half(branches, metas), half(second, metas), columns)
+}
+
+/// The rows of two branches.
+pub fn union_all(
+    (left, left_columns): Branch,
+    (right, right_columns): Branch,
+    columns: Vec<ColId>,
+) -> LogicalPlan {
+    let (kind, left, right) = (SetOpKind::Union, Box::new(left), Box::new(right));
+    LogicalPlan::SetOp(SetOp { kind, all: true, columns, left, left_columns, right, right_columns })
 }
 
 fn half(mut branches: Vec<Branch>, metas: &mut Vec<ColumnMeta>) -> Branch {

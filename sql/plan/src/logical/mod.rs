@@ -7,7 +7,7 @@ mod group;
 mod source;
 mod write;
 
-pub use append::{Branch, append};
+pub use append::{Branch, append, union_all};
 pub use group::{
     AggregateCall, Aggregation, Frame, FrameBound, FrameUnit, WindowCall, WindowFunction,
 };

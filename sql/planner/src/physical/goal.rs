@@ -456,18 +456,11 @@ impl PhysicalPlanner<'_> {
 
         let (cost, sorted) = (left.cost + right.cost, left.sorted.min(right.sorted));
         let fraction = left.fraction.max(right.fraction);
-        let (left, right) = (Box::new(left.rel), Box::new(right.rel));
-        let (columns, left_columns, right_columns) =
-            (op.columns.clone(), op.left_columns.clone(), op.right_columns.clone());
-        let rel = LogicalPlan::SetOp(SetOp {
-            kind: op.kind,
-            all: true,
-            columns,
-            left,
-            left_columns,
-            right,
-            right_columns,
-        });
+        let rel = plan::logical::union_all(
+            (left.rel, op.left_columns.clone()),
+            (right.rel, op.right_columns.clone()),
+            op.columns.clone(),
+        );
         (fraction > 0.0).then_some(Pipeline { rel, cost, sorted, fraction })
     }
 

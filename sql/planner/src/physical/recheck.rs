@@ -263,21 +263,12 @@ impl RecheckPlanner<'_, '_> {
             let below = |(target, key): &(usize, ColId)| Some((*target, own[place(all, *key)?]));
             let keys: Vec<_> = keys.iter().map(below).collect::<Option<_>>()?;
             let rel = self.plan(rel, &keys, &kept(own).into_iter().collect())?;
-            Some((Box::new(rel), kept(own)))
+            Some((rel, kept(own)))
         };
 
-        let (left, left_columns) = side(&mut op.left, &op.left_columns)?;
-        let (right, right_columns) = side(&mut op.right, &op.right_columns)?;
-        let op = SetOp {
-            kind: op.kind,
-            all: true,
-            columns: kept(all),
-            left,
-            left_columns,
-            right,
-            right_columns,
-        };
-        (self.copies.len() == copies).then_some(LogicalPlan::SetOp(op))
+        let left = side(&mut op.left, &op.left_columns)?;
+        let right = side(&mut op.right, &op.right_columns)?;
+        (self.copies.len() == copies).then(|| plan::logical::union_all(left, right, kept(all)))
     }
 
     /// One row of outer values, and their places.

@@ -2,7 +2,7 @@
 
 use super::{NeededColumns, PhysicalPlanner};
 use plan::expr::ColId;
-use plan::logical::{LogicalPlan, Recursive, SetOp, SetOpKind};
+use plan::logical::{LogicalPlan, Recursive, SetOp};
 use plan::physical::{Op, PhysicalPlan};
 use types::SqlResult;
 
@@ -97,13 +97,5 @@ fn keep_needed(op: &mut SetOp, needed: &NeededColumns) {
 
 /// UNION ALL of two plans with the same columns.
 pub(super) fn union_all(left: LogicalPlan, right: LogicalPlan, columns: &[ColId]) -> LogicalPlan {
-    LogicalPlan::SetOp(SetOp {
-        kind: SetOpKind::Union,
-        all: true,
-        columns: columns.to_vec(),
-        left: Box::new(left),
-        left_columns: columns.to_vec(),
-        right: Box::new(right),
-        right_columns: columns.to_vec(),
-    })
+    plan::logical::union_all((left, columns.to_vec()), (right, columns.to_vec()), columns.to_vec())
 }
