@@ -84,7 +84,7 @@ pub use registry::{
     aggregates, all_aggregates, all_functions, all_operators, function_by_oid, function_by_source,
     is_known, lookup, operator, operators, taking_array, with_catalog,
 };
-pub use sample::{SAMPLE_SEED, SAMPLE_SHARE, SAMPLE_SYSTEM};
+pub use sample::{SAMPLE_ROWS, SAMPLE_SEED, SAMPLE_SHARE, SAMPLE_SYSTEM};
 pub use server::COLLATED;
 pub use system::{CURSOR_ROW, LABELLED, ROW_VERSION, UPDATE_STAMP, update_stamp, with_modifier};
 pub use text::{Charset, like_matches, md5, quote_identifier, regex_first_group, regex_matches};

@@ -2,7 +2,7 @@
 
 use super::native::Native;
 use super::{EvalContext, Function};
-use types::oid::{BOOL, FLOAT4, FLOAT8};
+use types::oid::{BOOL, FLOAT4, FLOAT8, INT8};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// The share of all rows that a percentage stands for.
@@ -16,6 +16,19 @@ pub static SAMPLE_SEED: Function =
 /// True for this share of the rows. A scan may choose blocks of them instead of calling it.
 pub static SAMPLE_SYSTEM: Function =
     Function::new("sample_system", &[FLOAT8], BOOL, is_chosen).volatile();
+
+/// True for all rows. A scan may leave out blocks, as long as it keeps this many rows.
+pub static SAMPLE_ROWS: Function =
+    Function::new("sample_rows", &[INT8], BOOL, check_size).null_aware().volatile();
+
+fn check_size(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
+    let message = match args[0] {
+        Datum::Null => "TABLESAMPLE parameter cannot be null",
+        Datum::Int8(..0) => "sample size must not be negative",
+        _ => return Ok(Datum::Bool(true)),
+    };
+    Err(SqlError::new(sqlstate::INVALID_TABLESAMPLE_ARGUMENT, message))
+}
 
 fn is_chosen(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     Ok(Datum::Bool(super::random::fraction(context.env) < f64::get(&args[0])?))

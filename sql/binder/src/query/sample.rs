@@ -7,7 +7,7 @@ use crate::make::function_call;
 use crate::notes::Meaning;
 use crate::scope::{Item, Scope};
 use crate::syntax::folded_parts;
-use functions::{Function, ROW_VERSION, SAMPLE_SEED, SAMPLE_SHARE, SAMPLE_SYSTEM};
+use functions::{Function, ROW_VERSION, SAMPLE_ROWS, SAMPLE_SEED, SAMPLE_SHARE, SAMPLE_SYSTEM};
 use grammar::ast::{self, ObjectName, Span, Spanned};
 use plan::HostFunction;
 use plan::eval::{Env, eval_scalar};
@@ -105,7 +105,10 @@ impl Binder<'_> {
             ));
         }
 
-        // Rows lie in no pages that could be picked, so each draws a lot.
+        // The scan finds enough rows in random blocks, and those draw lots. A subquery may not be copied.
+        let enough = function_call(&SAMPLE_ROWS, vec![count.clone()], SqlType::BOOL);
+        let rel =
+            if enough.sample_size().is_some() && !count.waits() { rel.filter(enough) } else { rel };
         let (lot, random) = (
             self.new_column("?lot?", SqlType::FLOAT8),
             self.call_named("random", Vec::new(), Span::empty())?,

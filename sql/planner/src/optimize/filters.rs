@@ -168,14 +168,14 @@ fn can_move(predicate: &Expr) -> bool {
         }
         _ => false,
     };
-    (!predicate.has_volatile() || predicate.sampled_share().is_some()) && !predicate.any(&stays)
+    (!predicate.has_volatile() || predicate.sample_size().is_some()) && !predicate.any(&stays)
 }
 
 fn push_set(mut op: SetOp, predicates: Vec<Expr>) -> LogicalPlan {
     let (down, up) = split(predicates, |p| {
         // The copies of a subquery share one run.
         can_move(p)
-            && (!p.columns().is_empty() || p.sampled_share().is_some())
+            && (!p.columns().is_empty() || p.sample_size().is_some())
             && op.kind != SetOpKind::Except
             && !splits_set(p, &op)
     });

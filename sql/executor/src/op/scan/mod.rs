@@ -62,6 +62,8 @@ pub(super) struct ScanOp {
     source: Source,
     fetch: Fetch,
     locks: LockQueue,
+    /// While blocks are sampled: the scan without the sample's filter.
+    sampled: Option<Arc<Scan>>,
 
     /// What is left to read, in the order of the scan.
     points: VecDeque<Key>,
@@ -164,6 +166,7 @@ impl Step for ScanOp {
             source,
             fetch,
             locks,
+            sampled,
             points,
             spans,
             waiting,
@@ -174,6 +177,7 @@ impl Step for ScanOp {
         } = self;
         (*source, *fetch, unfiltered.1) = (Source::Unstarted, Fetch::Lookup, 0);
 
+        *sampled = None;
         locks.reset();
         clear_queue(points);
         clear_queue(spans);
@@ -203,6 +207,9 @@ impl Step for ScanOp {
             }
         }
 
+        let sampled = self.sampled.clone();
+        let scan = sampled.as_deref().unwrap_or(scan);
+
         // The later steps come first, so that nothing is read before it is needed.
         while self.left != Some(0) {
             if let Some(batch) = self.ready.pop_front() {
@@ -229,12 +236,12 @@ impl Step for ScanOp {
 
             match self.source {
                 Source::Points if !self.points.is_empty() => self.read_points(scan, cx).await?,
-                Source::Spans | Source::Groups(_) if !self.spans.is_empty() => {
+                Source::Spans | Source::Groups(_) | Source::Sample(_) if !self.spans.is_empty() => {
                     self.read_spans(scan, cx).await?
                 }
                 Source::Groups(_) => Box::pin(self.next_group(scan, cx)).await?,
                 Source::Buckets(_) => Box::pin(self.merged_page(scan, cx)).await?,
-                Source::Sample(_) => Box::pin(self.read_blocks(scan, cx)).await?,
+                Source::Sample(_) => Box::pin(self.next_blocks(scan, cx)).await?,
                 _ if self.locks.moved.is_empty() => break,
                 _ => Box::pin(self.take_moved(scan, cx)).await?,
             }
@@ -253,6 +260,7 @@ impl ScanOp {
             source: Source::Unstarted,
             fetch: Fetch::Lookup,
             locks: LockQueue::default(),
+            sampled: None,
 
             points: VecDeque::new(),
             spans: VecDeque::new(),
@@ -311,8 +319,8 @@ impl ScanOp {
         } else if let Some(rows) = self.prefetched(cx) {
             self.source = Source::Exhausted;
             self.gather(scan, rows, false, cx).await?;
-        } else if let Some(share) = sample::share_of(scan) {
-            Box::pin(self.begin_sample(scan, share, cx)).await?;
+        } else if let Some(size) = sample::wanted_size(scan) {
+            Box::pin(self.begin_sample(scan, size, cx)).await?;
         }
         Ok(true)
     }

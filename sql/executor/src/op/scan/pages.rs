@@ -141,7 +141,7 @@ impl ScanOp {
     }
 
     /// All rows of the next short spans.
-    async fn probe(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
+    pub(super) async fn probe(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
         let spans = self.spans.drain(..self.spans.len().min(PROBED_SPANS)).collect();
         let rows = Box::pin(cx.txn.probe(spans)).await?;
         cx.state.count_read(self.id, scan, rows.len() as u64);

@@ -124,8 +124,8 @@ impl<'a> Estimator<'a> {
 
     /// The share of rows for which a condition is true.
     fn one(self, part: &Expr) -> f64 {
-        if let Some(Datum::Float8(share)) = part.sampled_share().and_then(Expr::as_const) {
-            return *share;
+        if let Some(size) = part.sample_size().and_then(Expr::as_const) {
+            return if let Datum::Float8(share) = size { *share } else { 1.0 };
         }
         let share = match &part.kind {
             ExprKind::Const(Datum::Bool(true)) => 1.0,
