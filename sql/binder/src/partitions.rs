@@ -6,7 +6,7 @@ use crate::scope::Item;
 use crate::{BindContext, Binder};
 use plan::BoundStatement;
 use plan::expr::{ColId, Expr};
-use plan::logical::{Branch, Get, LogicalPlan, append};
+use plan::logical::{Branch, Get, LogicalPlan, Merge, MergeHolders, append};
 use plan::partition::Limits;
 use plan::partition_tree::{Selection, Unexpanded};
 use plan::pruning::PartitionLevel;
@@ -32,6 +32,9 @@ pub fn expand_partitions(
             *rel = rel.take().filter(Expr::bool(false));
         }
         LogicalPlan::Get(get) => open += usize::from(get.unexpanded.is_some()),
+        LogicalPlan::Merge(merge) if result.is_ok() => {
+            result = binder.expand_merge(merge, selection)
+        }
         _ if open == 0 || result.is_err() => {}
         _ => result = binder.expand(rel, selection).map(|is_done| open -= usize::from(is_done)),
     });
@@ -97,6 +100,15 @@ impl Binder<'_> {
             lower = parent;
         }
         Ok(levels)
+    }
+
+    /// MERGE changes rows in the partitions that it reads. New rows are routed.
+    fn expand_merge(&mut self, merge: &mut Merge, selection: &Selection) -> SqlResult<()> {
+        if let Some(MergeHolders { targets, routes: Some(routes), .. }) = &mut merge.holders {
+            *targets =
+                self.holder_targets(&merge.target.table, &selection.leaves(&routes.tree, false))?;
+        }
+        Ok(())
     }
 
     /// False unless the plan is what [`Binder::with_children`] makes of a partitioned table.

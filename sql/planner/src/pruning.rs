@@ -24,8 +24,6 @@ use types::{Datum, Oid, SqlResult};
 pub struct Pruning {
     /// By table, and whether it is the target of an UPDATE or DELETE.
     tables: BTreeMap<(Oid, bool), TableTests>,
-    /// MERGE is planned for all partitions, whichever it reads.
-    merged: usize,
 }
 
 struct TableTests {
@@ -55,7 +53,7 @@ impl Pruning {
         }
         if bound.options.as_ref().is_some_and(|own| own.disabled.has(Methods::PARTITION_PRUNING)) {
             tables.values_mut().for_each(|tests| tests.needs_all = true);
-            return Ok(Pruning { tables, merged: 0 });
+            return Ok(Pruning { tables });
         }
 
         let PlanContext { settings, catalog, .. } = *context;
@@ -74,9 +72,7 @@ impl Pruning {
         for name in unseen.into_values() {
             tables.entry(name).and_modify(|tests| tests.needs_all = true);
         }
-        let mut merged = 0;
-        rel.visit(&mut |rel| merged += rel.targets().len().saturating_sub(1));
-        Ok(Pruning { tables, merged })
+        Ok(Pruning { tables })
     }
 
     /// The partitioned tables, each with whether it is the target of an UPDATE or DELETE.
@@ -97,7 +93,7 @@ impl Pruning {
     /// About how many partitions every run needs.
     pub fn unprunable(&self) -> usize {
         let whole = self.tables.values().filter(|tests| tests.needs_all);
-        self.merged + whole.map(|tests| tests.tree.nodes.len() - 1).sum::<usize>()
+        whole.map(|tests| tests.tree.nodes.len() - 1).sum::<usize>()
     }
 
     pub fn select(&self, env: &Env<'_>) -> Selection {

@@ -178,22 +178,29 @@ impl Binder<'_> {
         table_oid: ColId,
     ) -> SqlResult<MergeHolders> {
         let root = &written.table;
-        let mut targets = Vec::new();
+        keep_statement_triggers(target);
 
-        // Each row is changed in the table that holds it.
-        for table in self.holders(root) {
-            let (mut holder, _) = self.write_target(&table, &table.name)?;
+        // Partitions are added after pruning.
+        let (targets, routes) = match root.is_partitioned() {
+            true => (Vec::new(), Some(self.plain_routes(root)?)),
+            false => (self.holder_targets(root, &self.holders(root))?, None),
+        };
+        Ok(MergeHolders { table_oid, targets, routes })
+    }
+
+    /// Each row is changed in the table that holds it.
+    pub(crate) fn holder_targets(
+        &mut self,
+        root: &Table,
+        tables: &[Arc<Table>],
+    ) -> SqlResult<Vec<Target>> {
+        let mut targets = Vec::with_capacity(tables.len());
+        for table in tables {
+            let (mut holder, _) = self.write_target(table, &table.name)?;
             be_part(&mut holder, root);
             targets.push(holder);
         }
-
-        keep_statement_triggers(target);
-
-        let routes = match root.is_partitioned() {
-            true => Some(self.plain_routes(root)?),
-            false => None,
-        };
-        Ok(MergeHolders { table_oid, targets, routes })
+        Ok(targets)
     }
 
     fn merge_join(

@@ -307,7 +307,7 @@ impl LogicalPlan {
             LogicalPlan::Merge(merge) => {
                 // The rows of the table may lie in its partitions, or in tables that inherit from it.
                 let holders = merge.holders.iter().flat_map(|holders| &holders.targets);
-                holders.chain([&merge.target]).collect()
+                std::iter::once(&merge.target).chain(holders).collect()
             }
             // Operators below it write.
             LogicalPlan::InheritedWrite(_) => Vec::new(),

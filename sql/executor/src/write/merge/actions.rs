@@ -1,7 +1,7 @@
 //! INSERT, UPDATE and DELETE of one row by MERGE, in a table, a partition or a view with INSTEAD OF triggers.
 
 use crate::errors::ExecResult;
-use crate::host::TriggerEvent;
+use crate::host::{RoutedPartition, TriggerEvent};
 use crate::op::mismatch;
 use crate::state::Cx;
 use crate::write::changes::Changes;
@@ -23,6 +23,7 @@ use plan::physical::{MergeNode, WriteTarget};
 use plan::routes::{PlaceInNamed, RoutesNode};
 use rustc_hash::FxHashMap;
 use schema::TableKind;
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
@@ -37,7 +38,7 @@ pub(super) struct MergeWriter<'p> {
     pub(super) assigned: Vec<usize>,
     /// The tables that hold rows, and their places by OID.
     pub(super) tables: Vec<TableChanges<'p>>,
-    places: FxHashMap<Oid, usize>,
+    pub(super) places: FxHashMap<Oid, usize>,
     /// The new rows of all tables. They are written last, so that they may take keys which other rows leave.
     pub(super) inserts: Changes,
     /// The rows for AFTER triggers in their order, each behind the place of its table.
@@ -52,9 +53,9 @@ pub(super) struct MergeWriter<'p> {
 
 /// What happens to the rows of one table.
 pub(super) struct TableChanges<'p> {
-    pub(super) target: &'p Arc<WriteTarget>,
+    pub(super) target: Arc<WriteTarget>,
     /// How its rows look in the named table, if several hold rows.
-    place: Option<&'p PlaceInNamed>,
+    place: Option<Cow<'p, PlaceInNamed>>,
     pub(super) assigned: Vec<usize>,
     /// Updates and deletions.
     pub(super) changes: Changes,
@@ -87,22 +88,31 @@ type WrittenRow = (usize, Vec<Datum>);
 
 impl<'p> TableChanges<'p> {
     fn new(
-        target: &'p Arc<WriteTarget>,
-        place: Option<&'p PlaceInNamed>,
+        target: &Arc<WriteTarget>,
+        place: Option<Cow<'p, PlaceInNamed>>,
         assigned: &[usize],
     ) -> Self {
-        let assigned = assigned.iter().filter_map(|named| position(place, *named)).collect();
+        let assigned =
+            assigned.iter().filter_map(|named| position(place.as_deref(), *named)).collect();
         let (changes, unchecked) = Default::default();
-        TableChanges { target, place, assigned, changes, unchecked, ids: 0..0, drawn: 0 }
+        TableChanges {
+            target: target.clone(),
+            place,
+            assigned,
+            changes,
+            unchecked,
+            ids: 0..0,
+            drawn: 0,
+        }
     }
 
     fn as_named(&self, row: &[Datum]) -> Vec<Datum> {
-        self.place.map_or_else(|| row.to_vec(), |place| place.row(row))
+        self.place.as_ref().map_or_else(|| row.to_vec(), |place| place.row(row))
     }
 
     /// A new row of the named table with the columns of this one, and its row id.
     async fn own_row(&mut self, mut row: Vec<Datum>, cx: &mut Cx<'_>) -> ExecResult<Vec<Datum>> {
-        if let Some(place) = self.place {
+        if let Some(place) = &self.place {
             row = place
                 .positions
                 .iter()
@@ -139,16 +149,24 @@ impl<'p> MergeWriter<'p> {
             Some(spread) => spread
                 .holders
                 .iter()
-                .map(|own| TableChanges::new(&own.target, Some(&own.place), &assigned))
+                .map(|own| {
+                    TableChanges::new(&own.target, Some(Cow::Borrowed(&own.place)), &assigned)
+                })
                 .collect(),
         };
 
+        let routes = plan.spread.as_ref().and_then(|spread| spread.routes.as_deref());
+        let samples =
+            routes.into_iter().flat_map(|routes| &routes.samples).map(|leaf| &leaf.target);
+        let has_triggers_before = samples
+            .chain(tables.iter().map(|own| &own.target))
+            .any(|target| has_triggers_before_rows(target));
         MergeWriter {
             plan,
-            routes: plan.spread.as_ref().and_then(|spread| spread.routes.as_deref()),
+            routes,
             assigned,
             places: tables.iter().map(|own| own.target.table.oid).zip(0..).collect(),
-            has_triggers_before: tables.iter().any(|own| has_triggers_before_rows(own.target)),
+            has_triggers_before,
             tables,
             inserts: Changes::default(),
             events: Vec::new(),
@@ -161,7 +179,7 @@ impl<'p> MergeWriter<'p> {
     /// How rows are locked before their clauses are known. The rows of a view take none.
     pub(super) fn lock_strength(&self) -> Option<LockStrength> {
         let changes_key = |own: &TableChanges<'_>| {
-            update_strength(own.target, &own.assigned) == LockStrength::Exclusive
+            update_strength(&own.target, &own.assigned) == LockStrength::Exclusive
         };
         let is_exclusive =
             !self.has_clause(TriggerEvent::Update) || self.tables.iter().any(changes_key);
@@ -214,7 +232,7 @@ impl<'p> MergeWriter<'p> {
 
         let Some((at, mut row)) = written else { return Ok(None) };
         self.affected += 1;
-        let target = self.tables[at].target;
+        let target = &self.tables[at].target;
         if target.seen_by.is_some() {
             let old = matched.map(|row| self.tables[row.table].as_named(&row.old));
             let new = (event != TriggerEvent::Delete).then(|| row.clone());
@@ -288,7 +306,7 @@ impl<'p> MergeWriter<'p> {
         cx: &mut Cx<'_>,
     ) -> ExecResult<WrittenRow> {
         self.check_policies("new", checks, at, row, cx).await?;
-        complete(self.tables[at].target, row, cx).await?;
+        complete(&self.tables[at].target, row, cx).await?;
         let named = self.tables[at].as_named(row);
         if self.plan.spread.is_some() {
             check_routed(&self.plan.target, &named, cx).await?;
@@ -320,10 +338,14 @@ impl<'p> MergeWriter<'p> {
             let leaf =
                 cx.evaluate(|env| routed::leaf_of(routes, &new, &mut Vec::new(), env)).await?;
             table = routes.tree.nodes[leaf].table.oid;
+            if !self.places.contains_key(&table) {
+                self.open_partition(routes, leaf, cx).await?;
+            }
         }
         let Some(&at) = self.places.get(&table) else { return mismatch() };
 
-        let (target, new) = (self.tables[at].target, self.tables[at].own_row(new, cx).await?);
+        let (target, new) =
+            (&self.tables[at].target.clone(), self.tables[at].own_row(new, cx).await?);
         let new = triggers::before_row(target, TriggerOp::INSERT, None, Some(new), cx).await?;
         let Some(mut new) = new else { return Ok(None) };
         let written = self.complete(checks, at, &mut new, cx).await?;
@@ -337,6 +359,21 @@ impl<'p> MergeWriter<'p> {
         Ok(Some(written))
     }
 
+    /// Adds a partition that the statement does not read.
+    async fn open_partition(
+        &mut self,
+        routes: &RoutesNode,
+        node: usize,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let partition = RoutedPartition { plan: &cx.state.plan, routes, node, is_copy: false };
+        let leaf = cx.state.host.open_partition(partition, &mut *cx.txn).await?;
+        self.places.insert(leaf.target.table.oid, self.tables.len());
+        let place = Some(Cow::Owned(leaf.from.clone()));
+        self.tables.push(TableChanges::new(&leaf.target, place, &self.assigned));
+        Ok(())
+    }
+
     /// The row that SET makes of a matched one.
     async fn assign(
         &mut self,
@@ -345,7 +382,7 @@ impl<'p> MergeWriter<'p> {
         here: &BatchRow<'_>,
         cx: &mut Cx<'_>,
     ) -> ExecResult<Vec<Datum>> {
-        let place = self.tables[row.table].place;
+        let place = self.tables[row.table].place.as_deref();
         cx.evaluate(|env| {
             let mut new = row.old.clone();
             for (named, expr) in assignments {
@@ -365,7 +402,8 @@ impl<'p> MergeWriter<'p> {
         cx: &mut Cx<'_>,
     ) -> ExecResult<Option<WrittenRow>> {
         let (plan, at, old) = (self.plan, row.table, &row.old[..]);
-        let (target, op) = (self.tables[at].target, TriggerOp::update(&self.tables[at].assigned));
+        let (target, op) =
+            (&self.tables[at].target.clone(), TriggerOp::update(&self.tables[at].assigned));
         let new = triggers::before_row(target, op, Some(old), Some(new), cx).await?;
         let Some(mut new) = new else { return Ok(None) };
 
@@ -415,7 +453,7 @@ impl<'p> MergeWriter<'p> {
         moved: Option<Vec<Datum>>,
         cx: &mut Cx<'_>,
     ) -> ExecResult<Option<WrittenRow>> {
-        let (at, old, target) = (row.table, &row.old[..], self.tables[row.table].target);
+        let (at, old, target) = (row.table, &row.old[..], &self.tables[row.table].target.clone());
         if triggers::before_row(target, TriggerOp::DELETE, Some(old), None, cx).await?.is_none() {
             return Ok(None);
         }

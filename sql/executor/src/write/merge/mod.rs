@@ -179,11 +179,17 @@ async fn held_rows(
 ) -> ExecResult<HeldRows> {
     let (plan, mut out) = (writer.plan, HeldRows::new());
     let Some(spread) = &plan.spread else { return Ok(out) };
-    for (at, holder) in spread.holders.iter().enumerate() {
-        let table = Datum::Oid(holder.target.table.oid);
-        let rows = (0..batch.rows).filter(|row| batch.get(spread.table_oid, *row) == table);
-        let keys: BTreeSet<Key> = rows.filter_map(|row| batch.key_at(plan.row_key, row)).collect();
+    let mut wanted: BTreeMap<usize, BTreeSet<Key>> = BTreeMap::new();
+    for row in 0..batch.rows {
+        if let Datum::Oid(table) = batch.get(spread.table_oid, row)
+            && let Some(at) = writer.places.get(&table)
+        {
+            wanted.entry(*at).or_default().extend(batch.key_at(plan.row_key, row));
+        }
+    }
 
+    for (at, keys) in wanted {
+        let Some(holder) = spread.holders.get(at) else { return mismatch() };
         let keys: Vec<Key> = keys.into_iter().collect();
         for chunk in keys.chunks(BATCH_ROWS) {
             let reader = RowReader::new(&holder.target.table)?;

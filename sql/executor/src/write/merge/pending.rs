@@ -21,7 +21,7 @@ impl MergeWriter<'_> {
                 triggers::before_statement(&self.plan.target, op, cx).await?;
             }
         }
-        self.tables.iter_mut().for_each(|own| own.changes.begin(own.target, cx));
+        self.tables.iter_mut().for_each(|own| own.changes.begin(&own.target, cx));
         Ok(())
     }
 
@@ -51,7 +51,7 @@ impl MergeWriter<'_> {
     /// Tells constraints between rows, and then AFTER triggers, of the written rows.
     async fn note(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
         for table in &mut self.tables {
-            let (target, rows) = (table.target, take(&mut table.unchecked));
+            let (target, rows) = (&table.target, take(&mut table.unchecked));
             let inserted = rows.inserted.iter().map(|row| (None, row.as_slice()));
             foreign::note_written(target, replacements(&rows.updated).chain(inserted), cx)?;
             foreign::note_changed(target, &rows.updated, cx);
@@ -63,7 +63,7 @@ impl MergeWriter<'_> {
 
         for (at, event, row) in take(&mut self.events) {
             let op = TriggerOp { event, assigned: &self.tables[at].assigned };
-            triggers::note_rows(self.tables[at].target, op, &[row], cx).await?;
+            triggers::note_rows(&self.tables[at].target, op, &[row], cx).await?;
         }
         Ok(())
     }
@@ -77,7 +77,7 @@ impl MergeWriter<'_> {
     pub(super) async fn end_portion(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
         spilling::track_writes(cx);
         for table in &mut self.tables {
-            if !table.changes.can_go_ahead(table.target, cx).await? {
+            if !table.changes.can_go_ahead(&table.target, cx).await? {
                 return Ok(());
             }
         }
@@ -101,8 +101,8 @@ impl MergeWriter<'_> {
         let none: &[TriggerRow] = &[];
         let ops: Vec<_> =
             events.map(|event| (TriggerOp { event, assigned: &self.assigned }, none)).collect();
-        if let Some(spread) = &self.plan.spread {
-            for holder in &spread.holders {
+        if self.plan.spread.is_some() {
+            for holder in &self.tables {
                 triggers::note_after(&holder.target, &ops, cx).await?;
             }
         }
