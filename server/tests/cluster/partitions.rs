@@ -73,7 +73,8 @@ async fn a_copy_goes_on_after_ddl_on_partitions_that_it_had_not_reached() {
     let ddl = "CREATE INDEX ON t1 (n); TRUNCATE t2; CREATE INDEX ON t3 ((n + 1)); CREATE TABLE t4 PARTITION OF t FOR VALUES IN (4)";
     assert_eq!(copy(ddl, "0\t1\t1\n1\t1\t1\n2\t1\t1\n3\t1\t1\n9\t1\t1\n").await, Ok(5));
     for (ddl, lines, code) in [
-        ("CREATE TABLE t5 PARTITION OF t FOR VALUES IN (5)", "5\t1\t1\n", "23514"),
+        ("ALTER TABLE t1 ADD FOREIGN KEY (day, n) REFERENCES t3 NOT VALID", "1\t2\t1\n", "23503"),
+        ("ALTER TABLE t3 ADD UNIQUE (n) DEFERRABLE", "3\t2\t1\n", "23505"),
         ("ALTER TABLE t0 ADD CHECK (n < 5)", "0\t2\t7\n", "23514"),
         ("CREATE UNIQUE INDEX ON t2 (n)", "2\t2\t1\n", "23505"),
     ] {

@@ -104,8 +104,6 @@ pub struct RoutedPartition<'a> {
     pub routes: &'a RoutesNode,
     /// Its number in the tree of the routes.
     pub node: usize,
-    /// The rows come from the client, so the statement cannot run again.
-    pub is_copy: bool,
 }
 
 /// What the session keeps of a set-returning function between its rows.

@@ -203,6 +203,14 @@ impl State {
         }
     }
 
+    /// Goes on with another plan, and keeps what the writes so far have noted.
+    pub(crate) fn switch_plan(&mut self, plan: &Arc<Plan>, context: Context) {
+        let fresh = State::new(plan, self.params.clone(), context);
+        let old = std::mem::replace(self, fresh);
+        (self.references, self.seen, self.spilling) = (old.references, old.seen, old.spilling);
+        (self.affected, self.memory, self.limits) = (old.affected, old.memory, old.limits);
+    }
+
     /// Operators for one run of a part of the plan.
     pub(crate) fn start_subplan(&mut self, node: &PhysicalPlan) -> Box<dyn Operator> {
         self.subplans.remove(&std::ptr::from_ref(node).addr()).unwrap_or_else(|| build(node))

@@ -24,15 +24,15 @@ use types::{Settings, SqlError, SqlResult, SqlType};
 /// A row of the table that a statement names: what names see, and all columns by position.
 type Row<'r> = (&'r Item, &'r [ColId]);
 
-/// Binds the write to a partition that a row is routed to. `checks_bounds`: the routes may be outdated.
+/// Binds the write to a partition that a row is routed to.
 pub fn bind_leaf(
     routes: &RoutesNode,
     table: &Arc<Table>,
-    checks_bounds: bool,
+
     context: &BindContext<'_>,
 ) -> SqlResult<(Leaf, Vec<ColumnMeta>)> {
     let mut binder = Binder::new(context);
-    let leaf = binder.leaf(routes.tree.root(), table, routes.conflict.as_ref(), checks_bounds)?;
+    let leaf = binder.leaf(routes.tree.root(), table, routes.conflict.as_ref())?;
     Ok((leaf, binder.columns))
 }
 
@@ -90,8 +90,7 @@ impl Binder<'_> {
         }
 
         let conflict = conflict.map(|conflict| routed_conflict(root, conflict));
-        let samples =
-            tree.shapes.iter().map(|table| self.leaf(root, table, conflict.as_ref(), false));
+        let samples = tree.shapes.iter().map(|table| self.leaf(root, table, conflict.as_ref()));
         let samples = samples.collect::<SqlResult<_>>()?;
         Ok(Arc::new(Routes { new: new.to_vec(), tree, keys, conflict, samples }))
     }
@@ -107,13 +106,12 @@ impl Binder<'_> {
         root: &Arc<Table>,
         table: &Arc<Table>,
         conflict: Option<&RoutedConflict>,
-        checks_bounds: bool,
     ) -> SqlResult<Leaf> {
         let (mut target, item) = self.free_target(table, &table.name)?;
         be_part(&mut target, root);
 
         // The way from the root decides about all below it, unless a trigger or DO UPDATE changes the row there.
-        let mut may_leave = checks_bounds || self.may_change_rows(table, CommandType::Insert);
+        let mut may_leave = self.may_change_rows(table, CommandType::Insert);
         if let Some(assigned) = conflict.and_then(|conflict| conflict.assigned.as_ref()) {
             may_leave |=
                 self.may_leave(table, root, &|name| assigned.iter().any(|own| own == name));

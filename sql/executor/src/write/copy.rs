@@ -23,6 +23,8 @@ use types::{Datum, SqlError, SqlResult};
 /// A running COPY FROM.
 pub struct CopyWriter {
     plan: Arc<Plan>,
+    /// The plan with which it began, if that was replaced. The transition tables belong to its target.
+    first_plan: Option<Arc<Plan>>,
     state: State,
     writer: RowWriter,
     /// The positions of the columns that the data has.
@@ -48,6 +50,7 @@ impl CopyWriter {
         writer.names_rows = true;
         Ok(CopyWriter {
             plan: plan.clone(),
+            first_plan: None,
             state: State::new(plan, Arc::new([]), context),
             writer,
             given: given.to_vec(),
@@ -124,6 +127,32 @@ impl CopyWriter {
         self.writer.write(&Destination::of(insert), &mut cx).await
     }
 
+    /// True if the last row has failed before it reached its partition.
+    pub fn is_unrouted(&self) -> bool {
+        self.writer.is_unrouted
+    }
+
+    /// After a flush: goes on with a plan of the same statement for other partitions.
+    pub fn replan(&mut self, plan: &Arc<Plan>, context: Context) -> SqlResult<()> {
+        plan.fails.clone().map_or(Ok(()), Err)?;
+        if parts(plan)?.0.values.len() != self.template.len() {
+            return Err(SqlError::internal("a pinned table has got other columns"));
+        }
+        self.writer.close_partitions();
+        self.state.switch_plan(plan, context);
+        self.first_plan.get_or_insert(std::mem::replace(&mut self.plan, plan.clone()));
+        Ok(())
+    }
+
+    /// Writes the unrouted row. It has its defaults already.
+    pub async fn write_again(&mut self, txn: &mut dyn TxnOwner) -> ExecResult<()> {
+        if self.plan.hides_writes {
+            txn.hide_later_writes();
+        }
+        let mut cx = Cx { txn, state: &mut self.state };
+        self.writer.write(&Destination::of(parts(&self.plan)?.0), &mut cx).await
+    }
+
     /// The latest rows, as entries of their primary index, and their other entries. The caller has to write them.
     pub fn take_entries(&mut self) -> impl Iterator<Item = IndexEntry> {
         self.writer.changes.take_inserted()
@@ -143,6 +172,11 @@ impl CopyWriter {
 
     /// Checks foreign keys and runs AFTER triggers. Answers the number of rows, and what waits for the commit.
     pub async fn finish(&mut self, txn: &mut dyn TxnOwner) -> ExecResult<(u64, Deferred)> {
+        if let Some(first) = self.first_plan.take() {
+            Box::pin(self.flush(txn)).await?;
+            self.replan(&first, self.state.context())?;
+        }
+
         let (insert, _) = parts(&self.plan)?;
         let mut cx = Cx { txn, state: &mut self.state };
         end_statement(&mut self.writer, insert, InheritedRows::default(), &mut cx).await?;

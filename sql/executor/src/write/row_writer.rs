@@ -75,6 +75,8 @@ pub(super) struct RowWriter {
     pub(super) names_rows: bool,
     /// Nothing can read the storage yet, and no constraint between rows is checked.
     pub(super) is_unwatched: bool,
+    /// The partition of the row could not be opened. The row is as it was given.
+    pub(super) is_unrouted: bool,
     pub(super) changes: Changes,
     pub(super) output: Output,
     /// The partitions that this run has opened, by their numbers in the tree.
@@ -214,13 +216,10 @@ impl RowWriter {
         let opened = match leaves.entry(leaf) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => {
-                let partition = RoutedPartition {
-                    plan: &cx.state.plan,
-                    routes,
-                    node: leaf,
-                    is_copy: self.names_rows,
-                };
-                new.insert(cx.state.host.open_partition(partition, &mut *cx.txn).await?)
+                let partition = RoutedPartition { plan: &cx.state.plan, routes, node: leaf };
+                let opened = cx.state.host.open_partition(partition, &mut *cx.txn).await;
+                self.is_unrouted = opened.is_err();
+                new.insert(opened?)
             }
         };
 
@@ -361,6 +360,13 @@ impl RowWriter {
             }
         }
         Ok(())
+    }
+
+    /// After a flush: the next rows take other routes.
+    pub(super) fn close_partitions(&mut self) {
+        self.leaves.clear();
+        self.tables.clear();
+        self.is_unrouted = false;
     }
 
     pub(super) fn reset(&mut self) {

@@ -7,7 +7,8 @@ use super::place::{bad_format, copy_error, write_error};
 use crate::access::RequiredPrivileges;
 use crate::execute::{pins, routing};
 use crate::load::{self, LoadMode, Sink, Sorting};
-use crate::resolve::statement_context::StatementContext;
+use crate::resolve::statement_context::{StatementContext, statement_view};
+use crate::state::errors::is_catalog_changed;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::transaction::misplaced::read_only;
@@ -25,6 +26,9 @@ pub(super) struct Target {
     /// Positions of the named columns in the table.
     pub(super) positions: Vec<usize>,
     pub(super) view: Arc<StatementContext>,
+    /// What its plan is made of: the positions that get no default, and the text of WHERE.
+    named: Vec<usize>,
+    condition: Option<String>,
     writer: Box<CopyWriter>,
     sink: Sink,
 }
@@ -60,7 +64,16 @@ impl Target {
         // In PostgreSQL no COPY fails for `temp_file_limit`.
         let sorting =
             shared.limits().file_limit.map_or(Sorting::PlainEntries, |_| Sorting::Nothing);
-        Ok(Target { table, positions, view, writer, sink: Sink::new(shared, mode, sorting) })
+        let condition = condition.map(str::to_owned);
+        Ok(Target {
+            table,
+            positions,
+            view,
+            named,
+            condition,
+            writer,
+            sink: Sink::new(shared, mode, sorting),
+        })
     }
 
     /// Type and name of the n-th column of the data.
@@ -98,13 +111,37 @@ impl Target {
         tx: &mut Transaction,
         values: &mut Vec<Datum>,
     ) -> ExecResult<()> {
-        self.writer.write(values, tx).await?;
+        let mut written = self.writer.write(values, tx).await;
+        while self.writer.is_unrouted()
+            && matches!(&written, Err(ExecError::Sql(error)) if is_catalog_changed(error))
+        {
+            Box::pin(self.replan(tx)).await?;
+            written = Box::pin(self.writer.write_again(tx)).await;
+        }
+        written?;
+
         let entries = self.writer.take_entries().inspect(|entry| {
             if let Some(keys) = tx.copied_keys.as_mut().filter(|_| entry.is_unique) {
                 keys.note(&entry.key);
             }
         });
         self.sink.put_all(entries, &mut tx.txn);
+        Ok(())
+    }
+
+    /// DDL has changed a partition before its first row. COPY cannot run again, so it goes on with a new plan.
+    async fn replan(&mut self, tx: &mut Transaction) -> ExecResult<()> {
+        let shared = self.view.shared.clone();
+        self.writer.flush(tx).await?;
+        self.view = Arc::new(statement_view(&shared, Some(tx)).without_rules());
+        let planned = insert_plan(&self.view, &self.table, &self.named, self.condition.as_deref())?;
+        self.writer.replan(&planned.plan, self.view.execution_context(shared.settings()))?;
+
+        // A new trigger or constraint has to see the earlier rows too.
+        if self.writer.shares_table() {
+            let inside = Sink::new(&shared, LoadMode::Inside, Sorting::Nothing);
+            std::mem::replace(&mut self.sink, inside).finish(&shared, &mut tx.txn).await?;
+        }
         Ok(())
     }
 

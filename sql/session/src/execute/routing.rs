@@ -1,7 +1,7 @@
 //! A statement pins a partition when it routes its first row there, or when a foreign key looks for one.
 //!
 //! **A row is written only under a pin, and by descriptors that were current after that pin was taken.** DDL may have changed
-//! the partition since the statement began. Then the statement runs again, or COPY goes on with the new definition.
+//! the partition since the statement began. Then the statement runs again, or COPY goes on with a new plan.
 
 use super::pins::{pin_to_read, refuse_superseded};
 use crate::prepare::leaf_plan::LeafPlan;
@@ -15,7 +15,6 @@ use catalog::{CatalogSnapshot, Oid, Table, TableLock};
 use executor::TxnOwner;
 use executor::host::RoutedPartition;
 use plan::CatalogView;
-use plan::physical::Awaited;
 use plan::routes::LeafNode;
 use std::sync::Arc;
 use types::{SqlError, SqlResult};
@@ -56,11 +55,7 @@ pub(crate) async fn open_partition(
     if may_go_on && is_same(&path[0].oid) && has_same_bounds(&path, &now.catalog, transaction) {
         return Ok(leaf.node.clone());
     }
-    if may_go_on && partition.is_copy {
-        replan(&now, partition, path[0])
-    } else {
-        Err(catalog_changed())
-    }
+    Err(catalog_changed())
 }
 
 pub(crate) async fn pin_referenced(
@@ -165,26 +160,4 @@ fn has_same_references(
             .referencing_tables(table)
             .map(|own| &own.foreign_keys)
             .eq(now.referencing_tables(table).map(|own| &own.foreign_keys))
-}
-
-/// COPY has chosen its way of writing by foreign keys and by constraints that read the table, so those must be the same.
-fn replan(
-    now: &StatementContext,
-    partition: RoutedPartition<'_>,
-    then: &Table,
-) -> SqlResult<Arc<LeafNode>> {
-    refuse_superseded(&now.catalog, then.oid)?;
-    let reads_itself = |table: &Table| {
-        table.indexes.iter().any(|index| index.is_deferrable || index.is_exclusion())
-    };
-    let table = now
-        .catalog
-        .table(then.oid)
-        .filter(|table| table.foreign_keys == then.foreign_keys && !reads_itself(table));
-
-    // Subqueries of inlined functions cannot be compared with those of the plan.
-    let table =
-        table.filter(|_| partition.plan.awaited.iter().all(|own| matches!(own, Awaited::Call(_))));
-    let leaf = LeafPlan::new(now, partition, table.ok_or_else(catalog_changed)?, true)?;
-    Ok(leaf.ok_or_else(catalog_changed)?.node)
 }

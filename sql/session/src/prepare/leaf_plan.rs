@@ -44,23 +44,21 @@ impl LeafPlan {
                 table.name
             ))
         };
-        let fresh = Arc::new(LeafPlan::new(view, partition, table, false)?.ok_or_else(unlike)?);
+        let fresh = Arc::new(LeafPlan::new(view, partition, table)?.ok_or_else(unlike)?);
         cache.insert(key, fresh.clone(), meter.bytes());
         Ok(fresh)
     }
 
     /// `None` if the statement's plan is not ready for the calls of this table.
-    pub(crate) fn new(
+    fn new(
         view: &StatementContext,
         partition: RoutedPartition<'_>,
         table: &Arc<Table>,
-        checks_bounds: bool,
     ) -> SqlResult<Option<LeafPlan>> {
         let RoutedPartition { plan, routes, node, .. } = partition;
         let (noting, settings) =
             (view.noting(), &naming(&Arc::new(view.without_notes()), &view.shared.settings()));
-        let (leaf, columns) =
-            binder::bind_leaf(routes, table, checks_bounds, &noting.bind_context("", settings))?;
+        let (leaf, columns) = binder::bind_leaf(routes, table, &noting.bind_context("", settings))?;
         let sample = &routes.samples[routes.tree.nodes[node].shape];
         let node = planner::plan_leaf(
             leaf,

@@ -366,7 +366,7 @@ impl<'p> MergeWriter<'p> {
         node: usize,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        let partition = RoutedPartition { plan: &cx.state.plan, routes, node, is_copy: false };
+        let partition = RoutedPartition { plan: &cx.state.plan, routes, node };
         let leaf = cx.state.host.open_partition(partition, &mut *cx.txn).await?;
         self.places.insert(leaf.target.table.oid, self.tables.len());
         let place = Some(Cow::Owned(leaf.from.clone()));
