@@ -8,6 +8,7 @@ use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use functions::FunctionEnv;
 use plan::Plan;
 use plan::catalog_view::{HostFunction, Relation};
+use plan::partition_tree::PartitionTree;
 use plan::physical::WriteTarget;
 use plan::references::ChildKey;
 use plan::routes::{LeafNode, RoutesNode};
@@ -105,6 +106,30 @@ pub struct RoutedPartition<'a> {
     /// Its number in the tree of the routes.
     pub node: usize,
 }
+
+/// A statement of a foreign key. It runs within [`txn::ViewScope::latest`].
+pub trait ConstraintStatement: Send + Sync {
+    /// The plan for these parameters, with its partitions pinned.
+    fn open<'a>(
+        self: Arc<Self>,
+        params: &'a [Datum],
+        txn: &'a mut dyn TxnOwner,
+    ) -> BoxFuture<'a, ExecResult<Arc<Plan>>>;
+}
+
+/// Without partitions, the client's statement has pinned all that it needs.
+impl ConstraintStatement for Plan {
+    fn open<'a>(
+        self: Arc<Self>,
+        _: &'a [Datum],
+        _: &'a mut dyn TxnOwner,
+    ) -> BoxFuture<'a, ExecResult<Arc<Plan>>> {
+        Box::pin(std::future::ready(Ok(self)))
+    }
+}
+
+/// The session under a newer catalog, if DDL has outdated the one at hand.
+pub type NewerHost = Option<Arc<dyn Surroundings>>;
 
 /// What the session keeps of a set-returning function between its rows.
 pub type PausedCall = Box<dyn Any + Send>;
@@ -212,17 +237,27 @@ pub trait Host: Send + Sync {
         Box::pin(async { Err(SqlError::internal("rows cannot be routed here")) })
     }
 
-    /// Pins the partition in which a foreign key is about to lock this key.
-    fn pin_referenced<'a>(
+    /// Pins partitions in which a foreign key is about to look for rows.
+    fn pin_partitions<'a>(
         &'a self,
-        _key: &'a Key,
+        _tables: Vec<Oid>,
         _txn: &'a mut dyn TxnOwner,
-    ) -> BoxFuture<'a, SqlResult<()>> {
+    ) -> BoxFuture<'a, SqlResult<NewerHost>> {
         Box::pin(async { Err(SqlError::internal("a partition cannot be pinned here")) })
     }
 
+    /// The partitions of a table, if they have changed since a plan was made.
+    fn changed_partitions(
+        &self,
+        _planned: &PartitionTree,
+    ) -> SqlResult<Option<Arc<PartitionTree>>> {
+        Ok(None)
+    }
+
     /// Plans the statement of a foreign key's action.
-    fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>>;
+    fn plan_action(&self, _action: &Action<'_>) -> SqlResult<Arc<dyn ConstraintStatement>> {
+        Err(SqlError::internal("a foreign key cannot act here"))
+    }
     /// Plans the query for rows that conflict with another one under an EXCLUDE constraint: their keys, then
     /// the values in the constraint's columns. Its parameters are the values of the other row. It answers
     /// two rows if there are so many, as the row itself may be among them.
@@ -232,7 +267,7 @@ pub trait Host: Send + Sync {
         Err(SqlError::internal("an exclusion constraint cannot be checked here"))
     }
     /// Plans a query of a temporal foreign key.
-    fn plan_periods(&self, _query: PeriodQuery<'_>) -> SqlResult<Arc<Plan>> {
+    fn plan_periods(&self, _query: PeriodQuery<'_>) -> SqlResult<Arc<dyn ConstraintStatement>> {
         Err(SqlError::internal("a temporal foreign key cannot be checked here"))
     }
 

@@ -19,6 +19,8 @@ pub struct PartitionTree {
     pub keys: Vec<Arc<Table>>,
     /// A leaf for each distinct shape: its columns, triggers and constraints.
     pub shapes: Vec<Arc<Table>>,
+    /// The catalog's number for this state of the table, if it has one.
+    pub generation: Option<u64>,
     numbers: FxHashMap<Oid, usize>,
 }
 
@@ -40,7 +42,7 @@ pub struct Fork {
     pub bounds: Arc<Partitions>,
     /// The node of the partition that the bounds know as 0.
     pub first_child: usize,
-    children: usize,
+    pub(crate) children: usize,
 }
 
 impl PartitionTree {

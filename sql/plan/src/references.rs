@@ -2,11 +2,13 @@
 //!
 //! Either side may be partitioned. Then the rows lie in partitions, whose columns have numbers of their own.
 
-use crate::partition_tree::PartitionTree;
-use schema::descriptor::{ColumnId, ForeignKey, Table};
-use smallvec::SmallVec;
+use crate::partition_tree::{Fork, PartitionTree};
+use crate::pruning::Values;
+use schema::descriptor::{ColumnId, ForeignKey, PartitionStrategy, Table};
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Bound::Included;
 use std::sync::Arc;
-use types::{Datum, SqlResult};
+use types::{Datum, SqlError, SqlResult};
 
 /// A foreign key of the written table.
 #[derive(Clone, Debug)]
@@ -38,7 +40,42 @@ pub struct ChildKey {
     pub partitions: Option<(Arc<PartitionTree>, Vec<Vec<ColumnId>>)>,
 }
 
+/// A table that may hold referencing rows.
+pub struct Holder<'a> {
+    pub table: Arc<Table>,
+    /// Those of the foreign key there.
+    pub columns: &'a [ColumnId],
+    /// The ascending numbers of the keys that its bounds allow.
+    pub keys: Arc<[usize]>,
+}
+
 impl ParentKey {
+    /// A key that refers to the root of a tree.
+    pub fn partitioned(key: &ForeignKey, tree: Arc<PartitionTree>) -> SqlResult<ParentKey> {
+        let (table, columns) = (tree.root(), &key.referenced_columns[..]);
+
+        // A unique index includes the partition keys, so the values of a foreign key tell in which partition their row lies.
+        let mut places = Vec::with_capacity(tree.keys.len());
+        for fork in &tree.keys {
+            let columns = same_columns(table, columns, fork)?;
+            let parts = fork.partition_key.iter().flat_map(|key| &key.parts);
+            let own: Option<Vec<usize>> =
+                parts.map(|part| columns.iter().position(|id| *id == part.column)).collect();
+            places.push(
+                own.ok_or_else(|| SqlError::internal("a unique key lacks the partition key"))?,
+            );
+        }
+
+        let columns = tree
+            .shapes
+            .iter()
+            .map(|leaf| same_columns(table, columns, leaf))
+            .collect::<SqlResult<_>>()?;
+        let table = table.clone();
+        let partitions = Some(Arc::new(PartitionedParent { tree, places, columns }));
+        Ok(ParentKey { key: key.clone(), table, partitions })
+    }
+
     /// The table that holds the row with these values, and the referenced columns there. It is the
     /// partitioned table itself, which holds nothing, if no partition takes such a row.
     pub fn holder(&self, values: &[Datum]) -> SqlResult<(&Arc<Table>, &[ColumnId])> {
@@ -57,13 +94,76 @@ impl ParentKey {
 }
 
 impl ChildKey {
-    /// The tables that hold the referencing rows, with the key's columns there.
-    pub fn holders(&self) -> SmallVec<[(&Arc<Table>, &Vec<ColumnId>); 1]> {
+    /// The tables that may hold references to so many keys. `values` gives a key in the types of the referencing
+    /// columns, or `None` if it must not prune.
+    pub fn holders(
+        &self,
+        count: usize,
+        values: &dyn Fn(usize) -> Option<Vec<Datum>>,
+    ) -> Vec<Holder<'_>> {
+        let keys: Arc<[usize]> = (0..count).collect();
         let Some((tree, columns)) = &self.partitions else {
-            return [(&self.table, &self.key.columns)].into();
+            return vec![Holder { table: self.table.clone(), columns: &self.key.columns, keys }];
         };
-        let leaves = tree.nodes.iter().filter(|node| node.fork.is_none());
-        leaves.map(|leaf| (&leaf.table, &columns[leaf.shape])).collect()
+
+        let (mut holders, mut left) =
+            (Vec::new(), VecDeque::from_iter((count > 0).then_some((0, keys))));
+        while let Some((at, keys)) = left.pop_front() {
+            let node = &tree.nodes[at];
+            let Some(fork) = &node.fork else {
+                holders.push(Holder {
+                    table: node.table.clone(),
+                    columns: &columns[node.shape],
+                    keys,
+                });
+                continue;
+            };
+            match self.divide(&node.table, fork, &keys, values) {
+                Some(parts) => left.extend(
+                    parts.into_iter().map(|(place, keys)| (fork.first_child + place, keys.into())),
+                ),
+                None => left.extend(
+                    (0..fork.children).map(|place| (fork.first_child + place, keys.clone())),
+                ),
+            }
+        }
+        holders
+    }
+
+    /// The keys for each partition of one table, by its place. `None` if they do not prune there.
+    fn divide(
+        &self,
+        table: &Table,
+        fork: &Fork,
+        keys: &[usize],
+        values: &dyn Fn(usize) -> Option<Vec<Datum>>,
+    ) -> Option<BTreeMap<usize, Vec<usize>>> {
+        let (key, columns) = (
+            table.partition_key.as_ref()?,
+            same_columns(&self.table, &self.key.columns, table).ok()?,
+        );
+        let places: Vec<_> = key
+            .parts
+            .iter()
+            .map(|part| columns.iter().position(|id| *id == part.column && part.hash == 0))
+            .collect();
+        let needed = if matches!(key.strategy, PartitionStrategy::Hash) { places.len() } else { 1 };
+        if places[..needed].contains(&None) {
+            return None;
+        }
+
+        let mut parts: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+        for number in keys {
+            let values = values(*number)?;
+            let only = |at: usize| {
+                Values::Between(Included(values[at].clone()), Included(values[at].clone()))
+            };
+            let region = places.iter().map(|place| place.map_or(Values::Any, only)).collect();
+            for place in fork.bounds.meeting(&[region]) {
+                parts.entry(place).or_default().push(*number);
+            }
+        }
+        Some(parts)
     }
 
     /// The key that this one stands for in another table above: a foreign key that refers to a partitioned
@@ -84,4 +184,18 @@ impl ChildKey {
         }
         key
     }
+}
+
+/// Columns of a table in a partition of it.
+pub fn same_columns(
+    table: &Table,
+    columns: &[ColumnId],
+    partition: &Table,
+) -> SqlResult<Vec<ColumnId>> {
+    if table.oid == partition.oid {
+        return Ok(columns.to_vec());
+    }
+    let there = |id: &ColumnId| Some(partition.column_named(&table.column(*id)?.name)?.id);
+    let found: Option<Vec<ColumnId>> = columns.iter().map(there).collect();
+    found.ok_or_else(|| SqlError::internal("a partition lacks a column of a foreign key"))
 }

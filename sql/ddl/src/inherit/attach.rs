@@ -279,6 +279,16 @@ impl Ddl<'_> {
                 SqlError::new(state, message).with_detail("There's no pending concurrent detach.")
             );
         }
+
+        // Writers of a referenced table rely on the bounds to find the referencing rows.
+        let referenced: Vec<Oid> = parent
+            .enforced_keys()
+            .filter(|key| !parent.is_copy_for_partition(key))
+            .map(|key| key.references)
+            .collect();
+        for table in referenced {
+            self.fence_all_below(table, catalog::TableLock::ShareRowExclusive).await?;
+        }
         if mode.is_none() {
             self.fence_ancestors(&child).await?;
         }

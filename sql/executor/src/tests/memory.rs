@@ -1,7 +1,7 @@
 //! A catalog and a session without a server.
 
 use crate::spill::ResourceLimits;
-use crate::{Action, ExecResult, Host, TxnOwner};
+use crate::{ExecResult, Host, TxnOwner};
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use functions::FunctionEnv;
 use plan::{CatalogView, HostFunction, Plan, Relation};
@@ -150,10 +150,6 @@ impl Host for MemoryHost {
 
     fn row_ids<'a>(&'a self, _table: &'a Table, _count: u64) -> BoxFuture<'a, SqlResult<i64>> {
         Box::pin(async { Ok(1) })
-    }
-
-    fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>> {
-        Err(SqlError::internal(action.key.name.clone()))
     }
 
     fn plan_exclusion(&self, _table: &Table, index: &Index) -> SqlResult<Arc<Plan>> {

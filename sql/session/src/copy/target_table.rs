@@ -5,7 +5,7 @@ use super::insert::insert_plan;
 use super::named_columns::{find_table, positions};
 use super::place::{bad_format, copy_error, write_error};
 use crate::access::RequiredPrivileges;
-use crate::execute::{pins, routing};
+use crate::execute::pins;
 use crate::load::{self, LoadMode, Sink, Sorting};
 use crate::resolve::statement_context::{StatementContext, statement_view};
 use crate::state::errors::is_catalog_changed;
@@ -54,7 +54,6 @@ impl Target {
 
         // From here on, no other session can change the table.
         let planned = insert_plan(&view, &table, &named, condition)?;
-        routing::pin_all_referenced(&view, tx, &planned.read).await?;
         pins::prepare_write(shared, tx, &planned).await?;
         let context = view.execution_context(shared.settings());
         let writer = Box::new(CopyWriter::new(&planned.plan, &positions, context)?);

@@ -1,6 +1,7 @@
 //! Runs plans and commands in a transaction: retries after conflicts, savepoints, the work of a commit.
 
 pub mod chain;
+pub(crate) mod constraint_statement;
 pub(crate) mod domain_condition;
 pub(crate) mod ending;
 pub mod internal;

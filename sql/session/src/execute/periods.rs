@@ -1,21 +1,26 @@
 //! The queries of temporal foreign keys.
 
+use super::constraint_statement::prepare;
 use super::violations::{only_keyword, quoted_names};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors::catalog_changed;
 use crate::transaction::exclusion::operator;
-use crate::transaction::referential::plan_text;
 use catalog::{ColumnId, Oid, Table};
 use executor::PeriodQuery;
-use plan::Plan;
+use executor::host::ConstraintStatement;
 use std::sync::Arc;
 use types::SqlResult;
 
-pub(crate) fn plan_query(view: &StatementContext, query: PeriodQuery<'_>) -> SqlResult<Arc<Plan>> {
+pub(crate) fn plan_query(
+    view: &StatementContext,
+    query: PeriodQuery<'_>,
+) -> SqlResult<Arc<dyn ConstraintStatement>> {
     let (PeriodQuery::Covering(child, key) | PeriodQuery::Uncovered(child, key)) = query;
     let now = |oid: Oid| view.catalog.table(oid).ok_or_else(catalog_changed);
-    let child = KeyEnd::new(view, now(child.oid)?, &key.columns);
-    let parent = KeyEnd::new(view, now(key.references)?, &key.referenced_columns);
+    let (child, parent) = (now(child.oid)?, now(key.references)?);
+    let has_partitions = child.is_partitioned() || parent.is_partitioned();
+    let child = KeyEnd::new(view, child, &key.columns);
+    let parent = KeyEnd::new(view, parent, &key.referenced_columns);
 
     let given = format!("${}", key.columns.len());
     let (within, covered) =
@@ -24,7 +29,7 @@ pub(crate) fn plan_query(view: &StatementContext, query: PeriodQuery<'_>) -> Sql
         PeriodQuery::Covering(..) => {
             let sql =
                 format!("SELECT ctid, {given} {within} {covered} OVER () {}", parent.overlapping);
-            plan_text(view, &sql, &child.types)
+            prepare(view, &sql, &child.types, has_partitions)
         }
         // The rest of its period may never have been covered, under NOT VALID.
         PeriodQuery::Uncovered(..) => {
@@ -32,7 +37,7 @@ pub(crate) fn plan_query(view: &StatementContext, query: PeriodQuery<'_>) -> Sql
                 "SELECT 1 {} AND (({} OPERATOR(pg_catalog.*) {given}) {within} (SELECT {covered} {})) IS NOT TRUE LIMIT 1",
                 child.overlapping, child.period, parent.overlapping
             );
-            plan_text(view, &sql, &parent.types)
+            prepare(view, &sql, &parent.types, has_partitions)
         }
     }
 }

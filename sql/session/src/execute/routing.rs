@@ -9,12 +9,9 @@ use crate::resolve::snapshot_catalog::{has_storage_of, is_superseded};
 use crate::resolve::statement_context::{StatementContext, statement_view};
 use crate::state::errors::{catalog_changed, is_catalog_changed};
 use crate::transaction::Transaction;
-use base::Key;
-use base::layout::table_of;
 use catalog::{CatalogSnapshot, Oid, Table, TableLock};
 use executor::TxnOwner;
-use executor::host::RoutedPartition;
-use plan::CatalogView;
+use executor::host::{NewerHost, RoutedPartition};
 use plan::routes::LeafNode;
 use std::sync::Arc;
 use types::{SqlError, SqlResult};
@@ -36,7 +33,7 @@ pub(crate) async fn open_partition(
     for (table, lock) in &leaf.related {
         pin(view, transaction, *table, *lock).await?;
     }
-    if view.shared.engine.catalog().current_id() == view.catalog.base_id() {
+    if is_current(view) {
         return Ok(leaf.node.clone());
     }
 
@@ -58,51 +55,71 @@ pub(crate) async fn open_partition(
     Err(catalog_changed())
 }
 
-pub(crate) async fn pin_referenced(
+/// See [`executor::Host::pin_partitions`].
+pub(crate) async fn pin_partitions(
     view: &StatementContext,
-    key: &Key,
+    tables: Vec<Oid>,
     txn: &mut dyn TxnOwner,
-) -> SqlResult<()> {
+) -> SqlResult<NewerHost> {
+    if tables.is_empty() {
+        return Ok(None);
+    }
     let transaction = writer(txn)?;
-    // The transaction may have dropped it before a deferred check.
-    let Some(table) = table_of(key).and_then(|storage| view.catalog.table_by_storage(storage))
-    else {
-        return Ok(());
-    };
-    let was_pinned = transaction.has_pinned(table.oid, TableLock::RowShare);
-    pin(view, transaction, table.oid, TableLock::RowShare).await?;
-    if view.shared.engine.catalog().current_id() == view.catalog.base_id()
-        || transaction.changes.has_changed(table.oid)
-    {
-        return Ok(());
+    for table in &tables {
+        pin_from_root(view, transaction, *table, TableLock::RowShare).await?;
+    }
+    if is_current(view) {
+        return Ok(None);
     }
 
-    let now = statement_view(&view.shared, Some(transaction)).catalog;
-    let path: Vec<_> = [table].into_iter().chain(view.catalog.partition_ancestors(table)).collect();
-    let holds = keeps_storage(table.oid, &view.catalog, &now)
-        && is_attached(&path, &now)
-        && (was_pinned || has_same_bounds(&path, &now, transaction));
-    if holds { Ok(()) } else { Err(catalog_changed()) }
+    let now = statement_view(&view.shared, Some(transaction));
+    tables.iter().try_for_each(|table| refuse_superseded(&now.catalog, *table))?;
+    let holds =
+        tables.iter().all(|table| keeps_rows(*table, &view.catalog, &now.catalog, transaction));
+    Ok(if holds { None } else { Some(Arc::new(now)) })
 }
 
-/// COPY cannot run again, so it begins by pinning all partitions that its foreign keys may look into.
-pub(crate) async fn pin_all_referenced(
+/// Pins a table behind its ancestors, in the order in which DDL fences them.
+pub(super) async fn pin_from_root(
     view: &StatementContext,
     transaction: &mut Transaction,
-    read: &[(Oid, TableLock)],
+    table: Oid,
+    lock: TableLock,
 ) -> SqlResult<()> {
-    for (oid, _) in read {
-        let Some(table) = view.catalog.table(*oid).filter(|table| table.is_partitioned()) else {
-            continue;
-        };
-        for node in &view.partition_tree(table)?.nodes {
-            pin_to_read(&view.shared, transaction, node.table.oid, TableLock::RowShare).await?;
-        }
+    for table in path_of(table, &view.catalog).into_iter().rev() {
+        pin(view, transaction, table.oid, lock).await?;
     }
     Ok(())
 }
 
-fn writer(txn: &mut dyn TxnOwner) -> SqlResult<&mut Transaction> {
+pub(super) fn is_current(view: &StatementContext) -> bool {
+    view.shared.engine.catalog().current_id() == view.catalog.base_id()
+}
+
+/// True if the rows that belonged in a table are still found there, under the same keys.
+pub(super) fn keeps_rows(
+    table: Oid,
+    then: &CatalogSnapshot,
+    now: &CatalogSnapshot,
+    transaction: &Transaction,
+) -> bool {
+    let path = path_of(table, then);
+    let Some(known) = path.first().filter(|_| !transaction.changes.has_changed(table)) else {
+        return true;
+    };
+    keeps_storage(table, then, now)
+        && now.table(table).is_some_and(|now| now.children == known.children)
+        && is_attached(&path, now)
+        && has_same_bounds(&path, now, transaction)
+}
+
+/// A table and its ancestors. It is empty for one that was dropped before a deferred check.
+fn path_of(table: Oid, catalog: &CatalogSnapshot) -> Vec<&Arc<Table>> {
+    let Some(table) = catalog.table(table) else { return Vec::new() };
+    std::iter::once(table).chain(catalog.partition_ancestors(table)).collect()
+}
+
+pub(super) fn writer(txn: &mut dyn TxnOwner) -> SqlResult<&mut Transaction> {
     Transaction::behind(txn).ok_or_else(|| SqlError::internal("a reader cannot pin partitions"))
 }
 

@@ -1,4 +1,5 @@
 //! The tables in which foreign keys look for rows when a statement writes. As in PostgreSQL they get a ROW SHARE lock.
+//! Checks and actions pin the partitions of these tables when they get to them.
 
 use crate::resolve::statement_context::StatementContext;
 use crate::transaction::referential::changes_rows;
@@ -8,16 +9,10 @@ use catalog::{Oid, Table};
 use plan::CatalogView;
 use plan::logical::{LogicalPlan, Update};
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 /// The tables that the foreign keys of one operator read.
 pub(super) fn of(view: &StatementContext, node: &LogicalPlan) -> BTreeSet<Oid> {
-    let mut search = Search {
-        view,
-        found: BTreeSet::new(),
-        expanded: BTreeSet::new(),
-        acted_on: BTreeSet::new(),
-    };
+    let mut search = Search { view, found: BTreeSet::new(), acted_on: BTreeSet::new() };
     let routes = if let LogicalPlan::Insert(insert) = node { insert.routes.as_ref() } else { None };
     for sample in routes.iter().flat_map(|routes| &routes.tree.shapes) {
         search.referenced(sample, None);
@@ -48,12 +43,7 @@ pub(super) fn of(view: &StatementContext, node: &LogicalPlan) -> BTreeSet<Oid> {
 
 /// The same for rows that are routed to a partition. `updates`: under DO UPDATE.
 pub(super) fn of_insert(view: &StatementContext, table: &Table, updates: bool) -> BTreeSet<Oid> {
-    let mut search = Search {
-        view,
-        found: BTreeSet::new(),
-        expanded: BTreeSet::new(),
-        acted_on: BTreeSet::new(),
-    };
+    let mut search = Search { view, found: BTreeSet::new(), acted_on: BTreeSet::new() };
     search.referenced(table, None);
     if updates {
         search.referencing(table, None);
@@ -96,8 +86,6 @@ fn overlaps(changed: Option<&[ColumnId]>, key: &[ColumnId]) -> bool {
 struct Search<'a> {
     view: &'a StatementContext,
     found: BTreeSet<Oid>,
-    /// Those that were added with their partitions.
-    expanded: BTreeSet<Oid>,
     /// Foreign keys whose actions were followed.
     acted_on: BTreeSet<Oid>,
 }
@@ -106,13 +94,8 @@ impl Search<'_> {
     /// Rows of a table get new values in some columns, or in all.
     fn referenced(&mut self, table: &Table, columns: Option<&[ColumnId]>) {
         let keys = table.enforced_keys().filter(|key| overlaps(columns, &key.columns));
-        for key in keys.filter(|key| !table.is_copy_for_partition(key)) {
-            // An immediate check pins the partitions that it looks into. A commit could not run again after a wait.
-            match key.has_period || key.timing().is_deferrable {
-                true => self.add(key.references),
-                false => _ = self.found.insert(key.references),
-            }
-        }
+        self.found
+            .extend(keys.filter(|key| !table.is_copy_for_partition(key)).map(|key| key.references));
     }
 
     /// Rows of a table lose their values in some columns, or in all.
@@ -122,39 +105,16 @@ impl Search<'_> {
         }
 
         for child in CatalogView::referencing(self.view, table.oid) {
-            let keys = child.enforced_keys().filter(|key| key.references == table.oid);
+            let keys = child
+                .enforced_keys()
+                .filter(|key| key.references == table.oid && child.acts_by(key));
             for key in keys.filter(|key| overlaps(columns, &key.referenced_columns)) {
-                self.add(child.oid);
+                self.found.insert(child.oid);
                 if changes_rows(key) && self.acted_on.insert(key.oid) {
                     self.referenced(&child, child.triggers.is_empty().then_some(&key.columns[..]));
                     self.referencing(&child, None);
-                    self.act_on_partitions(&child);
                 }
             }
         }
-    }
-
-    /// A partition may have foreign keys of its own.
-    fn act_on_partitions(&mut self, table: &Table) {
-        for partition in self.partitions(table) {
-            self.referenced(&partition, None);
-            self.referencing(&partition, None);
-            self.act_on_partitions(&partition);
-        }
-    }
-
-    /// DDL on a partition waits only for those who have pinned that partition.
-    fn add(&mut self, oid: Oid) {
-        self.found.insert(oid);
-        if self.expanded.insert(oid)
-            && let Some(table) = CatalogView::table_by_oid(self.view, oid)
-        {
-            self.partitions(&table).iter().for_each(|partition| self.add(partition.oid));
-        }
-    }
-
-    fn partitions(&self, table: &Table) -> Vec<Arc<Table>> {
-        let children = table.children.iter().filter(|_| table.is_partitioned());
-        children.filter_map(|oid| CatalogView::table_by_oid(self.view, *oid)).collect()
     }
 }

@@ -44,7 +44,9 @@ impl PartitionCache {
 
         // The generation stands for the catalog's descriptor, not for a caller's copy.
         let (meter, root) = (Meter::start(), catalog.table(table.oid).unwrap_or(table));
-        let tree = Arc::new(PartitionTree::new(root, &|oid| catalog.table(oid).cloned())?);
+        let mut tree = PartitionTree::new(root, &|oid| catalog.table(oid).cloned())?;
+        tree.generation = generation;
+        let tree = Arc::new(tree);
         if let Some(generation) = generation {
             self.trees.insert(generation, tree.clone(), meter.bytes());
         }

@@ -2,18 +2,19 @@
 
 use super::{functions, language, large_objects, statistics, transaction_functions, user_ordering};
 use crate::delegation::reserve::Counter;
-use crate::execute::{periods, routing};
+use crate::execute::{constraint_statement, periods, routing};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::{acting_owner, errors};
 use crate::transaction::{action_order, exclusion, referential, shared_snapshot};
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use catalog::{Index, Oid, Table, Timing};
-use executor::host::{PausedCall, RoutedPartition};
+use executor::host::{ConstraintStatement, NewerHost, PausedCall, RoutedPartition};
 use executor::parallel::Parallelism;
 use executor::spill::ResourceLimits;
 use executor::{Acting, Action, ExecResult, Firing, Host, PeriodQuery, TxnOwner, WantedRows};
 use plan::Plan;
 use plan::catalog_view::{HostFunction, Relation};
+use plan::partition_tree::PartitionTree;
 use plan::references::ChildKey;
 use plan::routes::LeafNode;
 use std::collections::BTreeSet;
@@ -215,11 +216,17 @@ impl Host for StatementContext {
     }
 
     fn may_batch_actions(&self, child: &Table) -> bool {
-        referential::may_batch_actions(self, child)
+        let mut known = self.constraint_plans.batched.lock();
+        *known.entry(child.oid).or_insert_with(|| referential::may_batch_actions(self, child))
     }
 
     fn ordered_keys(&self, children: &[&ChildKey], is_update: bool) -> BTreeSet<Oid> {
-        action_order::ordered_keys(self, children, is_update)
+        let keys = children.iter().map(|child| child.key.oid).collect();
+        let mut known = self.constraint_plans.ordered.lock();
+        known
+            .entry((keys, is_update))
+            .or_insert_with(|| action_order::ordered_keys(self, children, is_update))
+            .clone()
     }
 
     fn open_partition<'a>(
@@ -230,19 +237,28 @@ impl Host for StatementContext {
         Box::pin(routing::open_partition(self, partition, txn))
     }
 
-    fn pin_referenced<'a>(
+    fn pin_partitions<'a>(
         &'a self,
-        key: &'a Key,
+        tables: Vec<Oid>,
         txn: &'a mut dyn TxnOwner,
-    ) -> BoxFuture<'a, SqlResult<()>> {
-        Box::pin(routing::pin_referenced(self, key, txn))
+    ) -> BoxFuture<'a, SqlResult<NewerHost>> {
+        Box::pin(routing::pin_partitions(self, tables, txn))
     }
 
-    fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<Plan>> {
+    fn changed_partitions(&self, planned: &PartitionTree) -> SqlResult<Option<Arc<PartitionTree>>> {
+        let has_changed =
+            self.catalog.partition_generation(planned.root().oid) != planned.generation;
+        has_changed
+            .then(|| self.shared.engine.partitions.tree(&self.catalog, planned.root()))
+            .transpose()
+    }
+
+    fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<dyn ConstraintStatement>> {
         if self.is_audited {
             crate::audit::log_referential_action(self, action);
         }
-        referential::plan_action(self, action)
+        let (sql, declared) = referential::action_text(self, action)?;
+        constraint_statement::prepare(self, &sql, &declared, action.child.is_partitioned())
     }
 
     fn plan_exclusion(&self, table: &Table, index: &Index) -> SqlResult<Arc<Plan>> {
@@ -253,7 +269,7 @@ impl Host for StatementContext {
         exclusion::plan_test(self, table, index)
     }
 
-    fn plan_periods(&self, query: PeriodQuery<'_>) -> SqlResult<Arc<Plan>> {
+    fn plan_periods(&self, query: PeriodQuery<'_>) -> SqlResult<Arc<dyn ConstraintStatement>> {
         periods::plan_query(self, query)
     }
 

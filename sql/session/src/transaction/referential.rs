@@ -8,6 +8,7 @@ use crate::state::session_state::SessionState;
 use binder::BindContext;
 use catalog::descriptor::{ForeignKey, ForeignKeyAction};
 use catalog::{Descriptor, Index, Object, Oid, POSTGRES_ROLE, Table, Timing, Trigger};
+use executor::host::ConstraintStatement;
 use executor::{Action, Change, Deferred, ExecError};
 use grammar::ast::ObjectName;
 use parking_lot::Mutex;
@@ -25,16 +26,33 @@ const KEPT_PARAMS_MAX: usize = 16;
 
 /// The plans that the constraints of a statement have asked for. They last as long as its view of the catalog.
 #[derive(Default)]
-pub(crate) struct ConstraintPlans(Mutex<Vec<ConstraintPlan>>);
+pub(crate) struct ConstraintPlans {
+    plain: KeptPlans<Plan>,
+    pub(crate) pruned: KeptPlans<dyn ConstraintStatement>,
+    /// The answers of [`may_batch_actions`] and of `ordered_keys`, which look at all partitions.
+    pub(crate) batched: Mutex<BTreeMap<Oid, bool>>,
+    pub(crate) ordered: Mutex<BTreeMap<ConcernedKeys, BTreeSet<Oid>>>,
+}
 
-struct ConstraintPlan {
+/// Foreign keys, and whether an UPDATE concerns them.
+type ConcernedKeys = (Vec<Oid>, bool);
+
+pub(crate) struct KeptPlans<T: ?Sized>(Mutex<Vec<ConstraintPlan<T>>>);
+
+impl<T: ?Sized> Default for KeptPlans<T> {
+    fn default() -> Self {
+        KeptPlans(Mutex::default())
+    }
+}
+
+struct ConstraintPlan<T: ?Sized> {
     sql: String,
     declared: Vec<Oid>,
     /// It decides which rules act.
     is_replica: bool,
     /// Changes with the statistics of any table.
     statistics: u64,
-    plan: Arc<Plan>,
+    plan: Arc<T>,
 }
 
 /// What SET CONSTRAINTS has said in a transaction.
@@ -56,7 +74,7 @@ impl ConstraintModes {
 
 /// True if no trigger or rule sees actions on a table or what follows from them, and no publication refuses them.
 pub(crate) fn may_batch_actions(view: &StatementContext, child: &Table) -> bool {
-    let mut written = WrittenTables::default();
+    let mut written = WrittenTables { has_partitions: true, ..WrittenTables::default() };
     add_written(view, child, &mut written);
     let mut tables = written.list.into_iter().map(|oid| view.catalog.table(oid));
     tables
@@ -66,15 +84,21 @@ pub(crate) fn may_batch_actions(view: &StatementContext, child: &Table) -> bool 
             .all(|is_update| check_published(view, child.oid, *is_update).is_ok())
 }
 
-/// Plans the statement of a foreign key's action.
-pub(crate) fn plan_action(view: &StatementContext, action: &Action<'_>) -> SqlResult<Arc<Plan>> {
+/// The statement of a foreign key's action, and the types of its parameters.
+pub(crate) fn action_text(
+    view: &StatementContext,
+    action: &Action<'_>,
+) -> SqlResult<(String, Vec<Oid>)> {
     let Action { key, child, parent, change, set, keys } = action;
     let name = |column: &u32| match child.column(*column) {
         Some(column) => Ok(quote::identifier(&column.name)),
         None => Err(SqlError::internal(format!("foreign key \"{}\" lacks a column", key.name))),
     };
 
-    check_published(view, child.oid, *change != Change::Delete)?;
+    // Partitions are checked after pruning.
+    if !child.is_partitioned() {
+        check_published(view, child.oid, *change != Change::Delete)?;
+    }
     let columns = key.columns.iter().map(name).collect::<Result<Vec<_>, _>>()?;
 
     // The values are those of the referenced columns. For ON UPDATE CASCADE the new ones follow the old ones.
@@ -123,7 +147,7 @@ pub(crate) fn plan_action(view: &StatementContext, action: &Action<'_>) -> SqlRe
         }
         _ => for_keys(&refers_to, " OR "),
     };
-    plan_text(view, &format!("{verb} WHERE {condition}"), &declared.repeat(*keys))
+    Ok((format!("{verb} WHERE {condition}"), declared.repeat(*keys)))
 }
 
 /// Fails if a subscriber could not follow an action on a table, or on one of its partitions.
@@ -153,23 +177,37 @@ pub(crate) fn plan_text(
     sql: &str,
     declared: &[Oid],
 ) -> SqlResult<Arc<Plan>> {
-    let (kept, is_replica) = (&view.constraint_plans.0, view.is_replica());
-    let statistics = view.shared.engine.catalog().counts_id();
-    kept.lock().retain(|own| own.statistics == statistics);
-    let is_same = |own: &&ConstraintPlan| {
-        own.sql == sql && own.declared == declared && own.is_replica == is_replica
-    };
-    if let Some(found) = kept.lock().iter().find(is_same) {
-        return Ok(found.plan.clone());
-    }
+    view.constraint_plans
+        .plain
+        .get_or_plan(view, sql, declared, || plan_for_superuser(view, sql, declared))
+}
 
-    let plan = plan_for_superuser(view, sql, declared)?;
-    let mut kept = kept.lock();
-    if kept.len() < KEPT_PLANS_MAX && declared.len() <= KEPT_PARAMS_MAX {
-        let (sql, declared) = (sql.to_owned(), declared.to_vec());
-        kept.push(ConstraintPlan { sql, declared, is_replica, statistics, plan: plan.clone() });
+impl<T: ?Sized> KeptPlans<T> {
+    pub(crate) fn get_or_plan(
+        &self,
+        view: &StatementContext,
+        sql: &str,
+        declared: &[Oid],
+        plan: impl FnOnce() -> SqlResult<Arc<T>>,
+    ) -> SqlResult<Arc<T>> {
+        let (kept, is_replica) = (&self.0, view.is_replica());
+        let statistics = view.shared.engine.catalog().counts_id();
+        kept.lock().retain(|own| own.statistics == statistics);
+        let is_same = |own: &&ConstraintPlan<T>| {
+            own.sql == sql && own.declared == declared && own.is_replica == is_replica
+        };
+        if let Some(found) = kept.lock().iter().find(is_same) {
+            return Ok(found.plan.clone());
+        }
+
+        let plan = plan()?;
+        let mut kept = kept.lock();
+        if kept.len() < KEPT_PLANS_MAX && declared.len() <= KEPT_PARAMS_MAX {
+            let (sql, declared) = (sql.to_owned(), declared.to_vec());
+            kept.push(ConstraintPlan { sql, declared, is_replica, statistics, plan: plan.clone() });
+        }
+        Ok(plan)
     }
-    Ok(plan)
 }
 
 fn plan_for_superuser(
@@ -194,6 +232,8 @@ fn plan_for_superuser(
 pub(crate) struct WrittenTables {
     pub(crate) list: Vec<Oid>,
     seen: BTreeSet<Oid>,
+    /// Also the partitions that actions may reach, which these pin for themselves.
+    has_partitions: bool,
 }
 
 impl WrittenTables {
@@ -208,7 +248,7 @@ impl WrittenTables {
 pub(crate) fn add_acting(view: &StatementContext, table: Oid, written: &mut WrittenTables) {
     let acts = |key: &ForeignKey| key.references == table && changes_rows(key);
     for child in plan::CatalogView::referencing(view, table) {
-        if child.foreign_keys.iter().any(acts) {
+        if child.foreign_keys.iter().any(|key| acts(key) && child.acts_by(key)) {
             add_written(view, &child, written);
         }
     }
@@ -221,13 +261,14 @@ pub(crate) fn changes_rows(key: &ForeignKey) -> bool {
     !(key.is_not_enforced || is_check(key.on_delete) && is_check(key.on_update))
 }
 
-/// Adds a table that an action writes to, with its partitions and all that follows from changes of those.
+/// Adds a table that an action writes to, with all that follows from its changes.
 fn add_written(view: &StatementContext, table: &Table, written: &mut WrittenTables) {
     if !written.insert(table.oid) {
         return;
     }
     add_acting(view, table.oid, written);
-    let partitions = table.children.iter().filter(|_| table.is_partitioned());
+    let is_expanded = written.has_partitions && table.is_partitioned();
+    let partitions = table.children.iter().filter(|_| is_expanded);
     for partition in partitions.filter_map(|oid| plan::CatalogView::table_by_oid(view, *oid)) {
         add_written(view, &partition, written);
     }

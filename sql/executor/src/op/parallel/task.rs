@@ -14,7 +14,7 @@ use crate::pushdown::stage::{decode_exprs, decode_groups, decode_operators};
 use crate::pushdown::{KeyFilter, PartialCall, PartialState, decode_batch};
 use crate::spill::ResourceLimits;
 use crate::state::{Cx, NodeStats, State};
-use crate::{Action, Context, TxnOwner};
+use crate::{Context, TxnOwner};
 use base::{BoxFuture, Clock, Key, NodeId, RangeId, Span};
 use bytes::Bytes;
 use functions::FunctionEnv;
@@ -444,10 +444,6 @@ impl Host for TaskHost {
 
     fn row_ids<'a>(&'a self, _: &'a Table, _: u64) -> BoxFuture<'a, SqlResult<i64>> {
         Box::pin(ready(no_session()))
-    }
-
-    fn plan_action(&self, _: &Action<'_>) -> SqlResult<Arc<Plan>> {
-        no_session()
     }
 
     fn plan_exclusion(&self, _: &Table, _: &Index) -> SqlResult<Arc<Plan>> {

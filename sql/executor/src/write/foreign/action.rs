@@ -3,8 +3,8 @@
 
 use super::{QueueRun, References};
 use crate::errors::ExecResult;
+use crate::host::ConstraintStatement;
 use crate::{Context, start};
-use plan::Plan;
 use schema::descriptor::{ColumnId, ForeignKey, Table};
 use std::sync::Arc;
 use txn::ViewScope;
@@ -46,7 +46,8 @@ impl QueueRun<'_> {
         action: &Action<'_>,
         params: Vec<Datum>,
     ) -> ExecResult<References> {
-        let plan = self.plan_of(action)?;
+        let statement = self.plan_of(action)?;
+        let plan = statement.open(&params, self.txn).await?;
 
         // Triggers and defaults of the table run for its owner, as in PostgreSQL.
         let acting = self.host.acting_for(action.child.owner);
@@ -66,7 +67,7 @@ impl QueueRun<'_> {
     }
 
     /// The plan of an action, made once for all rows.
-    fn plan_of(&mut self, action: &Action<'_>) -> ExecResult<Arc<Plan>> {
+    fn plan_of(&mut self, action: &Action<'_>) -> ExecResult<Arc<dyn ConstraintStatement>> {
         let id = (action.key.oid, action.change, action.set.to_vec(), action.keys);
         if let Some((_, plan)) = self.plans.iter().find(|(known, _)| *known == id) {
             return Ok(plan.clone());

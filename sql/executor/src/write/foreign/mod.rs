@@ -31,14 +31,13 @@ pub use periods::{PeriodQuery, empty_period};
 use super::changes::{keeps_columns, keeps_key};
 use super::triggers::TransitionTables;
 use crate::errors::ExecResult;
-use crate::host::{Firing, Surroundings, TriggerEvent};
+use crate::host::{ConstraintStatement, Firing, Surroundings, TriggerEvent};
 use crate::owner::TxnOwner;
 use crate::spill::ResourceLimits;
 use crate::state::Cx;
 use crate::{Context, ExecError};
 use base::{BoxFuture, Key};
 use parents::RemovedKey;
-use plan::Plan;
 use plan::physical::WriteTarget;
 use schema::descriptor::{ColumnId, Index, Timing, Trigger};
 use statement_writes::{StatementWrites, join};
@@ -400,7 +399,7 @@ struct QueueRun<'a> {
     host: Arc<dyn Surroundings>,
     settings: Settings,
     /// Plans of actions.
-    plans: Vec<(ActionId, Arc<Plan>)>,
+    plans: Vec<(ActionId, Arc<dyn ConstraintStatement>)>,
     /// Whether the actions on a table may go in batches.
     batched: BTreeMap<Oid, bool>,
 }

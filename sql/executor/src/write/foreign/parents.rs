@@ -18,7 +18,7 @@ use bytes::Bytes;
 use plan::eval::hash_key;
 use plan::eval::values::has_null;
 use plan::physical::WriteTarget;
-use plan::references::ChildKey;
+use plan::references::{ChildKey, Holder};
 use plan::routes::RoutesNode;
 use rustc_hash::FxHashMap;
 use schema::descriptor::{ColumnId, ForeignKeyAction, IndexColumn, Table};
@@ -304,10 +304,13 @@ impl QueueRun<'_> {
         gone: &[RemovedKey],
     ) -> ExecResult<()> {
         let child = &target.children[number];
-        let keys: Vec<&[Datum]> = gone.iter().map(|left| left.values.as_slice()).collect();
+        let (holders, is_newer) = self.pin_holders(target, child, gone).await?;
+        if is_newer {
+            self.txn.advance_latest().await?;
+        }
 
         // As in PostgreSQL, a referencing row is locked: another transaction may be deleting it.
-        while let Some((at, row)) = self.first_referenced(target, child, &keys).await? {
+        while let Some((at, row)) = self.first_referenced(target, child, &holders, gone).await? {
             let locked = self.txn.read_key_shared(&[row], LockWait::Block, &|_, _| true).await?;
             if !locked.iter().any(is_changed) {
                 return Err(self.still_referenced(target, child, &gone[at]).into());
@@ -358,35 +361,64 @@ const ENTRY_BYTES: u64 = 4 << 10;
 type WantedKey = (usize, Vec<Datum>);
 
 impl QueueRun<'_> {
+    /// The tables that may refer to some keys, as they are once they are pinned. True if DDL has come between: an earlier
+    /// snapshot may not see their storage.
+    pub(super) async fn pin_holders<'c>(
+        &mut self,
+        target: &WriteTarget,
+        child: &'c ChildKey,
+        left: &[RemovedKey],
+    ) -> SqlResult<(Vec<Holder<'c>>, bool)> {
+        let referenced = (&*target.table, child.key.referenced_columns.as_slice());
+        let own = (&*child.table, child.key.columns.as_slice());
+
+        // Under a nondeterministic collation, equal values may lie in different partitions.
+        let mut holders = child.holders(left.len(), &|at| {
+            referring_values(referenced, own, &left[at].values, &self.settings)
+                .filter(|_| equality_rules(referenced).is_empty())
+        });
+        let mut newer = None;
+        if child.partitions.is_some() {
+            let tables = holders.iter().map(|holder| holder.table.oid).collect();
+            newer = self.host.pin_partitions(tables, self.txn).await?;
+        }
+
+        // With a table its references are gone.
+        let host = newer.as_ref().unwrap_or(&self.host);
+        holders.retain_mut(|holder| {
+            host.table_now(&holder.table).map(|now| holder.table = now).is_some()
+        });
+        Ok((holders, newer.is_some()))
+    }
+
     /// The number of the first key that a row still refers to, and that row's key.
     async fn first_referenced(
         &mut self,
         target: &WriteTarget,
         child: &ChildKey,
-        keys: &[&[Datum]],
+        holders: &[Holder<'_>],
+        gone: &[RemovedKey],
     ) -> ExecResult<Option<(usize, Key)>> {
         let mut first: Option<(usize, Key)> = None;
         // The rows of a partitioned table lie in several tables, and each has its own columns.
-        for (table, columns) in child.holders() {
-            // With a table its references are gone.
-            let Some(table) = self.host.table_now(table) else { continue };
+        for Holder { table, columns, keys } in holders {
             let referenced = (&*target.table, child.key.referenced_columns.as_slice());
-            let own = (&*table, columns.as_slice());
+            let own = (&**table, *columns);
 
             // Keys behind one that is referenced no longer matter.
-            let keys =
-                keys.iter().take(first.as_ref().map_or(keys.len(), |(at, _)| *at)).enumerate();
-            let fitting = |(at, values): (usize, &&[Datum])| {
-                Some((at, referring_values(referenced, own, values, &self.settings)?))
+            let end = first.as_ref().map_or(gone.len(), |(at, _)| *at);
+            let keys = keys[..keys.partition_point(|at| *at < end)].iter().copied();
+            let fitting = |at: usize| {
+                Some((at, referring_values(referenced, own, &gone[at].values, &self.settings)?))
             };
             let wanted: Vec<WantedKey> = keys.filter_map(fitting).collect();
             if wanted.is_empty() {
                 continue;
             }
             let rules = equality_rules(referenced);
-            let found = match index_prefixes(&table, columns, &rules, &wanted)? {
-                Some(spans) => first_in_index(&table, spans, self.txn).await?,
-                None => first_in_table(&table, columns, &rules, &wanted, self.txn).await?,
+            let found = match index_prefixes(table, columns, &rules, &wanted)? {
+                Some(spans) => first_in_index(table, spans, self.txn).await?,
+                None => first_in_table(table, columns, &rules, &wanted, self.txn).await?,
             };
             first = found.or(first);
         }

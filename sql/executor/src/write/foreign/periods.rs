@@ -7,13 +7,13 @@ use super::keys::values_of;
 use super::parents::RemovedKey;
 use super::wanted::refers;
 use crate::errors::ExecResult;
+use crate::host::ConstraintStatement;
 use crate::large_values::resolve_constrained;
 use crate::{Context, start};
 use base::Key;
 use base::api::lock::{LockStrength, LockWait};
 use base::layout::{index_prefix, split_key};
 use base::zoo::Bug;
-use plan::Plan;
 use plan::batch::BATCH_ROWS;
 use plan::physical::WriteTarget;
 use schema::descriptor::{ForeignKey, Index, Table};
@@ -90,7 +90,7 @@ impl QueueRun<'_> {
     /// Locks the rows that cover some references, or answers the first that is not covered.
     async fn lock_covering(
         &mut self,
-        plan: &Arc<Plan>,
+        plan: &Arc<dyn ConstraintStatement>,
         references: &[Vec<Datum>],
     ) -> ExecResult<Option<usize>> {
         // Nodes of an older cluster version remove periods without predicate locks.
@@ -189,9 +189,14 @@ impl QueueRun<'_> {
         Ok(())
     }
 
-    async fn query(&mut self, plan: &Arc<Plan>, values: &[Datum]) -> ExecResult<Vec<Vec<Datum>>> {
+    async fn query(
+        &mut self,
+        plan: &Arc<dyn ConstraintStatement>,
+        values: &[Datum],
+    ) -> ExecResult<Vec<Vec<Datum>>> {
         let context = Context { host: self.host.clone(), settings: self.settings.clone() };
-        start(plan, values.to_vec().into(), context).rows_inside(self.txn).await
+        let plan = plan.clone().open(values, self.txn).await?;
+        start(&plan, values.to_vec().into(), context).rows_inside(self.txn).await
     }
 }
 

@@ -9,6 +9,7 @@ use crate::errors::ExecResult;
 use base::Span;
 use plan::batch::BATCH_ROWS;
 use plan::physical::WriteTarget;
+use plan::references::Holder;
 use std::collections::VecDeque;
 use txn::{Txn, ViewScope};
 use types::SqlResult;
@@ -49,7 +50,7 @@ impl QueueRun<'_> {
 
         let (mut keys, mut spans, mut kept) = (Vec::new(), Vec::new(), Vec::new());
         for (target, number, left) in &events {
-            let found = self.reference_spans(target, *number, left, keys.len())?;
+            let found = self.reference_spans(target, *number, left, keys.len()).await?;
             keys.extend(row_keys(target, *number, left)?);
             kept.resize(keys.len(), found.is_none());
             spans.extend(found.into_iter().flatten());
@@ -74,8 +75,8 @@ impl QueueRun<'_> {
 
     /// Where indexes have the references to some keys, which are numbered from `first` on. `None` if there may be
     /// references elsewhere.
-    fn reference_spans(
-        &self,
+    async fn reference_spans(
+        &mut self,
         target: &WriteTarget,
         number: usize,
         left: &[RemovedKey],
@@ -83,19 +84,21 @@ impl QueueRun<'_> {
     ) -> SqlResult<Option<Vec<(usize, Span)>>> {
         let child = &target.children[number];
         let referenced = (&*target.table, child.key.referenced_columns.as_slice());
-        let holders = child.holders();
-        if left.len() * holders.len() > KEYS_MAX {
+        let (holders, _) = self.pin_holders(target, child, left).await?;
+        if holders.iter().map(|holder| holder.keys.len()).sum::<usize>() > KEYS_MAX {
             return Ok(None);
         }
 
         let mut spans = Vec::new();
-        for (table, columns) in holders {
-            let Some(table) = self.host.table_now(table) else { continue };
-            let own = (&*table, columns.as_slice());
-            let fitting = |(at, left): (usize, &RemovedKey)| {
-                Some((at, referring_values(referenced, own, &left.values, &self.settings)?))
+        for Holder { table, columns, keys } in holders {
+            let own = (&*table, columns);
+            let fitting = |at: &usize| {
+                Some((
+                    first + at,
+                    referring_values(referenced, own, &left[*at].values, &self.settings)?,
+                ))
             };
-            let wanted: Option<Vec<_>> = (first..).zip(left).map(fitting).collect();
+            let wanted: Option<Vec<_>> = keys.iter().map(fitting).collect();
             let Some(wanted) = wanted else { return Ok(None) };
             let Some(found) =
                 index_prefixes(&table, columns, &equality_rules(referenced), &wanted)?

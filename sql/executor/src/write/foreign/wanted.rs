@@ -1,9 +1,9 @@
 //! The rows that written rows refer to. Each is locked once against removal, and has to exist.
 
 use super::children::{missing_parent, mixed_nulls};
-use super::keys::{referenced_index, type_of};
+use super::keys::{referenced_index, referenced_key, type_of};
 use crate::errors::ExecResult;
-use crate::host::Surroundings;
+use crate::host::{NewerHost, Surroundings};
 use crate::kv::lock_order;
 use crate::op::RowKeys;
 use crate::owner::TxnOwner;
@@ -18,11 +18,13 @@ use base::layout::{PRIMARY_INDEX, split_key, table_of};
 use bytes::Bytes;
 use plan::batch::{BATCH_ROWS, BatchBuilder};
 use plan::physical::{SortSlot, WriteTarget};
+use plan::references::ParentKey;
 use rustc_hash::FxHashSet;
-use schema::{RowEncoder, Table};
+use schema::{ForeignKey, RowEncoder, Table};
+use std::collections::btree_map::{BTreeMap, Entry};
 use std::sync::Arc;
 use txn::TxnLocked;
-use types::{Datum, Settings, SqlError, SqlResult, SqlType, cast, oid, tuple};
+use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType, cast, oid, tuple};
 
 /// Keys beyond which they are sorted externally, and what each counts for where a transaction spills sooner.
 const KEYS_MAX: usize = 128 << 10;
@@ -89,18 +91,11 @@ impl ParentChecks {
 
         let named = now(&parent.table);
         let named = named.as_ref().unwrap_or(&parent.table);
-        let columns = parent.key.columns.iter().zip(&parent.key.referenced_columns);
-        self.converted.clear();
-        self.converted.extend(columns.zip(values.clone()).map(|((from, to), value)| {
-            let (from, to) = (type_of(own, *from), type_of(named, *to));
-            // A value that is out of the other type's range refers to no row, and finds none.
-            let other = (from != to).then(|| cast::cast(value.clone(), from, to, true, settings));
-            other.and_then(Result::ok).unwrap_or_else(|| value.clone())
-        }));
+        convert((own, named), &parent.key, values.clone(), settings, &mut self.converted);
 
+        // The check itself looks for changes of partitions.
         let (holder, referenced) = parent.holder(&self.converted)?;
-        let changed = now(holder);
-        let holder = changed.as_ref().unwrap_or(holder);
+        let holder = if parent.partitions.is_some() { holder } else { named };
         let index = referenced_index(holder, referenced, &self.converted, &mut self.ordered)?;
         let is_new = |key: &[u8]| !self.seen.contains(key);
         if let Some(key) = self.encoder.lookup_key(holder, index, &self.ordered, is_new)? {
@@ -177,9 +172,11 @@ impl ParentChecks {
                 }
             }
 
+            let newer = self.pin_partitions(cx.txn, &*cx.state.host, &cx.state.settings).await?;
+            let host = newer.unwrap_or_else(|| cx.state.host.clone());
             let mut keys: Vec<Key> = self.wanted.keys.iter().map(|own| own.key.clone()).collect();
             let mark = cx.txn.lock_mark();
-            self.check(cx.txn, &*cx.state.host, &cx.state.settings).await?;
+            self.lock(cx.txn, &*host, &cx.state.settings).await?;
             keys.append(&mut self.rows);
             count += keys.len();
             if cx.txn.wants_spill(count * KEY_BYTES) {
@@ -197,22 +194,75 @@ impl ParentChecks {
         host: &dyn Surroundings,
         settings: &Settings,
     ) -> ExecResult<()> {
+        let mut newer = None;
+        if self.wanted.sources.iter().any(|(target, at)| target.parents[*at].partitions.is_some()) {
+            newer = Box::pin(self.pin_partitions(txn, host, settings)).await?;
+        }
+        self.lock(txn, newer.as_deref().unwrap_or(host), settings).await
+    }
+
+    /// Pins the partitions in which the keys lie. A COPY or a commit cannot run again, so the keys follow DDL.
+    async fn pin_partitions(
+        &mut self,
+        txn: &mut dyn TxnOwner,
+        host: &dyn Surroundings,
+        settings: &Settings,
+    ) -> SqlResult<NewerHost> {
+        let mut newer: NewerHost = None;
+        loop {
+            let host = newer.as_deref().unwrap_or(host);
+            let tables = self.locate(host, settings)?;
+            let Some(next) = host.pin_partitions(tables, txn).await? else { return Ok(newer) };
+            newer = Some(next);
+        }
+    }
+
+    /// The partitions of the keys under a host's catalog. Keys are made again if their plan has known other partitions.
+    fn locate(&mut self, host: &dyn Surroundings, settings: &Settings) -> SqlResult<Vec<Oid>> {
+        let WantedKeys { sources, keys, values } = &mut self.wanted;
+        let (mut tables, mut parents) = (BTreeMap::new(), BTreeMap::new());
+        for wanted in keys {
+            let (target, number) = &sources[wanted.source];
+            let ParentKey { key, partitions: Some(planned), .. } = &target.parents[*number] else {
+                continue;
+            };
+            let changed = match parents.entry(wanted.source) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => {
+                    let tree = host.changed_partitions(&planned.tree)?;
+                    new.insert(tree.map(|tree| ParentKey::partitioned(key, tree)).transpose()?)
+                }
+            };
+
+            if let Some(parent) = changed {
+                convert(
+                    (&target.table, &parent.table),
+                    key,
+                    values[wanted.start..].iter(),
+                    settings,
+                    &mut self.converted,
+                );
+                let (holder, referenced) = parent.holder(&self.converted)?;
+                wanted.key = referenced_key(holder, referenced, &self.converted)?;
+            }
+            tables.entry(table_of(&wanted.key)).or_insert_with(|| host.table_of_key(&wanted.key));
+        }
+        Ok(tables.into_values().flatten().map(|table| table.oid).collect())
+    }
+
+    /// Locks the keys that are in memory, and fails for a missing one.
+    async fn lock(
+        &mut self,
+        txn: &mut dyn TxnOwner,
+        host: &dyn Surroundings,
+        settings: &Settings,
+    ) -> ExecResult<()> {
         self.rows.clear();
         let WantedKeys { sources, keys, .. } = &mut self.wanted;
         keys.retain(|wanted| !txn.holds_row(&wanted.key));
         keys.sort_unstable_by(|a, b| {
             (sources[a.source].1, &a.key).cmp(&(sources[b.source].1, &b.key))
         });
-
-        let mut pinned = None;
-        for WantedKey { key, source, .. } in keys.iter() {
-            let (target, number) = &sources[*source];
-            if target.parents[*number].partitions.is_some()
-                && std::mem::replace(&mut pinned, table_of(key)) != pinned
-            {
-                host.pin_referenced(key, txn).await?;
-            }
-        }
 
         for chunk in self.wanted.keys.chunks(BATCH_ROWS) {
             self.asked.clear();
@@ -262,6 +312,24 @@ impl ParentChecks {
         self.sorter = None;
         self.encoder.reset();
     }
+}
+
+/// Gives the values of a foreign key the types of the referenced columns.
+fn convert<'v>(
+    (child, parent): (&Table, &Table),
+    key: &ForeignKey,
+    values: impl Iterator<Item = &'v Datum>,
+    settings: &Settings,
+    out: &mut Vec<Datum>,
+) {
+    let columns = key.columns.iter().zip(&key.referenced_columns);
+    out.clear();
+    out.extend(columns.zip(values).map(|((from, to), value)| {
+        let (from, to) = (type_of(child, *from), type_of(parent, *to));
+        // A value that is out of the other type's range refers to no row, and finds none.
+        let other = (from != to).then(|| cast::cast(value.clone(), from, to, true, settings));
+        other.and_then(Result::ok).unwrap_or_else(|| value.clone())
+    }));
 }
 
 /// The rows to which the locked entries of unique indexes lead.

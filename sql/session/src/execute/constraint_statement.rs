@@ -1,0 +1,114 @@
+//! Referential actions and the queries of temporal keys. Over partitioned tables they are pruned like a client's
+//! statements, and each run pins the partitions that are left.
+
+use super::routing::{is_current, keeps_rows, pin_from_root, writer};
+use crate::prepare::planning::{CachedPlan, plan_single};
+use crate::resolve::statement_context::{StatementContext, statement_view};
+use crate::state::errors::catalog_changed;
+use crate::transaction::Transaction;
+use crate::transaction::referential::plan_text;
+use base::BoxFuture;
+use catalog::{Oid, POSTGRES_ROLE, TableLock};
+use executor::host::ConstraintStatement;
+use executor::{ExecResult, TxnOwner};
+use parking_lot::Mutex;
+use plan::Plan;
+use std::sync::Arc;
+use types::{Datum, SqlResult};
+
+struct PrunedStatement {
+    sql: String,
+    declared: Vec<Oid>,
+    planned: Mutex<Arc<CachedPlan>>,
+}
+
+/// `declared`: the types of its parameters.
+pub(crate) fn prepare(
+    view: &StatementContext,
+    sql: &str,
+    declared: &[Oid],
+    has_partitions: bool,
+) -> SqlResult<Arc<dyn ConstraintStatement>> {
+    if !has_partitions {
+        return Ok(plan_text(view, sql, declared)?);
+    }
+    view.constraint_plans.pruned.get_or_plan(view, sql, declared, || {
+        let planned = Mutex::new(plan_for_superuser(view, sql, declared)?);
+        Ok(Arc::new(PrunedStatement { sql: sql.to_owned(), declared: declared.to_vec(), planned }))
+    })
+}
+
+fn plan_for_superuser(
+    view: &StatementContext,
+    sql: &str,
+    declared: &[Oid],
+) -> SqlResult<Arc<CachedPlan>> {
+    let (view, statement) = (Arc::new(view.of_role(POSTGRES_ROLE)), grammar::parse_statement(sql)?);
+    let planned = plan_single(&view, &statement, sql, declared, &view.shared.settings())?;
+    planned.check_published()?;
+    Ok(Arc::new(planned))
+}
+
+impl ConstraintStatement for PrunedStatement {
+    fn open<'a>(
+        self: Arc<Self>,
+        params: &'a [Datum],
+        txn: &'a mut dyn TxnOwner,
+    ) -> BoxFuture<'a, ExecResult<Arc<Plan>>> {
+        Box::pin(async move {
+            let transaction = writer(txn)?;
+            loop {
+                let planned = self.planned.lock().clone();
+                let planned =
+                    planned.instance(params, &planned.view.shared.settings())?.unwrap_or(planned);
+                let Some(now) = pin_tables(&planned, transaction).await? else {
+                    return Ok(planned.plan.clone());
+                };
+
+                // An action runs again with its statement. A check may be part of a COPY or a commit.
+                if planned.is_write() {
+                    return Err(catalog_changed().into());
+                }
+                let fresh = plan_for_superuser(&now, &self.sql, &self.declared)?;
+                *self.planned.lock() = fresh;
+                transaction.txn.advance_latest().await?;
+            }
+        })
+    }
+}
+
+/// Answers the newest catalog if DDL has outdated the plan.
+async fn pin_tables(
+    planned: &CachedPlan,
+    transaction: &mut Transaction,
+) -> ExecResult<Option<StatementContext>> {
+    let (view, catalog) = (&*planned.view, planned.view.shared.engine.catalog());
+    let before = catalog.current_id();
+    for table in &planned.written {
+        pin_from_root(view, transaction, *table, TableLock::RowExclusive).await?;
+    }
+    for (table, _) in &planned.read {
+        pin_from_root(view, transaction, *table, TableLock::RowShare).await?;
+    }
+    if is_current(view) {
+        return Ok(None);
+    }
+
+    // The holder of a fence may have written rows.
+    if catalog.current_id() != before {
+        transaction.txn.advance_latest().await?;
+    }
+    let now = statement_view(&view.shared, Some(transaction));
+    let (old, new) = (&view.catalog, &now.catalog);
+    let is_same = |table: &Oid| {
+        transaction.changes.has_changed(*table)
+            || old.table(*table) == new.table(*table)
+                && old
+                    .referencing_tables(*table)
+                    .map(|own| &own.foreign_keys)
+                    .eq(new.referencing_tables(*table).map(|own| &own.foreign_keys))
+    };
+    let holds = planned.written.iter().all(is_same)
+        && planned.read.iter().all(|(table, _)| keeps_rows(*table, old, new, transaction));
+    Ok((!holds).then_some(now))
+}
