@@ -6,11 +6,13 @@
 
 mod check;
 mod hints;
+mod key_query;
 pub mod optimize;
 mod parameters;
 mod physical;
 mod pruning;
 
+pub use key_query::KeyQuery;
 pub use optimize::share_between_writes;
 pub use parameters::with_values;
 pub use physical::{

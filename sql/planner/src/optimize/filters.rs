@@ -31,7 +31,7 @@ use plan::walk::deep;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Pushes `predicates` (and the filters met on the way) into a plan.
-pub(super) fn push(rel: LogicalPlan, predicates: Vec<Expr>) -> LogicalPlan {
+pub(crate) fn push(rel: LogicalPlan, predicates: Vec<Expr>) -> LogicalPlan {
     deep(|| push_inner(rel, predicates))
 }
 

@@ -34,6 +34,7 @@ pub use constants::constant_error;
 pub(crate) use distinct::groups;
 pub use estimate::{default_selectivity, estimate, expected_rows, table_rows, whole_rows};
 pub(crate) use estimate::{is_analyzed, partners};
+pub(crate) use filters::push as push_filters;
 pub(crate) use implied_constants::implied_constants;
 pub(crate) use join_order::orders_by_start;
 pub(crate) use leakproof::may_go_first;

@@ -87,6 +87,20 @@ pub fn plan_first_rows(
     first_rows: Option<f64>,
     planner: &PlanContext<'_>,
 ) -> SqlResult<Plan> {
+    plan_with(bound, first_rows, planner, |optimizer, rel| optimizer.optimize(rel))
+}
+
+/// Plans a part of a statement that is optimised already.
+pub(crate) fn plan_optimized(bound: BoundStatement, planner: &PlanContext<'_>) -> SqlResult<Plan> {
+    plan_with(bound, None, planner, |_, rel| Ok(rel))
+}
+
+fn plan_with(
+    bound: BoundStatement,
+    first_rows: Option<f64>,
+    planner: &PlanContext<'_>,
+    optimize: fn(&mut Optimizer<'_>, LogicalPlan) -> SqlResult<LogicalPlan>,
+) -> SqlResult<Plan> {
     let allocated = bound
         .explain
         .and_then(|options| options.memory)
@@ -97,7 +111,7 @@ pub fn plan_first_rows(
     if let Some(options) = options {
         crate::hints::attach(&mut rel, options, catalog);
     }
-    let rel = optimizer.optimize(rel)?;
+    let rel = optimize(&mut optimizer, rel)?;
 
     let values_matter = !bound.params.is_empty() && parameters::values_matter(&rel);
     let mut lower = PhysicalPlanner::new(optimizer.columns, planner);

@@ -106,6 +106,13 @@ pub(crate) async fn work(
             // A run is large, and would be copied out of a result.
             planned.check()?;
             let (audit, settings) = (planned.audit(params)?, shared.settings());
+            let planned = match planned.key_queries() {
+                [] => planned,
+                _ => {
+                    super::key_queries::pruned(transaction, planned, params, &settings, false)
+                        .await?
+                }
+            };
             let planned = planned.instance(params, &settings)?.unwrap_or(planned);
             let mut run = planned.start_for(false, (*params).clone(), settings);
             run.audit = audit;

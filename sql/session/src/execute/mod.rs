@@ -6,6 +6,7 @@ pub(crate) mod domain_condition;
 pub(crate) mod ending;
 pub mod internal;
 pub(crate) mod job;
+pub(crate) mod key_queries;
 pub(crate) mod notices;
 pub(crate) mod periods;
 pub mod pins;

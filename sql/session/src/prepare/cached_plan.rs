@@ -280,6 +280,25 @@ impl CachedPlan {
         params: &[Datum],
         settings: &Settings,
     ) -> SqlResult<Option<Arc<CachedPlan>>> {
+        self.instance_for((params, false), settings)
+    }
+
+    /// The queries whose results prune its partitions further.
+    #[inline]
+    pub(crate) fn key_queries(&self) -> &[planner::KeyQuery] {
+        match &self.template {
+            Some(template) if self.arguments.is_none() => template.key_queries(),
+            _ => &[],
+        }
+    }
+
+    /// [`CachedPlan::instance`] for parameters, and whether those results follow them.
+    #[inline]
+    pub(crate) fn instance_for(
+        &self,
+        params: (&[Datum], bool),
+        settings: &Settings,
+    ) -> SqlResult<Option<Arc<CachedPlan>>> {
         let Some(template) = &self.template else { return Ok(None) };
         let instance = template.instance(&self.view, self.arguments.as_ref(), params, settings)?;
         instance.check_published()?;

@@ -11,7 +11,7 @@ use plan::BoundStatement;
 use plan::eval::Env;
 use plan::partition_tree::Selection;
 use plan::walk::deep;
-use planner::{PlanContext, Pruning};
+use planner::{KeyQuery, PlanContext, Pruning};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
@@ -50,7 +50,7 @@ pub(super) fn plan_pruned(
     let pruning = functions::with_waiter(noting.shared.clone(), || Pruning::new(&bound, &context))?;
     let unbound = unbound.filter(|_| pruning.tables().any(|(_, is_target)| is_target));
     if !pruning.is_variable() {
-        let selection = pruning.select(&Env::bare(settings));
+        let selection = pruning.select(&Env::bare(settings), false);
         return Expansion { pruning, unbound }.plan(bound, &selection, meter, noting, settings);
     }
 
@@ -99,28 +99,32 @@ impl Expansion<'_> {
 }
 
 impl Template {
+    pub(super) fn key_queries(&self) -> &[KeyQuery] {
+        self.expansion.pruning.key_queries()
+    }
+
     /// The plan for a run with these values, or with the arguments of EXPLAIN EXECUTE, under a view that the template fits.
+    /// `has_keys`: the results of the key queries follow the values.
     #[inline(never)]
     pub(super) fn instance(
         &self,
         view: &Arc<StatementContext>,
         arguments: Option<&Arc<[Datum]>>,
-        params: &[Datum],
+        (params, has_keys): (&[Datum], bool),
         settings: &Settings,
     ) -> SqlResult<Arc<CachedPlan>> {
         let (cache, pruning) = (&view.shared.engine.partitions.instances, &self.expansion.pruning);
         let (host, params) = (view.for_functions(), arguments.map_or(params, |own| own));
-        let mut selection = pruning.select(&Env {
-            params,
-            functions: &*host,
-            ..Env::bare(&naming(&host, settings))
-        });
+
+        let mut selection = pruning.select(
+            &Env { params, functions: &*host, ..Env::bare(&naming(&host, settings)) },
+            has_keys,
+        );
 
         // The plan for all would wait for DDL on any of them.
-        let (common, sizes) =
-            (pruning.unprunable(), selection.0.iter().map(|(_, leaves)| leaves.len()));
-        let may_overlap = common > 0 || sizes.clone().any(|size| size > 1);
-        let (needed, all) = (common + sizes.sum::<usize>(), common + pruning.candidates());
+        let may_overlap = pruning.sizes(&selection).any(|size| size > 1);
+        let [needed, all] =
+            [&selection, Selection::ALL].map(|own| pruning.sizes(own).sum::<usize>());
         if may_overlap
             && self.planned.load(Relaxed) >= all + REPEATED_MAX
             && needed * WIDE_SHARE >= all

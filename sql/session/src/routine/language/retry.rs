@@ -3,6 +3,7 @@
 
 use super::cache::current_view;
 use crate::execute::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN};
+use crate::execute::key_queries;
 use crate::execute::query::next_rows;
 use crate::execute::retry::{RetryPoint, finish_spills, may_pass, needs_spill};
 use crate::prepare::planning::CachedPlan;
@@ -144,6 +145,24 @@ impl<'a> NestedRun<'a> {
             && planned.command == Command::Select
             && !planned.plan.writes_aside;
         let mut run = match is_limited {
+            _ if !planned.key_queries().is_empty() => {
+                planned.check()?;
+                let audit = planned.audit(&params)?;
+                let pruned = key_queries::pruned(
+                    self.transaction,
+                    planned.clone(),
+                    &params,
+                    &settings,
+                    !self.is_volatile,
+                )
+                .await?;
+                let mut run = pruned.start_unchecked(params, settings)?;
+                if is_limited {
+                    run.execution.stop_after(self.limit);
+                }
+                run.audit = audit;
+                run
+            }
             true => planned.start_limited(self.limit, params, settings)?,
             false => planned.start(params, settings)?,
         };
