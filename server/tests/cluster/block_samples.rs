@@ -76,3 +76,32 @@ async fn analyze_estimates_a_large_table_whose_neighbours_are_alike() {
         is_within(&client, &sql, expected).await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_sample_reads_about_as_many_rows_as_it_has() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(
+        &client,
+        "CREATE EXTENSION tsm_system_rows; CREATE TABLE t (id int PRIMARY KEY, pad bytea)",
+    )
+    .await;
+    run(&client, "INSERT INTO t SELECT g, sha512(int4send(g)) FROM generate_series(1, 50000) g")
+        .await;
+    run(&client, "CREATE FUNCTION rows_read(query text) RETURNS numeric LANGUAGE plpgsql AS $$ DECLARE line text; BEGIN
+         FOR line IN EXECUTE 'EXPLAIN ANALYZE ' || query LOOP
+           IF line ~ 'Rows Read' THEN RETURN substring(line, '[0-9]+'); END IF;
+         END LOOP; END $$").await;
+
+    for (sample, rows, read_max) in [
+        ("SYSTEM (30)", 8e3..=24e3, 24e3),
+        ("SYSTEM (5) FOR UPDATE", 500.0..=6e3, 12e3),
+        ("SYSTEM_ROWS (10)", 10.0..=10.0, 12e3),
+        ("SYSTEM_ROWS (10) FOR UPDATE", 10.0..=10.0, 12e3),
+        ("SYSTEM_ROWS (20000)", 20e3..=20e3, 75e3),
+    ] {
+        let query = format!("SELECT id FROM t TABLESAMPLE {sample}");
+        is_within(&client, &format!("SELECT count(DISTINCT id) FROM ({query}) s"), rows).await;
+        is_within(&client, &format!("SELECT rows_read('{query}')"), 10.0..=read_max).await;
+    }
+}

@@ -23,6 +23,10 @@ async fn a_statement_pins_only_its_partitions() {
     create(&client, 40).await;
     rows(&client, "INSERT INTO t SELECT g, 1, 0 FROM generate_series(0, 39) g").await;
     rows(&client, "CREATE TABLE child (day int, id int, FOREIGN KEY (day, id) REFERENCES t)").await;
+    rows(&client, "CREATE TABLE late (day int, id int, FOREIGN KEY (day, id) REFERENCES t DEFERRABLE);
+        CREATE TABLE days (id int PRIMARY KEY, day int8); INSERT INTO days SELECT g, g + 1 FROM generate_series(0, 39) g;
+        CREATE TABLE acting (day int PRIMARY KEY); INSERT INTO acting SELECT generate_series(0, 39);
+        ALTER TABLE t ADD FOREIGN KEY (day) REFERENCES acting ON DELETE CASCADE").await;
     let pinned = "SELECT string_agg(DISTINCT relname, ' ') FROM pg_locks l JOIN pg_class c ON c.oid = l.relation
         WHERE relispartition AND pid = pg_backend_pid()";
 
@@ -36,6 +40,24 @@ async fn a_statement_pins_only_its_partitions() {
             "t7",
         ),
         ("INSERT INTO child VALUES ($1, 1)", "t7"),
+        ("INSERT INTO late VALUES ($1, 1)", "t7"),
+        ("DELETE FROM acting WHERE day IN ($1, 9)", "t7 t9"),
+        (
+            "WITH gone AS (DELETE FROM t WHERE day = $1) UPDATE acting SET day = 99 WHERE day = $1",
+            "t7",
+        ),
+        (
+            "MERGE INTO t USING (VALUES ($1), (9)) s (day) ON t.day = s.day WHEN MATCHED THEN DELETE",
+            "t7 t9",
+        ),
+        (
+            "MERGE INTO t USING days s ON t.day = $1 AND s.id = 0 WHEN NOT MATCHED THEN INSERT VALUES (9, -s.id)",
+            "t7 t9",
+        ),
+        ("UPDATE t SET n = 1 WHERE day = (SELECT max(day) FROM days WHERE id < $1)", "t7"),
+        ("DELETE FROM t WHERE day IN (SELECT day FROM days WHERE id IN ($1, 8))", "t8 t9"),
+        ("SELECT * FROM days d LEFT JOIN t ON t.day = d.day WHERE d.id = $1", "t8"),
+        ("UPDATE t SET n = 1 FROM unnest(ARRAY[$1, 9]) d WHERE day = d", "t7 t9"),
         ("UPDATE t SET n = 1 WHERE day = $1", "t7"),
         ("UPDATE t SET day = 9, id = 2 WHERE day = $1", "t7 t9"),
         ("DELETE FROM t WHERE day = $1 AND id IN (SELECT id FROM t WHERE day = 3)", "t3 t7"),
@@ -109,4 +131,59 @@ async fn an_insert_finds_the_partition_that_was_added_while_it_waited() {
     }
     let places = "SELECT string_agg(tableoid::regclass::text, ' ' ORDER BY day) FROM t";
     assert_eq!(value(&other, places).await, "t0 t0 t1 t2");
+}
+
+#[tokio::test]
+async fn a_copy_keeps_its_earlier_rows_when_it_gets_a_new_plan() {
+    let cluster = Cluster::start(3).await;
+    let (client, other) = (cluster.client(0).await, cluster.client(1).await);
+    create(&client, 3).await;
+    rows(&client, "CREATE TABLE rest PARTITION OF t DEFAULT; CREATE TABLE seen (n int8);
+        CREATE FUNCTION earlier() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN new.n = count(*) FROM t0; RETURN new; END';
+        CREATE FUNCTION total() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO seen SELECT count(*) FROM added; RETURN NULL; END'").await;
+
+    // The first COPY sends its rows past the transaction's buffer. The second gathers them for a transition table.
+    for day in [1, 2] {
+        let mut sink = Box::pin(client.copy_in("COPY t FROM STDIN").await.expect("begins"));
+        rows(&other, &format!("CREATE TRIGGER earlier BEFORE INSERT ON t{day} FOR EACH ROW EXECUTE FUNCTION earlier();
+            CREATE TABLE t1{day} PARTITION OF t FOR VALUES IN (1{day})")).await;
+        let mut lines: Vec<String> = (0..30_000).map(|id| format!("0\t{day}{id}\t0\n")).collect();
+        lines.push(format!("{day}\t0\t0\n1{day}\t0\t0\n0\t-{day}\t0\n"));
+        sink.send(bytes::Bytes::from(lines.concat())).await.expect("sends");
+        assert_eq!(sink.as_mut().finish().await.expect("ends"), 30_003);
+        rows(&client, "CREATE OR REPLACE TRIGGER total AFTER INSERT ON t REFERENCING NEW TABLE added EXECUTE FUNCTION total()").await;
+    }
+
+    let places =
+        "SELECT string_agg(tableoid::regclass || '=' || n, ' ' ORDER BY day) FROM t WHERE day > 0";
+    assert_eq!(value(&other, places).await, "t1=30000 t2=60001 t11=0 t12=0");
+    assert_eq!(value(&other, "SELECT n FROM seen").await, "30003");
+}
+
+#[tokio::test]
+async fn the_foreign_key_of_a_copy_follows_ddl_on_referenced_partitions() {
+    let cluster = Cluster::start(3).await;
+    let (client, other) = (cluster.client(0).await, cluster.client(1).await);
+    create(&client, 2).await;
+    rows(&client, "INSERT INTO t VALUES (0, 1), (1, 1); CREATE TABLE child (day int, id int, FOREIGN KEY (day, id) REFERENCES t)").await;
+
+    for (ddl, line, expected) in [
+        (
+            "CREATE TABLE t2 PARTITION OF t FOR VALUES IN (2); INSERT INTO t VALUES (2, 1)",
+            "2\t1\n",
+            Ok(1),
+        ),
+        ("ALTER TABLE t DETACH PARTITION t1 CONCURRENTLY", "1\t1\n", Err("23503".to_owned())),
+        ("BEGIN; LOCK t2", "0\t1\n", Ok(1)),
+    ] {
+        let mut sink = Box::pin(client.copy_in("COPY child FROM STDIN").await.expect("begins"));
+        rows(&other, ddl).await;
+        sink.send(bytes::Bytes::from(line)).await.expect("sends");
+        let count = sink.as_mut().finish().await;
+        assert_eq!(
+            count.map_err(|error| error.code().expect("a code").code().to_owned()),
+            expected,
+            "{ddl}"
+        );
+    }
 }
