@@ -4,7 +4,7 @@ use crate::layout::{CHANGE_COUNT_TABLE, counter_key};
 use crate::record::{assert_kept_bytes, get_field};
 use crate::sampled_keys::SampledKey;
 use crate::wire::Wire;
-use crate::{BoundValue, Column, ColumnStatistics, Index, Table};
+use crate::{BoundValue, Column, ColumnStatistics, Database, Index, Table};
 use std::fmt::Debug;
 use types::SqlType;
 
@@ -37,7 +37,13 @@ fn fields_of_indexes() {
 }
 
 #[test]
+fn fields_of_databases() {
+    assert_field(Database::default(), |own| own.has_stems_of_18 = true, &[8, 1, 1]);
+}
+
+#[test]
 fn fields_of_tables() {
+    assert_field(Table::default(), |own| own.has_former_key = true, &[50, 1, 1]);
     assert_field(Table::default(), |own| own.toast_options.push("o".into()), &[90, 3, 1, 1, b'o']);
     assert_field(BoundValue::default(), |own| own.encoded = Some("v".into()), &[3, 3, 1, 1, b'v']);
 }

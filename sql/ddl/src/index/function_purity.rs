@@ -83,6 +83,10 @@ impl<'a> Body<'a> {
         })
     }
 
+    pub(super) fn is_quoted(&self) -> bool {
+        !self.function.is_sql_body
+    }
+
     /// Each word, with the tokens behind it.
     fn words(&self) -> impl Iterator<Item = (String, &[Token])> {
         self.tokens.iter().enumerate().filter_map(|(at, token)| {

@@ -111,6 +111,7 @@ impl Ddl<'_> {
         planned.pushable(&mut read);
         let rules = Rules {
             has_pure_calls: !bodies.is_empty() && bodies.iter().all(Body::is_pure),
+            has_quoted_body: bodies.iter().any(Body::is_quoted),
             definitions,
         };
         read.iter().all(|(id, ..)| named.contains(id))
@@ -123,6 +124,8 @@ impl Ddl<'_> {
 struct Rules {
     /// The functions that are not inlined can be trusted.
     has_pure_calls: bool,
+    /// Each session reads the literals of such a body anew.
+    has_quoted_body: bool,
     /// The objects that cannot change unnoticed.
     definitions: BTreeSet<Oid>,
 }
@@ -137,6 +140,15 @@ impl Rules {
         match &expr.kind {
             ExprKind::Field(..) | ExprKind::Subscript(..) | ExprKind::Row(..) => false,
             _ if takes_composite => true,
+            ExprKind::Const(_) if self.has_quoted_body && !expr.is_null_const() => {
+                use oid::{BYTEA, FLOAT4, FLOAT8, OID, REGCONFIG, UNKNOWN};
+                !is_plain(expr.ty.oid)
+                    && ![BYTEA, FLOAT4, FLOAT8, OID, REGCONFIG, UNKNOWN].contains(&expr.ty.oid)
+            }
+            ExprKind::AnyAll { op, .. }
+            | ExprKind::InList { eq: op, .. }
+            | ExprKind::Distinct { eq: op, .. }
+            | ExprKind::NullIf(op, _) => op.volatility != Volatility::Immutable,
             ExprKind::Awaited { args, .. } => {
                 !self.has_pure_calls || args.iter().any(|arg| !is_plain(arg.ty.oid))
             }
