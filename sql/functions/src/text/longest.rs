@@ -251,7 +251,7 @@ impl Search<'_> {
     }
 }
 
-/// A pattern without its classes and escapes: the signs in `[+*]` and `\p{Nd}` neither repeat nor divide anything.
+/// A pattern with one sign for each class and escape: the signs in `[+*]` and `\p{Nd}` neither repeat nor divide anything.
 fn signs(pattern: &str) -> String {
     let mut out = String::new();
     let mut rest = pattern;
@@ -259,11 +259,9 @@ fn signs(pattern: &str) -> String {
         let length = match c {
             '[' => class_length(rest).unwrap_or(1),
             '\\' => escape_length(rest),
-            c => {
-                out.push(c);
-                c.len_utf8()
-            }
+            c => c.len_utf8(),
         };
+        out.push(c);
         rest = &rest[length..];
     }
     out
