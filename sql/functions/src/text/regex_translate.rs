@@ -209,9 +209,10 @@ impl Translator<'_> {
     fn close_group(&mut self) {
         self.open.pop();
 
-        // `fancy-regex` does not repeat a group that has only a look-around in it. `x{0}` matches the empty text.
+        // `fancy-regex` does not repeat a group that is empty or has only a look-around. `x{0}` matches the empty text.
         let is_repeated = matches!(self.chars.peek(), Some('*' | '+' | '?' | '{'));
-        if self.looks_back && is_repeated && self.out.ends_with(')') {
+        if is_repeated && (self.looks_back && self.out.ends_with(')') || self.out.ends_with("(?:"))
+        {
             self.out.push_str("x{0}");
         }
         self.out.push(')');
