@@ -1,5 +1,6 @@
 //! Descriptors of ranges, replicas and nodes: where data lies and how to reach it.
 
+use crate::api::span_transfer::{SpanTransfer, TransferPhase};
 use crate::codec::{Needs, Since};
 
 use crate::{Key, NodeId, RangeId, ReplicaId, SpanSet, Version};
@@ -57,7 +58,7 @@ pub struct Merging {
     pub phase: MergePhase,
 }
 
-/// How far a merge has come. During one, neither range changes its bounds or its members.
+/// How far a merge or a span transfer has come. During one, nothing else changes the bounds or members of either range.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub enum MergePhase {
     #[default]
@@ -70,7 +71,10 @@ pub enum MergePhase {
         start: Since<{ Version::INTEGRITY.0 }, Option<Key>>,
     },
     /// The range serves nothing, until this other one absorbs or thaws it.
-    Frozen { left: RangeId },
+    Frozen {
+        left: RangeId,
+    },
+    Transfer(TransferPhase, Box<SpanTransfer>, Needs<{ Version::SPAN_TRANSFERS.0 }>),
 }
 
 impl RangeDescriptor {
@@ -138,6 +142,22 @@ impl RangeDescriptor {
     /// True while the range serves nothing, because it is being merged away.
     pub fn is_frozen(&self) -> bool {
         matches!(self.merging.0.phase, MergePhase::Frozen { .. })
+    }
+
+    /// The span transfer in which it takes part.
+    pub fn transfer(&self) -> Option<(TransferPhase, &SpanTransfer)> {
+        match &self.merging.0.phase {
+            MergePhase::Transfer(phase, transfer, _) => Some((*phase, &**transfer)),
+            _ => None,
+        }
+    }
+
+    /// Its spans, and those that it gets back if a transfer aborts.
+    pub fn spans_with_withdrawn(&self) -> SpanSet {
+        match self.transfer() {
+            Some((TransferPhase::Withdrawn, transfer)) => self.spans.union(&transfer.keys),
+            _ => self.spans.clone(),
+        }
     }
 
     /// The nodes of the voters.

@@ -2,11 +2,11 @@
 //! of the cluster.
 
 use crate::codec::{Blob, Needs, Since};
-use crate::colocation::{ColocationReport, Membership, TableKeys};
+use crate::colocation::{ColocationReport, Membership, NewIndex, TableKeys};
 use crate::range_listing::SpanDetail;
 use crate::{
-    ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, RangeId, RemovedNode, Timestamp,
-    TxnId, Version,
+    ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, RangeId, RemovedNode, Span, SpanSet,
+    Timestamp, TxnId, Version,
 };
 use bincode::{Decode, Encode};
 use std::time::Duration;
@@ -103,6 +103,10 @@ pub enum MetaRequest {
         detail: SpanDetail,
         needs: Needs<{ Version::PAGED_RANGES.0 }>,
     },
+    /// The spans that begin within a span, or the first of them in each table. Answers [`MetaResponse::SpanPage`].
+    SpanPage { within: Span, is_one_per_table: bool, needs: Needs<{ Version::PAGED_RANGES.0 }> },
+    /// Adds an index to its colocation group. Answers [`MetaResponse::Slices`].
+    PlaceIndex(NewIndex, Needs<{ Version::SPAN_TRANSFERS.0 }>),
 }
 
 /// The answers to [`MetaRequest`]. Each request names its own.
@@ -163,6 +167,15 @@ pub enum MetaResponse {
         next: Option<RangeId>,
         needs: Needs<{ Version::PAGED_RANGES.0 }>,
     },
+    SpanPage {
+        /// As from [`RangeStatus::by_span`].
+        spans: Vec<RangeStatus>,
+        /// Where the next page begins.
+        next: Option<Key>,
+        needs: Needs<{ Version::PAGED_RANGES.0 }>,
+    },
+    /// The keys of an index that each range should own, and does not.
+    Slices(Vec<(RangeId, SpanSet)>, Needs<{ Version::SPAN_TRANSFERS.0 }>),
 }
 
 /// The time between two revocations of a node's lease. What the node's sessions hold (pins, fences,

@@ -2,7 +2,7 @@
 
 use crate::codec::Since;
 use crate::colocation::CutRequest;
-use crate::{NodeId, RangeId, Span, SpanSet, Version};
+use crate::{NodeId, RangeId, SpanSet, Version};
 use bincode::{Decode, Encode};
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -124,8 +124,16 @@ pub enum Action {
     SplitOff(SpanSet),
     /// Takes the keys of another range, which has this epoch.
     Merge { right: RangeId, epoch: u64 },
-    /// Only finds out whether the range stores anything in a span.
-    Probe(Span),
+    /// Transfers those of these keys that are empty, at any epochs.
+    Reassign(Vec<Reassignment>),
+}
+
+/// Keys that belong in another range.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Reassignment {
+    pub from: RangeId,
+    pub to: RangeId,
+    pub keys: SpanSet,
 }
 
 impl fmt::Display for Action {
@@ -155,7 +163,7 @@ impl fmt::Display for Action {
             | Action::Divide(_)
             | Action::SplitOff(_) => f.write_str("split"),
             Action::Merge { right, .. } => write!(f, "merge with range {}", right.0),
-            Action::Probe(span) => write!(f, "probe {span}"),
+            Action::Reassign(_) => f.write_str("transfer empty spans"),
         }
     }
 }

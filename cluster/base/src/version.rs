@@ -55,7 +55,9 @@ impl Version {
     pub const LARGE_VALUES: Version = Version(8);
     /// Ranges are sampled by seeks, and counts of changed rows are stored.
     pub const INCREMENTAL_MAINTENANCE: Version = Version(8);
-    /// Meta keeps one record a range, lists ranges in pages, and asks whether an index is empty.
+    /// Empty spans pass from range to range without a split or a merge.
+    pub const SPAN_TRANSFERS: Version = Version(8);
+    /// Meta keeps one record a range, and lists ranges and spans in pages.
     pub const PAGED_RANGES: Version = Version(8);
     /// Vector indexes have two levels of centroids.
     pub const CENTROID_TREE: Version = Version(8);

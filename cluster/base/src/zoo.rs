@@ -208,6 +208,14 @@ pub enum Bug {
     RivalMergeThaws,
     /// A snapshot shows a merge only if the range's last key has risen.
     InnerMergeMissed,
+    /// A range gives away spans that hold rows.
+    TransferIgnoresRows,
+    /// The recipient of spans lets writes go below the reads of their donor.
+    TransferForgetsReads,
+    /// A range takes spans that a stale replica on one of its nodes still owns.
+    VacancyNotConfirmed,
+    /// A new leader leaves the span transfer of an earlier one unfinished.
+    TransferNotResumed,
     /// Recovery does not count check intents.
     RecoveryMissesChecks,
     /// A writer replaces the intent of an announced commit, and leaves no evidence for recovery.

@@ -1,7 +1,7 @@
 //! Tells meta what it needs to keep in one range what commits together: samples of commits, and the keys of the tables.
 
 use crate::Reporter;
-use base::codec::Needs;
+use base::codec::{Needs, Since};
 use base::colocation::ColocationReport;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{KvResult, Version};
@@ -30,6 +30,7 @@ async fn report(engine: &Engine) -> KvResult<()> {
             tables,
             commits,
             needs: Needs,
+            new_indexes: Since(client.new_indexes()),
         }))
     };
     if let MetaResponse::TablesWanted(_) = send(None, client.take_commit_samples()).await? {

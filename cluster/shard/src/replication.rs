@@ -52,6 +52,10 @@ pub trait Replication: Send + Sync {
     /// Transfers leadership to the voter on `target`, or to the one with the most entries. Completes when that has
     /// succeeded or failed.
     fn transfer_leader(&self, target: Option<NodeId>) -> BoxFuture<'static, KvResult<()>>;
+    /// True once it is durable that this replica has reserved keys at this epoch, and that no other one on its node can own them.
+    fn confirm_vacancy(&self, _epoch: u64) -> BoxFuture<'static, KvResult<bool>> {
+        Box::pin(std::future::ready(Ok(false)))
+    }
     /// The Raft term and the last applied index.
     fn progress(&self) -> (u64, u64);
     /// The highest applied [`crate::command::Trigger::SafePoint`]; `Timestamp::ZERO` at first. It

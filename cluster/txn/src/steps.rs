@@ -13,7 +13,7 @@ use base::placement::{Action, Step};
 use base::{KvError, KvResult, NodeId, RangeId};
 
 impl TxnClient {
-    /// Takes a step. False if there was nothing to do, or a probe has found nothing.
+    /// Takes a step. False if there was nothing to do.
     ///
     /// It is asked under the epoch with which it was planned. Under a later one it could meet other voters than the plan
     /// has seen.
@@ -47,13 +47,10 @@ impl TxnClient {
                 let Some(keys) = stats.cut.0 else { return Ok(false) };
                 return self.split_off(range, epoch, keys, true).await.map(|_| true);
             }
-            Action::Probe(_) if self.active_version() < base::Version::PAGED_RANGES => {
-                return Ok(true);
-            }
-            Action::Probe(span) => {
-                let hint = Since(Some(SplitBy::FirstRow(Box::new(span), Needs)));
-                let stats = self.stats(leader, range, StatsRequest { count: false, hint }).await?;
-                return Ok(stats.split_hint.is_some());
+            Action::Reassign(parts) => {
+                return self
+                    .transfer_spans(parts.into_iter().map(|it| (it.to, it.keys)).collect())
+                    .await;
             }
             Action::SplitOff(keys) => {
                 return self.split_off(range, epoch, keys, true).await.map(|_| true);

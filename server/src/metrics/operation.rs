@@ -48,6 +48,7 @@ pub(crate) fn range_operation(operation: &RangeOp) -> &'static str {
         RangeOp::QueryCommit(_) => "query_commit",
         RangeOp::Clear(_) => "clear",
         RangeOp::Merge(_) => "merge",
+        RangeOp::TransferSpans(..) => "transfer_spans",
         RangeOp::Changes(_) => "changes",
         RangeOp::Rollback(_) => "rollback",
         RangeOp::WriteScan(_) => "write_scan",
@@ -69,7 +70,9 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         MetaRequest::Join { .. } => "join",
         MetaRequest::Heartbeat(_) => "heartbeat",
         MetaRequest::Lookup { .. } => "lookup",
-        MetaRequest::Ranges { .. } | MetaRequest::RangePage { .. } => "ranges",
+        MetaRequest::Ranges { .. }
+        | MetaRequest::RangePage { .. }
+        | MetaRequest::SpanPage { .. } => "ranges",
         MetaRequest::Nodes => "nodes",
         MetaRequest::Quorums(_) => "quorums",
         MetaRequest::Bottleneck(_) => "bottleneck",
@@ -77,6 +80,7 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         MetaRequest::ReportSplit { .. } => "report_split",
         MetaRequest::ReportColocation(_) => "report_colocation",
         MetaRequest::Memberships(..) => "memberships",
+        MetaRequest::PlaceIndex(..) => "place_index",
         MetaRequest::RecordEvent(..) => "record_event",
 
         MetaRequest::GetSettings { .. } => "get_settings",

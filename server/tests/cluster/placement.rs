@@ -370,3 +370,47 @@ async fn ranges_split_merge_and_are_copied_across_raft_partitions() {
     assert_eq!(value(&client, "SELECT count(*) FROM wide").await, "8000");
     assert_eq!(value(&client, "SELECT sum(balance) FROM accounts").await, "9000");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn new_indexes_and_empty_tables_split_nothing() {
+    let cluster = three([""; 3]).await;
+    let (client, writer) = (cluster.client(0).await, cluster.client(1).await);
+    rows(&client, "CREATE TABLE t (tenant int PRIMARY KEY, v int); INSERT INTO t SELECT n, n FROM generate_series(1, 600) n").await;
+    rows(&client, "SELECT sharddb.split_table('t', n) FROM generate_series(100, 500, 100) n").await;
+
+    // An empty table follows in the background, and again with its next storage.
+    let is_aligned =
+        "bool_and((sharddb.leader_of('t', n)).range_id = (sharddb.leader_of('u', n)).range_id)
+        FROM generate_series(50, 550, 100) n";
+    for statement in ["CREATE TABLE u (tenant int PRIMARY KEY REFERENCES t)", "TRUNCATE u"] {
+        rows(&client, statement).await;
+        wait_for(&client, is_aligned).await;
+    }
+    wait_for(&client, "count(*) > 0 FROM sharddb.events WHERE reason LIKE '%dropped%'").await;
+
+    // An index is in place when its statement ends.
+    let update = "UPDATE t SET v = v + 1 WHERE tenant % 100 = 50";
+    for (index, statement) in [
+        ("a", "CREATE INDEX a ON t (tenant, v)"),
+        ("b", "CREATE INDEX CONCURRENTLY b ON t (tenant DESC, v)"),
+        ("c", "ALTER TABLE t ADD CONSTRAINT c UNIQUE (tenant, v)"),
+    ] {
+        tokio::join!(rows(&client, statement), rows(&writer, update));
+        let cuts = format!(
+            "SELECT count(*) FROM sharddb.ranges WHERE index_name = '{index}' AND start_key LIKE '/t/%/%'"
+        );
+        assert_eq!(value(&client, &cuts).await, "5", "{statement}");
+    }
+
+    for tenant in (50..600).step_by(100) {
+        rows(&client, &format!("UPDATE t SET v = -v WHERE tenant = {tenant}")).await;
+    }
+    let crossing = "SELECT max(distributed_share) FROM sharddb.statements WHERE query LIKE 'UPDATE t SET v = -%'";
+    assert_eq!(value(&client, crossing).await, "0");
+
+    // The first tenants have left the range of the system tables.
+    let steps = "SELECT action, range_id FROM sharddb.events WHERE action ~ '^(split|merge)'";
+    assert_eq!(rows(&client, steps).await, [["split", "1"]]);
+    assert_eq!(value(&client, "SELECT max(range_id) FROM sharddb.ranges").await, "7");
+    assert_eq!(value(&client, "SELECT count(*) FROM sharddb.check()").await, "0");
+}

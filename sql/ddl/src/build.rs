@@ -38,6 +38,11 @@ impl Ddl<'_> {
         let mut fresh = self.fresh_reader(table);
         let least = self.shared.guc.lock().derived().spill_bytes.clamp(1, PARALLEL_BYTES_MIN);
         let (mut page, is_large) = self.read_first_rows(&mut fresh, &reader, table, least).await?;
+
+        // An index that stays empty is placed in the background.
+        if !page.rows.is_empty() {
+            self.place_index(table, &index).await;
+        }
         if is_large
             && !table.has_unstored_key(&index)
             && self.fill_mode() == LoadMode::Apart

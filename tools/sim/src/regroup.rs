@@ -3,6 +3,7 @@
 use crate::clients::Clients;
 use crate::model::Fate;
 use crate::nemesis::{absorb, descriptor_at, random_key, transfer};
+use base::layout::INDEX_PREFIX_LEN;
 use base::{Key, RangeDescriptor, Span, SpanSet, Version};
 use futures::future::join;
 use std::time::Duration;
@@ -13,6 +14,7 @@ pub(crate) async fn run(clients: Clients, end: u64) {
     let world = clients.world();
     while world.now() < end {
         hand_over(&clients).await;
+        transfer_gap(&clients).await;
         world.sleep(world.between(Duration::ZERO, Duration::from_millis(800))).await;
     }
 }
@@ -32,6 +34,39 @@ pub(crate) async fn hand_over(clients: &Clients) {
         true => join(merge_with_any(clients, &part), merge_with_any(clients, &part)).await.0,
         false => merge_with_any(clients, &part).await,
     }
+}
+
+/// Gives another range the keys between two rows, where the workload may be about to insert.
+async fn transfer_gap(clients: &Clients) {
+    let (cluster, world) = (&clients.cluster, clients.world());
+    let Some(donor) = descriptor_at(clients, random_key(cluster)).await else { return };
+    let Some(recipient) = descriptor_at(clients, random_key(cluster)).await else { return };
+    let Some(rows) = stored_rows(clients, &donor) else { return };
+    let gaps = donor.spans.subtract(&rows.into_iter().map(Span::point).collect());
+    if gaps.is_empty() {
+        return;
+    }
+
+    // Most inserts go to the end of an index.
+    let is_tail =
+        |gap: &&Span| gap.start.get(..INDEX_PREFIX_LEN) != gap.end.get(..INDEX_PREFIX_LEN);
+    let tails = gaps.iter().filter(is_tail).filter(|_| world.chance(0.3)).cloned();
+    let keys: SpanSet = tails.chain([world.pick(&gaps[..])]).collect();
+    let part = (recipient.range, keys.clone());
+    let run = clients.through_some_node(|client| {
+        Box::pin(async move {
+            if client.active_version() < Version::SPAN_TRANSFERS {
+                return Ok(false);
+            }
+            client.transfer_spans(vec![part]).await
+        })
+    });
+
+    let result = run.await;
+    world.note(|| format!("transfer of {keys} to {}: {result:?}", recipient.range));
+    clients
+        .model
+        .count("span transfer", if result == Some(Ok(true)) { Fate::Done } else { Fate::Unknown });
 }
 
 async fn carve(clients: &Clients, source: &RangeDescriptor) -> Option<RangeDescriptor> {
@@ -58,11 +93,10 @@ async fn merge_with_any(clients: &Clients, part: &RangeDescriptor) {
     clients.model.count("regrouping", if is_done { Fate::Done } else { Fate::Unknown });
 }
 
-/// Cuts the range at some of its rows, and takes every second piece.
-fn random_subset(clients: &Clients, source: &RangeDescriptor) -> Option<SpanSet> {
-    let world = clients.world();
+/// The row of each version.
+fn stored_rows(clients: &Clients, source: &RangeDescriptor) -> Option<Vec<Key>> {
     let disk = source.voters().find_map(|node| clients.cluster.life(node))?.node.disk.clone();
-    let mut rows = vec![source.start().clone(), Key::max()];
+    let mut rows = Vec::new();
     for span in &source.spans {
         let mut iter = disk.iter(Keyspace::Data, &span.start, &span.end);
         let mut is_valid = iter.seek_to_first().ok()?;
@@ -71,6 +105,14 @@ fn random_subset(clients: &Clients, source: &RangeDescriptor) -> Option<SpanSet>
             is_valid = iter.next().ok()?;
         }
     }
+    Some(rows)
+}
+
+/// Cuts the range at some of its rows, and takes every second piece.
+fn random_subset(clients: &Clients, source: &RangeDescriptor) -> Option<SpanSet> {
+    let world = clients.world();
+    let mut rows = vec![source.start().clone(), Key::max()];
+    rows.extend(stored_rows(clients, source)?);
 
     // A row is picked the more often, the more versions it has.
     let mut bounds: Vec<Key> = (0..world.pick(&[2, 4, 8])).map(|_| world.pick(&rows)).collect();

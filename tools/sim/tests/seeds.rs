@@ -91,7 +91,7 @@ fn run_seeds(
         let mut has_worked = false;
         for (&(what, how), times) in outcome.tally.iter().filter(|(_, times)| **times > 0) {
             *tally.entry(format!("{what} {how}")).or_default() += times;
-            has_worked |= how == "done" && what != "regrouping";
+            has_worked |= how == "done" && !["regrouping", "span transfer"].contains(&what);
         }
         idle += usize::from(!has_worked);
         failed.extend(outcome.violations.first().map(|_| seed));

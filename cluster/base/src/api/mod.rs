@@ -59,6 +59,7 @@ pub mod sample;
 pub mod scan;
 pub mod sequence;
 pub mod snapshot;
+pub mod span_transfer;
 pub mod spill;
 pub mod stats;
 pub mod ticket;
@@ -137,6 +138,7 @@ pub enum RangeOp {
     Sample(Box<sample::SampleRequest>),
     /// Has the next round of garbage collection look at the range's first part of a span. The answer is `Gc`.
     Vacuum(crate::Span, Needs<{ Version::INCREMENTAL_MAINTENANCE.0 }>),
+    TransferSpans(Box<span_transfer::TransferRequest>, Needs<{ Version::SPAN_TRANSFERS.0 }>),
 }
 
 /// The answers to [`RangeOp`]. New variants go to the end.
@@ -177,6 +179,7 @@ pub enum RangeResponse {
     Locks(Vec<lock::ListedLock>, Needs<{ Version::LISTED_LOCKS.0 }>),
     Sequence(sequence::SequenceResponse, Needs<{ Version::ORDERED_SEQUENCES.0 }>),
     Sample(sample::SampleResponse, Needs<{ Version::INCREMENTAL_MAINTENANCE.0 }>),
+    TransferSpans(Box<span_transfer::TransferResponse>, Needs<{ Version::SPAN_TRANSFERS.0 }>),
 }
 
 /// The timestamp of a read.

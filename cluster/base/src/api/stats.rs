@@ -24,8 +24,6 @@ pub enum SplitBy {
     Load,
     /// Either, keeping together what commits together. The answer is [`StatsResponse::cut`].
     Groups(Box<CutRequest>),
-    /// No cut: the hint is the first stored row of a span, be it deleted or not committed.
-    FirstRow(Box<crate::Span>, crate::codec::Needs<{ crate::Version::PAGED_RANGES.0 }>),
 }
 
 /// A range as one of its replicas sees it.

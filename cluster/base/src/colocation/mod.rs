@@ -7,7 +7,7 @@ mod value;
 pub use group::{AffinitySet, CutRequest, Group, Member, with_gaps};
 pub use value::{KeyForm, LeadingColumn};
 
-use crate::codec::Needs;
+use crate::codec::{Needs, Since};
 use crate::layout::{FIRST_USER_OID, INDEX_PREFIX_LEN, table_span};
 use crate::{Key, Span, Timestamp, Version};
 use bincode::{Decode, Encode};
@@ -70,6 +70,16 @@ pub struct ColocationReport {
     pub tables: Option<Vec<TableKeys>>,
     pub commits: Vec<CommitSample>,
     pub needs: Needs<{ Version::INTEGRITY.0 }>,
+    /// Those that its open transactions have placed.
+    pub new_indexes: Since<{ Version::SPAN_TRANSFERS.0 }, Vec<NewIndex>>,
+}
+
+/// An index that the committed catalog does not show yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct NewIndex {
+    pub storage: u32,
+    pub index: u16,
+    pub key: LeadingColumn,
 }
 
 /// A small commit.

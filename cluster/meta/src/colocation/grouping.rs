@@ -3,8 +3,8 @@
 use super::classes::Classes;
 use super::{Observation, Observations};
 use base::colocation::{
-    AffinitySet, ColumnRef, Group, IndexRef, LeadingColumn, Member, Membership, TableKeys,
-    TableOption, system_span,
+    AffinitySet, ColumnRef, Group, IndexRef, LeadingColumn, Member, Membership, NewIndex,
+    TableKeys, TableOption, system_span,
 };
 use base::layout::{CHUNK_INDEX, PRIMARY_INDEX, index_span, table_span};
 use base::{Span, SpanSet};
@@ -35,6 +35,8 @@ pub(crate) struct Grouping {
     /// The keys of the databases that prefer a zone.
     pub(super) zones: BTreeMap<String, SpanSet>,
     groups: Vec<Vec<(u32, u16)>>,
+    /// The last group of each class of columns and family of types.
+    open: BTreeMap<(ColumnRef, u32), usize>,
 }
 
 /// An index.
@@ -100,6 +102,24 @@ impl Grouping {
             self.groups[group].push(*place);
             self.group_of.insert(index.name, group);
         }
+        self.open = open;
+    }
+
+    /// The members of the group that an index will join.
+    pub(super) fn group_for(&mut self, new: &NewIndex) -> Option<Vec<(u32, u16)>> {
+        let rows = self.indexes.get(&(new.storage, PRIMARY_INDEX))?;
+        let (column, is_off) = ((rows.name.0, new.key.column), rows.exemption == Some(BY_OPTION));
+        let class = (self.columns.classes.root(column), new.key.family);
+
+        // A class with too many members has several groups, by the order of their keys.
+        let sibling =
+            self.indexes.range((new.storage, 0)..(new.storage, new.index)).rfind(|(_, own)| {
+                own.key
+                    .is_some_and(|key| (key.column, key.family) == (new.key.column, new.key.family))
+            });
+        let group =
+            sibling.and_then(|(_, own)| self.group_of.get(&own.name)).or(self.open.get(&class));
+        group.filter(|_| !is_off).map(|group| self.groups[*group].clone())
     }
 
     fn find_affinities(&mut self, tables: &[TableKeys], observations: &Observations) {

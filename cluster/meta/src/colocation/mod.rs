@@ -10,21 +10,19 @@ mod classes;
 mod cost;
 mod grouping;
 mod history;
+mod new_indexes;
 mod observation;
 mod owners;
-mod probes;
 mod targets;
 
 pub(crate) use grouping::Grouping;
 pub use observation::{Observation, Observations};
-pub use probes::IndexKey;
 
-use crate::placement::{Goal, Layout, RangeView};
+use crate::placement::{Goal, Layout, Leftover};
 use base::colocation::{ColocationReport, CommitSample, TableKeys};
-use base::layout::{index_span, split_key};
-use base::placement::{Action, Step};
 use base::{MonoTime, Span, SpanSet, Timestamp};
 use history::History;
+use new_indexes::NewIndexes;
 use owners::Owners;
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -41,10 +39,15 @@ const TABLES_EVERY: Duration = Duration::from_millis(900);
 /// Or after so long for each of them, since all are grouped anew. That keeps it near a hundredth of a processor.
 const PAUSE_PER_TABLE: Duration = Duration::from_millis(1);
 
+/// So long after the first report, all nodes have told their new indexes.
+const REPORTS_WAIT: Duration = Duration::from_secs(3);
+
 /// What one leader of meta knows about colocation.
 #[derive(Debug, Default)]
 pub struct Colocator {
     tables: Vec<TableKeys>,
+    new_indexes: NewIndexes,
+    first_report: Option<MonoTime>,
     /// `None` until a node has told the tables.
     catalog_version: Option<Timestamp>,
     ask_at: MonoTime,
@@ -63,11 +66,8 @@ pub struct Colocator {
 impl Colocator {
     /// Takes a node's report. True if that node should send its tables.
     pub fn hear(&mut self, report: ColocationReport, now: MonoTime) -> bool {
-        for key in report.commits.iter().flat_map(|commit| &commit.written) {
-            if let Some((storage, index, _)) = split_key(key) {
-                self.memory.probes.note_rows((storage, index));
-            }
-        }
+        self.first_report.get_or_insert(now);
+        self.note_new_indexes(&report.new_indexes.0, now);
 
         self.unread += report.commits.len();
         self.recent.extend(report.commits.into_iter().map(|commit| (now, commit)));
@@ -151,13 +151,16 @@ impl Colocator {
             layout.ranges[*at].demand.holds_set = true;
         }
 
+        let knows_unused = !colocation.is_incomplete
+            && self.first_report.is_some_and(|first| now.since(first) >= REPORTS_WAIT);
         for (at, range) in layout.ranges.iter_mut().enumerate() {
             let Some(contents) = self.owners.contents(range.range, &self.grouping) else {
                 continue;
             };
             range.leader_zone.clone_from(&contents.zone);
-            if !contents.unused.is_empty() {
-                colocation.unused.push((at, contents.unused.clone()));
+            if knows_unused && !contents.unused.is_empty() {
+                let keys = contents.unused.clone();
+                colocation.unused.push(self.leftover(at, keys));
             }
             if range.is_small_and_quiet(goal) && !colocation.is_incomplete {
                 let successors = self.owners.successors(range.range);
@@ -167,31 +170,13 @@ impl Colocator {
         layout.colocation = Some(colocation);
     }
 
-    /// The indexes that may be empty, each with a probe for its ranges in the layout that was just annotated.
-    pub fn begin_probes(&mut self, layout: &Layout, now: MonoTime) -> Vec<(IndexKey, Vec<Step>)> {
-        if !self.owners.is_complete() {
-            return Vec::new();
-        }
-
-        let due = self.memory.probes.begin(now);
-        let step = |(piece, at): (Span, usize)| {
-            let RangeView { range, epoch, leader, .. } = layout.ranges[at];
-            Step { range, epoch, leader, action: Action::Probe(piece) }
+    fn leftover(&self, range: usize, keys: SpanSet) -> Leftover {
+        let known = &self.grouping.known;
+        let home = |span: &Span| {
+            let before = known[..known.partition_point(|own| own.end <= span.start)].last();
+            before.and_then(|own| self.owners.before(&own.end)).unwrap_or(range)
         };
-        let mut probes = Vec::new();
-        for index in due {
-            let span = index_span(index.0, index.1);
-            probes.push((index, self.owners.pieces(&span).map(step).collect()));
-        }
-        probes
-    }
-
-    /// Takes the outcome of an index's probes.
-    pub fn end_probes(&mut self, index: IndexKey, is_empty: bool, time: (MonoTime, Duration)) {
-        match is_empty {
-            true => self.memory.probes.note_empty(index, time),
-            false => self.memory.probes.note_rows(index),
-        }
+        Leftover { range, homes: keys.iter().map(home).collect(), keys }
     }
 
     /// A range with these keys is about to be split for its load, which its parts do not show at once.
@@ -201,8 +186,8 @@ impl Colocator {
 
     fn group(&mut self, observations: &Observations) {
         if !self.grouped_by.as_ref().is_some_and(|known| known.keys().eq(observations.keys())) {
-            let old =
-                std::mem::replace(&mut self.grouping, Grouping::of(&self.tables, observations));
+            let tables = self.new_indexes.add_to(&self.tables);
+            let old = std::mem::replace(&mut self.grouping, Grouping::of(&tables, observations));
             self.owners.invalidate(&old, &self.grouping);
             self.grouped_by = Some(observations.clone());
         }

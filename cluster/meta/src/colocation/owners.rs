@@ -146,6 +146,12 @@ impl Owners {
         Some(self.ranges[range].place)
     }
 
+    /// The range of the keys just below a bound.
+    pub(super) fn before(&self, bound: &Key) -> Option<usize> {
+        let (_, range) = self.by_start.range::<Key, _>(..bound).next_back()?;
+        Some(self.ranges[range].place)
+    }
+
     pub(super) fn of_keys(&self, keys: &SpanSet) -> BTreeSet<usize> {
         keys.iter().flat_map(|span| self.pieces(span)).map(|(_, range)| range).collect()
     }

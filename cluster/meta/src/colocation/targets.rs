@@ -4,7 +4,6 @@
 
 use super::cost::CommitRates;
 use super::owners::{Generation, Owners};
-use super::probes::{IndexKey, Probes};
 use super::{Colocator, Grouping};
 use crate::placement::{Colocation, Goal, Handover, Layout};
 use base::colocation::{AffinitySet, Group, IndexRef, Member, with_gaps};
@@ -26,10 +25,6 @@ const FREE_SHARE: u64 = 4;
 /// The parts of one value count as large or busy above this share of the limits.
 const PART_SHARE: u64 = 8;
 
-/// In a group of so many ranges, an empty member is not aligned while it lies in at most so many.
-const DEFERRED_FROM: usize = 3;
-const DEFERRED_PIECES_MAX: usize = 8;
-
 /// The storage and number of each member. A group or set with other members is judged anew.
 type Identity = Vec<(u32, u16)>;
 
@@ -42,7 +37,6 @@ fn identity<'m>(members: impl Iterator<Item = &'m Member>) -> Identity {
 pub(super) struct Memory {
     sets: BTreeMap<Identity, SetState>,
     groups: BTreeMap<Identity, GroupState>,
-    pub(super) probes: Probes,
 }
 
 #[derive(Debug, Default)]
@@ -78,6 +72,11 @@ impl GroupState {
 }
 
 impl Memory {
+    /// The place of the member with which the others were last compared.
+    pub(super) fn pivot_of(&self, members: &[(u32, u16)]) -> Option<usize> {
+        self.groups.get(members)?.last_pivot
+    }
+
     pub(super) fn note_busy(
         &mut self,
         grouping: &Grouping,
@@ -99,6 +98,21 @@ impl Memory {
 
 /// Keys that are not in their range, by the range that has them and the one that should.
 type Strays = BTreeMap<(usize, usize), Vec<Span>>;
+
+/// The values at which the pieces of a member begin and end, each with its range.
+pub(super) fn slices_of<R: Copy>(
+    pivot: &Member,
+    pieces: impl Iterator<Item = (Span, R)>,
+) -> Vec<(Key, Key, R)> {
+    let mut homes: Vec<(Key, R)> =
+        pieces.map(|(piece, range)| (pivot.lowest_value(&piece), range)).collect();
+    if pivot.key.is_some_and(|key| key.is_descending) {
+        homes.reverse();
+    }
+
+    let ends = homes.iter().skip(1).map(|(next, _)| next.clone()).chain([Key::max()]);
+    homes.iter().zip(ends).map(|((from, home), to)| (from.clone(), to, *home)).collect()
+}
 
 /// The bytes that the disks allow one range. Where every node stores everything, a cut frees no space.
 fn room(layout: &Layout, goal: &Goal) -> u64 {
@@ -129,8 +143,6 @@ pub(super) struct Targets<'a> {
     now: MonoTime,
     window: Duration,
     owners: &'a Owners,
-    /// The indexes in which an operator has split.
-    split_by_hand: BTreeSet<IndexKey>,
     bytes_max: u64,
     rates: OnceCell<CommitRates>,
     used: OnceCell<BTreeSet<IndexRef>>,
@@ -144,8 +156,6 @@ impl<'a> Targets<'a> {
         (now, window): (MonoTime, Duration),
     ) -> Targets<'a> {
         let bytes_max = goal.colocated_bytes_max.min(room(layout, goal)).max(goal.range_bytes_max);
-        let fixed = layout.ranges.iter().filter(|range| !range.may_merge);
-        let fixed = fixed.filter_map(|range| split_key(range.spans.start()));
 
         Targets {
             colocator,
@@ -154,7 +164,6 @@ impl<'a> Targets<'a> {
             now,
             window,
             owners: &colocator.owners,
-            split_by_hand: fixed.map(|(storage, index, _)| (storage, index)).collect(),
             bytes_max,
             rates: OnceCell::new(),
             used: OnceCell::new(),
@@ -175,7 +184,7 @@ impl<'a> Targets<'a> {
             return (found, before);
         }
 
-        let mut memory = Memory { probes: std::mem::take(&mut before.probes), ..Memory::default() };
+        let mut memory = Memory::default();
         for set in grouping.sets.iter() {
             if set.is_kept_whole {
                 let (id, ranges) = (identity(set.members()), self.owners.of_keys(&set.spans()));
@@ -193,12 +202,11 @@ impl<'a> Targets<'a> {
             for group in set.groups.iter().filter(|group| group.members.len() > 1) {
                 let id = identity(group.members.iter());
                 let mut state = before.groups.remove(&id).unwrap_or_default();
-                let strays = self.align(group, &mut state, &mut memory.probes);
+                let strays = self.align(group, &mut state);
                 self.hand_over(strays, &group.members.iter().collect::<Vec<_>>(), true, &mut found);
                 memory.groups.insert(id, state);
             }
         }
-        memory.probes.end_round();
         (found, memory)
     }
 
@@ -298,13 +306,13 @@ impl<'a> Targets<'a> {
     }
 
     /// Each value belongs in the range that holds it in the pivot.
-    fn align(&self, group: &Group, state: &mut GroupState, probes: &mut Probes) -> Strays {
+    fn align(&self, group: &Group, state: &mut GroupState) -> Strays {
         // Any member shows that a group is aligned, and choosing one looks at all its spans.
         let mut pivot = state.last_pivot.unwrap_or_else(|| self.choose_pivot(group));
-        let mut strays = self.strays(group, pivot, state, probes);
+        let mut strays = self.strays(group, pivot, state);
         if !strays.is_empty() && state.pivot != state.last_pivot {
             pivot = self.choose_pivot(group);
-            strays = self.strays(group, pivot, state, probes);
+            strays = self.strays(group, pivot, state);
         }
 
         (state.pivot, state.last_pivot) = ((!strays.is_empty()).then_some(pivot), Some(pivot));
@@ -329,32 +337,13 @@ impl<'a> Targets<'a> {
 
     /// The slices of a group, each with its range.
     fn slices(&self, pivot: &Member) -> Vec<(Slice, usize)> {
-        let mut homes: Vec<(Key, usize)> = self
-            .owners
-            .pieces(&pivot.span())
-            .map(|(piece, range)| (pivot.lowest_value(&piece), range))
-            .collect();
-        if pivot.key.is_some_and(|key| key.is_descending) {
-            homes.reverse();
-        }
-
-        let ends = homes.iter().skip(1).map(|(next, _)| next.clone()).chain([Key::max()]);
         let generation = |home: usize| self.owners.generation(self.layout.ranges[home].range);
-        homes
-            .iter()
-            .zip(ends)
-            .map(|((from, home), to)| ((generation(*home), from.clone(), to), *home))
-            .collect()
+        let slices = slices_of(pivot, self.owners.pieces(&pivot.span())).into_iter();
+        slices.map(|(from, to, home)| ((generation(home), from, to), home)).collect()
     }
 
     /// Only the slices that have changed are compared with all members.
-    fn strays(
-        &self,
-        group: &Group,
-        pivot: usize,
-        state: &mut GroupState,
-        probes: &mut Probes,
-    ) -> Strays {
+    fn strays(&self, group: &Group, pivot: usize, state: &mut GroupState) -> Strays {
         let slices = self.slices(&group.members[pivot]);
         let (mut known, mut moving) = (std::mem::take(&mut state.misplaced), BTreeSet::new());
         for (slice, home) in &slices {
@@ -368,9 +357,9 @@ impl<'a> Targets<'a> {
             moving.extend(members.iter().copied());
             state.misplaced.insert(slice.clone(), members);
         }
-        if slices.len() >= DEFERRED_FROM && !moving.is_empty() {
-            self.defer_empty(group, &mut moving, probes);
-        }
+
+        // The transaction that builds an index places it.
+        moving.retain(|at| !self.colocator.new_indexes.contains(&group.members[*at]));
 
         let mut strays = Strays::new();
         for (slice, home) in slices.iter().filter(|_| !moving.is_empty()) {
@@ -383,18 +372,6 @@ impl<'a> Targets<'a> {
             }
         }
         strays
-    }
-
-    /// Takes out the members without rows. An operator who splits a group wants it spread before they come.
-    fn defer_empty(&self, group: &Group, moving: &mut BTreeSet<usize>, probes: &mut Probes) {
-        if group.members.iter().any(|own| self.split_by_hand.contains(&(own.storage, own.index))) {
-            return;
-        }
-        moving.retain(|at| {
-            let (member, span) = (&group.members[*at], group.members[*at].span());
-            let is_spread = self.owners.pieces(&span).nth(DEFERRED_PIECES_MAX).is_some();
-            is_spread || probes.has_rows((member.storage, member.index)) == Some(true)
-        });
     }
 
     /// Ranges that hold nothing but a part of one value stay while that value is too large or too busy for one range.

@@ -21,11 +21,11 @@ mod tally;
 
 pub use bottleneck::bottleneck;
 pub use layout::{Demand, Goal, Health, Layout, NodeView, RangeView, ReadDemand, Reason};
-pub use regroup::{Colocation, Handover};
+pub use regroup::{Colocation, Handover, Leftover};
 
-use base::RangeId;
 use base::placement::{Action, PlacementMode, Step};
-use std::collections::BTreeSet;
+use base::{Key, RangeId, SpanSet};
+use std::collections::{BTreeMap, BTreeSet};
 use tally::Tally;
 
 /// The steps that the layout does not show yet.
@@ -39,6 +39,21 @@ pub struct Pending {
     pub failed: BTreeSet<RangeId>,
     /// Ranges in which no key for a split was just found. They may never have one, and get other steps meanwhile.
     pub unsplit: BTreeSet<RangeId>,
+    /// Ranges from which no spans could be transferred just now. They are split instead.
+    pub occupied: BTreeSet<RangeId>,
+}
+
+impl Pending {
+    /// A step has failed, or found nothing to do.
+    pub fn note_failure(&mut self, step: &Step) {
+        match &step.action {
+            Action::Split { .. } | Action::SplitByLoad | Action::Divide(_) => {
+                self.unsplit.extend([step.range])
+            }
+            Action::Reassign(parts) => self.occupied.extend(parts.iter().map(|part| part.from)),
+            _ => self.failed.extend([step.range]),
+        }
+    }
 }
 
 /// The steps to begin now.
@@ -48,34 +63,19 @@ pub fn plan(layout: &Layout, goal: &Goal, pending: &Pending) -> Vec<(Step, Reaso
         tally: Tally::of(layout, goal),
         reshapes_max: bounds::RESHAPES_MIN.max(layout.shards() / 2),
         busy: pending.failed.clone(),
+        occupied: &pending.occupied,
+        transferring: BTreeSet::new(),
         steps: Vec::new(),
     };
-    for (steps, is_running) in [(&pending.running, true), (&pending.done, false)] {
-        for step in steps {
-            round.busy.insert(step.range);
-            if let Action::Merge { right, .. } = step.action {
-                round.busy.insert(right);
-            }
-            // The new range has not reported its size either.
-            if let Action::SplitOff(keys) = &step.action {
-                round.busy.extend(
-                    layout
-                        .ranges
-                        .iter()
-                        .filter(|range| range.spans == *keys)
-                        .map(|range| range.range),
-                );
-            }
-
-            let range = layout.ranges.iter().find(|range| range.range == step.range);
-            round.tally.count(step, range, is_running);
-        }
-    }
+    round.count_pending(layout, pending);
 
     if goal.mode >= PlacementMode::Repair {
         round.repair(layout);
         round.evict_non_voters(layout);
     }
+
+    // Repairs do not wait for a long series of transfers.
+    round.busy.extend(&round.transferring);
     if goal.mode >= PlacementMode::Balance {
         round.add_non_voters(layout);
         if !layout.colocation.as_ref().is_some_and(|colocation| colocation.is_incomplete) {
@@ -99,10 +99,44 @@ struct Round<'a> {
     reshapes_max: usize,
     /// Ranges that get no further step.
     busy: BTreeSet<RangeId>,
+    occupied: &'a BTreeSet<RangeId>,
+    /// The donors and recipients of running span transfers.
+    transferring: BTreeSet<RangeId>,
     steps: Vec<(Step, Reason)>,
 }
 
 impl Round<'_> {
+    fn count_pending(&mut self, layout: &Layout, pending: &Pending) {
+        // One pass over the ranges, however many steps there are.
+        let all = || pending.running.iter().chain(&pending.done);
+        let mut ranges: BTreeMap<RangeId, Option<&RangeView>> =
+            all().map(|step| (step.range, None)).collect();
+        let split_off: BTreeMap<&Key, &SpanSet> = all()
+            .filter_map(|step| match &step.action {
+                Action::SplitOff(keys) => Some((keys.start(), keys)),
+                _ => None,
+            })
+            .collect();
+        for range in &layout.ranges {
+            ranges.entry(range.range).and_modify(|found| *found = Some(range));
+            // The new range has not reported its size either.
+            if split_off.get(range.spans.start()).is_some_and(|keys| **keys == range.spans) {
+                self.busy.insert(range.range);
+            }
+        }
+
+        for (at, step) in all().enumerate() {
+            let is_running = at < pending.running.len();
+            self.busy.insert(step.range);
+            match &step.action {
+                Action::Merge { right, .. } => self.busy.extend([*right]),
+                Action::Reassign(parts) if is_running => self.note_transfers(parts),
+                _ => {}
+            }
+            self.tally.count(step, ranges[&step.range], is_running);
+        }
+    }
+
     /// True if the range can carry out a step now.
     fn is_ready(&self, range: &RangeView) -> bool {
         !range.is_changing

@@ -1,4 +1,4 @@
-//! Brings keys to the ranges in which they belong: they are split off, moved to the nodes of that range, and merged into it.
+//! Brings keys to the ranges in which they belong. Empty spans are transferred. Others are split off, moved to the nodes of that range, and merged into it.
 //!
 //! Keys for many ranges are halved, and pieces for one range merge in pairs, so the rounds grow with the logarithm of their number.
 
@@ -6,7 +6,7 @@ use super::bounds::only_in;
 use super::{Layout, RangeView, Reason, Round};
 use base::colocation::{AffinitySet, system_span};
 use base::layout::{INDEX_PREFIX_LEN, index_span, split_key};
-use base::placement::Action;
+use base::placement::{Action, Reassignment};
 use base::{Key, RangeDescriptor, RangeId, Span, SpanSet};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,8 +24,8 @@ pub struct Colocation {
     pub set_ranges: Vec<BTreeSet<usize>>,
     /// The keys of all indexes and of the system tables. The others go with whatever lies beside them.
     pub known: SpanSet,
-    /// The spans without such keys, by the places of their ranges.
-    pub unused: Vec<(usize, SpanSet)>,
+    /// The spans without such keys.
+    pub unused: Vec<Leftover>,
     /// Each small quiet range, with each range that begins at the end of one of its spans.
     pub neighbours: Vec<(usize, usize)>,
     /// The keys of the databases that prefer a zone.
@@ -34,6 +34,17 @@ pub struct Colocation {
     pub bytes_max: u64,
     /// The tables or the ranges are not all known yet, so no bounds change.
     pub is_incomplete: bool,
+    /// The cluster's version allows them.
+    pub has_span_transfers: bool,
+}
+
+/// The spans of a range that belong to no index. Ranges are named by their places in the layout.
+#[derive(Clone, Debug)]
+pub struct Leftover {
+    pub range: usize,
+    pub keys: SpanSet,
+    /// For each span, the range in which the index before it ends.
+    pub homes: Vec<usize>,
 }
 
 /// Keys that belong in another range. Both are named by their places in the layout.
@@ -141,6 +152,13 @@ impl Round<'_> {
                 && keys.is_superset(&range.spans.intersect(&colocation.known))
             {
                 pieces.entry(*to).or_default().push((range, *reason));
+            } else if self.may_transfer(range, colocation) {
+                let parts = parts.iter().map(|(to, (keys, _))| Reassignment {
+                    from: range.range,
+                    to: layout.ranges[*to].range,
+                    keys: keys.clone(),
+                });
+                self.reassign(range, parts.collect(), *reason);
             } else {
                 let half = parts
                     .values()
@@ -190,19 +208,66 @@ impl Round<'_> {
         }
     }
 
-    /// A dropped member leaves a span in each range of its group. Split off, these merge as small quiet ranges do.
+    /// A dropped member leaves a span in each range of its group. Those that are not empty are split off, and merge as small quiet ranges do.
     fn shed_leftovers(&mut self, layout: &Layout, colocation: &Colocation) {
-        for (at, unused) in &colocation.unused {
+        let mut returning: BTreeMap<usize, Vec<Reassignment>> = BTreeMap::new();
+        let mut splits = Vec::new();
+        for Leftover { range: at, keys: unused, homes } in &colocation.unused {
             let range = &layout.ranges[*at];
             let is_fixed = !range.may_merge && unused.start() == range.spans.start();
             let unused: SpanSet = unused.iter().skip(usize::from(is_fixed)).cloned().collect();
             let was_cut =
                 unused.iter().any(|span| span.start.len().max(span.end.len()) > INDEX_PREFIX_LEN);
-            if (was_cut || unused.len() >= GAPS_MAX) && !range.spans.is_disjoint(&colocation.known)
-            {
-                self.split_off(range, &unused, Reason::Dropped);
+            if (!was_cut && unused.len() < GAPS_MAX) || range.spans.is_disjoint(&colocation.known) {
+                continue;
+            }
+
+            let homes = &homes[usize::from(is_fixed)..];
+            match homes.iter().find(|home| *home != at) {
+                Some(home) if was_cut && self.may_transfer(range, colocation) => {
+                    let spans = unused.iter().zip(homes).filter(|(_, own)| *own == home);
+                    let keys = spans.map(|(span, _)| span.clone()).collect();
+                    let part =
+                        Reassignment { from: range.range, to: layout.ranges[*home].range, keys };
+                    returning
+                        .entry(*home)
+                        .or_default()
+                        .extend(self.is_ready(range).then_some(part));
+                }
+                _ => splits.push((*at, unused)),
             }
         }
+
+        // The spans that come back to a range may join its own.
+        for (at, unused) in splits.iter().filter(|(at, _)| !returning.contains_key(at)) {
+            self.split_off(&layout.ranges[*at], unused, Reason::Dropped);
+        }
+        for (home, parts) in returning.into_iter().filter(|(_, parts)| !parts.is_empty()) {
+            self.reassign(&layout.ranges[home], parts, Reason::Dropped);
+        }
+    }
+
+    fn may_transfer(&self, donor: &RangeView, colocation: &Colocation) -> bool {
+        colocation.has_span_transfers && !self.occupied.contains(&donor.range)
+    }
+
+    /// `range` takes part in all of the transfers. The others may be resting: most such steps only find rows.
+    fn reassign(&mut self, range: &RangeView, mut parts: Vec<Reassignment>, reason: Reason) {
+        let mut ranges = parts.iter().flat_map(|part| [part.from, part.to]);
+        if self.is_ready(range)
+            && self.tally.splits < self.reshapes_max
+            && !ranges.any(|range| self.transferring.contains(&range))
+        {
+            // In key order, what is left stays in few spans.
+            parts.sort_by(|one, other| one.keys.start().cmp(other.keys.start()));
+            self.note_transfers(&parts);
+            self.busy.extend(&self.transferring);
+            self.take(range, Action::Reassign(parts), reason);
+        }
+    }
+
+    pub(super) fn note_transfers(&mut self, parts: &[Reassignment]) {
+        self.transferring.extend(parts.iter().flat_map(|part| [part.from, part.to]));
     }
 
     fn split_off(&mut self, range: &RangeView, keys: &SpanSet, reason: Reason) {

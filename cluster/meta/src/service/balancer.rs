@@ -46,7 +46,7 @@ impl MetaService {
         loop {
             let observed = self.observe_commits().await;
             let begun = self.clock.now();
-            let planned = self.next_steps(&mut steps, &carry_out);
+            let planned = self.next_steps(&mut steps);
             let idle = if steps.is_empty() && planned.is_empty() {
                 self.clock.now().since(begun) * IDLE_SHARE
             } else {
@@ -110,26 +110,14 @@ impl MetaService {
     }
 
     /// Forgets the steps whose rest is over, and plans.
-    fn next_steps(
-        &self,
-        steps: &mut BTreeMap<RangeId, (Step, Stage)>,
-        carry_out: &impl Fn(Step) -> BoxFuture<'static, KvResult<bool>>,
-    ) -> Vec<(Step, Reason)> {
+    fn next_steps(&self, steps: &mut BTreeMap<RangeId, (Step, Stage)>) -> Vec<(Step, Reason)> {
         let (now, mut pending) = (self.clock.now(), Pending::default());
-        steps.retain(|range, (step, stage)| {
+        steps.retain(|_, (step, stage)| {
             match stage {
                 Stage::Done { until } | Stage::Failed { until } if *until <= now => return false,
                 Stage::Running => pending.running.push(step.clone()),
                 Stage::Done { .. } => pending.done.push(step.clone()),
-                Stage::Failed { .. }
-                    if matches!(
-                        step.action,
-                        Action::Split { .. } | Action::SplitByLoad | Action::Divide(_)
-                    ) =>
-                {
-                    pending.unsplit.insert(*range);
-                }
-                Stage::Failed { .. } => drop(pending.failed.insert(*range)),
+                Stage::Failed { .. } => pending.note_failure(step),
             }
             true
         });
@@ -137,7 +125,7 @@ impl MetaService {
         let active = self.view.read(|state| roster::active_version(&state.settings));
         match self.layout() {
             Ok(layout) if active >= Version::INTEGRITY => {
-                self.plan_colocated(layout, &self.goal(), &pending, carry_out)
+                self.plan_colocated(layout, &self.goal(), &pending, active)
             }
             Ok(layout) => plan(&layout, &self.goal(), &pending),
             Err(_) => Vec::new(),

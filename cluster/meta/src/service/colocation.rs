@@ -1,15 +1,14 @@
 //! Colocation on the leader of meta: the reports of nodes, the stored observations, and the view.
 
 use super::MetaService;
-use crate::colocation::{Colocator, Grouping, IndexKey, Observation, Observations};
+use crate::colocation::{Colocator, Grouping, Observation, Observations};
 use crate::command::Command;
 use crate::placement::{Goal, Layout, Pending, Reason, plan};
 use base::codec::Needs;
-use base::colocation::{ColocationReport, TableKeys};
+use base::colocation::{ColocationReport, NewIndex, TableKeys};
 use base::meta_api::MetaResponse;
 use base::placement::{Action, PlacementMode, Step};
-use base::{BoxFuture, KvResult};
-use futures::FutureExt;
+use base::{KvResult, Version};
 use futures::future::try_join_all;
 use parking_lot::MutexGuard;
 
@@ -74,7 +73,7 @@ impl MetaService {
         mut layout: Layout,
         goal: &Goal,
         pending: &Pending,
-        carry_out: &impl Fn(Step) -> BoxFuture<'static, KvResult<bool>>,
+        active: Version,
     ) -> Vec<(Step, Reason)> {
         let (time, observations) = ((self.clock.now(), self.load_window()), self.observations());
         let Ok(term) = self.group.lead(time.0) else { return Vec::new() };
@@ -85,6 +84,7 @@ impl MetaService {
         let awaits_tables = has_catalog && own.colocator.catalog_version().is_none();
         if let Some(colocation) = &mut layout.colocation {
             colocation.is_incomplete |= awaits_tables;
+            colocation.has_span_transfers = active >= Version::SPAN_TRANSFERS;
         }
 
         let steps = plan(&layout, goal, pending);
@@ -96,29 +96,16 @@ impl MetaService {
                 own.colocator.note_busy(&range.spans, time);
             }
         }
-
-        if goal.mode == PlacementMode::Balance {
-            for (index, probes) in own.colocator.begin_probes(&layout, time.0) {
-                self.await_probes(term, index, probes.into_iter().map(carry_out).collect());
-            }
-        }
         steps
     }
 
-    /// In the background, as a range may not answer. The index then counts as having rows.
-    fn await_probes(
-        &self,
-        term: u64,
-        index: IndexKey,
-        probes: Vec<BoxFuture<'static, KvResult<bool>>>,
-    ) {
-        let (this, answers) = (self.this.clone(), try_join_all(probes));
-        self.clock.spawn(Box::pin(answers.map(move |answers| {
-            let Some(this) = this.upgrade() else { return };
-            let is_empty = answers.is_ok_and(|found| !found.contains(&true));
-            let time = (this.clock.now(), this.load_window());
-            this.colocation_of(term).colocator.end_probes(index, is_empty, time);
-        })));
+    pub(super) fn place_index(&self, term: u64, index: NewIndex) -> MetaResponse {
+        if self.goal().mode < PlacementMode::Balance {
+            return MetaResponse::Slices(Vec::new(), Needs);
+        }
+        let (mut own, now) = (self.colocation_of(term), self.clock.now());
+        let slices = self.view.read(|state| own.colocator.place_index(index, &state.ranges, now));
+        MetaResponse::Slices(slices, Needs)
     }
 
     fn observations(&self) -> Observations {

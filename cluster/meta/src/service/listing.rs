@@ -5,9 +5,10 @@ use crate::range_map::RangeEntry;
 use crate::roster;
 use crate::state::MetaState;
 use base::codec::{Needs, Since};
+use base::layout::{table_of, table_span};
 use base::meta_api::{MetaResponse, RangeStatus};
 use base::range_listing::SpanDetail;
-use base::{Key, KvError, KvResult, RangeId, Version};
+use base::{Key, KvError, KvResult, RangeId, Span, Version};
 use std::collections::BTreeSet;
 
 /// A page ends with the range that takes it to about this size.
@@ -75,6 +76,32 @@ impl MetaService {
 
         let ranges = found.into_iter().map(|status| self.with_size(status)).collect();
         MetaResponse::RangePage { ranges, next, needs: Needs }
+    }
+
+    /// A page of the spans that begin within a span. It seeks for each, so those that it skips cost nothing.
+    pub(super) fn span_page(&self, within: &Span, is_one_per_table: bool) -> MetaResponse {
+        let (mut found, mut bytes, mut from) = (Vec::new(), 0, within.start.clone());
+        let next = self.view.read(|state| {
+            while bytes < PAGE_BYTES {
+                let first = state.ranges.spans_from(&from).find(|(span, _)| span.start >= from);
+                let (span, entry) = first.filter(|(span, _)| span.start < within.end)?;
+                bytes += weight(&entry.cut(span));
+                found.push((entry.status(), span.clone()));
+
+                let table = table_of(&span.start).filter(|_| is_one_per_table);
+                from = table.map_or_else(|| span.end.clone(), |table| table_span(table).end);
+            }
+            Some(from)
+        });
+
+        let cut = |(status, span): (RangeStatus, Span)| {
+            let mut status = self.with_size(status);
+            let at = status.descriptor.spans.partition_point(|own| own.start < span.start);
+            status.bytes = status.bytes_of_span(at);
+            (status.descriptor.spans, status.span_bytes) = (span.into(), Since::default());
+            status
+        };
+        MetaResponse::SpanPage { spans: found.into_iter().map(cut).collect(), next, needs: Needs }
     }
 
     /// Replaces the replicated size, which may be old, by the last reported one.

@@ -127,6 +127,9 @@ impl MetaService {
             MetaRequest::RangePage { from, limit, detail, .. } => {
                 Ok(self.range_page(from, limit, detail))
             }
+            MetaRequest::SpanPage { within, is_one_per_table, .. } => {
+                Ok(self.span_page(&within, is_one_per_table))
+            }
             MetaRequest::Nodes => Ok(MetaResponse::Nodes(self.nodes(self.clock.now()))),
             MetaRequest::Quorums(_) => {
                 Ok(MetaResponse::Quorums(self.quorums()?.into_nodes(), Needs))
@@ -166,6 +169,7 @@ impl MetaService {
             MetaRequest::RemoveNode { node, .. } => self.remove(node).await,
             MetaRequest::DrainNode { node, is_draining, .. } => self.drain(node, is_draining).await,
             MetaRequest::ReportColocation(report) => Ok(self.hear_colocation(term, report)),
+            MetaRequest::PlaceIndex(index, _) => Ok(self.place_index(term, index)),
             MetaRequest::Memberships(tables, _) => Ok(self.memberships(&tables)),
             MetaRequest::RecordEvent(event, _) => {
                 self.record_event(*event).await.map(|()| MetaResponse::Done)

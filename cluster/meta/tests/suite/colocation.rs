@@ -1,12 +1,14 @@
 //! Colocation on a model in which every step succeeds: what commits show, and random layouts that have to regroup.
 
 use crate::placement::{change_non_voters, set_reads};
-use base::codec::{Direction, put_i32, put_i64, put_present};
-use base::colocation::{ColocationReport, CommitSample, KeyForm, LeadingColumn, TableKeys};
+use base::codec::{Direction, Since, put_i32, put_i64, put_present};
+use base::colocation::{
+    ColocationReport, CommitSample, KeyForm, LeadingColumn, NewIndex, TableKeys,
+};
 use base::layout::{FIRST_USER_OID, index_prefix, index_span};
-use base::placement::{Action, PlacementMode, Step};
+use base::placement::{Action, PlacementMode, Reassignment, Step};
 use base::{Key, MonoTime, NodeId, RangeId, Span, SpanSet};
-use meta::colocation::{Colocator, IndexKey, Observation, Observations};
+use meta::colocation::{Colocator, Observation, Observations};
 use meta::placement::{Goal, Health, Layout, NodeView, Pending, RangeView, plan};
 use proptest::prelude::*;
 use std::collections::BTreeSet;
@@ -60,8 +62,11 @@ struct Model {
     observations: Observations,
     now: MonoTime,
     next_range: u64,
-    /// The indexes without rows.
-    empty: BTreeSet<IndexKey>,
+    /// The keys without rows.
+    empty: SpanSet,
+    /// Transfers that have found rows, and until when placement knows that.
+    refused: Vec<(Step, MonoTime)>,
+    new_indexes: Vec<NewIndex>,
     /// How many were taken.
     steps: usize,
 }
@@ -117,7 +122,9 @@ impl Model {
             observations: Observations::new(),
             now: MonoTime(0),
             next_range: 1 << 20,
-            empty: BTreeSet::new(),
+            empty: SpanSet::default(),
+            refused: Vec::new(),
+            new_indexes: Vec::new(),
             steps: 0,
         }
     }
@@ -142,7 +149,13 @@ impl Model {
             .collect();
         let (tables, catalog_version) = (Some(self.tables.clone()), base::Timestamp(self.now.0));
         self.colocator.hear(
-            ColocationReport { tables, commits, catalog_version, ..Default::default() },
+            ColocationReport {
+                tables,
+                commits,
+                catalog_version,
+                new_indexes: Since(self.new_indexes.clone()),
+                ..Default::default()
+            },
             self.now,
         );
         self.colocator.learn(&mut self.observations, (self.now, WINDOW), 0);
@@ -153,21 +166,14 @@ impl Model {
         self.commit(0, |_| Vec::new());
         let mut layout = self.layout.clone();
         self.colocator.annotate(&mut layout, &self.goal, &self.observations, (self.now, WINDOW));
-        let probes = self.colocator.begin_probes(&layout, self.now);
-        for (index, _) in &probes {
-            self.colocator.end_probes(*index, self.empty.contains(index), (self.now, WINDOW));
-        }
-        if !probes.is_empty() {
-            self.colocator.annotate(
-                &mut layout,
-                &self.goal,
-                &self.observations,
-                (self.now, WINDOW),
-            );
-        }
+        layout.colocation.as_mut().expect("it is annotated").has_span_transfers = true;
 
         let unsplit = layout.ranges.iter().map(|range| range.range).collect();
-        let steps = plan(&layout, &self.goal, &Pending { unsplit, ..Pending::default() });
+        let mut pending = Pending { unsplit, ..Pending::default() };
+        self.refused.retain(|(_, until)| self.now <= *until);
+        self.refused.iter().for_each(|(step, _)| pending.note_failure(step));
+
+        let steps = plan(&layout, &self.goal, &pending);
         steps.iter().for_each(|(step, _)| self.take(step));
         self.layout.ranges.sort_by_key(|range| range.spans.start().clone());
         self.steps += steps.len();
@@ -184,7 +190,38 @@ impl Model {
         self.layout.ranges.remove(place.expect("one step a range"))
     }
 
+    /// False if the ranges would refuse.
+    fn transfer(&mut self, Reassignment { from, to, keys }: &Reassignment) -> bool {
+        if !self.empty.is_superset(keys) {
+            return false;
+        }
+        let ranges = &mut self.layout.ranges;
+        let [Some(from), Some(to)] =
+            [from, to].map(|id| ranges.iter().position(|own| own.range == *id))
+        else {
+            return false;
+        };
+
+        let changed =
+            [(from, ranges[from].spans.subtract(keys)), (to, ranges[to].spans.union(keys))];
+        let is_allowed = changed.iter().all(|(at, spans)| {
+            !spans.is_empty()
+                && (ranges[*at].may_merge || spans.start() == ranges[*at].spans.start())
+        });
+        for (at, spans) in changed.into_iter().filter(|_| is_allowed) {
+            ranges[at].spans = spans;
+        }
+        is_allowed
+    }
+
     fn take(&mut self, step: &Step) {
+        if let Action::Reassign(parts) = &step.action {
+            if parts.iter().filter(|part| self.transfer(part)).count() == 0 {
+                self.refused.push((step.clone(), self.now + Duration::from_secs(10)));
+            }
+            return;
+        }
+
         let mut range = self.remove(step.range, step.epoch);
         range.epoch += 1;
         match &step.action {
@@ -405,7 +442,7 @@ fn a_dropped_member_leaves_no_spans() {
 }
 
 #[test]
-fn a_new_index_splits_nothing_until_it_has_rows() {
+fn an_empty_index_comes_and_goes_without_a_split() {
     let mut model = Model::new((1..6).map(|tenant| (key(0, 3 * tenant, 0), false)).collect());
     model.settle();
     let pieces = |model: &Model| {
@@ -417,21 +454,29 @@ fn a_new_index_splits_nothing_until_it_has_rows() {
             .count()
     };
 
+    let last_range = model.next_range;
     model.add_empty_index(1);
-    assert!((0..10).all(|_| !model.round()));
-    assert_eq!(pieces(&model), 1);
-
-    model.empty.clear();
-    model.now = model.now + WINDOW;
     model.settle();
     assert_eq!(pieces(&model), 6);
+
+    // An open transaction keeps it, although no table shows it.
+    let (index, key) = model.tables[1].indexes.pop().expect("the index");
+    model.new_indexes.push(NewIndex { storage: oid(1), index, key: key.expect("a key") });
+    assert!((0..60).all(|_| !model.round()));
+
+    model.new_indexes.clear();
+    model.now = model.now + Duration::from_secs(60);
+    model.settle();
+    assert_eq!((pieces(&model), model.next_range), (1, last_range));
 }
 
 impl Model {
     fn add_empty_index(&mut self, table: u32) {
         let indexes = &mut self.tables[table as usize].indexes;
         indexes.push((2, indexes[0].1));
-        self.empty.insert((oid(table), 2));
+        self.empty =
+            Span::new(index_prefix(oid(table), 2).into(), index_prefix(oid(table + 1), 1).into())
+                .into();
     }
 
     /// Aligned groups of tables, with one range for each of their tenants, on 50 nodes.
@@ -491,9 +536,10 @@ fn a_large_cluster_of_colocated_groups() {
     settle(&mut model, "a new leader of meta");
     assert_eq!(settle(&mut model, "at rest"), 0);
     model.add_empty_index(11);
-    assert_eq!(settle(&mut model, "an empty index"), 0);
-    model.empty.clear();
-    assert!(settle(&mut model, "the index has rows") > 0);
+    assert_eq!(settle(&mut model, "an empty index"), 1);
+    model.add_empty_index(12);
+    model.empty = SpanSet::default();
+    assert!(settle(&mut model, "a member with rows") > 0);
     model.layout.nodes[6].is_draining = true;
     settle(&mut model, "a node drains");
 
@@ -508,6 +554,7 @@ proptest! {
         has_operator in any::<bool>(),
         is_quiet in any::<bool>(),
         first_term in 0..8,
+        empty in prop::collection::vec(0..TABLES, 0..4),
         readers in prop::collection::vec(1..=NODES, 0..25),
     ) {
         let bounds = bounds.into_iter().map(|(table, tenant, row, by_hand)| (key(table, tenant, row), by_hand && has_operator));
@@ -515,6 +562,7 @@ proptest! {
         model.tables[5].leader_zone = Some("2".into());
         model.layout.ranges.iter_mut().for_each(|range| range.is_quiet = is_quiet);
         model.layout.ranges.iter_mut().zip(readers).for_each(|(range, node)| set_reads(range, NodeId(node), 100, 0));
+        model.empty = empty.into_iter().map(|table| Span::new(index_prefix(oid(table), 1).into(), index_prefix(oid(table + 1), 1).into())).collect();
         let fixed = model.fixed_bounds();
 
         model.commit(20, unrelated_keys);

@@ -149,7 +149,7 @@ impl Model {
                 left.bytes += gone.bytes;
                 left.spans = left.spans.union(&gone.spans);
             }
-            Action::Divide(_) | Action::SplitOff(_) | Action::Probe(_) => {
+            Action::Divide(_) | Action::SplitOff(_) | Action::Reassign(_) => {
                 panic!("{step:?} without colocation")
             }
         }

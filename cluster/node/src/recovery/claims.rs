@@ -96,6 +96,22 @@ impl<'a> Replicas<'a> {
         if keeps_half(own) && owns_keys { Fate::Complete } else { Fate::Behind }
     }
 
+    /// A donor gets its withdrawn keys back if the recipient's complete log has not committed the transfer.
+    fn owned_spans(&self, own: &Survivor) -> SpanSet {
+        let is_aborted = own.descriptor.transfer().is_some_and(|(_, transfer)| {
+            self.group(transfer.recipient).first().is_some_and(|(_, best)| {
+                best.descriptor.transfer().is_some_and(|(_, other)| other == transfer)
+                    && best.descriptor.spans.is_disjoint(&transfer.keys)
+                    && self.fate(best) == Fate::Complete
+            })
+        });
+        if is_aborted {
+            own.descriptor.spans_with_withdrawn()
+        } else {
+            own.descriptor.spans.clone()
+        }
+    }
+
     /// Gives each key to the newest replica that has it. Also returns the keys that none has.
     pub(super) fn claims(&self) -> (Vec<Claim<'a>>, Vec<Span>) {
         let mut all: Vec<Located<'a>> = self.0.values().flatten().copied().collect();
@@ -104,14 +120,14 @@ impl<'a> Replicas<'a> {
 
         let (mut free, mut used, mut claims) = (FreeKeys::all(), BTreeSet::new(), Vec::new());
         for source @ (_, own) in all {
-            let spans: SpanSet =
-                own.descriptor.spans.iter().flat_map(|span| free.take(span)).collect();
+            let owned = self.owned_spans(own);
+            let spans: SpanSet = owned.iter().flat_map(|span| free.take(span)).collect();
             let is_best = used.insert(own.descriptor.range);
             if spans.is_empty() {
                 continue;
             }
 
-            let is_whole = is_best && spans == own.descriptor.spans;
+            let is_whole = is_best && spans == owned;
             let members = if is_best { self.members(own, is_whole) } else { Vec::new() };
             claims.push(Claim {
                 spans,

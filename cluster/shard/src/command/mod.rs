@@ -73,7 +73,7 @@ pub enum Trigger {
     Clear { start: Key, end: Key },
     /// Row locks for the next leader ([`crate::replica::handover`]). Many take several commands.
     Locks { locks: Vec<GrantedLock>, is_first: bool, needs: Needs<{ Version::REPAIR.0 }> },
-    /// The range's descriptor gets another phase of a merge, and the next epoch.
+    /// The range's descriptor gets another phase of a merge or span transfer, and a higher epoch. Only a transfer changes its spans.
     MergePhase { descriptor: RangeDescriptor, needs: Needs<{ Version::REPAIR.0 }> },
     /// The range becomes `merged`, and the frozen replica of `right` on each of its nodes ends.
     Merge { merged: RangeDescriptor, right: RangeId, needs: Needs<{ Version::REPAIR.0 }> },

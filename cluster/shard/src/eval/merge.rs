@@ -31,11 +31,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// How long the replicas may take to apply a phase. Requests to the frozen range wait meanwhile.
-const REPLICAS_WAIT: Duration = Duration::from_secs(2);
+pub(super) const REPLICAS_WAIT: Duration = Duration::from_secs(2);
 
 /// Pause between two questions to a replica, and longest between two attempts to thaw.
-const ASK_AGAIN: Duration = Duration::from_millis(2);
-const THAW_AGAIN: Duration = Duration::from_millis(200);
+pub(super) const ASK_AGAIN: Duration = Duration::from_millis(2);
+pub(super) const THAW_AGAIN: Duration = Duration::from_millis(200);
 
 /// The number of intents of a range that has too many to count them.
 const COUNTLESS: usize = u32::MAX as usize;
@@ -187,7 +187,10 @@ async fn prepare(
 }
 
 /// Waits until the replicas of these ranges on all nodes have these epochs.
-async fn await_replicas(call: &Call, ranges: [(RangeId, u64); 2]) -> KvResult<()> {
+pub(super) async fn await_replicas<const N: usize>(
+    call: &Call,
+    ranges: [(RangeId, u64); N],
+) -> KvResult<()> {
     let mut waits = Vec::new();
     for node in call.descriptor()?.replicas.iter().map(|replica| replica.node) {
         waits.extend(ranges.map(|(range, epoch)| await_replica(call, node, range, epoch)));
@@ -220,7 +223,11 @@ async fn await_replica(call: &Call, node: NodeId, range: RangeId, epoch: u64) ->
 }
 
 /// Replicates another phase of the range. Returns the new descriptor.
-async fn set_phase(call: &Call, term: u64, phase: MergePhase) -> KvResult<RangeDescriptor> {
+pub(super) async fn set_phase(
+    call: &Call,
+    term: u64,
+    phase: MergePhase,
+) -> KvResult<RangeDescriptor> {
     let merging = in_phase(&*call.descriptor()?, phase);
     set_merging(call, term, merging).await
 }

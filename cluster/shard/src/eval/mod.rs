@@ -58,6 +58,7 @@ mod scan_blocks;
 mod scan_page;
 mod sequence;
 mod snapshot;
+pub(crate) mod span_transfer;
 mod spill;
 mod split;
 pub(crate) mod stats;
@@ -150,6 +151,9 @@ pub(crate) fn run(mut call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<
         RangeOp::Clear(request) => boxed!(clear(request) => Answer::Gc),
         RangeOp::Changes(request) => boxed!(changes(request) => Answer::Changes),
         RangeOp::Merge(request) => Box::pin(merge::run(call, request)),
+        RangeOp::TransferSpans(request, _) => Box::pin(async move {
+            Ok(Answer::TransferSpans(Box::new(span_transfer::run(call, *request).await?), Needs))
+        }),
         RangeOp::Committed(ts, _) => boxed!(committed(ts) => done),
         RangeOp::Batch(..) => {
             Box::pin(std::future::ready(Err(base::KvError::Fatal("a batch is for a node".into()))))

@@ -39,7 +39,6 @@ pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse>
 
     let detail = match request.hint.0 {
         Some(SplitBy::Load | SplitBy::Groups(_)) => Detail::Size,
-        Some(SplitBy::FirstRow(..)) => Detail::Progress,
         None if !request.count => Detail::Progress,
         _ => Detail::All,
     };
@@ -53,9 +52,6 @@ pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse>
             });
         }
         Some(SplitBy::Groups(request)) => answer.cut.0 = choose_cut(&call.replica, &owned, request),
-        Some(SplitBy::FirstRow(span, _)) => {
-            answer.split_hint = first_row(engine, &owned.parts_of(span).collect());
-        }
         None => {}
     }
 

@@ -45,6 +45,9 @@ impl RaftLoop {
             }
             LoopInput::Expedite(range) => self.expedite(range),
             LoopInput::RequestReadLease(range) => self.renew_read_lease(range, true, now),
+            LoopInput::ConfirmVacancy { range, epoch, reply } => {
+                self.tasks.push(ApplyTask::ConfirmVacancy { range, epoch, reply })
+            }
             LoopInput::PeersChanged => self.peers.is_stale = true,
             LoopInput::Done(event) => self.on_applied(event, now)?,
         }

@@ -65,6 +65,12 @@ pub(crate) enum LoopInput {
     Expedite(RangeId),
     /// See [`crate::replication::Replication::request_read_lease`].
     RequestReadLease(RangeId),
+    /// See [`crate::replication::Replication::confirm_vacancy`].
+    ConfirmVacancy {
+        range: RangeId,
+        epoch: u64,
+        reply: Reply<bool>,
+    },
     /// Another partition shares its groups with other nodes than before.
     PeersChanged,
     /// An event of the applier.
@@ -96,6 +102,8 @@ pub(crate) enum ApplyTask {
     Install(InstallSnapshot, Content),
     /// Create an empty replica, which waits for a snapshot, unless there is one.
     Create { range: RangeId, replica: ReplicaId },
+    /// See [`crate::replication::Replication::confirm_vacancy`].
+    ConfirmVacancy { range: RangeId, epoch: u64, reply: Reply<bool> },
     /// Remove a replica.
     Destroy { range: RangeId, tombstone: Tombstone },
 }
@@ -113,6 +121,7 @@ impl ApplyTask {
             | ApplyTask::Follow { range, .. }
             | ApplyTask::Read { range, .. }
             | ApplyTask::Pin { range, .. }
+            | ApplyTask::ConfirmVacancy { range, .. }
             | ApplyTask::Create { range, .. }
             | ApplyTask::Destroy { range, .. } => *range,
         }
@@ -125,6 +134,7 @@ impl ApplyTask {
             ApplyTask::Lead { .. }
             | ApplyTask::Follow { .. }
             | ApplyTask::Pin { .. }
+            | ApplyTask::ConfirmVacancy { .. }
             | ApplyTask::Install(..)
             | ApplyTask::Create { .. } => true,
             ApplyTask::Entries { entries, .. } => entries.first().is_some_and(Committed::follows_writes),

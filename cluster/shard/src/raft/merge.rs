@@ -8,6 +8,7 @@ use crate::raft::apply::flush::AfterWrite;
 use crate::raft::events::{ApplyEvent, InstallSnapshot};
 use crate::raft::local::{self, KnownState, ReplicaState, Tombstone};
 use crate::raft::{Applier, RaftError, RaftLoop};
+use base::api::span_transfer::TransferPhase;
 use base::zoo::Bug;
 use base::{KvError, KvResult, MergePhase, RangeDescriptor, RangeId};
 
@@ -23,12 +24,13 @@ pub(crate) fn absorbed_in(own: &RangeDescriptor, snapshot: &RangeDescriptor) -> 
 }
 
 impl Applier {
-    /// Refuses to begin a merge while the members change. A new replica would not have the other range.
+    /// Refuses to begin a merge or a span transfer while the members change. A new replica would not have the other range.
     pub(crate) fn check_merge_phase(known: &KnownState, next: &RangeDescriptor) -> KvResult<()> {
         let is_settled = !known.membership.is_joint()
             && !known.descriptor.has_learner()
             && known.descriptor.merge_phase() == MergePhase::Idle;
-        match is_settled || next.merge_phase() == MergePhase::Idle {
+        let is_decision = matches!(next.transfer(), Some((TransferPhase::Decided, _)));
+        match is_settled || is_decision || next.merge_phase() == MergePhase::Idle {
             true => Ok(()),
             false => Err(KvError::Fatal(format!("{} is being changed", next.range))),
         }

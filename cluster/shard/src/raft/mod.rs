@@ -56,6 +56,7 @@ mod stats;
 mod stored;
 mod sync;
 mod ticks;
+mod vacancy;
 
 use apply::Applier;
 pub use apply::shared::SharedApplier;

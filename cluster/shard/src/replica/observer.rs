@@ -1,7 +1,7 @@
 //! Receives the events of replication for a replica.
 
 use crate::command::Command;
-use crate::eval::merge;
+use crate::eval::{merge, span_transfer};
 use crate::replica::Replica;
 use crate::replica::waits::wake;
 use crate::replication::{LeaseObserver, ReplicaObserver};
@@ -26,6 +26,7 @@ impl ReplicaObserver for Observer {
 
         // Every earlier entry is applied, so a merge that is not complete now never will be.
         merge::give_up_later(&replica, term);
+        span_transfer::resume(&replica, term);
         let clock = Arc::clone(&replica.env.clock);
         clock.spawn(Box::pin(replica.prepare(term)));
     }

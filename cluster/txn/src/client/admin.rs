@@ -207,20 +207,26 @@ impl TxnClient {
         }
     }
 
+    /// Gives a new descriptor to the router, and returns its report for meta.
+    pub(super) fn note_descriptor(
+        &self,
+        descriptor: &RangeDescriptor,
+        leader: NodeId,
+    ) -> RangeReport {
+        self.core.router.insert(descriptor.clone(), Some(leader));
+        RangeReport {
+            descriptor: descriptor.clone(),
+            leader,
+            term: 0,
+            bytes: 0,
+            span_bytes: Since::default(),
+        }
+    }
+
     /// Records changed descriptors and reports them to meta, so that the next lookup by any node
     /// finds them. The leaders report them too, but only with their next heartbeat.
     pub(crate) async fn note_change(&self, response: &RangeResponse, leader: NodeId) {
-        let report = |descriptor: &RangeDescriptor| {
-            self.core.router.insert(descriptor.clone(), Some(leader));
-            RangeReport {
-                descriptor: descriptor.clone(),
-                leader,
-                term: 0,
-                bytes: 0,
-                span_bytes: Since::default(),
-            }
-        };
-
+        let report = |descriptor: &RangeDescriptor| self.note_descriptor(descriptor, leader);
         let news = match response {
             RangeResponse::Split(split) => MetaRequest::ReportSplit {
                 left: Box::new(report(&split.left)),

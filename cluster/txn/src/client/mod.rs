@@ -5,6 +5,7 @@ mod admin;
 mod feed;
 mod replicas;
 pub(crate) mod sample;
+mod span_transfers;
 
 pub use feed::Feed;
 
@@ -26,14 +27,15 @@ use base::Version;
 use base::api::increment::{IncrementOp, IncrementRequest, IncrementResponse};
 use base::api::sequence::{SequenceRequest, SequenceResponse};
 use base::api::{RangeOp, RangeResponse};
+use base::colocation::NewIndex;
 use base::meta_api::{ACTIVE_VERSION, IdKind, MetaRequest, MetaResponse};
 use base::{
     BoxFuture, Clock, Key, KvError, KvResult, NodeId, Pushdown, Timestamp, Transport, TxnId,
 };
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 
 /// The parts of the process that the coordinator uses.
 pub struct TxnEnv {
@@ -69,6 +71,8 @@ pub(crate) struct Core {
     pub(crate) cache: TableCache,
     pub(crate) batches: Batches,
     pub(crate) commit_samples: CommitSamples,
+    /// See [`TxnClient::place_index`].
+    new_indexes: Mutex<Vec<Weak<NewIndex>>>,
     pub(crate) contradicted_commits: AtomicU64,
     /// See [`Core::observe`].
     pub(crate) observed: AtomicU64,
@@ -113,6 +117,7 @@ impl TxnClient {
             batches: Batches::default(),
             commit_ids: CommitIds::default(),
             commit_samples: CommitSamples::default(),
+            new_indexes: Mutex::default(),
             contradicted_commits: AtomicU64::new(0),
             observed: AtomicU64::new(0),
             lags_until: AtomicU64::new(0),

@@ -342,6 +342,11 @@ impl Ddl<'_> {
             Some(state) => new.indexes[at].state = state,
             None => drop(new.indexes.remove(at)),
         }
+
+        // Once this step has committed, writers leave tombstones in it.
+        if matches!(step, Step::Create(_) | Step::Renew(_) | Step::Copy(_)) {
+            self.place_index(&new, &new.indexes[at]).await;
+        }
         Ok(Some((self.replace_table(&old, new).await?, index)))
     }
 

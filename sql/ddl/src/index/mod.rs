@@ -7,6 +7,7 @@ mod function_purity;
 pub(crate) mod job;
 pub(crate) mod job_worker;
 pub(crate) mod parallel;
+mod placement;
 mod rebuild;
 mod redefinition;
 mod unstored;

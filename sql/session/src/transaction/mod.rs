@@ -79,6 +79,8 @@ pub struct Transaction {
     pub(crate) copied_keys: Option<Box<key_lines::KeyLines>>,
     /// Its end may leave keys to be deleted.
     pub has_garbage: bool,
+    /// See [`txn::TxnClient::place_index`].
+    pub placed_indexes: Vec<Arc<base::colocation::NewIndex>>,
     /// True once a statement has run: the isolation level is settled.
     pub has_run: bool,
     /// With one snapshot for all statements: the catalog before it was drawn.
@@ -187,6 +189,7 @@ impl Transaction {
             deferred: Deferred::default(),
             copied_keys: None,
             has_garbage: false,
+            placed_indexes: Vec::new(),
             has_run: false,
             first_catalog: None,
             stored: StoredCatalog::default(),

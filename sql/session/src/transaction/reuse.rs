@@ -29,6 +29,7 @@ impl Transaction {
             pins,
             written,
             new_storages,
+            placed_indexes,
             fences,
             deferred,
             first_catalog,
@@ -57,6 +58,7 @@ impl Transaction {
             && savepoints.is_empty()
             && written.is_empty()
             && new_storages.is_empty()
+            && placed_indexes.is_empty()
             && fences.is_empty()
             && fences.epoch().is_none()
             && deferred.is_empty()

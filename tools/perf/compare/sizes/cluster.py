@@ -121,6 +121,14 @@ def spans(s: Cluster, n: int) -> Figures:
     yield Figure("index on an empty table, splits and merges", steps, 0, 5)
     yield Figure("index on an empty table, MB written", used.written / MB)
 
+    events += steps
+    with s.measure() as used:
+        s.sql("create index on t(tenant desc)")
+        s.settle_placement()
+    regrouped = f"select count(*) from sharddb.events where event_id > {events} and reason like 'colocated%'"
+    yield Figure("index with rows, splits and merges", s.number(regrouped), 0, 0)
+    yield Figure("index with rows, ms a range", used.ms / count, 10)
+
     s.restart()
     s.settle()
     yield Figure("after a restart, MB of memory", s.memory(), 2)

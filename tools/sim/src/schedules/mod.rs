@@ -34,6 +34,7 @@ mod short_writes;
 mod skip_locked;
 mod snapshots;
 mod span_sets;
+mod span_transfers;
 mod stalls;
 mod standby;
 mod syncs;
@@ -236,6 +237,12 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         span_sets::transactions_beside_regrouping => None,
         span_sets::an_operators_bound_stays => None,
         span_sets::thousands_of_spans => None,
+        span_transfers::occupied_spans_stay => Some(Bug::TransferIgnoresRows),
+        span_transfers::write_below_a_read_of_the_donor => Some(Bug::TransferForgetsReads),
+        span_transfers::stale_replica_of_the_donor => Some(Bug::VacancyNotConfirmed),
+        span_transfers::leaders_die_at_every_step => Some(Bug::TransferNotResumed),
+        span_transfers::snapshot_below_the_donors_safe_point => None,
+        span_transfers::two_ranges_want_the_same_keys => None,
         announcements::recovery_at_a_new_leader => Some(Bug::ReplacedIntentLeavesNoEvidence),
         announcements::recovery_after_a_split => Some(Bug::ReplacedIntentLeavesNoEvidence),
         announcements::recovery_after_a_merge => Some(Bug::ReplacedIntentLeavesNoEvidence),

@@ -8,7 +8,7 @@ use crate::raft::apply::Applier;
 use crate::raft::apply::state::{ApplyState, Service};
 use crate::raft::error::RaftError;
 use crate::raft::events::{ApplyEvent, OpenReplica};
-use crate::raft::group::waiter::ProposalWaiter;
+use crate::raft::group::waiter::{ProposalWaiter, Reply};
 use crate::raft::local::{self, AppliedState};
 use base::Span;
 use base::{KvResult, RangeDescriptor, RangeId};
@@ -27,6 +27,8 @@ pub(crate) enum AfterWrite {
     Open(Box<OpenReplica>),
     /// Make these removed versions vanish from the size of their range, however few they are.
     Compact(Span),
+    /// Answer that reserved keys are vacant.
+    Vacant(Reply<bool>),
     /// Inform the Raft loop.
     Tell(ApplyEvent),
     /// All data of a replica is removed.
@@ -116,6 +118,7 @@ impl Applier {
                     }
                 }));
             }
+            AfterWrite::Vacant(reply) => drop(reply.send(Ok(true))),
             AfterWrite::Tell(event) => self.events.push(event),
             AfterWrite::Destroyed { state } => {
                 if let Some(state) = state {

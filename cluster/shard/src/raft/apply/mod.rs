@@ -39,7 +39,7 @@ use storage::{Engine, WriteBatch};
 pub(crate) struct Applier {
     partition: usize,
     exclusion: Exclusion,
-    /// Another partition holds keys of the snapshot in the present exclusive task.
+    /// Another partition holds keys of the snapshot or reservation in the present exclusive task.
     pub(crate) are_keys_elsewhere: bool,
     short_bytes: usize,
     pub(crate) engine: Engine,
@@ -232,6 +232,9 @@ impl Applier {
             }
             ApplyTask::Pin { range, to } => self.pin(range, to)?,
             ApplyTask::Install(install, content) => self.install(install, content)?,
+            ApplyTask::ConfirmVacancy { range, epoch, reply } => {
+                self.confirm_vacancy(range, epoch, reply)
+            }
             ApplyTask::Create { range, replica } => self.create(range, replica)?,
             ApplyTask::Destroy { range, tombstone } => self.destroy(range, tombstone)?,
         }

@@ -91,7 +91,7 @@ impl SharedApplier {
 impl Applier {
     /// Sets the first exclusive part of a task aside. Returns what comes before it, and what behind it.
     pub(super) fn set_exclusive_aside(&mut self, mut task: ApplyTask) -> [Option<ApplyTask>; 2] {
-        if let ApplyTask::Install(..) = task {
+        if let ApplyTask::Install(..) | ApplyTask::ConfirmVacancy { .. } = task {
             self.exclusion.task = Some(task);
             return [None, None];
         }
@@ -149,11 +149,18 @@ impl Applier {
             StatsBoard::add(&self.core.stats.cross_partition_tasks, 1);
         }
 
-        if let ApplyTask::Install(install, _) = task {
-            let is_held = others.iter().any(|other| other.holds_keys_of(install));
-            self.are_keys_elsewhere = (is_held && !Bug::OtherPartitionsIgnored.is_planted())
-                || self.core.bootstraps.load(Ordering::SeqCst) > 0;
-        }
+        let is_held = match task {
+            ApplyTask::Install(install, _) => {
+                others.iter().any(|other| other.holds_keys_of(install))
+            }
+            _ => false,
+        };
+        let is_claimed = self
+            .claim_of(task)
+            .is_some_and(|claim| others.iter().any(|other| other.contests(&claim)));
+        self.are_keys_elsewhere = ((is_held || is_claimed)
+            && !Bug::OtherPartitionsIgnored.is_planted())
+            || self.core.bootstraps.load(Ordering::SeqCst) > 0;
     }
 }
 

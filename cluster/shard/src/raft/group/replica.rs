@@ -84,6 +84,12 @@ impl Replication for RangeReplica {
         future
     }
 
+    fn confirm_vacancy(&self, epoch: u64) -> BoxFuture<'static, KvResult<bool>> {
+        let ((reply, future), range) = (reply(), self.shared.range);
+        self.core.inbox(range).push(LoopInput::ConfirmVacancy { range, epoch, reply });
+        future
+    }
+
     fn progress(&self) -> (u64, u64) {
         (self.shared.raft_term(), self.shared.applied())
     }

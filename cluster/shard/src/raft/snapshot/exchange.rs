@@ -25,7 +25,7 @@ const DEAD_BYTES_MIN: u64 = 1 << 20;
 
 /// The replacement of one range's data, while it is running.
 pub(crate) struct Exchange {
-    install: InstallSnapshot,
+    pub(crate) install: InstallSnapshot,
     content: Content,
     /// See [`replaced_spans`]. No other replica may write there meanwhile.
     pub(crate) spans: SpanSet,

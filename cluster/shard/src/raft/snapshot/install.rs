@@ -117,6 +117,7 @@ impl Applier {
             && install.known.membership.contains(install.replica.0)
             && !self.are_keys_elsewhere
             && !self.holds_keys_of(install)
+            && !self.contests(&self.snapshot_claim(install))
     }
 
     /// True if a replica of this partition is in the way of a snapshot.

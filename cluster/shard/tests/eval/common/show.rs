@@ -130,6 +130,7 @@ fn show(names: &Names, response: &RangeResponse) -> String {
                 names.show(stats.safe_point)
             )
         }
+        RangeResponse::TransferSpans(answer, _) => format!("{answer:?}"),
         RangeResponse::Sample(page, _) => format!("{} blocks", page.blocks.len()),
         RangeResponse::Locks(locks, _) => format!("{locks:?}"),
         RangeResponse::Blockers(answer) => {

@@ -46,6 +46,9 @@ pub(super) async fn one(
 ) -> (&'static str, SqlResult<()>) {
     let world = connection.world();
     match world.pick(&[0, 1, 2, 2, 2, 2, 2, 2]) {
+        0 if world.chance(0.1) => {
+            return ("reindex", connection.run("REINDEX INDEX by_account").await);
+        }
         0 => return ("balance", check_balances(connection).await),
         1 => return slots::one(connection, id).await,
         _ => {}
