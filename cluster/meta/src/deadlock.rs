@@ -61,7 +61,15 @@ impl Detector {
             return Vec::new();
         }
 
+        // The graph has no cycle, so an edge that it has already closes none.
         let waits = self.waits.entry(waiter).or_default();
+        let is_same =
+            |wait: &&mut Wait| wait.key == key && wait.holders == holders && wait.expires > now;
+        if let Some(known) = waits.iter_mut().find(is_same) {
+            known.expires = now + self.expiry;
+            return Vec::new();
+        }
+
         waits.retain(|wait| wait.key != key);
         waits.push(Wait { key, holders, expires: now + self.expiry });
 

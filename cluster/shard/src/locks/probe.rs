@@ -25,18 +25,21 @@ use storage::mvcc;
 /// An id that no range has: the question is for the node.
 const NO_RANGE: RangeId = RangeId(u64::MAX);
 
-/// The transactions that were asked for, and when.
+/// The transactions that were asked for, and when; and the time of the next sweep.
 #[derive(Default)]
-pub(crate) struct Probes(Mutex<BTreeMap<TxnId, MonoTime>>);
+pub(crate) struct Probes(Mutex<(BTreeMap<TxnId, MonoTime>, MonoTime)>);
 
 impl Probes {
     /// Returns true if it is time to ask for the transaction, and records that this is done.
     fn is_due(&self, txn: TxnId, now: MonoTime, pause: std::time::Duration) -> bool {
-        let mut asked = self.0.lock();
+        let (asked, next_sweep) = &mut *self.0.lock();
         if asked.get(&txn).is_some_and(|last| now.since(*last) < pause) {
             return false;
         }
-        asked.retain(|_, last| now.since(*last) < pause);
+        if now >= *next_sweep {
+            asked.retain(|_, last| now.since(*last) < pause);
+            *next_sweep = now + pause;
+        }
         asked.insert(txn, now);
         true
     }

@@ -10,6 +10,7 @@ use base::Timestamp;
 use base::api::local::LockMode;
 use base::api::lock::{LockStrength, LockWait};
 use base::{Key, KvError, KvResult, MonoTime, TxnId};
+use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{Either, select};
 use smallvec::SmallVec;
@@ -64,7 +65,8 @@ impl Taken {
             let replica = Arc::clone(&self.replica);
             replica.env.wait_counts.begin();
             let (asker, granted) = (self.asker, Some(granted));
-            let mut place = Place { replica, asker, key, since: now, progress: 0, granted };
+            let mut place =
+                Place { replica, asker, key, since: now, progress: 0, granted, watched: None };
             place.wait(call).await?;
         }
         self.keys.push(key.clone());
@@ -159,6 +161,8 @@ struct Place<'a> {
     progress: u32,
     /// Completes when the wait is over; `None` afterwards.
     granted: Option<oneshot::Receiver<KvResult<()>>>,
+    /// From [`LockTable::watch`](crate::locks::table::LockTable::watch), at the last look.
+    watched: Option<(oneshot::Receiver<()>, bool)>,
 }
 
 impl Place<'_> {
@@ -173,7 +177,13 @@ impl Place<'_> {
             }
 
             let pause = watch.next_look_in(now).min(call.deadline.since(now));
-            let result = match select(granted, call.replica.env.clock.sleep(pause)).await {
+            let next_look = match self.watched.take() {
+                Some((changed, is_first)) => {
+                    sleep_until_change(call, changed, is_first, pause).boxed()
+                }
+                None => call.replica.env.clock.sleep(pause),
+            };
+            let result = match select(granted, next_look).await {
                 Either::Left((result, _)) => Some(result),
                 Either::Right(_) => None,
             };
@@ -214,11 +224,15 @@ impl Place<'_> {
             if self.progress != before && watch.delay_first_report(now) {
                 return Ok(());
             }
+            self.watched = Some(locks.watch(self.key, self.asker));
             locks.blockers(self.key, self.asker)
         };
 
-        if watch.is_due(now, self.key, &blockers) {
+        let is_due = watch.is_due(now, self.key, &blockers);
+        if is_due || matches!(self.watched, Some((_, true))) {
             self.break_dead(call, &blockers);
+        }
+        if is_due {
             watch.report(call, self.key, &blockers).await?;
         }
         Ok(())
@@ -239,6 +253,22 @@ impl Place<'_> {
                 probe::probe(&self.replica, *blocker);
             }
         }
+    }
+}
+
+/// Sleeps for `pause` at most. The first in a queue looks after the holders for all, so it sleeps less.
+async fn sleep_until_change(
+    call: &Call,
+    changed: oneshot::Receiver<()>,
+    is_first: bool,
+    pause: Duration,
+) {
+    let (config, begun) = (call.config(), call.now());
+    let pause = if is_first { pause.min(config.report_wait_again) } else { pause };
+    if call.within(pause, changed).await.is_some() {
+        // A queue that drains changes with every commit.
+        let next = begun + pause.min(config.report_wait_after);
+        call.replica.env.clock.sleep(next.since(call.now())).await;
     }
 }
 

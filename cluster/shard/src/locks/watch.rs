@@ -1,7 +1,7 @@
 //! Reports a long wait of a transaction to the deadlock detector.
 //!
 //! The detector must know every edge of a cycle soon after the cycle has closed. So a wait is reported
-//! again at once when its holders change, and regularly while they stay the same.
+//! again at once when its holders change, and with growing pauses while they stay the same.
 //!
 //! **Every deadlock is reported.** A request in a queue that moves delays its first report. But only a
 //! limited number of requests are ahead of it, so the queue either serves it or stops moving.
@@ -13,29 +13,34 @@ use base::{Key, KvError, KvResult, MonoTime, TxnId};
 use std::sync::Arc;
 use std::time::Duration;
 
+/// The longest pause between two reports, in `report_wait_again`. The detector keeps a wait for over twice as long.
+const BACKOFF_MAX: u32 = 4;
+
 /// The reports of one wait.
 pub(crate) struct WaitWatch {
     env: Arc<Env>,
     next_report: MonoTime,
     /// What the detector knows of this wait.
     reported: Option<WaitEdge>,
+    /// How often in a row it has accepted that.
+    repetitions: u32,
 }
 
 impl WaitWatch {
     /// Called when a wait begins.
     pub(crate) fn new(call: &Call) -> WaitWatch {
         let next_report = call.now() + call.config().report_wait_after;
-        WaitWatch { env: Arc::clone(&call.replica.env), next_report, reported: None }
+        WaitWatch {
+            env: Arc::clone(&call.replica.env),
+            next_report,
+            reported: None,
+            repetitions: 0,
+        }
     }
 
-    /// The time until the caller should look at its blockers again.
+    /// The time until the caller should look at its blockers again, unless they change.
     pub(crate) fn next_look_in(&self, now: MonoTime) -> Duration {
-        let due_in = self.next_report.since(now);
-        match self.reported {
-            // The blockers may change before the next regular report.
-            Some(_) => due_in.min(self.env.config.report_wait_after),
-            None => due_in,
-        }
+        self.next_report.since(now)
     }
 
     /// Moves the first report to later, as if the wait began at `start`. Returns false if the detector
@@ -78,12 +83,21 @@ impl WaitWatch {
             self.end(false);
         }
         let edge = WaitEdge { waiter, holders: holders.to_vec(), key: key.clone() };
+        let repetitions = std::mem::take(&mut self.repetitions);
+        let repetitions = if self.reported.as_ref() == Some(&edge) { repetitions } else { 0 };
         self.reported = Some(edge.clone());
 
         // Without an answer the wait simply goes on, and the next report follows.
         match call.within(again, self.env.waits.wait(edge)).await {
             Some(Ok(cycle)) if !cycle.is_empty() => {
                 Err(KvError::Deadlock { detail: describe(&cycle) })
+            }
+            Some(Ok(_)) => {
+                // Each report also shows that the waiter is alive.
+                let longer = (again * repetitions).min(self.env.config.lock_expiry / 8);
+                self.next_report = self.next_report + longer;
+                self.repetitions = (repetitions + 1).min(BACKOFF_MAX - 1);
+                Ok(())
             }
             _ => Ok(()),
         }

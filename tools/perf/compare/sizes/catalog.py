@@ -175,9 +175,11 @@ def connections(s: Cluster, n: int) -> Figures:
     yield Figure("ADD COLUMN, ms", s.each("alter table t2 add c# int", 10).ms)
     yield Figure("pg_stat_activity, ms", s.each("select count(*) from pg_stat_activity", 5).ms, 20)
 
+    s.sql("create table hot as select 1 as id")
     advisory = "select pg_advisory_xact_lock_shared(1)"
     for name, holder, waiter in (
         ("a table", "lock t1", "execute q1(1)"),
+        ("a row", "select from hot for update", "select from hot for update"),
         ("an advisory lock", advisory.replace("_shared", ""), advisory),
     ):
         s.sql(f"begin; {holder}")

@@ -1,11 +1,13 @@
 //! Schedules of row locks that a spill has turned into intents, or that were lost.
 
 use super::script::{PROXY, Script, Verdict, get, key, lock, require};
+use crate::network::within;
 use crate::trap::{Moment, Step};
 use crate::workload::number;
 use base::api::lock::LockStrength::{KeyShared, NoKeyExclusive, Shared};
-use base::{Key, NodeId};
-use futures::future::{join, try_join_all};
+use base::{Key, KvError, NodeId};
+use futures::future::{Either, join, select, try_join_all};
+use std::time::Duration;
 use txn::Txn;
 
 /// A transaction whose update of row 1 is an intent.
@@ -170,4 +172,23 @@ pub(super) async fn wait_for_an_unresolved_row(script: Script) -> Verdict {
         .await
         .0
         .map_err(|error| error.to_string())
+}
+
+/// The waiter's reports have become rare when its blocker changes, and that closes a cycle.
+pub(super) async fn deadlock_after_a_long_wait(script: Script) -> Verdict {
+    let [mut holder, mut waiter, mut latecomer] = [PROXY; 3].map(|node| script.begin(node));
+    lock(&mut holder, &[1], Shared).await.expect("a lock");
+    lock(&mut waiter, &[2], NoKeyExclusive).await.expect("a lock");
+
+    let passing = async {
+        script.sleep(30_400).await;
+        lock(&mut latecomer, &[1], Shared).await.expect("a lock");
+        lock(&mut latecomer, &[2], NoKeyExclusive).await
+    };
+    let first = select(Box::pin(lock(&mut waiter, &[1], NoKeyExclusive)), Box::pin(passing));
+    let first = within(&script.cluster.executor, Duration::from_millis(30_800), first).await;
+    let Some(Either::Left((end, _)) | Either::Right((end, _))) = first else {
+        return Err("the deadlock is not found at once".into());
+    };
+    require(matches!(end, Err(KvError::Deadlock { .. })), format!("a wait has ended with {end:?}"))
 }

@@ -297,6 +297,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         skip_locked::first_free_row => Some(Bug::LockLimitIgnored),
         skip_locked::retry_finds_another_row => Some(Bug::RepeatedLimitKeepsLocks),
         locks::wait_for_an_unresolved_row => None,
+        locks::deadlock_after_a_long_wait => None,
         locks::ascending_order_across_ranges => None,
         locks::delete_of_a_spilled_parent => Some(Bug::OwnIntentIsAnyLock),
         locks::lost_lock_beside_a_sharer => None,

@@ -4,6 +4,7 @@ use super::lock::Lock;
 use super::{LockTable, Requester};
 use base::api::lock::{ListedLock, LockStrength};
 use base::{Key, Span, Timestamp, TxnId};
+use futures::channel::oneshot;
 use smallvec::SmallVec;
 
 impl LockTable {
@@ -56,6 +57,17 @@ impl LockTable {
     /// See [`Lock::blockers`]. Empty if the request no longer waits.
     pub(crate) fn blockers(&self, key: &Key, asker: Requester) -> SmallVec<[TxnId; 1]> {
         self.locks.get(key).and_then(|lock| lock.blockers(asker)).unwrap_or_default()
+    }
+
+    /// Completes when those may have changed. Also true if the request is the first in its queue.
+    pub(crate) fn watch(&mut self, key: &Key, asker: Requester) -> (oneshot::Receiver<()>, bool) {
+        let (sender, changed) = oneshot::channel();
+        let Some(lock) = self.locks.get_mut(key) else { return (changed, false) };
+        let place = lock.queue.iter().position(|waiter| waiter.asker == asker);
+        if let Some(place) = place {
+            (lock.queue[place].on_change, lock.is_watched) = (Some(sender), true);
+        }
+        (changed, place == Some(0))
     }
 
     /// A number that changes whenever the requests in the key's queue come closer to their turn.

@@ -4,6 +4,7 @@ use super::proposed::Proposed;
 use super::{Requester, Waker};
 use base::TxnId;
 use base::api::lock::LockStrength;
+use futures::channel::oneshot;
 use smallvec::SmallVec;
 use std::collections::VecDeque;
 
@@ -18,6 +19,8 @@ pub(super) struct Lock {
     pub(super) proposed: Option<Proposed>,
     /// Counts the requests that have got the lock after waiting for their turn. It wraps around.
     pub(super) served: u32,
+    /// Some request in the queue has an `on_change`.
+    pub(super) is_watched: bool,
 }
 
 /// One request in the queue.
@@ -25,6 +28,8 @@ pub(super) struct Waiter {
     pub(super) asker: Requester,
     pub(super) strength: LockStrength,
     pub(super) waker: Waker,
+    /// Dropped when its blockers may have changed.
+    pub(super) on_change: Option<oneshot::Sender<()>>,
 }
 
 impl Lock {
@@ -48,6 +53,7 @@ impl Lock {
 
     /// Adds the transaction to the holders, or makes its lock stronger.
     pub(super) fn hold(&mut self, txn: TxnId, strength: LockStrength, is_lock_only: bool) {
+        self.note_change();
         if strength >= LockStrength::NoKeyExclusive && !is_lock_only {
             self.writer = Some(txn);
         }
@@ -66,6 +72,13 @@ impl Lock {
     pub(super) fn let_go(&mut self, txn: TxnId) {
         self.holders.retain(|(holder, _)| *holder != txn);
         self.writer.take_if(|writer| *writer == txn);
+    }
+
+    /// The holders have changed, or a request has left the queue.
+    pub(super) fn note_change(&mut self) {
+        if std::mem::take(&mut self.is_watched) {
+            self.queue.iter_mut().for_each(|waiter| waiter.on_change = None);
+        }
     }
 
     /// Takes the first request from the queue that the holders admit.

@@ -114,7 +114,7 @@ impl LockTable {
 
         let (waker, receiver) = oneshot::channel();
         let lock = self.locks.get_or_insert_with(key, Lock::default);
-        lock.queue.push_back(Waiter { asker, strength, waker });
+        lock.queue.push_back(Waiter { asker, strength, waker, on_change: None });
         self.txns.note(asker.txn, now).awaited.push(key.clone());
         Requested::Waiting(receiver)
     }

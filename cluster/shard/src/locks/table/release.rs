@@ -94,6 +94,7 @@ impl LockTable {
     /// Grants the lock to all requests in the queue that its holders admit.
     pub(super) fn grant(&mut self, key: &Key) -> Vec<Waker> {
         let Some(lock) = self.locks.get_mut(key) else { return Vec::new() };
+        lock.note_change();
         let mut wakers = Vec::new();
 
         // Several shared locks may be granted at once.
