@@ -179,6 +179,10 @@ impl Running {
             is_exposed: self.access.is_exposed(),
             cluster_version: self.node.client.active_version().0.into(),
             version_max: self.access.versions().max.0.into(),
+            joins_open: self.node.joins.open_joins() as u64,
+            join_rows: self.node.joins.counts.joined_rows.load(Ordering::Relaxed),
+            join_sent_bytes: self.node.joins.counts.sent_bytes.load(Ordering::Relaxed),
+            join_task_retries: self.node.joins.counts.retries.load(Ordering::Relaxed),
         };
         let shard = is_shard.then(|| self.shard_sample());
         Sample { storage_damage_errors, node, proxy, shard, meta }
@@ -216,10 +220,6 @@ impl Running {
             index_entries_sent: self.node.sorts.entries_sent(),
             read_leases: self.node.store.held_read_leases() as u64,
             leased_reads: self.node.store.leased_reads(),
-            joins_open: self.node.joins.open_joins() as u64,
-            join_rows: self.node.joins.counts.joined_rows.load(Ordering::Relaxed),
-            join_sent_bytes: self.node.joins.counts.sent_bytes.load(Ordering::Relaxed),
-            join_task_retries: self.node.joins.counts.retries.load(Ordering::Relaxed),
             locks_held: locks_held as u64,
             lock_waiting: lock_waiting as u64,
             lock_waits: self.node.store.lock_waits(),

@@ -35,6 +35,11 @@ pub(crate) struct NodeSample {
     pub(crate) disk: DiskState,
     /// When the scrub has last ended a pass.
     pub(crate) scrubbed_seconds: u64,
+    /// The gateway of a join takes part in it, also without replicas.
+    pub(crate) joins_open: u64,
+    pub(crate) join_rows: u64,
+    pub(crate) join_sent_bytes: u64,
+    pub(crate) join_task_retries: u64,
 }
 
 /// Numbers of the role proxy.
@@ -80,10 +85,6 @@ pub(crate) struct ShardSample {
     pub(crate) index_entries_sent: u64,
     pub(crate) read_leases: u64,
     pub(crate) leased_reads: u64,
-    pub(crate) joins_open: u64,
-    pub(crate) join_rows: u64,
-    pub(crate) join_sent_bytes: u64,
-    pub(crate) join_task_retries: u64,
     /// Keys that are locked now.
     pub(crate) locks_held: u64,
     /// Requests that wait for a lock now.
@@ -113,6 +114,11 @@ impl SampleMetrics {
 
     pub(super) fn update(&self, sample: &Sample) {
         count(&self.shard.storage_damage_errors, sample.storage_damage_errors);
+        set(&self.shard.joins_open, sample.node.joins_open);
+        count(&self.shard.join_rows, sample.node.join_rows);
+        count(&self.shard.join_sent_bytes, sample.node.join_sent_bytes);
+        count(&self.shard.join_task_retries, sample.node.join_task_retries);
+
         self.node.update(&sample.node);
         sample.proxy.iter().for_each(|sample| self.proxy.update(sample));
         sample.shard.iter().for_each(|sample| self.shard.update(sample));
@@ -355,10 +361,6 @@ impl ShardMetrics {
 
         set(&self.read_leases, sample.read_leases);
         count(&self.leased_reads, sample.leased_reads);
-        set(&self.joins_open, sample.joins_open);
-        count(&self.join_rows, sample.join_rows);
-        count(&self.join_sent_bytes, sample.join_sent_bytes);
-        count(&self.join_task_retries, sample.join_task_retries);
         set(&self.locks_held, sample.locks_held);
         set(&self.lock_waiting, sample.lock_waiting);
         count(&self.lock_waits, sample.lock_waits.begun);

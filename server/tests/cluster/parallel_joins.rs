@@ -141,6 +141,20 @@ async fn no_node_joins_more_than_half() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_gateway_without_replicas_counts_its_joins() {
+    let (mut cluster, _) = start(20_000).await;
+    let proxy = cluster.add(Some("proxy")).await;
+    let client = cluster.client(proxy).await;
+    rows(&client, "SET sharddb.parallel_join_rows = 100; SET sharddb.delegation = off").await;
+
+    let endless = "SELECT sum(sqrt(a.id::numeric + b.id)) FROM a JOIN b ON b.other % 5 = a.id % 5";
+    tokio::select! {
+        answer = client.simple_query(endless) => panic!("{answer:?}"),
+        () = eventually("an open join", async || metrics(&cluster, "joins_open")[proxy] == 1) => {}
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long: make joins"]
 async fn nor_of_millions_of_rows() {
     let count = std::env::var("ROWS").map_or(3_000_000, |rows| rows.parse().expect("a number"));
