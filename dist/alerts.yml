@@ -113,6 +113,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "Slot {{ $labels.slot }} is over an hour behind, and holds back garbage collection."}
+      - alert: ShardDBOidsRunningOut
+        expr: (sharddb_meta_oids_left < 3.3e9) and (sharddb_meta_is_leader == 1)
+        for: 0m
+        labels: {severity: warning}
+        annotations: {summary: "A billion OIDs are used, and none is reused. Without one every CREATE fails."}
       - alert: ShardDBBackgroundLoopPanicked
         expr: increase(sharddb_background_loop_panics_total[15m]) > 0
         for: 0m

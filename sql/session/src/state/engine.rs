@@ -326,6 +326,10 @@ impl Engine {
         let block = Oid::try_from(first).ok().zip(Oid::try_from(first + OID_BLOCK).ok());
         let (first, end) = block.ok_or_else(|| {
             SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, "all object ids are used up")
+                .with_detail("OIDs are not reused, not even those of dropped or temporary objects.")
+                .with_hint(
+                    "Copy the databases to a new cluster with \"sharddb import\" or pg_dump.",
+                )
         })?;
 
         // The cluster may have become a standby since the statement began.

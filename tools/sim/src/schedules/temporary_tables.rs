@@ -87,3 +87,19 @@ pub(super) async fn copies_outlive_their_leader(script: Script) -> Verdict {
     }
     Ok(())
 }
+
+pub(super) async fn oids_run_out(script: Script) -> Verdict {
+    let mut session = script.connect(1).await;
+    session.run("CREATE TABLE kept (id int)").await.expect("a table");
+    script.client(1).next_ids(base::meta_api::IdKind::Oid, 1 << 32).await.expect("all OIDs");
+
+    // The node has the rest of a block.
+    let error = loop {
+        if let Err(error) = session.run("CREATE TEMP TABLE t (id serial); DROP TABLE t").await {
+            break error;
+        }
+    };
+    require(error.code == types::sqlstate::PROGRAM_LIMIT_EXCEEDED, error.to_string())?;
+    let rest = session.run("INSERT INTO kept VALUES (1); DROP TABLE kept").await;
+    rest.map_err(|error| format!("a statement that needs no OID: {error}"))
+}
