@@ -291,6 +291,21 @@ test("the range under load is the hottest", async () => {
   load.kill();
 });
 
+test("the spans of many tables come in pages", async () => {
+  const names = [..."abcdefghijkl"].map((letter) => `paged_${letter}`);
+  for (const name of names) sql(1, `CREATE TABLE ${name} (id int PRIMARY KEY)`);
+  sql(1, names.map((name) => `SELECT sharddb.split_table('${name}', 1)`).join(";"));
+
+  await open("Ranges");
+  await page.getByLabel("Find a table").fill("paged_");
+  await see("postgres.paged_j");
+  assert.equal(await page.locator(".strip").count(), 10);
+  await page.getByRole("button", { name: "Next" }).click();
+  await see("postgres.paged_l");
+  assert.equal(await page.locator(".strip").count(), 2);
+  sql(1, `DROP TABLE ${names.join()}`);
+});
+
 test("statements have percentiles, failures and retries", async () => {
   for (const at of [1, 2]) assert.throws(() => sql(at, "INSERT INTO accounts VALUES (1, 1)"), /duplicate key/);
   for (const seconds of ["0.0", "0.0", "0.3"]) sql(1, `SELECT pg_sleep(${seconds}) AS nap`);

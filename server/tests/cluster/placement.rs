@@ -414,3 +414,28 @@ async fn new_indexes_and_empty_tables_split_nothing() {
     assert_eq!(value(&client, "SELECT max(range_id) FROM sharddb.ranges").await, "7");
     assert_eq!(value(&client, "SELECT count(*) FROM sharddb.check()").await, "0");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn narrow_listings_agree_with_the_whole() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    rows(&client, "CREATE TABLE t (id text PRIMARY KEY); CREATE TABLE u (id int PRIMARY KEY)")
+        .await;
+    // These bounds fill more than a page.
+    rows(&client, "SELECT sharddb.split_table('t', n || repeat('x', 30000)), sharddb.split_table('u', n) FROM generate_series(1, 20) n").await;
+    rows(&client, "CREATE TABLE whole AS TABLE sharddb.ranges").await;
+    let ids = value(&client, "SELECT string_agg(DISTINCT storage_id::text, ',') FROM whole").await;
+
+    let spans = "SELECT range_id, md5(start_key), md5(end_key) FROM whole WHERE";
+    for (query, count) in [
+        ("SELECT DISTINCT storage_id, table_name FROM whole".to_owned(), 3),
+        (format!("{spans} storage_id IN ({ids}, 5)"), 41),
+        (format!("{spans} storage_id = 0"), 1),
+        (format!("{spans} range_id IN (0, 1, 7, 900)"), 2),
+        (format!("{spans} range_id IN (-1, 7)"), 1),
+    ] {
+        let query = format!("{query} ORDER BY 1");
+        let narrow = rows(&client, &query.replace("whole", "sharddb.ranges")).await;
+        assert_eq!((narrow.len(), narrow), (count, rows(&client, &query).await), "{query}");
+    }
+}

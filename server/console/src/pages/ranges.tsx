@@ -9,21 +9,30 @@ import { Loaded, useLive } from "../live";
 import { Bar, Card, type Column, Filter, NodeName, Table, figure, matches } from "../parts";
 
 /** One span of a range. */
-interface Range extends Requests {
+interface Range {
   range_id: number;
   start_key: string;
   end_key: string;
-  name: string;
+  storage_id: number;
   leader: number | null;
   replicas: number[];
   learners: number[];
   non_voters: number[];
   bytes: number;
-  /** All spans of the range. */
-  spans: Range[];
   /** Requests a second of the whole range. */
   heat: number;
 }
+
+/** A range with its first few spans. */
+interface Summary {
+  range_id: number;
+  leader: number | null;
+  spans: number;
+  bytes: number;
+  starts: string[];
+}
+
+type HotRange = Summary & Requests & { heat: number };
 
 interface Lane {
   node_id: number;
@@ -32,13 +41,29 @@ interface Lane {
 
 /** A strip has so many cells at most. Beyond that a cell stands for several spans, and a click opens it. */
 const CELLS_MAX = 48;
-const STRIPS_MAX = 30;
+/** Only the spans of a page are fetched: a large cluster has millions. */
+const PAGE_TABLES = 10;
 const LANES_MAX = 12;
 const SPANS_MAX = 6;
 const HOTTEST_MAX = 5;
 
-const RANGES = `SELECT range_id, start_key, end_key, coalesce(database_name || '.' || table_name, '') AS name, leader, replicas, learners, non_voters, bytes
-  FROM sharddb.ranges`;
+const STORAGES = `SELECT DISTINCT storage_id, coalesce(database_name || '.' || table_name, '') AS name FROM sharddb.ranges`;
+
+async function spansOf(storages: number[], signal: AbortSignal): Promise<Range[]> {
+  const sql = `SELECT range_id, start_key, end_key, storage_id, leader, replicas, learners, non_voters, bytes
+    FROM sharddb.ranges WHERE storage_id IN (${storages.join()})`;
+  return storages.length > 0 ? query<Range>(sql, { signal }) : [];
+}
+
+async function summaries(ranges: number[], signal: AbortSignal): Promise<Summary[]> {
+  const sql = `SELECT range_id, leader, count(*) AS spans, sum(bytes) AS bytes, (array_agg(start_key))[1:${SPANS_MAX}] AS starts
+    FROM sharddb.ranges WHERE range_id IN (${ranges.join()}) GROUP BY 1, 2`;
+  return ranges.length > 0 ? query<Summary>(sql, { signal }) : [];
+}
+
+function starts(range: Summary): string {
+  return range.starts.join(", ") + (range.spans > SPANS_MAX ? ", …" : "");
+}
 
 /** One span for each range. */
 function distinct(spans: Range[]): Range[] {
@@ -69,6 +94,15 @@ function Replicas({ ranges, lane }: { ranges: Range[]; lane: Lane }): JSX.Elemen
   );
 }
 
+function OtherSpans({ range }: { range: number }): JSX.Element | null {
+  const own = useLive((signal) => summaries([range], signal), 0, [range]).data?.[0];
+  return own && own.spans > 1 ? (
+    <span>
+      one of {own.spans} spans with {bytes(own.bytes)}, which begin at <code>{starts(own)}</code>
+    </span>
+  ) : null;
+}
+
 function Detail({ ranges }: { ranges: Range[] }): JSX.Element {
   const [first, last] = [ranges[0], ranges.at(-1)];
   const own = ranges.length === 1 ? first : undefined;
@@ -87,18 +121,7 @@ function Detail({ ranges }: { ranges: Range[] }): JSX.Element {
           {own.non_voters.length > 0 && ` · non-voters on ${own.non_voters.join(", ")}`}
         </span>
       )}
-      {own && own.spans.length > 1 && (
-        <span>
-          one of {own.spans.length} spans with {bytes(sum(own.spans, "bytes"))}, which begin at{" "}
-          <code>
-            {own.spans
-              .slice(0, SPANS_MAX)
-              .map((span) => span.start_key)
-              .join(", ")}
-            {own.spans.length > SPANS_MAX && ", …"}
-          </code>
-        </span>
-      )}
+      {own && <OtherSpans range={own.range_id} />}
     </>
   );
 }
@@ -168,12 +191,8 @@ function Strip({ name, ranges, lanes }: { name: string; ranges: Range[]; lanes: 
   );
 }
 
-function Hottest({ spans }: { spans: Range[] }): JSX.Element {
-  const busy = distinct(spans).filter((range) => range.heat > 0);
-  const total = sum(busy, "heat");
-  const starts = (range: Range): string => range.spans.map((span) => span.start_key).join(", ");
-
-  const columns: Column<Range>[] = [
+function Hottest({ ranges, total }: { ranges: HotRange[]; total: number }): JSX.Element {
+  const columns: Column<HotRange>[] = [
     { title: "Range", cell: (range) => range.range_id },
     { title: "Begins at", wide: true, cell: (range) => <code title={starts(range)}>{starts(range)}</code> },
     { title: "Leader", cell: ({ leader }) => (leader === null ? "–" : <NodeName node={leader} />) },
@@ -184,55 +203,90 @@ function Hottest({ spans }: { spans: Range[] }): JSX.Element {
     },
     figure("Reads/s", (range) => range.reads, count),
     figure("Writes/s", (range) => range.writes, count),
-    figure("Size", (range) => sum(range.spans, "bytes"), bytes),
+    figure("Size", (range) => range.bytes, bytes),
   ];
   return (
     <Card title="Hottest ranges">
       <div class="hottest">
-        <Table
-          columns={columns}
-          rows={busy.sort((a, b) => b.heat - a.heat).slice(0, HOTTEST_MAX)}
-          id={(range) => range.range_id}
-          empty="No range has requests now."
-        />
+        <Table columns={columns} rows={ranges} id={(range) => range.range_id} empty="No range has requests now." />
       </div>
     </Card>
   );
 }
 
+/** The names of the tables in which a span begins, each with its storages. Those without a name come last, as one. */
+async function findTables(filter: string, signal: AbortSignal): Promise<[string, number[]][]> {
+  const tables = new Map<string, number[]>();
+  for (const { name, storage_id } of await query<{ name: string; storage_id: number }>(STORAGES, { signal })) {
+    if (matches(name, filter)) tables.set(name, [...(tables.get(name) ?? []), storage_id]);
+  }
+  return [...tables].sort(([a], [b]) => (a || "\uffff").localeCompare(b || "\uffff"));
+}
+
+async function findHottest(
+  all: [number, Requests][],
+  signal: AbortSignal,
+): Promise<{ ranges: HotRange[]; total: number }> {
+  const busy = all.map(([id, own]) => ({ id, ...own, heat: own.reads + own.writes })).filter((own) => own.heat > 0);
+  const top = busy.sort((a, b) => b.heat - a.heat).slice(0, HOTTEST_MAX);
+  const found = await summaries(
+    top.map((own) => own.id),
+    signal,
+  );
+  return {
+    ranges: top.flatMap((own) =>
+      found.filter((range) => range.range_id === own.id).map((range) => ({ ...range, ...own })),
+    ),
+    total: busy.reduce((sum, own) => sum + own.heat, 0),
+  };
+}
+
 export function Ranges(): JSX.Element {
   const [filter, setFilter] = useState("");
+  const [wanted, setPage] = useState(0);
   const before = useRef<Reading | null>(null);
 
-  const live = useLive(async (signal) => {
-    // The first picture needs two readings too.
-    if (!before.current) {
-      before.current = await read(signal);
-      await new Promise((resolve) => setTimeout(resolve, 500));
-    }
-    const [ranges, lanes, requests] = await Promise.all([
-      query<Range>(RANGES, { signal }),
-      query<Lane>("SELECT node_id, is_live FROM sharddb.nodes WHERE roles ~ 'shard|reader' ORDER BY 1", { signal }),
-      read(signal),
-    ]);
-    const heat = rates(before.current, requests);
-    before.current = requests;
+  const live = useLive(
+    async (signal) => {
+      // The first picture needs two readings too.
+      if (!before.current) {
+        before.current = await read(signal);
+        await new Promise((resolve) => setTimeout(resolve, 500));
+      }
+      const [tables, lanes, requests] = await Promise.all([
+        findTables(filter, signal),
+        query<Lane>("SELECT node_id, is_live FROM sharddb.nodes WHERE roles ~ 'shard|reader' ORDER BY 1", { signal }),
+        read(signal),
+      ]);
+      const heat = rates(before.current, requests);
+      before.current = requests;
 
-    const [tables, byRange] = [new Map<string, Range[]>(), new Map<number, Range[]>()];
-    for (const range of ranges) {
-      const own = tables.get(range.name) ?? [];
-      const spans = byRange.get(range.range_id) ?? [];
-      spans.push(range);
-      byRange.set(range.range_id, spans);
-      const { reads, writes } = heat.get(range.range_id) ?? { reads: 0, writes: 0 };
-      own.push({ ...range, spans, reads, writes, heat: reads + writes });
-      tables.set(range.name, own);
-    }
-    return {
-      tables: [...tables].sort(([a, x], [b, y]) => y.length - x.length || (a || "\uffff").localeCompare(b || "\uffff")),
-      lanes,
-    };
-  }, 2000);
+      const pages = Math.ceil(tables.length / PAGE_TABLES);
+      const page = Math.max(Math.min(wanted, pages - 1), 0);
+      const shown = tables.slice(page * PAGE_TABLES, (page + 1) * PAGE_TABLES);
+      const spans = await spansOf(
+        shown.flatMap(([, storages]) => storages),
+        signal,
+      );
+      for (const span of spans) {
+        const own = heat.get(span.range_id);
+        span.heat = own ? own.reads + own.writes : 0;
+      }
+
+      const strips = shown.map(([name, storages]) => ({
+        name,
+        ranges: spans.filter((span) => storages.includes(span.storage_id)),
+      }));
+      const ids = new Set(spans.map((span) => span.range_id));
+      const hottest = await findHottest(
+        [...heat].filter(([id]) => filter === "" || ids.has(id)),
+        signal,
+      );
+      return { strips: strips.filter((strip) => strip.ranges.length > 0), hottest, lanes, page, pages };
+    },
+    2000,
+    [filter, wanted],
+  );
 
   return (
     <>
@@ -266,27 +320,30 @@ export function Ranges(): JSX.Element {
         </p>
       </div>
       <Loaded live={live}>
-        {({ tables, lanes }) => {
-          const found = tables.filter(([name]) => matches(name, filter));
-          return (
-            <>
-              <Hottest spans={found.flatMap(([, spans]) => spans)} />
-              {found.slice(0, STRIPS_MAX).map(([name, ranges]) => (
-                <Strip key={name} name={name} ranges={ranges} lanes={lanes} />
-              ))}
-              {found.length === 0 && (
-                <Card>
-                  <p class="empty">No span begins in a table of this name.</p>
-                </Card>
-              )}
-              {found.length > STRIPS_MAX && (
-                <p class="empty">
-                  {plural(found.length - STRIPS_MAX, "further table")} with fewer ranges: find them by name.
-                </p>
-              )}
-            </>
-          );
-        }}
+        {({ strips, hottest, lanes, page, pages }) => (
+          <>
+            <Hottest {...hottest} />
+            {strips.map((strip) => (
+              <Strip key={strip.name} {...strip} lanes={lanes} />
+            ))}
+            {strips.length === 0 && (
+              <Card>
+                <p class="empty">No span begins in a table of this name.</p>
+              </Card>
+            )}
+            {pages > 1 && (
+              <p class="empty">
+                <button disabled={page === 0} onClick={() => setPage(page - 1)}>
+                  Previous
+                </button>{" "}
+                Page {page + 1} of {pages}{" "}
+                <button disabled={page === pages - 1} onClick={() => setPage(page + 1)}>
+                  Next
+                </button>
+              </p>
+            )}
+          </>
+        )}
       </Loaded>
     </>
   );

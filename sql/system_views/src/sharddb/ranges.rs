@@ -3,12 +3,14 @@
 use crate::cell::{array, int8, opt_text, text};
 use crate::pg_catalog::may_read;
 use crate::source::{Items, ScanRequest, source};
-use base::meta_api::RangeStatus;
+use base::codec::Needs;
+use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::range_listing::SpanDetail;
-use base::{BoxFuture, Key, ReplicaKind, Span, layout};
+use base::{BoxFuture, Key, KvError, KvResult, RangeId, ReplicaKind, Span, Version, layout};
 use catalog::{CatalogSnapshot, PG_READ_ALL_STATS, Table};
 use sql::resolve::statement_context::StatementContext;
 use sql::state::errors;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, SqlResult, oid};
 
@@ -34,12 +36,14 @@ source! {
         epoch => int8(found.range.descriptor.epoch),
         bytes => int8(found.range.bytes_of_span(found.at)),
         non_voters => nodes(found, ReplicaKind::NON_VOTER),
+        storage_id => int8(u64::from(storage_of(&found.span().start))),
     }
 }
 
-/// The columns in which the rows of one range differ.
-const SPAN_COLUMNS: [&str; 6] =
-    ["start_key", "end_key", "database_name", "table_name", "index_name", "bytes"];
+/// The columns in which the rows of one range agree, and those in which the rows of one storage do.
+const RANGE_COLUMNS: [&str; 6] =
+    ["range_id", "leader", "replicas", "learners", "epoch", "non_voters"];
+const STORAGE_COLUMNS: [&str; 3] = ["storage_id", "database_name", "table_name"];
 
 /// A span of a range, by its position.
 pub(crate) struct RangeSpan {
@@ -57,14 +61,20 @@ fn ranges<'a>(
     view: &'a StatementContext,
     wanted: &ScanRequest<'_>,
 ) -> BoxFuture<'a, SqlResult<Vec<RangeSpan>>> {
-    let needs_spans = !wanted.ignores_duplicates
-        || SPAN_COLUMNS
-            .iter()
-            .any(|column| wanted.reads(column) || wanted.values(column).is_some());
-    let detail = if needs_spans { SpanDetail::All } else { SpanDetail::First };
+    let client = view.shared.engine.client();
+    let requests = match client.active_version() >= Version::PAGED_RANGES {
+        true => narrow_requests(wanted),
+        false => None,
+    };
+    let detail =
+        if is_distinct_in(wanted, &RANGE_COLUMNS) { SpanDetail::First } else { SpanDetail::All };
 
     Box::pin(async move {
-        let listed = view.shared.engine.client().router().list(detail).await;
+        let listed = match requests {
+            Some(requests) => fetch(view, requests).await,
+            None => client.router().list(detail).await,
+        };
+
         let mut spans = Vec::new();
         for range in listed.map_err(|error| errors::from_kv(error, &view.catalog))? {
             let range = Arc::new(range);
@@ -75,6 +85,76 @@ fn ranges<'a>(
         spans.sort_by(|one, other| one.span().start.cmp(&other.span().start));
         Ok(spans)
     })
+}
+
+/// True if one row will do for all that agree in these columns.
+fn is_distinct_in(wanted: &ScanRequest<'_>, columns: &[&str]) -> bool {
+    let mut used = wanted.columns.iter().chain(wanted.equal.iter().map(|(at, _)| at));
+    wanted.ignores_duplicates && used.all(|at| columns.contains(&&*wanted.table.columns[*at].name))
+}
+
+/// The requests for just what the query needs, unless that is all ranges.
+fn narrow_requests(wanted: &ScanRequest<'_>) -> Option<Vec<MetaRequest>> {
+    let numbers = |column: &str| {
+        let number = |value: &Datum| match value {
+            Datum::Int4(number) => u32::try_from(*number).ok(),
+            Datum::Int8(number) => u32::try_from(*number).ok(),
+            _ => None,
+        };
+        wanted.values(column)?.iter().map(number).collect::<Option<BTreeSet<u32>>>()
+    };
+    if let Some(ids) = numbers("range_id") {
+        let request = |id: u32| MetaRequest::RangePage {
+            from: RangeId(id.into()),
+            limit: 1,
+            detail: SpanDetail::All,
+            needs: Needs,
+        };
+        return Some(ids.into_iter().map(request).collect());
+    }
+
+    let is_one_per_table = is_distinct_in(wanted, &STORAGE_COLUMNS);
+    let request = |within| MetaRequest::SpanPage { within, is_one_per_table, needs: Needs };
+    let Some(ids) = numbers("storage_id") else {
+        return is_one_per_table.then(|| vec![request(Span::all())]);
+    };
+
+    let keys = |id| Span::new(storage_start(id), layout::table_span(id).end);
+    Some(ids.into_iter().map(keys).map(request).collect())
+}
+
+async fn fetch(
+    view: &StatementContext,
+    mut requests: Vec<MetaRequest>,
+) -> KvResult<Vec<RangeStatus>> {
+    let (client, mut found) = (view.shared.engine.client(), Vec::new());
+    while let Some(mut request) = requests.pop() {
+        match (client.meta(request.clone()).await?, &mut request) {
+            (MetaResponse::RangePage { ranges, .. }, MetaRequest::RangePage { from, .. }) => {
+                found.extend(ranges.into_iter().filter(|own| own.descriptor.range == *from));
+            }
+
+            (MetaResponse::SpanPage { spans, next, .. }, MetaRequest::SpanPage { within, .. }) => {
+                found.extend(spans);
+                if let Some(next) = next {
+                    within.start = next;
+                    requests.push(request);
+                }
+            }
+            _ => return Err(KvError::Fatal("unexpected answer to a listing of spans".into())),
+        }
+    }
+    Ok(found)
+}
+
+/// The storage in which a bound lies, or in front of which. The end of a storage may be shorter than an id.
+fn storage_of(key: &Key) -> u32 {
+    u32::from_be_bytes([1, 2, 3, 4].map(|at| key.get(at).copied().unwrap_or(0)))
+}
+
+/// The lowest bound with that storage.
+fn storage_start(id: u32) -> Key {
+    id.checked_sub(1).map_or(Key::MIN, |before| layout::table_span(before).end)
 }
 
 /// The table that a span begins in.
