@@ -32,7 +32,8 @@ pub(super) struct Holder<'a> {
 /// The numbers of all nodes, and of the running steps.
 pub(super) struct Tally<'a> {
     goal: &'a Goal,
-    nodes: BTreeMap<NodeId, Holder<'a>>,
+    /// Sorted by id.
+    nodes: Vec<Holder<'a>>,
     /// The nodes that are up and stay, those with the fewest replicas first.
     takers: Vec<NodeId>,
     pub(super) changes: usize,
@@ -69,7 +70,7 @@ impl<'a> Tally<'a> {
         let takers = takers.map(|node| node.id).collect();
         let mut tally = Tally {
             goal,
-            nodes,
+            nodes: nodes.into_values().collect(),
             takers,
             changes: 0,
             non_voter_changes: 0,
@@ -135,20 +136,33 @@ impl<'a> Tally<'a> {
     }
 
     fn change(&mut self, node: NodeId, change: impl FnOnce(&mut Holder<'a>)) {
-        self.nodes.get_mut(&node).map(change);
+        if let Some(at) = self.position(node) {
+            change(&mut self.nodes[at]);
+        }
+    }
+
+    /// A round asks some thirty times for each range, and ids mostly count from 1.
+    fn position(&self, node: NodeId) -> Option<usize> {
+        let guess = (node.0 as usize).wrapping_sub(1);
+        match self.nodes.get(guess) {
+            Some(holder) if holder.view.id == node => Some(guess),
+            _ => self.nodes.binary_search_by_key(&node, |holder| holder.view.id).ok(),
+        }
     }
 
     fn sort(&mut self) {
-        self.takers.sort_by_key(|node| (self.nodes[node].replicas, *node));
+        let mut takers = std::mem::take(&mut self.takers);
+        takers.sort_by_key(|node| (self.node(*node).replicas, *node));
+        self.takers = takers;
     }
 
     /// A node of the layout.
     pub(super) fn node(&self, node: NodeId) -> &Holder<'a> {
-        &self.nodes[&node]
+        &self.nodes[self.position(node).unwrap_or_else(|| panic!("{node} is not in the layout"))]
     }
 
     pub(super) fn is_up(&self, node: NodeId) -> bool {
-        self.nodes.get(&node).is_some_and(|holder| holder.view.is_up())
+        self.position(node).is_some_and(|at| self.nodes[at].view.is_up())
     }
 
     /// How many of these nodes are up.
