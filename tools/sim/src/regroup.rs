@@ -12,11 +12,20 @@ use storage::{Keyspace, mvcc};
 /// Keeps at it until then, beside the faults.
 pub(crate) async fn run(clients: Clients, end: u64) {
     let world = clients.world();
-    while world.now() < end {
-        hand_over(&clients).await;
-        transfer_gap(&clients).await;
-        world.sleep(world.between(Duration::ZERO, Duration::from_millis(800))).await;
-    }
+    let pause = || world.sleep(world.between(Duration::ZERO, Duration::from_millis(800)));
+    let merges = async {
+        while world.now() < end {
+            hand_over(&clients).await;
+            pause().await;
+        }
+    };
+    let transfers = async {
+        while world.now() < end {
+            transfer_gap(&clients).await;
+            pause().await;
+        }
+    };
+    join(merges, transfers).await;
 }
 
 /// Splits some spans off one range, and merges them with another.

@@ -111,7 +111,8 @@ fn run_seeds(
 fn seeds() {
     let seeds = testkit::seeds(1..SEEDS + 1);
     let count = seeds.end - seeds.start;
-    let expected = ["key ingested", "entry sorted remotely", "index job done"];
+    let expected =
+        ["key ingested", "entry sorted remotely", "index job done", "span transfer done"];
     let tally = run_seeds(|_| Theme::Plain.into(), seeds, &expected);
     if count < SEEDS {
         return;
