@@ -12,6 +12,7 @@
 mod account;
 mod allocator;
 mod caches;
+mod huge_pages;
 mod metrics;
 mod pool;
 mod requests;

@@ -5,6 +5,7 @@
 
 use super::Work;
 use super::account::{Account, Reserved};
+use super::huge_pages::HugePages;
 use super::system::{Purge, Usage};
 use crate::time_slices::beside_tasks;
 use base::Striped;
@@ -312,7 +313,7 @@ impl Pool {
 
     /// Measures and judges until the process ends: takers may be idle, and the rest may grow.
     pub(super) fn monitor(&self) {
-        let mut was_over = false;
+        let (mut was_over, mut huge_pages) = (false, HugePages::of_process());
         loop {
             let (used, budget) = (self.used(), self.limits.budget);
             let is_idle = used < (budget / 8).max(budget.saturating_sub(ROOM_BYTES));
@@ -324,6 +325,7 @@ impl Pool {
             // Freed pages make later allocations faster, as long as there is room for them.
             let is_tight = self.used() > self.limits.budget / 2;
             self.measure(if is_tight { Purge::Above(self.limits.slack()) } else { Purge::Never });
+            huge_pages.adjust(self.rest.load(Relaxed), budget);
 
             // One more round takes back the verdicts of idle sessions.
             let is_over = self.excess(0) > 0;

@@ -122,7 +122,7 @@ fn group_folders(mount: &str, groups: &str) -> Option<Vec<PathBuf>> {
 }
 
 /// The number behind a name, in a text with one name a line.
-fn number_of(text: &str, name: &str) -> Option<usize> {
+pub(super) fn number_of(text: &str, name: &str) -> Option<usize> {
     let rest = text.lines().find_map(|line| line.strip_prefix(name))?;
     rest.split_whitespace().next()?.parse().ok()
 }
