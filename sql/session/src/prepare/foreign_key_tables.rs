@@ -13,10 +13,6 @@ use std::collections::BTreeSet;
 /// The tables that the foreign keys of one operator read.
 pub(super) fn of(view: &StatementContext, node: &LogicalPlan) -> BTreeSet<Oid> {
     let mut search = Search { view, found: BTreeSet::new(), acted_on: BTreeSet::new() };
-    let routes = if let LogicalPlan::Insert(insert) = node { insert.routes.as_ref() } else { None };
-    for sample in routes.iter().flat_map(|routes| &routes.tree.shapes) {
-        search.referenced(sample, None);
-    }
 
     for table in node.targets().into_iter().map(|target| &target.table) {
         match node {
