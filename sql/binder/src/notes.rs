@@ -188,7 +188,11 @@ impl Binder<'_> {
         let Some(notes) = &self.notes else { return };
         notes.bindings.replace(notes.bindings.take().union(crate::literal_bindings(ty.oid)));
 
-        if (is_ambiguous(ty.oid) || types::has_labels(ty.oid))
+        let is_octal =
+            ty.oid == types::oid::OID && text.trim_start_matches([' ', '+', '-']).starts_with('0');
+        let is_weak = self.context.settings.has_weak_isn
+            && types::extension::isn::is_isn(types::code_of(ty.oid));
+        if (is_ambiguous(ty.oid) || types::has_labels(ty.oid) || is_octal || is_weak)
             && let Some(span) = self.literal_span(text)
         {
             let text = types::text::to_string(value, ty, &Settings::default());
