@@ -17,7 +17,7 @@ const TABLES: &str = "
 
 /// DDL that moves the rows of a table.
 const MOVES: [(&str, &str); 8] = [
-    ("t", "CREATE INDEX ON t (to_tsvector('simple', w))"),
+    ("t", "CREATE INDEX ON t ((v::float8::text))"),
     ("t", "ALTER TABLE t ALTER v TYPE text"),
     ("t", "DROP TABLE t"),
     (
@@ -25,7 +25,7 @@ const MOVES: [(&str, &str); 8] = [
         "CREATE TABLE next AS TABLE t; ALTER TABLE t RENAME TO last; ALTER TABLE next RENAME TO t",
     ),
     ("heap", "ALTER TABLE heap ADD PRIMARY KEY (id)"),
-    ("whole", "ALTER TABLE whole ADD r float8; CREATE INDEX ON low (to_tsvector('simple', w))"),
+    ("whole", "ALTER TABLE whole ADD r float8; CREATE INDEX ON low ((v::float8::text))"),
     ("whole", "ALTER TABLE whole DETACH PARTITION low"),
     ("whole", "DROP TABLE low"),
 ];
@@ -85,7 +85,11 @@ async fn serializable_does_not_commit_on_reads_of_abandoned_storage() {
     let begin =
         "BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO heap SELECT count(*) FROM t WHERE w = 'y'";
     for end in ["COMMIT", "PREPARE TRANSACTION 'p'"] {
-        for ddl in ["DROP INDEX t_w", "CREATE INDEX ON t (to_tsvector('simple', w))"] {
+        for ddl in [
+            "DROP INDEX t_w",
+            "ALTER TABLE t DROP CONSTRAINT t_pkey",
+            "CREATE INDEX ON t ((v::float8::text))",
+        ] {
             run(&other, TABLES).await;
             run(&writer, begin).await;
             run(&other, ddl).await;

@@ -56,11 +56,17 @@ fn overloaded_in(catalog: &CatalogSnapshot, new: &Descriptor) -> Vec<Oid> {
         Descriptor::Cast(own) if is_plain(own.source) && is_plain(own.target) => "",
         _ => return Vec::new(),
     };
+
     let database = catalog.database_of(new);
     let quoted = catalog.all::<Function>().filter(|own| {
         !own.is_sql_body && catalog.schema(own.schema).map(|schema| schema.database) == database
     });
-    quoted.filter(|own| own.body.to_ascii_lowercase().contains(name)).map(|own| own.oid).collect()
+    let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
+    let is_named = |body: String| match name.starts_with(is_letter) {
+        true => body.split(|letter: char| !is_letter(letter)).any(|word| word == name),
+        false => body.contains(name),
+    };
+    quoted.filter(|own| is_named(own.body.to_ascii_lowercase())).map(|own| own.oid).collect()
 }
 
 impl Ddl<'_> {
