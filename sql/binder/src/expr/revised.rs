@@ -55,6 +55,7 @@ impl Binder<'_> {
             || self.checks_immutability
             || self.bindings.is_some()
             || self.has_legacy_resolution();
+
         let name = if let Some(Datum::Text(name)) = zone.as_const() { Some(&**name) } else { None };
         if !is_definition
             && crate::collations::is_collatable(zone.ty)
