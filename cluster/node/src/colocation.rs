@@ -1,13 +1,16 @@
 //! Tells meta what it needs to keep in one range what commits together: samples of commits, and the keys of the tables.
 
 use crate::Reporter;
+use base::api::span_transfer::{TransferRequest, TransferResponse};
+use base::api::{RangeOp, RangeResponse};
 use base::codec::{Needs, Since};
 use base::colocation::ColocationReport;
 use base::meta_api::{MetaRequest, MetaResponse};
-use base::{KvResult, Version};
+use base::{KvResult, Span, Version};
 use sql::Engine;
 use std::sync::Arc;
 use std::time::Duration;
+use txn::TxnClient;
 
 /// Reports until the process ends.
 pub(crate) async fn run(engine: Arc<Engine>, every: Duration, reporter: Reporter) {
@@ -37,4 +40,15 @@ async fn report(engine: &Engine) -> KvResult<()> {
         send(Some(catalog::colocation::table_keys(&snapshot)), Vec::new()).await?;
     }
     Ok(())
+}
+
+/// True if one range owns the span, and answers that it stores nothing there.
+pub(crate) async fn is_empty(client: TxnClient, span: Span) -> bool {
+    if client.active_version() < Version::SPAN_TRANSFERS {
+        return false;
+    }
+    let check = Box::new(TransferRequest::Check(span.clone().into()));
+    let answer = client.admin_at(&span.start, RangeOp::TransferSpans(check, Needs)).await;
+    let Ok(RangeResponse::TransferSpans(answer, _)) = answer else { return false };
+    matches!(*answer, TransferResponse::Donor(_))
 }

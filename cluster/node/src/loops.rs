@@ -58,12 +58,14 @@ impl Node {
                 "placement",
                 (meta.clone(), self.client.clone()),
                 move |(meta, client), reporter| {
+                    let prober = client.clone();
                     meta.keep_placement(
                         every,
                         move |step| {
                             let client = client.clone();
                             Box::pin(async move { client.carry_out(step).await })
                         },
+                        move |span| Box::pin(colocation::is_empty(prober.clone(), span)),
                         move |outcome| reporter.report(outcome),
                     )
                 },

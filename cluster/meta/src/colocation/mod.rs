@@ -13,13 +13,16 @@ mod history;
 mod new_indexes;
 mod observation;
 mod owners;
+mod probes;
 mod targets;
 
 pub(crate) use grouping::Grouping;
 pub use observation::{Observation, Observations};
+pub use probes::IndexKey;
 
 use crate::placement::{Goal, Layout, Leftover};
 use base::colocation::{ColocationReport, CommitSample, TableKeys};
+use base::layout::split_key;
 use base::{MonoTime, Span, SpanSet, Timestamp};
 use history::History;
 use new_indexes::NewIndexes;
@@ -68,6 +71,11 @@ impl Colocator {
     pub fn hear(&mut self, report: ColocationReport, now: MonoTime) -> bool {
         self.first_report.get_or_insert(now);
         self.note_new_indexes(&report.new_indexes.0, now);
+        for key in report.commits.iter().flat_map(|commit| &commit.written) {
+            if let Some((storage, index, _)) = split_key(key) {
+                self.memory.probes.note_rows((storage, index));
+            }
+        }
 
         self.unread += report.commits.len();
         self.recent.extend(report.commits.into_iter().map(|commit| (now, commit)));
@@ -177,6 +185,19 @@ impl Colocator {
             before.and_then(|own| self.owners.before(&own.end)).unwrap_or(range)
         };
         Leftover { range, homes: keys.iter().map(home).collect(), keys }
+    }
+
+    /// The indexes to probe for rows now.
+    pub fn begin_probes(&mut self, now: MonoTime) -> Vec<IndexKey> {
+        self.memory.probes.begin(now)
+    }
+
+    /// Takes the outcome of a probe.
+    pub fn end_probe(&mut self, index: IndexKey, is_empty: bool, time: (MonoTime, Duration)) {
+        match is_empty {
+            true => self.memory.probes.note_empty(index, time),
+            false => self.memory.probes.note_rows(index),
+        }
     }
 
     /// A range with these keys is about to be split for its load, which its parts do not show at once.

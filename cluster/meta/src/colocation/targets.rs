@@ -4,6 +4,7 @@
 
 use super::cost::CommitRates;
 use super::owners::{Generation, Owners};
+use super::probes::{IndexKey, Probes};
 use super::{Colocator, Grouping};
 use crate::placement::{Colocation, Goal, Handover, Layout};
 use base::colocation::{AffinitySet, Group, IndexRef, Member, with_gaps};
@@ -25,6 +26,9 @@ const FREE_SHARE: u64 = 4;
 /// The parts of one value count as large or busy above this share of the limits.
 const PART_SHARE: u64 = 8;
 
+/// A transfer logs whole descriptors. So in a group with more spans, an empty member waits for its first row.
+const EAGER_SPANS_MAX: usize = 8192;
+
 /// The storage and number of each member. A group or set with other members is judged anew.
 type Identity = Vec<(u32, u16)>;
 
@@ -37,6 +41,7 @@ fn identity<'m>(members: impl Iterator<Item = &'m Member>) -> Identity {
 pub(super) struct Memory {
     sets: BTreeMap<Identity, SetState>,
     groups: BTreeMap<Identity, GroupState>,
+    pub(super) probes: Probes,
 }
 
 #[derive(Debug, Default)]
@@ -143,6 +148,8 @@ pub(super) struct Targets<'a> {
     now: MonoTime,
     window: Duration,
     owners: &'a Owners,
+    /// The indexes in which an operator has split.
+    split_by_hand: BTreeSet<IndexKey>,
     bytes_max: u64,
     rates: OnceCell<CommitRates>,
     used: OnceCell<BTreeSet<IndexRef>>,
@@ -156,6 +163,8 @@ impl<'a> Targets<'a> {
         (now, window): (MonoTime, Duration),
     ) -> Targets<'a> {
         let bytes_max = goal.colocated_bytes_max.min(room(layout, goal)).max(goal.range_bytes_max);
+        let fixed = layout.ranges.iter().filter(|range| !range.may_merge);
+        let fixed = fixed.filter_map(|range| split_key(range.spans.start()));
 
         Targets {
             colocator,
@@ -164,6 +173,7 @@ impl<'a> Targets<'a> {
             now,
             window,
             owners: &colocator.owners,
+            split_by_hand: fixed.map(|(storage, index, _)| (storage, index)).collect(),
             bytes_max,
             rates: OnceCell::new(),
             used: OnceCell::new(),
@@ -184,7 +194,7 @@ impl<'a> Targets<'a> {
             return (found, before);
         }
 
-        let mut memory = Memory::default();
+        let mut memory = Memory { probes: std::mem::take(&mut before.probes), ..Memory::default() };
         for set in grouping.sets.iter() {
             if set.is_kept_whole {
                 let (id, ranges) = (identity(set.members()), self.owners.of_keys(&set.spans()));
@@ -202,11 +212,12 @@ impl<'a> Targets<'a> {
             for group in set.groups.iter().filter(|group| group.members.len() > 1) {
                 let id = identity(group.members.iter());
                 let mut state = before.groups.remove(&id).unwrap_or_default();
-                let strays = self.align(group, &mut state);
+                let strays = self.align(group, &mut state, &mut memory.probes);
                 self.hand_over(strays, &group.members.iter().collect::<Vec<_>>(), true, &mut found);
                 memory.groups.insert(id, state);
             }
         }
+        memory.probes.end_round();
         (found, memory)
     }
 
@@ -306,13 +317,13 @@ impl<'a> Targets<'a> {
     }
 
     /// Each value belongs in the range that holds it in the pivot.
-    fn align(&self, group: &Group, state: &mut GroupState) -> Strays {
+    fn align(&self, group: &Group, state: &mut GroupState, probes: &mut Probes) -> Strays {
         // Any member shows that a group is aligned, and choosing one looks at all its spans.
         let mut pivot = state.last_pivot.unwrap_or_else(|| self.choose_pivot(group));
-        let mut strays = self.strays(group, pivot, state);
+        let mut strays = self.strays(group, pivot, state, probes);
         if !strays.is_empty() && state.pivot != state.last_pivot {
             pivot = self.choose_pivot(group);
-            strays = self.strays(group, pivot, state);
+            strays = self.strays(group, pivot, state, probes);
         }
 
         (state.pivot, state.last_pivot) = ((!strays.is_empty()).then_some(pivot), Some(pivot));
@@ -343,7 +354,13 @@ impl<'a> Targets<'a> {
     }
 
     /// Only the slices that have changed are compared with all members.
-    fn strays(&self, group: &Group, pivot: usize, state: &mut GroupState) -> Strays {
+    fn strays(
+        &self,
+        group: &Group,
+        pivot: usize,
+        state: &mut GroupState,
+        probes: &mut Probes,
+    ) -> Strays {
         let slices = self.slices(&group.members[pivot]);
         let (mut known, mut moving) = (std::mem::take(&mut state.misplaced), BTreeSet::new());
         for (slice, home) in &slices {
@@ -360,6 +377,9 @@ impl<'a> Targets<'a> {
 
         // The transaction that builds an index places it.
         moving.retain(|at| !self.colocator.new_indexes.contains(&group.members[*at]));
+        if slices.len() * group.members.len() > EAGER_SPANS_MAX && !moving.is_empty() {
+            self.defer_empty(group, &mut moving, probes);
+        }
 
         let mut strays = Strays::new();
         for (slice, home) in slices.iter().filter(|_| !moving.is_empty()) {
@@ -372,6 +392,18 @@ impl<'a> Targets<'a> {
             }
         }
         strays
+    }
+
+    /// Takes out the members without rows. An operator who splits a group wants it spread before they come.
+    fn defer_empty(&self, group: &Group, moving: &mut BTreeSet<usize>, probes: &mut Probes) {
+        if group.members.iter().any(|own| self.split_by_hand.contains(&(own.storage, own.index))) {
+            return;
+        }
+        moving.retain(|at| {
+            let (member, span) = (&group.members[*at], group.members[*at].span());
+            let is_spread = self.owners.pieces(&span).nth(1).is_some();
+            is_spread || probes.has_rows((member.storage, member.index)) == Some(true)
+        });
     }
 
     /// Ranges that hold nothing but a part of one value stay while that value is too large or too busy for one range.

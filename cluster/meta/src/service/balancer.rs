@@ -4,7 +4,7 @@ use super::MetaService;
 use crate::placement::{Pending, Reason, plan};
 use crate::roster;
 use base::placement::{Action, Event, EventKind, Step};
-use base::{BoxFuture, KvError, KvResult, MonoTime, RangeId, Version};
+use base::{BoxFuture, KvError, KvResult, MonoTime, RangeId, Span, Version};
 use futures::StreamExt;
 use futures::future::{Either, select};
 use futures::stream::FuturesUnordered;
@@ -32,11 +32,13 @@ enum Stage {
 
 impl MetaService {
     /// Repairs, splits and balances whenever this process leads, in a round `every` so often. `carry_out`
-    /// takes a step of a range, and answers false if there was nothing to do. `report` hears of each round and step.
+    /// takes a step of a range, and answers false if there was nothing to do. `is_empty` probes an index.
+    /// `report` hears of each round and step.
     pub async fn keep_placement(
         self: Arc<Self>,
         every: Duration,
         carry_out: impl Fn(Step) -> BoxFuture<'static, KvResult<bool>>,
+        is_empty: impl Fn(Span) -> BoxFuture<'static, bool>,
         report: impl Fn(KvResult<()>),
     ) {
         let mut steps: BTreeMap<RangeId, (Step, Stage)> = BTreeMap::new();
@@ -61,6 +63,7 @@ impl MetaService {
                 running.push(async move { (work.await, step, reason) });
             }
 
+            self.begin_probes(&is_empty);
             report(observed);
 
             let mut next =

@@ -6,9 +6,10 @@ use crate::command::Command;
 use crate::placement::{Goal, Layout, Pending, Reason, plan};
 use base::codec::Needs;
 use base::colocation::{ColocationReport, NewIndex, TableKeys};
+use base::layout::index_span;
 use base::meta_api::MetaResponse;
 use base::placement::{Action, PlacementMode, Step};
-use base::{KvResult, Version};
+use base::{BoxFuture, KvResult, Span, Version};
 use futures::future::try_join_all;
 use parking_lot::MutexGuard;
 
@@ -97,6 +98,26 @@ impl MetaService {
             }
         }
         steps
+    }
+
+    /// In the background, as a range may not answer.
+    pub(super) fn begin_probes(&self, is_empty: &impl Fn(Span) -> BoxFuture<'static, bool>) {
+        let now = self.clock.now();
+        let Ok(term) = self.group.lead(now) else { return };
+        if self.goal().mode < PlacementMode::Balance {
+            return;
+        }
+
+        let due = self.colocation_of(term).colocator.begin_probes(now);
+        for index in due {
+            let (this, answer) = (self.this.clone(), is_empty(index_span(index.0, index.1)));
+            self.clock.spawn(Box::pin(async move {
+                let answer = answer.await;
+                let Some(this) = this.upgrade() else { return };
+                let time = (this.clock.now(), this.load_window());
+                this.colocation_of(term).colocator.end_probe(index, answer, time);
+            }));
+        }
     }
 
     pub(super) fn place_index(&self, term: u64, index: NewIndex) -> MetaResponse {

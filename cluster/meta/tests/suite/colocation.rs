@@ -166,6 +166,17 @@ impl Model {
         self.commit(0, |_| Vec::new());
         let mut layout = self.layout.clone();
         self.colocator.annotate(&mut layout, &self.goal, &self.observations, (self.now, WINDOW));
+        let (probes, time) = (self.colocator.begin_probes(self.now), (self.now, WINDOW));
+        for index in &probes {
+            self.colocator.end_probe(
+                *index,
+                self.empty.covers(&index_span(index.0, index.1)),
+                time,
+            );
+        }
+        if !probes.is_empty() {
+            self.colocator.annotate(&mut layout, &self.goal, &self.observations, time);
+        }
         layout.colocation.as_mut().expect("it is annotated").has_span_transfers = true;
 
         let unsplit = layout.ranges.iter().map(|range| range.range).collect();
@@ -470,7 +481,30 @@ fn an_empty_index_comes_and_goes_without_a_split() {
     assert_eq!((pieces(&model), model.next_range), (1, last_range));
 }
 
+#[test]
+fn in_a_large_group_only_the_slice_of_the_first_row_is_split_off() {
+    let mut model = Model::of_groups(1, 200, 50);
+    model.settle();
+    let last_range = model.next_range;
+    model.add_empty_index(11);
+    assert!((0..10).all(|_| !model.round()));
+
+    model.add_first_entry(11);
+    model.settle();
+    let index = index_span(oid(11), 2);
+    let holders = model.layout.ranges.iter().filter(|range| range.spans.overlaps(&index));
+    assert_eq!((holders.count(), model.next_range), (50, last_range + 1));
+}
+
 impl Model {
+    /// The next round finds it.
+    fn add_first_entry(&mut self, table: u32) {
+        let mut entry = index_prefix(oid(table), 2);
+        put_present(&mut entry, Direction::Asc, |out| put_i32(out, 15));
+        self.empty = self.empty.subtract(&Span::point(entry.into()).into());
+        self.now = self.now + WINDOW;
+    }
+
     fn add_empty_index(&mut self, table: u32) {
         let indexes = &mut self.tables[table as usize].indexes;
         indexes.push((2, indexes[0].1));
@@ -536,7 +570,10 @@ fn a_large_cluster_of_colocated_groups() {
     settle(&mut model, "a new leader of meta");
     assert_eq!(settle(&mut model, "at rest"), 0);
     model.add_empty_index(11);
-    assert_eq!(settle(&mut model, "an empty index"), 1);
+    assert_eq!(settle(&mut model, "an empty index"), 0);
+    model.add_first_entry(11);
+    assert!(settle(&mut model, "its first entry") > 0);
+
     model.add_empty_index(12);
     model.empty = SpanSet::default();
     assert!(settle(&mut model, "a member with rows") > 0);
