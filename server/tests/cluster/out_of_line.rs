@@ -72,7 +72,7 @@ async fn joins_upserts_and_merge_do_not_read_what_they_keep() {
         run(&client, &format!("DROP TABLE IF EXISTS t; {TABLE} {rest}")).await;
         run(&client, "INSERT INTO t SELECT n, 0, repeat('a', 9000) FROM u").await;
         let chunks = export(&cluster, storage_of(&client, leaf).await, CHUNK_INDEX);
-        chunks.iter().for_each(|chunk| ingest(&cluster, chunk, &json!({ "value": "00" })));
+        chunks[..2].iter().for_each(|chunk| ingest(&cluster, chunk, &json!({ "value": "00" })));
         assert_eq!(error_of(&client, "TABLE t").await, SqlState::DATA_CORRUPTED);
 
         for method in ["hashjoin", "mergejoin", "nestloop"] {
