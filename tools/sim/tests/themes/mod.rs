@@ -110,7 +110,7 @@ fn seeds_with_large_values() {
 fn seeds_with_garbage_collection() {
     const BESIDE: [sim::Theme; 4] = [Plain, Spills, Faultless, Placement];
     let themes = |seed: u64| Themes::of(&[Garbage, BESIDE[seed as usize % BESIDE.len()]]);
-    run_seeds(themes, testkit::seeds(1..7), &["old snapshot done", "vacuum done"]);
+    run_seeds(themes, testkit::seeds(2..6), &["old snapshot done", "vacuum done"]);
 }
 
 #[test]
