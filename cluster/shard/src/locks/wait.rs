@@ -266,8 +266,9 @@ async fn sleep_until_change(
     let (config, begun) = (call.config(), call.now());
     let pause = if is_first { pause.min(config.report_wait_again) } else { pause };
     if call.within(pause, changed).await.is_some() {
-        // A queue that drains changes with every commit.
-        let next = begun + pause.min(config.report_wait_after);
+        // A queue that drains changes with every commit. And the detector should first hear of the waits that have ended.
+        let periods = call.now().since(begun).div_duration_f64(config.report_wait_after).ceil();
+        let next = begun + pause.min(config.report_wait_after * (periods as u32).max(1));
         call.replica.env.clock.sleep(next.since(call.now())).await;
     }
 }
