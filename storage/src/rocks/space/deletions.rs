@@ -94,20 +94,61 @@ fn bit(keyspace: Keyspace) -> u8 {
 }
 
 impl Tombstones {
-    /// Each is taken to hide an entry of the mean size in the files around it.
+    /// Each is taken to hide an entry of the mean size in the deepest files around it.
     pub(super) fn weigh(self, files: &[LiveFile], stored_bytes: u64) -> Extent {
         let Tombstones { lower, upper, count } = self;
         let overlaps = |file: &&LiveFile| {
             file.start_key.as_ref() <= Some(&upper) && file.end_key.as_ref() >= Some(&lower)
         };
-        let (mut bytes, mut entries) = (0, 0);
-        for file in files.iter().filter(|file| file.num_entries > 0).filter(overlaps) {
+        let around =
+            || files.iter().filter(|file| file.num_entries > file.num_deletions).filter(overlaps);
+
+        // A file of an upper level spans far more keys, and its many short entries would outweigh a table's rows.
+        let rank = |file: &LiveFile| (has_one_index(file), file.level);
+        let (best, mut bytes, mut entries) = (around().map(rank).max(), 0, 0);
+        for file in around().filter(|file| Some(rank(file)) == best) {
             bytes += file.size as u64;
-            entries += file.num_entries.saturating_sub(file.num_deletions);
+            entries += file.num_entries - file.num_deletions;
         }
 
         let dead_bytes =
             count.saturating_mul(bytes.checked_div(entries).unwrap_or(USUAL_ENTRY_BYTES));
         Extent { lower, upper, dead_bytes: dead_bytes.min(stored_bytes) }
+    }
+}
+
+fn has_one_index(file: &LiveFile) -> bool {
+    let [first, last] =
+        [&file.start_key, &file.end_key].map(|key| key.as_ref()?.get(..INDEX_PREFIX_LEN));
+    first == last
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn key(index: u8, row: u8) -> Vec<u8> {
+        [vec![index; INDEX_PREFIX_LEN], vec![row]].concat()
+    }
+
+    fn file(level: i32, indexes: [u8; 2], entry_bytes: u64) -> LiveFile {
+        LiveFile {
+            column_family_name: String::new(),
+            name: String::new(),
+            size: 64_000_000,
+            level,
+            start_key: Some(key(indexes[0], 0)),
+            end_key: Some(key(indexes[1], 255)),
+            num_entries: 64_000_000 / entry_bytes,
+            num_deletions: 0,
+        }
+    }
+
+    #[test]
+    fn short_entries_of_other_levels_and_indexes_do_not_hide_dead_rows() {
+        let tombstones = Tombstones { lower: key(2, 10), upper: key(2, 20), count: 500 };
+        let files =
+            [file(0, [1, 3], 20), file(4, [2, 2], 20), file(5, [2, 2], 1_000), file(6, [1, 3], 20)];
+        assert_eq!(tombstones.weigh(&files, u64::MAX).dead_bytes, 500_000);
     }
 }
