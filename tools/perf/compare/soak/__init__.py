@@ -80,7 +80,7 @@ class Soak:
             "backup": lambda: self.first.psql(f"select sharddb.backup('{self.place}')"),
             "rolling restart": self.restart_nodes,
             "fourth node": self.add_node,
-            "deletion": self.delete,
+            "deletion": lambda: self.data.delete_a_third(self.first),
             "collection": lambda: None,
         }
         seconds = 60 * self.options.minutes / len(events)
@@ -167,6 +167,8 @@ class Soak:
 
     def add_node(self) -> None:
         if self.state.nodes == FOUNDERS:
+            # Later, the files of a replica that has just moved would count too.
+            self.state.bytes_before_deletion = self.table_bytes()
             self.state.nodes += 1
             self.save()
             self.nodes.start(self.state.nodes)
@@ -191,11 +193,6 @@ class Soak:
         """For one copy of the data. Non-voters come and go with the load."""
         copies = "sum(bytes * cardinality(replicas || non_voters)) / sum(bytes)::float8"
         return round(sum(file_sizes(self.nodes.folder, "*.sst")) / float(self.first.psql(f"select {copies} from sharddb.ranges")))
-
-    def delete(self) -> None:
-        self.state.bytes_before_deletion = self.state.bytes_before_deletion or self.table_bytes()
-        self.save()
-        self.data.delete_a_third(self.first)
 
     def await_space(self) -> None:
         self.wait("the space returns", lambda: self.table_bytes() <= SPACE_LEFT_MAX * self.state.bytes_before_deletion)
