@@ -465,10 +465,12 @@ fn an_empty_index_comes_and_goes_without_a_split() {
             .count()
     };
 
+    // A donor whose transfer has just found rows would be split.
+    model.now = model.now + Duration::from_secs(60);
     let last_range = model.next_range;
     model.add_empty_index(1);
     model.settle();
-    assert_eq!(pieces(&model), 6);
+    assert_eq!((pieces(&model), model.next_range), (6, last_range));
 
     // An open transaction keeps it, although no table shows it.
     let (index, key) = model.tables[1].indexes.pop().expect("the index");
