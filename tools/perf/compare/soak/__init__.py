@@ -190,9 +190,12 @@ class Soak:
         await_rest(self.first)
 
     def table_bytes(self) -> int:
-        """For one copy of the data. Non-voters come and go with the load."""
-        copies = "sum(bytes * cardinality(replicas || non_voters)) / sum(bytes)::float8"
-        return round(sum(file_sizes(self.nodes.folder, "*.sst")) / float(self.first.psql(f"select {copies} from sharddb.ranges")))
+        """For one copy of the data, at the worst node: its files, and the ranges that it lacks. A mean would hide it."""
+        lacking = "select coalesce(sum(bytes), 0) from sharddb.ranges where {} <> all (replicas || non_voters)"
+        return max(
+            sum(file_sizes(server.folder, "*.sst")) + int(self.first.psql(lacking.format(number)))
+            for number, server in self.nodes.servers.items()
+        )
 
     def await_space(self) -> None:
         self.wait("the space returns", lambda: self.table_bytes() <= SPACE_LEFT_MAX * self.state.bytes_before_deletion)
