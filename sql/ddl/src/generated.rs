@@ -137,44 +137,46 @@ impl Ddl<'_> {
     }
 
     /// Writes all rows with new values for a stored column, and for the indexed expressions that read it.
-    async fn regenerate(
-        &mut self,
-        old: &Arc<Table>,
-        mut new: Table,
-        position: usize,
-    ) -> SqlResult<()> {
-        let (view, id) = (self.view(), new.columns[position].id);
+    async fn regenerate(&mut self, old: &Arc<Table>, new: Table, position: usize) -> SqlResult<()> {
+        let id = new.columns[position].id;
         let reads = |text: &str| columns_in(text, old).contains(&id);
         let is_stale = |own: &Column| {
             is_computed_from(old, own.id, id) || old.predicate_of(own).is_some_and(reads)
         };
-        let hidden = old
-            .columns
-            .iter()
-            .enumerate()
-            .filter(|(_, own)| is_stale(own) && !old.is_given_up(own));
+        let hidden = (0..old.columns.len()).filter(|at| is_stale(&old.columns[*at]));
+        let positions = std::iter::once(position).chain(hidden).collect();
 
-        let mut steps = Vec::new();
-        for (position, column) in [(position, &new.columns[position])].into_iter().chain(hidden) {
-            let expr = view.computed_expression(old, column)?;
-            steps.push(ComputeColumn {
-                position,
-                expr,
-                to: column.ty,
-                settings: view.cast_settings(),
-            });
+        let new = self.recompute_columns(old, new, positions).await?;
+        self.forget_statistics(new.oid, &[id]);
+        self.revalidate_checks(&new, &[id]).await
+    }
+
+    /// Rewrites a fenced table, and computes the columns at these positions in turn, as `new` defines them.
+    pub(super) async fn recompute_columns(
+        &mut self,
+        old: &Arc<Table>,
+        mut new: Table,
+        positions: Vec<usize>,
+    ) -> SqlResult<Arc<Table>> {
+        let (view, mut steps) = (self.view(), Vec::new());
+        for position in positions {
+            let column = &new.columns[position];
+            if !old.is_given_up(column) {
+                let (expr, settings) =
+                    (view.computed_expression(old, column)?, view.cast_settings());
+                steps.push(ComputeColumn { position, expr, to: column.ty, settings });
+            }
         }
 
         self.move_storage(&mut new).await?;
         let new = self.replace_table(old, new).await?;
         self.rewrite(old, &new, &mut Regeneration(steps)).await?;
-        self.forget_statistics(new.oid, &[id]);
-        self.revalidate_checks(&new, &[id]).await
+        Ok(new)
     }
 }
 
 /// Each step sees what those before it have computed.
-pub(super) struct Regeneration(pub(super) Vec<ComputeColumn>);
+struct Regeneration(Vec<ComputeColumn>);
 
 impl RowChange for Regeneration {
     fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a> {

@@ -3,8 +3,6 @@
 
 use super::function_purity::{is_of_extension, is_plain};
 use crate::Ddl;
-use crate::generated::Regeneration;
-use crate::rewrite::ComputeColumn;
 use base::BoxFuture;
 use catalog::{CatalogSnapshot, Column, Descriptor, Function, Oid};
 use std::collections::BTreeSet;
@@ -132,26 +130,10 @@ impl Ddl<'_> {
         }
         self.check_settled("ALTER TABLE", &old)?;
 
+        let positions = (0..old.columns.len()).filter(|at| is_wanted(&old.columns[*at])).collect();
         let before = self.lend_to(old.owner);
-        let stored = async {
-            let (view, mut steps) = (self.view(), Vec::new());
-            for (position, column) in old.columns.iter().enumerate() {
-                if is_wanted(column) && !old.is_given_up(column) {
-                    let expr = view.computed_expression(&old, column)?;
-                    steps.push(ComputeColumn {
-                        position,
-                        expr,
-                        to: column.ty,
-                        settings: view.cast_settings(),
-                    });
-                }
-            }
-            self.move_storage(&mut new).await?;
-            let new = self.replace_table(&old, new).await?;
-            self.rewrite(&old, &new, &mut Regeneration(steps)).await
-        };
-        let stored = stored.await;
+        let stored = self.recompute_columns(&old, new, positions).await;
         self.take_back(&before);
-        stored
+        stored.map(drop)
     }
 }
