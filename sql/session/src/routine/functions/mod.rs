@@ -104,42 +104,50 @@ pub(crate) async fn call(
     }
 
     let hiding = view.hiding_other_databases(&args);
-    let view = hiding.as_deref().unwrap_or(view);
+    dispatch(hiding.as_deref().unwrap_or(view), function, &args).await
+}
+
+/// Runs a function that [`call`] has admitted.
+async fn dispatch(
+    view: &StatementContext,
+    function: &HostFunction,
+    args: &[Datum],
+) -> SqlResult<Datum> {
     match function.name.as_str() {
-        "nextval" => sequence::nextval(view, oid_arg(&args, 0)?).await,
-        "currval" => sequence::currval(view, oid_arg(&args, 0)?),
-        "pg_sequence_last_value" => Box::pin(sequence::last_value(view, oid_arg(&args, 0)?)).await,
+        "nextval" => sequence::nextval(view, oid_arg(args, 0)?).await,
+        "currval" => sequence::currval(view, oid_arg(args, 0)?),
+        "pg_sequence_last_value" => Box::pin(sequence::last_value(view, oid_arg(args, 0)?)).await,
         "pg_get_sequence_data" => {
-            Ok(one_value(function, Box::pin(sequence::data(view, oid_arg(&args, 0)?)).await?))
+            Ok(one_value(function, Box::pin(sequence::data(view, oid_arg(args, 0)?)).await?))
         }
-        "pg_input_error_info" => Ok(one_value(function, input_error_info(view, &args)?)),
+        "pg_input_error_info" => Ok(one_value(function, input_error_info(view, args)?)),
         "lastval" => sequence::lastval(view),
         // `setval(seq, 5)` means `setval(seq, 5, true)`: 5 is used, and 6 comes next.
         "setval" => {
             let is_called = args.get(2).is_none_or(|arg| matches!(arg, Datum::Bool(true)));
-            sequence::setval(view, oid_arg(&args, 0)?, int_arg(&args, 1)?, is_called).await
+            sequence::setval(view, oid_arg(args, 0)?, int_arg(args, 1)?, is_called).await
         }
         "pg_notify" => {
             // NULL as the message is the same as an empty one.
-            let text = |at| text_arg(&args, at).unwrap_or_default();
+            let text = |at| text_arg(args, at).unwrap_or_default();
             notify::send(&view.shared, text(0), text(1)).map(|()| void())
         }
         "pg_reload_conf" => Ok(settings::reload(view)),
         "pg_control_system" => Ok(one_value(function, cluster::control_system(view)?)),
         // Each statement reads the counters anew, and a transaction's are in them when it ends.
         "pg_stat_clear_snapshot" | "pg_stat_force_next_flush" => Ok(void()),
-        "pg_sleep" => activity::sleep(view, &args).await,
-        "pg_blocking_pids" => blocking::pids(view, &args).await,
-        "pg_isolation_test_session_is_blocked" => blocking::is_blocked(view, &args).await,
-        "pg_cancel_backend" => activity::signal(view, &args, false).await,
-        "pg_terminate_backend" => activity::signal(view, &args, true).await,
+        "pg_sleep" => activity::sleep(view, args).await,
+        "pg_blocking_pids" => blocking::pids(view, args).await,
+        "pg_isolation_test_session_is_blocked" => blocking::is_blocked(view, args).await,
+        "pg_cancel_backend" => activity::signal(view, args, false).await,
+        "pg_terminate_backend" => activity::signal(view, args, true).await,
         "pg_stat_reset" | "pg_stat_reset_single_table_counters" => {
-            Ok(activity::reset_counters(view, &args).await)
+            Ok(activity::reset_counters(view, args).await)
         }
         "pg_stat_reset_subscription_stats" => {
-            Box::pin(activity::reset_subscriptions(view, &args)).await.map_err(from_job)
+            Box::pin(activity::reset_subscriptions(view, args)).await.map_err(from_job)
         }
-        "reset_statements" => activity::reset_statements(view, &args).await,
+        "reset_statements" => activity::reset_statements(view, args).await,
         name @ ("pg_relation_size"
         | "pg_table_size"
         | "pg_total_relation_size"
@@ -149,30 +157,43 @@ pub(crate) async fn call(
             let size = view.shared.engine.system_views.size(view, name, args.first()).await;
             size_of_fork(size, args.get(1))
         }
-        "split_table" => cluster::split_table(view, oid_arg(&args, 0)?, &args[1..]).await,
-        "split_at_key" => cluster::split_at_key(view, &args).await,
-        "move_range" => cluster::move_range(view, &args).await,
-        "transfer_leader" => cluster::transfer_leader(view, &args).await,
-        "set_setting" => settings::set(view, &args).await,
-        "count_versions" => inspect::count(view, &args, |counts| counts.versions).await,
-        "count_intents" => inspect::count(view, &args, |counts| counts.intents).await,
-        "backup" => Box::pin(backup::backup(view, &args)).await.map_err(from_job),
-        "schedule_backup" => Box::pin(backup::schedule(view, &args)).await.map_err(from_job),
-        "restore" => Box::pin(backup::restore(view, &args)).await.map_err(from_job),
-        name if standby::has(name) => standby::call(view, name, &args).await.map_err(from_job),
-        "pause_job" => Box::pin(backup::order(view, &args, Order::Pause)).await.map_err(from_job),
-        "resume_job" => Box::pin(backup::order(view, &args, Order::Resume)).await.map_err(from_job),
-        "cancel_job" => Box::pin(backup::order(view, &args, Order::Cancel)).await.map_err(from_job),
+        _ => dispatch_to_cluster(view, function, args).await,
+    }
+}
+
+/// The same for ranges, jobs, replication and advisory locks.
+async fn dispatch_to_cluster(
+    view: &StatementContext,
+    function: &HostFunction,
+    args: &[Datum],
+) -> SqlResult<Datum> {
+    match function.name.as_str() {
+        "split_table" => cluster::split_table(view, oid_arg(args, 0)?, &args[1..]).await,
+        "split_at_key" => cluster::split_at_key(view, args).await,
+        "move_range" => cluster::move_range(view, args).await,
+        "transfer_leader" => cluster::transfer_leader(view, args).await,
+        "set_setting" => settings::set(view, args).await,
+        "count_versions" => inspect::count(view, args, |counts| counts.versions).await,
+        "count_intents" => inspect::count(view, args, |counts| counts.intents).await,
+
+        "backup" => Box::pin(backup::backup(view, args)).await.map_err(from_job),
+        "schedule_backup" => Box::pin(backup::schedule(view, args)).await.map_err(from_job),
+        "restore" => Box::pin(backup::restore(view, args)).await.map_err(from_job),
+        name if standby::has(name) => standby::call(view, name, args).await.map_err(from_job),
+        "pause_job" => Box::pin(backup::order(view, args, Order::Pause)).await.map_err(from_job),
+        "resume_job" => Box::pin(backup::order(view, args, Order::Resume)).await.map_err(from_job),
+        "cancel_job" => Box::pin(backup::order(view, args, Order::Cancel)).await.map_err(from_job),
+
         "pg_current_wal_lsn" | "pg_current_wal_insert_lsn" | "pg_current_wal_flush_lsn" => {
             standby::check_no_recovery(view)?;
             let now = view.shared.engine.client().now().await;
             Ok(slots::lsn(Lsn(now.map_err(|error| from_job(error.into()))?.0)))
         }
         name if slots::has(name) => {
-            let rows = Box::pin(slots::call(view, function, &args)).await?;
+            let rows = Box::pin(slots::call(view, function, args)).await?;
             Ok(one_value(function, rows.into_iter().next().unwrap_or_default()))
         }
-        other => match locks::call(view, other, &args).await {
+        other => match locks::call(view, other, args).await {
             Some(answer) => answer,
             None => Err(unknown(other)),
         },
