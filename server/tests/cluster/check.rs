@@ -62,10 +62,9 @@ pub(crate) fn ingest(cluster: &Cluster, key: &Value, value: &Value) {
 async fn indexes_of_every_kind_are_compared_and_rebuilt() {
     let cluster = Cluster::start(1).await;
     let client = cluster.client(0).await;
-    define(&client, "f", "n").await;
-    run(
-        &client,
-        "CREATE EXTENSION vector; CREATE EXTENSION bloom;
+    run(&client, "CREATE TABLE shift AS SELECT 0 AS amount").await;
+    define(&client, "f", "n - (SELECT amount FROM public.shift)").await;
+    run( &client, "CREATE EXTENSION vector; CREATE EXTENSION bloom;
          CREATE TABLE t (id int PRIMARY KEY, n int, a int[], r int4range, p point, v vector(2));
          INSERT INTO t SELECT g, g, ARRAY[g, -g], int4range(g, g + 1), point(g, g), ARRAY[g, 1] FROM generate_series(1, 9) g",
     )
@@ -88,7 +87,7 @@ async fn indexes_of_every_kind_are_compared_and_rebuilt() {
     for (old, what) in
         (1..).zip(["TABLE t", "TABLE CONCURRENTLY t", "SCHEMA public", "DATABASE postgres"])
     {
-        define(&client, "f", &format!("n - {old}")).await;
+        run(&client, &format!("UPDATE shift SET amount = {old}")).await;
         let expected = kinds.map(|(method, _)| {
             [
                 format!("{method} dangling_index_entry row (id)=({old})"),

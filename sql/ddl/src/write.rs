@@ -94,6 +94,7 @@ impl Ddl<'_> {
         self.tx.changed();
         let new = replaced.map_err(|error| self.catalog_error(error))?;
         self.follow_fields(old, &new).await?;
+        self.after_redefinition(old, &new).await?;
         Ok(new)
     }
 

@@ -101,6 +101,9 @@ impl Ddl<'_> {
 
     /// Adds a secondary index to the descriptor; its number in keys.
     pub(crate) async fn add_index(&mut self, table: &mut Table, plan: IndexPlan) -> SqlResult<u16> {
+        if let Some(predicate) = &plan.predicate {
+            Box::pin(self.lock_predicate(predicate)).await?;
+        }
         let oid = self.new_oid().await?;
 
         // PostgreSQL lists a constraint and its index as two objects.

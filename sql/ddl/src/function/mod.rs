@@ -65,7 +65,13 @@ impl Ddl<'_> {
         self.store_function(&mut function, existing, create.or_replace).await?;
 
         // It may call itself: so it has to be there.
-        self.check_code(&function).await
+        self.check_code(&function).await?;
+
+        // A quoted body may call it in the place of a dropped function, or of another overload.
+        if existing.is_none() && self.extension.is_none() {
+            self.rebuild_partial_indexes(function.oid, Vec::new()).await?;
+        }
+        Ok(())
     }
 
     /// Checks the code of a new function, which will run with the parameters that it sets for itself.

@@ -108,6 +108,22 @@ impl<'a> Body<'a> {
         named.map(|own| &**own).collect()
     }
 
+    /// The functions that a quoted body calls by name: in its own schema, in `public`, or in one that it or its settings name.
+    pub(super) fn callees(&self) -> Vec<Oid> {
+        let is_in_reach = |callee: &&Function| {
+            self.catalog.schema(callee.schema).is_some_and(|schema| {
+                schema.oid == self.function.schema
+                    || schema.name == "public"
+                    || self.words().any(|(word, _)| word == schema.name)
+                    || self.function.settings.iter().any(|own| own.value.contains(&schema.name))
+            })
+        };
+
+        let calls = self.words().filter(|(_, rest)| matches!(rest, [Token::LParen, ..]));
+        let named = calls.flat_map(|(word, _)| self.functions_named(&word));
+        named.filter(is_in_reach).map(|own| own.oid).collect()
+    }
+
     /// The types and relations of this name, in any schema.
     fn objects_named(&self, name: &str) -> Vec<Oid> {
         let named =

@@ -8,6 +8,7 @@ pub(crate) mod job;
 pub(crate) mod job_worker;
 pub(crate) mod parallel;
 mod placement;
+mod predicates;
 mod rebuild;
 mod redefinition;
 mod unstored;

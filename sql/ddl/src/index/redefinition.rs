@@ -17,20 +17,29 @@ fn is_redefinable(object: &Descriptor) -> bool {
 
 /// Those that an indexed expression rests on, also by way of each other.
 pub(super) fn definitions_of(catalog: &CatalogSnapshot, column: &Column) -> BTreeSet<Oid> {
-    let named = grammar::References::of(column.generated.as_deref().unwrap_or_default());
+    definitions_in(catalog, column.generated.as_deref().unwrap_or_default(), Descriptor::references)
+}
+
+/// Those that a stored text names, and all that `needs` leads to from there.
+pub(super) fn definitions_in(
+    catalog: &CatalogSnapshot,
+    text: &str,
+    needs: impl Fn(&Descriptor) -> Vec<Oid>,
+) -> BTreeSet<Oid> {
+    let named = grammar::References::of(text);
     let (mut found, mut open) =
         (BTreeSet::new(), [named.functions, named.operators, named.types].concat());
     while let Some(oid) = open.pop() {
         if let Some(object) = catalog.object(oid).filter(|own| is_redefinable(own))
             && found.insert(oid)
         {
-            open.extend(object.references());
+            open.extend(needs(object));
         }
     }
     found
 }
 
-fn has_other_meaning(old: &Descriptor, new: &Descriptor) -> bool {
+pub(super) fn has_other_meaning(old: &Descriptor, new: &Descriptor) -> bool {
     fn code(own: &Function) -> impl PartialEq + '_ {
         (&own.language, &own.body, &own.parameters, own.is_strict, own.volatility)
     }
