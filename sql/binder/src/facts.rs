@@ -23,6 +23,8 @@ pub(crate) struct TableFacts {
     pub(crate) merged: Vec<(ColId, Expr)>,
     /// Table references whose rows come from several tables: see `inherit`.
     pub(crate) inherited: Vec<InheritanceSet>,
+    /// The row numbers of SYSTEM_ROWS over those. Their windows do not forbid row locks.
+    pub(crate) sample_ranks: Vec<ColId>,
     /// `xmax` of rows that ON CONFLICT may have updated, by the first column of the table reference.
     pub(crate) replaced: Vec<(ColId, ColId)>,
     /// The partitions that inserted rows went to, by the first column of the table reference.

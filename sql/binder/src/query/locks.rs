@@ -85,6 +85,11 @@ impl Binder<'_> {
             | LogicalPlan::Barrier { input } => {
                 self.lock_gets(input, of, (written, lock), out)?;
             }
+            LogicalPlan::Window { input, calls }
+                if calls.iter().any(|call| self.facts.sample_ranks.contains(&call.column)) =>
+            {
+                self.lock_gets(input, of, (written, lock), out)?;
+            }
             other => {
                 // Without OF, what a view or a subquery reads is locked too.
                 let first = of.and_then(|item| item.columns.first());

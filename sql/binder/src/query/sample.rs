@@ -3,7 +3,7 @@
 use crate::Binder;
 use crate::deparse::tree::Sample;
 use crate::expr::call::call_name;
-use crate::make::function_call;
+use crate::make::{ascending, extended, function_call, sorted};
 use crate::notes::Meaning;
 use crate::scope::{Item, Scope};
 use crate::syntax::folded_parts;
@@ -11,8 +11,10 @@ use functions::{Function, ROW_VERSION, SAMPLE_ROWS, SAMPLE_SEED, SAMPLE_SHARE, S
 use grammar::ast::{self, ObjectName, Span, Spanned};
 use plan::HostFunction;
 use plan::eval::{Env, eval_scalar};
-use plan::expr::{Expr, ExprKind};
-use plan::logical::LogicalPlan;
+use plan::expr::{ColId, Expr, ExprKind};
+use plan::logical::{
+    Frame, FrameBound, FrameUnit, LogicalPlan, SortKey, WindowCall, WindowFunction,
+};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -105,19 +107,59 @@ impl Binder<'_> {
             ));
         }
 
-        // The scan finds enough rows in random blocks, and those draw lots. A subquery may not be copied.
+        // Each scan finds enough rows in random blocks, and those draw lots. A subquery may not be copied.
+        let table_oid = self.inherited_in(&rel).map(|rows| rows.table_oid);
         let enough = function_call(&SAMPLE_ROWS, vec![count.clone()], SqlType::BOOL);
         let rel =
             if enough.sample_size().is_some() && !count.waits() { rel.filter(enough) } else { rel };
-        let (lot, random) = (
-            self.new_column("?lot?", SqlType::FLOAT8),
-            self.call_named("random", Vec::new(), Span::empty())?,
+        let lot = self.new_column("?lot?", SqlType::FLOAT8);
+        let rel = extended(rel, vec![(lot, self.call_named("random", Vec::new(), Span::empty())?)]);
+        let order = vec![ascending(lot, SqlType::FLOAT8)];
+
+        if let Some(table_oid) = table_oid {
+            return self.first_rows_of_each(rel, table_oid, order, count);
+        }
+        let input = Box::new(sorted(rel, order));
+        Ok(LogicalPlan::Limit { input, limit: Some(count), offset: None, ties: 0 })
+    }
+
+    /// Each partition or child is sampled by itself. Partitions are expanded later, so a window tells them apart.
+    fn first_rows_of_each(
+        &mut self,
+        rel: LogicalPlan,
+        table_oid: ColId,
+        order: Vec<SortKey>,
+        count: Expr,
+    ) -> SqlResult<LogicalPlan> {
+        let rank = self.new_column("?rank?", SqlType::INT8);
+        self.facts.sample_ranks.push(rank);
+        let call = WindowCall {
+            column: rank,
+            function: WindowFunction::RowNumber,
+            user_aggregate: None,
+            args: Vec::new(),
+            filter: None,
+            partition: vec![Expr::column(table_oid, SqlType::OID)],
+            order,
+            frame: Frame {
+                unit: FrameUnit::Rows,
+                start: FrameBound::UnboundedPreceding,
+                end: FrameBound::CurrentRow,
+                exclude: None,
+            },
+            ty: SqlType::INT8,
+        };
+
+        // The count is checked here too, since not every one reaches the scans.
+        let size = self.new_column("?size?", SqlType::INT8);
+        let rel = extended(
+            LogicalPlan::Window { input: Box::new(rel), calls: vec![call] },
+            vec![(size, count)],
         );
-        let rel = crate::make::sorted(
-            crate::make::extended(rel, vec![(lot, random)]),
-            vec![crate::make::ascending(lot, SqlType::FLOAT8)],
-        );
-        Ok(LogicalPlan::Limit { input: Box::new(rel), limit: Some(count), offset: None, ties: 0 })
+        let [rank, size] = [rank, size].map(|id| Expr::column(id, SqlType::INT8));
+        let is_valid = function_call(&SAMPLE_ROWS, vec![size.clone()], SqlType::BOOL);
+        let whens = vec![(is_valid, self.operator("<=", rank, size)?)];
+        Ok(rel.filter(Expr::new(ExprKind::Case { whens, otherwise: None }, SqlType::BOOL)))
     }
 
     fn only_argument<'s>(&self, sample: &'s ast::Sample, method: &str) -> SqlResult<&'s ast::Expr> {

@@ -108,6 +108,7 @@ impl<'a> Binder<'a> {
         self.marks = std::mem::take(&mut inner.marks);
         self.virtual_columns = std::mem::take(&mut inner.virtual_columns);
         self.facts.inherited.append(&mut inner.facts.inherited);
+        self.facts.sample_ranks.append(&mut inner.facts.sample_ranks);
         self.next_cte = inner.next_cte;
         self.bound = inner.bound;
         self.has_collations.set(self.has_collations.get() || inner.has_collations.get());
