@@ -163,6 +163,8 @@ pub struct Binder<'a> {
     is_stored: bool,
     /// The expression is bound to see whether it is immutable. What a function declares counts then, not its body.
     checks_immutability: bool,
+    /// [`Binder::follows_session_zone`] of the text that uses this view, rule, policy or function.
+    outer_follows_zone: Option<bool>,
     /// The name of the only output of the function that was called last.
     result_name: Option<String>,
 }
@@ -224,6 +226,7 @@ impl<'a> Binder<'a> {
             has_user_ordering: Cell::new(false),
             is_stored: false,
             checks_immutability: false,
+            outer_follows_zone: None,
             result_name: None,
         }
     }

@@ -64,6 +64,7 @@ impl Binder<'_> {
             names: body.names.clone(),
             values: args.to_vec(),
             collation: 0,
+            is_immutable: body.volatility == Volatility::Immutable,
         };
 
         // A function that calls itself would be replaced without end.

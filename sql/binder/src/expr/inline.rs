@@ -38,6 +38,8 @@ pub struct Parameters {
     pub values: Vec<Expr>,
     /// See [`HostFunction::collation`].
     pub collation: Oid,
+    /// The function is declared IMMUTABLE.
+    pub is_immutable: bool,
 }
 
 impl Binder<'_> {

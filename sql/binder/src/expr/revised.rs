@@ -47,17 +47,23 @@ impl Binder<'_> {
         }
     }
 
-    /// In a query, an abbreviation of the session's zone goes before its default meaning. Definitions cannot follow the session.
-    fn qualify_zone(&self, zone: &mut Expr) {
-        let is_definition = self.view_depth > 0
-            || self.parameters.is_some()
+    /// False where stored rows or index entries may rest on a value: in a table's expressions and in IMMUTABLE functions.
+    pub(crate) fn follows_session_zone(&self) -> bool {
+        let is_fixed = self.is_stored
             || self.is_kept()
             || self.checks_immutability
-            || self.bindings.is_some()
-            || self.has_legacy_resolution();
+            || self.parameters.as_ref().is_some_and(|own| own.is_immutable);
+        let is_query = || match self.parameters {
+            Some(_) => self.context.catalog.stores_bindings(),
+            None => self.bindings.is_none() && !self.has_legacy_resolution(),
+        };
+        !is_fixed && self.outer_follows_zone.unwrap_or_else(is_query)
+    }
 
+    /// An abbreviation of the session's zone goes before its default meaning.
+    fn qualify_zone(&self, zone: &mut Expr) {
         let name = if let Some(Datum::Text(name)) = zone.as_const() { Some(&**name) } else { None };
-        if !is_definition
+        if self.follows_session_zone()
             && crate::collations::is_collatable(zone.ty)
             && self.context.settings.version.is_18()
             && types::datetime::redefines_abbreviation(name, self.context.settings)

@@ -97,6 +97,7 @@ impl<'a> Binder<'a> {
         // Policies and rules that lead back to themselves are found across texts, too.
         inner.guarded.clone_from(&self.guarded);
         inner.followed.clone_from(&self.followed);
+        inner.outer_follows_zone = Some(self.follows_session_zone());
         inner.is_definition = self.is_kept();
         inner.checks_immutability = self.checks_immutability;
         inner.has_collations.set(self.has_collations.get());

@@ -431,5 +431,6 @@ fn placeholders(function: &Function, types: &[u32]) -> Parameters {
     let value = |(at, ty): (usize, &u32)| Expr::new(ExprKind::Param(at), SqlType::new(*ty));
     let names = function.inputs().map(|parameter| parameter.name.clone()).collect();
     let values = types.iter().enumerate().map(value).collect();
-    Parameters { function: function.name.clone(), names, values, collation: 0 }
+    let is_immutable = function.volatility == catalog::FunctionVolatility::Immutable;
+    Parameters { function: function.name.clone(), names, values, collation: 0, is_immutable }
 }

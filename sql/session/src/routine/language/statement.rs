@@ -241,6 +241,7 @@ pub(super) fn parameters(function: &HostFunction, args: &[Oid]) -> Parameters {
         names: function.names.clone(),
         values: args.iter().enumerate().map(value).collect(),
         collation: function.collation,
+        is_immutable: function.volatility == functions::Volatility::Immutable,
     }
 }
 
