@@ -308,6 +308,13 @@ impl Counters {
             .map(drop)
     }
 
+    /// Drops the blocks of storage that is gone.
+    pub fn forget(&self, storage_id: u32) {
+        self.row_ids.get(storage_id as usize).lock().remove(&storage_id);
+        self.sequences.get(storage_id as usize).lock().remove(&storage_id);
+        self.ordered.forget(storage_id);
+    }
+
     fn slot(&self, sequence: &Sequence) -> Arc<SequenceSlot> {
         self.sequences
             .get(sequence.storage_id as usize)

@@ -129,7 +129,7 @@ pub async fn list(client: &TxnClient, at: Timestamp) -> Result<Vec<Garbage>, Cat
 }
 
 /// Those of some listed pieces that are garbage at the transaction's snapshot. They stay so, because numbers of storage and
-/// of indexes are never used again.
+/// of indexes are never used again once a note has named them.
 pub(crate) async fn confirm(
     txn: &mut Txn,
     listed: &[Garbage],

@@ -272,6 +272,10 @@ impl OrderedSequences {
         write.await
     }
 
+    pub(crate) fn forget(&self, storage_id: u32) {
+        self.0.get(storage_id as usize).lock().remove(&storage_id);
+    }
+
     fn slot(&self, sequence: &Sequence) -> Arc<Slot> {
         self.0
             .get(sequence.storage_id as usize)

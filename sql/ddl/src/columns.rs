@@ -341,7 +341,7 @@ impl Ddl<'_> {
             None => free_relation_name(&view.catalog, table.schema, taken, parts),
         };
         taken.insert(name.clone());
-        let oid = self.new_oid().await?;
+        let oid = self.new_oid_in(table.schema).await?;
 
         // The column's type limits the sequence: that of a `smallserial` ends at 32767.
         let mut sequence = new_sequence(oid, table.schema, &name, column.ty);

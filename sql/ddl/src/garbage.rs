@@ -10,6 +10,9 @@ impl Ddl<'_> {
     /// Leaves the keys of a table, or of one of its indexes, to be deleted after the commit.
     pub(super) fn abandon(&mut self, table: &Table, index: Option<u16>) {
         self.tx.has_garbage = true;
+        if index.is_some() {
+            self.shared.retire_storage(table.storage_id);
+        }
         garbage::leave(&mut self.tx.txn, &of(table, index));
     }
 
@@ -26,6 +29,7 @@ impl Ddl<'_> {
             return Err(SqlError::internal(format!("\"{}\" is loaded without a lock", table.name)));
         }
 
+        self.shared.retire_storage(table.storage_id);
         self.tx.fences.write_rows(&[table.oid]).await?;
         self.tx.has_garbage = true;
         self.tx.txn.set_empty(table_span(table.storage_id), false);

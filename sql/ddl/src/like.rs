@@ -222,7 +222,7 @@ impl Ddl<'_> {
         if check.no_inherit && table.is_partitioned() {
             return Err(never_inherited(table));
         }
-        let oid = self.new_oid().await?;
+        let oid = self.new_oid_in(table.schema).await?;
         let expr = self.restated(&check.expr, source, table, SqlType::BOOL)?;
         if let Some(at) = table.checks.iter().position(|own| own.name == check.name) {
             self.merge_copy(table, at, &expr)?;

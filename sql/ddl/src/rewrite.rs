@@ -77,7 +77,7 @@ impl Ddl<'_> {
         self.abandon(table, None);
         table.columns.iter_mut().for_each(|column| column.is_retagged = false);
         table.forget_former_key();
-        table.storage_id = self.new_oid().await?;
+        table.storage_id = self.new_oid_in(table.schema).await?;
         self.note_storage(table.storage_id);
         Ok(())
     }

@@ -28,7 +28,7 @@ impl Ddl<'_> {
             return Ok(());
         }
 
-        let oid = self.new_oid().await?;
+        let oid = self.new_oid_in(schema.oid).await?;
 
         // The type comes first: the other options are checked against its bounds.
         let ty = self.type_option(options);
@@ -124,7 +124,7 @@ impl Ddl<'_> {
         start: Option<i64>,
     ) -> SqlResult<()> {
         // The old counter stays as it is, so that a rollback finds it unchanged.
-        sequence.storage_id = self.new_oid().await?;
+        sequence.storage_id = self.new_oid_in(sequence.schema).await?;
         sequence.first = None;
 
         // RESTART without a value goes back to START.

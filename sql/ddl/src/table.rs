@@ -315,8 +315,14 @@ impl Ddl<'_> {
         name: String,
         is_temporary: bool,
     ) -> SqlResult<Table> {
-        let oid = self.new_oid().await?;
+        let oid = self.new_oid_in(schema).await?;
         let kind = if is_temporary { TableKind::Temporary } else { TableKind::Ordinary };
-        Ok(Table::new(Header::new(oid, schema, name), kind))
+        let mut table = Table::new(Header::new(oid, schema, name), kind);
+
+        // The table's OID is reused whatever becomes of its storage.
+        if self.shared.is_lent(oid) {
+            table.storage_id = self.new_oid_in(schema).await?;
+        }
+        Ok(table)
     }
 }

@@ -5,7 +5,7 @@ use super::related::{parents_of, tables_needing};
 use super::table_facts::refers_to;
 use catalog::acl::right;
 use catalog::{
-    CatalogSnapshot, Descriptor, Header, OnCommit, POSTGRES_ROLE, Relation, Schema, Table,
+    CatalogSnapshot, Descriptor, Header, Oid, OnCommit, POSTGRES_ROLE, Relation, Schema, Table,
 };
 use sql::access::refused;
 use sql::depend::{Address, RELATION};
@@ -25,11 +25,24 @@ impl Ddl<'_> {
         allowed.map_err(|_| no_temporary_tables(&self.shared.database_name))?;
 
         // As in PostgreSQL the role does not own it, or it could not be dropped until the session ends.
-        let header = Header::new(self.new_oid().await?, 0, name).owned_by(POSTGRES_ROLE);
+        let header =
+            Header::new(self.tx.temporary_oid(self.shared).await?, 0, name).owned_by(POSTGRES_ROLE);
         let schema =
             Arc::new(Schema { header, database: self.shared.database, ..Schema::default() });
         self.create_owned(Descriptor::Schema(schema.clone())).await?;
         Ok(schema)
+    }
+
+    /// An OID for an object in a schema, or for its part or storage. Temporary ones may get a used one.
+    pub(crate) async fn new_oid_in(&mut self, schema: Oid) -> SqlResult<Oid> {
+        let view = self.view();
+        match view
+            .schema_named(&self.shared.temp_schema_name())
+            .is_some_and(|own| own.oid == schema)
+        {
+            true => self.tx.temporary_oid(self.shared).await,
+            false => self.new_oid().await,
+        }
     }
 }
 

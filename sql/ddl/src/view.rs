@@ -75,7 +75,7 @@ impl Ddl<'_> {
             Some(_) if create.or_replace => Err(not_of_kind(&name, "a view")),
             Some(_) => Err(name_taken(NameKind::Relation, &name)),
             None => {
-                view.oid = self.new_oid().await?;
+                view.oid = self.new_oid_in(view.schema).await?;
                 self.create(Descriptor::View(Arc::new(view))).await
             }
         }

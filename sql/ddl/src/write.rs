@@ -34,6 +34,9 @@ impl Ddl<'_> {
             self.check_table(table)?;
         }
         self.number_parts(&mut descriptor).await?;
+        if self.shared.is_lent(descriptor.oid()) {
+            descriptor.header_mut().version += self.shared.engine.first_temporary_version();
+        }
         self.add_to_extension(&mut descriptor);
         self.note_needs(&mut descriptor);
         if let Descriptor::Table(table) = &descriptor {
@@ -57,9 +60,14 @@ impl Ddl<'_> {
     }
 
     /// Gives an OID to each part that has none yet: defaults, row types.
-    async fn number_parts(&self, descriptor: &mut Descriptor) -> SqlResult<()> {
+    async fn number_parts(&mut self, descriptor: &mut Descriptor) -> SqlResult<()> {
+        // Only an object with a lent OID has a version above those of its parts' predecessors.
+        let is_lent = self.shared.is_lent(descriptor.oid());
         for place in descriptor.unnumbered() {
-            *place = self.new_oid().await?;
+            *place = match is_lent {
+                true => self.tx.temporary_oid(self.shared).await?,
+                false => self.new_oid().await?,
+            };
         }
         Ok(())
     }

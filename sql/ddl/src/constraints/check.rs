@@ -39,7 +39,7 @@ impl Ddl<'_> {
         };
         let name = constraint_name(table, check.name.as_ref(), (column, "check"))?;
 
-        let oid = self.new_oid().await?;
+        let oid = self.new_oid_in(table.schema).await?;
         let &CheckConstraint { no_inherit, is_not_enforced, .. } = check;
         table.checks.push(Check {
             oid,

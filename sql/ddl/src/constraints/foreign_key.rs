@@ -58,7 +58,7 @@ impl Ddl<'_> {
             );
         }
 
-        let oid = self.new_oid().await?;
+        let oid = self.new_oid_in(table.schema).await?;
         let new = ForeignKey {
             oid,
             name,

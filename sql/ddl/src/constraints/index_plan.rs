@@ -67,8 +67,8 @@ impl Ddl<'_> {
         self.require_values(table, &columns)?;
 
         // PostgreSQL lists a constraint and its index as two objects.
-        let oid = self.new_oid().await?;
-        let constraint_oid = self.new_oid().await?;
+        let oid = self.new_oid_in(table.schema).await?;
+        let constraint_oid = self.new_oid_in(table.schema).await?;
 
         // A table without a primary key is stored by a hidden row number, which the key replaces.
         table.forget_former_key();
@@ -104,10 +104,11 @@ impl Ddl<'_> {
         if let Some(predicate) = &plan.predicate {
             Box::pin(self.lock_predicate(predicate)).await?;
         }
-        let oid = self.new_oid().await?;
+        let oid = self.new_oid_in(table.schema).await?;
 
         // PostgreSQL lists a constraint and its index as two objects.
-        let constraint_oid = if plan.is_constraint { self.new_oid().await? } else { 0 };
+        let constraint_oid =
+            if plan.is_constraint { self.new_oid_in(table.schema).await? } else { 0 };
 
         // A number is used once: entries of a dropped index with this number may still be there.
         let id = self.index_number(table).await?;

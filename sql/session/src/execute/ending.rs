@@ -110,6 +110,9 @@ async fn finish(
     if shared.has_commit_actions.load(Ordering::Relaxed) {
         shared.engine.ddl.end_temporary(shared, transaction).await?;
     }
+    if !transaction.changes.is_empty() || !transaction.drawn_oids.is_empty() {
+        transaction.free_temporary_oids(shared).await?;
+    }
 
     finish_log(shared, transaction).await?;
     if !transaction.written.is_empty() {
@@ -207,7 +210,15 @@ pub(crate) fn commit<'a>(
 
         let copied_keys = transaction.copied_keys.take();
         let Transaction {
-            mut txn, changes, pins, mut fences, has_garbage, is_read_only, id, ..
+            mut txn,
+            changes,
+            pins,
+            mut fences,
+            has_garbage,
+            is_read_only,
+            id,
+            freed_oids,
+            ..
         } = *transaction;
         let id = id.lock().take();
         if has_ddl {
@@ -236,6 +247,7 @@ pub(crate) fn commit<'a>(
                 let changed_at = at.filter(|_| has_ddl).map(|at| (draw, at));
                 tell_others(shared, changed_at, is_read_only).await;
                 release_fences(fences).await;
+                shared.release_oids(freed_oids);
                 if !actions.is_empty() {
                     events::record(shared, actions).await;
                 }
@@ -400,8 +412,9 @@ pub(crate) fn roll_back(
     transaction: Box<Transaction>,
 ) -> BoxFuture<'_, ()> {
     Box::pin(async move {
-        let Transaction { txn, pins, fences, has_garbage, id, .. } = *transaction;
+        let Transaction { txn, pins, fences, has_garbage, id, drawn_oids, .. } = *transaction;
         txn.rollback().await;
+        shared.release_oids(drawn_oids);
         shared.count_in_database(Counter::Rollbacks);
         drop(id.lock().take());
         drop(pins);

@@ -168,7 +168,7 @@ pub(super) fn of_node(engine: &Engine) -> Vec<(Oid, u8, u64)> {
     sum.entries().collect()
 }
 
-pub(super) fn reset(engine: &Engine, mut objects: Vec<Oid>) {
+pub(crate) fn reset(engine: &Engine, mut objects: Vec<Oid>) {
     objects.sort_unstable();
     let forget = |counters: &mut Counters| {
         counters.counts.retain(|(object, _), _| objects.binary_search(object).is_err())

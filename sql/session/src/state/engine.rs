@@ -5,6 +5,7 @@ use super::ddl_runner::{DdlRunner, SortPeers};
 use super::errors;
 use super::listed_session::SessionInfo;
 use super::notify::Listeners;
+use super::oid_pool::OidPool;
 use super::session_state::EPOCH_MICROS;
 use super::system_views::SystemViews;
 use crate::common::api::{HbaRule, IdentMapping};
@@ -62,6 +63,7 @@ pub struct Engine {
     counters: Counters,
     /// Fetched and not used yet.
     oids: Mutex<Range<Oid>>,
+    pub(crate) oid_pool: Mutex<OidPool>,
     statements: StatementCache,
     pub(crate) partitions: PartitionCache,
     programs: Programs,
@@ -126,6 +128,7 @@ impl Engine {
             catalog,
             counters: Counters::default(),
             oids: Mutex::new(0..0),
+            oid_pool: Mutex::default(),
             statements: StatementCache::default(),
             partitions: PartitionCache::default(),
             programs: Programs::default(),
@@ -326,7 +329,7 @@ impl Engine {
         let block = Oid::try_from(first).ok().zip(Oid::try_from(first + OID_BLOCK).ok());
         let (first, end) = block.ok_or_else(|| {
             SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, "all object ids are used up")
-                .with_detail("OIDs are not reused, not even those of dropped or temporary objects.")
+                .with_detail("Only the OIDs of temporary objects are reused.")
                 .with_hint(
                     "Copy the databases to a new cluster with \"sharddb import\" or pg_dump.",
                 )

@@ -14,6 +14,7 @@ pub mod listed_cursors;
 pub mod listed_session;
 pub(crate) mod notify;
 pub(crate) mod offload;
+mod oid_pool;
 pub(crate) mod past;
 pub(crate) mod prefetch;
 pub mod session_state;

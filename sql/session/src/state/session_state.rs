@@ -48,6 +48,8 @@ pub struct SessionState {
     pub cancel: Arc<CancelToken>,
     pub guc: Mutex<Guc>,
     pub(crate) sequences: Mutex<SessionSequences>,
+    /// Those of its temporary objects that may be reused.
+    pub(crate) lent_oids: Mutex<rustc_hash::FxHashSet<Oid>>,
     /// Notices of functions, sent with the next message.
     pub notices: Mutex<Vec<SqlError>>,
     /// Prepared statements by name.
@@ -300,6 +302,7 @@ impl SessionState {
             cancel: info.cancel.clone(),
             guc: Mutex::new(guc),
             sequences: Mutex::new(SessionSequences::default()),
+            lent_oids: Mutex::default(),
             notices: Mutex::new(Vec::new()),
             random: Mutex::new(Random::new(seed, sequence)),
             last_uuid_nanos: Mutex::new(i64::MIN),

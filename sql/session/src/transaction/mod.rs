@@ -16,6 +16,7 @@ pub(crate) mod referential;
 mod reuse;
 pub(crate) mod shared_snapshot;
 mod spill;
+mod temporary_oids;
 mod uncommitted_types;
 
 use crate::depend::Address;
@@ -69,6 +70,9 @@ pub struct Transaction {
     pub(crate) text_aliases: Option<types::tid::TextAliasScope>,
     /// Storages that it has made, for tables old and new.
     pub new_storages: Vec<u32>,
+    /// The lent OIDs that a rollback releases, and those that the commit does.
+    pub(crate) drawn_oids: Vec<Oid>,
+    pub(crate) freed_oids: Vec<Oid>,
     /// Tables whose fence it has.
     pub fences: Fences,
     /// Set if it may only compute the condition of a domain: whether a function has asked for a table.
@@ -184,6 +188,8 @@ impl Transaction {
             written: BTreeSet::new(),
             text_aliases: None,
             new_storages: Vec::new(),
+            drawn_oids: Vec::new(),
+            freed_oids: Vec::new(),
             fences: Fences::new(shared.clone()),
             wants_tables: None,
             deferred: Deferred::default(),

@@ -29,6 +29,8 @@ impl Transaction {
             pins,
             written,
             new_storages,
+            drawn_oids,
+            freed_oids: _,
             placed_indexes,
             fences,
             deferred,
@@ -58,6 +60,7 @@ impl Transaction {
             && savepoints.is_empty()
             && written.is_empty()
             && new_storages.is_empty()
+            && drawn_oids.is_empty()
             && placed_indexes.is_empty()
             && fences.is_empty()
             && fences.epoch().is_none()

@@ -1,9 +1,10 @@
-//! Schedules for the copies that transactions make of temporary tables.
+//! Schedules for temporary tables: the copies that transactions make of them, and their OIDs.
 
 use super::script::{PROXY, Script, Verdict, require};
 use crate::trap::{Catch, Moment, Step};
 use crate::workload::statements::connection::Connection;
 use base::NodeId;
+use base::meta_api::IdKind;
 use types::sqlstate;
 
 const BY_ROWS: &str = "SELECT sum(n) FROM t WHERE id + n > 0";
@@ -91,7 +92,7 @@ pub(super) async fn copies_outlive_their_leader(script: Script) -> Verdict {
 pub(super) async fn oids_run_out(script: Script) -> Verdict {
     let mut session = script.connect(1).await;
     session.run("CREATE TABLE kept (id int)").await.expect("a table");
-    script.client(1).next_ids(base::meta_api::IdKind::Oid, 1 << 32).await.expect("all OIDs");
+    script.client(1).next_ids(IdKind::Oid, 1 << 32).await.expect("all OIDs");
 
     // The node has the rest of a block.
     let error = loop {
@@ -102,4 +103,50 @@ pub(super) async fn oids_run_out(script: Script) -> Verdict {
     require(error.code == types::sqlstate::PROGRAM_LIMIT_EXCEEDED, error.to_string())?;
     let rest = session.run("INSERT INTO kept VALUES (1); DROP TABLE kept").await;
     rest.map_err(|error| format!("a statement that needs no OID: {error}"))
+}
+
+/// Makes and drops tables in several ways. Each has to begin empty, with a new sequence and its own row type.
+async fn churn(session: &mut Connection, tables: i64, column: &str) -> Verdict {
+    let create = format!("BEGIN; CREATE TEMP TABLE c (id serial PRIMARY KEY, {column} int UNIQUE)");
+    let insert = format!("INSERT INTO c ({column}) VALUES (10), (20)");
+    let query = format!("SELECT sum(id + (to_jsonb(c) ->> '{column}')::int) FROM c");
+    let endings = [
+        "COMMIT; DROP TABLE c",
+        "DROP TABLE c; COMMIT",
+        "ROLLBACK",
+        "COMMIT; TRUNCATE c; CREATE TEMP TABLE d AS SELECT 1; DROP TABLE c, d",
+        "SAVEPOINT s; DROP TABLE c, t; ROLLBACK TO s; COMMIT; DROP TABLE c",
+    ];
+
+    for (_, ending) in (0..tables).zip(endings.into_iter().cycle()) {
+        for (text, expected) in
+            [(&*create, None), (&*insert, None), (&*query, Some(33)), (ending, None)]
+        {
+            let found = session.rows(text).await.map_err(|error| format!("{text}: {error}"))?;
+            require(expected.is_none_or(|sum| found == [[sum]]), format!("{text}: {found:?}"))?;
+        }
+    }
+    Ok(())
+}
+
+/// Temporary tables go on without fresh OIDs, beside one that stays, while each node stops in turn.
+pub(super) async fn oids_are_reused(script: Script) -> Verdict {
+    let client = script.client(1);
+    client.next_ids(IdKind::Oid, 1 << 20).await.expect("many OIDs");
+    let mut session = session(&script).await;
+    session
+        .run("SELECT sharddb.set_setting('gc.retention_ms', '1s') IS NULL")
+        .await
+        .expect("a setting");
+    churn(&mut session, 70, "first").await?;
+    client.next_ids(IdKind::Oid, 1 << 32).await.expect("all OIDs");
+
+    for node in 1..=3 {
+        script.cluster.pause(NodeId(node));
+        script.sleep(4_000).await;
+        script.cluster.resume(NodeId(node));
+        script.sleep(60_000).await;
+        churn(&mut session, 30, &format!("column_{node}")).await?;
+    }
+    require_sum(&mut session, &[BY_INDEX, BY_ROWS], 1).await
 }
