@@ -29,11 +29,9 @@ fn is_disabled() -> bool {
 }
 
 #[cfg(target_os = "linux")]
-#[expect(unsafe_code, reason = "a system call")]
 fn set_disabled(is_disabled: bool) {
-    let (flag, unused) = (libc::c_ulong::from(is_disabled), libc::c_ulong::MIN);
-    // SAFETY: this option takes no pointer. It fails only where the kernel lacks it.
-    unsafe { libc::prctl(libc::PR_SET_THP_DISABLE, flag, unused, unused, unused) };
+    // It fails only where the kernel lacks them.
+    let _ = rustix::thread::disable_transparent_huge_pages(is_disabled);
 }
 
 #[cfg(not(target_os = "linux"))]
