@@ -20,11 +20,13 @@ pub(super) async fn run(disk: Engine, reporter: Reporter) {
         reporter.report(tokio::task::spawn_blocking(move || own.reclaim()).await);
 
         let rested = Instant::now() + begun.elapsed() * REST_FACTOR;
-        let written = disk.keys_written();
-        sleep(PAUSE).await;
-        let is_busy = disk.keys_written() >= written + BUSY_KEYS;
-        while is_busy && Instant::now() < rested && disk.space() == DiskState::Healthy {
+        loop {
+            let written = disk.keys_written();
             sleep(PAUSE).await;
+            let is_busy = disk.keys_written() >= written + BUSY_KEYS;
+            if !is_busy || Instant::now() >= rested || disk.space() != DiskState::Healthy {
+                break;
+            }
         }
     }
 }

@@ -100,13 +100,16 @@ impl Tombstones {
         let overlaps = |file: &&LiveFile| {
             file.start_key.as_ref() <= Some(&upper) && file.end_key.as_ref() >= Some(&lower)
         };
+        let has_rows = |file: &&LiveFile| file.num_entries > file.num_deletions;
+
+        // RocksDB loads the numbers of the deepest files last.
         let around =
-            || files.iter().filter(|file| file.num_entries > file.num_deletions).filter(overlaps);
+            || files.iter().filter(|file| has_rows(file) || file.num_entries == 0).filter(overlaps);
 
         // A file of an upper level spans far more keys, and its many short entries would outweigh a table's rows.
         let rank = |file: &LiveFile| (has_one_index(file), file.level);
         let (best, mut bytes, mut entries) = (around().map(rank).max(), 0, 0);
-        for file in around().filter(|file| Some(rank(file)) == best) {
+        for file in around().filter(has_rows).filter(|file| Some(rank(file)) == best) {
             bytes += file.size as u64;
             entries += file.num_entries - file.num_deletions;
         }
@@ -150,5 +153,12 @@ mod tests {
         let files =
             [file(0, [1, 3], 20), file(4, [2, 2], 20), file(5, [2, 2], 1_000), file(6, [1, 3], 20)];
         assert_eq!(tombstones.weigh(&files, u64::MAX).dead_bytes, 500_000);
+    }
+
+    #[test]
+    fn short_entries_do_not_stand_in_for_deeper_files_without_numbers() {
+        let tombstones = Tombstones { lower: key(2, 10), upper: key(2, 20), count: 500 };
+        let files = [file(4, [2, 2], 20), LiveFile { num_entries: 0, ..file(5, [2, 2], 1_000) }];
+        assert_eq!(tombstones.weigh(&files, u64::MAX).dead_bytes, 500 * USUAL_ENTRY_BYTES);
     }
 }

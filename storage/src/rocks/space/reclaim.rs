@@ -17,8 +17,8 @@ const QUIET_BYTES: u64 = 256 << 10;
 
 const USUAL: Threshold = Threshold { dead_bytes: 2 << 20, amplification: 8 };
 const SHORT_OF_SPACE: Threshold = Threshold { dead_bytes: 1 << 20, amplification: 32 };
-/// Under writes, RocksDB's own compactions drop most collected versions.
-const BUSY: Threshold = Threshold { dead_bytes: 256 << 20, amplification: 2 };
+/// Under writes, RocksDB's own compactions drop most collected versions. They may never reach a table's old rows.
+const BUSY: Threshold = Threshold { dead_bytes: 256 << 20, amplification: 4 };
 
 /// Their entries are deleted soon, so they are compacted as a whole.
 const SHORT_LIVED: [Keyspace; 3] = [Keyspace::Locks, Keyspace::Raft, Keyspace::Local];
