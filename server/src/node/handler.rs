@@ -6,6 +6,7 @@ use crate::observe::Observed;
 use crate::time_slices::{
     LongScans, PageStart, beside_tasks, in_long_time_slices, in_statement_slices, in_time_slices,
 };
+use base::api::stats::StatsRequest;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::codec::{from_message, put_message_at, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
@@ -63,7 +64,9 @@ impl Handler for NodeHandler {
                 let page = node.serve_range(request);
                 Box::pin(async move { scans.run(start, page).await })
             }
-            RangeOp::WriteScan(_) | RangeOp::ResolvePage(_) => {
+            RangeOp::WriteScan(_)
+            | RangeOp::ResolvePage(_)
+            | RangeOp::Stats(StatsRequest { count: true, .. }) => {
                 Box::pin(in_long_time_slices(node.serve_range(request)))
             }
             _ => Box::pin(in_time_slices(node.serve_range(request))),

@@ -20,6 +20,9 @@ use std::time::Duration;
 /// Shortest pause between two pages of garbage collection.
 const GC_PAUSE_MIN: Duration = Duration::from_millis(1);
 
+/// Counting takes time in proportion to the range, which may hold a large part of a disk.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(600);
+
 impl TxnClient {
     /// Sends a cluster operation (transfer, gc…) to the leader of a range.
     #[inline(never)]
@@ -189,8 +192,7 @@ impl TxnClient {
     ) -> KvResult<StatsResponse> {
         let config = &self.core.env.config;
 
-        // Counting reads all versions and intents of the range, which takes long.
-        let timeout = if request.count { config.outage } else { config.meta_attempt };
+        let timeout = if request.count { COUNT_TIMEOUT } else { config.meta_attempt };
         let request = RangeRequest {
             range,
 
