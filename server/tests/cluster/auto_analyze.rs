@@ -83,3 +83,23 @@ async fn changes_add_up_over_nodes_and_restarts() {
     let sql = "SELECT reltuples FROM pg_class WHERE relname = 't'";
     eventually(sql, async || value(&client, sql).await == "60").await;
 }
+
+#[tokio::test]
+async fn only_a_committed_analyze_spares_the_automatic_one() {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.nodes[0].spawn_with(&[("SHARDDB_ANALYZE_EVERY_S", "1")]);
+    let client = cluster.client(0).await;
+    let create = |table: &str| format!("CREATE TABLE {table} AS SELECT generate_series(1, 100)");
+    run(&client, &format!("{}; ANALYZE kept; INSERT INTO kept VALUES (0)", create("kept"))).await;
+
+    // The second table is analyzed in a later round than the first.
+    for table in ["first", "second"] {
+        run(&client, &create(table)).await;
+        run(&client, &format!("BEGIN; ANALYZE {table}; ROLLBACK")).await;
+        analysed(&client, table).await;
+    }
+    assert_eq!(
+        value(&client, "SELECT reltuples FROM pg_class WHERE relname = 'kept'").await,
+        "100"
+    );
+}

@@ -45,6 +45,8 @@ pub struct Counters {
     pruned: usize,
     /// What the open transaction has changed. ANALYZE would not see that yet.
     uncommitted: FxHashMap<Oid, RowCounts>,
+    /// The node's counts of the tables that it has analyzed. They go back if it rolls back.
+    analyzed: Vec<(Oid, RowCounts)>,
 }
 
 impl Counters {
@@ -94,11 +96,25 @@ impl SessionState {
         let mut own = self.info.counters.lock();
         own.add((self.database, counter as u8, 1));
         match counter {
-            _ if own.uncommitted.is_empty() => {}
-            Counter::Commits => self.engine.changed_rows().note_committed(own.uncommitted.drain()),
-            Counter::Rollbacks => own.uncommitted.clear(),
+            _ if own.uncommitted.is_empty() && own.analyzed.is_empty() => {}
+            Counter::Commits => {
+                own.analyzed = Vec::new();
+                self.engine.changed_rows().note_committed(own.uncommitted.drain());
+            }
+            Counter::Rollbacks => {
+                own.uncommitted.clear();
+                self.engine.changed_rows().note_committed(std::mem::take(&mut own.analyzed));
+            }
             _ => {}
         }
+    }
+
+    /// ANALYZE is about to see the changes so far, so they call for no automatic one.
+    pub(crate) fn reset_changes(&self, table: Oid) {
+        let committed = self.engine.changed_rows().take(table);
+        let mut own = self.info.counters.lock();
+        own.uncommitted.remove(&table);
+        own.analyzed.extend((committed.changed > 0).then_some((table, committed)));
     }
 
     /// The transaction is being prepared under this identifier.

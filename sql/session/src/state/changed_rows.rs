@@ -233,6 +233,17 @@ impl ChangedRows {
         }
     }
 
+    /// Takes out what this node has not added to the cluster's count.
+    pub(crate) fn take(&self, table: Oid) -> RowCounts {
+        let gathered = self.tables.lock().get_mut(&table).map(|own| std::mem::take(&mut own.rows));
+        let mut rows = gathered.unwrap_or_default();
+        self.committed
+            .iter()
+            .filter_map(|own| own.lock().remove(&table))
+            .for_each(|own| rows.add(own));
+        rows
+    }
+
     fn add(&self, table: Oid, rows: RowCounts) {
         self.tables.lock().entry(table).or_default().rows.add(rows);
     }

@@ -59,6 +59,7 @@ pub(super) async fn run_vacuum(
     }
 
     if analyze {
+        reset_changes(shared, &tables);
         for table in &tables {
             analyze_table(shared, tx, &view, table).await?;
             shared.count(&[
@@ -75,6 +76,19 @@ pub(super) async fn run_vacuum(
         collect_later(shared, &tables, statement.is_full);
     }
     Ok(())
+}
+
+/// A count stays if it serves more than these tables' statistics: those of a parent, or the rebuild of a vector index.
+fn reset_changes(shared: &SessionState, analyzed: &[Arc<Table>]) {
+    let oids: rustc_hash::FxHashSet<_> = analyzed.iter().map(|table| table.oid).collect();
+    if analyzed.iter().flat_map(|table| &table.parents).any(|parent| !oids.contains(parent)) {
+        return;
+    }
+    for table in analyzed {
+        if table.secondary_indexes().all(|index| index.method != catalog::IndexMethod::Hnsw) {
+            shared.reset_changes(table.oid);
+        }
+    }
 }
 
 /// Scans jump over deleted rows that one of them has passed. VACUUM is that one at both ends of each index, where
