@@ -216,7 +216,7 @@ async fn share_read(client: &Client, count: u32) -> f64 {
     read as f64 / 10.0 / f64::from(count)
 }
 
-/// It reads 16 of 124 lists, and then 30 of 400.
+/// It reads up to 16 of 124 lists, and then up to 30 of 400.
 #[tokio::test]
 async fn a_search_reads_a_smaller_share_of_more_rows() {
     let cluster = Cluster::start(1).await;

@@ -140,15 +140,21 @@ impl Wanted {
             env.functions.setting(name).and_then(|text| text.parse().ok()).unwrap_or(usual)
         };
         let code = quantizer.code(value, ty)?;
-        let probes = match index.method {
-            IndexMethod::Hnsw => (default_probes(index, quantizer)
-                * setting("hnsw.ef_search", BREADTH))
-            .div_ceil(BREADTH),
+        let breadth = setting("hnsw.ef_search", BREADTH);
+        let scaled = |lists: usize| (lists * breadth).div_ceil(BREADTH);
+        let mut probes = match index.method {
+            IndexMethod::Hnsw => scaled(default_probes(index, quantizer)),
             _ => setting("ivfflat.probes", 1),
         };
 
         let (lists, tied) = quantizer.lists_near(&code, probes);
         let (limit, rows) = demand(operands)?;
+
+        // The neighbours of a larger demand may lie in far lists.
+        if index.method == IndexMethod::Hnsw && rows <= breadth {
+            let in_reach = quantizer.lists_in_reach(&code, &lists, scaled(PROBES_MIN));
+            probes = probes.min(in_reach.unwrap_or(probes));
+        }
         Ok(Wanted { index: index.id, code, lists, probes: probes.max(tied), rows, limit })
     }
 

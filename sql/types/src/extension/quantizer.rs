@@ -252,7 +252,24 @@ impl<'a> Quantizer<'a> {
         let tied = lists.partition_point(|((lower, _), _)| *lower <= nearest);
         (lists.into_iter().map(|(_, list)| list).collect(), tied)
     }
+
+    /// How many of the ranked lists are at most [`PRUNING_RATIO`] times as far as the last of the first `unpruned`.
+    /// `None` if their ranks are not by Euclidean distance.
+    pub fn lists_in_reach(self, code: &Code, ranked: &[u16], unpruned: usize) -> Option<usize> {
+        if self.tree.is_some() || !matches!(self.metric, Metric::Euclidean | Metric::Cosine) {
+            return None;
+        }
+        let bounds = |list: &u16| {
+            let centre = self.centres.chunks_exact(self.code_bytes()).nth(usize::from(*list))?;
+            Some(Metric::Euclidean.bounds(code, centre))
+        };
+        let reach = PRUNING_RATIO * bounds(ranked.get(unpruned.checked_sub(1)?)?)?.1;
+        Some(ranked.partition_point(|list| bounds(list).is_some_and(|(lower, _)| lower <= reach)))
+    }
 }
+
+/// In many dimensions only the lists of other clusters are so much further away. In few, the nearest lists suffice.
+const PRUNING_RATIO: f32 = 1.5;
 
 /// Centres are a part of the table's descriptor, and a sample is in memory.
 const CENTRE_BYTES_MAX: usize = 1 << 20;
@@ -414,6 +431,22 @@ mod tests {
         let tree = Quantizer::of(&bytes).unwrap().tree.unwrap();
         let list_of = |at: f32| tree.list_of(&Code::of(&[at]));
         assert_eq!((tree.lists(), [-80.0, 85.0, 120.0].map(list_of)), (3, [0, 1, 2]));
+    }
+
+    #[test]
+    fn lists_of_a_far_cluster_are_out_of_reach() {
+        let centres = [10.0, -12.0, 17.0, 19.0, 90.0].map(|at| Code::of(&[at]).0).concat();
+        let in_reach = |metric: Metric, unpruned| {
+            let bytes = [&[metric as u8, 0, 1][..], &centres].concat();
+            Quantizer::of(&bytes).unwrap().lists_in_reach(
+                &Code::of(&[0.0]),
+                &[0, 1, 2, 3, 4],
+                unpruned,
+            )
+        };
+        let found = [1, 2, 4, 5, 6].map(|unpruned| in_reach(Metric::Euclidean, unpruned));
+        assert_eq!(found, [Some(2), Some(3), Some(4), Some(5), None]);
+        assert_eq!(in_reach(Metric::InnerProduct, 1), None);
     }
 
     /// Entries are stored: a row is removed from its index by making its entry again.
