@@ -121,7 +121,11 @@ impl<'a> Body<'a> {
 
         let calls = self.words().filter(|(_, rest)| matches!(rest, [Token::LParen, ..]));
         let named = calls.flat_map(|(word, _)| self.functions_named(&word));
-        named.filter(is_in_reach).map(|own| own.oid).collect()
+        named
+            .filter(is_in_reach)
+            .map(|own| own.oid)
+            .filter(|oid| *oid > types::BUILT_IN_MAX)
+            .collect()
     }
 
     /// The types and relations of this name, in any schema.
