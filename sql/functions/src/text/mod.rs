@@ -1,6 +1,5 @@
 //! Functions and operators of text.
 
-mod backtracking;
 mod bits;
 mod build;
 mod case;
@@ -11,7 +10,6 @@ mod encodings;
 mod engine;
 mod format;
 pub(crate) mod hash;
-mod longest;
 mod measure;
 mod names;
 pub(crate) mod nondeterministic;
@@ -20,12 +18,14 @@ mod pattern;
 mod regex_basic;
 mod regex_bracket;
 mod regex_cache;
+mod regex_dfa;
+mod regex_dissect;
 mod regex_errors;
 mod regex_escape;
 mod regex_flags;
-mod regex_interpreter;
-mod regex_part;
-mod regex_program;
+mod regex_nfa;
+mod regex_parser;
+mod regex_scanner;
 mod regex_translate;
 mod regex_tree;
 mod regexp;

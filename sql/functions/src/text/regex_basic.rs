@@ -71,8 +71,8 @@ fn escaped(
         // These are the two ends of a word.
         Some('<') => out.push_str("\\m"),
         Some('>') => out.push_str("\\M"),
-        // In a group, because a digit may follow that does not belong to the number.
-        Some(digit @ '1'..='9') => out.push_str(&format!("(?:\\{digit})")),
+        // With an empty comment, because a digit may follow that does not belong to the number.
+        Some(digit @ '1'..='9') => out.push_str(&format!("\\{digit}(?#)")),
         Some(other) => plain(other, out),
     }
     Ok(false)

@@ -36,7 +36,7 @@ impl Translator<'_> {
                 ']' if !first => break,
                 ']' => self.out.push_str("\\]"),
                 '[' => self.bracket_element()?,
-                '\\' => self.bracket_escape()?,
+                '\\' => self.escape()?,
                 // In brackets these signs mean something to the crate, but nothing to PostgreSQL.
                 c @ ('&' | '~' | '^' | '#' | ' ') => {
                     self.out.push('\\');
@@ -98,17 +98,6 @@ impl Translator<'_> {
             false => self.out.push_str(class),
         }
         Ok(())
-    }
-
-    fn bracket_escape(&mut self) -> SqlResult<()> {
-        match self.chars.peek() {
-            Some('n' | 't' | 'r' | 'f' | 'v') => {
-                self.out.push('\\');
-                self.out.extend(self.chars.next());
-                Ok(())
-            }
-            _ => self.escape(),
-        }
     }
 }
 

@@ -37,3 +37,19 @@ pub(super) fn unbalanced_braces() -> SqlError {
 pub(super) fn too_complex() -> SqlError {
     invalid("regular expression is too complex")
 }
+
+pub(super) fn unbalanced_parentheses() -> SqlError {
+    invalid("parentheses () not balanced")
+}
+
+pub(super) fn invalid_back_reference() -> SqlError {
+    invalid("invalid backreference number")
+}
+
+pub(super) fn too_many_steps() -> SqlError {
+    SqlError::new(
+        sqlstate::PROGRAM_LIMIT_EXCEEDED,
+        "regular expression needs too much backtracking",
+    )
+    .with_detail("With back references, a match from one position may take 500 million steps.")
+}

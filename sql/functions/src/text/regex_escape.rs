@@ -1,7 +1,7 @@
 //! Translates what stands behind a backslash in regular expressions.
 
 use super::regex_bracket::members;
-use super::regex_errors::{invalid, invalid_escape};
+use super::regex_errors::{invalid_back_reference, invalid_escape};
 use super::regex_translate::Translator;
 use types::SqlResult;
 
@@ -22,16 +22,21 @@ impl Translator<'_> {
             'Y' => self.out.push_str("\\B"),
             'A' => self.out.push_str("\\A"),
             'Z' => self.out.push_str("\\z"),
-            'a' => self.out.push_str("\\x07"),
+            'a' => self.out.push('\x07'),
             // As in Tcl: `\b` is a backspace and `\B` a backslash.
-            'b' => self.out.push_str("\\x08"),
+            'b' => self.out.push('\x08'),
             'B' => self.out.push_str("\\\\"),
-            'e' => self.out.push_str("\\x1B"),
+            'e' => self.out.push('\x1B'),
             'd' | 's' | 'w' => self.out.push_str(&format!("[{}]", members(c, self.flags.ascii))),
             'D' | 'S' | 'W' => self.out.push_str(&format!("[^{}]", members(c, self.flags.ascii))),
-            'f' | 'n' | 'r' | 't' | 'v' => {
-                self.out.push('\\');
-                self.out.push(c);
+            'f' => self.out.push('\x0C'),
+            'n' => self.out.push('\n'),
+            'r' => self.out.push('\r'),
+            't' => self.out.push('\t'),
+            'v' => self.out.push('\x0B'),
+            'c' => {
+                let letter = self.chars.next().ok_or_else(invalid_escape)?;
+                self.out.push(char::from((u32::from(letter) & 0x1F) as u8));
             }
             'u' => self.code_point(0, 16, 4, 4)?,
             'U' => self.code_point(0, 16, 8, 8)?,
@@ -59,13 +64,12 @@ impl Translator<'_> {
 
         // PostgreSQL has no back references in a look-around.
         if number > self.groups || self.is_in_look_around() {
-            return Err(invalid("invalid backreference number"));
+            return Err(invalid_back_reference());
         }
         self.chars.by_ref().take(more).for_each(drop);
-        self.looks_back = true;
 
-        // In a group, so that a digit behind it does not become a part of the number.
-        self.out.push_str(&format!("(?:\\{number})"));
+        // Delimited, so that a digit behind it does not become a part of the number.
+        self.out.push_str(&format!("\\k<{number}>"));
         Ok(())
     }
 

@@ -1,7 +1,7 @@
 //! PostgreSQL's regular expressions in the dialect of the `regex` crate.
 //!
-//! The two agree on nearly everything; what differs in letters is translated here. What the crate lacks
-//! (back references, look-around) is for another engine. Which of several matches counts, `longest` knows.
+//! The two agree on nearly everything; what differs in letters is translated here. Back references and look-around,
+//! which the crate lacks, are written as in Perl.
 
 use super::regex_basic::usual_form;
 use super::regex_errors::{
@@ -10,22 +10,21 @@ use super::regex_errors::{
 use super::regex_flags::{Flags, is_option};
 use types::SqlResult;
 
-/// Translates a pattern. A director such as `(?i)` or `***=` in front changes the flags. True beside it
-/// says that it has look-around or back references.
-pub(super) fn translate(pattern: &str, flags: &mut Flags) -> SqlResult<(String, bool)> {
+/// Translates a pattern. A director such as `(?i)` or `***=` in front changes the flags.
+pub(super) fn translate(pattern: &str, flags: &mut Flags) -> SqlResult<String> {
     // Plain text has no prefixes, and these options have no meaning for it.
     if flags.literal {
         if flags.expanded || flags.newline_stops || flags.line_anchors {
             return Err(invalid("invalid argument to regex function"));
         }
-        return Ok((regex::escape(pattern), false));
+        return Ok(regex::escape(pattern));
     }
 
     let mut body = pattern;
 
     // `***=` makes the rest a plain text, and `***:` makes it an expression of the usual kind.
     if let Some(rest) = body.strip_prefix("***=") {
-        return Ok((plain_text(rest, flags), false));
+        return Ok(plain_text(rest, flags));
     } else if let Some(rest) = body.strip_prefix("***:") {
         flags.basic = false;
         body = rest;
@@ -38,7 +37,7 @@ pub(super) fn translate(pattern: &str, flags: &mut Flags) -> SqlResult<(String, 
     {
         body = without_options(rest, flags)?;
         if flags.literal {
-            return Ok((plain_text(body, flags), false));
+            return Ok(plain_text(body, flags));
         }
     }
 
@@ -49,17 +48,11 @@ pub(super) fn translate(pattern: &str, flags: &mut Flags) -> SqlResult<(String, 
     }
 
     let chars = body.chars().peekable();
-    let mut translator = Translator {
-        chars,
-        out: String::new(),
-        flags,
-        groups: 0,
-        open: Vec::new(),
-        looks_back: false,
-    };
+    let mut translator =
+        Translator { chars, out: String::new(), flags, groups: 0, open: Vec::new() };
     translator.run()?;
 
-    Ok((translator.out, translator.looks_back))
+    Ok(translator.out)
 }
 
 /// Reads options such as `i)`, and returns the expression behind them.
@@ -96,16 +89,27 @@ pub(super) struct Translator<'a> {
     pub(super) groups: u32,
     /// The parentheses that are open: whether each belongs to a look-around.
     pub(super) open: Vec<bool>,
-    pub(super) looks_back: bool,
 }
 
-impl Translator<'_> {
+impl<'a> Translator<'a> {
+    /// The characters behind the white space and comments of the expanded syntax.
+    fn significant(&mut self) -> &mut std::iter::Peekable<std::str::Chars<'a>> {
+        while self.flags.expanded
+            && let Some(c) = self.chars.next_if(|c| c.is_whitespace() || *c == '#')
+        {
+            if c == '#' {
+                self.chars.find(|c| *c == '\n');
+            }
+        }
+        &mut self.chars
+    }
+
     fn run(&mut self) -> SqlResult<()> {
         // Whether the next `?` belongs to the quantifier before it.
         let mut reluctant = false;
         // Parts in a row that may all be missing.
         let (mut optional, mut is_last_optional) = (0, false);
-        while let Some(c) = self.chars.next() {
+        while let Some(c) = self.significant().next() {
             if !matches!(c, '*' | '+' | '?') {
                 optional = if is_last_optional { optional } else { 0 };
                 is_last_optional = false;
@@ -125,7 +129,7 @@ impl Translator<'_> {
                 '[' => self.bracket()?,
                 '(' => self.open_group()?,
                 ')' => self.close_group(),
-                '{' if self.chars.peek().is_some_and(char::is_ascii_digit) => {
+                '{' if self.significant().peek().is_some_and(char::is_ascii_digit) => {
                     self.bound()?;
                     reluctant = self.is_next('?');
                 }
@@ -150,7 +154,7 @@ impl Translator<'_> {
     /// `2}`, `2,}` or `2,5}` behind an opening brace.
     fn bound(&mut self) -> SqlResult<()> {
         let mut text = String::new();
-        while let Some(c) = self.chars.next_if(|c| c.is_ascii_digit() || *c == ',') {
+        while let Some(c) = self.significant().next_if(|c| c.is_ascii_digit() || *c == ',') {
             text.push(c);
         }
 
@@ -208,18 +212,10 @@ impl Translator<'_> {
 
     fn close_group(&mut self) {
         self.open.pop();
-
-        // `fancy-regex` does not repeat a group that is empty or has only a look-around. `x{0}` matches the empty text.
-        let is_repeated = matches!(self.chars.peek(), Some('*' | '+' | '?' | '{'));
-        if is_repeated && (self.looks_back && self.out.ends_with(')') || self.out.ends_with("(?:"))
-        {
-            self.out.push_str("x{0}");
-        }
         self.out.push(')');
     }
 
     fn look_around(&mut self, signs: &[char]) {
-        self.looks_back = true;
         self.open.push(true);
         self.out.extend(signs);
     }

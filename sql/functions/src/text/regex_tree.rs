@@ -1,290 +1,166 @@
-//! A regular expression as a tree of the parts whose matches PostgreSQL chooses one by one. The pattern is the
-//! translated one.
-//!
-//! Each part wants to be as long or as short as possible, or does not care. Neighbours that want the same and hold
-//! no groups are one part: `a*b+` of `a*b+(c*?)`.
+//! The syntax tree of a regular expression, with the attributes by which PostgreSQL chooses a match.
 
-use super::regex_part::{Greediness, Kind, Part};
+use regex_automata::util::look::Look;
+use regex_syntax::hir::ClassUnicode;
+use std::rc::Rc;
+use std::sync::Arc;
 
-/// Reads a translated pattern; `None` for one with a construct that is not known here.
-pub(super) fn read(pattern: &str) -> Option<Part> {
-    let mut reader = Reader { rest: pattern, groups: 0, parts: 0, depth: 0 };
-    let whole = reader.branches()?;
-    reader.rest.is_empty().then_some(whole)
+pub(super) struct Tree {
+    pub(super) root: Node,
+    /// With the whole match.
+    pub(super) groups: usize,
+    pub(super) classes: Vec<Arc<ClassUnicode>>,
+    pub(super) look_arounds: Vec<LookAround<Node>>,
+    /// Perl's rules choose the same match and captures: there is no alternation, and one simple quantifier at most.
+    pub(super) is_unambiguous: bool,
 }
 
-/// How deep groups may nest.
-const DEPTH_MAX: usize = 100;
-
-/// Most parts behind each other. Each keeps the pattern of all that follows it, and a machine that searches for it.
-const PARTS_MAX: usize = 100;
-
-struct Reader<'p> {
-    rest: &'p str,
-    groups: usize,
-    parts: usize,
-    depth: usize,
+#[derive(Clone, Copy)]
+pub(super) struct LookAround<Body> {
+    pub(super) body: Body,
+    pub(super) direction: Direction,
+    pub(super) is_negated: bool,
 }
 
-/// How often something is repeated, and with which wish.
-struct Quantifier {
-    min: u32,
-    max: Option<u32>,
-    wish: Greediness,
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Direction {
+    Forward,
+    Backward,
 }
 
-/// What stands next in a branch.
-enum Atom {
-    /// `^`, `\b`: it matches between two characters.
-    Place,
-    Part(Part),
-}
-
-impl<'p> Reader<'p> {
-    fn branches(&mut self) -> Option<Part> {
-        self.depth += 1;
-        if self.depth > DEPTH_MAX {
-            return None;
-        }
-        let mut branches = vec![self.branch()?];
-        while let Some(rest) = self.rest.strip_prefix('|') {
-            self.rest = rest;
-            branches.push(self.branch()?);
-        }
-        self.depth -= 1;
-
-        // A single branch is no choice, so it keeps its wish.
-        if branches.len() == 1 {
-            return branches.pop();
-        }
-        let patterns: Vec<&str> = branches.iter().map(|branch| branch.pattern.as_str()).collect();
-        let is_mixed = branches.iter().any(|branch| branch.is_mixed);
-        Some(Part {
-            pattern: format!("(?:{})", patterns.join("|")),
-            // Several branches together have no wish, whatever each of them wants.
-            wish: Greediness::None,
-            is_mixed,
-            has_groups: branches.iter().any(|branch| branch.has_groups),
-            kind: if is_mixed { Kind::OneOf(branches) } else { Kind::Plain },
-        })
-    }
-
-    fn is_at_end(&self) -> bool {
-        self.rest.is_empty() || self.rest.starts_with(['|', ')'])
-    }
-
-    fn branch(&mut self) -> Option<Part> {
-        let mut plain = Part::default();
-        while !self.is_at_end() {
-            let before = self.rest;
-            let atom = self.atom()?;
-            let Atom::Part(atom) = atom else {
-                // `^` and its kin have no length, so they go along with their neighbours.
-                plain.pattern.push_str(&before[..before.len() - self.rest.len()]);
-                continue;
-            };
-            let quantifier = self.quantifier()?;
-            if quantifier.max == Some(0) {
-                // What is repeated no time matches nothing.
-                continue;
-            }
-
-            let wish = quantifier.wish.or(atom.wish);
-            let clashes = [quantifier.wish, atom.wish].iter().any(|w| plain.wish.contradicts(*w))
-                || quantifier.wish.contradicts(atom.wish);
-            if !atom.is_mixed && !clashes {
-                plain.pattern.push_str(&repeated(&atom.pattern, &quantifier));
-                plain.wish = plain.wish.or(wish);
-                continue;
-            }
-
-            // The rest of the branch is a part of its own.
-            let first = quantified(atom, &quantifier);
-            let rest = match self.is_at_end() {
-                true => first,
-                // What the quantifier wants counts for the branch, also if the part cannot have it.
-                false => {
-                    self.parts += 1;
-                    if self.parts > PARTS_MAX {
-                        return None;
-                    }
-                    let both = pair(first, self.branch()?);
-                    Part { wish: wish.or(both.wish), ..both }
-                }
-            };
-            return Some(match plain.pattern.is_empty() {
-                true => rest,
-                false => pair(plain, rest),
-            });
-        }
-        Some(plain)
-    }
-
-    fn atom(&mut self) -> Option<Atom> {
-        let text = self.rest;
-        let mut chars = text.chars();
-        let first = chars.next()?;
-        match first {
-            '^' | '$' => {
-                self.rest = chars.as_str();
-                return Some(Atom::Place);
-            }
-            '(' => return self.group().map(Atom::Part),
-            '[' => self.rest = &text[class_length(text)?..],
-            '\\' => {
-                let letter = chars.next()?;
-                let rest = chars.as_str();
-                self.rest = match letter {
-                    // `\b{start}` and `\p{Alphabetic}` go on in braces.
-                    'b' if rest.starts_with('{') => &rest[rest.find('}')? + 1..],
-                    'p' | 'P' if rest.starts_with('{') => &rest[rest.find('}')? + 1..],
-                    // The translated pattern always has two digits here.
-                    'x' => rest.get(2..)?,
-                    _ => rest,
-                };
-
-                // These match a place, not a character.
-                if matches!(letter, 'b' | 'B' | 'A' | 'z') {
-                    return Some(Atom::Place);
-                }
-            }
-            _ => self.rest = chars.as_str(),
-        }
-        let pattern = text[..text.len() - self.rest.len()].to_owned();
-        Some(Atom::Part(Part::plain(pattern, Greediness::None)))
-    }
-
-    fn group(&mut self) -> Option<Part> {
-        let (number, rest) = match self.rest.strip_prefix("(?:") {
-            Some(rest) => (None, rest),
-            // Look-around is not known here.
-            None if self.rest.starts_with("(?") => return None,
-            None => {
-                self.groups += 1;
-                (Some(self.groups), &self.rest[1..])
-            }
-        };
-        self.rest = rest;
-        let inside = self.branches()?;
-        self.rest = self.rest.strip_prefix(')')?;
-
-        let pattern = format!("(?:{})", inside.pattern);
-        Some(match number {
-            None => Part { pattern, ..inside },
-            Some(number) => Part {
-                pattern,
-                wish: inside.wish,
-                // A group needs a place of its own in the match.
-                is_mixed: true,
-                has_groups: true,
-                kind: Kind::Group(number, Box::new(inside)),
-            },
-        })
-    }
-
-    fn quantifier(&mut self) -> Option<Quantifier> {
-        let (min, max, rest) = match self.rest.chars().next() {
-            Some('*') => (0, None, &self.rest[1..]),
-            Some('+') => (1, None, &self.rest[1..]),
-            Some('?') => (0, Some(1), &self.rest[1..]),
-            Some('{') => {
-                let (bounds, rest) = self.rest[1..].split_once('}')?;
-                let Some((min, max)) = bounds.split_once(',') else {
-                    // `{3}` leaves the wish to what is repeated.
-                    let count = bounds.parse().ok()?;
-                    self.rest = rest.strip_prefix('?').unwrap_or(rest);
-                    return Some(Quantifier {
-                        min: count,
-                        max: Some(count),
-                        wish: Greediness::None,
-                    });
-                };
-                let max = if max.is_empty() { None } else { Some(max.parse().ok()?) };
-                (min.parse().ok()?, max, rest)
-            }
-            // Exactly once, and without a wish.
-            _ => return Some(Quantifier { min: 1, max: Some(1), wish: Greediness::None }),
-        };
-
-        // `a*?` wants the shortest match, `a*` the longest one.
-        let (wish, rest) = match rest.strip_prefix('?') {
-            Some(rest) => (Greediness::Shortest, rest),
-            None => (Greediness::Longest, rest),
-        };
-        self.rest = rest;
-        Some(Quantifier { min, max, wish })
+impl Direction {
+    pub(super) fn reversed(self) -> Direction {
+        if self == Direction::Forward { Direction::Backward } else { Direction::Forward }
     }
 }
 
-/// The length of `[…]`, which may hold further brackets.
-pub(super) fn class_length(text: &str) -> Option<usize> {
-    let mut open = 0;
-    let mut is_escaped = false;
-    for (at, c) in text.char_indices() {
-        match c {
-            _ if is_escaped => is_escaped = false,
-            '\\' => is_escaped = true,
-            // A class like `[:digit:]` has brackets of its own.
-            '[' => open += 1,
-            ']' if open == 1 => return Some(at + 1),
-            ']' => open -= 1,
-            _ => {}
+/// What a leaf of the tree, or an edge of the NFA, matches.
+#[derive(Clone, Copy)]
+pub(super) enum Label {
+    Empty,
+    Char(char),
+    /// An index into the tree's classes.
+    Class(usize),
+    AnyBut(Option<char>),
+    Constraint(Constraint),
+}
+
+/// A condition on a position.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Constraint {
+    Anchor(Look),
+    /// An index into the tree's look-arounds.
+    LookAround(usize),
+}
+
+pub(super) struct Node {
+    pub(super) kind: Kind,
+    pub(super) attributes: Attributes,
+}
+
+pub(super) enum Kind {
+    Leaf(Label),
+    Concat(Vec<Node>),
+    Alternation(Vec<Node>),
+    Repeat(Box<Node>, Bounds),
+    Capture(usize, Rc<Node>),
+    /// The number and body of a group, and the reference's own quantifier.
+    BackReference(usize, Rc<Node>, Bounds),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Bounds {
+    pub(super) min: usize,
+    pub(super) max: Option<usize>,
+}
+
+impl Bounds {
+    pub(super) const ONCE: Bounds = Bounds { min: 1, max: Some(1) };
+
+    pub(super) fn contains(self, count: usize) -> bool {
+        count >= self.min && self.max.is_none_or(|max| count <= max)
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Preference {
+    Longest,
+    Shortest,
+}
+
+#[derive(Clone, Copy, Default)]
+pub(super) struct Attributes {
+    pub(super) preference: Option<Preference>,
+    /// Both preferences occur inside.
+    pub(super) is_mixed: bool,
+    pub(super) has_captures: bool,
+    pub(super) has_back_references: bool,
+    /// Nested groups, also through back references. It bounds all recursion.
+    pub(super) height: u16,
+}
+
+impl Attributes {
+    pub(super) fn preferring(preference: Option<Preference>) -> Attributes {
+        Attributes { preference, ..Attributes::default() }
+    }
+
+    /// The attributes of both together. The first preference counts.
+    pub(super) fn then(self, next: Attributes) -> Attributes {
+        let conflicts = self.preference.zip(next.preference).is_some_and(|(a, b)| a != b);
+        Attributes {
+            preference: self.preference.or(next.preference),
+            is_mixed: self.is_mixed || next.is_mixed || conflicts,
+            has_captures: self.has_captures || next.has_captures,
+            has_back_references: self.has_back_references || next.has_back_references,
+            height: self.height.max(next.height),
         }
     }
-    None
-}
 
-fn repeated(pattern: &str, quantifier: &Quantifier) -> String {
-    let Quantifier { min, max, .. } = quantifier;
-    match max {
-        Some(1) if *min == 1 => pattern.to_owned(),
-        Some(max) => format!("(?:{pattern}){{{min},{max}}}"),
-        None => format!("(?:{pattern}){{{min},}}"),
-    }
-}
-
-fn quantified(atom: Part, quantifier: &Quantifier) -> Part {
-    let wish = quantifier.wish.or(atom.wish);
-    let pattern = repeated(&atom.pattern, quantifier);
-    let is_once = (quantifier.min, quantifier.max) == (1, Some(1));
-    if is_once && !quantifier.wish.contradicts(atom.wish) {
-        return atom;
+    pub(super) fn needs_dissection(self) -> bool {
+        self.has_captures || self.has_back_references
     }
 
-    // Without groups it does not matter where one repetition ends.
-    if !atom.has_groups {
-        return Part::plain(pattern, wish);
-    }
-
-    // If it is missing, its groups are NULL.
-    if quantifier.min == 0 {
-        let kind = Kind::Repeated(Box::new(atom), quantifier.max);
-        return Part { pattern, wish, kind, is_mixed: true, has_groups: true };
-    }
-    // Only the last repetition counts: the others are a part without groups.
-    let others = Quantifier {
-        min: quantifier.min - 1,
-        max: quantifier.max.map(|max| max - 1),
-        wish: quantifier.wish,
-    };
-    let others = Part::plain(repeated(&atom.pattern, &others), wish);
-    Part {
-        pattern,
-        wish,
-        kind: Kind::Pair(Box::new([others, atom])),
-        is_mixed: true,
-        has_groups: true,
+    /// Neighbours that are uniform together take their share of a match as one.
+    pub(super) fn is_uniform(self) -> bool {
+        !self.is_mixed && !self.needs_dissection()
     }
 }
 
-fn pair(first: Part, second: Part) -> Part {
-    let pattern = format!("{}{}", first.pattern, second.pattern);
-    let wish = first.wish.or(second.wish);
-    let is_plain = !first.is_mixed && !second.is_mixed && !first.wish.contradicts(second.wish);
-    if is_plain {
-        return Part::plain(pattern, wish);
+impl Node {
+    pub(super) fn leaf(label: Label) -> Node {
+        Node { kind: Kind::Leaf(label), attributes: Attributes::default() }
     }
-    let has_groups = first.has_groups || second.has_groups;
-    let kind = Kind::Pair(Box::new([first, second]));
-    Part { pattern, wish, kind, is_mixed: true, has_groups }
+
+    pub(super) fn concat(mut parts: Vec<Node>) -> Node {
+        if parts.len() < 2 {
+            return parts.pop().unwrap_or_else(|| Node::leaf(Label::Empty));
+        }
+        Node { attributes: combined(None, &parts), kind: Kind::Concat(parts) }
+    }
+
+    /// It is greedy, whatever its branches prefer.
+    pub(super) fn alternation(branches: Vec<Node>) -> Node {
+        if branches.len() < 2 {
+            return Node::concat(branches);
+        }
+        Node {
+            attributes: combined(Some(Preference::Longest), &branches),
+            kind: Kind::Alternation(branches),
+        }
+    }
+
+    /// True only if every match begins at the start of the text.
+    pub(super) fn is_anchored(&self) -> bool {
+        match &self.kind {
+            Kind::Leaf(Label::Constraint(Constraint::Anchor(Look::Start))) => true,
+            Kind::Concat(parts) => parts[0].is_anchored(),
+            Kind::Alternation(branches) => branches.iter().all(Node::is_anchored),
+            Kind::Capture(_, body) => body.is_anchored(),
+            _ => false,
+        }
+    }
+}
+
+fn combined(preference: Option<Preference>, nodes: &[Node]) -> Attributes {
+    nodes.iter().fold(Attributes::preferring(preference), |all, node| all.then(node.attributes))
 }
