@@ -21,7 +21,7 @@ use txn::{Isolation, TxnClient, TxnScan};
 
 /// Pause before a sweep. It looks through the notes of all DDL, so statements that follow each other share one.
 const GATHER: Duration = Duration::from_secs(1);
-/// Keys deleted in one transaction.
+/// Small pieces share a transaction until it has so many keys: temporary tables may go faster than commits.
 const DELETE_BATCH: u64 = 2000;
 /// Notes deleted in one transaction: a schema may have had thousands of tables.
 const NOTES_BATCH: usize = 100;
@@ -93,13 +93,20 @@ impl Sweeper {
         let dead_since = self.client.now().await?;
         self.client.clock().sleep(DELETE_DELAY).await;
         for some in found.chunks(NOTES_BATCH) {
-            let mut deleted = Vec::new();
-            for garbage in &confirmed(&catalog, some).await? {
-                match self.delete(garbage).await? {
-                    true => deleted.push(*garbage),
-                    false => self.clear_later(*garbage, dead_since),
+            let (mut deleted, mut keys) = (Vec::new(), Vec::new());
+            for garbage in confirmed(&catalog, some).await? {
+                let Some(own) = self.keys_of(&garbage).await? else {
+                    self.clear_later(garbage, dead_since);
+                    continue;
+                };
+                deleted.push(garbage);
+                keys.extend(own);
+                if keys.len() as u64 >= DELETE_BATCH {
+                    self.delete(std::mem::take(&mut keys)).await?;
+                    self.client.clock().sleep(DELETE_PAUSE).await;
                 }
             }
+            self.delete(keys).await?;
             forget(&self.client, &deleted).await?;
         }
         Ok(())
@@ -124,29 +131,28 @@ impl Sweeper {
         }));
     }
 
-    /// Deletes the keys of a small piece of garbage. False for a large one, which ranges clear as a whole:
+    /// The keys of a small piece of garbage. `None` for a large one, which ranges clear as a whole:
     /// that would slow down their reads if it were done for every table.
-    async fn delete(&self, garbage: &Garbage) -> Result<bool, CatalogError> {
+    async fn keys_of(&self, garbage: &Garbage) -> KvResult<Option<Vec<Key>>> {
         let mut next = Some(garbage.span());
         while let Some(span) = next {
-            let mut txn = self.client.begin(Isolation::ReadCommitted, false);
+            let mut txn = self.client.begin(Isolation::ReadCommitted, true);
             let request = TxnScan { limit_rows: DELETE_BATCH, ..TxnScan::forward(span) };
             let page = txn.scan(request).await?;
-            let keys: Vec<Key> = page.rows.into_iter().map(|(key, _)| key).collect();
             next = page.resume;
-            if keys.is_empty() {
-                continue;
+            if !page.rows.is_empty() {
+                // Copies, because a key may share the memory of its page.
+                let keys = page.rows.iter().map(|(key, _)| Key::copy_from(key));
+                return Ok(next.is_none().then(|| keys.collect()));
             }
-
-            if next.is_some() {
-                return Ok(false);
-            }
-
-            keys.into_iter().for_each(|key| txn.delete_unconditional(key));
-            txn.commit().await?;
-            self.client.clock().sleep(DELETE_PAUSE).await;
         }
-        Ok(true)
+        Ok(Some(Vec::new()))
+    }
+
+    async fn delete(&self, keys: Vec<Key>) -> KvResult<()> {
+        let mut txn = self.client.begin(Isolation::ReadCommitted, false);
+        keys.into_iter().for_each(|key| txn.delete_unconditional(key));
+        txn.commit().await.map(drop)
     }
 }
 
