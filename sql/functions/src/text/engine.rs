@@ -186,10 +186,23 @@ impl<'a> Search<'a> {
         }
     }
 
+    /// Most patterns from a table fail by their prefix, which saves building a DFA.
+    fn lacks_prefix(&self, from: usize) -> bool {
+        let (engine, rest) = (self.engine, &self.scanner.text[from..]);
+        let last = if engine.is_anchored { 0 } else { rest.len() };
+        self.scanner.dfas.is_empty()
+            && last <= SHORT_BYTES
+            && !(0..=last)
+                .filter_map(|at| rest.get(at..))
+                .any(|rest| engine.nfa.accepts_prefix(engine.root.fragment, rest))
+    }
+
     fn is_match(&mut self) -> SqlResult<bool> {
         let root = &self.engine.root;
         Ok(if root.has_back_references {
             self.find(0)?.is_some()
+        } else if self.lacks_prefix(0) {
+            false
         } else if self.engine.is_anchored {
             self.scanner
                 .best_end(root.fragment, true, (0, self.scanner.text.len()), |_| true)?
@@ -211,6 +224,7 @@ impl<'a> Search<'a> {
                 Ok(found.map(|found| found.iter().map(|group| group.map(span)).collect()))
             }
 
+            None if self.lacks_prefix(from) => Ok(None),
             _ if engine.is_anchored => self.match_at(from),
             Some(regex) => {
                 regex.find_at(text, from).map_or(Ok(None), |found| self.match_at(found.start()))

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use types::SqlResult;
 
 const EDGES_MAX: usize = 500_000;
+const PREFIX_EDGES_MAX: usize = 16;
 const NO_EDGE: u32 = u32::MAX;
 
 /// An index into [`Nfa::fragments`].
@@ -87,6 +88,21 @@ impl Nfa {
             }
             Label::Empty | Label::Constraint(_) => false,
         }
+    }
+
+    /// Whether a text begins with what the whole pattern demands before its first choice, constraints aside.
+    pub(super) fn accepts_prefix(&self, root: FragmentId, text: &str) -> bool {
+        let (mut state, mut chars) = (self.fragments[root][0], text.chars());
+        for _ in 0..PREFIX_EDGES_MAX {
+            let mut edges = self.edges_from(state, Direction::Forward);
+            let (Some((_, edge)), None) = (edges.next(), edges.next()) else { break };
+            let consumes = !matches!(edge.label, Label::Empty | Label::Constraint(_));
+            if consumes && !chars.next().is_some_and(|c| self.accepts(edge.label, c)) {
+                return false;
+            }
+            state = edge.target[0];
+        }
+        true
     }
 
     fn state(&mut self) -> u32 {
