@@ -102,6 +102,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         temporary_tables::commit_after_the_copy => Some(Bug::UnknownOutcomeNotAwaited),
         temporary_tables::commit_between_snapshot_and_copy => Some(Bug::UnknownOutcomeNotAwaited),
         temporary_tables::copies_outlive_their_leader => None,
+        temporary_tables::dropped_tables_share_commits => None,
         temporary_tables::oids_run_out => None,
         temporary_tables::oids_are_reused => None,
         short_writes::row_changes_behind_its_entry => Some(Bug::StaleIndexEntryTrusted),

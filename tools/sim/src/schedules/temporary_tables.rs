@@ -89,6 +89,36 @@ pub(super) async fn copies_outlive_their_leader(script: Script) -> Verdict {
     Ok(())
 }
 
+/// With a commit for each table, the sweeper would fall behind a busy session.
+pub(super) async fn dropped_tables_share_commits(script: Script) -> Verdict {
+    const TABLES: u64 = 60;
+    let (mut session, client) = (script.connect(1).await, script.client(1));
+    let tables: Vec<String> = (0..TABLES)
+        .map(|at| format!("CREATE TEMP TABLE t{at} (n int); INSERT INTO t{at} VALUES (1)"))
+        .collect();
+    session.run(&tables.join(";")).await.expect("tables");
+    script.sleep(30_000).await;
+    session.run("DISCARD TEMP").await.expect("drops");
+
+    let entries = || -> u64 {
+        let cluster = &script.cluster;
+        let nodes = cluster.ids().into_iter().filter_map(|id| cluster.network.endpoint(id));
+        nodes.flat_map(|endpoint| endpoint.node.store.ranges()).map(|range| range.writes).sum()
+    };
+    let now = client.now().await.expect("a timestamp");
+    let dropped = catalog::garbage::list(&client, now).await.expect("notes");
+    let mut spans: Vec<_> = dropped.iter().map(catalog::Garbage::span).collect();
+    spans.sort_by(|a, b| a.start.cmp(&b.start));
+    let rows = script.begin(1).probe(spans.clone()).await.expect("rows").len();
+    require(rows as u64 == TABLES, format!("{rows} rows before the sweep"))?;
+
+    let before = entries();
+    script.sleep(15_000).await;
+    let (entries, rows) =
+        (entries() - before, script.begin(1).probe(spans).await.expect("rows").len());
+    require(rows == 0 && entries < TABLES / 2, format!("{rows} rows after {entries} entries"))
+}
+
 pub(super) async fn oids_run_out(script: Script) -> Verdict {
     let mut session = script.connect(1).await;
     session.run("CREATE TABLE kept (id int)").await.expect("a table");
