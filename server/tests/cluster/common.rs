@@ -1,7 +1,7 @@
 //! Real processes under test: a cluster of `sharddb start` children on loopback, each with its own
 //! directory, that can be killed and started again.
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::PathBuf;
@@ -272,6 +272,12 @@ pub(crate) async fn wait(child: &mut Child) -> ExitStatus {
 pub(crate) fn signal_child(child: &Child, signal: Signal) {
     let pid = i32::try_from(child.id()).ok().and_then(Pid::from_raw).expect("a process id");
     kill_process(pid, signal).expect("a running process");
+
+    // Its other threads go on until the one that takes the signal is scheduled.
+    if signal == Signal::STOP {
+        let options = WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+        rustix::io::retry_on_intr(|| waitid(WaitId::Pid(pid), options)).expect("a child");
+    }
 }
 
 /// Runs `sharddb` with arguments that must fail; returns its exit code and standard error.
