@@ -69,6 +69,7 @@ impl Dissector<'_, '_> {
                 valid = self.valid_ends(root, span, end)?;
                 self.clear(root);
             }
+
             if valid.as_ref().is_none_or(|valid| valid.contains(end))
                 && self.dissect(root, (span.0, end))?
             {
