@@ -7,6 +7,7 @@ use crate::cursor::{Cursor, Reach};
 use crate::memory::{MemEngine, MemSnapshot};
 use crate::rocks::RocksView;
 use crate::{Iter, Keyspace, StorageResult};
+use base::Span;
 use bytes::Bytes;
 use std::sync::Arc;
 
@@ -40,6 +41,16 @@ impl Snapshot {
         if matches!(keyspace, Keyspace::Data | Keyspace::Locks) {
             self.caches.counters.count(event);
         }
+    }
+
+    /// The first part of a span of versions, or the last, that is read in bounded time even if all its rows are deleted.
+    pub fn bounded(&self, mut span: Span, reverse: bool) -> Span {
+        if let Source::Rocks(view) = &self.source
+            && let Some(key) = view.guidepost(&span, reverse)
+        {
+            *(if reverse { &mut span.start } else { &mut span.end }) = key;
+        }
+        span
     }
 
     /// True if a walk through `[lower, upper)` takes so many steps. It takes no more to find out. An error is left

@@ -755,3 +755,39 @@ fn small_ingested_files_are_merged() {
     assert!(bytes() < before / 10, "{before} before, {} after", bytes());
     assert!((0..130).all(|number| engine.get(Keyspace::Data, &[number; 9]).unwrap().is_some()));
 }
+
+#[test]
+fn reads_of_large_spans_end_at_guideposts() {
+    let row = |number: u8| base::Key::from(vec![7, number]);
+    let mut state = 1_u64;
+    let noise = std::iter::repeat_with(move || {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        (state >> 56) as u8
+    });
+    let value: Vec<u8> = noise.take(17 << 20).collect();
+
+    // Each row has a file of its own.
+    let directory = tempfile::tempdir().unwrap();
+    let engine = open(directory.path()).unwrap();
+    for number in 1..=4 {
+        let mut files = engine.sorted_files(&Span::point(row(number)).into()).unwrap().unwrap();
+        files.put(&[&row(number)[..], &[9; 8]].concat(), &value).unwrap();
+        engine.ingest(files).unwrap();
+    }
+    engine.reclaim();
+
+    let (snapshot, span) = (engine.snapshot(), |start, end| Span::new(row(start), row(end)));
+    assert_eq!(snapshot.bounded(span(0, 9), false), span(0, 2));
+    assert_eq!(snapshot.bounded(span(2, 9), false), span(2, 3));
+    assert_eq!(snapshot.bounded(span(3, 9), false), span(3, 9));
+    assert_eq!(snapshot.bounded(span(0, 9), true), span(4, 9));
+    assert_eq!(snapshot.bounded(span(0, 4), true), span(3, 4));
+    assert_eq!(snapshot.bounded(span(0, 3), true), span(0, 3));
+
+    let collect = |resume| {
+        storage::mvcc::collect(&snapshot, &span(0, 9), base::Timestamp::ZERO, resume, 100)
+            .unwrap()
+            .1
+    };
+    assert_eq!([None, Some(row(2)), Some(row(3))].map(collect), [Some(row(2)), Some(row(3)), None]);
+}

@@ -45,7 +45,8 @@ pub fn collect(
         return Ok((batch, None));
     }
 
-    let mut iter = snapshot.iter(Keyspace::Data, &start, &span.end);
+    let part = snapshot.bounded(Span::new(start, span.end.clone()), false);
+    let mut iter = snapshot.iter(Keyspace::Data, &part.start, &part.end);
     let mut current = Current::default();
     let mut is_valid = iter.seek_to_first()?;
     let is_full = |batch: &WriteBatch| batch.len() >= limit || batch.bytes() >= BYTES_MAX;
@@ -79,7 +80,7 @@ pub fn collect(
 
     // No other key follows, which would have finished the last one.
     current.finish(&mut batch);
-    Ok((batch, None))
+    Ok((batch, (part.end < span.end).then_some(part.end)))
 }
 
 /// What a probe has seen.
@@ -100,6 +101,7 @@ impl Probe {
 
 /// Examines a few versions, from that of the span's first row at the safe point.
 pub fn probe(snapshot: &Snapshot, span: &Span, safe_point: Timestamp) -> StorageResult<Probe> {
+    let span = snapshot.bounded(span.clone(), false);
     let mut iter = snapshot.iter(Keyspace::Data, &span.start, &span.end);
     let (mut probe, mut settled) = (Probe::default(), Vec::new());
     iter.seek(&seek_key(&span.start, safe_point))?;

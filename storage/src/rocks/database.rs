@@ -1,10 +1,12 @@
 //! An open RocksDB, with the damage that was found in it.
 
 use super::errors::read_error;
+use super::guideposts::Guideposts;
 use super::iter::IterPool;
 use super::listener::Listener;
 use crate::StorageError;
 use crate::damage::DamageLog;
+use parking_lot::RwLock;
 use rocksdb::DB;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -13,13 +15,14 @@ use std::sync::Arc;
 pub(crate) struct Database {
     db: Arc<DB>,
     listener: Arc<Listener>,
+    pub(super) guideposts: RwLock<Guideposts>,
 }
 
 impl Database {
     pub(super) fn new(db: DB, listener: Arc<Listener>) -> Database {
         let db = Arc::new(db);
         listener.set_db(Some(db.clone()));
-        Database { db, listener }
+        Database { db, listener, guideposts: RwLock::default() }
     }
 
     pub(super) fn damage_log(&self) -> &DamageLog {

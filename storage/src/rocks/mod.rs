@@ -7,6 +7,7 @@
 mod block_cache;
 mod database;
 mod errors;
+mod guideposts;
 mod iter;
 mod listener;
 mod log;
@@ -119,6 +120,7 @@ impl RocksEngine {
             last_incoming: AtomicU64::new(0),
         };
         engine.fit_shape();
+        engine.update_guideposts();
         Ok(engine)
     }
 

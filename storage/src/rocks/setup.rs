@@ -239,7 +239,7 @@ fn keep_large_values_apart(column: &mut Options) {
 }
 
 /// The key without its timestamp: what filters are asked about.
-fn without_timestamp(key: &[u8]) -> &[u8] {
+pub(super) fn without_timestamp(key: &[u8]) -> &[u8] {
     &key[..key.len().saturating_sub(TIMESTAMP_LEN)]
 }
 

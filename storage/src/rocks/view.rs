@@ -50,6 +50,10 @@ impl RocksView {
         }
     }
 
+    pub(crate) fn guidepost(&self, span: &base::Span, reverse: bool) -> Option<base::Key> {
+        self.db().guideposts.read().nearest(span, reverse)
+    }
+
     pub(crate) fn get(&self, keyspace: Keyspace, key: &[u8]) -> StorageResult<Option<Bytes>> {
         let db = self.db();
         let RocksView::Pinned(snapshot) = self else {

@@ -86,8 +86,8 @@ fn evaluate(
 
     // The intents of a range may all belong to another table.
     let has_many = has_many && is_crowded(read_view, part, way)?;
-    let (mut page, mut span, mut last) =
-        (Page::start(call, request, buffer, references)?, part.clone(), None);
+    let (mut page, mut last) = (Page::start(call, request, buffer, references)?, None);
+    let mut span = snapshot.bounded(part.clone(), request.reverse);
 
     // A page with a limit of rows has to end at any one of them.
     if !request.reverse && request.limit_rows == 0 && page.fragment().is_some() {
@@ -97,7 +97,7 @@ fn evaluate(
         }
     } else {
         if has_many {
-            span = near(read_view, part, request)?;
+            span = near(read_view, &span, request)?;
         }
         let overlay = Overlay::of_span(read_view, &span, way, page.limits())?;
         if !overlay.blocked.is_empty() {

@@ -15,6 +15,7 @@ pub(super) use reclaim::Reclaimer;
 pub(super) use shape::Shape;
 
 use super::RocksEngine;
+use super::guideposts::Guideposts;
 use crate::{Keyspace, Room};
 use base::meta_api::DiskState;
 use std::path::Path;
@@ -62,7 +63,15 @@ impl RocksEngine {
 
     pub(crate) fn reclaim(&self) {
         self.fit_shape();
+        self.update_guideposts();
         self.reclaimer.lock().run_round(self);
+    }
+
+    pub(super) fn update_guideposts(&self) {
+        if self.db.guideposts.read().are_outdated(keyspace_bytes(&self.db, Keyspace::Data)) {
+            let guideposts = Guideposts::of_files(reclaim::data_files(self));
+            *self.db.guideposts.write() = guideposts;
+        }
     }
 
     /// A disk may be enlarged, or shared with other programs.

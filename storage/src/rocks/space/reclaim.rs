@@ -211,7 +211,7 @@ fn merge_small_files(engine: &RocksEngine) {
     }
 }
 
-fn data_files(engine: &RocksEngine) -> Vec<LiveFile> {
+pub(super) fn data_files(engine: &RocksEngine) -> Vec<LiveFile> {
     let mut files = engine.db.live_files().unwrap_or_default();
     files.retain(|file| file.column_family_name == Keyspace::Data.name());
     files
