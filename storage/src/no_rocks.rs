@@ -64,6 +64,7 @@ uninhabited!(TableFiles {
 });
 
 uninhabited!(RocksView {
+    fn guideposts(self: &Self, &base::Span) -> Vec<base::Key>;
     fn guidepost(self: &Self, &base::Span, bool) -> Option<base::Key>;
     fn get(self: &Self, Keyspace, &[u8]) -> StorageResult<Option<Bytes>>;
     fn iter(self: &Self, Keyspace, Reach, &[u8], &[u8]) -> RocksIter;

@@ -53,6 +53,14 @@ impl Snapshot {
         span
     }
 
+    /// Bounds at about equal distances in a span of versions; none in a small one.
+    pub(crate) fn guideposts(&self, span: &Span) -> Vec<base::Key> {
+        match &self.source {
+            Source::Rocks(view) => view.guideposts(span),
+            Source::Memory(_) | Source::LiveMemory(_) => Vec::new(),
+        }
+    }
+
     /// True if a walk through `[lower, upper)` takes so many steps. It takes no more to find out. An error is left
     /// to the read that needs these entries.
     pub(crate) fn takes_steps(

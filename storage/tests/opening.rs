@@ -769,7 +769,7 @@ fn reads_of_large_spans_end_at_guideposts() {
     // Each row has a file of its own.
     let directory = tempfile::tempdir().unwrap();
     let engine = open(directory.path()).unwrap();
-    for number in 1..=4 {
+    for number in 1..=5 {
         let mut files = engine.sorted_files(&Span::point(row(number)).into()).unwrap().unwrap();
         files.put(&[&row(number)[..], &[9; 8]].concat(), &value).unwrap();
         engine.ingest(files).unwrap();
@@ -779,15 +779,18 @@ fn reads_of_large_spans_end_at_guideposts() {
     let (snapshot, span) = (engine.snapshot(), |start, end| Span::new(row(start), row(end)));
     assert_eq!(snapshot.bounded(span(0, 9), false), span(0, 2));
     assert_eq!(snapshot.bounded(span(2, 9), false), span(2, 3));
-    assert_eq!(snapshot.bounded(span(3, 9), false), span(3, 9));
-    assert_eq!(snapshot.bounded(span(0, 9), true), span(4, 9));
+    assert_eq!(snapshot.bounded(span(4, 9), false), span(4, 9));
+    assert_eq!(snapshot.bounded(span(0, 9), true), span(5, 9));
     assert_eq!(snapshot.bounded(span(0, 4), true), span(3, 4));
     assert_eq!(snapshot.bounded(span(0, 3), true), span(0, 3));
 
     let collect = |resume| {
-        storage::mvcc::collect(&snapshot, &span(0, 9), base::Timestamp::ZERO, resume, 100)
+        storage::mvcc::gc::collect(&snapshot, &span(0, 9), base::Timestamp::ZERO, resume, 100)
             .unwrap()
             .1
     };
-    assert_eq!([None, Some(row(2)), Some(row(3))].map(collect), [Some(row(2)), Some(row(3)), None]);
+    assert_eq!([None, Some(row(2)), Some(row(4))].map(collect), [Some(row(2)), Some(row(3)), None]);
+
+    let cuts = |parts| storage::mvcc::cuts(&snapshot, &span(0, 9), parts, false).unwrap();
+    assert_eq!((cuts(2), cuts(8)), (vec![row(4)], [2, 3, 4, 5].map(row).to_vec()));
 }

@@ -4,7 +4,10 @@ use super::layout::{INTENT, TIMESTAMP_LEN, intent_key, lock_bounds};
 use crate::{Iter, Keyspace, Snapshot, StorageResult};
 use base::{Key, Span};
 
-/// Keys at which the span falls into up to `parts` stretches, ascending. They are keys of rows, and
+/// Fewer would make uneven parts.
+const GUIDEPOSTS_MIN: usize = 4;
+
+/// Keys at which the span falls into up to `parts` stretches, ascending. They are guideposts or keys of rows, and
 /// evenly spread as far as the rows' keys are: nothing is counted. With `has_intents` some of the rows may still be
 /// intents.
 pub fn cuts(
@@ -16,6 +19,14 @@ pub fn cuts(
     if span.is_empty() || parts < 2 {
         return Ok(Vec::new());
     }
+
+    // In a large span each seek could pass many deleted rows.
+    let guideposts = snapshot.guideposts(span);
+    if guideposts.len() >= GUIDEPOSTS_MIN {
+        let step = (guideposts.len() + 1).div_ceil(parts);
+        return Ok(guideposts.into_iter().skip(step - 1).step_by(step).collect());
+    }
+
     let mut rows = snapshot.iter(Keyspace::Data, &span.start, &span.end);
     let (lower, upper) = lock_bounds(INTENT, span);
     let mut intents = has_intents.then(|| snapshot.iter(Keyspace::Locks, &lower, &upper));

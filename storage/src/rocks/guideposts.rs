@@ -29,6 +29,7 @@ impl Guideposts {
 
         // A file may begin with the bound of a deleted span, which has no timestamp. Its prefix is a bound too.
         keys.sort_unstable();
+        keys.dedup();
         Guideposts { keys, stored_bytes }
     }
 
@@ -36,11 +37,14 @@ impl Guideposts {
         self.stored_bytes.abs_diff(stored_bytes) >= DISTANCE_BYTES
     }
 
-    /// The first within a span, or the last. A span with only one may be tiny, and is not cut.
-    pub(super) fn nearest(&self, span: &Span, reverse: bool) -> Option<Key> {
+    /// Those inside a span. One with a single guidepost may be tiny, so it has none.
+    pub(super) fn within(&self, span: &Span) -> &[Key] {
         let behind = &self.keys[self.keys.partition_point(|key| *key <= span.start)..];
-        behind.get(1).filter(|second| **second < span.end)?;
-        let at = if reverse { behind.partition_point(|key| *key < span.end) - 1 } else { 0 };
-        Some(behind[at].clone())
+        match behind.get(1) {
+            Some(second) if *second < span.end => {
+                &behind[..behind.partition_point(|key| *key < span.end)]
+            }
+            _ => &[],
+        }
     }
 }

@@ -51,7 +51,13 @@ impl RocksView {
     }
 
     pub(crate) fn guidepost(&self, span: &base::Span, reverse: bool) -> Option<base::Key> {
-        self.db().guideposts.read().nearest(span, reverse)
+        let guideposts = self.db().guideposts.read();
+        let within = guideposts.within(span);
+        if reverse { within.last().cloned() } else { within.first().cloned() }
+    }
+
+    pub(crate) fn guideposts(&self, span: &base::Span) -> Vec<base::Key> {
+        self.db().guideposts.read().within(span).to_vec()
     }
 
     pub(crate) fn get(&self, keyspace: Keyspace, key: &[u8]) -> StorageResult<Option<Bytes>> {
