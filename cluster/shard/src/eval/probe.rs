@@ -90,7 +90,14 @@ fn evaluate(read_view: &ReadView<'_>, spans: &[Span], bytes_max: usize) -> KvRes
         let own = &read_view.view.descriptor.spans;
         let has_no_gap =
             |a: &Span, b: &Span| own.span_of(&a.start).is_some_and(|own| b.end <= own.end);
-        for spans in spans.chunk_by(has_no_gap) {
+
+        // Nor should it look through a large stretch, whose rows may all be deleted.
+        let are_near = |a: &Span, b: &Span| {
+            let hull = Span::new(a.start.clone(), b.end.clone());
+            read_view.view.snapshot.bounded(hull, false).end == b.end
+        };
+        let are_all_near = spans.first().zip(spans.last()).is_none_or(|(a, b)| are_near(a, b));
+        for spans in spans.chunk_by(|a, b| has_no_gap(a, b) && (are_all_near || are_near(a, b))) {
             if rows.resume.is_none() {
                 read_stored(read_view, spans, &mut rows)?;
             }
