@@ -6,7 +6,7 @@
 use super::Work;
 use super::account::{Account, Reserved};
 use super::huge_pages::HugePages;
-use super::system::{Purge, Usage};
+use super::system::{Purge, Usage, resident};
 use crate::time_slices::beside_tasks;
 use base::Striped;
 use base::memory::{OutOfMemory, Reclaim, SMALL_BYTES};
@@ -17,11 +17,11 @@ use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// Pause between two measurements while much memory is in use, and otherwise.
+/// The shortest and the longest pause between two measurements.
 const MEASURE_EVERY: Duration = Duration::from_millis(10);
 const MEASURE_IDLE_EVERY: Duration = Duration::from_millis(100);
 
-/// The rest does not grow by so much within the longer pause. Measuring often takes a twentieth of a core.
+/// The rest does not grow by so much within the longer pause.
 const ROOM_BYTES: usize = 2 << 30;
 
 /// How long work waits for larger takers to free their memory. Then it is refused too.
@@ -311,13 +311,30 @@ impl Pool {
         verdicts.collect()
     }
 
+    /// Waits until a measurement is due. At the fastest pace jemalloc's statistics take a twentieth of a core, whereas the
+    /// resident size is cheap to watch.
+    fn pause(&self, was_over: bool) {
+        let budget = self.limits.budget;
+        if self.used() < (budget / 8).max(budget.saturating_sub(ROOM_BYTES)) {
+            return std::thread::sleep(MEASURE_IDLE_EVERY);
+        }
+
+        let (begun, before) = (Instant::now(), resident());
+        let has_changed =
+            || before.zip(resident()).is_none_or(|(a, b)| a.abs_diff(b) > self.limits.slack() / 16);
+        while begun.elapsed() < MEASURE_IDLE_EVERY {
+            std::thread::sleep(MEASURE_EVERY);
+            if was_over || self.excess(0) > 0 || has_changed() {
+                return;
+            }
+        }
+    }
+
     /// Measures and judges until the process ends: takers may be idle, and the rest may grow.
     pub(super) fn monitor(&self) {
         let (mut was_over, mut huge_pages) = (false, HugePages::of_process());
         loop {
-            let (used, budget) = (self.used(), self.limits.budget);
-            let is_idle = used < (budget / 8).max(budget.saturating_sub(ROOM_BYTES));
-            std::thread::sleep(if is_idle { MEASURE_IDLE_EVERY } else { MEASURE_EVERY });
+            self.pause(was_over);
             for accounts in self.accounts.iter() {
                 accounts.lock().retain(|account| account.strong_count() > 0);
             }
@@ -325,7 +342,7 @@ impl Pool {
             // Freed pages make later allocations faster, as long as there is room for them.
             let is_tight = self.used() > self.limits.budget / 2;
             self.measure(if is_tight { Purge::Above(self.limits.slack()) } else { Purge::Never });
-            huge_pages.adjust(self.rest.load(Relaxed), budget);
+            huge_pages.adjust(self.rest.load(Relaxed), self.limits.budget);
 
             // One more round takes back the verdicts of idle sessions.
             let is_over = self.excess(0) > 0;

@@ -36,10 +36,14 @@ pub(super) fn usage(purge: Purge) -> Usage {
         return usage(Purge::Never);
     }
 
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let resident =
-        number_of(&status, "RssAnon:").map_or(in_use + freed, |kilobytes| kilobytes << 10);
+    let resident = resident().unwrap_or(in_use + freed);
     Usage { allocated: read(stats::allocated::read()), resident }
+}
+
+/// Anonymous resident bytes, if the system tells.
+pub(super) fn resident() -> Option<usize> {
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    number_of(&status, "RssAnon:").map(|kilobytes| kilobytes << 10)
 }
 
 /// Allocations since the start, RocksDB's too. A thread's cache reports its share late.
