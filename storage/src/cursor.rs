@@ -6,6 +6,9 @@ use crate::rocks::RocksIter;
 use crate::snapshot::Source;
 use crate::{KeyBuf, Keyspace, Snapshot, StorageResult};
 
+/// An iterator passes so many deleted entries in about the time of a single read.
+pub(crate) const TOMBSTONES_PER_READ: u64 = 8;
+
 /// Which entries an iterator has to show.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Reach {

@@ -49,7 +49,12 @@ impl Iter {
     /// the number is an estimate if other iterators have moved meanwhile.
     #[inline]
     pub(crate) fn steps(&self) -> u64 {
-        self.moves + self.cursor().tombstones_passed()
+        self.moves + self.tombstones_passed()
+    }
+
+    #[inline]
+    pub(crate) fn tombstones_passed(&self) -> u64 {
+        self.cursor().tombstones_passed()
     }
 
     /// Goes to the first entry.

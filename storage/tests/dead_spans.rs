@@ -117,6 +117,37 @@ fn visit(scan: &mut Scan, count: usize) -> Vec<u32> {
 const FEW_STEPS: u64 = 400;
 
 #[test]
+fn a_batch_of_scattered_keys_does_not_pass_all_deleted_entries() {
+    let passed =
+        || rocksdb::PerfContext::default().metric(rocksdb::PerfMetric::InternalDeleteSkippedCount);
+
+    // With none of the keys there, one step passes all entries. With all of them, each step passes some.
+    for live_every in [1, 3, 150, 1_000] {
+        let mut table = Table::on_disk();
+        table.put(0..60_000);
+        table.delete(0..60_000);
+        table.collect(table.now, 50_000, 100);
+        table.intents(0..60_000, true);
+        table.intents(0..60_000, false);
+
+        let is_live = |number: &u32| number.is_multiple_of(live_every);
+        let live = || (1..300).filter(is_live).map(|number| number * 200);
+        let keys: Vec<Key> = (1..300).map(|number| key(number * 200)).collect();
+        let before = passed();
+        table.put(live());
+        live().for_each(|id| table.intents(id..id + 1, true));
+
+        let (snapshot, keys) = (table.engine.snapshot(), Vec::from_iter(&keys));
+        let versions = mvcc::newest_of(&snapshot, &keys).expect("reads");
+        let intents = mvcc::intents_of(&snapshot, &keys).expect("reads");
+        let expected: Vec<bool> = (1..300).map(|number| is_live(&number)).collect();
+        assert_eq!(Vec::from_iter(versions.iter().map(Option::is_some)), expected);
+        assert_eq!(Vec::from_iter(intents.iter().map(Option::is_some)), expected);
+        assert!((1..15_000).contains(&(passed() - before)), "{}", passed() - before);
+    }
+}
+
+#[test]
 fn a_queue_takes_as_few_steps_at_its_end_as_at_its_start() {
     for (reverse, is_collected) in [(false, false), (true, false), (false, true), (true, true)] {
         let id = |job: u32| if reverse { 1_000_000 - job } else { job };

@@ -7,6 +7,8 @@ use super::point::Reader;
 use super::raw_intent::{Head, RawIntent};
 use super::scan::STEPS_BEFORE_SEEK;
 use super::version::{RawVersion, Version};
+use crate::cache::pages::Purpose;
+use crate::cursor::{Cursor, Reach, TOMBSTONES_PER_READ};
 use crate::dead_spans::Kind;
 use crate::{Iter, Keyspace, Snapshot, StorageResult};
 use base::layout::table_of;
@@ -56,19 +58,18 @@ fn walk_newest(
     keys: &[&Key],
     out: &mut Vec<Option<Version>>,
 ) -> StorageResult<()> {
-    let mut walk = Walk::new(snapshot.scan(&span.start, &span.end))?;
+    let mut walk = Walk::new(snapshot, Keyspace::Data, &span.start, &span.end, keys.len());
     let mut target = Vec::new();
     for key in keys {
-        let Some(walk) = walk.if_worth_it() else {
+        // Newer versions come first, so the first entry from here on is the newest of the key.
+        version_key(&mut target, key, Timestamp::MAX);
+        let Some(walk) = walk.if_worth_it(&target) else {
             out.push(reader.get(key, Timestamp::MAX)?);
             continue;
         };
 
-        // Newer versions come first, so the first entry from here on is the newest of the key.
-        version_key(&mut target, key, Timestamp::MAX);
-
         let mut found = None;
-        if walk.to(&target)? {
+        if walk.is_valid {
             let (at, ts) = split_version_key(walk.iter.key())?;
             if at == &key[..] {
                 found = Some(RawVersion::parse(walk.iter.value())?.to_version(ts));
@@ -101,13 +102,13 @@ pub fn visit_intents_of(
         let mut walk = match walked {
             Some(span) if is_bulk => {
                 let (lower, upper) = lock_bounds(INTENT, &span);
-                Some(Walk::new(snapshot.scan_locks(&lower, &upper, false))?)
+                Some(Walk::new(snapshot, Keyspace::Locks, &lower, &upper, keys.len()))
             }
             _ => None,
         };
 
         for key in keys {
-            let flow = match walk.as_mut().and_then(Walk::if_worth_it) {
+            let flow = match walk.as_mut().and_then(|walk| walk.if_worth_it(&intent_key(key))) {
                 Some(walk) => take(key, walk.intent(key)?),
                 None => {
                     let stored = match is_bulk {
@@ -168,39 +169,57 @@ struct Walk {
     seeks: usize,
     /// So many of the next keys are read one by one.
     pause: usize,
+    tombstones_max: u64,
 }
 
 impl Walk {
-    fn new(mut iter: Iter) -> StorageResult<Walk> {
-        let is_valid = iter.seek_to_first()?;
-        Ok(Walk { iter, is_valid, head: Head::default(), seeks: 0, pause: 0 })
+    fn new(
+        snapshot: &Snapshot,
+        keyspace: Keyspace,
+        lower: &[u8],
+        upper: &[u8],
+        keys: usize,
+    ) -> Walk {
+        let tombstones_max = TOMBSTONES_PER_READ * keys as u64;
+        let cursor = Cursor::new(snapshot, keyspace, Reach::Near(tombstones_max), lower, upper);
+        let mut iter = Iter::with_pages(cursor, Purpose::Scan);
+        let (is_valid, pause) =
+            iter.seek_to_first().map_or((false, usize::MAX), |found| (found, 0));
+        Walk { iter, is_valid, head: Head::default(), seeks: 0, pause, tombstones_max }
     }
 
-    /// `None` for a while if the keys lie far apart among the entries. A seek moves in every file, where the filters of a
-    /// single read leave out nearly all.
-    fn if_worth_it(&mut self) -> Option<&mut Walk> {
+    /// Moves to the target. `None` for a while if the keys lie far apart among the entries: a seek moves in every file,
+    /// where the filters of a single read leave out nearly all. `None` for good if they lie among many deleted entries,
+    /// or after an error, which is left to the single reads.
+    fn if_worth_it(&mut self, target: &[u8]) -> Option<&mut Walk> {
         if self.seeks >= SEEKS_MAX {
-            (self.seeks, self.pause) = (0, PAUSE_KEYS);
+            (self.seeks, self.pause) = (0, self.pause.max(PAUSE_KEYS));
         }
         self.pause = self.pause.saturating_sub(1);
+
+        if self.pause == 0
+            && self.is_valid
+            && (self.iter.tombstones_passed() > self.tombstones_max || self.to(target).is_err())
+        {
+            self.pause = usize::MAX;
+        }
         (self.pause == 0).then_some(self)
     }
 
-    /// The intent of a key. Only for a walk through intents.
+    /// The intent of the key to which a walk through intents has moved.
     fn intent(&mut self, key: &Key) -> StorageResult<Option<RawIntent<'_>>> {
-        let target = intent_key(key);
-        let is_there = self.to(&target)? && self.iter.key() == &target[..];
+        let is_there = self.iter.key().strip_prefix(&[INTENT]) == Some(&key[..]);
         is_there.then(|| self.head.parse(self.iter.value())).transpose()
     }
 
-    /// Moves to the first entry at or after the target. Returns false at the end. It tries a few steps
+    /// Moves to the first entry at or after the target. It tries a few steps
     /// first, because they are cheaper than a seek and often enough: many new keys of an index lie
     /// between few others.
-    fn to(&mut self, target: &[u8]) -> StorageResult<bool> {
+    fn to(&mut self, target: &[u8]) -> StorageResult<()> {
         for _ in 0..STEPS_BEFORE_SEEK {
             if !self.is_valid || self.iter.key() >= target {
                 self.seeks = self.seeks.saturating_sub(1);
-                return Ok(self.is_valid);
+                return Ok(());
             }
             self.is_valid = self.iter.next()?;
         }
@@ -210,7 +229,7 @@ impl Walk {
             self.seeks += 2;
             self.is_valid = self.iter.seek(target)?;
         }
-        Ok(self.is_valid)
+        Ok(())
     }
 }
 

@@ -64,6 +64,10 @@ pub(super) fn runs(batch: &WriteBatch, keyspace: Keyspace) -> Vec<Run<'_>> {
 }
 
 impl Run<'_> {
+    pub(super) fn len(&self) -> usize {
+        self.0.len()
+    }
+
     pub(super) fn first(&self) -> &[u8] {
         self.0.first().map_or(&[], |(key, _)| key)
     }

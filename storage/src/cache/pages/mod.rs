@@ -19,6 +19,7 @@ use super::spans::Origin;
 use super::writing::Writing;
 use super::{Caches, Tick};
 use crate::counts::Event;
+use crate::cursor::{Cursor, Reach, TOMBSTONES_PER_READ};
 use crate::{Engine, Keyspace, WriteBatch};
 use loaded::Run;
 pub(crate) use page::Page;
@@ -77,8 +78,9 @@ impl<'a> Loads<'a> {
         for keyspace in [Keyspace::Data, Keyspace::Locks].into_iter().filter(|own| batch.has(*own))
         {
             let is_free = |run: &Run<'_>| {
-                engine.iter(keyspace, run.first(), &loaded::behind(run.last())).seek_to_first()
-                    == Ok(false)
+                let reach = Reach::Near(TOMBSTONES_PER_READ * run.len() as u64);
+                let (lower, upper) = (run.first(), loaded::behind(run.last()));
+                Cursor::new(&engine.live(), keyspace, reach, lower, &upper).seek(lower) == Ok(false)
             };
             runs.extend(
                 loaded::runs(batch, keyspace)
