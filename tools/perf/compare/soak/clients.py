@@ -20,6 +20,14 @@ OPTIONS = "-c statement_timeout=60s"
 PLACEHOLDERS = {name: f"%({name})s::int8" for name in ("a", "b", "t", "post")}
 
 
+def transact(session: psycopg.Connection[TupleRow], script: str, topics: int) -> None:
+    values = {name: random.randint(1, rows * topics) for name, rows in {"a": 2, "b": 2, "t": 1}.items()}
+    for line in script.format(**PLACEHOLDERS).splitlines():
+        cursor = session.execute(line.removesuffix("\\gset"), values)
+        if line.endswith("\\gset"):
+            values["post"] = cursor.fetchall()[0][0]
+
+
 class Clients:
     def __init__(self, topics: int, rate: int, failures: list[str]) -> None:
         self.topics, self.rate, self.failures = topics, rate, failures
@@ -55,7 +63,7 @@ class Clients:
             try:
                 with psycopg.connect(server.url(), autocommit=True, options=OPTIONS) as session:
                     while not over.wait(due - time.monotonic()) and self.gateway(number) == server:
-                        self.transact(session)
+                        transact(session, PAGE if random.randint(0, PAGES_PER_REPLY) else REPLY, self.topics)
                         phase.transactions.append((round(time.monotonic() - begun, 3), round(1000 * (time.monotonic() - due), 2)))
                         due += CLIENTS / self.rate
             except psycopg.Error as error:
@@ -63,10 +71,3 @@ class Clients:
                 over.wait(1)
             finally:
                 del self.connected[number]
-
-    def transact(self, session: psycopg.Connection[TupleRow]) -> None:
-        values = {name: random.randint(1, rows * self.topics) for name, rows in {"a": 2, "b": 2, "t": 1}.items()}
-        for line in (PAGE if random.randint(0, PAGES_PER_REPLY) else REPLY).format(**PLACEHOLDERS).splitlines():
-            cursor = session.execute(line.removesuffix("\\gset"), values)
-            if line.endswith("\\gset"):
-                values["post"] = cursor.fetchall()[0][0]

@@ -5,9 +5,10 @@ from dataclasses import dataclass
 
 import psycopg
 
-from compare.forum import CATEGORIES, Forum
+from compare.forum import CATEGORIES, REPLY, Forum
 from compare.report import progress
 from compare.server import Server
+from compare.soak.clients import transact
 
 ROWS_PER_TOPIC = {"account": 2, "topic": 1, "post": 8, "notice": 4}
 # On disk, with indexes and with posts of 1,000 characters.
@@ -43,13 +44,17 @@ class Data:
 
     def load(self, server: Server) -> None:
         loaded = int(server.psql("select coalesce(max(id), 0) from topic"))
-        with psycopg.connect(server.url()) as session:
+        with psycopg.connect(server.url()) as session, psycopg.connect(server.url(), autocommit=True) as client:
             for first in range(loaded, self.topics, BATCH_TOPICS):
-                values = {"first": first, "last": min(first + BATCH_TOPICS, self.topics), "noise": NOISE}
+                last = min(first + BATCH_TOPICS, self.topics)
+                values = {"first": first, "last": last, "noise": NOISE}
                 for table, rows in ROWS_PER_TOPIC.items():
                     source = f"generate_series({rows} * %(first)s::int8 + 1, {rows} * %(last)s::int8) g"
                     session.execute(f"insert into {table} {INSERTS[table].format(account=ANY_ACCOUNT)} from {source}", values)
                 session.commit()
+
+                # A forum grows while it is used, and placement learns only from small commits.
+                transact(client, REPLY, last)
                 if first % (BATCH_TOPICS * BATCHES_PER_MESSAGE) == 0:
                     progress(f"{first / self.topics:.0%} loaded")
         server.psql("analyze")
