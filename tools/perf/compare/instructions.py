@@ -15,6 +15,7 @@ from compare.server import Server, run
 FOLDER = Path(__file__).parents[3] / "testdata" / "statements"
 # A run of this length shows what connecting and planning cost.
 WARM_UP = 10
+ROUNDS = 5
 QUIET = ("SHARDDB_ANALYZE_EVERY_S=0", "SHARDDB_PLACEMENT_EVERY_MS=0")
 ALLOCATOR = re.compile(r"(_rjem_)?(mallocx?|calloc|realloc|rallocx|posix_memalign|aligned_alloc)")
 # Frames that do not tell who allocates.
@@ -76,6 +77,12 @@ def count(server: Server, script: Path, transactions: int) -> Profile:
     return profile
 
 
+def median_count(server: Server, script: Path, transactions: int) -> Profile:
+    """A compaction of the loaded rows, or a periodic task, may fall into any one run."""
+    profiles = [count(server, script, transactions) for _ in range(ROUNDS)]
+    return sorted(profiles, key=lambda profile: profile.instructions.total())[ROUNDS // 2]
+
+
 def measure(launcher: Launcher, scripts: list[str], top: int) -> None:
     callers = f"--separate-callers={7 if top else 1}"
     callgrind = ("valgrind", "--tool=callgrind", "--instr-atstart=no", "--separate-threads=yes", callers)
@@ -102,7 +109,7 @@ def measure(launcher: Launcher, scripts: list[str], top: int) -> None:
             for path, length in lengths.items():
                 server.pgbench("--random-seed=1", "-f", path, "-t", WARM_UP + length)
             run("vgdb", f"--pid={server.pid}", "instrumentation", "on")
-            profiles = {path: count(server, path, length) for path, length in lengths.items()}
+            profiles = {path: median_count(server, path, length) for path, length in lengths.items()}
 
     rows = []
     for path, profile in profiles.items():
