@@ -64,7 +64,7 @@ deps:
 rocksdb: deps
 	@.ci/rocksdb
 
-test: deps rocksdb fmt python-lints javascript-lints runner-tests clippy edges tests console-tests
+test: deps rocksdb fmt python-lints javascript-lints runner-tests model-lints tests console-tests
 
 # Our own crates with fewer optimisations: they compile in half the time, and the tests are quick enough.
 QUICKER := --config .ci/tests.toml $(INCREMENTAL)
@@ -80,7 +80,7 @@ check: deps fmt
 
 MODEL := --manifest-path tools/model/Cargo.toml
 
-.PHONY: model
+.PHONY: model model-lints
 model: deps
 	cargo test $(MODEL) --locked --target-dir $(TARGET)/model -- --nocapture
 
@@ -88,8 +88,11 @@ fmt:
 	cargo fmt --all --check
 	cargo fmt $(MODEL) --check
 
-clippy:
+# For the lints alone: `tests` has them too.
+clippy: model-lints
 	cargo clippy $(QUICKER) --release --locked --workspace --all-targets -- -D warnings
+
+model-lints:
 	cargo clippy $(MODEL) --locked --target-dir $(TARGET)/model --all-targets -- -D warnings
 
 # With `--package` the dependencies would get other features than in `tests`, and all crates would be compiled twice.
@@ -114,7 +117,8 @@ compose: deps rocksdb
 
 tests:
 	@.ci/install sso
-	cargo test $(QUICKER) --release --locked --workspace --no-fail-fast
+	@.ci/install python
+	.ci/tests $(QUICKER)
 
 large-upsert: deps rocksdb
 	cargo test --release --locked --workspace --test cluster -- --ignored --nocapture millions_of_upserts
