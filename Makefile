@@ -28,7 +28,7 @@
 # make upgrade   a rolling upgrade under load from the last release, which it builds unless OLD names its binary
 # make fuzz      a long run of the fuzzer of our parsers (docs/reliability.md)
 # make postgres-18  psql, dumps and an import against PostgreSQL 18, which micromamba installs unless PG18_BIN names its programs
-# make s3        backup and restore against a real server of S3, which micromamba installs
+# make s3        backup, restore and a standby against a real server of S3, which micromamba installs
 # make perf-speed, -tpcc, -tpch, -trips, -growth, -endurance, -rolling, -idle, -instructions, -large, -serial, -sizes   benchmarks; they take SHARDDB=binary and ARGS (docs/performance.md)
 # make perf-soak  10 GB under load, through maintenance and a restore; resumes, and takes MEGABYTES and MINUTES
 # make model     checks the protocol of read leases exhaustively

@@ -19,6 +19,12 @@ fn url_of(dir: &Path) -> String {
     format!("file://{}", dir.display())
 }
 
+fn s3_place(folder: &str) -> String {
+    let parent = std::env::var("S3_PLACE").expect("S3_PLACE, with endpoint and keys");
+    let (path, options) = parent.split_once('?').unwrap_or((&parent, ""));
+    format!("{path}/{folder}?{options}")
+}
+
 /// The URL of another database on the same server.
 pub(crate) fn in_database(url: &str, database: &str) -> String {
     format!("{}/{database}", url.rsplit_once('/').expect("a URL").0)
@@ -116,8 +122,7 @@ async fn any_moment_is_restored_over_splits_and_kills() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs a server of S3: make s3"]
 async fn any_moment_is_restored_from_s3() {
-    restores_five_moments(&std::env::var("S3_PLACE").expect("S3_PLACE, with endpoint and keys"))
-        .await;
+    restores_five_moments(&s3_place("moments")).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,6 +1,6 @@
 //! Standby clusters.
 
-use super::{SCHEMA, check_shop, dump, url_of};
+use super::{SCHEMA, check_shop, dump, s3_place, url_of};
 use crate::bank::Bank;
 use crate::common::{Cluster, eventually, fails, json_of, rows, succeeds, value};
 use crate::past::{client_of, failure, go_to, moment, run};
@@ -25,14 +25,12 @@ fn promote(url: &str, options: &[&str]) -> String {
     said["as_of"].as_str().expect("a promotion").to_owned()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_standby_has_the_moment_that_it_names_after_kills_on_both_sides() {
+async fn follows_over_kills(place: &str) {
     let (mut primary, mut second) = tokio::join!(Cluster::start(3), Cluster::start(3));
-    let (dir, bank) = (tempfile::tempdir().expect("a folder"), Bank::open(&primary, 0).await);
-    let (place, source, reader) =
-        (url_of(dir.path()), primary.client(0).await, second.client(0).await);
-    succeeds(&["backup", "create", &place, "--continuous", "--url", &primary.url(1)]);
-    succeeds(&["standby", "start", &place, "--url", &second.url(1)]);
+    let bank = Bank::open(&primary, 0).await;
+    let (source, reader) = (primary.client(0).await, second.client(0).await);
+    succeeds(&["backup", "create", place, "--continuous", "--url", &primary.url(1)]);
+    succeeds(&["standby", "start", place, "--url", &second.url(1)]);
     run(&reader, "SELECT sharddb.split_table('accounts', 45)").await;
     run(&source, "CREATE INDEX ON accounts (balance); ALTER TABLE accounts ALTER moves TYPE int8")
         .await;
@@ -57,6 +55,17 @@ async fn a_standby_has_the_moment_that_it_names_after_kills_on_both_sides() {
     second.restart(1);
     run(&second.client(1).await, "UPDATE accounts SET moves = 0").await;
     succeeds(&["check", "--url", &second.url(0)]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_standby_has_the_moment_that_it_names_after_kills_on_both_sides() {
+    follows_over_kills(&url_of(tempfile::tempdir().expect("a folder").path())).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs a server of S3: make s3"]
+async fn a_standby_replays_from_s3() {
+    follows_over_kills(&s3_place("standby")).await;
 }
 
 async fn check_read_only(standby: &Client) {
