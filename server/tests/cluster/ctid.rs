@@ -102,6 +102,29 @@ async fn another_session_finds_the_row_or_refuses_the_value() {
     assert_eq!(value(&second, &by_both).await, "7");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_transaction_that_needs_an_alias_returns_to_its_gateway() {
+    let cluster = crate::delegation::start().await;
+    let setup = "CREATE TABLE t (k text PRIMARY KEY, n int); INSERT INTO t VALUES ('a key', 0);
+        ALTER ROLE postgres SET sharddb.delegation = always";
+    rows(&cluster.client(1).await, setup).await;
+
+    // Each in a new session: one that has aliases delegates nothing.
+    for (read, updates) in [
+        ("SELECT ctid FROM t FOR UPDATE", "0"),
+        ("SELECT ctid::text FROM t FOR UPDATE", "0"),
+        ("UPDATE t SET n = n + 1; SELECT ctid::text FROM t FOR UPDATE", "1"),
+    ] {
+        let client = cluster.client(1).await;
+        let place = value(&client, read).await;
+        let (page, line) = place.trim_matches(['(', ')']).split_once(',').expect(&place);
+        assert!(page.parse::<u32>().is_ok() && line.parse::<u16>().is_ok(), "{read}: {place}");
+        let find = format!("SELECT n FROM t WHERE ctid = '{place}'");
+        assert_eq!(value(&client, &find).await, updates);
+    }
+    assert_eq!(value(&cluster.client(1).await, "SELECT length(tidsend(ctid)) FROM t").await, "6");
+}
+
 #[tokio::test]
 async fn aliases_last_for_their_transaction_and_are_then_bounded() {
     let cluster = Cluster::start(1).await;

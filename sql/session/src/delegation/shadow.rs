@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 use txn::Txn;
-use types::{Datum, Settings, SqlError, SqlResult};
+use types::{Datum, Settings, SqlError, SqlResult, oid};
 
 /// A larger result is streamed by the gateway.
 const TRANSCRIPT_BYTES_MAX: usize = 256 << 10;
@@ -179,7 +179,9 @@ impl Shadow {
         let has_cursors = shared
             .portals
             .any(|portal| portal.wants_hold || (is_in_block && portal.listing.is_some()));
-        if declined.is_some() || has_settings || has_cursors || shared.random.lock().is_seeded() {
+        let needs_aliases = shared.drafts.tid_aliases().take_refusal();
+        let is_seeded = shared.random.lock().is_seeded();
+        if declined.is_some() || has_settings || has_cursors || needs_aliases || is_seeded {
             return Err(self.decline(Decline::Unsuited));
         }
         Ok(())
@@ -272,6 +274,11 @@ impl Shadow {
 /// Writes the transcript. A decline is noted even where no error can be returned.
 impl RowSink for &Shadow {
     fn begin_rows(&mut self, fields: &Arc<[Field]>, _: &[Format], _: &Settings, announce: bool) {
+        // The gateway writes the rows as text, and would not know that a row lock calls for aliases.
+        if fields.iter().any(|field| matches!(field.ty.oid, oid::TID | oid::TID_ARRAY)) {
+            self.decline(Decline::Unsuited);
+        }
+
         let columns = announce.then(|| fields.iter().map(Column::of).collect());
         let _ = self.record(Event::Rows(columns), fields.len() * EVENT_BYTES);
     }

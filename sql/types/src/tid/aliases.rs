@@ -26,6 +26,7 @@ static COUNT: OnceLock<AtomicU64> = OnceLock::new();
 pub struct TidAliases {
     node: OnceLock<u64>,
     is_used: AtomicBool,
+    was_refused: AtomicBool,
     /// See [`TextAliasScope`].
     are_in_texts: AtomicBool,
     known: Mutex<Known>,
@@ -53,11 +54,20 @@ impl TidAliases {
         self.is_used.load(Relaxed)
     }
 
+    /// True if, since the last call, a key has needed an alias while they were not enabled.
+    pub fn take_refusal(&self) -> bool {
+        self.was_refused.swap(false, Relaxed)
+    }
+
     pub(super) fn alias(&self, key: &[u8], is_demanded: bool) -> Option<u64> {
         if !is_demanded && !self.are_in_texts.load(Relaxed) {
             return None;
         }
-        let (node, count, mut known) = (*self.node.get()?, COUNT.get()?, self.known());
+        let Some(&node) = self.node.get() else {
+            self.was_refused.store(true, Relaxed);
+            return None;
+        };
+        let (count, mut known) = (COUNT.get()?, self.known());
         if let Some(alias) = known.by_key.get(key) {
             return Some(*alias);
         }
