@@ -2,6 +2,7 @@
 //! are cancelled. The bounds are generous: without pauses, all others would wait for minutes.
 
 use crate::common::{Cluster, eventually, http, value};
+use crate::delegation::{self, Wire};
 use rustix::process::Signal;
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
@@ -123,6 +124,44 @@ async fn a_search_that_reads_its_value_again_and_again_is_interrupted() {
         let error = soon("the timeout", client.simple_query(sql)).await.expect_err(sql);
         assert_eq!(error.code().map(|code| code.code()), Some("57014"), "{sql}");
     }
+}
+
+/// A text that comes again is planned before its statement begins, and so is that of a Parse.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn timeouts_interrupt_planning_in_both_protocols() {
+    let cluster = delegation::start().await;
+    cluster.client(0).await.batch_execute("CREATE EXTENSION pgcrypto").await.expect("creates");
+    let sql = "SELECT crypt('a', '$2a$31$abcdefghijklmnopqrstuu')";
+
+    for (timeout, code) in [("statement_timeout", "C57014"), ("transaction_timeout", "C25P04")] {
+        for delegation in ["off", "always"] {
+            for line in [format!("Q {sql}"), format!("Q {sql}"), format!("X {sql} | S")] {
+                let mut session = Wire::open(&cluster, delegation);
+                let answer = session.say(&format!("Q SET {timeout} = 200"));
+
+                // On a busy machine the session may have ended already.
+                let answer = if answer.contains(code) { answer } else { session.say(&line) };
+                assert!(answer.contains(code), "{timeout}, {delegation}, {line}: {answer}");
+            }
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_pause_before_sync_does_not_time_the_commit_out() {
+    let cluster = Cluster::start(3).await;
+    let mut session = Wire::open(&cluster, "off");
+    session.say(
+        "Q CREATE TABLE t (id int);
+        CREATE FUNCTION nap() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.01); RETURN NULL; END';
+        CREATE CONSTRAINT TRIGGER nap AFTER INSERT ON t INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION nap()",
+    );
+    session.say(&format!("Q SET statement_timeout = {}", SOON.as_millis()));
+
+    session.say("X INSERT INTO t VALUES (1) | H");
+    tokio::time::sleep(SOON).await;
+    assert_eq!(session.say("S"), "Z I\n");
+    assert_eq!(value(&cluster.client(0).await, "TABLE t").await, "1");
 }
 
 /// The call has no pause in which the connection could look at its socket.

@@ -27,10 +27,10 @@ pub(crate) fn delegated(cluster: &Cluster) -> u64 {
 }
 
 /// A session that is spoken to in messages.
-struct Wire(BufReader<TcpStream>);
+pub(crate) struct Wire(BufReader<TcpStream>);
 
 impl Wire {
-    fn open(cluster: &Cluster, delegation: &str) -> Wire {
+    pub(crate) fn open(cluster: &Cluster, delegation: &str) -> Wire {
         let mut stream =
             TcpStream::connect(("127.0.0.1", cluster.nodes[GATEWAY].sql)).expect("connects");
         stream.set_read_timeout(Some(PATIENCE)).expect("a timeout");
@@ -84,7 +84,7 @@ impl Wire {
         all + &notices
     }
 
-    fn say(&mut self, line: &str) -> String {
+    pub(crate) fn say(&mut self, line: &str) -> String {
         self.send(line);
         self.read_until(if line.ends_with("| H") { b'C' } else { b'Z' })
     }

@@ -44,7 +44,7 @@ impl Session {
         if self.gateway.replay.is_some() {
             return Ok(());
         }
-        self.note_time();
+        self.begin_planning();
         self.follow_read_at().await;
         let result = self.make_portal(portal, statement, params);
         if result.is_err() {

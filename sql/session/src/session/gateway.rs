@@ -282,6 +282,7 @@ impl Session {
         };
         self.gateway.delegated_at = (statements == 1).then(|| self.clock().now());
         let limit = (timeout * statements as u32).min(Duration::from_millis(u32::MAX.into()));
+        self.shared.cancel.clear_deadline();
         self.shared.cancel.begin_timeout(self.clock().now() + limit + TIMEOUT_GRACE);
     }
 

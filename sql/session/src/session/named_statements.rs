@@ -21,7 +21,7 @@ impl Session {
             match self.gateway.replay.as_mut().and_then(|replay| replay.parsed.pop_front()) {
                 Some(statement) => Ok(statement),
                 None => {
-                    self.note_time();
+                    self.begin_planning();
                     self.follow_read_at().await;
                     self.prepared(name, sql, params).await
                 }
@@ -130,7 +130,7 @@ impl Session {
             return Ok(known);
         }
 
-        self.note_time();
+        self.begin_planning();
         self.follow_read_at().await;
         let result = self.statement(name).and_then(|statement| self.describe(&statement));
         if result.is_err() {

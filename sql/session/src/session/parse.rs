@@ -60,7 +60,11 @@ impl Session {
             None if !engine.statements().comes_again(&key) => return None,
             None => {
                 let made = self.plan_shape(&key);
-                engine.statements().keep(key.clone(), made.clone());
+
+                // A timeout says nothing about the text.
+                if made.is_some() || self.shared.interrupted().is_none() {
+                    engine.statements().keep(key.clone(), made.clone());
+                }
                 made?
             }
         };

@@ -114,7 +114,7 @@ impl Session {
         target: Target,
         messages: &[Message],
     ) -> Option<Box<Replay>> {
-        self.note_time();
+        self.begin_planning();
         let notices = self.shared.notices.lock().len();
         let prepared = self.prepare_pipeline(messages).await;
 

@@ -328,7 +328,7 @@ impl ShadowSession {
         }
 
         let sql = text_of(&step.sql)?;
-        self.session.note_time();
+        self.session.begin_planning();
         let statement = Box::pin(self.session.prepared("", &sql, &step.declared)).await?;
         self.session.shared.notices.lock().clear();
 
@@ -351,7 +351,7 @@ impl ShadowSession {
         let params = step.params.iter().map(|value| value.clone().map(|value| value.0)).collect();
         let bind =
             BindParams { param_formats: step.formats.clone(), params, result_formats: Vec::new() };
-        self.session.note_time();
+        self.session.begin_planning();
 
         let (types, fields) = self.session.shape_of(&statement)?;
         let signature = signature(&types, fields.as_deref());

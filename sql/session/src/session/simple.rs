@@ -7,6 +7,7 @@ use crate::execute::job::Output;
 use crate::prepare::classify::Class;
 use crate::prepare::prepared::Statement;
 use crate::prepare::text::missing_parameter;
+use crate::state::guc::Guc;
 use crate::state::offload::Trees;
 use crate::transaction::State;
 use binder::TextIndex;
@@ -63,7 +64,7 @@ impl Session {
     }
 
     async fn query_string(&mut self, sql: &ByteString, sink: &mut dyn RowSink) -> SqlResult<()> {
-        self.note_time();
+        self.begin_planning();
 
         self.drop_unnamed();
 
@@ -175,6 +176,23 @@ impl Session {
         }
     }
 
+    /// The same for a message that may plan. The timeouts cover that: folding a constant can take any time.
+    pub(super) fn begin_planning(&self) {
+        self.note_time();
+        self.start_timeouts(&self.shared.guc.lock());
+    }
+
+    fn start_timeouts(&self, guc: &Guc) {
+        if !self.is_failed() {
+            self.shared.time_transaction(guc);
+        }
+        if let Some(timeout) = guc.derived().statement_timeout {
+            let begun =
+                self.gateway.delegated_at.unwrap_or_else(|| self.shared.engine.clock().now());
+            self.shared.cancel.begin_timeout(begun + timeout);
+        }
+    }
+
     /// Notes times and deadlines of a statement that begins now.
     pub(super) fn start_statement(&mut self) {
         let mut guc = self.shared.guc.lock();
@@ -194,14 +212,7 @@ impl Session {
             }
         }
 
-        if !self.is_failed() {
-            self.shared.time_transaction(&guc);
-        }
-        if let Some(timeout) = guc.derived().statement_timeout {
-            let begun =
-                self.gateway.delegated_at.unwrap_or_else(|| self.shared.engine.clock().now());
-            self.shared.cancel.begin_timeout(begun + timeout);
-        }
+        self.start_timeouts(&guc);
         self.shared.former_statements.lock().clear();
         self.shared.trigger_depth.store(0, Ordering::Relaxed);
     }
@@ -209,6 +220,13 @@ impl Session {
     /// Sync: the end of an implicit transaction, which may fail only now.
     pub async fn sync(&mut self, sink: &mut dyn RowSink) -> SqlResult<()> {
         self.gateway.delegated_at = None;
+
+        // The client's pause since its last message does not count against the commit.
+        if let State::Implicit(_) = self.state {
+            self.shared.cancel.begin_message();
+            self.start_timeouts(&self.shared.guc.lock());
+        }
+
         let mut result = self
             .gateway
             .replay
