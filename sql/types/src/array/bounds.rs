@@ -55,7 +55,8 @@ impl Reader<'_> {
             ));
         }
 
-        let length = i32::try_from(upper - lower + 1).map_err(|_| missing())?;
+        let length = upper.saturating_sub(lower).saturating_add(1);
+        let length = i32::try_from(length).map_err(|_| missing())?;
         let lower_bound = i32::try_from(lower).map_err(|_| missing())?;
         check_bound(ArrayDimension { length, lower_bound })
     }

@@ -131,7 +131,12 @@ fn write_zone_name(zone: Option<(i32, String)>, out: &mut String) {
 pub(in crate::datetime) fn write_offset(seconds_east: i32, out: &mut String) {
     out.push(if seconds_east < 0 { '-' } else { '+' });
     let seconds = seconds_east.unsigned_abs();
-    push_two(seconds / 3600, out);
+
+    // A POSIX zone may be up to 168 hours away.
+    if seconds / 3600 >= 100 {
+        out.push_str(&(seconds / 3600 / 100).to_string());
+    }
+    push_two(seconds / 3600 % 100, out);
     if !seconds.is_multiple_of(3600) {
         out.push(':');
         push_two(seconds / 60 % 60, out);

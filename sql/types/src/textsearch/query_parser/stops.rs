@@ -2,14 +2,15 @@
 
 use super::{Built, Operator};
 use crate::textsearch::query::Node;
+use std::num::Wrapping;
 
 /// A query without the places where no word is looked for, and by how much the distance of a phrase
-/// around it grows on its left and on its right.
+/// around it grows on its left and on its right. Distances wrap around, as in PostgreSQL.
 #[derive(Default)]
 pub(super) struct Cleaned {
     pub(super) node: Option<Node>,
-    left: u16,
-    right: u16,
+    left: Wrapping<u16>,
+    right: Wrapping<u16>,
 }
 
 /// Takes out the words that are not looked for. In a phrase their places still count.
@@ -34,7 +35,7 @@ pub(super) fn remove_stops(built: Built) -> Cleaned {
 fn joined(operator: Operator, left: Cleaned, right: Cleaned) -> Cleaned {
     // Of `a <-> the <-> b` remains `a <2> b`.
     let distance = match operator {
-        Operator::Phrase(distance) => Some(distance),
+        Operator::Phrase(distance) => Some(Wrapping(distance)),
         _ => None,
     };
 
@@ -48,18 +49,18 @@ fn joined(operator: Operator, left: Cleaned, right: Cleaned) -> Cleaned {
             Cleaned { node: None, left: width, right: width }
         }
         (None, node) => {
-            let added = distance.map_or(0, |distance| left.left + distance);
+            let added = distance.map_or(Wrapping(0), |distance| left.left + distance);
             Cleaned { node, left: added + right.left, right: right.right }
         }
         (node, None) => {
-            let added = distance.map_or(0, |distance| distance + right.right);
+            let added = distance.map_or(Wrapping(0), |distance| distance + right.right);
             Cleaned { node, left: left.left, right: left.right + added }
         }
         (Some(a), Some(b)) => {
             let (a, b) = (Box::new(a), Box::new(b));
             match operator {
                 Operator::Phrase(distance) => {
-                    let distance = distance + left.right + right.left;
+                    let Wrapping(distance) = Wrapping(distance) + left.right + right.left;
                     let node = Some(Node::Phrase(a, b, distance));
                     Cleaned { node, left: left.left, right: right.right }
                 }
