@@ -129,7 +129,12 @@ fn raft_envelopes() {
     let samples = own.map(|payload| Input::new("own", Envelope::plain(payload).encode()));
     fuzz("raft", samples.into(), &|_, bytes| {
         let Ok(envelope) = Envelope::decode(bytes) else { return false };
-        assert_eq!(Envelope::decode(&envelope.encode()), Ok(envelope));
+        let again = Envelope::decode(&envelope.encode()).expect("its own bytes are read");
+
+        // For protobuf, a message whose unknown fields were cleared differs from one that never had any.
+        if again != envelope {
+            assert_eq!(format!("{again:?}"), format!("{envelope:?}"));
+        }
         true
     });
 }
