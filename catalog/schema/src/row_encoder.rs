@@ -187,7 +187,14 @@ fn encode_value<'a>(
     columns: impl Iterator<Item = (ColumnId, &'a Datum)> + Clone,
     bytes_max: usize,
 ) -> SqlResult<Bytes> {
-    let value = tuples.encode(columns);
+    let value = tuples.encode(columns.clone());
+
+    // Each level takes at least two bytes, so most rows need no look.
+    if value.len() > 2 * tuple::DEPTH_MAX as usize
+        && !columns.map(|(_, datum)| datum).all(tuple::is_readable)
+    {
+        return Err(SqlError::new(sqlstate::STATEMENT_TOO_COMPLEX, "stack depth limit exceeded"));
+    }
     if value.len() <= BLOCK_BYTES_MAX {
         return Ok(blocks.copy(value));
     }
@@ -236,6 +243,23 @@ mod tests {
     use crate::layout::{RowReader, key_prefixes};
     use base::codec::Direction;
     use types::SqlType;
+
+    #[test]
+    fn a_row_that_could_not_be_read_is_refused() {
+        let mut table = Table::new(Header::new(1, 2200, "t"), TableKind::Ordinary);
+        table.columns.push(Column::new(1, 1, "a", SqlType::new(types::oid::INT4_ARRAY)));
+        let wrap = |inner| {
+            Datum::Array(types::Array::one_dimensional(types::oid::INT4, vec![inner]).into())
+        };
+        let encode = |value: &Datum| {
+            RowEncoder::default().row_value(&table, std::slice::from_ref(value), None)
+        };
+
+        let deepest = (0..tuple::DEPTH_MAX).fold(Datum::Int4(1), |inner, _| wrap(inner));
+        let read = RowReader::new(&table).unwrap().read(&encode(&deepest).unwrap()).unwrap();
+        assert_eq!(read[0], deepest);
+        assert_eq!(encode(&wrap(deepest)).unwrap_err().code, sqlstate::STATEMENT_TOO_COMPLEX);
+    }
 
     #[test]
     fn earlier_rows_survive_later_ones() {

@@ -12,20 +12,50 @@ pub enum Condition<T> {
     Or(Box<Condition<T>>, Box<Condition<T>>),
 }
 
-/// How deep conditions may be nested.
-const DEPTH_MAX: usize = 1000;
+/// Most `!` around an item.
+const NEGATIONS_MAX: usize = 1000;
 
 /// Most operators. Each may make the tree deeper by one, without any parenthesis.
 const OPERATORS_MAX: usize = 10_000;
+
+/// Output may put each operator into parentheses, and has to be readable.
+const PARENTHESES_MAX: usize = NEGATIONS_MAX + OPERATORS_MAX;
 
 /// Reads the text form. `item` takes an item from the beginning of a text, and tells what is left.
 pub fn parse<T>(input: &str, item: fn(&str) -> Option<(T, &str)>) -> SqlResult<Condition<T>> {
     if input.matches(['&', '|']).count() > OPERATORS_MAX {
         return Err(too_deep());
     }
-    let mut reader = Reader { rest: input.trim_start(), depth: 0, item };
-    let condition = reader.binary(false)?;
-    if reader.rest.is_empty() { Ok(condition) } else { Err(syntax_error()) }
+
+    let mut rest = input.trim_start();
+    let (mut group, mut outer, mut negations) = (Group::new(), Vec::new(), 0);
+    while negations <= NEGATIONS_MAX && outer.len() <= PARENTHESES_MAX {
+        if take(&mut rest, '!') {
+            group.negations += 1;
+            negations += 1;
+            continue;
+        }
+        if take(&mut rest, '(') {
+            outer.push(std::mem::replace(&mut group, Group::new()));
+            continue;
+        }
+
+        let (found, after) = item(rest).ok_or_else(syntax_error)?;
+        rest = after.trim_start();
+        let mut operand = Condition::Item(found);
+
+        // An operand without an operator behind it ends its group, which is an operand in turn.
+        loop {
+            negations -= group.negations;
+            let Some(whole) = group.add(operand, &mut rest) else { break };
+            match outer.pop() {
+                Some(enclosing) if take(&mut rest, ')') => (group, operand) = (enclosing, whole),
+                None if rest.is_empty() => return Ok(whole),
+                _ => return Err(syntax_error()),
+            }
+        }
+    }
+    Err(too_deep())
 }
 
 fn syntax_error() -> SqlError {
@@ -36,61 +66,46 @@ fn too_deep() -> SqlError {
     SqlError::new(sqlstate::STATEMENT_TOO_COMPLEX, "stack depth limit exceeded")
 }
 
-struct Reader<'a, T> {
-    rest: &'a str,
-    depth: usize,
-    item: fn(&str) -> Option<(T, &str)>,
+fn take(rest: &mut &str, symbol: char) -> bool {
+    let Some(after) = rest.strip_prefix(symbol) else { return false };
+    *rest = after.trim_start();
+    true
 }
 
-impl<T> Reader<'_, T> {
-    fn take(&mut self, symbol: char) -> bool {
-        match self.rest.strip_prefix(symbol) {
-            Some(rest) => {
-                self.rest = rest.trim_start();
-                true
-            }
-            None => false,
-        }
+/// What waits for the next operand within one pair of parentheses: `or | and & !!`.
+struct Group<T> {
+    or: Option<Box<Condition<T>>>,
+    and: Option<Box<Condition<T>>>,
+    negations: usize,
+}
+
+impl<T> Group<T> {
+    fn new() -> Group<T> {
+        Group { or: None, and: None, negations: 0 }
     }
 
-    /// Operands between `|`, or between `&`, which binds tighter.
-    fn binary(&mut self, is_and: bool) -> SqlResult<Condition<T>> {
-        let mut left = self.operand(is_and)?;
-        while self.take(if is_and { '&' } else { '|' }) {
-            let (a, b) = (Box::new(left), Box::new(self.operand(is_and)?));
-            left = if is_and { Condition::And(a, b) } else { Condition::Or(a, b) };
-        }
-        Ok(left)
-    }
-
-    fn operand(&mut self, is_and: bool) -> SqlResult<Condition<T>> {
-        if is_and { self.single() } else { self.binary(true) }
-    }
-
-    fn single(&mut self) -> SqlResult<Condition<T>> {
-        self.depth += 1;
-
-        // Each parenthesis is a call of this function. Too many would overflow the stack.
-        if self.depth > DEPTH_MAX {
-            return Err(too_deep());
+    /// Adds an operand and the operator behind it. Without one, returns the whole group.
+    fn add(&mut self, mut operand: Condition<T>, rest: &mut &str) -> Option<Condition<T>> {
+        for _ in 0..std::mem::take(&mut self.negations) {
+            operand = Condition::Not(Box::new(operand));
         }
 
-        let found = if self.take('!') {
-            // `!` belongs only to the next operand: `!a & b` is `(!a) & b`.
-            Condition::Not(Box::new(self.single()?))
-        } else if self.take('(') {
-            let inner = self.binary(false)?;
-            if !self.take(')') {
-                return Err(syntax_error());
-            }
-            inner
-        } else {
-            let (item, rest) = (self.item)(self.rest).ok_or_else(syntax_error)?;
-            self.rest = rest.trim_start();
-            Condition::Item(item)
-        };
-        self.depth -= 1;
-        Ok(found)
+        if let Some(left) = self.and.take() {
+            operand = Condition::And(left, Box::new(operand));
+        }
+        if take(rest, '&') {
+            self.and = Some(Box::new(operand));
+            return None;
+        }
+
+        if let Some(left) = self.or.take() {
+            operand = Condition::Or(left, Box::new(operand));
+        }
+        if take(rest, '|') {
+            self.or = Some(Box::new(operand));
+            return None;
+        }
+        Some(operand)
     }
 }
 

@@ -49,12 +49,9 @@ pub fn read(
     }
 }
 
-/// The deepest nesting of arrays and records that is read back.
-const DEPTH_MAX: u32 = 64;
-
 fn read_value(ty: SqlType, reader: &mut KeyReader<'_>, depth: u32) -> Result<Datum, CodecError> {
     // Damaged bytes could nest so deep that the stack overflows.
-    if depth > DEPTH_MAX {
+    if depth > crate::tuple::DEPTH_MAX {
         return Err(CodecError("key: nested too deep"));
     }
 

@@ -29,7 +29,7 @@ pub use column::{Column, Shape};
 pub use encode::{Encoder, encode};
 pub use fields::assemble;
 pub use nested::{put_row_type, take_row_type};
-pub use payload::{put_value, take_value};
+pub use payload::{DEPTH_MAX, is_readable, put_value, take_value};
 pub use raw::RawValue;
 pub use read::{Columns, fields, read_into};
 pub use renumber::renumber;

@@ -129,7 +129,24 @@ pub fn take_value(rest: &mut &[u8]) -> Result<Datum, CodecError> {
 }
 
 /// Deepest nesting of arrays and records that is read back.
-const DEPTH_MAX: u32 = 256;
+pub const DEPTH_MAX: u32 = 256;
+
+/// False for a value that nests too deep to be read back.
+pub fn is_readable(value: &Datum) -> bool {
+    fn fits(value: &Datum, levels: u32) -> bool {
+        let part_fits = |part: &Datum| levels > 0 && fits(part, levels - 1);
+        match value {
+            Datum::Array(array) => array.values.iter().all(part_fits),
+            Datum::Record(record) => record.values.iter().all(part_fits),
+            Datum::Range(range) => range
+                .bounds
+                .iter()
+                .all(|(low, high)| part_fits(&low.value) && part_fits(&high.value)),
+            _ => true,
+        }
+    }
+    fits(value, DEPTH_MAX)
+}
 
 pub(super) fn take_nested(rest: &mut &[u8], depth: u32) -> Result<Datum, CodecError> {
     if depth > DEPTH_MAX {
@@ -224,7 +241,7 @@ pub(super) fn read_payload(tag: u8, payload: &[u8], depth: u32) -> Result<Datum,
         }
         BYTEA => return Ok(Datum::Bytea(Bytes::copy_from_slice(payload))),
         NUMERIC => return Ok(Datum::Numeric(Arc::new(read_numeric(payload)?))),
-        JSONB => Datum::Jsonb(Arc::new(take_jsonb(rest, depth)?)),
+        JSONB => Datum::Jsonb(Arc::new(take_jsonb(rest, 0)?)),
         ARRAY => Datum::Array(Arc::new(take_datum_array(rest, depth)?)),
         RANGE => Datum::Range(Arc::new(take_range(rest, depth)?)),
         COMPOSITE => Datum::Record(Arc::new(take_composite(rest, depth)?)),

@@ -1,11 +1,13 @@
 //! Reads queries: as `tsquery` writes them, as plain text, and as people type them into a search field.
 
+mod balance;
 mod stops;
 mod tokens;
 
 use super::query::{DEPTH_MAX, Node, TsQuery, too_deep};
 use super::{limit_exceeded, syntax_error};
 use crate::SqlResult;
+use balance::balance;
 use stops::remove_stops;
 use tokens::Token;
 
@@ -185,10 +187,7 @@ impl Parser<'_, '_> {
             };
 
             // Even to drop a tree that is too deep would overflow the stack.
-            if depth >= DEPTH_MAX {
-                return Err(too_deep());
-            }
-            values.push((joined, depth + 1));
+            values.push(if depth < DEPTH_MAX { (joined, depth + 1) } else { balance(joined)? });
         }
 
         Ok(())
