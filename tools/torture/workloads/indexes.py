@@ -11,6 +11,7 @@ class Indexes(Workload):
     """Builds and drops indexes on the tables of the other workloads, and compares each with its table."""
 
     can_deadlock = True  # With the TRUNCATE of `cold`.
+    spill_bytes = 128  # Also the rows of a batch. With fewer, a build on `cold` can outlast its timeout.
     schema = ["CREATE FUNCTION is_even(v int) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN v % 2 = 0; END'"]
     # By the end of the index's name: its key and its predicate. The last one comes with the ledger.
     KINDS = {"plain": ("v", "true"), "computed": ("(v + id)", "true"), "partial": ("v", "is_even(v)"), "key": ("code", "true")}
