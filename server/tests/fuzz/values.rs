@@ -78,8 +78,11 @@ fn read_row(row: &[u8]) -> Option<Datum> {
 /// PostgreSQL too prints these values, and does not read them back.
 fn is_lossy_in_postgresql(ty: SqlType, shown: &str, error: &str) -> bool {
     match ty.oid {
-        // The offset of `23:59PDT59`.
-        types::oid::TIMETZ => error.contains("displacement"),
+        // The offset of `23:59PDT59`. One of 100 hours is read as 1:00.
+        types::oid::TIMETZ => {
+            let hours = shown.rsplit(['+', '-']).next().and_then(|offset| offset.split(':').next());
+            error.contains("displacement") || hours.is_some_and(|hours| hours.len() > 2)
+        }
         // The last second, rounded up.
         types::oid::TIMESTAMP | types::oid::TIMESTAMPTZ => {
             shown.starts_with("294277-01-01 00:00:00")
