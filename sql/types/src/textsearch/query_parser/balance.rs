@@ -28,6 +28,8 @@ fn rebuild(built: Built, words: &mut usize) -> (Built, usize) {
         Built::Two(operator @ Operator::Phrase(_), left, right) => {
             join(operator, rebuild(*left, words), rebuild(*right, words))
         }
+
+        // Unlike phrases, these are associative.
         Built::Two(operator, ..) => {
             let (mut pending, mut operands) = (vec![built], Vec::new());
             while let Some(next) = pending.pop() {
