@@ -9,7 +9,7 @@ use crate::oid::Oid;
 use crate::tuple::{put_row_type, put_sized, put_varint, take_row_type, take_sized, take_varint};
 use crate::{SqlType, tuple};
 use primitives::codec::CodecError;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 const ENUM: u8 = 1;
@@ -47,13 +47,49 @@ pub fn put_definitions(types: impl IntoIterator<Item = Oid>, out: &mut Vec<u8>) 
 /// Reads what [`put_definitions`] wrote. Committed types become known to the process. The others are returned:
 /// only the work that they came with may see them.
 pub fn take_definitions(rest: &mut &[u8]) -> Result<Drafts, CodecError> {
-    let (mut drafts, mut pins) = (Vec::new(), Vec::new());
+    let mut sent = Vec::new();
     for _ in 0..take_varint(rest)? {
-        let is_draft = take_varint(rest)? != 0;
-        let definition = take_definition(rest)?;
+        sent.push((take_varint(rest)? != 0, take_definition(rest)?));
+    }
+    check_definitions(sent.iter().map(|(_, definition)| definition))?;
+
+    let (mut drafts, mut pins) = (Vec::new(), Vec::new());
+    for (is_draft, definition) in sent {
         if is_draft { drafts.push(definition) } else { pins.push(define_if_newer(definition)) }
     }
     Ok(Drafts::of(drafts, pins))
+}
+
+/// They outlive their message, and lookups follow a type to the one that it is declared over without a limit.
+fn check_definitions<'a>(sent: impl Iterator<Item = &'a Definition>) -> Result<(), CodecError> {
+    let mut bases = BTreeMap::new();
+    for definition in sent {
+        if !is_defined(definition.oid) {
+            return Err(CodecError("type: a built-in OID"));
+        }
+        let base = match &definition.kind {
+            DefinitionKind::Domain(domain) => domain.base.oid,
+            DefinitionKind::Range { subtype, .. } => *subtype,
+            DefinitionKind::Multirange { range } => *range,
+            DefinitionKind::Coded(code) | DefinitionKind::Base(BaseType { code, .. }) => *code,
+            DefinitionKind::Enum(_) | DefinitionKind::Composite(_) => continue,
+        };
+        if definition.array_oid != 0 {
+            bases.insert(definition.array_oid, definition.oid);
+        }
+        bases.insert(definition.oid, base);
+    }
+
+    while let Some((first, mut base)) = bases.pop_first() {
+        let mut path = vec![first];
+        while let Some(next) = bases.remove(&base) {
+            path.push(std::mem::replace(&mut base, next));
+        }
+        if path.contains(&base) {
+            return Err(CodecError("type: it is declared over itself"));
+        }
+    }
+    Ok(())
 }
 
 /// The types that a type is made of.
@@ -242,4 +278,41 @@ fn take_byte(rest: &mut &[u8]) -> Result<u8, CodecError> {
 fn take_string(rest: &mut &[u8]) -> Result<String, CodecError> {
     let text = std::str::from_utf8(take_sized(rest)?).map_err(|_| CodecError("type: not UTF-8"))?;
     Ok(text.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Range types by OID and subtype.
+    fn accepts(ranges: &[(Oid, Oid)]) -> bool {
+        let mut sent = vec![ranges.len() as u8];
+        for &(oid, subtype) in ranges {
+            let kind = DefinitionKind::Range { subtype, multirange: 0 };
+            let (name, array_name, sql_name) = Default::default();
+            let definition = Definition {
+                oid,
+                array_oid: oid + 1,
+                version: 1,
+                name,
+                array_name,
+                sql_name,
+                kind,
+            };
+            sent.push(0);
+            put_definition(&mut sent, &definition);
+        }
+        take_definitions(&mut &sent[..]).is_ok()
+    }
+
+    #[test]
+    fn damaged_definitions_do_not_become_known() {
+        let [a, b, c] = [930_000, 930_002, 930_004];
+        assert!(!accepts(&[(0, 23)]));
+        assert!(!accepts(&[(a, a)]));
+        assert!(!accepts(&[(a, b), (b, c), (c, b + 1)]));
+        assert!(cache::committed(a).is_none());
+
+        assert!(accepts(&[(a, 23), (b, a + 1), (c, a)]));
+    }
 }
