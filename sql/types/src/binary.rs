@@ -132,6 +132,7 @@ fn decode_special(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
             Datum::Bytea(geometry::decode(input, other)?.into())
         }
         oid::TSVECTOR | oid::TSQUERY => Datum::Bytea(textsearch::decode(input, ty.oid)?.into()),
+        oid::INT2VECTOR | oid::OIDVECTOR => Datum::Array(array::decode_vector(ty, input)?.into()),
 
         other if crate::reg::is_reg(other) => Datum::Oid(u32::from_be_bytes(fixed(input)?)),
         // The modifier of an array type is that of its elements.

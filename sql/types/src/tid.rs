@@ -72,6 +72,7 @@ pub(crate) fn decode(input: &[u8]) -> SqlResult<Vec<u8>> {
             from_place(u32::from_be_bytes([a, b, c, d]), u16::from_be_bytes([e, f]))
         }
         _ if input.len() < 6 => Err(crate::binary::short()),
+        _ if is_page(input) => Err(SqlError::bad_binary("incorrect binary data format")),
         _ => Ok(input.to_vec()),
     }
 }
@@ -97,7 +98,7 @@ pub fn parse(input: &str) -> SqlResult<Vec<u8>> {
     }
 
     // Without a comma it is the key of a row, in hex.
-    let bytes = digits.and_then(bytea::decode_digits).filter(|key| key.len() > 6);
+    let bytes = digits.and_then(bytea::decode_digits).filter(|key| key.len() > 6 && !is_page(key));
     bytes.ok_or_else(|| SqlError::invalid_text("tid", input))
 }
 

@@ -45,3 +45,19 @@ fn binary_arrays_of_false_sizes_are_refused() {
     }
     assert_eq!(binary::decode(SqlType::new(INT4_ARRAY), &message).unwrap_err().code.0, "54000");
 }
+
+#[test]
+fn a_binary_oidvector_has_one_dimension_from_zero_and_no_null() {
+    let ty = SqlType::new(OIDVECTOR);
+    let decode = |words: &[i32]| {
+        let bytes: Vec<u8> = words.iter().flat_map(|word| word.to_be_bytes()).collect();
+        binary::decode(ty, &bytes)
+    };
+
+    let vector = decode(&[1, 0, 26, 2, 0, 4, 7, 4, 8]).unwrap();
+    assert_eq!(text::to_string(&vector, ty, &Settings::default()), "7 8");
+    for words in [&[1, 0, 26, 1, 0, -1][..], &[1, 0, 26, 1, 1, 4, 7], &[2, 0, 26, 1, 0, 1, 0, 4, 7]]
+    {
+        assert_eq!(decode(words).unwrap_err().message, "invalid oidvector data");
+    }
+}

@@ -11,7 +11,7 @@ mod wire;
 
 pub(crate) use printer::format;
 pub(crate) use reader::{parse, parse_vector};
-pub(crate) use wire::{decode, encode, put_sized, take_i32, take_sized};
+pub(crate) use wire::{decode, decode_vector, encode, put_sized, take_i32, take_sized};
 
 use crate::oid::{self, Oid};
 use crate::{Datum, SqlError, SqlResult, sqlstate, text};

@@ -1,7 +1,7 @@
 //! The binary form of arrays.
 
 use super::{Array, ArrayDimension, DIMENSIONS_MAX, check_bound, check_size};
-use crate::oid::Oid;
+use crate::oid::{self, Oid};
 use crate::{Datum, SqlError, SqlResult, SqlType, binary, sqlstate};
 
 /// Appends the binary form.
@@ -65,6 +65,21 @@ pub(crate) fn decode(element: SqlType, input: &[u8]) -> SqlResult<Array> {
         dimensions.clear();
     }
     Ok(Array { element_oid: element.oid, dimensions, values })
+}
+
+/// `int2vector` and `oidvector`, whose text can show neither bounds nor NULL.
+pub(crate) fn decode_vector(ty: SqlType, input: &[u8]) -> SqlResult<Array> {
+    let element = if ty.oid == oid::INT2VECTOR { oid::INT2 } else { oid::OID };
+    let mut vector = decode(SqlType::new(element), input)?;
+    if vector.values.is_empty() {
+        vector.dimensions.push(ArrayDimension { length: 0, lower_bound: 0 });
+    }
+
+    let has_null = vector.values.iter().any(|value| matches!(value, Datum::Null));
+    if has_null || !matches!(vector.dimensions[..], [ArrayDimension { lower_bound: 0, .. }]) {
+        return Err(SqlError::bad_binary(format!("invalid {ty} data")));
+    }
+    Ok(vector)
 }
 
 /// The number of dimensions, after the type of the elements was checked.
