@@ -13,7 +13,6 @@ use sql::{
     BindParams, CancelToken, ConnectParams, CopyFormat, CopyInput, Field, Format, RowSink, Session,
     TxnStatus,
 };
-use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult};
@@ -205,7 +204,7 @@ pub(super) async fn run(
         drop(permit);
         answer
     });
-    let work = poll_fn(move |cx| drafts.apply(|| work.as_mut().poll(cx)));
+    let work = async move { drafts.scope(work.as_mut()).await };
     let answer = console.sessions.spawn(in_statement_slices(memory::statement(work))).await;
     answer.map(Json).map_err(|_| {
         Refusal(StatusCode::INTERNAL_SERVER_ERROR, "the session has ended unexpectedly".into())

@@ -8,7 +8,6 @@ use crate::state::engine::Engine;
 use crate::state::session_state::SessionState;
 use crate::transaction::{Transaction, begin};
 use base::BoxFuture;
-use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
 use txn::Isolation;
@@ -32,7 +31,7 @@ impl Engine {
 
         let outcome = {
             let mut work = work(&shared, &mut tx);
-            let work = pin!(poll_fn(|cx| shared.drafts.apply(|| work.as_mut().poll(cx))));
+            let work = pin!(shared.drafts.scope(work.as_mut()));
             run_statement(&shared, work).await
         };
         ending::roll_back(&shared, tx).await;
@@ -58,8 +57,7 @@ impl Session {
         let (account, drafts) = (self.engine().memory_account.get().copied(), self.drafts());
         let work: BoxFuture<'a, SqlResult<()>> = Box::pin(async move {
             let text = sql.into();
-            let mut work = pin!(self.simple_query(&text, sink));
-            poll_fn(|cx| drafts.apply(|| work.as_mut().poll(cx))).await
+            drafts.scope(pin!(self.simple_query(&text, sink))).await
         });
         match account {
             Some(account) => account(work),

@@ -117,10 +117,8 @@ impl Session {
             }
 
             let (drafts, mut sink) = (self.drafts(), NoSink);
-            let fired = {
-                let mut work = std::pin::pin!(self.run_job(Job::Login, true, &mut sink));
-                std::future::poll_fn(|cx| drafts.apply(|| work.as_mut().poll(cx))).await
-            };
+            let fired =
+                drafts.scope(std::pin::pin!(self.run_job(Job::Login, true, &mut sink))).await;
             fired.map_err(|error| error.with_severity(Severity::Fatal))?;
             if let Some(read_at) = read_at {
                 self.shared.guc.lock().store_initial(READ_AT.to_owned(), read_at);

@@ -7,7 +7,6 @@ use backup::{PendingRestore, Rebuilder, Stores};
 use base::BoxFuture;
 use futures::channel::oneshot;
 use jobs::{JobError, JobResult};
-use std::future::poll_fn;
 use std::sync::{Arc, Weak};
 use txn::Isolation;
 use types::SqlError;
@@ -47,7 +46,7 @@ async fn commit(engine: Arc<Engine>, restore: PendingRestore) -> JobResult<()> {
 
     let rebuilt = {
         let mut work = shared.engine.ddl.rebuild_restored(&shared, &mut tx, &tables);
-        poll_fn(|cx| shared.drafts.apply(|| work.as_mut().poll(cx))).await
+        shared.drafts.scope(work.as_mut()).await
     };
     let saved = match rebuilt {
         Ok(()) => claim.save_in(&mut tx.txn, end).await,

@@ -27,7 +27,6 @@ use grammar::ast::{SessionCommand, Statement as Ast, TransactionCommand};
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
-use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -190,8 +189,8 @@ impl ShadowSession {
 
         let (mut costs, mut footprint) = (Costs::default(), Footprint::default());
         let result = {
-            let mut work = pin!(self.run_script(shadow, &request.script));
-            let work = pin!(poll_fn(|cx| shared.drafts.apply(|| work.as_mut().poll(cx))));
+            let work = pin!(self.run_script(shadow, &request.script));
+            let work = pin!(shared.drafts.scope(work));
             let work = pin!(costs.measure(work));
             Footprint::record(Some(&mut footprint), work).await
         };

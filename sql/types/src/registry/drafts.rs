@@ -16,6 +16,8 @@ use crate::oid::Oid;
 use crate::tid::TidAliases;
 use std::cell::RefCell;
 use std::collections::HashMap;
+use std::future::poll_fn;
+use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -79,6 +81,14 @@ impl Drafts {
     pub fn apply<T>(&self, work: impl FnOnce() -> T) -> T {
         let _outer = Outer(APPLIED.replace(Some(self.clone())));
         work()
+    }
+
+    /// The same for each poll of a future. It is borrowed, so that its state is not stored twice.
+    pub fn scope<F: Future + ?Sized>(
+        &self,
+        mut work: Pin<&mut F>,
+    ) -> impl Future<Output = F::Output> {
+        poll_fn(move |cx| self.apply(|| work.as_mut().poll(cx)))
     }
 
     /// Those of the work that this thread does now.

@@ -24,7 +24,7 @@ use plan::physical::{Op, PartialAggregate, PhysicalPlan, PlanIdentity};
 use plan::{Batch, Plan};
 use schema::{Index, Table};
 use std::collections::{BTreeMap, VecDeque};
-use std::future::{poll_fn, ready};
+use std::future::ready;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -58,7 +58,7 @@ impl LoadedStage {
             return Err(unexpected());
         };
         let drafts = types::take_definitions(&mut &sent.definitions[..])?;
-        with_drafts(&drafts, LoadedStage::decode(worker, join, *sent, drafts.clone())).await
+        drafts.scope(pin!(LoadedStage::decode(worker, join, *sent, drafts.clone()))).await
     }
 
     async fn decode(
@@ -117,11 +117,6 @@ fn bare_plan(root: PhysicalPlan, node_count: usize) -> Plan {
         names: Vec::new(),
         options: None,
     }
-}
-
-async fn with_drafts<T>(drafts: &Drafts, work: impl Future<Output = T>) -> T {
-    let mut work = pin!(work);
-    poll_fn(|cx| drafts.apply(|| work.as_mut().poll(cx))).await
 }
 
 /// A running or paused task.
@@ -196,12 +191,12 @@ impl Task {
         let (page_bytes, has_positions) = match &stage.sent.sink {
             Sink::Gateway { page_bytes, has_positions } => (*page_bytes, *has_positions),
             Sink::Exchange { keys, partitions } => {
-                return with_drafts(&stage.drafts, self.write(worker, join, keys, *partitions))
-                    .await;
+                let writing = pin!(self.write(worker, join, keys, *partitions));
+                return stage.drafts.scope(writing).await;
             }
         };
 
-        let page = with_drafts(&stage.drafts, self.page(page_bytes)).await?;
+        let page = stage.drafts.scope(pin!(self.page(page_bytes))).await?;
         self.has_spilled |= self.state.limits().used.load(Ordering::Relaxed) > 0;
         let has_position = has_positions && !self.has_spilled && self.root.is_some();
         if has_position {
