@@ -60,6 +60,9 @@ class Server:
         output = run("pgbench", "-n", "-M", "prepared", *flags, self.url())
         if number_after("failed transactions:", output):
             raise BenchmarkError(output)
+        # A short run at a low rate may schedule no transaction.
+        if "-R" in flags and not number_after("actually processed:", output):
+            return 0
         return number_after("tps =", output)
 
     def counters(self) -> dict[str, float]:
