@@ -175,3 +175,16 @@ async fn a_driver_binds_the_parameters_of_create_table_as() {
     assert_eq!(client.execute(into, &[&10]).await.expect(into), 4);
     assert_eq!(value(&client, "SELECT sum(g) FROM b").await, "16");
 }
+
+#[tokio::test]
+async fn views_that_read_each_other_can_be_locked_and_dropped() {
+    let cluster = Cluster::start(1).await;
+    let (a, b) = (cluster.client(0).await, cluster.client(0).await);
+    run(&a, "CREATE VIEW v AS SELECT 1 AS n; CREATE VIEW w AS SELECT 1 AS n").await;
+    run(&a, "BEGIN; CREATE OR REPLACE VIEW v AS TABLE w").await;
+    run(&b, "CREATE OR REPLACE VIEW w AS TABLE v").await;
+    run(&a, "COMMIT").await;
+
+    run(&a, "BEGIN; LOCK v; DROP VIEW v CASCADE; COMMIT").await;
+    assert_eq!(failure(&b, "TABLE w").await, "42P01");
+}

@@ -14,6 +14,7 @@ use sql::execute::pins;
 use sql::resolve::statement_context::StatementContext;
 use sql::state::session_state::SessionState;
 use sql::transaction::Transaction;
+use std::collections::BTreeSet;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -77,17 +78,24 @@ fn mode_of(mode: LockMode) -> TableLock {
 
 /// A table, or those that a view reads.
 fn tables_of(view: &StatementContext, found: Relation) -> SqlResult<Vec<Arc<Table>>> {
-    let (name, kind) = match &found {
-        Relation::Table(table) => return Ok(vec![table.clone()]),
-        Relation::View(of) => {
-            let sources = of.sources.iter().filter_map(|s| view.catalog.relation_by_oid(s.oid));
-            let tables = sources.map(|source| tables_of(view, source));
-            return Ok(tables.collect::<Result<Vec<_>, _>>()?.concat());
+    let refusal =
+        |kind: &str, name: &str| unsupported_for(kind, format!("cannot lock relation \"{name}\""));
+
+    // Concurrent replacements can make views read each other.
+    let (mut open, mut seen, mut tables) = (vec![found], BTreeSet::new(), Vec::new());
+    while let Some(next) = open.pop() {
+        match &next {
+            _ if !seen.insert(next.oid()) => {}
+            Relation::Table(table) => tables.push(table.clone()),
+            Relation::View(of) => {
+                let sources = of.sources.iter().rev();
+                open.extend(sources.filter_map(|source| view.catalog.relation_by_oid(source.oid)));
+            }
+            Relation::Sequence(_) => return Err(refusal("sequences", next.name())),
+            Relation::Index(..) => return Err(refusal("indexes", next.name())),
         }
-        Relation::Sequence(_) => (found.name(), "sequences"),
-        Relation::Index(..) => (found.name(), "indexes"),
-    };
-    Err(unsupported_for(kind, format!("cannot lock relation \"{name}\"")))
+    }
+    Ok(tables)
 }
 
 impl Ddl<'_> {
