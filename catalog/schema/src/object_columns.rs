@@ -3,6 +3,7 @@
 use crate::descriptor::{Column, ColumnId, Descriptor, Oid, Table};
 use crate::layout::entry_columns;
 use crate::snapshot::CatalogSnapshot;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::DefinitionKind;
 
@@ -75,14 +76,20 @@ impl CatalogSnapshot {
 
     /// As [`types::has_part`], for types that the process need not know, such as those of a backup.
     pub(crate) fn has_part(&self, ty: Oid, test: &dyn Fn(Oid) -> bool) -> bool {
-        test(ty)
-            || match self.parts_of(ty) {
-                Parts::None => false,
-                Parts::Base(part) | Parts::Elements(part) | Parts::Bounds(part) => {
-                    self.has_part(part, test)
-                }
-                Parts::Fields(fields) => fields.iter().any(|field| self.has_part(*field, test)),
+        let (mut next, mut open, mut seen) = (Some(ty), Vec::new(), BTreeSet::new());
+        while let Some(ty) = next.take().or_else(|| open.pop()) {
+            if test(ty) {
+                return true;
             }
+            match self.parts_of(ty) {
+                Parts::Base(part) | Parts::Elements(part) | Parts::Bounds(part) => {
+                    next = Some(part)
+                }
+                Parts::Fields(fields) if seen.insert(ty) => open.extend(fields),
+                Parts::Fields(_) | Parts::None => {}
+            }
+        }
+        false
     }
 
     pub(crate) fn parts_of(&self, ty: Oid) -> Parts {

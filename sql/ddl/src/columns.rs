@@ -391,11 +391,12 @@ pub(super) fn check_column_type(name: &str, ty: SqlType) -> SqlResult<()> {
 
 /// The rows of a table, or values of a composite type, cannot have a field that they are in.
 pub(super) fn check_not_inside(name: &str, row: Oid, field: SqlType) -> SqlResult<()> {
-    if !is_made_of(field.oid, row) {
-        return Ok(());
-    }
+    if is_made_of(field.oid, row) { Err(member_of_itself(name)) } else { Ok(()) }
+}
+
+pub(super) fn member_of_itself(name: &str) -> SqlError {
     let message = format!("composite type {name} cannot be made a member of itself");
-    Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message))
+    SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message)
 }
 
 /// True when values of a type have values of the other one in them, or are such.

@@ -77,6 +77,7 @@ mod temporary;
 mod text_search;
 mod trigger;
 mod truncate;
+mod type_cycles;
 mod type_kinds;
 mod typed;
 mod user_opclass;

@@ -15,6 +15,22 @@ impl Ddl<'_> {
 
         // A fence that is taken later must not wait for a session that waits for this lock.
         self.locked.push(oid);
+        self.lock_descriptor(oid).await
+    }
+
+    /// The same without keeping the lock.
+    pub(super) async fn await_changes(&mut self, oid: Oid) -> SqlResult<Descriptor> {
+        let savepoint = self.tx.txn.savepoint();
+        let found = self.lock_descriptor(oid).await;
+        let unlocked = self.tx.txn.rollback_to(savepoint).await;
+        self.tx.txn.release(savepoint);
+
+        let found = found?;
+        unlocked.map_err(|error| self.catalog_error(error.into()))?;
+        Ok(found)
+    }
+
+    async fn lock_descriptor(&mut self, oid: Oid) -> SqlResult<Descriptor> {
         let locked = store::lock(&mut self.tx.txn, oid).await;
         let locked = locked.map_err(|error| self.catalog_error(error))?;
 
@@ -36,7 +52,7 @@ impl Ddl<'_> {
     }
 
     /// Built-in objects have no descriptors that could be changed.
-    fn check_not_built_in(&self, oid: Oid) -> SqlResult<()> {
+    pub(super) fn check_not_built_in(&self, oid: Oid) -> SqlResult<()> {
         match self.view.catalog.object(oid) {
             Some(Descriptor::Table(table)) if table.kind == TableKind::Virtual => {
                 Err(system_catalog(&table.name))

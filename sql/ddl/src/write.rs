@@ -93,6 +93,7 @@ impl Ddl<'_> {
         old: &Descriptor,
         mut new: Descriptor,
     ) -> SqlResult<Descriptor> {
+        self.check_no_type_cycle(old, &new).await?;
         if !matches!(new, Descriptor::Table(_)) {
             self.before_redefinition(Some(old), &new).await?;
         }

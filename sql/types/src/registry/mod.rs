@@ -216,14 +216,27 @@ pub fn has_part(type_oid: Oid, test: &dyn Fn(Oid) -> bool) -> bool {
     if type_oid <= BUILT_IN_MAX {
         return test(type_oid);
     }
-    let inner = element_of(type_oid)
-        .or_else(|| domain_of(type_oid).map(|domain| domain.base.oid))
-        .or_else(|| subtype_of(type_oid))
-        .or_else(|| range_of(type_oid));
-    let row = fields_of(type_oid);
-    let fields = row.iter().flat_map(|row| &row.fields);
-    let mut parts = inner.into_iter().chain(fields.map(|field| field.ty.oid));
-    test(type_oid) || parts.any(|part| has_part(part, test))
+
+    // Many fields may share a type, and earlier releases let a row type contain itself.
+    let (mut open, mut seen) = (Vec::new(), std::collections::BTreeSet::new());
+    let mut next = Some(type_oid);
+    while let Some(part) = next.take().or_else(|| open.pop()) {
+        if test(part) {
+            return true;
+        }
+        if part <= BUILT_IN_MAX {
+            continue;
+        }
+
+        next = element_of(part)
+            .or_else(|| domain_of(part).map(|domain| domain.base.oid))
+            .or_else(|| subtype_of(part))
+            .or_else(|| range_of(part));
+        if let Some(row) = fields_of(part).filter(|_| seen.insert(part)) {
+            open.extend(row.fields.iter().rev().map(|field| field.ty.oid));
+        }
+    }
+    false
 }
 
 /// The shape of a type made at run time: built-in ones of these kinds there are none.
