@@ -11,6 +11,7 @@ use plan::eval::{Env, eval_row};
 use plan::expr::{Expr, ExprKind};
 use plan::{CatalogView, Relation};
 use schema::Table;
+use std::cell::Cell;
 use std::ops::Range;
 use std::sync::{Arc, LazyLock};
 use types::cache::{Cache, SharedCache};
@@ -34,6 +35,31 @@ const BUDGET_SHARE: usize = 64;
 static BOUND: LazyLock<SharedCache<usize, (Arc<Domain>, Arc<Vec<Condition>>)>> =
     LazyLock::new(|| Cache::new(share(BUDGET_SHARE), usize::MAX).shared());
 
+/// How deep conditions may nest. One may cast to its own domain.
+pub const DOMAIN_DEPTH_MAX: u32 = 100;
+
+thread_local! {
+    static DEPTH: Cell<u32> = const { Cell::new(0) };
+    /// Until the outermost check ends: constant folding ignores errors, so each level would try twice.
+    static IS_TOO_DEEP: Cell<bool> = const { Cell::new(false) };
+}
+
+struct DepthGuard;
+
+impl DepthGuard {
+    fn new() -> SqlResult<DepthGuard> {
+        let (depth, guard) = (DEPTH.replace(DEPTH.get() + 1), DepthGuard);
+        IS_TOO_DEEP.set(depth >= DOMAIN_DEPTH_MAX || depth > 0 && IS_TOO_DEEP.get());
+        if IS_TOO_DEEP.get() { Err(grammar::too_deep()) } else { Ok(guard) }
+    }
+}
+
+impl Drop for DepthGuard {
+    fn drop(&mut self) {
+        DEPTH.set(DEPTH.get() - 1);
+    }
+}
+
 /// Fails when a value does not satisfy the conditions of a domain ([`types::DomainChecker`]).
 pub fn check_domain_value(
     type_oid: Oid,
@@ -41,6 +67,7 @@ pub fn check_domain_value(
     value: &Datum,
     settings: &Settings,
 ) -> SqlResult<()> {
+    let _nested = DepthGuard::new()?;
     let row = std::slice::from_ref(value);
     for (name, condition) in conditions(domain)?.iter() {
         let violation = || violation(type_oid, name, settings);

@@ -64,7 +64,9 @@ pub use deparse::rule::{print_body_statement, print_rule_text};
 pub use dml::{
     BoundRule, RuleOf, bind_leaf, bind_rule, rows_of, shown_relation, updatable_columns,
 };
-pub use domain::{bind_domain_condition, check_domain_value, parts_of_domain_condition};
+pub use domain::{
+    DOMAIN_DEPTH_MAX, bind_domain_condition, check_domain_value, parts_of_domain_condition,
+};
 pub use explain::{explains_generic_plan, filling_query};
 pub use expr::Parameters;
 pub use fields::FieldOf;
@@ -106,6 +108,8 @@ pub struct Binder<'a> {
     /// Collects aggregates and windows of the query level being bound.
     levels: Vec<query::Level>,
     view_depth: usize,
+    /// How many defaults of parameters are being bound. One may call its own function.
+    default_depth: usize,
     /// Expressions bound so far, those of views and functions included.
     bound: usize,
     /// Most of them.
@@ -197,6 +201,7 @@ impl<'a> Binder<'a> {
             depth: 0,
             levels: Vec::new(),
             view_depth: 0,
+            default_depth: 0,
             bound: 0,
             bound_max: REPEATED_MAX + context.sql.len(),
             keep_unknown: false,

@@ -246,7 +246,14 @@ impl Binder<'_> {
             return Err(SqlError::internal("an argument without a value"));
         };
         let default = grammar::parse_expression(text)?;
-        let bound = self.in_stored(text, |binder| binder.expr(&default, &Scope::default()))?;
+        if self.default_depth >= crate::VIEW_DEPTH_MAX {
+            return Err(grammar::too_deep());
+        }
+
+        self.default_depth += 1;
+        let bound = self.in_stored(text, |binder| binder.expr(&default, &Scope::default()));
+        self.default_depth -= 1;
+        let bound = bound?;
 
         let mut ty = function.types()[at];
         if function.parameters().variadic && at + 1 == function.types().len() {

@@ -88,6 +88,7 @@ async fn run_check(
         ));
     }
 
+    let _nested = shared.domain_checks.enter()?;
     let planned = plan(&view, check.base, &check.condition)?;
     for value in check.values.values() {
         let mut run =

@@ -2,8 +2,8 @@
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
-use types::{Datum, Oid, SqlError, SqlType};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use types::{Datum, Oid, SqlError, SqlResult, SqlType};
 
 /// The values of a session that wait.
 #[derive(Default)]
@@ -11,6 +11,16 @@ pub(crate) struct PendingChecks {
     /// Spares each statement the lock.
     has_any: AtomicBool,
     pub(crate) checks: Mutex<Vec<PendingCheck>>,
+    depth: AtomicU32,
+}
+
+/// Lives while a check runs, which may leave further ones.
+pub(crate) struct DepthGuard<'a>(&'a AtomicU32);
+
+impl Drop for DepthGuard<'_> {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 pub(crate) struct PendingCheck {
@@ -25,6 +35,11 @@ pub(crate) struct PendingCheck {
 }
 
 impl PendingChecks {
+    pub(crate) fn enter(&self) -> SqlResult<DepthGuard<'_>> {
+        let (depth, guard) = (self.depth.fetch_add(1, Ordering::Relaxed), DepthGuard(&self.depth));
+        if depth < binder::DOMAIN_DEPTH_MAX { Ok(guard) } else { Err(grammar::too_deep()) }
+    }
+
     #[inline]
     pub(crate) fn has_any(&self) -> bool {
         self.has_any.load(Ordering::Relaxed)
