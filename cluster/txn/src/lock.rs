@@ -355,7 +355,10 @@ impl Txn {
 
         let now = self.core.env.clock.now();
         let _wanting = self.watch.as_ref().map(|watch| watch.want(&keys, now));
-        let sending = SendOptions::new(Some(id), self.lock_wait());
+
+        // Their range may have split, also during the wait.
+        let in_key_order = wait == LockWait::Block;
+        let sending = SendOptions { in_key_order, ..SendOptions::new(Some(id), self.lock_wait()) };
         let make =
             |keys: &[Key], _: Attempt| RangeOp::Lock(LockRequest::new(keys.to_vec(), mode, wait));
 

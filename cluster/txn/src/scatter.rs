@@ -140,13 +140,18 @@ impl Core {
         let mut pending = items;
         let mut backoff = Backoff::default();
         loop {
-            let groups = match self.cut(std::mem::take(&mut pending)).await {
-                Ok(groups) => self.chunk(groups),
+            let mut groups = match self.runs(std::mem::take(&mut pending)).await {
+                Ok(runs) => self.chunk(if sending.in_key_order { runs } else { by_range(runs) }),
                 Err(error) => {
                     all.error = Some(error);
                     return all;
                 }
             };
+
+            if sending.in_key_order && groups.len() > 1 {
+                pending.extend(groups.drain(1..).flat_map(|(_, part)| part));
+            }
+            let unsent = pending.len();
 
             for (part, result) in self.send_groups(groups, sending, &make).await {
                 match result {
@@ -168,6 +173,9 @@ impl Core {
 
             if pending.is_empty() || all.error.is_some() {
                 return all;
+            }
+            if pending.len() == unsent {
+                continue;
             }
 
             pending.sort_by(|a, b| a.key().cmp(b.key()));

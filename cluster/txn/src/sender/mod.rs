@@ -42,6 +42,8 @@ pub(crate) struct SendOptions {
     pub(crate) is_spawned: bool,
     /// What is done in one range has a use even if another one fails.
     pub(crate) in_each_range: bool,
+    /// No key is sent before all earlier ones have their answers.
+    pub(crate) in_key_order: bool,
 }
 
 impl SendOptions {
@@ -54,6 +56,7 @@ impl SendOptions {
             may_use_lease: false,
             is_spawned: false,
             in_each_range: false,
+            in_key_order: false,
         }
     }
 

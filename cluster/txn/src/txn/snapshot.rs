@@ -89,6 +89,7 @@ impl Txn {
             may_use_lease: !self.has_spilled() && self.allows(crate::Shortcut::ReadLease),
             is_spawned: false,
             in_each_range: false,
+            in_key_order: false,
         }
     }
 }
