@@ -198,6 +198,7 @@ regressions:
   - convoy/primary/committed/child_insert/update
   - lockstep/primary/committed/child_insert/update_all_columns
   - queue/primary/committed/lock_update/update/child_insert
+  - queue/keyless/committed/update_period/delete/upsert_any
   - crossed/primary/committed/update/child_insert
   - crossed/deferred/committed/update_by_index/lock_key_share
   - commit/unique/committed/lock_update/child_insert

@@ -4,7 +4,8 @@ use crate::meta_client::mismatch;
 use crate::refresh::send_spans;
 use crate::sender::SendOptions;
 use crate::txn::Txn;
-use base::api::lock::{ListedLock, LockStrength, LockWait};
+use base::api::local::LockMode;
+use base::api::lock::{ListedLock, LockRequest, LockStrength, LockWait};
 use base::api::{RangeOp, RangeResponse};
 use base::codec::Needs;
 use base::{BoxFuture, Key, KvResult, Span, Version};
@@ -53,12 +54,13 @@ impl Txn {
         })
     }
 
-    /// Waits until no other transaction holds a key exclusively.
+    /// Waits for the exclusive holder of a key, but not for its queue: a range serves this mode first.
     #[inline(never)]
     pub fn await_unlock(&mut self, key: Key) -> BoxFuture<'_, KvResult<()>> {
         Box::pin(async move {
             let mark = self.locks.mark();
-            self.lock_newest(vec![key], LockStrength::Shared, LockWait::Block).await?;
+            let mode = LockMode { is_lock_only: true, ..LockMode::keys(LockStrength::Shared) };
+            self.send_lock(LockRequest::new(vec![key], mode, LockWait::Block)).await?;
             self.unlock_since(mark, &|_| true).await;
             Ok(())
         })

@@ -46,6 +46,9 @@ impl Taken {
         let mut taken = Taken::new(call, txn);
         taken.asker.accepts_proposed = mode.accepts_proposed;
         taken.asker.is_lock_only = mode.is_lock_only;
+
+        // Queries lock rows. A lock on a bare key that is not to be written only serves to wait.
+        taken.asker.is_momentary = mode.is_lock_only && !mode.rows_only;
         taken
     }
 

@@ -58,6 +58,8 @@ pub(crate) struct Requester {
     pub(crate) accepts_proposed: bool,
     /// It is not going to write what it locks.
     pub(crate) is_lock_only: bool,
+    /// It releases the lock at once, so it goes to the head of the queue.
+    pub(crate) is_momentary: bool,
 }
 
 /// The answer to a request for a lock.
@@ -97,7 +99,13 @@ impl LockTable {
     pub(crate) fn asker(&mut self, txn: TxnId, now: MonoTime) -> Requester {
         self.touch(txn, now);
         self.next += 1;
-        Requester { txn, ticket: self.next, accepts_proposed: false, is_lock_only: false }
+        Requester {
+            txn,
+            ticket: self.next,
+            accepts_proposed: false,
+            is_lock_only: false,
+            is_momentary: false,
+        }
     }
 
     /// Requests a lock. Joins the queue if it is not free.
@@ -114,7 +122,8 @@ impl LockTable {
 
         let (waker, receiver) = oneshot::channel();
         let lock = self.locks.get_or_insert_with(key, Lock::default);
-        lock.queue.push_back(Waiter { asker, strength, waker, on_change: None });
+        let place = if asker.is_momentary { 0 } else { lock.queue.len() };
+        lock.queue.insert(place, Waiter { asker, strength, waker, on_change: None });
         self.txns.note(asker.txn, now).awaited.push(key.clone());
         Requested::Waiting(receiver)
     }

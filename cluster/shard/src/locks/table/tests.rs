@@ -50,7 +50,13 @@ fn txn(unique: u64) -> TxnId {
 
 /// A transaction that sends one request at a time needs one name for them.
 fn asker(unique: u64) -> Requester {
-    Requester { txn: txn(unique), ticket: unique, accepts_proposed: false, is_lock_only: false }
+    Requester {
+        txn: txn(unique),
+        ticket: unique,
+        accepts_proposed: false,
+        is_lock_only: false,
+        is_momentary: false,
+    }
 }
 
 fn fire(wakers: Vec<Waker>) {
