@@ -79,7 +79,8 @@ impl Limits {
         StoreConfig {
             ts_cache_bytes: if is_small { 2 << 10 } else { usual.ts_cache_bytes },
             ts_caches_bytes: usual.ts_caches_bytes / self.shrink,
-            gc_versions_max: if is_small { 256 } else { usual.gc_versions_max },
+            // A page has to fit into a command, and its limit in bytes does not shrink.
+            gc_versions_max: usual.gc_versions_max.min((256 << 10) / self.shrink),
             gc: self.gc_thresholds,
             lock_expiry: self.lock_expiry,
             page_bytes_max: usual.page_bytes_max / self.shrink,
