@@ -196,7 +196,9 @@ impl Binder<'_> {
             && let Some(span) = self.literal_span(text)
         {
             let text = types::text::to_string(value, ty, &Settings::default());
-            if let Ok(text) = self.reshaped_literal(&text, ty.oid, true) {
+            if is_read_back(&text, ty)
+                && let Ok(text) = self.reshaped_literal(&text, ty.oid, true)
+            {
                 self.note(span, span, || Meaning::Literal(text.into_owned()));
             }
         }
@@ -243,6 +245,16 @@ impl Binder<'_> {
             self.note(span, span, || Meaning::Type(object, text.to_owned()));
         }
     }
+}
+
+/// A `timetz` in a POSIX zone may print an offset that input refuses or takes for another.
+fn is_read_back(printed: &str, ty: SqlType) -> bool {
+    if types::element_of(ty.oid).unwrap_or(ty.oid) != oid::TIMETZ {
+        return true;
+    }
+    let settings = Settings::default();
+    types::text::parse(ty, printed, &settings)
+        .is_ok_and(|value| types::text::to_string(&value, ty, &settings) == printed)
 }
 
 /// True for types whose values are read as `DateStyle`, `IntervalStyle`, `TimeZone` and `lc_monetary` say.
