@@ -10,7 +10,7 @@
 # make workflows checks .github with actionlint
 # make console   bundles server/console; needs Node, as the tests do
 # make check     the quick loop: format, and all tests that need neither RocksDB nor a server
-# make release-check  a sample of each long run, as far as this commit has not passed it; about 20 minutes on two cores, plus the builds.
+# make release-check  a sample of each long run, as far as this commit has not passed it; 20 to 35 minutes on two cores, plus the builds.
 #                It and the long runs resume, and take MINUTES, SCALE and more (docs/reliability.md#long-runs)
 # make simulate  the simulator's long run (docs/reliability.md)
 # make crossed   all SQL scripts with splits, pages of one row and spills, then dumped, restored and copied
