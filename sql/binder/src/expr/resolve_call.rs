@@ -245,6 +245,16 @@ impl Binder<'_> {
         let Some(text) = function.default(at) else {
             return Err(SqlError::internal("an argument without a value"));
         };
+        let mut ty = function.types()[at];
+        let is_variadic = function.parameters().variadic && at + 1 == function.types().len();
+
+        // A default is not printed, so its type is enough. Binding it may never end.
+        let is_user_defined = matches!(function, AnyFunction::Host(host) if host.code.is_some());
+        if self.is_recording() && self.default_depth > 0 && is_user_defined && !is_general(ty) {
+            let ty = types::array_of(ty).filter(|_| is_variadic).unwrap_or(ty);
+            return Ok((Expr::null(SqlType::new(ty)), ty));
+        }
+
         let default = grammar::parse_expression(text)?;
         if self.default_depth >= crate::VIEW_DEPTH_MAX {
             return Err(grammar::too_deep());
@@ -255,8 +265,7 @@ impl Binder<'_> {
         self.default_depth -= 1;
         let bound = bound?;
 
-        let mut ty = function.types()[at];
-        if function.parameters().variadic && at + 1 == function.types().len() {
+        if is_variadic {
             ty = types::array_of(ty).unwrap_or(bound.ty.oid);
         }
         // A default of `1.0` for an integer is one by assignment.

@@ -234,7 +234,7 @@ pub fn expression(
     is_pretty: bool,
 ) -> String {
     let text = expression_text(view, stored, table, is_pretty);
-    text.unwrap_or_else(|_| grammar::Bindings::split(stored).0.to_owned())
+    text.unwrap_or_else(|_| unprinted(view, stored, &[]))
 }
 
 /// A kept statement of a form that the printer does not know, with names that the session's search path finds.
