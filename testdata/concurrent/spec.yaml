@@ -259,6 +259,9 @@ accepted:
   - manual: ON CONFLICT DO NOTHING on an exclusion constraint above READ COMMITTED
     findings:
       - '\w+/keyless/repeatable/.* upsert_any: 40001 -> none'
+  - manual: ON CONFLICT DO UPDATE above READ COMMITTED that waits for a locked row
+    findings:
+      - 'upgrade/\w+/repeatable/lock_(share|no_key_by_index|update)/upsert/(delete\w* \w+ upsert: 40001 -> rows|update_id \w+ upsert: 40001 -> (rows|23505))'
   - manual: a second UPDATE of a row in one transaction that keeps its foreign key
     findings:
       - 'upgrade/\w+/\w+/child_update/\w+/child_update \w+ (child_update: (waits|40P01) -> rows|(update|delete)\w*: 40P01 -> waits)'
