@@ -29,6 +29,7 @@ async fn two_ranges(cluster: &Cluster) {
     let right = value(&client, RIGHT_RANGE).await;
     lead(&client, &left, "1").await;
     lead(&client, &right, "2").await;
+    client.simple_query("SET sharddb.disabled_shortcuts = read_lease").await.expect("set");
     for (id, range, node) in [("1", &left, 1), ("200", &right, 2)] {
         let sql = format!("SELECT balance FROM account WHERE id = {id}");
         assert_eq!(answered_by(&client, &sql).await, format!("r{range} (n{node})"));

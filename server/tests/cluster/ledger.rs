@@ -169,6 +169,8 @@ async fn writes_resume_after_the_leader_is_killed() {
 /// The node that leads the table's range: the one that answers, not the one last reported.
 async fn leader(cluster: &Cluster) -> usize {
     let client = cluster.client(0).await;
+    // A follower with a read lease would answer itself.
+    client.simple_query("SET sharddb.disabled_shortcuts = read_lease").await.expect("set");
     let touched = answered_by(&client, "SELECT token FROM ledger WHERE id = 1").await;
     (0..3).find(|node| touched.ends_with(&format!("(n{})", node + 1))).expect("a node answered")
 }
