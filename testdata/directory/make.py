@@ -88,16 +88,30 @@ def refused(cluster):
     cluster.kill(1, how=signal.SIGTERM)
 
 
-def featured_node(cluster: Cluster, more: str = "") -> None:
+def featured_node(cluster: Cluster, *scripts: str) -> None:
     """The changes of the slot and the prepared transactions are in the log alone. The node is killed beside a spill."""
     before, after = (HERE / "format-6.sql").read_text().split("-- restart\n")
     cluster.start(1)
-    cluster.run(before + more)
+    cluster.run(before + "".join((HERE / script).read_text() for script in scripts))
     cluster.kill(1, how=signal.SIGTERM)
     cluster.start(1)
     with tempfile.TemporaryDirectory(dir="/tmp") as place:
         cluster.run(f"\\set place file://{place}\n{after}")
     cluster.session("SET sharddb.transaction_spill_bytes = 1; BEGIN; DELETE FROM accounts WHERE id > 150")
+
+
+def standby(cluster: Cluster) -> None:
+    """Node 1 follows the continuous backup of node 2. Each wait ends a step, and the steps are merged into one layer."""
+    place = (cluster.folder / "backup").as_uri()
+    cluster.start(1, 2)
+    cluster.run((HERE / "format-8.sql").read_text(), node=2)
+    cluster.run(f"SELECT sharddb.backup('{place}', continuous => true)", node=2)
+    cluster.run(f"SELECT sharddb.follow_backup('{place}')")
+
+    for change in ("UPDATE books SET body = body || '!'", "DELETE FROM books WHERE id = 3", "ALTER TABLE holds ADD note text"):
+        moment = cluster.run(f"{change}; SELECT now()", node=2, database="library").strip()
+        while cluster.run(f"SELECT pg_last_xact_replay_timestamp() > '{moment}'") != "t\n":
+            time.sleep(0.5)
 
 
 def transfer(source, target):
@@ -151,7 +165,9 @@ FIXTURES = {
     "format-1-cluster": (lambda cluster: killed_cluster(cluster, True), 3, [1, 2, 3, 4], "cluster"),
     "format-2-cluster": (lambda cluster: killed_cluster(cluster, False), 3, [1, 2, 3], "cluster"),
     "format-6": (featured_node, 1, [1], "format-6"),
-    "format-7": (lambda cluster: featured_node(cluster, (HERE / "format-7.sql").read_text()), 1, [1], "format-6 format-7"),
+    "format-7": (lambda cluster: featured_node(cluster, "format-7.sql"), 1, [1], "format-6 format-7"),
+    "format-8": (lambda cluster: featured_node(cluster, "format-7.sql", "format-8.sql"), 1, [1], "format-6 format-7 format-8"),
+    "format-8-standby": (standby, 1, [1], "format-8"),
 }
 
 
@@ -171,6 +187,8 @@ def main(name, binary):
         with tarfile.open(HERE / f"{name}.tar.gz", "w:gz") as archive:
             for n in kept:
                 archive.add(Path(folder) / f"n{n}", f"n{n}", filter=anonymous)
+            if (backup := Path(folder) / "backup").exists():
+                archive.add(backup, backup.name, filter=anonymous)
 
         with Cluster(binary, folder, size) as cluster, open(HERE / f"{name}.answers", "w") as answers:
             cluster.start(*kept)

@@ -1,10 +1,11 @@
-//! Data directories of formats 2, 6 and 7 open in place. `testdata/directory/README.md` tells how they were made.
+//! Data directories of formats 2 and 6 to 8 open in place. `testdata/directory/README.md` tells how they were made.
 
 pub(crate) mod fixture;
 // Other systems have one loopback address only.
 #[cfg(target_os = "linux")]
 mod killed_cluster;
 mod killed_node;
+mod standby;
 
 use crate::common::{Cluster, rows, value};
 

@@ -1,0 +1,52 @@
+//! A standby of a release, and the continuous backup that it followed.
+
+use super::fixture::{expect_answers, unpack};
+use crate::common::{Cluster, connect_to, eventually, rows, value};
+use crate::past::{failure, run};
+
+const FIXTURE: &str = "format-8-standby";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_standby_of_format_8_opens_and_is_promoted() {
+    let (folder, mut cluster) = (unpack(FIXTURE), Cluster::plan(&[None]));
+    std::fs::rename(folder.path().join("n1"), &cluster.nodes[0].dir).expect("moves");
+    cluster.restart(0);
+    let client = cluster.client(0).await;
+    let address = format!("127.0.0.1:{}", cluster.nodes[0].sql);
+    assert_eq!(value(&client, "SELECT pg_is_in_recovery()").await, "t");
+    expect_answers(FIXTURE, &address).await;
+
+    let place = format!("file://{}/backup", folder.path().display());
+    run(&client, &format!("SELECT sharddb.follow_backup('{place}')")).await;
+    run(&client, "SELECT sharddb.promote()").await;
+    read_and_write(&address).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_with_merged_layers_and_large_values_is_restored() {
+    let (folder, cluster) = (unpack(FIXTURE), Cluster::start(3).await);
+    let place = format!("file://{}/backup", folder.path().display());
+    run(&cluster.client(0).await, &format!("SELECT sharddb.restore('{place}')")).await;
+    read_and_write(&format!("127.0.0.1:{}", cluster.nodes[1].sql)).await;
+}
+
+async fn read_and_write(address: &str) {
+    expect_answers(FIXTURE, address).await;
+    let url = format!("postgresql://postgres@{address}/library");
+    let client = connect_to(&url).await.expect("connects");
+
+    for sql in [
+        "INSERT INTO books (author) VALUES ('new')",
+        "UPDATE books SET title = upper(title), body = body || '?'",
+        "UPDATE loans SET id = id + 1, due = due + '1 hour'",
+        "DELETE FROM covers WHERE id % 100 = 0",
+        "INSERT INTO holds VALUES (3, '2020-01-01')",
+    ] {
+        run(&client, sql).await;
+    }
+    assert_eq!(failure(&client, "INSERT INTO books (author) VALUES ('émile 7')").await, "23505");
+    assert_eq!(rows(&client, "SELECT * FROM sharddb.check()").await, [[""; 0]; 0]);
+
+    let holds = "SELECT array_agg(id ORDER BY id) FROM holds";
+    eventually("the row expires", async || value(&client, holds).await == "{1,2}").await;
+}
