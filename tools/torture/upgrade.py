@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from torture.client import Client
 from torture.log import log
@@ -14,23 +15,37 @@ from torture.run import Outcome, Run
 
 
 def upgrade(run: Run, old: Path) -> None:
-    """Every node gets the new program, the first one goes back once, and then the version rises."""
+    """Every node gets the new program, the first one goes back once, and then the version rises to its latest."""
     await_progress(run)
-    new, first, before = run.options.binary, run.nodes[0], format_of(run.nodes[0])
+    new, first, before = run.options.binary, run.nodes[0], format_of(run.nodes[0].folder)
     for node, binary in [*((node, new) for node in run.nodes), (first, old), (first, new)]:
         restart(run, node, binary)
         await_progress(run)
-        run.check(format_of(node) == before, "upgrade", f"{node.folder.name} has left format {before} too early")
+        run.check(format_of(node.folder) == before, "upgrade", f"{node.folder.name} has left format {before} too early")
 
     command = [str(new), "cluster", "--join", f"127.0.0.1:{first.rpc_port}", "upgrade"]
     log(subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout.strip())
-    await_condition(run, "the new format", lambda: all(format_of(node) > before for node in run.nodes))
+    latest = latest_format(new)
+    await_condition(run, f"format {latest}", lambda: all(format_of(node.folder) == latest for node in run.nodes))
     run.is_upgraded = True
     await_progress(run)
 
 
-def format_of(node: Node) -> int:
-    return int((node.folder / "FORMAT").read_text().splitlines()[1].removeprefix("format "))
+def format_of(folder: Path) -> int:
+    return int((folder / "FORMAT").read_text().splitlines()[1].removeprefix("format "))
+
+
+def latest_format(binary: Path) -> int:
+    """That of a new cluster. It is the last release's until a new form is added."""
+    addresses = [f"--{kind}-listen=127.0.0.1:0" for kind in ("sql", "rpc", "http")]
+    with TemporaryDirectory() as folder:
+        command = [str(binary), "start", "--data-dir", folder, *addresses]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as node:
+            is_ready = node.stdout is not None and node.stdout.readline().startswith(b"ready:")
+            node.kill()
+        if not is_ready:
+            raise RuntimeError(f"{binary} starts no new cluster")
+        return format_of(Path(folder))
 
 
 def restart(run: Run, node: Node, binary: Path) -> None:
