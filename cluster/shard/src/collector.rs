@@ -12,9 +12,9 @@ use base::zoo::Bug;
 use base::{Key, KvError, KvResult, RangeId, Span, SpanSet, Timestamp};
 use std::collections::VecDeque;
 use std::sync::Arc;
-use storage::Keyspace;
 use storage::mvcc::gc::Probe;
 use storage::mvcc::{self, Quantiles};
+use storage::{Engine, Keyspace};
 
 /// Most single keys of one command.
 const PAGE_KEYS: usize = 128;
@@ -143,12 +143,10 @@ impl Collector<'_> {
             }
             offset -= own;
 
-            let rows = Quantiles::new(&env.engine, part, false).rows_at(&positions)?;
-            for row in rows.into_iter().filter(|row| *row < part.end) {
-                let rest = Span::new(row.clone(), part.end.clone());
-                probes.push((row, mvcc::gc::probe(&env.engine.live(), &rest, self.safe_point)?));
-            }
-            base::yield_if_due(|| env.clock.is_time_slice_over()).await;
+            let (part, safe_point) = (part.clone(), self.safe_point);
+            let found =
+                env.read_blocking(move |engine| probe_at(engine, &part, &positions, safe_point));
+            probes.extend(found.await?);
         }
         Ok(probes)
     }
@@ -167,13 +165,16 @@ impl Collector<'_> {
             let (config, mut plan) = (call.config(), Plan::default());
             for _ in 0..spans_max {
                 let Some(span) = take_part(&mut spans, &view.descriptor.spans) else { break };
-                let (batch, next) = mvcc::gc::collect(
-                    &view.snapshot,
-                    &span,
-                    horizon,
-                    None,
-                    config.gc_versions_max,
-                )?;
+                let (snapshot, own, limit) =
+                    (view.snapshot.clone(), span.clone(), config.gc_versions_max);
+                let collect = move || Ok(mvcc::gc::collect(&snapshot, &own, horizon, None, limit)?);
+
+                // A single key is not worth a change of threads.
+                let (batch, next) = if spans_max == 1 {
+                    self.replica.env.read_blocking(move |_| collect()).await?
+                } else {
+                    collect()?
+                };
                 plan.effects.append(&batch);
 
                 // The rest of a key has to be read from a state that has these removals.
@@ -196,6 +197,20 @@ impl Collector<'_> {
         }
         Ok(())
     }
+}
+
+fn probe_at(
+    engine: &Engine,
+    span: &Span,
+    positions: &[f64],
+    safe_point: Timestamp,
+) -> KvResult<Vec<(Key, Probe)>> {
+    let rows = Quantiles::new(engine, span, false).rows_at(positions)?;
+    let probe = |row: Key| {
+        let rest = Span::new(row.clone(), span.end.clone());
+        Ok((row, mvcc::gc::probe(&engine.live(), &rest, safe_point)?))
+    };
+    rows.into_iter().filter(|row| *row < span.end).map(probe).collect()
 }
 
 /// The garbage for which some of the probes of a span stand.

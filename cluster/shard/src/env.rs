@@ -3,6 +3,7 @@
 use base::meta_api::{WaitEdge, WaitEnd};
 use base::{BoxFuture, Clock, Key, KvError, KvResult, NodeId, Pushdown, RangeDescriptor};
 use base::{Timestamp, Transport, TxnId};
+use futures::channel::oneshot;
 use std::sync::Arc;
 use std::time::Duration;
 use storage::Engine;
@@ -68,6 +69,18 @@ pub struct StoreEnv {
     pub pushdown: Arc<dyn Pushdown>,
     /// Limits.
     pub config: StoreConfig,
+}
+
+impl StoreEnv {
+    /// Reads on a thread of its own. One seek may pass millions of RocksDB's tombstones, and heartbeats share the threads of tasks.
+    pub(crate) async fn read_blocking<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Engine) -> KvResult<T> + Send + 'static,
+    ) -> KvResult<T> {
+        let (engine, (sender, receiver)) = (self.engine.clone(), oneshot::channel());
+        self.clock.compute(Box::new(move || drop(sender.send(read(&engine)))));
+        receiver.await.map_err(|_| KvError::Unavailable("a read was interrupted".into()))?
+    }
 }
 
 /// Limits of the evaluation of requests. The defaults suit a server.

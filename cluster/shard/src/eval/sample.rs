@@ -4,23 +4,29 @@ use crate::call::{Call, near_part};
 use crate::replica::garbage::SMALL_BYTES;
 use base::api::sample::{SampleRequest, SampleResponse};
 use base::{KvResult, Span};
+use storage::Engine;
 use storage::mvcc::Quantiles;
 
 const PAGE_BLOCKS: u64 = 64;
 
 pub(super) async fn run(call: &Call, request: SampleRequest) -> KvResult<SampleResponse> {
-    base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
     let term = call.leading().await?;
     let part = near_part(&*call.descriptor()?, &request.span, false)?;
 
     // A few intents matter only among few rows.
     let (engine, intents) = (&call.replica.env.engine, &call.replica.intents);
     let is_small = || super::stats::bytes_of(engine, &part) <= SMALL_BYTES;
-    let quantiles = Quantiles::new(
-        engine,
-        &part,
-        intents.is_large(term) || (!intents.is_zero(term) && is_small()),
-    );
+    let has_intents = intents.is_large(term) || (!intents.is_zero(term) && is_small());
+    call.replica.env.read_blocking(move |engine| page(engine, &part, has_intents, &request)).await
+}
+
+fn page(
+    engine: &Engine,
+    part: &Span,
+    has_intents: bool,
+    request: &SampleRequest,
+) -> KvResult<SampleResponse> {
+    let quantiles = Quantiles::new(engine, part, has_intents);
     let total = quantiles.bytes().max(request.block_bytes);
     if request.block_bytes == 0 || part.is_empty() {
         return Ok(SampleResponse { blocks: Vec::new(), bytes: total, end: part.end.clone() });

@@ -1,5 +1,6 @@
 //! Evaluation, over a stand-in for replication: scripts, random histories, models.
 
+mod blocking_reads;
 mod common;
 mod histories;
 mod latches_model;

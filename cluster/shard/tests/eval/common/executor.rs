@@ -13,6 +13,8 @@ use std::time::Duration;
 #[derive(Clone, Default)]
 pub(crate) struct Executor(Arc<Mutex<State>>);
 
+type Computation = Box<dyn FnOnce() + Send>;
+
 #[derive(Default)]
 struct State {
     now: u64,
@@ -21,6 +23,8 @@ struct State {
     tasks: BTreeMap<u64, Option<BoxFuture<'static, ()>>>,
     ready: VecDeque<u64>,
     timers: BTreeMap<(u64, u64), oneshot::Sender<()>>,
+    /// With `None`, computations run at once.
+    deferred: Option<Vec<Computation>>,
 }
 
 struct TaskWaker {
@@ -97,6 +101,11 @@ impl Executor {
         found
     }
 
+    /// Defers computations from now on, and returns those since the last call.
+    pub(crate) fn take_computations(&self) -> Vec<Computation> {
+        self.0.lock().deferred.replace(Vec::new()).unwrap_or_default()
+    }
+
     pub(crate) fn nanos(&self) -> u64 {
         self.0.lock().now
     }
@@ -125,5 +134,12 @@ impl Clock for Executor {
 
     fn spawn(&self, future: BoxFuture<'static, ()>) {
         self.start(future);
+    }
+
+    fn compute(&self, work: Computation) {
+        if let Some(deferred) = &mut self.0.lock().deferred {
+            return deferred.push(work);
+        }
+        work();
     }
 }
