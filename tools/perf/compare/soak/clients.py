@@ -11,6 +11,7 @@ import psycopg
 from psycopg.rows import TupleRow
 
 from compare.forum import PAGE, REPLY
+from compare.report import progress
 from compare.server import Server
 from compare.soak.state import Phase
 
@@ -68,6 +69,7 @@ class Clients:
                         due += CLIENTS / self.rate
             except psycopg.Error as error:
                 self.failures.append(f"{phase.name}: {error.sqlstate} {error}")
+                progress(f"failure in {self.failures[-1]}")
                 over.wait(1)
             finally:
                 del self.connected[number]
