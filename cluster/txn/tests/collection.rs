@@ -1,11 +1,14 @@
 //! A round of garbage collection may take longer than any single request: each page is a request.
+//! So may a sample behind the collected rows.
 
 #[path = "support/clock.rs"]
 #[expect(dead_code, reason = "other tests need more of it")]
 mod clock;
 
 use base::api::gc::GcResponse;
+use base::api::sample::SampleResponse;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
+use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::{BoxFuture, Clock, FragmentRun, Key, KvError, KvResult, NodeId, Pushdown};
 use base::{RangeDescriptor, Span, Timestamp, Transport};
@@ -13,7 +16,7 @@ use clock::{Runner, TestClock};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
-use txn::{TxnClient, TxnConfig, TxnEnv};
+use txn::{Isolation, TxnClient, TxnConfig, TxnEnv};
 
 /// Pages of the range, and how long each of them takes.
 const PAGES: u8 = 60;
@@ -25,7 +28,7 @@ struct Slow {
     clock: TestClock,
     /// The pages that were asked for.
     asked: Arc<Mutex<Vec<u8>>>,
-    /// This one fails, once.
+    /// This one fails, once. Until then all samples do.
     broken: Arc<Mutex<Option<u8>>>,
 }
 
@@ -39,6 +42,19 @@ impl Transport for Slow {
         _: NodeId,
         request: RangeRequest,
     ) -> BoxFuture<'static, KvResult<RangeResponse>> {
+        if let RangeOp::Sample(sample) = request.body {
+            let is_lost = self.broken.lock().is_some();
+            let seeking = self.clock.sleep(PAGE * PAGES.into());
+            return Box::pin(async move {
+                seeking.await;
+                if is_lost {
+                    return Err(KvError::Unreachable { node: NodeId(1), maybe_sent: true });
+                }
+                let page = SampleResponse { blocks: Vec::new(), bytes: 7, end: sample.span.end };
+                Ok(RangeResponse::Sample(page, Needs))
+            });
+        }
+
         let RangeOp::Gc(page) = request.body else { panic!("only pages are asked for") };
         let page = page.resume.map_or(0, |key| key[0]);
         self.asked.lock().push(page);
@@ -117,4 +133,17 @@ fn a_table_is_collected_without_its_neighbours() {
 
     assert_eq!(runner.finish(&collecting), Some(Ok(())));
     assert_eq!(*slow.asked.lock(), [10, 11, 12]);
+}
+
+#[test]
+fn a_slow_sample_is_awaited_and_a_lost_one_is_not_ambiguous() {
+    let [slow, lost] = [None, Some(0)].map(|broken| {
+        let mut runner = Runner::new(TestClock::default());
+        let txn = slow_range(&runner, broken).1.begin(Isolation::ReadCommitted, true);
+        let mut sampler = txn.block_sampler(&[], 1).expect("the latest version");
+        let sampling = runner.start(async move { sampler.bytes(Span::all()).await });
+        runner.finish(&sampling).expect("it ends")
+    });
+    assert_eq!(slow, Ok(7));
+    assert!(matches!(lost, Err(KvError::Unavailable(_))), "{lost:?}");
 }
