@@ -47,7 +47,10 @@ impl Cluster {
     pub(crate) fn plan(roles: &[Option<&'static str>]) -> Cluster {
         let count = roles.len();
         let dir = tempfile::tempdir().expect("temporary directory");
-        let ports: Vec<[u16; 3]> = (0..count).map(|_| free_ports()).collect();
+        let mut ports: Vec<[u16; 3]> = (0..count).map(|_| free_ports()).collect();
+
+        // Founders get their ids in the order of their addresses, and the ports wrap around.
+        ports.sort_by_key(|[_, rpc, _]| rpc.to_string());
         let join: Vec<String> = if count == 1 {
             Vec::new()
         } else {
