@@ -212,6 +212,8 @@ impl<'a> Round<'a> {
     pub(super) fn spread_leaders(&mut self, layout: &Layout, pinned: &Pinned) {
         let is_few = data_ranges(layout).count() <= FEW_RANGES;
         let bytes_min = if is_few { self.goal.range_bytes_max / SMALL } else { 0 };
+        let system = data_ranges(layout).next().filter(|first| first.is_system());
+        let system_leader = system.map(|own| *pinned.get(&own.range).unwrap_or(&own.leader));
 
         // A new leader of the system tables holds up every sequence, and may skip values.
         for range in
@@ -224,8 +226,12 @@ impl<'a> Round<'a> {
                 continue;
             }
 
+            // The system tables follow the writes, so they would tip the balance again on the next node.
+            let is_followed = system_leader == Some(range.leader)
+                && (range.demand.write_load > 0 || range.demand.is_unmeasured);
             let giver = self.tally.node(range.leader);
-            let (more, load_max) = (giver.leaders, giver.load.max(self.goal.range_load_max / 4));
+            let more = giver.leaders.saturating_sub(is_followed.into());
+            let load_max = giver.load.max(self.goal.range_load_max / 4);
             let takers = self
                 .eligible_voters(range)
                 .filter(|node| range.load == 0 || node.load + range.load <= load_max);

@@ -244,6 +244,9 @@ fn run(model: &mut Model, words: &[&str]) -> String {
                             set_reads(range, node, number(reads), number(commits));
                         }
                     }
+                    ["system"] => {
+                        range.spans = Span::new(Key::MIN, key((range.range.0 + 1) << 32)).into()
+                    }
                     ["quiet"] => range.is_quiet = true,
                     ["automatic"] => range.may_merge = true,
                     ["caller", node] => range.demand.caller = Some(NodeId(number(node))),
