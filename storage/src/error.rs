@@ -37,6 +37,9 @@ pub enum StorageError {
     /// The directory belongs to another program or user.
     #[error("{0}")]
     ForeignDirectory(String),
+    /// A read that was to be short has met too many deleted entries. Do without it.
+    #[error("too many deleted entries")]
+    TooFar,
     /// Anything else that the operating system or the engine reports.
     #[error("storage: {0}")]
     Io(String),

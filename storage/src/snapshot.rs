@@ -70,14 +70,23 @@ impl Snapshot {
         upper: &[u8],
         steps: u64,
     ) -> bool {
-        let mut iter = Iter::plain(Cursor::new(self, keyspace, Reach::Near(steps), lower, upper));
-
-        // RocksDB fails a step that passes too many of its tombstones.
+        let mut iter = self.near_iter(keyspace, lower, upper, steps);
         let mut moved = iter.seek_to_first();
         while moved == Ok(true) && iter.steps() < steps {
             moved = iter.next();
         }
         moved.is_err() || iter.steps() >= steps
+    }
+
+    /// An iterator whose move fails with [`crate::StorageError::TooFar`] rather than pass more than so many deleted entries.
+    pub(crate) fn near_iter(
+        &self,
+        keyspace: Keyspace,
+        lower: &[u8],
+        upper: &[u8],
+        steps: u64,
+    ) -> Iter {
+        Iter::plain(Cursor::new(self, keyspace, Reach::Near(steps), lower, upper))
     }
 
     /// Reads one key.

@@ -13,7 +13,7 @@ use base::{Key, KvError, KvResult, RangeId, Span, SpanSet, Timestamp};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use storage::mvcc::gc::Probe;
-use storage::mvcc::{self, Quantiles};
+use storage::mvcc::{self, Quantile, Quantiles};
 use storage::{Engine, Keyspace};
 
 /// Most single keys of one command.
@@ -205,12 +205,18 @@ fn probe_at(
     positions: &[f64],
     safe_point: Timestamp,
 ) -> KvResult<Vec<(Key, Probe)>> {
-    let rows = Quantiles::new(engine, span, false).rows_at(positions)?;
+    let found = Quantiles::new(engine, span, false).at(positions)?;
     let probe = |row: Key| {
         let rest = Span::new(row.clone(), span.end.clone());
         Ok((row, mvcc::gc::probe(&engine.live(), &rest, safe_point)?))
     };
-    rows.into_iter().filter(|row| *row < span.end).map(probe).collect()
+    found
+        .iter()
+        .filter_map(Quantile::row)
+        .filter(|row| **row < span.end)
+        .cloned()
+        .map(probe)
+        .collect()
 }
 
 /// The garbage for which some of the probes of a span stand.

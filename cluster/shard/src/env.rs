@@ -72,7 +72,7 @@ pub struct StoreEnv {
 }
 
 impl StoreEnv {
-    /// Reads on a thread of its own. One seek may pass millions of RocksDB's tombstones, and heartbeats share the threads of tasks.
+    /// Reads on a thread of its own. A seek may pass whole files of RocksDB's tombstones, and heartbeats share the threads of tasks.
     pub(crate) async fn read_blocking<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Engine) -> KvResult<T> + Send + 'static,

@@ -1,14 +1,11 @@
 //! A round of garbage collection may take longer than any single request: each page is a request.
-//! So may a sample behind the collected rows.
 
 #[path = "support/clock.rs"]
 #[expect(dead_code, reason = "other tests need more of it")]
 mod clock;
 
 use base::api::gc::GcResponse;
-use base::api::sample::SampleResponse;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::{BoxFuture, Clock, FragmentRun, Key, KvError, KvResult, NodeId, Pushdown};
 use base::{RangeDescriptor, Span, Timestamp, Transport};
@@ -28,7 +25,7 @@ struct Slow {
     clock: TestClock,
     /// The pages that were asked for.
     asked: Arc<Mutex<Vec<u8>>>,
-    /// This one fails, once. Until then all samples do.
+    /// This one fails, once.
     broken: Arc<Mutex<Option<u8>>>,
 }
 
@@ -42,17 +39,9 @@ impl Transport for Slow {
         _: NodeId,
         request: RangeRequest,
     ) -> BoxFuture<'static, KvResult<RangeResponse>> {
-        if let RangeOp::Sample(sample) = request.body {
-            let is_lost = self.broken.lock().is_some();
-            let seeking = self.clock.sleep(PAGE * PAGES.into());
-            return Box::pin(async move {
-                seeking.await;
-                if is_lost {
-                    return Err(KvError::Unreachable { node: NodeId(1), maybe_sent: true });
-                }
-                let page = SampleResponse { blocks: Vec::new(), bytes: 7, end: sample.span.end };
-                Ok(RangeResponse::Sample(page, Needs))
-            });
+        if let RangeOp::Sample(_) = request.body {
+            let lost = KvError::Unreachable { node: NodeId(1), maybe_sent: true };
+            return Box::pin(std::future::ready(Err(lost)));
         }
 
         let RangeOp::Gc(page) = request.body else { panic!("only pages are asked for") };
@@ -136,14 +125,11 @@ fn a_table_is_collected_without_its_neighbours() {
 }
 
 #[test]
-fn a_slow_sample_is_awaited_and_a_lost_one_is_not_ambiguous() {
-    let [slow, lost] = [None, Some(0)].map(|broken| {
-        let mut runner = Runner::new(TestClock::default());
-        let txn = slow_range(&runner, broken).1.begin(Isolation::ReadCommitted, true);
-        let mut sampler = txn.block_sampler(&[], 1).expect("the latest version");
-        let sampling = runner.start(async move { sampler.bytes(Span::all()).await });
-        runner.finish(&sampling).expect("it ends")
-    });
-    assert_eq!(slow, Ok(7));
+fn a_lost_sample_is_not_ambiguous() {
+    let mut runner = Runner::new(TestClock::default());
+    let txn = slow_range(&runner, None).1.begin(Isolation::ReadCommitted, true);
+    let mut sampler = txn.block_sampler(&[], 1).expect("the latest version");
+    let sampling = runner.start(async move { sampler.bytes(Span::all()).await });
+    let lost = runner.finish(&sampling).expect("it ends");
     assert!(matches!(lost, Err(KvError::Unavailable(_))), "{lost:?}");
 }

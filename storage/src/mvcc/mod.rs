@@ -60,7 +60,7 @@ pub use many::{intents_of, newest_of, visit_intents_of};
 pub use near::near;
 pub(crate) use plain::Newest;
 pub use point::{Reader, any_newer, get, newest, versions};
-pub use quantiles::{Quantiles, midpoint};
+pub use quantiles::{Quantile, Quantiles, midpoint};
 pub use raw_intent::{RawIntent, RawOp};
 pub use scan::Scan;
 pub use sink::{RowSink, Visitor};

@@ -10,6 +10,9 @@ pub(super) const NO_SPACE: &str = "No space left on device";
 /// The error of a read.
 pub(crate) fn read_error(error: impl Into<String>) -> StorageError {
     let text = error.into();
+    if text.starts_with("Result incomplete: Too many internal keys") {
+        return StorageError::TooFar;
+    }
     if is_damage(&text) { StorageError::Corrupt(text) } else { StorageError::Io(text) }
 }
 

@@ -5,7 +5,7 @@ use crate::replica::garbage::SMALL_BYTES;
 use base::api::sample::{SampleRequest, SampleResponse};
 use base::{KvResult, Span};
 use storage::Engine;
-use storage::mvcc::Quantiles;
+use storage::mvcc::{Quantile, Quantiles};
 
 const PAGE_BLOCKS: u64 = 64;
 
@@ -38,18 +38,27 @@ fn page(
     let mut offsets: Vec<u64> = windows.iter().flatten().copied().chain([bytes]).collect();
     offsets.retain(|offset| (1..total).contains(offset));
     let positions: Vec<f64> = offsets.iter().map(|offset| *offset as f64 / total as f64).collect();
-    let rows = quantiles.rows_at(&positions)?;
+    let found = quantiles.at(&positions)?;
 
     // A page includes the row at its end, so it is never empty.
-    let last = rows.last().filter(|_| bytes < total);
-    let end = last.map_or_else(|| part.end.clone(), |last| last.after().min(part.end.clone()));
+    let last = found.last().filter(|_| bytes < total);
+    let end = last.map_or_else(|| Ok(part.end.clone()), |last| quantiles.behind(last))?;
     let bound = |offset: u64| match offsets.binary_search(&offset) {
-        Ok(at) if offset < bytes => rows[at].clone(),
-        _ if offset == 0 => part.start.clone(),
-        _ => end.clone(),
+        Ok(at) if offset < bytes || found[at].row().is_none() => found[at].clone(),
+        _ if offset == 0 => Quantile::Row(part.start.clone()),
+        _ => Quantile::Row(end.clone()),
     };
-    let blocks = windows.into_iter().map(|[from, to]| Span::new(bound(from), bound(to)));
-    let blocks = blocks.filter(|block| !block.is_empty()).collect();
+
+    // The versions of a row may lie on both sides of a gap, and it must not be in two blocks.
+    let (mut blocks, mut rest) = (Vec::new(), Span::new(part.start.clone(), end.clone()));
+    for [from, to] in windows {
+        let block =
+            quantiles.between(&bound(from), &bound(to))?.map(|block| block.intersect(&rest));
+        if let Some(block) = block.filter(|block| !block.is_empty()) {
+            rest.start = block.end.clone();
+            blocks.push(block);
+        }
+    }
     Ok(SampleResponse { blocks, bytes, end })
 }
 

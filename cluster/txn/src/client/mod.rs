@@ -251,19 +251,10 @@ impl TxnClient {
     /// Sends an operation to the range that holds a key, and repeats it if the range is split or
     /// moved meanwhile.
     async fn at_key(&self, key: &Key, make: impl Fn() -> RangeOp) -> KvResult<RangeResponse> {
-        self.send_to_key(key, self.patient(), make).await
-    }
-
-    async fn send_to_key(
-        &self,
-        key: &Key,
-        sending: SendOptions,
-        make: impl Fn() -> RangeOp,
-    ) -> KvResult<RangeResponse> {
         let mut backoff = Backoff::default();
         loop {
             let route = self.core.router.lookup(key).await?;
-            match self.core.send(route, sending, |_| make()).await {
+            match self.core.send(route, self.patient(), |_| make()).await {
                 Ok(sent) => return Ok(sent.response),
                 Err(Failed::Recut { .. }) => backoff.recut(&self.core.env).await?,
                 Err(Failed::Error { error, maybe_done }) => return Err(fate(error, maybe_done)),

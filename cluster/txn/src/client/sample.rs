@@ -2,16 +2,11 @@
 
 use super::TxnClient;
 use crate::meta_client::mismatch;
-use crate::sender::SendOptions;
 use crate::txn::Txn;
 use base::api::sample::{SampleRequest, SampleResponse};
 use base::api::{RangeOp, RangeResponse};
 use base::codec::Needs;
 use base::{KvError, KvResult, Span, Version};
-use std::time::Duration;
-
-/// A page may pass all tombstones of a large deletion, and a retry would begin again. A dead node's connection ends sooner.
-const PAGE_WAIT: Duration = Duration::from_secs(600);
 
 /// Chooses blocks of neighbouring rows. Every row has the same chance.
 pub struct BlockSampler {
@@ -54,8 +49,7 @@ impl BlockSampler {
             seed: self.draw(),
             needs: Needs,
         };
-        let make = || RangeOp::Sample(Box::new(request.clone()));
-        let sent = self.client.send_to_key(&span.start, SendOptions::new(None, PAGE_WAIT), make);
+        let sent = self.client.admin_at(&span.start, RangeOp::Sample(Box::new(request)));
         let answer = sent.await.map_err(|error| match error {
             // A sample changes nothing.
             KvError::Ambiguous(why) => KvError::Unavailable(why),
