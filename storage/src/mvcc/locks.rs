@@ -8,13 +8,16 @@ use super::visit::{ScanMode, visit_intents};
 use crate::{Keyspace, Snapshot, StorageError, StorageResult, WriteBatch};
 use base::api::{TxnAnchor, TxnStatus, WriteOp};
 use base::codec::{Blob, Since, from_message, put_message, put_message_at};
-use base::{Key, Span, Timestamp, TxnId, Version};
+use base::{Key, Span, SpanSet, Timestamp, TxnId, Version};
 use bincode::de::{Decoder, read::Reader};
 use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use std::ops::ControlFlow;
+
+/// A range serves nothing while it counts, and the tombstones of resolved intents may be millions.
+const COUNT_STEPS_MAX: u64 = 200_000;
 
 /// A write of a transaction whose fate is not known under its key yet.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -123,22 +126,28 @@ fn first_intents(
     Ok(found)
 }
 
-/// How many intents stand in a span; counts no further than `limit`.
-pub fn count_intents(snapshot: &Snapshot, span: &Span, limit: usize) -> StorageResult<usize> {
-    if span.is_empty() {
-        return Ok(0);
-    }
-    let (lower, upper) = lock_bounds(INTENT, span);
-    let mut iter = snapshot.iter(Keyspace::Locks, &lower, &upper);
-    let mut is_valid = iter.seek_to_first()?;
-    let mut count = 0;
+/// How many intents stand in some spans. `None` if there are `limit` or more, or if too many removed ones lie between them.
+pub fn count_intents(
+    snapshot: &Snapshot,
+    spans: &SpanSet,
+    limit: u64,
+) -> StorageResult<Option<u64>> {
+    let (mut count, mut steps_left) = (0, COUNT_STEPS_MAX);
+    for span in spans {
+        let (lower, upper) = lock_bounds(INTENT, span);
+        let mut iter = snapshot.near_iter(Keyspace::Locks, &lower, &upper, steps_left);
+        let mut moved = iter.seek_to_first();
+        while moved == Ok(true) && count < limit && iter.steps() < steps_left {
+            count += 1;
+            moved = iter.next();
+        }
 
-    // A long span need not be read to its end: more than `limit` makes no difference to the caller.
-    while is_valid && count < limit {
-        count += 1;
-        is_valid = iter.next()?;
+        steps_left = steps_left.saturating_sub(iter.steps());
+        if moved == Err(StorageError::TooFar) || moved? || count >= limit || steps_left == 0 {
+            return Ok(None);
+        }
     }
-    Ok(count)
+    Ok(Some(count))
 }
 
 /// Leaves an intent under a key, or replaces it.
@@ -248,7 +257,7 @@ pub(super) fn split_record_key(entry: &[u8]) -> StorageResult<TxnAnchor> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Durability, Engine, MemDisk};
+    use crate::{Durability, Engine, EngineOptions, MemDisk};
 
     #[test]
     fn the_first_intents_are_read_with_or_without_their_values() {
@@ -270,5 +279,29 @@ mod tests {
         let bare = bare_intents(&snapshot, &Span::all(), 2).expect("reads");
         assert_eq!(bare.len(), 2);
         assert!(bare.iter().all(|(_, intent)| intent.op == WriteOp::Check));
+    }
+
+    #[test]
+    #[cfg_attr(not(feature = "rocksdb"), ignore = "needs RocksDB")]
+    fn a_count_gives_up_among_many_resolved_intents() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let engine = Engine::open(directory.path(), &EngineOptions::default()).expect("opens");
+        let (key, mut batch) = (|row: u32| Key::copy_from(&row.to_be_bytes()), WriteBatch::new());
+        for row in 0..600_000 {
+            if row < 300_000 && row % 1_000 == 0 {
+                batch.put(Keyspace::Locks, &intent_key(&key(row)), b"unread");
+            } else {
+                remove_intent(&mut batch, &key(row));
+            }
+        }
+        engine.write(batch, Durability::Buffered).expect("writes");
+
+        let count = |from, to, limit| {
+            count_intents(&engine.snapshot(), &Span::new(key(from), key(to)).into(), limit)
+                .expect("reads")
+        };
+        assert_eq!([count(0, 5_000, 6), count(0, 5_000, 5)], [Some(5), None]);
+        assert_eq!(count(300_000, 305_000, 1), Some(0));
+        assert_eq!([count(0, 300_000, 999), count(300_000, 600_000, 999)], [None, None]);
     }
 }

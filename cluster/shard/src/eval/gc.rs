@@ -100,8 +100,11 @@ async fn settle_intents(call: &Call) -> KvResult<()> {
         if view.is_free_of_intents {
             return Ok(());
         }
-        let intents = gather(&view, &from, mvcc::bare_intents)?;
-        drop(view);
+        let intents = call
+            .replica
+            .env
+            .read_blocking(move |_| gather(&view, &from, mvcc::bare_intents))
+            .await?;
 
         // A running load must not hide the intents behind its own from the next collection.
         let next = intents.get(ABANDONED_MAX - 1).map(|(last, _)| last.after());
@@ -131,8 +134,8 @@ async fn settle_records(call: &Call, safe_point: Timestamp) -> KvResult<()> {
     loop {
         let term = call.leading().await?;
         let view = call.pin(term).await?;
-        let records = gather(&view, &from, mvcc::records)?;
-        drop(view);
+        let records =
+            call.replica.env.read_blocking(move |_| gather(&view, &from, mvcc::records)).await?;
         let next = records.get(ABANDONED_MAX - 1).map(|(last, _)| last.anchor.after());
 
         // A younger record may still decide what a late request does.

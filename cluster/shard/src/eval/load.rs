@@ -60,5 +60,6 @@ fn is_empty(view: &View, span: &Span) -> KvResult<bool> {
     if view.snapshot.iter(Keyspace::Data, &span.start, &span.end).seek_to_first()? {
         return Ok(Bug::LoadIgnoresVersions.is_planted());
     }
-    Ok(view.is_free_of_intents || mvcc::count_intents(&view.snapshot, span, 1)? == 0)
+    Ok(view.is_free_of_intents
+        || mvcc::count_intents(&view.snapshot, &span.clone().into(), 1)? == Some(0))
 }

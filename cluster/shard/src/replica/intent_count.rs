@@ -12,6 +12,8 @@ const COUNT_BITS: u32 = 32;
 const COUNT_MASK: u64 = (1 << COUNT_BITS) - 1;
 /// A count at or above this means "unknown", until the intents are counted again ([`super::recount`]).
 const UNKNOWN: u64 = 1 << (COUNT_BITS - 1);
+/// During a recount, the distance from this value is the change since its snapshot. A change that is too large ends it.
+const RECOUNTING: u64 = UNKNOWN + UNKNOWN / 2;
 
 /// See [`IntentCount::is_large`].
 pub(super) const LARGE: u64 = 4_096;
@@ -34,12 +36,20 @@ impl IntentCount {
 
     /// True if there were too many to count.
     pub(crate) fn is_unknown(&self, term: u64) -> bool {
-        self.0.load(Ordering::Relaxed) == tag(term) | UNKNOWN
+        self.0.load(Ordering::Relaxed) & !(UNKNOWN - 1) == tag(term) | UNKNOWN
     }
 
-    /// Replaces a count that is unknown. No command with intents may be under way.
-    pub(super) fn learn(&self, term: u64, count: u64) {
-        self.update(term, |known| if known == UNKNOWN { count } else { known });
+    /// Begins to track the changes of a count that is unknown. No command with intents may be under way.
+    pub(super) fn begin_recount(&self, term: u64) {
+        self.update(term, |known| if known >= UNKNOWN { RECOUNTING } else { known });
+    }
+
+    /// Takes the number of intents at the last [`IntentCount::begin_recount`], unless the count was set since.
+    pub(super) fn finish_recount(&self, term: u64, count: u64) {
+        self.update(term, |known| match known {
+            ..=UNKNOWN => known,
+            _ => (known + count).checked_sub(RECOUNTING).unwrap_or(UNKNOWN),
+        });
     }
 
     /// True if there may be so many that a large transaction has left them.
@@ -50,13 +60,16 @@ impl IntentCount {
 
     /// Called before intents are written.
     pub(crate) fn add(&self, term: u64, count: usize) {
-        self.update(term, |known| known.saturating_add(count as u64).min(UNKNOWN));
+        self.update(term, |known| {
+            let limit = if known > UNKNOWN { COUNT_MASK } else { UNKNOWN };
+            known.checked_add(count as u64).filter(|sum| *sum < limit).unwrap_or(UNKNOWN)
+        });
     }
 
     /// Called after intents were removed.
     pub(crate) fn remove(&self, term: u64, count: usize) {
         self.update(term, |known| match known {
-            UNKNOWN.. => known,
+            UNKNOWN.. => known.saturating_sub(count as u64).max(UNKNOWN),
             _ => known.saturating_sub(count as u64),
         });
     }
@@ -71,4 +84,41 @@ impl IntentCount {
 
 fn tag(term: u64) -> u64 {
     term << COUNT_BITS
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Of five intents.
+    fn recount(meanwhile: impl Fn(&IntentCount)) -> IntentCount {
+        let count = IntentCount::default();
+        count.set(1, None);
+        count.add(1, 100);
+        count.begin_recount(1);
+        meanwhile(&count);
+        assert!(!count.is_zero(1));
+        count.finish_recount(1, 5);
+        count
+    }
+
+    #[test]
+    fn a_recount_keeps_the_changes_beside_it() {
+        let count = recount(|count| {
+            count.remove(1, 5);
+            count.add(1, 2);
+            assert!(count.is_unknown(1) && count.is_large(1));
+        });
+        count.remove(1, 1);
+        assert!(!count.is_zero(1) && !count.is_unknown(1));
+        count.remove(1, 1);
+        assert!(count.is_zero(1));
+    }
+
+    #[test]
+    fn a_split_an_uncounted_merge_and_a_new_term_end_a_recount() {
+        assert!(recount(|count| count.set(1, None)).is_unknown(1));
+        assert!(recount(|count| count.add(1, UNKNOWN as usize)).is_unknown(1));
+        assert!(recount(|count| count.set(2, None)).is_unknown(2));
+    }
 }

@@ -14,10 +14,14 @@ const ORACLE_PAUSE: Duration = Duration::from_millis(50);
 /// Pause before it reads the store again.
 const STORE_PAUSE: Duration = Duration::from_secs(1);
 
+/// A longer preparation is logged.
+const SLOW: Duration = Duration::from_secs(1);
+
 impl Replica {
     /// Prepares a new leader. The timestamp cache starts at a newly drawn timestamp, which is above
     /// every read that earlier leaders have served.
     pub(super) async fn prepare(self: Arc<Self>, term: u64) {
+        let begun = self.env.clock.now();
         let low_water = loop {
             // Another replica may lead by now, because the oracle can take long.
             if !self.leadership.is_leading(term) {
@@ -31,6 +35,8 @@ impl Replica {
                 }
             }
         };
+
+        let drawn = self.env.clock.now();
 
         // Without the check intents it would let referenced rows be deleted.
         let checks = loop {
@@ -48,6 +54,11 @@ impl Replica {
 
         // Only leaders know the number of intents, in memory, so a new one must count.
         let intents = self.count_intents(&self.replication.descriptor().spans);
+        let (oracle, store) = (drawn.since(begun), self.env.clock.now().since(drawn));
+        if oracle + store >= SLOW {
+            tracing::info!(range = %self.range, ?oracle, ?store, "a new leader was slow to prepare");
+        }
+
         self.leadership.serve(term, || {
             if !Bug::NewLeaderForgetsReads.is_planted() {
                 self.sequencer.reset(low_water);
@@ -77,22 +88,13 @@ impl Replica {
         Ok(found)
     }
 
-    /// The number of intents in these spans; `None` if there are too many to count.
+    /// The number of intents in these spans; `None` if counting would take too long.
     pub(crate) fn count_intents(&self, spans: &SpanSet) -> Option<u64> {
         let (snapshot, limit) = (self.env.engine.snapshot(), self.env.config.intents_counted_max);
-
-        // Count without reading the values: a bulk load may have left large ones.
-        let mut count = 0;
-        for span in spans {
-            count += mvcc::count_intents(&snapshot, span, limit - count)
-                .inspect_err(
-                    |error| tracing::error!(range = %self.range, %error, "cannot read intents"),
-                )
-                .ok()?;
-            if count >= limit {
-                return None;
-            }
-        }
-        Some(count as u64)
+        mvcc::count_intents(&snapshot, spans, limit as u64)
+            .inspect_err(
+                |error| tracing::error!(range = %self.range, %error, "cannot read intents"),
+            )
+            .ok()?
     }
 }

@@ -1,9 +1,9 @@
-//! Counts the intents of a range again that had too many when it split or got its leader, as during a load. Until then
+//! Counts the intents of a range again that had too many, live or removed, when it split or got its leader. Until then
 //! each read looks for intents, and takes the ways that suit many of them.
 
 use super::Replica;
 use super::intent_count::LARGE;
-use crate::call::Call;
+use crate::call::{Call, View};
 use crate::sequencer::latches::LatchSpans;
 use base::{KvResult, MonoTime, Span, Timestamp};
 use std::ops::ControlFlow;
@@ -25,7 +25,7 @@ impl Replica {
         drop(due);
 
         let call = Call::own(self);
-        self.env.clock.spawn_long(Box::pin(async move {
+        self.env.clock.spawn(Box::pin(async move {
             // A later read tries it again.
             let _ = recount(&call).await;
             *call.replica.next_recount.lock() = call.now() + PAUSE;
@@ -34,23 +34,28 @@ impl Replica {
 }
 
 async fn recount(call: &Call) -> KvResult<()> {
-    // The first look stops no writer, and leaves dead spans over the intents that are gone. So the second is quick.
-    let term = call.leading().await?;
-    if count_few(call, term).await?.is_none() {
+    // While there are many, no writer is stopped.
+    let (term, replica) = (call.leading().await?, &call.replica);
+    let view = call.pin(term).await?;
+    if replica.env.read_blocking(move |_| count_few(&view)).await?.is_none() {
         return Ok(());
     }
 
-    let _latch =
-        call.replica.sequencer.write(LatchSpans::spans(&[Span::all()]), Timestamp::MAX).await;
-    if let Some(count) = count_few(call, term).await? {
-        call.replica.intents.learn(term, count);
+    // Requests wait only for the snapshot: reading it may take seconds.
+    let latch = replica.sequencer.write(LatchSpans::spans(&[Span::all()]), Timestamp::MAX).await;
+    let view = call.pin(term).await?;
+    replica.intents.begin_recount(term);
+    drop(latch);
+
+    if let Some(count) = replica.env.read_blocking(move |_| count_few(&view)).await? {
+        replica.intents.finish_recount(term, count);
     }
     Ok(())
 }
 
 /// `None` if there are many.
-async fn count_few(call: &Call, term: u64) -> KvResult<Option<u64>> {
-    let (view, mut count) = (call.pin(term).await?, 0);
+fn count_few(view: &View) -> KvResult<Option<u64>> {
+    let mut count = 0;
     for span in &view.descriptor.spans {
         let refused = mvcc::visit_intents(&view.snapshot, span, ScanMode::Forward, &mut |_, _| {
             count += 1;

@@ -3,7 +3,7 @@
 //! `draw a b`: draws timestamps and names them. `& x get k`: starts a request named x and goes on;
 //! its answer is printed when it arrives. `advance 5000`: lets so many milliseconds pass. `hold`,
 //! `release`: what range 1 (or `range=`) proposes waits; `write` makes it visible already.
-//! `elect 2`: node 2 leads, in a new term.
+//! `elect 2`: node 2 leads, in a new term. `compute`: the blocking reads so far run, and later ones wait for the next.
 //! `lease off`: the leader has no lease. `cancel x`: drops a request. `over 1`: transaction 1 has ended, as its
 //! node says. Everything else is a request to the range of its first key, or of `via=`;
 //! without `&` time passes until it is answered.
@@ -69,6 +69,9 @@ impl Session {
             ["over", txn] => {
                 let txn = TxnId::new(NodeId(1), txn.parse().expect("a transaction"));
                 self.world.ended.lock().insert(txn);
+            }
+            ["compute"] => {
+                self.world.executor.take_computations().into_iter().for_each(|work| work())
             }
             ["hold"] => self.world.group(RangeId(1)).hold(),
             ["write"] => self.world.group(RangeId(1)).write_held(),
