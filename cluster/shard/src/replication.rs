@@ -22,6 +22,10 @@ pub trait Replication: Send + Sync {
     fn note_use(&self) {}
     /// Someone waits for a follower's progress: for a while this replica passes on and applies commits without delay.
     fn expedite(&self) {}
+    /// True if a new entry would wait for seconds to be applied, maybe behind those of other ranges.
+    fn has_apply_lag(&self) -> bool {
+        false
+    }
     /// Asks for a read lease or its renewal without waiting for a tick.
     fn request_read_lease(&self) {}
     /// The replica believed to lead.

@@ -34,6 +34,9 @@ pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse>
         if !disk.can_lead() && !call.leads_by_name() {
             return Err(base::KvError::Unavailable(format!("its disk is {}", disk.name())));
         }
+        if call.replica.replication.has_apply_lag() && !call.leads_by_name() {
+            return Err(base::KvError::Unavailable("it lags in applying its logs".into()));
+        }
         call.replica.replication.expedite();
     }
 

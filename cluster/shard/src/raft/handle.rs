@@ -46,6 +46,9 @@ pub(crate) struct Partition {
     pub(crate) applier_stalled: AtomicBool,
     pub(crate) log_writes: WriteCounter,
     pub(crate) data_writes: WriteCounter,
+    pub(crate) apply_polls: WriteCounter,
+    /// See [`crate::raft::apply_lag`].
+    pub(crate) applier_lags: AtomicBool,
 }
 
 /// Counts the starts and the ends of one writer's writes, so it is odd during one.
@@ -61,8 +64,12 @@ impl WriteCounter {
         result
     }
 
-    fn running(&self) -> Option<u64> {
-        Some(self.0.load(Ordering::Relaxed)).filter(|count| count % 2 == 1)
+    pub(crate) fn value(&self) -> u64 {
+        self.0.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn running(&self) -> Option<u64> {
+        Some(self.value()).filter(|count| count % 2 == 1)
     }
 }
 
@@ -80,6 +87,8 @@ impl HandleCore {
             applier_stalled: AtomicBool::new(false),
             log_writes: WriteCounter::default(),
             data_writes: WriteCounter::default(),
+            apply_polls: WriteCounter::default(),
+            applier_lags: AtomicBool::new(false),
         };
 
         HandleCore {

@@ -27,6 +27,7 @@
 mod admit;
 mod append;
 mod apply;
+mod apply_lag;
 mod bootstrap;
 mod config;
 mod damage;

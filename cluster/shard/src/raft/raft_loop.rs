@@ -8,6 +8,7 @@
 //!   ticks  ─┘              │ messages that need no sync                 │ committed entries
 //! ```
 
+use crate::raft::apply_lag::ApplyLag;
 use crate::raft::config::RaftStoreConfig;
 use crate::raft::deferral::Deferred;
 use crate::raft::error::RaftError;
@@ -59,6 +60,7 @@ pub struct RaftLoop {
     pub(crate) drain: Option<Drain>,
     /// At the last tick, groups were told to avoid leading.
     pub(crate) is_shedding: bool,
+    pub(crate) apply_lag: ApplyLag,
     /// Further writes for the next batch.
     pub(crate) batch: WriteBatch,
     /// Tasks for the applier. They are passed on once in each round.
@@ -111,6 +113,7 @@ impl RaftLoop {
             retained: RetainedLogs::default(),
             drain: None,
             is_shedding: false,
+            apply_lag: ApplyLag::default(),
 
             batch: WriteBatch::new(),
             round: Round::default(),

@@ -31,6 +31,7 @@ impl RaftLoop {
         self.deferred.is_due = true;
 
         self.tick_peers(now);
+        self.tick_apply_lag();
         self.tick_damage(now);
         self.expire_incoming();
         self.tick_retention(now)?;

@@ -1,6 +1,7 @@
 //! Replication on a simulated cluster: nothing acknowledged is ever lost, replicas never differ, and
 //! no two nodes ever serve the same key at once (checked on every step by [`cluster::Cluster`]).
 
+mod apply_lag;
 mod chaos;
 mod checks;
 mod cluster;

@@ -118,6 +118,11 @@ impl Applier {
 
     /// Carries out the waiting tasks, up to the first exclusive one. Returns true if there were any.
     fn poll(&mut self, now: MonoTime) -> Result<bool, RaftError> {
+        let core = self.core.clone();
+        core.partitions[self.partition].apply_polls.count(|| self.drain(now))
+    }
+
+    fn drain(&mut self, now: MonoTime) -> Result<bool, RaftError> {
         if !self.retry_stalled()? {
             return Ok(false);
         }

@@ -38,6 +38,11 @@ impl Replication for RangeReplica {
         self.core.inbox(self.shared.range).push(LoopInput::RequestReadLease(self.shared.range));
     }
 
+    fn has_apply_lag(&self) -> bool {
+        let partition = &self.core.partitions[self.core.partition_of(self.shared.range)];
+        partition.applier_lags.load(std::sync::atomic::Ordering::Relaxed)
+    }
+
     fn expedite(&self) {
         self.core.expedite(&self.shared);
     }
