@@ -165,6 +165,14 @@ impl Cluster {
         }
     }
 
+    /// A running node goes on logging entries, but applies none.
+    pub(crate) fn stop_appliers(&self, id: NodeId, are_stopped: bool) {
+        if let Some(life) = self.life(id) {
+            let partitions = if are_stopped { u64::MAX } else { 0 };
+            life.brakes.stopped_appliers.store(partitions, std::sync::atomic::Ordering::Relaxed);
+        }
+    }
+
     /// Ends the world and frees its memory, which its parts would keep for each other.
     pub fn end(&self) {
         self.nodes.lock().values_mut().for_each(|node| node.end(&self.site));

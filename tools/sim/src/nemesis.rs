@@ -46,6 +46,8 @@ pub enum Fault {
     FullDisk,
     /// The syncs of a disk take seconds.
     StalledDisk,
+    /// A node logs entries and applies none.
+    ApplyLag,
     /// A node cannot be reached, cannot reach others, or both.
     Isolation,
     /// A process stops for a while and goes on.
@@ -109,7 +111,9 @@ pub(crate) async fn run(clients: Clients, trouble: Trouble, end: u64) {
             Fault::Crash => crash(&cluster, &[node], lasting(&world)).await,
             Fault::PowerFailure => crash(&cluster, &ids, lasting(&world) / 4).await,
             Fault::BadDisk => bad_disk(&cluster, node, &world).await,
-            Fault::FullDisk | Fault::StalledDisk => sick_disk(&clients, node, fault).await,
+            Fault::FullDisk | Fault::StalledDisk | Fault::ApplyLag => {
+                sick_disk(&clients, node, fault).await
+            }
             Fault::Isolation => isolate(&cluster, node, lasting(&world)).await,
             Fault::Pause => pause(&cluster, node, lasting(&world)).await,
             Fault::ClockJump => {
@@ -225,6 +229,7 @@ async fn sick_disk(clients: &Clients, node: NodeId, fault: Fault) {
     let (cluster, world) = (&clients.cluster, clients.world());
     let set = |is_sick: bool| match fault {
         Fault::FullDisk => cluster.set_disk_full(node, is_sick),
+        Fault::ApplyLag => cluster.stop_appliers(node, is_sick),
         _ => cluster.slow_syncs(node, if is_sick { 5_000 } else { 0 }),
     };
 

@@ -285,7 +285,9 @@ impl Climate {
 
         if themes.has(Theme::SickDisks) {
             self.trouble.kinds.retain(|kind| *kind != Fault::Ambush);
-            self.trouble.kinds.extend([Fault::FullDisk, Fault::StalledDisk].repeat(2));
+            self.trouble
+                .kinds
+                .extend([Fault::FullDisk, Fault::StalledDisk, Fault::ApplyLag].repeat(2));
         }
 
         if themes.has(Theme::Recovery) {

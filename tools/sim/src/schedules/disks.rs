@@ -1,6 +1,6 @@
 //! Schedules for disks that fill or stall.
 
-use super::script::{PROXY, Script, Verdict, key, lock, require};
+use super::script::{PROXY, Script, Verdict, get, key, lock, require};
 use crate::workload::number;
 use base::api::lock::{LockStrength, LockWait};
 use base::meta_api::DiskState;
@@ -86,4 +86,37 @@ pub(super) async fn leader_stalls(script: Script) -> Verdict {
     require(script.transfer(1, node.0).await.is_err(), "it leads again just after a stall")?;
     script.sleep(20_000).await;
     require(script.transfer(1, node.0).await.is_ok(), "it does not lead again")
+}
+
+pub(super) async fn follower_lags_in_applying(script: Script) -> Verdict {
+    script.write(3, 7).await;
+    for row in [2, 3] {
+        script.split(row).await;
+    }
+    let node = meta_leader(&script).await.0;
+    for row in [1, 2, 3] {
+        script.lead(row, node).await;
+    }
+    let (lagging, mut holder) = (node % 3 + 1, script.begin(PROXY));
+    script.sleep(2_000).await;
+    script.cluster.stop_appliers(NodeId(lagging), true);
+
+    // Both partitions get a queue, and the range of row 3 stays idle.
+    for row in [1, 2] {
+        script.write(row, 7).await;
+    }
+    lock(&mut holder, &[3], LockStrength::Exclusive).await.expect("a lock");
+    script.sleep(3_000).await;
+    require(script.transfer(3, lagging).await.is_err(), "it takes a leader")?;
+    let taken =
+        script.begin(PROXY).lock_rows(vec![key(3)], LockStrength::Exclusive, LockWait::Error).await;
+    require(taken.is_err(), "a row lock is lost")?;
+    holder.rollback().await;
+
+    script.cluster.crash(NodeId(node));
+    for row in [1, 2, 3] {
+        let read = get(&mut script.begin(PROXY), row).await;
+        require(read == Ok(Some(7)), format!("after the crash: {read:?}"))?;
+    }
+    Ok(())
 }

@@ -188,6 +188,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         disks::leader_fills_up => None,
         disks::majority_fills_up => Some(Bug::FullFollowersIgnored),
         disks::leader_stalls => None,
+        disks::follower_lags_in_applying => None,
         caches::row_changes_under_another_leader => Some(Bug::RowOutlivesWrite),
         caches::row_goes_while_its_replica_is_away => Some(Bug::RowOutlivesClear),
         caches::intent_after_its_absence => Some(Bug::AbsenceOutlivesIntent),

@@ -7,7 +7,6 @@ use crate::workload::number;
 use base::{NodeId, Timestamp};
 use futures::FutureExt;
 use futures::future::join;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 const HOLDER: u64 = 3;
@@ -94,7 +93,7 @@ pub(super) async fn holder_is_slow(script: Script) -> Verdict {
 
 pub(super) async fn write_is_not_applied(script: Script) -> Verdict {
     hold(&script, 2).await;
-    life(&script, HOLDER).brakes.stopped_appliers.store(u64::MAX, Relaxed);
+    script.cluster.stop_appliers(NodeId(HOLDER), true);
     script.write(1, 1).await;
     expect(&script, 1, None, 1).await?;
     require(local(&script, 2, None) == Some(0), "other rows are not read locally")
@@ -102,7 +101,7 @@ pub(super) async fn write_is_not_applied(script: Script) -> Verdict {
 
 pub(super) async fn split_is_not_applied(script: Script) -> Verdict {
     hold(&script, 2).await;
-    life(&script, HOLDER).brakes.stopped_appliers.store(u64::MAX, Relaxed);
+    script.cluster.stop_appliers(NodeId(HOLDER), true);
     script.split(2).await;
     script.write(2, 1).await;
     expect(&script, 2, None, 1).await
