@@ -14,14 +14,13 @@ const ORACLE_PAUSE: Duration = Duration::from_millis(50);
 /// Pause before it reads the store again.
 const STORE_PAUSE: Duration = Duration::from_secs(1);
 
-/// A longer preparation is logged.
+/// A longer read of the intents is logged.
 const SLOW: Duration = Duration::from_secs(1);
 
 impl Replica {
     /// Prepares a new leader. The timestamp cache starts at a newly drawn timestamp, which is above
     /// every read that earlier leaders have served.
     pub(super) async fn prepare(self: Arc<Self>, term: u64) {
-        let begun = self.env.clock.now();
         let low_water = loop {
             // Another replica may lead by now, because the oracle can take long.
             if !self.leadership.is_leading(term) {
@@ -54,9 +53,9 @@ impl Replica {
 
         // Only leaders know the number of intents, in memory, so a new one must count.
         let intents = self.count_intents(&self.replication.descriptor().spans);
-        let (oracle, store) = (drawn.since(begun), self.env.clock.now().since(drawn));
-        if oracle + store >= SLOW {
-            tracing::info!(range = %self.range, ?oracle, ?store, "a new leader was slow to prepare");
+        let took = self.env.clock.now().since(drawn);
+        if took >= SLOW {
+            tracing::warn!(range = %self.range, ?took, "a new leader was slow to read its intents");
         }
 
         self.leadership.serve(term, || {
