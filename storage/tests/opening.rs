@@ -794,3 +794,30 @@ fn reads_of_large_spans_end_at_guideposts() {
     let cuts = |parts| storage::mvcc::cuts(&snapshot, &span(0, 9), parts, false).unwrap();
     assert_eq!((cuts(2), cuts(8)), (vec![row(4)], [2, 3, 4, 5].map(row).to_vec()));
 }
+
+/// No bisection divides the history of one key, so a search must not give up in it.
+#[test]
+fn the_quantiles_of_a_hot_intent_are_found() {
+    use storage::mvcc::{Entry, Quantile, Quantiles};
+
+    let directory = tempfile::tempdir().unwrap();
+    let (engine, span) = (open(directory.path()).unwrap(), Span::all());
+    let (row, mut intent) = (base::Key::from(vec![7, 7]), Entry::default());
+    intent.set_intent_key(&row);
+    let mut views = Vec::new();
+    for writes in [5_000, 5_001, 5_000] {
+        let mut batch = WriteBatch::new();
+        for write in 0..writes {
+            match write % 2 {
+                0 => batch.put(Keyspace::Locks, &intent.key, &[7; 500]),
+                _ => batch.delete(Keyspace::Locks, &intent.key),
+            }
+        }
+        engine.write(batch, Durability::Buffered).unwrap();
+        views.push(Quantiles::new(&engine, &span, true));
+    }
+
+    for (view, expected) in views.iter().zip([&span.end, &row, &span.end]) {
+        assert_eq!(view.at(&[0.5]).unwrap(), [Quantile::Row(expected.clone())]);
+    }
+}
