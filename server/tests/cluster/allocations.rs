@@ -55,7 +55,10 @@ async fn prepared_statements_allocate_little() {
     let mut excess = Vec::new();
     for (script, transactions, most) in LIMITS {
         let long = allocations(&cluster, script, WARM_UP + transactions);
-        let each = long.saturating_sub(allocations(&cluster, script, WARM_UP)) / transactions;
+        let all = long.saturating_sub(allocations(&cluster, script, WARM_UP));
+
+        // Rounded, or the noise of the short run could turn one allocation into none.
+        let each = (all + transactions / 2) / transactions;
         println!("{script}: {each}");
         if !(1..=most).contains(&each) {
             excess.push((script, each));
