@@ -93,8 +93,8 @@ fn flush(run: &mut Vec<TokenWithSpan>, out: &mut Vec<TokenWithSpan>) {
 
     let mut from = 0;
     while from < text.len() {
-        // A sign at the end may belong to the next operand, as in `a*-b`.
-        let length = operator_length(&text[from..]);
+        // A sign at the end may belong to the next operand, as in `a*-b`. So only signs follow the first operator.
+        let length = if from == 0 { operator_length(&text) } else { 1 };
         let token = operator(&text[from..from + length]);
         let span = Span::new(place(from), place(from + length));
         out.push(TokenWithSpan { token, span });

@@ -184,11 +184,12 @@ impl Lexer<'_> {
 
     fn operator(&mut self) -> Kind {
         let rest = self.rest();
-        let mut length = rest.find(|c| !OPERATOR_CHARS.contains(c)).unwrap_or(rest.len());
+
         // A comment ends an operator, as in SQL.
-        for comment in ["--", "/*"] {
-            length = rest[..length].find(comment).unwrap_or(length);
-        }
+        let ends = |(at, c): &(usize, char)| {
+            !OPERATOR_CHARS.contains(*c) || matches!(rest.get(*at..at + 2), Some("--" | "/*"))
+        };
+        let length = rest.char_indices().find(ends).map_or(rest.len(), |(at, _)| at);
 
         // `>>` ends a label, whatever follows; a sign may begin the next operand.
         let text = &rest[..length];
