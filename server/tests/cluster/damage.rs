@@ -11,6 +11,7 @@ const RIGHT_SUM: &str = "640064";
 
 /// The node that gets the damage.
 const DAMAGED: usize = 0;
+const LEAD: &str = "SELECT sharddb.transfer_leader(1, 1)";
 
 /// Inserts rows into `t`, and starts the node anew: that moves them from its log into a table file.
 async fn insert_and_flush(cluster: &mut Cluster, series: &[String]) {
@@ -61,19 +62,14 @@ async fn fill_and_damage(cluster: &mut Cluster) {
     }
 }
 
-/// Three nodes, of which the leader has damage that it has not found yet.
+/// Three nodes, of which the leader has damage that it has not found yet. It may lose the lead
+/// before it does: the others hold an election when they notice its restart.
 async fn with_damaged_leader() -> Cluster {
     let mut cluster = Cluster::start(3).await;
     fill_and_damage(&mut cluster).await;
     cluster.restart(DAMAGED);
     let client = cluster.client(DAMAGED).await;
-
-    // The others depose a leader whose restart they notice late. Each transfer takes a tick, so
-    // after these they have had its heartbeats.
-    for node in [1, 2, 1, 2, 1, 2, 1] {
-        let transfer = format!("SELECT sharddb.transfer_leader(1, {node})");
-        eventually("it leads", async || client.batch_execute(&transfer).await.is_ok()).await;
-    }
+    eventually("it leads", async || client.batch_execute(LEAD).await.is_ok()).await;
     assert_eq!(ask(cluster.nodes[DAMAGED].http, "GET /health", "").0, 200);
     cluster
 }
@@ -92,9 +88,8 @@ async fn a_good_copy_answers_in_place_of_a_damaged_leader() {
     let cluster = with_damaged_leader().await;
     let client = cluster.client(DAMAGED).await;
 
-    // A busy machine may cost it the lead before it has read.
     eventually("it reads as the leader", async || {
-        let _ = client.batch_execute("SELECT sharddb.transfer_leader(1, 1)").await;
+        let _ = client.batch_execute(LEAD).await;
         assert_eq!(value(&client, SUM).await, RIGHT_SUM);
         metric(cluster.nodes[DAMAGED].http, ERRORS) >= 1.0
     })
@@ -121,15 +116,23 @@ async fn a_new_replica_gets_its_snapshot_from_a_good_copy() {
     let mut cluster = with_damaged_leader().await;
     let new = cluster.add(None).await;
     let client = cluster.client(new).await;
-    let moving = format!("SELECT sharddb.move_range(1, {}, {})", DAMAGED + 2, new + 1);
-    let transfer = format!("SELECT sharddb.transfer_leader(1, {})", new + 1);
-    eventually("the new replica leads", async || {
-        // The change of leader may end the first attempt.
-        let _ = client.batch_execute(&moving).await;
-        client.batch_execute(&transfer).await.is_ok()
+    let (mut from, mut to) = (DAMAGED + 2, new + 1);
+
+    eventually("it begins a snapshot as the leader", async || {
+        let _ = client.batch_execute(LEAD).await;
+        let moving = format!("SELECT sharddb.move_range(1, {from}, {to})");
+        let transfer = format!("SELECT sharddb.transfer_leader(1, {to})");
+        eventually("the new replica leads", async || {
+            // The change of leader may end the first attempt.
+            let _ = client.batch_execute(&moving).await;
+            client.batch_execute(&transfer).await.is_ok()
+        })
+        .await;
+        assert_eq!(value(&client, SUM).await, RIGHT_SUM);
+        (from, to) = (to, from);
+        metric(cluster.nodes[DAMAGED].http, ERRORS) >= 1.0
     })
     .await;
-    assert_eq!(value(&client, SUM).await, RIGHT_SUM);
     assert_reported(&cluster);
 }
 
