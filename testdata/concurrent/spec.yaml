@@ -218,6 +218,7 @@ regressions:
   - upgrade/spilled/committed/child_insert/update_code_by_merge/update
   - upgrade/spilled/committed/child_insert/delete_by_merge/update
   - skew/deferred/serializable/update_id/insert_overlap
+  - upgrade/deferred/committed/child_of_new/delete/child_move
 
 # Differences that docs/compatibility.md admits in the words of `manual`. A finding reads
 # `history OneRange|SplitRanges statement: PostgreSQL's outcome -> ShardDB's`.

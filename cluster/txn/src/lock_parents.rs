@@ -28,10 +28,12 @@ impl Txn {
     }
 
     /// Like [`Txn::lock_rows_into`] FOR KEY SHARE. It may also do the work of [`Txn::check_inserts`], and fail like that.
+    /// `wait` applies to the parents alone.
     #[inline(never)]
     pub fn lock_parents_into<'a>(
         &'a mut self,
         keys: &'a [Key],
+        wait: LockWait,
         answers: &'a mut Vec<TxnLocked>,
     ) -> Reply<'a, ()> {
         answers.clear();
@@ -43,7 +45,7 @@ impl Txn {
         }
 
         Reply::later(async move {
-            *answers = self.request_parents(keys.to_vec()).await?;
+            *answers = self.request_parents(keys.to_vec(), wait).await?;
             Ok(())
         })
     }
@@ -58,7 +60,11 @@ impl Txn {
     }
 
     #[inline(never)]
-    fn request_parents(&mut self, keys: Vec<Key>) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
+    fn request_parents(
+        &mut self,
+        keys: Vec<Key>,
+        wait: LockWait,
+    ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
         Box::pin(async move {
             // The commit of a lone statement follows at once, and checks the inserted keys itself.
             if !self.is_alone
@@ -74,7 +80,7 @@ impl Txn {
                 }
                 self.check_inserts().await?;
             }
-            self.lock_rows(keys, LockStrength::KeyShared, LockWait::Block).await
+            self.lock_rows(keys, LockStrength::KeyShared, wait).await
         })
     }
 

@@ -77,3 +77,38 @@ async fn a_child_that_waited_for_a_removal_finds_no_parent() {
     }
     assert_eq!(value(&a, "SELECT count(*) FROM parent").await, "1");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn parents_are_awaited_in_the_order_of_the_rows() {
+    let cluster = Cluster::start(3).await;
+    let (a, _) = family(&cluster).await;
+    run(&a, "INSERT INTO parent SELECT generate_series(4, 3000)").await;
+    run(&a, "SELECT sharddb.split_table('parent', 1500)").await;
+    run(&a, "BEGIN; DELETE FROM parent WHERE id = 2").await;
+
+    // A missing parent in front of the locked one: a wait would never end.
+    for node in 0..3 {
+        let b = cluster.client(node).await;
+        for insert in [
+            "INSERT INTO child VALUES (1, 9000), (2, 2)",
+            "INSERT INTO coded VALUES (1, 'a'), (2, 'z'), (3, 'b')",
+            "INSERT INTO child SELECT g, CASE g WHEN 3 THEN 9000 ELSE g END FROM generate_series(3000, 1, -1) g",
+            "BEGIN; INSERT INTO child VALUES (1, 2000), (2, 9000), (3, 2)",
+        ] {
+            run(&b, "SET lock_timeout = '30s'").await;
+            assert_eq!(failure(&b, insert).await, "23503", "{insert}");
+        }
+        run(&b, "ROLLBACK; SET lock_timeout = '100ms'").await;
+        assert_eq!(failure(&b, "INSERT INTO child VALUES (1, 2), (2, 0)").await, "55P03");
+    }
+
+    // The parents of later rows are free meanwhile, and checked afterwards.
+    let b = cluster.client(1).await;
+    let waiting = failure(&b, "INSERT INTO child VALUES (1, 2), (2, 2000), (3, 1), (4, 9000)");
+    let (code, ()) = tokio::join!(waiting, async {
+        tokio::time::sleep(HEAD_START).await;
+        run(&a, "DELETE FROM parent WHERE id IN (1, 2000); ROLLBACK").await;
+    });
+    assert_eq!(code, "23503");
+    assert_eq!(value(&a, "SELECT count(*) FROM child").await, "0");
+}

@@ -11,10 +11,10 @@ use crate::reuse;
 use crate::spill::Sorter;
 use crate::spill::shared_file::{put_row, row_memory, take_row};
 use crate::state::{Cx, State};
-use base::Key;
 use base::api::local::LockMode;
 use base::api::lock::{LockStrength, LockWait};
 use base::layout::{PRIMARY_INDEX, split_key, table_of};
+use base::{Key, KvError};
 use bytes::Bytes;
 use plan::batch::{BATCH_ROWS, BatchBuilder};
 use plan::physical::{SortSlot, WriteTarget};
@@ -251,6 +251,9 @@ impl ParentChecks {
     }
 
     /// Locks the keys that are in memory, and fails for a missing one.
+    ///
+    /// As in PostgreSQL, it waits for a key only once those of all earlier rows are found. So a batch never waits: it is
+    /// halved, in the order of the rows, until the contended key is alone.
     async fn lock(
         &mut self,
         txn: &mut dyn TxnOwner,
@@ -264,26 +267,35 @@ impl ParentChecks {
             (sources[a.source].1, &a.key).cmp(&(sources[b.source].1, &b.key))
         });
 
-        for chunk in self.wanted.keys.chunks(BATCH_ROWS) {
+        let (mut done, mut size, mut is_in_row_order) = (0, BATCH_ROWS, false);
+        while let Some(chunk) = self.wanted.keys[done..].chunks(size).next() {
             self.asked.clear();
             self.asked.extend(chunk.iter().map(|wanted| wanted.key.clone()));
             let mark = txn.lock_mark();
-            loop {
-                self.locked.clear();
-                if txn.insert_observer().is_some() {
-                    let mode = LockMode::rows(LockStrength::KeyShared);
-                    txn.lock_rows_into(&self.asked, mode, LockWait::Block, &mut self.locked)
-                        .await?;
-                } else {
-                    txn.lock_parents_into(&self.asked, &mut self.locked).await?;
-                }
-                self.wanted.refuse_missing(chunk, &self.locked, settings)?;
+            let wait = if chunk.len() > 1 { LockWait::Error } else { LockWait::Block };
+            let result = if txn.insert_observer().is_some() {
+                let mode = LockMode::rows(LockStrength::KeyShared);
+                txn.lock_rows_into(&self.asked, mode, wait, &mut self.locked).await
+            } else {
+                txn.lock_parents_into(&self.asked, wait, &mut self.locked).await
+            };
 
-                let rows = rows_behind(&self.asked, &self.locked, host)?;
-                if rows.is_empty() || Box::pin(lock_behind(&self.asked, &rows, mark, txn)).await? {
-                    self.rows.extend(rows);
-                    break;
+            if wait == LockWait::Error && matches!(result, Err(KvError::LockNotAvailable { .. })) {
+                Box::pin(unlock(lock_order(self.asked.iter()), mark, txn)).await;
+                size = chunk.len() / 2;
+                if !std::mem::replace(&mut is_in_row_order, true) {
+                    self.wanted.keys[done..].sort_unstable_by_key(|wanted| wanted.start);
                 }
+                continue;
+            }
+            result?;
+            self.wanted.refuse_missing(chunk, &self.locked, settings)?;
+
+            let rows = rows_behind(&self.asked, &self.locked, host)?;
+            if rows.is_empty() || Box::pin(lock_behind(&self.asked, &rows, mark, txn)).await? {
+                self.rows.extend(rows);
+                done += chunk.len();
+                size = BATCH_ROWS.min(2 * size);
             }
         }
         self.forget_keys();
@@ -370,10 +382,14 @@ async fn lock_behind(
     let first = found.iter().position(|own| *own == TxnLocked::Skipped);
     let Some(first) = first else { return Ok(true) };
 
-    let given_up = lock_order(entries.iter().chain(&wanted[first..]));
-    txn.unlock_since(mark, &|key| given_up.binary_search(key).is_ok()).await;
+    unlock(lock_order(entries.iter().chain(&wanted[first..])), mark, txn).await;
     txn.lock_rows(wanted, LockStrength::KeyShared, LockWait::Block).await?;
     Ok(false)
+}
+
+/// Gives up what was locked on some sorted keys since a mark.
+async fn unlock(keys: Vec<Key>, mark: usize, txn: &mut dyn TxnOwner) {
+    txn.unlock_since(mark, &|key| keys.binary_search(key).is_ok()).await;
 }
 
 impl WantedKeys {
