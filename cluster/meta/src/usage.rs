@@ -18,6 +18,10 @@ use std::time::Duration;
 /// A range is quiet when it has not been busy for so many windows.
 const QUIET_WINDOWS: u32 = 10;
 
+/// The same for a range whose last quiet ended sooner than this. Otherwise each pause between its bursts could begin
+/// the move for a merge, and balancing undo it at the next burst. Longer pauses leave two neighbours time to merge.
+const BURSTY_QUIET_WINDOWS: u32 = 4 * QUIET_WINDOWS;
+
 /// It is busy above this share of the load at which it would be split.
 const BUSY_SHARE: u64 = 100;
 
@@ -51,6 +55,7 @@ struct RangeUsage {
     seen: MonoTime,
     /// When it was last busy, or first seen.
     busy: MonoTime,
+    is_bursty: bool,
     /// In this period.
     requests: u64,
     writes: u64,
@@ -58,6 +63,21 @@ struct RangeUsage {
     write_load: LoadEstimate,
     callers: Callers,
     readers: Readers,
+}
+
+impl RangeUsage {
+    fn note_busy(&mut self, now: MonoTime, window: Duration) {
+        let pause = now.since(self.busy);
+        if pause >= window * QUIET_WINDOWS {
+            self.is_bursty = pause < window * BURSTY_QUIET_WINDOWS;
+        }
+        self.busy = now;
+    }
+
+    fn is_quiet(&self, now: MonoTime, window: Duration) -> bool {
+        let windows = if self.is_bursty { BURSTY_QUIET_WINDOWS } else { QUIET_WINDOWS };
+        now.since(self.busy) >= window * windows
+    }
 }
 
 impl Usage {
@@ -91,7 +111,7 @@ impl Usage {
 
         self.hear_reads_and_writes(traffic, now);
         if now.since(self.since) >= PERIOD_MIN.max(window / 2) {
-            self.end_period(now, load_max);
+            self.end_period(now, window, load_max);
         }
     }
 
@@ -117,7 +137,7 @@ impl Usage {
         }
     }
 
-    fn end_period(&mut self, now: MonoTime, load_max: u64) {
+    fn end_period(&mut self, now: MonoTime, window: Duration, load_max: u64) {
         let begun = std::mem::replace(&mut self.since, now);
         self.draws.end_period(now.since(begun).as_secs_f64());
         self.ranges.retain(|_, own| now.since(own.seen) < FORGET_AFTER);
@@ -127,7 +147,7 @@ impl Usage {
             let seconds = now.since(begun.max(own.since)).max(PERIOD_MIN).as_secs_f64();
             let requests = std::mem::take(&mut own.requests) as f64;
             if (requests / seconds) as u64 > load_max / BUSY_SHARE {
-                own.busy = now;
+                own.note_busy(now, window);
             }
             own.load.add(requests, seconds);
             own.write_load.add(std::mem::take(&mut own.writes) as f64, seconds);
@@ -162,7 +182,7 @@ impl Usage {
         own.seen = now;
 
         range.load = own.load.rate().unwrap_or(0.0).round() as u64;
-        range.is_quiet = now.since(own.busy) >= window * QUIET_WINDOWS;
+        range.is_quiet = own.is_quiet(now, window);
         range.demand = Demand {
             caller: own.callers.dominant(),
             is_shared: own.callers.is_shared(),
@@ -210,5 +230,28 @@ mod tests {
         range.spans = Span::new(Key::MIN, Key::copy_from(b"m")).into();
         assert_eq!(serve(&mut range, 5, 50).0, 0);
         assert_eq!(serve(&mut range, 5, 50).0, 50);
+    }
+
+    #[test]
+    fn short_pauses_between_bursts_are_quiet_only_once() {
+        let mut range = RangeView::of(&RangeDescriptor::first(&[NodeId(1)]), None, 0);
+        let (mut usage, mut now) = (Usage::default(), MonoTime(0));
+        usage.describe(&mut range, now, WINDOW);
+        let quiet_seconds_until_burst = |pause| {
+            let mut quiet = 0;
+            for second in 1..=pause {
+                now = MonoTime(now.0 + 1_000_000_000);
+                let requests = if second == pause { 500 } else { 0 };
+                let requests =
+                    vec![RangeTraffic { range: range.range, epoch: range.epoch, requests }];
+                usage.hear(&Traffic { requests, ..Traffic::default() }, now, WINDOW, 1000);
+                usage.describe(&mut range, now, WINDOW);
+                quiet += u32::from(range.is_quiet);
+            }
+            quiet
+        };
+
+        let pauses = [105, 105, 5, 395, 500, 500];
+        assert_eq!(pauses.map(quiet_seconds_until_burst), [5, 0, 0, 0, 100, 400]);
     }
 }
