@@ -34,6 +34,9 @@ pub(super) async fn run(call: &Call, request: ChangeReplicasRequest) -> KvResult
             None if !add.is_empty() => return replace_all(call, add, remove).await,
             _ => {}
         }
+
+        // A split or a merge may have refused the handover. Then the sender tries again, and the locks survive.
+        call.descriptor()?;
     }
     call.replica.replication.change_replicas(add, remove).await
 }

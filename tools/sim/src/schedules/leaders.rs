@@ -3,9 +3,11 @@
 use super::script::{PROXY, Script, Verdict, get, key, lock, require};
 use crate::trap::{Moment, Step};
 use crate::workload::number;
-use base::api::lock::LockStrength;
+use base::api::RangeOp;
+use base::api::admin::ChangeReplicasRequest;
+use base::api::lock::{LockStrength, LockWait};
 use base::placement::{self, Action};
-use base::{KvResult, NodeId};
+use base::{KvError, KvResult, NodeId};
 use futures::future::{Either, join, select, try_join_all};
 use std::pin::pin;
 
@@ -39,6 +41,30 @@ pub(super) async fn step_that_removes_the_leader(script: Script) -> Verdict {
 
     let is_gone = script.range_of(1).await.voters().all(|voter| voter != leader);
     require(outcome == Ok(true) && is_gone, format!("the step has ended with {outcome:?}"))
+}
+
+/// A split changes the epoch while the leader hands over, at another moment in each round.
+pub(super) async fn removal_of_the_leader_beside_a_split(script: Script) -> Verdict {
+    let mut holder = script.begin(2);
+    lock(&mut holder, &[1], LockStrength::Exclusive).await.expect("a lock");
+
+    let (mut leader, mut spare) = (1, PROXY);
+    for round in 0..8 {
+        let change = ChangeReplicasRequest::voters(vec![NodeId(spare)], vec![NodeId(leader)]);
+        let removal = async {
+            script.sleep(round.into()).await;
+            script.admin(1, RangeOp::ChangeReplicas(change)).await.expect("a change");
+        };
+        join(script.split(20 - round), removal).await;
+
+        let mut other = script.begin(3);
+        let taken = other.lock_rows(vec![key(1)], LockStrength::Exclusive, LockWait::Error).await;
+        require(matches!(taken, Err(KvError::LockNotAvailable { .. })), "a row lock is lost")?;
+
+        (leader, spare) = (spare, leader);
+        script.lead(1, leader).await;
+    }
+    Ok(())
 }
 
 /// Row 1 is a parent, and row 3 its child.

@@ -224,6 +224,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leader_draws::leader_without_the_oracle => None,
         leaders::commit_across_a_transfer => Some(Bug::NewLeaderForgetsReads),
         leaders::step_that_removes_the_leader => None,
+        leaders::removal_of_the_leader_beside_a_split => None,
         leaders::commit_across_a_merge => Some(Bug::MergeForgetsReads),
         leaders::transfer_after_a_failed_one => Some(Bug::StaleLocksInherited),
         leaders::merge_with_a_lagging_replica => Some(Bug::MergeDoesNotWait),
