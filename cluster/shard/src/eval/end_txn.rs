@@ -114,7 +114,7 @@ fn decide(call: &Call, view: &View, request: &EndTxnRequest, slot: &Key) -> KvRe
         | EndTxnAction::CommitBy { ts, keys, spans, .. } => {
             commit(call, slot, known, *ts, keys).with_spans(spans)
         }
-        // Garbage collection may have found the record silent just before it was prepared.
+        // Only `EndPrepared` ends a prepared transaction.
         EndTxnAction::Abort if known.as_ref().is_some_and(is_prepared) => {
             Step::Stay(TxnStatus::Pending)
         }

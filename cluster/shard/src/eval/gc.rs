@@ -13,11 +13,13 @@ use crate::command::proposal::{Plan, replicate};
 use crate::conflict::dispatch::Dispatch;
 use crate::conflict::recover::recover;
 use crate::conflict::{Conflicts, Purpose};
+use crate::replica::record_slot;
+use crate::sequencer::latches::LatchSpans;
 use base::api::end_txn::{EndTxnAction, EndTxnRequest};
 use base::api::gc::{GcRequest, GcResponse};
 use base::api::prewrite::Staging;
 use base::api::{TxnAnchor, TxnStatus};
-use base::{Key, KvError, KvResult, Span, Timestamp};
+use base::{Key, KvResult, Span, Timestamp};
 use std::time::Duration;
 use storage::mvcc::{self, TxnRecord};
 use storage::{Snapshot, StorageResult};
@@ -203,10 +205,25 @@ async fn settle_record(call: &Call, anchor: TxnAnchor, record: TxnRecord) -> KvR
         // The coordinator has staged it again, at a later timestamp, so it is alive.
         TxnStatus::Staging(_) => return Ok(()),
     };
-    let begun = last_sign(&record);
-    match end_txn::run(call, EndTxnRequest { anchor, begun, action }).await {
-        // Forgotten meanwhile.
-        Ok(_) | Err(KvError::TxnForgotten { .. }) => Ok(()),
-        Err(error) => Err(error),
+    end_if_unchanged(call, EndTxnRequest { anchor, begun: last_sign(&record), action }, status)
+        .await
+}
+
+/// **Acts only on a record that still has this status, and no later sign of life.** It was found without a latch.
+/// Its coordinator may have staged it since, and acknowledged the commit.
+async fn end_if_unchanged(call: &Call, request: EndTxnRequest, status: TxnStatus) -> KvResult<()> {
+    let slot = [record_slot(&request.anchor)];
+    let term = call.leading().await?;
+    let latch = call.replica.sequencer.write(LatchSpans::keys(&slot), Timestamp::MAX).await;
+    let view = call.pin(term).await?;
+    view.check_keys([&request.anchor.anchor])?;
+
+    let known = mvcc::record(&view.snapshot, &request.anchor)?;
+    if known.is_none_or(|known| known.status != status || last_sign(&known) > request.begun) {
+        return Ok(());
     }
+
+    let mut plan = Plan::default();
+    end_txn::add(call, &view, &mut plan, &request, &[])?;
+    replicate(&call.replica, &view, latch, plan).await
 }

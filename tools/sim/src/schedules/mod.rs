@@ -1,5 +1,6 @@
 //! Scripted schedules: each leads a calm cluster through the exact steps of one race that random faults seldom find.
 
+mod abandoned;
 mod announcements;
 mod bulk_writes;
 mod cached_tables;
@@ -222,6 +223,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leader_draws::retry_at_another_leader => Some(Bug::RetryNotRecognised),
         leader_draws::retry_after_a_split => None,
         leader_draws::leader_without_the_oracle => None,
+        abandoned::commit_during_a_collection => None,
         leaders::commit_across_a_transfer => Some(Bug::NewLeaderForgetsReads),
         leaders::step_that_removes_the_leader => None,
         leaders::removal_of_the_leader_beside_a_split => None,
