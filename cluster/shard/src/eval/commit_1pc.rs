@@ -291,18 +291,21 @@ fn evaluate(
         write::check(call, write, newest.as_ref())?;
     }
 
-    Ok(allow(call, writes, wanted, &intents, &newest, committed))
+    allow(call, view, writes, wanted, &intents, &newest, committed)
 }
 
 /// Calculates the lowest timestamp for the versions.
 fn allow(
     call: &Call,
+    view: &View,
     writes: &[Write],
     wanted: Timestamp,
     intents: &[Option<Intent>],
     newest: &[Option<Newest>],
     committed: CommittedIntents,
-) -> Evaluated {
+) -> KvResult<Evaluated> {
+    let checked = key_checks::floor(view, writes, newest, wanted)?;
+
     // The versions must lie above every read of their keys and above the versions that exist.
     let written = writes.iter().zip(newest).filter(|(write, _)| write::leaves_version(write));
     let newest = written.clone().filter_map(|(_, newest)| Some(newest.as_ref()?.ts)).max();
@@ -314,8 +317,8 @@ fn allow(
         .zip(intents)
         .filter(|(write, _)| !key_checks::is_key_check(write))
         .filter_map(|(write, intent)| intent.clone().map(|intent| (write.key.clone(), intent)));
-    let floor = floor.max(newest.unwrap_or_default()).max(committed.floor());
-    Evaluated::Allowed { floor, intents: found.collect(), committed }
+    let floor = floor.max(newest.unwrap_or_default()).max(committed.floor()).max(checked);
+    Ok(Evaluated::Allowed { floor, intents: found.collect(), committed })
 }
 
 /// Checks that the requested timestamp is above the safe point. Below it the versions of an earlier

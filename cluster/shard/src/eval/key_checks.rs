@@ -6,6 +6,7 @@
 //! finds either the intent, or its commit in the timestamp cache.
 
 use super::latched::{Guards, Latched};
+use super::write::Newest;
 use crate::call::{Call, View};
 use crate::replica::check_index::CheckId;
 use crate::replica::intent_slot;
@@ -19,6 +20,33 @@ use storage::mvcc::{self, Intent};
 pub(super) fn is_key_check(write: &Write) -> bool {
     matches!((&write.op, write.condition), (WriteOp::Check, WriteCondition::Present))
         && !Bug::ChecksNotShared.is_planted()
+}
+
+/// The timestamp above which a commit at `wanted` or later must lie, so that no snapshot shows it without a checked row.
+/// Updates of the row do not raise it: the children of a hot parent would draw again and again.
+pub(super) fn floor(
+    view: &View,
+    writes: &[Write],
+    newest: &[Option<Newest>],
+    wanted: Timestamp,
+) -> KvResult<Timestamp> {
+    let mut floor = Timestamp::ZERO;
+    for (write, newest) in writes.iter().zip(newest) {
+        if let Some(newest) = newest
+            && newest.ts > wanted.max(floor)
+            && is_key_check(write)
+            && !exists_since(&view.snapshot, &write.key, wanted)?
+        {
+            floor = newest.ts;
+        }
+    }
+    Ok(floor)
+}
+
+fn exists_since(snapshot: &Snapshot, key: &Key, ts: Timestamp) -> KvResult<bool> {
+    let is_row = |version: mvcc::Version| version.value.is_some();
+    Ok(mvcc::get(snapshot, key, ts)?.is_some_and(is_row)
+        && mvcc::versions(snapshot, key, ts)?.into_iter().all(is_row))
 }
 
 /// The check intents of other transactions on rows that the request needs exclusively.

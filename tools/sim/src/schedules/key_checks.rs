@@ -2,6 +2,7 @@
 
 use super::script::{PROXY, Script, Verdict, get, key, lock, require};
 use crate::trap::{Moment, Step};
+use crate::workload::number;
 use base::api::lock::LockStrength::KeyShared;
 use base::{KvResult, NodeId, Span};
 use futures::future::{join, join_all, try_join_all};
@@ -170,4 +171,35 @@ pub(super) async fn checks_outlive_their_coordinator(script: Script) -> Verdict 
         script.sleep(1_000).await;
     }
     require(script.read(CHILD + 1).await == Some(1), "an acknowledged child is lost")
+}
+
+/// The child has drawn its timestamp. Before its check arrives, the parent is deleted and inserted again.
+async fn check_of_a_younger_parent(script: &Script, step: Step) -> Verdict {
+    script.expire_commit_ids().await;
+    let child = new_child(script, CHILD).await;
+    let (trap, mut reader) = (script.trap(step, Moment::Sending), script.begin(2));
+    let overtake = async {
+        let _check = trap.await.expect("the check");
+        lose_locks(script);
+        let mut delete = script.begin(2);
+        delete.hold(vec![key(PARENT)]).await.expect("a lock");
+        delete.delete(key(PARENT));
+        delete.commit().await.expect("a commit");
+        assert_eq!(get(&mut reader, PARENT).await, Ok(None));
+
+        let mut insert = script.begin(2);
+        insert.insert(key(PARENT), number(1));
+        insert.commit().await.expect("a commit");
+    };
+    join(child.commit(), overtake).await.0.expect("a commit");
+    require(get(&mut reader, CHILD).await == Ok(None), "a snapshot has a child without its parent")
+}
+
+pub(super) async fn younger_parent(script: Script) -> Verdict {
+    check_of_a_younger_parent(&script, Step::OnePhase).await
+}
+
+pub(super) async fn younger_parent_across_ranges(script: Script) -> Verdict {
+    split(&script, CHILD).await;
+    check_of_a_younger_parent(&script, Step::Prewrite).await
 }

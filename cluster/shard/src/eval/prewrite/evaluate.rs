@@ -123,12 +123,14 @@ pub(super) fn evaluate(
         write::check(call, write, newest.as_ref())?;
     }
 
-    let allowed = allow(call, request, stored, committed, &intents, &newest, record);
+    let mut allowed = allow(call, request, stored, committed, &intents, &newest, record);
 
     // If an earlier attempt has written all intents and the record, there is nothing left to do.
     if allowed.is_complete(request) && !needs_claim {
         return Ok(Evaluated::Written(request.ts.max(allowed.standing_ts)));
     }
+
+    allowed.floor = allowed.floor.max(key_checks::floor(view, writes, &newest, request.ts)?);
     Ok(Evaluated::Allowed(Box::new(allowed)))
 }
 
