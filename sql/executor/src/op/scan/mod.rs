@@ -13,6 +13,7 @@ mod optimistic;
 mod pages;
 mod point;
 mod reachability;
+mod reorder;
 mod sample;
 mod text_match;
 mod writing;
@@ -41,6 +42,7 @@ use plan::batch::Batch;
 use plan::eval::Env;
 use plan::physical::{Batching, KeySource, Locking, Op, PhysicalPlan, Scan, ScanMethod};
 use reachability::{is_reached, pending_effect};
+use reorder::ReorderBuffer;
 use std::collections::VecDeque;
 use std::mem::take;
 use std::sync::Arc;
@@ -72,8 +74,7 @@ pub(super) struct ScanOp {
     left: Option<u64>,
     /// Most rows of the next page, while pages grow.
     page_rows: Option<u64>,
-    /// Outputs of fragments that have run ahead, with the key at which each begins.
-    waiting: Vec<(Key, Bytes)>,
+    waiting: ReorderBuffer,
     /// Rows that meet the local filter one at a time, and the next row of the first batch.
     unfiltered: (VecDeque<Batch>, usize),
     ready: VecDeque<Batch>,
@@ -183,7 +184,7 @@ impl Step for ScanOp {
         clear_queue(spans);
         clear_queue(ready);
         clear_queue(&mut unfiltered.0);
-        clear(waiting);
+        *waiting = ReorderBuffer::default();
         clear(keys);
         clear(values);
         true
@@ -266,7 +267,7 @@ impl ScanOp {
             spans: VecDeque::new(),
             left: None,
             page_rows: None,
-            waiting: Vec::new(),
+            waiting: ReorderBuffer::default(),
             unfiltered: (VecDeque::new(), 0),
             ready: VecDeque::new(),
 

@@ -30,8 +30,6 @@ const GROWING_ROWS_MAX: u64 = 16 << 10;
 
 /// Bytes of a page of a scan whose rows shards do not reduce.
 pub(super) const PAGE_BYTES: u64 = 1 << 20;
-/// Bytes that may wait for rows which stand before them; beyond that, rows come out of order.
-const WAITING_BYTES: usize = 32 << 20;
 
 impl ScanOp {
     /// Reads on in the spans, with one round of requests.
@@ -87,8 +85,7 @@ impl ScanOp {
         self.spans.extend(page.more);
 
         if let Fetch::Fragment(_) = self.fetch {
-            self.waiting.extend(page.starts.into_iter().zip(page.outputs));
-            for output in self.in_order(scatter) {
+            for output in self.in_order(page.starts.into_iter().zip(page.outputs), scatter) {
                 self.take_output(scan, &output, cx).await?;
             }
             return Ok(());
@@ -182,21 +179,20 @@ impl ScanOp {
         Ok(())
     }
 
-    /// The outputs before which nothing is unread. PostgreSQL reads a table in the order in which
-    /// its rows were written, and window functions without ORDER BY show it.
-    fn in_order(&mut self, is_scattered: bool) -> Vec<Bytes> {
-        let waiting = self.waiting.iter().map(|(_, output)| output.len()).sum::<usize>();
-        let keeps_order = is_scattered && waiting <= WAITING_BYTES;
-        let unread =
-            if keeps_order { self.spans.iter().map(|span| &span.start).min() } else { None };
-
-        if is_scattered {
-            // Pages that were read at the same time may come in any order.
-            self.waiting.sort_by(|(a, _), (b, _)| a.cmp(b));
+    /// Takes the outputs of a round, with their first keys. Returns those before which nothing is unread.
+    fn in_order(
+        &mut self,
+        outputs: impl Iterator<Item = (Key, Bytes)>,
+        is_scattered: bool,
+    ) -> Vec<Bytes> {
+        if !is_scattered {
+            let mut ready = self.waiting.take_before(None);
+            ready.extend(outputs.map(|(_, output)| output));
+            return ready;
         }
-        let is_next = |(start, _): &(Key, Bytes)| unread.is_none_or(|unread| start < unread);
-        let ready = self.waiting.iter().take_while(|output| is_next(output)).count();
-        self.waiting.drain(..ready).map(|(_, output)| output).collect()
+
+        outputs.for_each(|(start, output)| self.waiting.push(start, output));
+        self.waiting.take_before(self.spans.iter().map(|span| &span.start).min())
     }
 
     /// Raw entries of an index need no more than the rows wanted, when nothing filters them.
