@@ -166,8 +166,8 @@ $(PERF): perf-%: $(if $(filter file,$(origin SHARDDB)),build) $(VENV)/perf-insta
 	@PYTHONPATH=tools/perf $(VENV)/bin/python -m compare $* $(SHARDDB) $(ARGS)
 
 # The last release. server/tests/release.rs demands a higher version of Cargo.toml.
-RELEASED := 53c2bf01
-RELEASED_VERSION := 0.2.0
+RELEASED := 8a1099b9
+RELEASED_VERSION := 0.3.0
 OLD ?= $(TARGET)/$(RELEASED)/sharddb
 
 # Built as for a test, and among our own outputs, it shares their dependencies.

@@ -128,7 +128,8 @@ def replica_reads(plan: Plan) -> list[Unit]:
 def upgrade(plan: Plan) -> list[Unit]:
     old = plan.snapshot.add(plan.old or sys.exit("upgrade needs --old"))
     arguments = f"--upgrade-from ./{old} --nodes 3 --faults kill,power"
-    return [unit for held in ("", "--old-version 6") for unit in plan.fault_runs(f"{arguments} {held}", 30, sample=1, whole=1)]
+    versions = ("", "--old-version 7", "--old-version 6")
+    return [unit for held in versions for unit in plan.fault_runs(f"{arguments} {held}", 30, sample=1, whole=1)]
 
 
 def large_tests(module: str) -> Callable[[Plan], list[Unit]]:
