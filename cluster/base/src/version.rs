@@ -80,10 +80,15 @@ impl Version {
     /// Columns can have the types of the extension `isn`.
     pub const ISN: Version = Version(8);
 
+    /// Waiters for advisory locks keep their places across nodes.
+    pub const ADVISORY_QUEUES: Version = Version(9);
+    /// Columns of system relations have privileges of their own.
+    pub const CATALOG_COLUMN_PRIVILEGES: Version = Version(9);
+
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);
     /// The highest version that this program knows.
-    pub const LATEST: Version = Version(8);
+    pub const LATEST: Version = Version(9);
 }
 
 impl fmt::Display for Version {
