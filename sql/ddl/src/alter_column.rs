@@ -21,7 +21,7 @@ use sql::execute::internal;
 use sql::resolve::stored::{self, is_volatile, next_value_of, query_text};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn alter_column(
@@ -136,8 +136,7 @@ impl Ddl<'_> {
                 default_of_domain(column.ty.oid).unwrap_or_else(|| "NULL".to_owned())
             }
         };
-        let expr = self.row_expression(old, &format!("({text})"))?;
-        let mut change = NewColumn { expr, to: column.ty, settings: self.view().cast_settings() };
+        let mut change = NewColumn(view.assigned_expression(old, &text, column.ty)?);
 
         // Other sessions read the old rows until the commit, so the new ones get storage of their own.
         let mut table = (**new).clone();
@@ -148,17 +147,12 @@ impl Ddl<'_> {
 }
 
 /// Puts the value of a new column behind the others.
-struct NewColumn {
-    expr: RowExpr,
-    to: SqlType,
-    settings: Settings,
-}
+struct NewColumn(RowExpr);
 
 impl RowChange for NewColumn {
     fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a> {
         Box::pin(async move {
-            let value = self.expr.value(&row, txn).await?;
-            row.push(types::cast::cast(value, self.expr.ty(), self.to, false, &self.settings)?);
+            row.push(self.0.value(&row, txn).await?);
             Ok(row)
         })
     }

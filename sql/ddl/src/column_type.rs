@@ -1,16 +1,15 @@
 //! ALTER TABLE … ALTER COLUMN … TYPE.
 
 use super::alter::missing_column;
-use super::alter_column::type_text;
 use super::columns::check_not_inside;
 use super::constraints::check_key_types;
 use super::related::{family_of, tables_needing};
-use super::rewrite::{CastColumn, Changed, ComputeColumn, RowChange};
+use super::rewrite::ComputeColumns;
 use super::widening::{Conversion, indexes_with_other_entries};
 use super::{Ddl, typed};
 use binder::Stored;
 use catalog::{Column, Oid, Table};
-use executor::{RowExpr, TxnOwner};
+use executor::RowExpr;
 use grammar::ast::{AlterTableOperation, ColumnType, DataType, Expr, ObjectName, SequenceOption};
 use sql::common::names::fold;
 use sql::common::place::unplaced;
@@ -123,11 +122,7 @@ fn check_using(column: &Column, using: Option<&Expr>) -> SqlResult<()> {
 
 impl Ddl<'_> {
     /// How the values of a column change with its type, if what reads the column allows it.
-    fn type_change(
-        &mut self,
-        old: &Arc<Table>,
-        new: &NewType<'_>,
-    ) -> SqlResult<Box<dyn RowChange>> {
+    fn type_change(&mut self, old: &Arc<Table>, new: &NewType<'_>) -> SqlResult<RowExpr> {
         let &NewType { position, ty: to, using, .. } = new;
         let column = &old.columns[position];
         let from = column.ty;
@@ -135,54 +130,24 @@ impl Ddl<'_> {
             self.check_rows_not_stored(old)?;
         }
 
-        let change: Box<dyn RowChange> = match using {
-            Some(expr) => Box::new(self.using(old, position, to, expr)?),
-            None if !is_assignable(from, to) => return Err(not_assignable(column, to)),
-            None => {
-                Box::new(CastColumn { position, from, to, settings: self.view().cast_settings() })
+        let text = match using {
+            Some(expr) => {
+                self.check_expression(expr, Some(old), Stored::Transform, to)?;
+                expr.to_string()
             }
+            None => grammar::column_reference(column.attnum),
         };
+        let change =
+            self.view().assigned_expression(old, &text, to).map_err(|error| match error.code {
+                sqlstate::DATATYPE_MISMATCH => not_assignable(column, to, using.is_some()),
+                _ => unplaced(error),
+            })?;
         self.check_type_readers(old, column)?;
         if let Some(row) = self.used_row(old) {
             self.check_field_readers(row, &column.name)?;
         }
         check_generated_readers(old, column, self.keeps_expressions(old, new))?;
         Ok(change)
-    }
-
-    /// What USING makes of a row's column.
-    fn using(
-        &mut self,
-        old: &Arc<Table>,
-        position: usize,
-        to: SqlType,
-        expr: &Expr,
-    ) -> SqlResult<ComputeColumn> {
-        let from = self.check_expression(expr, Some(old), Stored::Transform, to)?;
-        let is_undecided = from.oid == types::oid::UNKNOWN;
-        if !is_undecided && !is_assignable(from, to) {
-            let name = &old.columns[position].name;
-            return Err(SqlError::new(
-                sqlstate::DATATYPE_MISMATCH,
-                format!(
-                    "result of USING clause for column \"{name}\" cannot be cast automatically to \
-                     type {}",
-                    types::format_type(to.oid, -1)
-                ),
-            )
-            .with_hint("You might need to add an explicit cast."));
-        }
-
-        let settings = self.view().cast_settings();
-
-        // A text constant has no type yet: it becomes one of the new type. Where that has a length, the cast would
-        // cut the text, so it is left to what the row's column takes.
-        let shown = match is_undecided && to.typmod < 0 {
-            true => format!("CAST({expr} AS {})", type_text(to)),
-            false => expr.to_string(),
-        };
-        let expr = self.row_expression(old, &shown)?;
-        Ok(ComputeColumn { position, expr, to, settings })
     }
 
     /// An expression over the columns of a table, to be evaluated row by row.
@@ -200,19 +165,23 @@ fn cast_missing_value(column: &Column, to: SqlType) -> SqlResult<Datum> {
     }
 }
 
-fn not_assignable(column: &Column, to: SqlType) -> SqlError {
+fn not_assignable(column: &Column, to: SqlType, has_using: bool) -> SqlError {
     let to = types::format_type(to.oid, -1);
     let message = format!("column \"{}\" cannot be cast automatically to type {to}", column.name);
-    SqlError::new(sqlstate::DATATYPE_MISMATCH, message).with_hint(format!(
-        "You might need to specify \"USING {}::{to}\".",
-        quote::identifier(&column.name)
-    ))
-}
-
-/// True when values of one type may be stored as the other without being asked to.
-fn is_assignable(from: SqlType, to: SqlType) -> bool {
-    use types::cast::CastContext::Explicit;
-    from.oid == to.oid || types::cast::context(from.oid, to.oid).is_some_and(|c| c != Explicit)
+    let (message, hint) = match has_using {
+        true => (
+            format!("result of USING clause for {message}"),
+            "You might need to add an explicit cast.".to_owned(),
+        ),
+        false => (
+            message,
+            format!(
+                "You might need to specify \"USING {}::{to}\".",
+                quote::identifier(&column.name)
+            ),
+        ),
+    };
+    SqlError::new(sqlstate::DATATYPE_MISMATCH, message).with_hint(hint)
 }
 
 // What reads a column has been bound to its type.
@@ -396,27 +365,6 @@ fn used_by_generated(column: &str, generated: &str) -> SqlError {
 
 // New types for columns of a table. The rows are written once.
 
-/// Changes of several columns. Each of them sees the row as it was.
-struct ColumnChanges(Vec<(usize, Box<dyn RowChange>)>);
-
-impl RowChange for ColumnChanges {
-    fn change<'a>(&'a mut self, row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a> {
-        // A single change can have the row itself. Several need a copy each.
-        if self.0.len() == 1 {
-            return self.0[0].1.change(row, txn);
-        }
-        Box::pin(async move {
-            let mut out = row.clone();
-            for (position, change) in &mut self.0 {
-                // `ALTER a TYPE int USING b, ALTER b TYPE int USING a` swaps the two columns.
-                let mut changed = change.change(row.clone(), &mut *txn).await?;
-                out[*position] = std::mem::replace(&mut changed[*position], Datum::Null);
-            }
-            Ok(out)
-        })
-    }
-}
-
 impl Ddl<'_> {
     /// Gives columns of a table, and of no other one, new types. The rows are written once.
     pub(super) async fn set_types(&mut self, oid: Oid, types: &[NewType<'_>]) -> SqlResult<()> {
@@ -426,7 +374,7 @@ impl Ddl<'_> {
         let mut table = (*old).clone();
 
         // How the values change, and whether everything that uses the columns agrees.
-        let mut changes: Vec<(usize, Box<dyn RowChange>)> = Vec::new();
+        let mut changes: Vec<(usize, RowExpr)> = Vec::new();
         let (mut converted, mut retags, mut rebuilt) = (Vec::new(), Vec::new(), BTreeSet::new());
         for new in types {
             let &NewType { position, ty: to, collation, .. } = new;
@@ -491,7 +439,7 @@ impl Ddl<'_> {
         let new = self.replace_table(&old, table).await?;
         if is_rewritten {
             changes.extend(retags);
-            self.rewrite(&old, &new, &mut ColumnChanges(changes)).await?;
+            self.rewrite(&old, &new, &mut ComputeColumns(changes)).await?;
         } else if new.has_rows() {
             for index in rebuilt {
                 if new.index_by_oid(index).is_some_and(|own| own.is_valid()) {

@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
 use txn::{Isolation, Txn, TxnScan};
-use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Where the rows come from. Their keys are not looked at.
 pub(super) struct RowSource<'a> {
@@ -51,7 +51,6 @@ struct Target {
     table: Arc<Table>,
     schema: String,
     writer: FillWriter,
-    settings: Settings,
     /// By position. Generated columns come before the expressions of indexes, which may read them.
     computed: Vec<(usize, RowExpr)>,
 }
@@ -186,7 +185,6 @@ impl Ddl<'_> {
             table: table.clone(),
             schema: self.schema_name(table),
             writer: fill_writer(&view, table, RowOrigin::Stored, Index::is_valid)?,
-            settings: view.cast_settings(),
             computed,
         })
     }
@@ -286,8 +284,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let table = &target.table;
         for (at, expr) in &mut target.computed {
-            let (value, ty) = (self.copied_value(expr, &row).await?, table.columns[*at].ty);
-            row[*at] = types::cast::cast(value, expr.ty(), ty, false, &target.settings)?;
+            row[*at] = self.copied_value(expr, &row).await?;
         }
         check_not_null(&target.schema, table, &row)?;
         self.put_row(&mut target.writer, row, load).await

@@ -103,11 +103,7 @@ fn constant(
                 // The literal has the base type of a domain. Only an interval is read by its modifier.
                 let base = types::plain_type(column);
                 let needs_modifier = base.oid == oid::INTERVAL && base.typmod >= 0;
-                literal(
-                    text,
-                    SqlType::new(if needs_modifier { column.oid } else { base.oid }),
-                    view,
-                )
+                literal(text, if needs_modifier { column } else { SqlType::new(base.oid) }, view)
             }
             _ => Ok(None),
         },
@@ -142,7 +138,7 @@ fn literal(text: &str, ty: SqlType, view: &Arc<StatementContext>) -> SqlResult<O
     if types::is_reg(types::base_oid(ty.oid)) {
         return Ok(None);
     }
-    let base = SqlType::new(ty.oid);
+    let base = if ty.oid == oid::INTERVAL { ty } else { SqlType::new(ty.oid) };
     let names = Some(types::Names(view.clone()));
     let value = types::text::parse(base, text, &Settings { names, ..view.shared.settings() })?;
     let shown = view.qualified_text(&value, base);

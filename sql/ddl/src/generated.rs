@@ -3,10 +3,10 @@
 use super::Ddl;
 use super::alter_column::{is_about, needs_column};
 use super::related::family_of;
-use super::rewrite::{Changed, ComputeColumn, RowChange};
+use super::rewrite::{Changed, RowChange};
 use super::table_facts::is_computed_from;
 use catalog::{Column, Oid, PublishedTable, Table};
-use executor::TxnOwner;
+use executor::{RowExpr, TxnOwner};
 use grammar::References;
 use grammar::ast::Expr;
 use sql::common::place::unplaced;
@@ -162,9 +162,7 @@ impl Ddl<'_> {
         for position in positions {
             let column = &new.columns[position];
             if !old.is_given_up(column) {
-                let (expr, settings) =
-                    (view.computed_expression(old, column)?, view.cast_settings());
-                steps.push(ComputeColumn { position, expr, to: column.ty, settings });
+                steps.push((position, view.computed_expression(old, column)?));
             }
         }
 
@@ -176,13 +174,13 @@ impl Ddl<'_> {
 }
 
 /// Each step sees what those before it have computed.
-struct Regeneration(Vec<ComputeColumn>);
+struct Regeneration(Vec<(usize, RowExpr)>);
 
 impl RowChange for Regeneration {
     fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a> {
         Box::pin(async move {
-            for step in &mut self.0 {
-                row = step.change(row, &mut *txn).await?;
+            for (position, expr) in &mut self.0 {
+                row[*position] = expr.value(&row, &mut *txn).await?;
             }
             Ok(row)
         })

@@ -9,7 +9,7 @@ use catalog::layout::{RowReader, row_span};
 use executor::{ExecError, ExecResult, RowExpr, RowOrigin, TxnOwner};
 use std::sync::Arc;
 use txn::TxnScan;
-use types::{Datum, Settings, SqlError, SqlResult, SqlType};
+use types::{Datum, SqlError, SqlResult};
 
 /// About how many bytes are read, and written in one transaction, at a time.
 pub(super) const CHUNK_BYTES: u64 = 2 << 20;
@@ -119,39 +119,18 @@ pub(super) fn contains_nulls(schema: &str, table: &Table, column: &str) -> SqlEr
     .with_column(column)
 }
 
-/// Converts one column's values as an assignment cast does.
-pub(super) struct CastColumn {
-    pub(super) position: usize,
-    pub(super) from: SqlType,
-    pub(super) to: SqlType,
-    pub(super) settings: Settings,
-}
+/// Replaces the values at some positions. Each expression reads the row as it was.
+pub(super) struct ComputeColumns(pub(super) Vec<(usize, RowExpr)>);
 
-impl RowChange for CastColumn {
-    fn change<'a>(&'a mut self, mut row: Vec<Datum>, _: &'a mut dyn TxnOwner) -> Changed<'a> {
-        let value = std::mem::replace(&mut row[self.position], Datum::Null);
-        let value = types::cast::cast(value, self.from, self.to, false, &self.settings);
-        changed(value.map(|value| {
-            row[self.position] = value;
-            row
-        }))
-    }
-}
-
-/// Replaces one column's values by those of an expression.
-pub(super) struct ComputeColumn {
-    pub(super) position: usize,
-    pub(super) expr: RowExpr,
-    pub(super) to: SqlType,
-    pub(super) settings: Settings,
-}
-
-impl RowChange for ComputeColumn {
+impl RowChange for ComputeColumns {
     fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a> {
         Box::pin(async move {
-            let value = self.expr.value(&row, txn).await?;
-            row[self.position] =
-                types::cast::cast(value, self.expr.ty(), self.to, false, &self.settings)?;
+            // `ALTER a TYPE int USING b, ALTER b TYPE int USING a` swaps the two columns.
+            let mut values = Vec::with_capacity(self.0.len());
+            for (position, expr) in &mut self.0 {
+                values.push((*position, expr.value(&row, &mut *txn).await?));
+            }
+            values.into_iter().for_each(|(position, value)| row[position] = value);
             Ok(row)
         })
     }

@@ -118,9 +118,11 @@ impl Ddl<'_> {
         table.indexes.retain(|other| other.oid != index.oid);
         self.add_primary_key(&mut table, name, index.columns, index.include, index.options).await?;
 
-        // For what knows the index by its OID, it is still the same one.
+        // It is still the same index, with its OID and marks.
         if let Some(key) = table.indexes.first_mut() {
-            key.oid = index.oid;
+            (key.oid, key.comment, key.parent) = (index.oid, index.comment, index.parent);
+            (key.is_replica_identity, key.is_clustered) =
+                (index.is_replica_identity, index.is_clustered);
         }
         self.move_storage(&mut table).await?;
         let new = self.replace_table(old, table).await?;

@@ -46,10 +46,10 @@ pub use locate::{LineIndex, Locator};
 pub use numbers::has_newer_numbers;
 pub use plain_strings::standard_strings;
 pub use reference::{
-    Binding, Bindings, References, column_reference, expression_reference, function_reference,
-    plain_name, referenced_column, referenced_columns, referenced_expression, referenced_object,
-    renumbered, type_reference, with_bindings, with_names, with_oids, with_operators,
-    with_relations,
+    Binding, Bindings, References, assignment_reference, column_reference, expression_reference,
+    function_reference, plain_name, referenced_assignment, referenced_column, referenced_columns,
+    referenced_expression, referenced_object, renumbered, type_reference, with_bindings,
+    with_names, with_oids, with_operators, with_relations,
 };
 pub use relations::relations_read;
 pub use sqlparser::tokenizer::{Token, TokenWithSpan};

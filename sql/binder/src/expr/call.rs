@@ -28,6 +28,13 @@ impl Binder<'_> {
     }
 
     pub(super) fn function(&mut self, call: &ast::Function, scope: &Scope<'_>) -> SqlResult<Expr> {
+        if let (Some((oid, typmod)), [arg]) =
+            (grammar::referenced_assignment(call.name.last()), &call.args[..])
+        {
+            let value = self.expr(&arg.value, scope)?;
+            return self.assign(value, SqlType { oid, typmod }, "");
+        }
+
         let name = call_name(&call.name)?;
         self.check_function_schema(&name)?;
         if let Some(aggregate) = self.json_aggregate_call(call, &name, scope)? {

@@ -200,6 +200,7 @@ pub(super) struct Counterpart {
     include: Vec<ColumnId>,
     predicate: Option<String>,
     is_unique: bool,
+    nulls_not_distinct: bool,
     method: IndexMethod,
     classes: Vec<Oid>,
     exclusion: Vec<String>,
@@ -213,6 +214,7 @@ impl Counterpart {
             && own.include == self.include
             && own.predicate == self.predicate
             && own.is_key() == self.is_unique
+            && own.nulls_not_distinct == self.nulls_not_distinct
             && own.exclusion == self.exclusion
             && own.method == self.method
             && own.classes == self.classes
@@ -245,7 +247,16 @@ impl Ddl<'_> {
         }
         let (is_unique, exclusion) = (index.is_key(), index.exclusion.clone());
         let (method, classes) = (index.method, index.classes.clone());
-        Ok(Counterpart { columns, include, predicate, is_unique, method, classes, exclusion })
+        Ok(Counterpart {
+            columns,
+            include,
+            predicate,
+            is_unique,
+            nulls_not_distinct: index.nulls_not_distinct,
+            method,
+            classes,
+            exclusion,
+        })
     }
 }
 

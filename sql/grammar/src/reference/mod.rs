@@ -49,6 +49,18 @@ pub fn referenced_expression(ident: &Ident) -> Option<&str> {
     ident.value.strip_prefix(MARK)?.strip_prefix("e:")
 }
 
+/// An expression in one of the server's own queries, converted as for an assignment to a column of this type. A written
+/// cast would allow more, and cut what is too long.
+pub fn assignment_reference(expression: &str, ty: u32, typmod: i32) -> String {
+    format!("[a:{ty}:\"{typmod}\"]({expression})")
+}
+
+/// The type and modifier of an [`assignment_reference`], from the name of its call.
+pub fn referenced_assignment(name: &Ident) -> Option<(u32, i32)> {
+    let (_, ty, typmod) = object_of(&name.value).filter(|(kind, ..)| *kind == 'a')?;
+    Some((ty, typmod.parse().ok()?))
+}
+
 /// A text to be stored, with the list of the operators of users that it needs.
 pub fn with_operators(mut text: String, operators: &[u32]) -> String {
     // The text may end with a comment, so each one begins a line.
@@ -360,7 +372,7 @@ fn reference(tokens: &[TokenWithSpan]) -> Option<(String, usize)> {
             _ => None,
         },
         // `[f:16390:"lowest"]`
-        (None, kind @ ("f" | "t"), Token::Colon) => {
+        (None, kind @ ("a" | "f" | "t"), Token::Colon) => {
             let (Some(Token::Word(name)), Some(Token::RBracket)) = (token(5), token(6)) else {
                 return None;
             };

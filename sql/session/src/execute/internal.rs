@@ -94,27 +94,8 @@ pub async fn value_in_column(
     expression: &str,
     ty: SqlType,
 ) -> SqlResult<Datum> {
-    // A cast that is written out would cut what is too long for the column, or for a field of it.
-    let plain = types::plain_type(ty);
-    let has_length = plain.typmod >= 0 || types::fields_of(plain.oid).is_some();
-    let sql = match has_length {
-        true => format!("SELECT ({expression})"),
-        false => format!("SELECT ({expression})::{}", types::format_type(ty.oid, ty.typmod)),
-    };
-    let rows = query(shared, transaction, view, &sql).await?;
-    let value = first_value(rows);
-    if !has_length {
-        return Ok(value);
-    }
-
-    let settings = internal_settings(shared);
-    let statement = grammar::parse_statement(&sql)?;
-    let planned = plan_single(view, &statement, &sql, &[], &settings)?;
-    let from = planned.plan.output.first().map_or(SqlType::TEXT, |column| column.ty);
-
-    // The conditions of a domain may call functions of users.
-    let settings = Settings { names: view.cast_settings().names, ..settings };
-    types::cast::cast(value, from, ty, false, &settings)
+    let sql = format!("SELECT {}", grammar::assignment_reference(expression, ty.oid, ty.typmod));
+    query(shared, transaction, view, &sql).await.map(first_value)
 }
 
 /// The settings under which the server's own statements are read.

@@ -6,7 +6,7 @@ use crate::resolve::stored::{computed_text, query_text};
 use catalog::{Column, POSTGRES_ROLE, Table};
 use executor::{Context, RowExpr};
 use std::sync::Arc;
-use types::{Names, Settings, SqlResult};
+use types::{Names, Settings, SqlResult, SqlType};
 
 impl StatementContext {
     /// What a plan runs with. Functions look up text search configurations and other names through its settings.
@@ -15,7 +15,7 @@ impl StatementContext {
         Context { settings: Settings { names: Some(Names(host.clone())), ..settings }, host }
     }
 
-    /// The settings under which DDL casts stored values.
+    /// The settings under which values are cast or printed outside of a plan.
     pub fn cast_settings(self: &Arc<Self>) -> Settings {
         self.execution_context(self.shared.settings()).settings
     }
@@ -38,12 +38,22 @@ impl StatementContext {
         self.row_expression(table, &query_text(self, stored, table)?)
     }
 
-    /// Plans what the hidden column of an indexed expression holds.
+    /// Plans an expression whose value is assigned to a column of this type.
+    pub fn assigned_expression(
+        self: &Arc<Self>,
+        table: &Table,
+        text: &str,
+        ty: SqlType,
+    ) -> SqlResult<RowExpr> {
+        self.row_expression(table, &grammar::assignment_reference(text, ty.oid, ty.typmod))
+    }
+
+    /// Plans what a generated column holds, or the hidden column of an indexed expression.
     pub fn computed_expression(
         self: &Arc<Self>,
         table: &Table,
         column: &Column,
     ) -> SqlResult<RowExpr> {
-        self.row_expression(table, &computed_text(table, column))
+        self.assigned_expression(table, &computed_text(table, column), column.ty)
     }
 }
