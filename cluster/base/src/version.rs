@@ -85,6 +85,10 @@ impl Version {
     /// Columns of system relations have privileges of their own.
     pub const CATALOG_COLUMN_PRIVILEGES: Version = Version(9);
 
+    /// Functions of LANGUAGE c that name the symbols of built-in extensions.
+    pub const C_SYMBOLS: Version = Version(9);
+    /// Privileges for the row types of tables and views.
+    pub const ROW_TYPE_PRIVILEGES: Version = Version(9);
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);
     /// The highest version that this program knows.
