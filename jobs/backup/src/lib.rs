@@ -36,7 +36,9 @@ pub use archive::{Archive, Location, public_url};
 pub use chain::{covered, shown};
 pub use create::Backup;
 pub use manifest::Layer;
-pub use restore::{PendingRestore, Rebuilder, Restore, displaced_oids, role_notice};
+pub use restore::{
+    PendingRestore, Rebuilder, Restore, commit_and_publish, displaced_oids, role_notice,
+};
 pub use schedule::Schedule;
 pub use store::{Listed, MemoryStore, Store, Stores};
 pub use upkeep::Pruned;

@@ -87,7 +87,7 @@ pub(super) async fn run(
 }
 
 /// All nodes hear of the changes, even if this future is dropped.
-pub(crate) async fn commit_and_publish(
+pub async fn commit_and_publish(
     catalog: &Arc<Catalog>,
     txn: Txn,
     changes: CatalogChanges,

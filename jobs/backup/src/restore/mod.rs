@@ -16,8 +16,8 @@ mod load;
 mod roles;
 mod selection;
 
-pub use commit::{PendingRestore, Rebuilder};
-pub(crate) use commit::{commit_and_publish, detach, revert};
+pub use commit::{PendingRestore, Rebuilder, commit_and_publish};
+pub(crate) use commit::{detach, revert};
 pub(crate) use contents::drawn_oid;
 pub(crate) use load::{run_part, verbatim_parts};
 pub use roles::role_notice;

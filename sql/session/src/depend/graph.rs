@@ -132,7 +132,7 @@ impl Graph {
     }
 
     /// The edges of an object and of its parts.
-    fn edges(&self, object: &Descriptor) -> Arc<[Edge]> {
+    pub(crate) fn edges(&self, object: &Descriptor) -> Arc<[Edge]> {
         let mut known = self.known.lock();
         let found = known.entry(object.oid());
         found.or_insert_with(|| edges_of(&self.catalog, object).into()).clone()

@@ -62,6 +62,8 @@ static FUNCTIONS: LazyLock<Vec<Arc<HostFunction>>> = LazyLock::new(|| {
         own("move_range", &[oid::INT8, oid::INT8, oid::INT8], VOID),
         own("transfer_leader", &[oid::INT8, oid::INT8], VOID),
         own("set_setting", &[oid::TEXT, oid::TEXT], VOID),
+        own("recreate_schema", &[oid::OID, oid::TEXT], VOID),
+        own("recreate_role", &[oid::OID, oid::TEXT], VOID),
         own("count_versions", &[oid::INT8, oid::INT8], SqlType::INT8),
         own("count_intents", &[oid::INT8, oid::INT8], SqlType::INT8),
     ];
@@ -173,6 +175,14 @@ async fn dispatch_to_cluster(
         "move_range" => cluster::move_range(view, args).await,
         "transfer_leader" => cluster::transfer_leader(view, args).await,
         "set_setting" => settings::set(view, args).await,
+        "recreate_schema" => {
+            Box::pin(check::recreate::schema(view, oid_arg(args, 0)?, text_arg(args, 1)?)).await?;
+            Ok(void())
+        }
+        "recreate_role" => {
+            Box::pin(check::recreate::role(view, oid_arg(args, 0)?, text_arg(args, 1)?)).await?;
+            Ok(void())
+        }
         "count_versions" => inspect::count(view, args, |counts| counts.versions).await,
         "count_intents" => inspect::count(view, args, |counts| counts.intents).await,
 

@@ -1,11 +1,14 @@
-//! `sharddb.check()`: finds what is wrong with stored data.
+//! `sharddb.check()`: finds what is wrong with stored data and its catalog.
 //!
 //! **Catalog, rows and index entries are read at one timestamp**, in a transaction beside that of the caller. Nothing is
 //! locked, and neither writers nor DDL can cause a finding.
 
+mod conditions;
 mod constraints;
+mod dependencies;
 mod indexes;
 mod large_values;
+pub(crate) mod recreate;
 mod replicas;
 mod report;
 mod rows;
@@ -19,7 +22,7 @@ use crate::state::session_state::SessionState;
 use crate::transaction::{Transaction, prepared_recovery};
 use base::{Key, KvError, NodeId, Span, Timestamp};
 use bytes::Bytes;
-use catalog::{CatalogSnapshot, Oid, Table, TableKind};
+use catalog::{CatalogSnapshot, Descriptor, Oid, Table, TableKind};
 use executor::ExecError;
 use plan::catalog_view::HostFunction;
 use report::{Problem, Report};
@@ -73,11 +76,18 @@ pub(crate) async fn run(
         None => {
             check.system_replicas().await?;
             check.prepared_transactions().await;
+            check.other_objects();
             check.view.catalog.tables().cloned().collect()
         }
     };
     for table in tables {
-        if is_visible(&check.view, &table) && table.has_rows() {
+        if !is_visible(&check.view, &table) {
+            continue;
+        }
+        let object = Descriptor::Table(table.clone());
+        check.report.begin(&check.view, &object);
+        check.dependencies(&object);
+        if table.has_rows() {
             check.table(&table).await?;
         }
     }
@@ -156,7 +166,6 @@ impl Check {
         let StatementContext { shared, catalog, path_names, .. } = &*self.view;
         self.view =
             Arc::new(StatementContext::new(shared.clone(), catalog.clone(), path_names.clone()));
-        self.report.begin(&self.view, table);
         self.table_replicas(table).await?;
         for index in &table.indexes {
             if let Some(reason) = self.view.outdated_rules(table, index) {

@@ -2,7 +2,7 @@
 
 use crate::common::quote;
 use crate::resolve::statement_context::StatementContext;
-use catalog::{Column, Table};
+use catalog::{Column, Descriptor, Relation, Table};
 use std::collections::BTreeMap;
 use types::{Datum, Settings};
 
@@ -28,10 +28,14 @@ pub(super) enum Problem {
     ExclusionViolation,
     OrphanRow,
     NullValue,
+    CheckViolation,
+    DomainViolation,
     WrongPartition,
     WrongRowKey,
     UnreadableRow,
     DanglingChunk,
+    DanglingDependency,
+    MismatchedIndex,
     ReplicaMismatch,
     ReplicaUnavailable,
     UnlistedTransaction,
@@ -50,11 +54,15 @@ impl Problem {
             Problem::ExclusionViolation => "exclusion_violation",
             Problem::OrphanRow => "orphan_row",
             Problem::NullValue => "null_value",
+            Problem::CheckViolation => "check_violation",
+            Problem::DomainViolation => "domain_violation",
             Problem::WrongPartition => "wrong_partition",
             Problem::WrongRowKey => "wrong_row_key",
             Problem::UnreadableRow => "unreadable_row",
             Problem::DanglingChunk => "dangling_chunk",
 
+            Problem::DanglingDependency => "dangling_dependency",
+            Problem::MismatchedIndex => "mismatched_index",
             Problem::ReplicaMismatch => "replica_mismatch",
             Problem::ReplicaUnavailable => "replica_unavailable",
             Problem::UnlistedTransaction => "unlisted_transaction",
@@ -66,18 +74,20 @@ impl Problem {
 #[derive(Default)]
 pub(super) struct Report {
     rows: Vec<Vec<Datum>>,
-    /// The table that is being checked; `None` for the catalog.
+    /// The relation that is being checked; `None` for anything else.
     table: Option<String>,
     /// Its problems by object: how many are listed, and how many are not.
     counts: BTreeMap<(Option<String>, Problem), (u64, u64)>,
 }
 
 impl Report {
-    /// The following problems are those of this table.
-    pub(super) fn begin(&mut self, view: &StatementContext, table: &Table) {
+    /// The following problems are those of this object.
+    pub(super) fn begin(&mut self, view: &StatementContext, object: &Descriptor) {
         self.sum_up();
-        let schema = view.catalog.schema(table.schema).map_or("", |schema| &schema.name);
-        self.table = Some(quote::qualified(schema, &table.name));
+        self.table = Relation::of(object).map(|own| match view.catalog.schema(own.schema()) {
+            Some(schema) => quote::qualified(&schema.name, own.name()),
+            None => quote::identifier(own.name()),
+        });
     }
 
     /// `object`: an index, a constraint or a column.

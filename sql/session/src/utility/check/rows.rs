@@ -1,9 +1,8 @@
 //! Checks what each row has to satisfy by itself.
 
+use super::conditions::Condition;
 use super::report::{Problem, row_text};
 use super::{Check, is_about_data};
-use crate::deparse::partition_text::checked_condition;
-use crate::resolve::stored::expression;
 use base::Key;
 use catalog::layout::{RowReader, is_stored_alike, row_key};
 use catalog::{Oid, Table};
@@ -16,8 +15,7 @@ pub(super) struct RowCheck {
     pub(super) reader: RowReader,
     /// The indexed expressions by the positions of their columns, with the predicates of partial ones.
     computed: Vec<(usize, RowExpr, Option<RowExpr>)>,
-    /// The partition constraint.
-    bounds: Option<RowExpr>,
+    conditions: Vec<Condition>,
     /// Indexes with a problem, which may have let duplicates in.
     pub(super) suspects: BTreeSet<Oid>,
 }
@@ -32,12 +30,8 @@ impl Check {
             computed.extend(table.position(column.id).map(|position| (position, expr, predicate)));
         }
 
-        let bounds = checked_condition(&view.catalog, table)
-            .map(|stored| {
-                view.row_expression(table, &expression(view, &stored, Some(table), false))
-            })
-            .transpose()?;
-        Ok(RowCheck { reader: RowReader::new(table)?, computed, bounds, suspects: BTreeSet::new() })
+        let (reader, conditions) = (RowReader::new(table)?, self.conditions(table)?);
+        Ok(RowCheck { reader, computed, conditions, suspects: BTreeSet::new() })
     }
 
     /// Checks a stored row; its values, if they can be read.
@@ -62,11 +56,7 @@ impl Check {
                 self.report.add(Problem::NullValue, Some(&column.name), text);
             }
         }
-        if let Some(bounds) = &mut check.bounds
-            && matches!(self.evaluate(bounds, &row).await?, Datum::Bool(false))
-        {
-            self.report.add(Problem::WrongPartition, None, text);
-        }
+        self.test_conditions(table, &mut check.conditions, &row).await?;
 
         for (position, expr, predicate) in &mut check.computed {
             let column = &table.columns[*position];
