@@ -38,6 +38,14 @@ pub(crate) struct Accesses {
     pub(crate) security_quals: Vec<SecurityQual>,
 }
 
+/// How much was noted at some moment.
+#[derive(Clone, Copy)]
+pub(crate) struct AccessMark {
+    pub(crate) relations: usize,
+    functions: usize,
+    security_quals: usize,
+}
+
 /// True when an option of a view is set: `security_barrier=true`.
 pub(crate) fn is_on(view: &View, option: &str) -> bool {
     let value = |text: &String| {
@@ -75,6 +83,21 @@ impl Accesses {
         for access in &mut self.list[places] {
             access.privileges = 0;
         }
+    }
+
+    pub(crate) fn mark(&self) -> AccessMark {
+        AccessMark {
+            relations: self.list.len(),
+            functions: self.functions.len(),
+            security_quals: self.security_quals.len(),
+        }
+    }
+
+    /// What was bound since the mark is no part of the statement.
+    pub(crate) fn forget_since(&mut self, mark: AccessMark) {
+        self.forget(mark.relations..self.list.len());
+        self.functions.truncate(mark.functions);
+        self.security_quals.truncate(mark.security_quals);
     }
 
     /// All that was noted: relations and functions.

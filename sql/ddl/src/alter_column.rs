@@ -14,6 +14,7 @@ use catalog::{
 };
 use executor::{RowExpr, TxnOwner};
 use grammar::ast::{AlterColumnOperation, ColumnDef, IdentityDef};
+use sql::access::ServerQuery;
 use sql::common::names::fold;
 use sql::common::place::unplaced;
 use sql::depend::Address;
@@ -276,7 +277,14 @@ impl Ddl<'_> {
         if types::domain_of(column.ty.oid).is_some() {
             // The domain says whether the rows can have NULL there.
             let (sql, view) = (format!("SELECT NULL::{}", type_text(column.ty)), self.view());
-            match internal::query(self.shared, self.tx, &view, &sql).await {
+            match internal::query(
+                self.shared,
+                self.tx,
+                &view,
+                ServerQuery::new(&sql, &[]).with_session_names(),
+            )
+            .await
+            {
                 Err(error) if is_refused_by_domain(&error) => {
                     return self.expect_empty(old, |_| error).await;
                 }
@@ -338,7 +346,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         self.fence(table.oid).await?;
         let sql = format!("SELECT 1 FROM ONLY {} LIMIT 1", self.view().display_name(table.oid));
-        self.expect_no_rows(&sql, violation).await
+        self.expect_no_rows(&[table.oid], &sql, violation).await
     }
 }
 

@@ -6,8 +6,9 @@ use super::messages::{duplicated_key, duplicates_in_index};
 use super::rewrite::CHUNK_BYTES;
 use base::{Key, KvError, Version, layout as keys};
 use catalog::layout::{RowReader, read_key, row_span};
-use catalog::{CatalogError, Index, Table};
+use catalog::{CatalogError, Index, Oid, Table};
 use executor::{ExecError, RowOrigin, large_values};
+use sql::access::ServerQuery;
 use sql::execute::internal;
 use sql::load::LoadMode;
 use sql::monitor::sessions::LongCommand;
@@ -111,10 +112,11 @@ impl Ddl<'_> {
         Ok((all, read >= bytes))
     }
 
-    /// Fails if a query returns a row, whatever the transaction's snapshot: `violation` makes the
-    /// error.
+    /// Fails if a query over `tables` returns a row, whatever the transaction's snapshot and their policies: `violation`
+    /// makes the error.
     pub(super) async fn expect_no_rows(
         &mut self,
+        tables: &[Oid],
         sql: &str,
         violation: impl FnOnce(&[Datum]) -> SqlError,
     ) -> SqlResult<()> {
@@ -123,7 +125,8 @@ impl Ddl<'_> {
         // Rows that others have committed since the snapshot can break the constraint as well.
         let row = async {
             let mut latest = ViewScope::latest(&mut *self.tx).await?;
-            Ok(internal::first_row(self.shared, &mut latest, &view, sql).await)
+            Ok(internal::first_row(self.shared, &mut latest, &view, ServerQuery::new(sql, tables))
+                .await)
         };
         match row.await.map_err(|e| self.kv(e))?? {
             Some(row) => Err(violation(&row)),

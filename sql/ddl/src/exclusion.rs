@@ -95,7 +95,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let shown = types::format_type(ty.oid, -1);
         // The operator is looked up as in an expression that compares the element with itself.
-        let named = exclusion::operator(&self.view(), operator, ty.oid);
+        let named = exclusion::operator(&self.view(), table, operator, ty.oid);
         let pair = grammar::parse_expression(&format!("({element}) {named} ({element})"))?;
         self.check_expression(&pair, Some(table), Stored::Check, SqlType::BOOL)?;
 
@@ -187,7 +187,7 @@ impl Ddl<'_> {
         }
         self.validate_periods(table, index).await?;
         let sql = conflicting_rows(&self.view(), table, index) + " LIMIT 1";
-        self.expect_no_rows(&sql, |row| rows_in_conflict(table, index, row)).await
+        self.expect_no_rows(&[table.oid], &sql, |row| rows_in_conflict(table, index, row)).await
     }
 }
 

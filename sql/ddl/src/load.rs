@@ -1,15 +1,16 @@
 //! Fills storage that the statement has made: through the writer of INSERT into a [`Sink`].
 
 use super::Ddl;
-use catalog::{Index, POSTGRES_ROLE, Table};
+use catalog::{Index, Table};
 use executor::{ExecError, FillWriter, RowOrigin};
+use sql::access::ServerQuery;
 use sql::execute::pins::check_size;
 use sql::load::{LoadMode, Sink, Sorting};
-use sql::prepare::planning::plan_single;
+use sql::prepare::planning::plan_server_query;
 use sql::resolve::statement_context::StatementContext;
 use std::sync::Arc;
 use txn::Isolation;
-use types::{Datum, Settings, SqlError, SqlResult};
+use types::{Datum, SqlError, SqlResult};
 
 /// The writer for a table and those of its indexes that `is_filled` chooses. If one has expressions, the catalog must show the
 /// table as it is given.
@@ -26,12 +27,18 @@ pub(super) fn fill_writer(
         false => "SELECT".to_owned(),
     };
     let view = Arc::new(view.without_rules());
-    let settings = Settings { reads_former_labels: true, ..view.shared.settings() };
+    let planned = plan_server_query(&view, ServerQuery::new(&sql, &[table.oid]))?;
 
-    // Policies have no say in that plan. Its functions still run for the view's own role.
-    let unfiltered = Arc::new(view.of_role(POSTGRES_ROLE));
-    let planned = plan_single(&unfiltered, &grammar::parse_statement(&sql)?, &sql, &[], &settings)?;
-    FillWriter::new((table, &is_filled), origin, &planned.plan, view.execution_context(settings))
+    // Unlike DELETE, this computes the predicates and keys, so the role needs their functions.
+    for index in table.secondary_indexes().filter(|own| has_expressions(own) && is_filled(own)) {
+        let keys = index.columns.iter().filter_map(|key| table.column(key.column));
+        let keys = keys.filter(|column| column.is_hidden).filter_map(|own| own.generated.as_ref());
+        for stored in keys.chain(&index.predicate) {
+            view.row_expression(table, &grammar::expression_reference(stored))?;
+        }
+    }
+    let context = view.execution_context(view.server_settings());
+    FillWriter::new((table, &is_filled), origin, &planned.plan, context)
 }
 
 impl Ddl<'_> {

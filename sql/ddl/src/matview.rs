@@ -5,6 +5,7 @@ use super::view::columns_of;
 use catalog::{Column, Index, IndexColumn, Materialized, Oid, Table, View};
 use grammar::ast::{CreateView, ObjectName, Query, Statement};
 use plan::expr::ExprKind;
+use sql::access::ServerQuery;
 use sql::execute::internal;
 use sql::prepare::planning::plan_view;
 use sql::resolve::statement_context::statement_view;
@@ -165,8 +166,8 @@ impl Ddl<'_> {
         // The owner of the view has written it.
         let before = self.act_for(table.owner);
         let view = self.view();
-        let sql = format!("SELECT {predicate}");
-        let rows = internal::query(self.shared, self.tx, &view, &sql).await;
+        let sql = format!("SELECT {}", grammar::expression_reference(predicate));
+        let rows = internal::query(self.shared, self.tx, &view, ServerQuery::new(&sql, &[])).await;
         self.take_back(&before);
         Ok(matches!(rows?.first().map(Vec::as_slice), Some([Datum::Bool(true)])))
     }

@@ -6,6 +6,7 @@ use super::rule::{OF_VIEW, check_list, columns_of};
 use catalog::{Relation, Table};
 use grammar::ast::{CreateView, Ident, Query, Statement};
 use grammar::utility::rule::CreateRule;
+use sql::access::ServerQuery;
 use sql::common::names::fold;
 use sql::depend::{Address, RELATION};
 use sql::execute::internal;
@@ -70,7 +71,9 @@ impl Ddl<'_> {
 
         let view = self.view();
         let query = format!("SELECT 1 FROM ONLY {} LIMIT 1", self.quoted_in_schema(table, name));
-        let rows = internal::query(self.shared, self.tx, &view, &query).await?;
+        let rows =
+            internal::query(self.shared, self.tx, &view, ServerQuery::new(&query, &[table.oid]))
+                .await?;
         let because = match table {
             _ if !rows.is_empty() => "it is not empty",
             // PostgreSQL has foreign keys as triggers, so its reason names only these.

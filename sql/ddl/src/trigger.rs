@@ -8,6 +8,7 @@ use catalog::{
 };
 use executor::{TransitionTables, TriggerEvent};
 use grammar::ast::{Firing, Ident, ObjectName, TriggerChoice};
+use sql::access::ServerQuery;
 use sql::common::names::fold;
 use sql::deparse::partition_text::ancestors;
 use sql::depend::{Address, TRIGGER};
@@ -382,8 +383,9 @@ impl Ddl<'_> {
 
         // No row belongs to the condition, so a query without a table can compute it.
         if let Some(condition) = &trigger.condition {
-            let query = format!("SELECT {condition}");
-            let rows = internal::query(self.shared, self.tx, &view, &query).await?;
+            let query = format!("SELECT {}", grammar::expression_reference(condition));
+            let rows =
+                internal::query(self.shared, self.tx, &view, ServerQuery::new(&query, &[])).await?;
             if !matches!(rows.first().and_then(|row| row.first()), Some(Datum::Bool(true))) {
                 return Ok(());
             }

@@ -87,6 +87,8 @@ impl<'a> Firing<'a> {
 /// A session while it acts for another role.
 pub struct Acting {
     pub host: Arc<dyn Surroundings>,
+    /// For [`Settings::names`], through which the conditions of domains call functions.
+    pub names: types::Names,
     /// The role of before counts again once this is dropped.
     pub before: Box<dyn Any + Send>,
 }

@@ -112,6 +112,10 @@ pub trait CatalogView: Send + Sync {
     }
     /// The name of a schema.
     fn schema_name(&self, oid: Oid) -> Option<String>;
+    /// While a query of the server's own is bound: the catalog for what users have written, without the server's exemptions.
+    fn for_user_text(&self) -> Option<Arc<dyn CatalogView>> {
+        None
+    }
     /// Fails if the role that runs the statement may not use the schema.
     fn check_schema(&self, _name: &str) -> SqlResult<()> {
         Ok(())

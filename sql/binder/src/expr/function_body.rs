@@ -52,7 +52,11 @@ impl Binder<'_> {
         bind: impl FnOnce(&mut Binder<'_>) -> SqlResult<T>,
     ) -> SqlResult<(T, Vec<usize>)> {
         // The function may have a search path of its own, which decides what its names mean.
-        let own = body.search_path.map(|path| self.context.catalog.with_search_path(path));
+        let own = match body.search_path {
+            Some(path) => Some(self.context.catalog.with_search_path(path)),
+            None if body.oid > types::BUILT_IN_MAX => self.context.catalog.for_user_text(),
+            None => None,
+        };
         let catalog: &dyn CatalogView = match &own {
             Some(own) => own.as_ref(),
             None => self.context.catalog,

@@ -87,8 +87,20 @@ impl Binder<'_> {
         }
 
         // Errors of the body are those of a call: they come when it is reached.
+        let before = self.accesses.get_mut().mark();
         let value = self.value_of(&Body::from(&**function), args, function.returns);
-        Ok(value.unwrap_or(None))
+        let reads = self.accesses.get_mut().count() > before.relations;
+        let value = value.unwrap_or(None).filter(|_| !reads || self.may_inline_reads());
+        if value.is_none() {
+            self.accesses.get_mut().forget_since(before);
+        }
+        Ok(value)
+    }
+
+    /// A body that reads a relation needs the privileges and policies of its caller. A stored expression is computed apart
+    /// from those of its statement, and a query of the server's own has exemptions.
+    fn may_inline_reads(&self) -> bool {
+        !self.is_stored && self.context.catalog.for_user_text().is_none()
     }
 
     /// A built-in function whose code is SQL.
@@ -176,9 +188,7 @@ impl Binder<'_> {
         // what the statement has written.
         let of_args: usize = uses.iter().map(|at| subqueries(&args[*at])).sum();
         let is_changing = body.volatility == Volatility::Volatile || has_effect(&value);
-        if body.oid > types::BUILT_IN_MAX && is_changing && subqueries(&value) > of_args
-            || self.is_stored && reads_partitions(&value)
-        {
+        if body.oid > types::BUILT_IN_MAX && is_changing && subqueries(&value) > of_args {
             return Ok(None);
         }
 
@@ -215,6 +225,7 @@ impl Binder<'_> {
         args: &[Expr],
     ) -> SqlResult<Option<BoundQuery>> {
         let is_plain = is_inlinable(function)
+            && self.may_inline_reads()
             && !self.is_recording()
             && !self.needs_call_collation(args)
             && function.returns_set
@@ -286,19 +297,6 @@ fn is_inlinable(function: &HostFunction) -> bool {
         let is_plain = code.settings.is_empty() && code.acts_for.is_none();
         code.language == "sql" && is_plain && code.body.len() < BODY_BYTES_MAX
     })
-}
-
-/// Partitioned tables are not expanded in the expressions of constraints and indexes.
-fn reads_partitions(expr: &Expr) -> bool {
-    let mut found = false;
-    expr.visit(&mut |part| {
-        if let ExprKind::Subquery(sub) = &part.kind {
-            sub.rel.visit(&mut |rel| {
-                found |= matches!(rel, LogicalPlan::Get(get) if get.unexpanded.is_some())
-            });
-        }
-    });
-    found
 }
 
 fn subqueries(expr: &Expr) -> usize {

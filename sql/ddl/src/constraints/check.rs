@@ -102,10 +102,12 @@ impl Ddl<'_> {
         let name = self.view().display_name(table.oid);
 
         // The tables below this one check their own rows.
-        let sql = format!("SELECT 1 FROM ONLY {name} WHERE NOT ({}) LIMIT 1", check.expr);
+        let condition = grammar::expression_reference(&check.expr);
+        let sql = format!("SELECT 1 FROM ONLY {name} WHERE NOT ({condition}) LIMIT 1");
         let schema = self.schema_name(table);
 
-        self.expect_no_rows(&sql, |_| violated(&check.name, &schema, &table.name)).await
+        self.expect_no_rows(&[table.oid], &sql, |_| violated(&check.name, &schema, &table.name))
+            .await
     }
 }
 

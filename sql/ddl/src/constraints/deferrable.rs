@@ -22,7 +22,7 @@ impl Ddl<'_> {
         let names = quoted_names(&table, &columns);
 
         let rows = format!("{}{}", only_keyword(&table), self.view().display_name(old.oid));
-        self.forbid_duplicates(&rows, &names, index).await?;
+        self.forbid_duplicates(&table, index).await?;
 
         // As in PostgreSQL, which builds the index first.
         if index.is_primary {
@@ -30,20 +30,25 @@ impl Ddl<'_> {
                 let column = table.column(*id).map_or("", |column| &column.name).to_owned();
                 let schema = self.schema_name(&table);
                 let sql = format!("SELECT 1 FROM {rows} WHERE {name} IS NULL LIMIT 1");
-                self.expect_no_rows(&sql, |_| contains_nulls(&schema, &table, &column)).await?;
+                self.expect_no_rows(&[table.oid], &sql, |_| {
+                    contains_nulls(&schema, &table, &column)
+                })
+                .await?;
             }
         }
         let new = self.replace_table(old, table).await?;
         self.build_index(&new, index.id).await
     }
 
-    /// Fails if rows have the same key. `names`: its columns.
+    /// Fails if rows have the same key.
     pub(crate) async fn forbid_duplicates(
         &mut self,
-        rows: &str,
-        names: &[String],
+        table: &Table,
         index: &Index,
     ) -> SqlResult<()> {
+        let columns: Vec<_> = index.columns.iter().map(|key| key.column).collect();
+        let names = &quoted_names(table, &columns);
+        let rows = format!("{}{}", only_keyword(table), self.view().display_name(table.oid));
         let shown: Vec<String> = names.iter().map(|name| format!("{name}::text")).collect();
 
         // Only with NULLS NOT DISTINCT can rows with NULL be duplicates.
@@ -60,7 +65,7 @@ impl Ddl<'_> {
             names.join(", ")
         );
 
-        self.expect_no_rows(&sql, |row| {
+        self.expect_no_rows(&[table.oid], &sql, |row| {
             let values: Vec<String> = row.iter().map(shown_text).collect();
             duplicates_in_index(&index.name).with_detail(duplicated_key(names, &values))
         })

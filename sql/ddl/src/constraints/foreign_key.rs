@@ -361,11 +361,15 @@ impl Ddl<'_> {
         };
         if let Some(sql) = mixed_nulls(&view, table, key) {
             let detail = "MATCH FULL does not allow mixing of null and nonnull key values.";
-            self.expect_no_rows(&sql, |_| violation(table, key).with_detail(detail)).await?;
+            self.expect_no_rows(&[table.oid], &sql, |_| violation(table, key).with_detail(detail))
+                .await?;
         }
 
         let (schema, sql) = (self.schema_name(table), orphan_rows(&view, table, key, &parent));
-        self.expect_no_rows(&sql, |row| no_parent_row((table, schema), key, &parent, row)).await
+        self.expect_no_rows(&[table.oid, parent.oid], &sql, |row| {
+            no_parent_row((table, schema), key, &parent, row)
+        })
+        .await
     }
 }
 

@@ -270,7 +270,8 @@ impl Ddl<'_> {
         };
         let (sql, schema) =
             (format!("SELECT 1 FROM ONLY {rows} WHERE {test} LIMIT 1"), self.schema_name(table));
-        self.expect_no_rows(&sql, |_| contains_nulls(&schema, table, &column.name)).await
+        self.expect_no_rows(&[table.oid], &sql, |_| contains_nulls(&schema, table, &column.name))
+            .await
     }
 
     pub(crate) async fn drop_not_null(

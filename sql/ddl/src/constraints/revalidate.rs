@@ -5,7 +5,6 @@ use crate::alter_column::is_about;
 use crate::related::tables_needing;
 use catalog::{CatalogSnapshot, ColumnId, ForeignKey, Oid, Table, TableLock};
 use sql::deparse::partition_text::ancestors;
-use sql::execute::violations::quoted_names;
 use sql::resolve::stored::columns_in;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -56,10 +55,8 @@ impl Ddl<'_> {
 
             if index.is_exclusion() {
                 self.forbid_conflicts(table, index).await?;
-            } else if index.is_deferrable {
-                let columns: Vec<_> = index.columns.iter().map(|key| key.column).collect();
-                let rows = format!("ONLY {}", self.view().display_name(table.oid));
-                self.forbid_duplicates(&rows, &quoted_names(table, &columns), index).await?;
+            } else if index.is_deferrable && !table.is_partitioned() {
+                self.forbid_duplicates(table, index).await?;
             }
         }
         Ok(())

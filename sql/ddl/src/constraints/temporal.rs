@@ -64,7 +64,7 @@ impl Ddl<'_> {
         let Some(period) = columns.last().filter(|_| index.has_period) else { return Ok(()) };
         let (rows, name) = (self.view().display_name(table.oid), quote::identifier(&period.name));
         let sql = format!("SELECT 1 FROM ONLY {rows} WHERE pg_catalog.isempty({name}) LIMIT 1");
-        self.expect_no_rows(&sql, |_| executor::empty_period(table, index)).await?;
+        self.expect_no_rows(&[table.oid], &sql, |_| executor::empty_period(table, index)).await?;
 
         if index.is_primary {
             for column in columns {

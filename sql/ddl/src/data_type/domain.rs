@@ -290,10 +290,10 @@ impl Ddl<'_> {
         self.add_domain_condition(&mut with_check, &ty.name, check)?;
 
         // NOT VALID leaves out the values that are there.
-        if !check.is_not_valid {
-            self.check_condition(ty, &check.condition.to_string()).await?;
-        }
         let added = with_check.checks.pop();
+        if let Some(added) = added.as_ref().filter(|_| !check.is_not_valid) {
+            self.check_condition(ty, &added.condition).await?;
+        }
         self.change_domain(ty, |body| body.checks.extend(added)).await
     }
 
@@ -360,7 +360,8 @@ impl Ddl<'_> {
         .await
     }
 
-    async fn check_condition(&mut self, ty: &Type, condition: &str) -> SqlResult<()> {
+    async fn check_condition(&mut self, ty: &Type, stored: &str) -> SqlResult<()> {
+        let condition = grammar::expression_reference(stored);
         self.check_columns(ty, &format!("NOT ({condition})"), violated).await
     }
 
@@ -381,7 +382,7 @@ impl Ddl<'_> {
                 quote::identifier(&column),
                 self.quoted_in_schema(&table, &table.name),
             );
-            self.expect_no_rows(&sql, |_| violation(&table.name, &column)).await?;
+            self.expect_no_rows(&[table.oid], &sql, |_| violation(&table.name, &column)).await?;
         }
         Ok(())
     }

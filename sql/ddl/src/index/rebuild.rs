@@ -6,7 +6,6 @@ use crate::rewrite::{CHUNK_BYTES, NoChange};
 use base::BoxFuture;
 use catalog::layout::{RowReader, row_key, row_span};
 use catalog::{Descriptor, Index, IndexState, Oid, Table, TypeBody, next_index_number};
-use sql::execute::violations::quoted_names;
 use sql::state::errors::catalog_changed;
 use std::collections::BTreeSet;
 use txn::TxnScan;
@@ -34,10 +33,8 @@ impl Ddl<'_> {
         let index = table.index_by_oid(index).ok_or_else(catalog_changed)?;
         if index.is_exclusion() {
             self.forbid_conflicts(table, index).await?;
-        } else if index.is_deferrable {
-            let columns: Vec<_> = index.columns.iter().map(|key| key.column).collect();
-            let rows = format!("ONLY {}", view.display_name(table.oid));
-            self.forbid_duplicates(&rows, &quoted_names(table, &columns), index).await?;
+        } else if index.is_deferrable && !table.is_partitioned() {
+            self.forbid_duplicates(table, index).await?;
         }
         Ok(())
     }

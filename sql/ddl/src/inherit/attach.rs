@@ -8,7 +8,6 @@ use crate::table_facts::{is_default_partition, refers_to};
 use catalog::{Column, Oid, Relation, Table, TableKind, Trigger};
 use grammar::ast::{DetachPartitionMode, ForValues, ObjectName};
 use sql::deparse::partition_text::checked_condition;
-use sql::resolve::stored::expression;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -64,8 +63,7 @@ impl Ddl<'_> {
     /// The rows that a table has already lie within its bounds.
     async fn check_rows_belong(&mut self, partition: &Arc<Table>) -> SqlResult<()> {
         let view = self.view();
-        let Some(stored) = checked_condition(&view.catalog, partition) else { return Ok(()) };
-        let condition = expression(&view, &stored, Some(partition), false);
+        let Some(condition) = checked_condition(&view.catalog, partition) else { return Ok(()) };
         self.expect_none_in_leaves(partition, &format!("NOT ({condition})"), row_out_of_bounds)
             .await
     }
@@ -88,7 +86,7 @@ impl Ddl<'_> {
 
             let (name, schema) = (view.display_name(table.oid), self.schema_name(&table));
             let sql = format!("SELECT 1 FROM {name} WHERE {condition} LIMIT 1");
-            self.expect_no_rows(&sql, |_| violation(&schema, &table.name)).await?;
+            self.expect_no_rows(&[table.oid], &sql, |_| violation(&schema, &table.name)).await?;
         }
         Ok(())
     }

@@ -13,7 +13,6 @@ use plan::partition::Bound;
 use sql::common::place::placed;
 use sql::deparse::partition_text::condition_in;
 use sql::execute::internal;
-use sql::resolve::stored::expression;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -126,11 +125,10 @@ impl Ddl<'_> {
 
         // The condition of the new partition, over the columns of the default one.
         let partition = Table { bound: Some(bound.clone()), ..(**default).clone() };
-        let Some(stored) = condition_in(&view.catalog, parent, &partition, default) else {
+        let Some(condition) = condition_in(&view.catalog, parent, &partition, default) else {
             return Ok(());
         };
 
-        let condition = expression(&view, &stored, Some(default), false);
         let schema = self.schema_name(default);
         self.expect_none_in_leaves(default, &condition, |_, _| {
             row_in_default(&schema, &default.name)

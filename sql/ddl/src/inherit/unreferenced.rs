@@ -46,7 +46,7 @@ impl Ddl<'_> {
         let columns = joined_names(table, &key.columns, ", ");
         let schema = self.schema_name(table);
 
-        self.expect_no_rows(&sql, |row| {
+        self.expect_no_rows(&[table.oid, partition.oid], &sql, |row| {
             let message = format!(
                 "removing partition \"{}\" violates foreign key constraint \"{}\"",
                 partition.name, key.name

@@ -12,6 +12,7 @@ mod inquire;
 mod maintenance;
 mod object;
 mod policy;
+mod server_query;
 mod statement;
 mod text;
 
@@ -20,6 +21,8 @@ pub(crate) use columns::count as column_count;
 pub(crate) use inquire::has_large_object_privilege;
 pub use inquire::inquire;
 pub use object::{acl_kind, acl_of, word};
+pub(crate) use server_query::SecurityContext;
+pub use server_query::ServerQuery;
 pub(crate) use statement::RequiredPrivileges;
 pub use text::{Granted, acl_value, default_value, exploded};
 

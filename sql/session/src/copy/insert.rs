@@ -1,12 +1,13 @@
 //! The INSERT that stands for a COPY FROM. It has the defaults, constraints, triggers and partitions of the table.
 
 use super::named_columns::{loadable, name_list};
+use crate::access::ServerQuery;
 use crate::common::quote;
-use crate::prepare::planning::{CachedPlan, plan_single};
+use crate::prepare::planning::{CachedPlan, plan_server_query, plan_single};
 use crate::resolve::statement_context::StatementContext;
 use catalog::{Oid, Table};
 use std::sync::Arc;
-use types::SqlResult;
+use types::{SqlError, SqlResult};
 
 /// The plan for [`executor::CopyWriter`]. `condition`: the text of WHERE.
 pub(super) fn insert_plan(
@@ -32,7 +33,11 @@ pub(super) fn insert_plan(
         check_condition(view, table, condition)?;
         sql += &format!(" RETURNING CASE WHEN {condition} THEN true ELSE false END");
     }
-    plan(view, &sql, &types)
+
+    // The caller has checked the privileges for the table. WHERE needs none, unlike RETURNING.
+    let exempt = [table.oid];
+    let query = ServerQuery::new(&sql, &exempt).with_session_names().with_params(&types);
+    plan_server_query(view, query).map_err(unplaced)
 }
 
 /// It has the errors of a WHERE, and sees no generated or system column. What else it uses takes privileges.
@@ -43,14 +48,13 @@ fn check_condition(view: &Arc<StatementContext>, table: &Table, condition: &str)
         columns.push(format!("${} AS {}", types.len(), quote::identifier(&column.name)));
     }
     let (columns, name) = (columns.join(", "), quote::identifier(&table.name));
-    plan(view, &format!("SELECT FROM (SELECT {columns}) AS {name} WHERE {condition}"), &types)?
-        .check()
+
+    let sql = format!("SELECT FROM (SELECT {columns}) AS {name} WHERE {condition}");
+    let statement = grammar::parse_statement(&sql)?;
+    plan_single(view, &statement, &sql, &types, &view.shared.settings()).map_err(unplaced)?.check()
 }
 
-fn plan(view: &Arc<StatementContext>, sql: &str, types: &[Oid]) -> SqlResult<CachedPlan> {
-    let statement = grammar::parse_statement(sql)?;
-    plan_single(view, &statement, sql, types, &view.shared.settings()).map_err(|mut error| {
-        error.position = None;
-        error
-    })
+fn unplaced(mut error: SqlError) -> SqlError {
+    error.position = None;
+    error
 }

@@ -11,7 +11,7 @@ use catalog::{
 };
 use functions::PARTITION_SEED;
 use grammar::utility::definition::DefinedKind;
-use grammar::{column_reference, function_reference, renumbered};
+use grammar::{column_reference, expression_reference, function_reference, renumbered};
 use std::sync::Arc;
 use types::{Settings, SqlType, oid};
 
@@ -35,20 +35,20 @@ pub fn stored_condition(catalog: &CatalogSnapshot, partition: &Table) -> Option<
     condition(catalog, partition, false)
 }
 
-/// The same for a query over the rows. `satisfies_hash_partition` calls no functions of users: it gets their hashes,
+/// The same for a query of the server over the rows. It reads the same under any settings. `satisfies_hash_partition` calls no functions of users: it gets their hashes,
 /// in arrays.
 pub fn checked_condition(catalog: &CatalogSnapshot, partition: &Table) -> Option<String> {
     condition(catalog, partition, true)
 }
 
-fn condition(catalog: &CatalogSnapshot, partition: &Table, is_hashed: bool) -> Option<String> {
+fn condition(catalog: &CatalogSnapshot, partition: &Table, is_query: bool) -> Option<String> {
     let mut conditions = Vec::new();
     let mut lower = partition.clone();
 
     // A partition can be a partition of a partition, whose bounds hold for its rows too.
     while lower.bound.is_some() {
         let parent = catalog.table(*lower.parents.first()?)?.clone();
-        conditions.extend(condition_of(catalog, &parent, &lower, (partition, is_hashed)));
+        conditions.extend(condition_of(catalog, &parent, &lower, (partition, is_query)));
         lower = (*parent).clone();
     }
 
@@ -57,26 +57,26 @@ fn condition(catalog: &CatalogSnapshot, partition: &Table, is_hashed: bool) -> O
     (!conditions.is_empty()).then(|| conditions.join(" AND "))
 }
 
-/// The condition of one partition of a table, over the columns of `rows_of`.
+/// The condition of one partition of a table, for a query of the server over the rows of `rows_of`.
 pub fn condition_in(
     catalog: &CatalogSnapshot,
     parent: &Table,
     partition: &Table,
     rows_of: &Table,
 ) -> Option<String> {
-    condition_of(catalog, parent, partition, (rows_of, false))
+    condition_of(catalog, parent, partition, (rows_of, true))
 }
 
 fn condition_of(
     catalog: &CatalogSnapshot,
     parent: &Table,
     partition: &Table,
-    (rows_of, is_hashed): (&Table, bool),
+    (rows_of, is_query): (&Table, bool),
 ) -> Option<String> {
     let (key, bound) = (parent.partition_key.as_ref()?, partition.bound.as_ref()?);
     let parts = key.parts.iter().map(|part| {
-        let text = part_text(part, parent, rows_of)?;
-        let Some(function) = catalog.function(part.hash).filter(|_| is_hashed) else {
+        let text = part_text(part, parent, (rows_of, is_query))?;
+        let Some(function) = catalog.function(part.hash).filter(|_| is_query) else {
             return Some(text);
         };
 
@@ -98,10 +98,18 @@ fn condition_of(
 }
 
 /// A part of the key over the columns of another table.
-fn part_text(part: &PartitionKeyPart, parent: &Table, rows_of: &Table) -> Option<String> {
+fn part_text(
+    part: &PartitionKeyPart,
+    parent: &Table,
+    (rows_of, is_query): (&Table, bool),
+) -> Option<String> {
     let there = |number: i16| number_in(rows_of, parent, number);
+
+    // A reference to a column would make all of a query a stored text, which finds operators in any schema.
     let value = match &part.expression {
+        Some(stored) if is_query => expression_reference(&renumbered(stored, there)?),
         Some(stored) => format!("({})", renumbered(stored, there)?),
+        None if is_query => quote::identifier(&parent.column(part.column)?.name),
         None => column_reference(there(parent.column(part.column)?.attnum)?),
     };
     Some(match part.collation {
@@ -257,7 +265,11 @@ fn explicit(
 
 fn typed(value: &BoundValue, ty: SqlType) -> String {
     let text = present(value, ty, &Settings::default());
-    format!("{}::{}", quote::literal(&text), types::format_type(ty.oid, ty.typmod))
+    let name = match types::is_defined(ty.oid) && ty.typmod < 0 {
+        true => grammar::type_reference(ty.oid, "type"),
+        false => types::format_type(ty.oid, ty.typmod),
+    };
+    format!("{}::{name}", quote::literal(&text))
 }
 
 /// A row with a NULL field is neither NULL nor NOT NULL, but it is a key like any other.

@@ -2,13 +2,14 @@
 //! statements, and each run pins the partitions that are left.
 
 use super::routing::{is_current, keeps_rows, pin_from_root, writer};
-use crate::prepare::planning::{CachedPlan, plan_single};
+use crate::access::ServerQuery;
+use crate::prepare::planning::{CachedPlan, plan_server_query};
 use crate::resolve::statement_context::{StatementContext, statement_view};
 use crate::state::errors::catalog_changed;
 use crate::transaction::Transaction;
 use crate::transaction::referential::plan_text;
 use base::BoxFuture;
-use catalog::{Oid, POSTGRES_ROLE, TableLock};
+use catalog::{Oid, Table, TableLock};
 use executor::host::ConstraintStatement;
 use executor::{ExecResult, TxnOwner};
 use parking_lot::Mutex;
@@ -19,32 +20,38 @@ use types::{Datum, SqlResult};
 struct PrunedStatement {
     sql: String,
     declared: Vec<Oid>,
+    tables: Vec<Oid>,
+    owner: Oid,
     planned: Mutex<Arc<CachedPlan>>,
 }
 
-/// `declared`: the types of its parameters.
+/// Plans a statement over `tables`, which runs for `owner`. `declared`: the types of its parameters.
 pub(crate) fn prepare(
     view: &StatementContext,
-    sql: &str,
-    declared: &[Oid],
-    has_partitions: bool,
+    (sql, declared): (&str, &[Oid]),
+    tables: &[&Table],
+    owner: Oid,
 ) -> SqlResult<Arc<dyn ConstraintStatement>> {
+    let has_partitions = tables.iter().any(|table| table.is_partitioned());
+    let tables: Vec<Oid> = tables.iter().map(|table| table.oid).collect();
+    let query = ServerQuery::new(sql, &tables).with_params(declared);
     if !has_partitions {
-        return Ok(plan_text(view, sql, declared)?);
+        return Ok(plan_text(view, query, owner)?);
     }
-    view.constraint_plans.pruned.get_or_plan(view, sql, declared, || {
-        let planned = Mutex::new(plan_for_superuser(view, sql, declared)?);
-        Ok(Arc::new(PrunedStatement { sql: sql.to_owned(), declared: declared.to_vec(), planned }))
+
+    view.constraint_plans.pruned.get_or_plan(view, query, || {
+        let planned = Mutex::new(plan_for_owner(view, query, owner)?);
+        let (sql, declared, tables) = (sql.to_owned(), declared.to_vec(), tables.clone());
+        Ok(Arc::new(PrunedStatement { sql, declared, tables, owner, planned }))
     })
 }
 
-fn plan_for_superuser(
+fn plan_for_owner(
     view: &StatementContext,
-    sql: &str,
-    declared: &[Oid],
+    query: ServerQuery<'_>,
+    owner: Oid,
 ) -> SqlResult<Arc<CachedPlan>> {
-    let (view, statement) = (Arc::new(view.of_role(POSTGRES_ROLE)), grammar::parse_statement(sql)?);
-    let planned = plan_single(&view, &statement, sql, declared, &view.shared.settings())?;
+    let planned = plan_server_query(&view.for_owner(owner), query)?;
     planned.check_published()?;
     Ok(Arc::new(planned))
 }
@@ -61,6 +68,7 @@ impl ConstraintStatement for PrunedStatement {
                 let planned = self.planned.lock().clone();
                 let planned =
                     planned.instance(params, &planned.view.shared.settings())?.unwrap_or(planned);
+                planned.check()?;
                 let Some(now) = pin_tables(&planned, transaction).await? else {
                     return Ok(planned.plan.clone());
                 };
@@ -69,7 +77,8 @@ impl ConstraintStatement for PrunedStatement {
                 if planned.is_write() {
                     return Err(catalog_changed().into());
                 }
-                let fresh = plan_for_superuser(&now, &self.sql, &self.declared)?;
+                let query = ServerQuery::new(&self.sql, &self.tables).with_params(&self.declared);
+                let fresh = plan_for_owner(&now, query, self.owner)?;
                 *self.planned.lock() = fresh;
                 transaction.txn.advance_latest().await?;
             }

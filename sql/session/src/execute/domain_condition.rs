@@ -5,15 +5,16 @@
 //! for now, and [`settle`] checks it in the session's transaction. **No statement or exception block ends before that.**
 
 use super::query;
+use crate::access::ServerQuery;
 use crate::common::values::first_value;
-use crate::prepare::planning::{CachedPlan, plan_single};
+use crate::prepare::planning::{CachedPlan, plan_server_query};
 use crate::resolve::statement_context::{StatementContext, make_view};
+use crate::state::acting_owner::acting_for;
 use crate::state::domain_checks::PendingCheck;
 use crate::state::session_state::{PAUSING_DEPTH_MAX, SessionState};
 use crate::transaction::Transaction;
 use crate::transaction::info::Pins;
 use base::BoxFuture;
-use catalog::PG_CATALOG;
 use futures::FutureExt;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -28,7 +29,7 @@ pub(crate) fn holds(
     value: &Datum,
     violation: &dyn Fn() -> SqlError,
 ) -> SqlResult<Datum> {
-    let (shared, role) = (&view.shared, view.role);
+    let (shared, role) = (&view.shared, view.lent.unwrap_or(view.role));
     let code_depth = shared.code_depth.load(Ordering::Relaxed);
     let entry = || [(types::tuple::encode([(1, value)].into_iter()), value.clone())];
     let is_same = |own: &&mut PendingCheck| {
@@ -81,18 +82,14 @@ async fn run_check(
     transaction: &mut Transaction,
     check: &PendingCheck,
 ) -> SqlResult<()> {
+    // The value may be one that a referential action has written for the owner of a table.
+    let _acting = acting_for(&make_view(shared, Some(transaction)), check.role);
     let view = make_view(shared, Some(transaction));
-    if view.role != check.role {
-        return Err(SqlError::not_supported(
-            "the condition of a domain cannot read tables for another role here",
-        ));
-    }
 
     let _nested = shared.domain_checks.enter()?;
     let planned = plan(&view, check.base, &check.condition)?;
     for value in check.values.values() {
-        let mut run =
-            planned.clone().start_unchecked(Arc::new([value.clone()]), shared.settings())?;
+        let mut run = planned.start(Arc::new([value.clone()]), shared.settings())?;
         while let Some(rows) = super::internal::next_rows(shared, transaction, &mut run).await? {
             if matches!(first_value(rows), Datum::Bool(false)) {
                 return Err(check.violation.clone());
@@ -103,20 +100,10 @@ async fn run_check(
 }
 
 fn plan(view: &StatementContext, base: SqlType, condition: &str) -> SqlResult<Arc<CachedPlan>> {
-    let (mut view, shared) = (view.noting(), &view.shared);
-
-    // The condition was checked when it was made: its operators are found wherever they are.
-    view.path = view.path_with_all_schemas();
-
-    // Functions of users are named by their OIDs, and other names mean built-in ones.
-    view.path.retain(|schema| *schema != PG_CATALOG);
-    view.path.insert(0, PG_CATALOG);
-    let view = Arc::new(view);
-
     // The condition is written with VALUE, which is a column here.
-    let sql = format!("SELECT ({condition}) FROM (SELECT $1 AS value) AS given");
-    let statement = grammar::parse_statement(&sql)?;
-    Ok(Arc::new(plan_single(&view, &statement, &sql, &[base.oid], &shared.settings())?))
+    let condition = grammar::expression_reference(condition);
+    let sql = format!("SELECT {condition} FROM (SELECT $1 AS value) AS given");
+    plan_server_query(view, ServerQuery::new(&sql, &[]).with_params(&[base.oid])).map(Arc::new)
 }
 
 /// `None` if a function asks for a table.
@@ -127,8 +114,8 @@ fn compute(
     value: &Datum,
 ) -> SqlResult<Option<Datum>> {
     let shared = &view.shared;
-    let mut run = plan(view, base, condition)?
-        .start_unchecked(Arc::new([value.clone()]), shared.settings())?;
+    let mut run =
+        plan(view, base, condition)?.start(Arc::new([value.clone()]), shared.settings())?;
 
     // The functions must not let others run first: nothing would wake them again.
     let _going_on = NoYieldGuard::new(shared);

@@ -1,8 +1,9 @@
 //! Queries that the server itself runs inside a session's transaction.
 
 use super::query;
+use crate::access::ServerQuery;
 use crate::common::values::first_value;
-use crate::prepare::planning::{Run, plan_single};
+use crate::prepare::planning::{Run, plan_server_query};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
@@ -10,17 +11,17 @@ use crate::transaction::Transaction;
 use base::BoxFuture;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use types::{Datum, Settings, SqlResult, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 /// Runs a statement in the transaction and keeps its rows.
 pub async fn query(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     view: &Arc<StatementContext>,
-    sql: &str,
+    query: ServerQuery<'_>,
 ) -> SqlResult<Vec<Vec<Datum>>> {
     let mut out = Vec::new();
-    each_row(shared, transaction, view, sql, &mut |row| out.push(row)).await?;
+    each_row(shared, transaction, view, query, &mut |row| out.push(row)).await?;
     Ok(out)
 }
 
@@ -30,10 +31,10 @@ pub fn first_row<'a>(
     shared: &'a Arc<SessionState>,
     transaction: &'a mut Transaction,
     view: &'a Arc<StatementContext>,
-    sql: &'a str,
+    query: ServerQuery<'a>,
 ) -> BoxFuture<'a, SqlResult<Option<Vec<Datum>>>> {
     Box::pin(async move {
-        let mut run = start(shared, view, sql)?;
+        let mut run = start(view, query)?;
         while let Some(mut rows) = next_rows(shared, transaction, &mut run).await? {
             if let Some(row) = rows.pop_front() {
                 return Ok(Some(row));
@@ -53,13 +54,8 @@ pub fn next_rows<'a>(
     Box::pin(query::next_rows(shared, transaction, run))
 }
 
-fn start(shared: &SessionState, view: &Arc<StatementContext>, sql: &str) -> SqlResult<Run> {
-    let statement = grammar::parse_statement(sql)?;
-    let settings = internal_settings(shared);
-    let planned = Arc::new(plan_single(view, &statement, sql, &[], &settings)?);
-
-    // The server asks for itself, whatever the role may do.
-    planned.start_unchecked(Arc::new([]), settings)
+fn start(view: &StatementContext, query: ServerQuery<'_>) -> SqlResult<Run> {
+    Arc::new(plan_server_query(view, query)?).start(Arc::new([]), view.server_settings())
 }
 
 /// Runs a statement in the transaction and hands out its rows one by one.
@@ -68,11 +64,11 @@ pub(crate) fn each_row<'a>(
     shared: &'a Arc<SessionState>,
     transaction: &'a mut Transaction,
     view: &'a Arc<StatementContext>,
-    sql: &'a str,
+    query: ServerQuery<'a>,
     take: &'a mut (dyn FnMut(Vec<Datum>) + Send),
 ) -> BoxFuture<'a, SqlResult<()>> {
     Box::pin(async move {
-        let mut run = start(shared, view, sql)?;
+        let mut run = start(view, query)?;
         while let Some(rows) = next_rows(shared, transaction, &mut run).await? {
             rows.into_iter().for_each(&mut *take);
         }
@@ -95,11 +91,6 @@ pub async fn value_in_column(
     ty: SqlType,
 ) -> SqlResult<Datum> {
     let sql = format!("SELECT {}", grammar::assignment_reference(expression, ty.oid, ty.typmod));
-    query(shared, transaction, view, &sql).await.map(first_value)
-}
-
-/// The settings under which the server's own statements are read.
-fn internal_settings(shared: &SessionState) -> Settings {
-    // Such statements are made of texts that the catalog keeps.
-    Settings { reads_former_labels: true, ..shared.settings() }
+    let computed = ServerQuery::new(&sql, &[]).with_session_names();
+    query(shared, transaction, view, computed).await.map(first_value)
 }

@@ -4,7 +4,6 @@ use super::constraint_statement::prepare;
 use super::violations::{only_keyword, quoted_names};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors::catalog_changed;
-use crate::transaction::exclusion::operator;
 use catalog::{ColumnId, Oid, Table};
 use executor::PeriodQuery;
 use executor::host::ConstraintStatement;
@@ -18,7 +17,7 @@ pub(crate) fn plan_query(
     let (PeriodQuery::Covering(child, key) | PeriodQuery::Uncovered(child, key)) = query;
     let now = |oid: Oid| view.catalog.table(oid).ok_or_else(catalog_changed);
     let (child, parent) = (now(child.oid)?, now(key.references)?);
-    let has_partitions = child.is_partitioned() || parent.is_partitioned();
+    let tables = [&**child, &**parent];
     let child = KeyEnd::new(view, child, &key.columns);
     let parent = KeyEnd::new(view, parent, &key.referenced_columns);
 
@@ -29,7 +28,7 @@ pub(crate) fn plan_query(
         PeriodQuery::Covering(..) => {
             let sql =
                 format!("SELECT ctid, {given} {within} {covered} OVER () {}", parent.overlapping);
-            prepare(view, &sql, &child.types, has_partitions)
+            prepare(view, (&sql, &child.types), &tables, tables[1].owner)
         }
         // The rest of its period may never have been covered, under NOT VALID.
         PeriodQuery::Uncovered(..) => {
@@ -37,7 +36,7 @@ pub(crate) fn plan_query(
                 "SELECT 1 {} AND (({} OPERATOR(pg_catalog.*) {given}) {within} (SELECT {covered} {})) IS NOT TRUE LIMIT 1",
                 child.overlapping, child.period, parent.overlapping
             );
-            prepare(view, &sql, &parent.types, has_partitions)
+            prepare(view, (&sql, &parent.types), &tables, tables[0].owner)
         }
     }
 }
@@ -61,8 +60,8 @@ impl KeyEnd {
 
         let mut overlapping =
             format!("FROM {}{} WHERE ", only_keyword(table), view.display_name(table.oid));
-        for (at, (name, ty)) in names.iter().zip(&types).enumerate() {
-            overlapping += &format!("{name} {} ${} AND ", operator(view, "=", *ty), at + 1);
+        for (at, name) in names.iter().enumerate() {
+            overlapping += &format!("{name} = ${} AND ", at + 1);
         }
         overlapping += &format!("{period} OPERATOR(pg_catalog.&&) ${}", columns.len());
         KeyEnd { overlapping, period, types }

@@ -2,7 +2,7 @@
 
 use crate::common::quote;
 use crate::resolve::statement_context::StatementContext;
-use crate::transaction::exclusion::{elements, operators};
+use crate::transaction::exclusion::{elements, query_operators};
 use catalog::{Collation, Column, ColumnId, ForeignKey, Index, Table};
 
 /// The condition under which a row `c` of a table refers to a row `p`.
@@ -115,7 +115,7 @@ pub fn conflicting_rows(view: &StatementContext, table: &Table, index: &Index) -
     // A join compares all pairs that the equalities leave. The index finds the partners of each row.
     if index.is_readable() && index.exclusion.iter().any(|operator| operator != "=") {
         let elements = elements(table, index);
-        let tests = elements.iter().zip(operators(view, table, index)).zip(&names);
+        let tests = elements.iter().zip(query_operators(view, table, index)).zip(&names);
         let tests: Vec<String> = tests
             .map(|((element, operator), name)| format!("{element} {operator} a.{name}"))
             .collect();
@@ -132,7 +132,7 @@ pub fn conflicting_rows(view: &StatementContext, table: &Table, index: &Index) -
     // Two rows conflict only if all operators hold for them. A row does not conflict with itself.
     let conflicts = names
         .iter()
-        .zip(operators(view, table, index))
+        .zip(query_operators(view, table, index))
         .map(|(name, operator)| format!("a.{name} {operator} b.{name}"));
     format!(
         "SELECT {}, {} FROM {rows} a JOIN {rows} b ON {} AND a.place <> b.place",

@@ -5,7 +5,7 @@ use crate::resolve::stored::inherited_text;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use base::BoxFuture;
-use catalog::{CatalogSnapshot, Oid, POSTGRES_ROLE, Table};
+use catalog::{CatalogSnapshot, Oid, Table};
 use executor::{ExecError, RowExpr};
 use replication::DecoderHost;
 use spill::ResourceLimits;
@@ -41,11 +41,8 @@ fn plan(
 
 impl DecoderHost for SessionHost {
     fn enter(&mut self, catalog: &Arc<CatalogSnapshot>) -> Settings {
-        // Filters call only built-in functions, and hold whoever reads the slot.
         let shared = self.view.shared.clone();
-        self.view = Arc::new(
-            StatementContext::new(shared, catalog.clone(), Vec::new()).of_role(POSTGRES_ROLE),
-        );
+        self.view = Arc::new(StatementContext::new(shared, catalog.clone(), Vec::new()));
         self.filters.clear();
         Settings { names: Some(types::Names(self.view.clone())), ..self.view.shared.settings() }
     }

@@ -257,20 +257,13 @@ impl CachedPlan {
     /// Begins a run for the session's role, if it may.
     pub fn start(self: &Arc<Self>, params: Arc<[Datum]>, settings: Settings) -> SqlResult<Run> {
         self.check()?;
-        let audit = self.audit(&params)?;
-        let mut run = self.start_unchecked(params, settings)?;
+
+        // The audit log has the statement that a query of the server's own serves.
+        let audit = if self.view.security.is_none() { self.audit(&params)? } else { None };
+        let instance = self.instance(&params, &settings)?;
+        let mut run = instance.as_ref().unwrap_or(self).start_for(false, params, settings);
         run.audit = audit;
         Ok(run)
-    }
-
-    /// Begins a run of the server's own: whatever the role may do.
-    pub(crate) fn start_unchecked(
-        self: &Arc<Self>,
-        params: Arc<[Datum]>,
-        settings: Settings,
-    ) -> SqlResult<Run> {
-        let instance = self.instance(&params, &settings)?;
-        Ok(instance.as_ref().unwrap_or(self).start_for(false, params, settings))
     }
 
     /// If this is a template: the plan that runs in its place.
@@ -322,7 +315,7 @@ impl CachedPlan {
         Ok(run)
     }
 
-    /// Begins a run of a plan that is no template.
+    /// Begins a run of a plan that is no template, after its [`CachedPlan::check`] or that of its template.
     pub(crate) fn start_for(
         self: &Arc<Self>,
         wants_first: bool,

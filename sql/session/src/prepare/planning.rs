@@ -8,7 +8,7 @@ use super::literals::LiteralInput;
 use super::options::{Source, options};
 use super::template::plan_pruned;
 use super::unbound::{RecordedVariables, Scope, UnboundStatement};
-use crate::access::RequiredPrivileges;
+use crate::access::ServerQuery;
 use crate::audit::Origin;
 use crate::common::sink::Field;
 use crate::resolve::statement_context::StatementContext;
@@ -52,8 +52,18 @@ pub(crate) enum Purpose {
     Arguments,
 }
 
-/// Binds and plans a statement that is alone in its text.
-pub fn plan_single(
+/// Binds and plans a query of the server's own, if its role may call the functions in it.
+pub fn plan_server_query(view: &StatementContext, query: ServerQuery<'_>) -> SqlResult<CachedPlan> {
+    let (view, statement) = (Arc::new(query.view(view)), grammar::parse_statement(query.sql)?);
+    let planned = plan_single(&view, &statement, query.sql, query.params, &view.server_settings())?;
+
+    // Some callers take the plan apart, and never start it.
+    view.check_needs(&planned.needs)?;
+    Ok(planned)
+}
+
+/// Binds and plans a statement of a user that is alone in its text.
+pub(crate) fn plan_single(
     view: &Arc<StatementContext>,
     statement: &ast::Statement,
     sql: &str,
@@ -283,10 +293,7 @@ pub(super) fn plan_expanded(
 
     // Privileges may change while the plan is kept, so it says what it needs, and each run checks
     // that.
-    let needs = RequiredPrivileges::new(
-        std::mem::take(&mut bound.accesses),
-        std::mem::take(&mut bound.functions),
-    );
+    let needs = view.take_needs(&mut bound);
     let may_replan =
         !param_types.is_empty() || command == Command::Select && has_slow_start(&bound.rel);
     let kept = (may_replan && !read.is_empty() && is_small(&bound.rel)).then(|| bound.clone());

@@ -1,9 +1,10 @@
 //! Expressions over the columns of a table that are evaluated row by row, without a statement.
 
-use crate::prepare::planning::plan_single;
+use crate::access::ServerQuery;
+use crate::prepare::planning::plan_server_query;
 use crate::resolve::statement_context::StatementContext;
 use crate::resolve::stored::{computed_text, query_text};
-use catalog::{Column, POSTGRES_ROLE, Table};
+use catalog::{Column, Table};
 use executor::{Context, RowExpr};
 use std::sync::Arc;
 use types::{Names, Settings, SqlResult, SqlType};
@@ -22,15 +23,11 @@ impl StatementContext {
 
     /// Plans an expression as a query would write it.
     pub fn row_expression(self: &Arc<Self>, table: &Table, text: &str) -> SqlResult<RowExpr> {
-        // The expression may be one that the catalog keeps.
-        let settings = Settings { reads_former_labels: true, ..self.shared.settings() };
-
-        // In a query over the table, the expression finds the columns by their names. The caller brings the rows, so
-        // policies have no part in it.
+        // In a query over the table, the expression finds the columns by their names. The caller brings the rows.
         let sql = format!("SELECT {text} FROM ONLY {}", self.display_name(table.oid));
-        let view = if table.row_security { &Arc::new(self.of_role(POSTGRES_ROLE)) } else { self };
-        let planned = plan_single(view, &grammar::parse_statement(&sql)?, &sql, &[], &settings)?;
-        RowExpr::new(&planned.plan, self.execution_context(settings))
+        let planned =
+            plan_server_query(self, ServerQuery::new(&sql, &[table.oid]).with_session_names())?;
+        RowExpr::new(&planned.plan, self.execution_context(self.server_settings()))
     }
 
     /// Plans an expression that the catalog keeps.

@@ -135,15 +135,25 @@ impl CatalogView for StatementContext {
     }
 
     fn policies(&self, table: &Table, role: Option<Oid>) -> SqlResult<Option<Vec<Policy>>> {
+        if role.is_none() && self.is_exempt(table.oid) {
+            return Ok(None);
+        }
         if let Some(notes) = &self.notes {
             notes.policies(self.role, self.row_security);
         }
         self.policies_for(table, role.unwrap_or(self.role))
     }
 
+    fn for_user_text(&self) -> Option<Arc<dyn CatalogView>> {
+        let mut view = self.security.as_ref()?.plain.without_notes();
+        view.notes.clone_from(&self.notes);
+        Some(Arc::new(view))
+    }
+
     fn check_schema(&self, name: &str) -> SqlResult<()> {
+        // The server names its tables wherever they are.
         match self.schema_named(name) {
-            Some(schema) if !self.is_superuser => {
+            Some(schema) if !self.is_superuser && self.security.is_none() => {
                 // A cached plan must not outlive a REVOKE.
                 self.note_object(schema.oid);
                 self.note_object(self.role);
@@ -195,13 +205,15 @@ impl CatalogView for StatementContext {
     }
 
     fn host_functions(&self, schema: Option<&str>, name: &str) -> Vec<Arc<HostFunction>> {
+        let schema = schema.or(self.has_fixed_names().then_some("pg_catalog"));
         crate::routine::functions::named(self, schema, name)
     }
 
     fn is_before_built_in(&self, schema: &str) -> bool {
         let place = |schema: Oid| self.path.iter().position(|known| *known == schema);
         let own = self.schema_oid(schema).and_then(place);
-        own.is_some_and(|own| place(PG_CATALOG).is_some_and(|built_in| own < built_in))
+        !self.has_fixed_names()
+            && own.is_some_and(|own| place(PG_CATALOG).is_some_and(|built_in| own < built_in))
     }
 
     fn function(&self, oid: Oid) -> Option<Arc<HostFunction>> {
@@ -244,6 +256,9 @@ impl CatalogView for StatementContext {
         let (names, version) = catalog::split_stored_path(search_path);
         let (shared, catalog) = (self.shared.clone(), self.catalog.clone());
         let mut view = StatementContext::of_version(shared, catalog, names.to_vec(), version);
+        if self.security.is_some() && view.role != self.role {
+            view = StatementContext { lent: self.lent, ..view.for_owner(self.role) };
+        }
         view.notes.clone_from(&self.notes);
         Arc::new(view)
     }
@@ -323,17 +338,27 @@ fn is_twin(catalog: &CatalogSnapshot, source: Oid, target: Oid) -> bool {
 
 impl StatementContext {
     fn operators_in_sight(&self, schema: Option<&str>, symbol: &str) -> Vec<UserOperator> {
-        operators_in(&self.catalog, &self.schemas_to_search(schema), symbol)
+        let is_fixed = self.has_fixed_names();
+        let mut schemas = match schema {
+            None if is_fixed => self.path_with_all_schemas(),
+            _ => self.schemas_to_search(schema),
+        };
+
+        // As with functions, the path never finds temporary ones: the caller of a SECURITY DEFINER function could make them.
+        if schema.is_none() && !is_fixed {
+            let temporary = self.schema_oid("pg_temp");
+            schemas.retain(|own| Some(*own) != temporary);
+        }
+        let named = schemas.iter().flat_map(|own| self.catalog.operators_named(*own, symbol));
+        let named = named.filter(|own| !is_fixed || self.admits_operator(own, schema.is_some()));
+        named.map(|operator| for_binder(operator)).collect()
     }
 
     fn operators_anywhere(&self, symbol: &str) -> Vec<UserOperator> {
-        operators_in(&self.catalog, &self.path_with_all_schemas(), symbol)
+        let schemas = self.path_with_all_schemas();
+        let named = schemas.iter().flat_map(|own| self.catalog.operators_named(*own, symbol));
+        named.map(|operator| for_binder(operator)).collect()
     }
-}
-
-fn operators_in(catalog: &CatalogSnapshot, schemas: &[Oid], symbol: &str) -> Vec<UserOperator> {
-    let named = schemas.iter().flat_map(|schema| catalog.operators_named(*schema, symbol));
-    named.map(|operator| for_binder(operator)).collect()
 }
 
 fn for_binder(operator: &catalog::Operator) -> UserOperator {

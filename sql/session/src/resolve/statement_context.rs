@@ -3,7 +3,7 @@
 use super::plan_dependencies::{Notes, PlanDependencies};
 use super::search_path::{find_schema, on_path};
 use super::snapshot_catalog;
-use crate::access::EffectiveRole;
+use crate::access::{EffectiveRole, SecurityContext};
 use crate::routine::language::Transition;
 use crate::state::guc::PlannerSettings;
 use crate::state::identity::is_superuser_role;
@@ -36,6 +36,8 @@ pub struct StatementContext {
     pub is_superuser: bool,
     /// The role that functions act for, if it is another one.
     pub(crate) lent: Option<Oid>,
+    /// Set while a query of the server's own is planned.
+    pub(crate) security: Option<Arc<SecurityContext>>,
     /// The parameter `row_security`.
     pub row_security: bool,
     pub(crate) planner: Option<Arc<PlannerSettings>>,
@@ -121,6 +123,7 @@ impl StatementContext {
             role,
             is_superuser,
             lent: identity.lent,
+            security: None,
             row_security: identity.row_security,
             planner,
             is_audited: identity.is_audited,
@@ -182,6 +185,7 @@ impl StatementContext {
             role: self.role,
             is_superuser: self.is_superuser,
             lent: self.lent,
+            security: self.security.clone(),
             row_security: self.row_security,
             planner: self.planner.clone(),
             is_audited: self.is_audited,
@@ -217,10 +221,21 @@ impl StatementContext {
 
     /// The view that functions get which are called with this one: it is that of the role for which they run.
     pub(crate) fn for_functions(self: &Arc<Self>) -> Arc<StatementContext> {
-        match self.lent {
-            Some(role) => Arc::new(self.of_role(role)),
-            None => self.clone(),
+        match (&self.security, self.lent) {
+            (Some(security), _) => security.plain.clone(),
+            (None, Some(role)) => Arc::new(self.of_role(role)),
+            (None, None) => self.clone(),
         }
+    }
+
+    /// The view of a session that acts for an owner: its search path has the schemas that he may use.
+    pub(crate) fn for_owner(&self, owner: Oid) -> StatementContext {
+        let mut view = StatementContext { lent: None, security: None, ..self.of_role(owner) };
+        view.path = resolved(&self.shared, &self.catalog, owner, &self.path_names);
+        if !view.is_superuser {
+            view.leave_out_forbidden();
+        }
+        view
     }
 
     /// The same view for statements on which rules do not act.

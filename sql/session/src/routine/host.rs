@@ -258,7 +258,7 @@ impl Host for StatementContext {
             crate::audit::log_referential_action(self, action);
         }
         let (sql, declared) = referential::action_text(self, action)?;
-        constraint_statement::prepare(self, &sql, &declared, action.child.is_partitioned())
+        constraint_statement::prepare(self, (&sql, &declared), &[action.child], action.child.owner)
     }
 
     fn plan_exclusion(&self, table: &Table, index: &Index) -> SqlResult<Arc<Plan>> {

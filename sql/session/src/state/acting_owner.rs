@@ -22,7 +22,7 @@ impl Drop for RoleGuard {
 
 /// The session as it acts for a role from now on; `None` if it does so already.
 pub(crate) fn acting_for(view: &StatementContext, role: Oid) -> Option<Acting> {
-    if view.role == role {
+    if view.role == role && view.shared.identity().current == role {
         return None;
     }
 
@@ -30,7 +30,7 @@ pub(crate) fn acting_for(view: &StatementContext, role: Oid) -> Option<Acting> {
     let acting = shared.guc.lock().acting_as();
     shared.guc.lock().act_for(role);
 
-    let mut view = view.of_role(role);
-    view.lent = None;
-    Some(Acting { host: Arc::new(view), before: Box::new(RoleGuard { shared, acting }) })
+    let host = Arc::new(view.for_owner(role));
+    let names = types::Names(host.clone());
+    Some(Acting { host, names, before: Box::new(RoleGuard { shared, acting }) })
 }

@@ -1,11 +1,13 @@
 //! What EXCLUDE constraints ask of the session: the queries for rows that conflict.
 
 use super::referential::plan_text;
+use crate::access::ServerQuery;
 use crate::common::quote;
 use crate::resolve::statement_context::StatementContext;
 use crate::resolve::stored::operator_schema;
-use catalog::{Column, Index, Oid, Table};
+use catalog::{Column, Index, Oid, Operator, Table};
 use grammar::expression_reference;
+use plan::catalog_view::UserOperator;
 use plan::{CatalogView, Plan};
 use std::sync::Arc;
 use types::SqlResult;
@@ -22,7 +24,7 @@ pub(crate) fn plan_query(
     // (during WITH &&).
     let mut conditions: Vec<String> = elements
         .iter()
-        .zip(operators(view, table, index))
+        .zip(query_operators(view, table, index))
         .enumerate()
         .map(|(at, (element, operator))| format!("{element} {operator} ${}", at + 1))
         .collect();
@@ -41,7 +43,7 @@ pub(crate) fn plan_query(
     );
 
     let types: Vec<Oid> = key_columns(table, index).map(|column| column.ty.oid).collect();
-    plan_text(view, &sql, &types)
+    plan_text(view, ServerQuery::new(&sql, &[table.oid]).with_params(&types), view.role)
 }
 
 /// Plans the comparison of two rows, whose values are its parameters.
@@ -53,26 +55,57 @@ pub(crate) fn plan_test(
     let types: Vec<Oid> = key_columns(table, index).map(|column| column.ty.oid).collect();
     let condition =
         |(at, operator): (usize, String)| format!("${at} {operator} ${}", types.len() + at);
-    let conditions: Vec<String> = (1..).zip(operators(view, table, index)).map(condition).collect();
-    plan_text(view, &format!("SELECT 1 WHERE {}", conditions.join(" AND ")), &types.repeat(2))
+    let conditions: Vec<String> =
+        (1..).zip(query_operators(view, table, index)).map(condition).collect();
+    let (sql, types) = (format!("SELECT 1 WHERE {}", conditions.join(" AND ")), types.repeat(2));
+    plan_text(view, ServerQuery::new(&sql, &[table.oid]).with_params(&types), view.role)
+}
+
+/// The operators of a constraint, as a [`ServerQuery`] writes them.
+pub(crate) fn query_operators(
+    view: &StatementContext,
+    table: &Table,
+    index: &Index,
+) -> Vec<String> {
+    let written = |(column, symbol): (&Column, &String)| {
+        let own = user_operator(view, table, symbol, column.ty.oid);
+        match own.and_then(|own| view.schema_name(own.schema)) {
+            Some(schema) => format!("OPERATOR({}.{symbol})", quote::identifier(&schema)),
+            None => symbol.clone(),
+        }
+    };
+    key_columns(table, index).zip(&index.exclusion).map(written).collect()
+}
+
+/// A constraint keeps only the symbol, which may be that of a user's operator. A stranger's never counts: it would run
+/// for all who write to the table.
+fn user_operator(
+    view: &StatementContext,
+    table: &Table,
+    symbol: &str,
+    ty: Oid,
+) -> Option<UserOperator> {
+    let plain = types::plain_type(types::SqlType::new(ty)).oid;
+    if functions::operator(symbol, plain, plain).is_some() {
+        return None;
+    }
+
+    let is_trusted = |op: &UserOperator| {
+        view.catalog.get::<Operator>(op.oid).is_some_and(|own| view.is_trusted(own, [table.oid]))
+    };
+    let named = view.all_operators(symbol).into_iter();
+    named.filter(|op| [op.left, op.right] == [plain; 2] && is_trusted(op)).min_by_key(|op| op.oid)
 }
 
 /// The operators of a constraint, as a query writes them under the session's search path.
 pub fn operators(view: &StatementContext, table: &Table, index: &Index) -> Vec<String> {
     let pairs = key_columns(table, index).zip(&index.exclusion);
-    pairs.map(|(column, symbol)| operator(view, symbol, column.ty.oid)).collect()
+    pairs.map(|(column, symbol)| operator(view, table, symbol, column.ty.oid)).collect()
 }
 
 /// The same of one operator between two values of a type.
-pub fn operator(view: &StatementContext, symbol: &str, ty: Oid) -> String {
-    // The constraint keeps only the symbol, which may be that of a user's operator.
-    let plain = types::plain_type(types::SqlType::new(ty)).oid;
-    let mut own =
-        view.all_operators(symbol).into_iter().filter(|op| [op.left, op.right] == [plain; 2]);
-    let function = own
-        .next()
-        .filter(|_| functions::operator(symbol, plain, plain).is_none())
-        .map(|op| op.function);
+pub fn operator(view: &StatementContext, table: &Table, symbol: &str, ty: Oid) -> String {
+    let function = user_operator(view, table, symbol, ty).map(|op| op.function);
     match operator_schema(view, symbol, [ty, ty], function) {
         Some(schema) => format!("OPERATOR({}.{symbol})", quote::identifier(&schema)),
         None => symbol.to_owned(),

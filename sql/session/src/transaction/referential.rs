@@ -1,13 +1,14 @@
 //! What foreign keys ask of the session: the statements of their actions, and when they are checked.
 
 use super::Transaction;
+use crate::access::ServerQuery;
 use crate::common::{names, quote};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use binder::BindContext;
 use catalog::descriptor::{ForeignKey, ForeignKeyAction};
-use catalog::{Descriptor, Index, Object, Oid, POSTGRES_ROLE, Table, Timing, Trigger};
+use catalog::{Descriptor, Index, Object, Oid, Table, Timing, Trigger};
 use executor::host::ConstraintStatement;
 use executor::{Action, Change, Deferred, ExecError};
 use grammar::ast::ObjectName;
@@ -170,26 +171,25 @@ fn check_published(view: &StatementContext, table: Oid, is_update: bool) -> SqlR
     partitions.try_for_each(|partition| check_published(view, partition.oid, is_update))
 }
 
-/// Plans a statement that a constraint asks for. `declared`: the types of its parameters. It sees all rows, whatever
-/// policies the session's role has to keep to.
+/// Plans a statement that a constraint asks for, and that runs for a role.
 pub(crate) fn plan_text(
     view: &StatementContext,
-    sql: &str,
-    declared: &[Oid],
+    query: ServerQuery<'_>,
+    role: Oid,
 ) -> SqlResult<Arc<Plan>> {
     view.constraint_plans
         .plain
-        .get_or_plan(view, sql, declared, || plan_for_superuser(view, sql, declared))
+        .get_or_plan(view, query, || plan_unpruned(&view.for_owner(role), query))
 }
 
 impl<T: ?Sized> KeptPlans<T> {
     pub(crate) fn get_or_plan(
         &self,
         view: &StatementContext,
-        sql: &str,
-        declared: &[Oid],
+        query: ServerQuery<'_>,
         plan: impl FnOnce() -> SqlResult<Arc<T>>,
     ) -> SqlResult<Arc<T>> {
+        let (sql, declared) = (query.sql, query.params);
         let (kept, is_replica) = (&self.0, view.is_replica());
         let statistics = view.shared.engine.catalog().counts_id();
         kept.lock().retain(|own| own.statistics == statistics);
@@ -210,20 +210,19 @@ impl<T: ?Sized> KeptPlans<T> {
     }
 }
 
-fn plan_for_superuser(
-    view: &StatementContext,
-    sql: &str,
-    declared: &[Oid],
-) -> SqlResult<Arc<Plan>> {
-    let view = view.of_role(POSTGRES_ROLE);
-    let names = Some(types::Names(Arc::new(view.without_notes())));
-    let settings = types::Settings { names, ..view.shared.settings() };
-    let statement = grammar::parse_statement(sql)?;
-    let context = BindContext { param_types: declared, ..BindContext::new(sql, &view, &settings) };
+fn plan_unpruned(view: &StatementContext, query: ServerQuery<'_>) -> SqlResult<Arc<Plan>> {
+    let view = Arc::new(query.view(view));
+    let names = Some(types::Names(view.for_functions()));
+    let settings = types::Settings { names, ..view.server_settings() };
+    let statement = grammar::parse_statement(query.sql)?;
+    let context =
+        BindContext { param_types: query.params, ..BindContext::new(query.sql, &*view, &settings) };
+
     let mut bound = binder::bind_statement(&statement, &context)?;
     planner::share_between_writes(&mut bound);
     binder::expand_partitions(&mut bound, Selection::ALL, &context)?;
-    planner::plan(bound, &planner::PlanContext { settings: &settings, catalog: &view })
+    view.check_needs(&view.take_needs(&mut bound))?;
+    planner::plan(bound, &planner::PlanContext { settings: &settings, catalog: &*view })
         .map(Arc::new)
 }
 

@@ -46,13 +46,16 @@ impl QueueRun<'_> {
         action: &Action<'_>,
         params: Vec<Datum>,
     ) -> ExecResult<References> {
+        // Triggers and defaults of the table run for its owner, as in PostgreSQL. Planning may compute some already.
+        let acting = self.host.acting_for(action.child.owner);
         let statement = self.plan_of(action)?;
         let plan = statement.open(&params, self.txn).await?;
 
-        // Triggers and defaults of the table run for its owner, as in PostgreSQL.
-        let acting = self.host.acting_for(action.child.owner);
-        let host = acting.as_ref().map_or(&self.host, |acting| &acting.host).clone();
-        let context = Context { host, settings: self.settings.clone() };
+        let mut context = Context { host: self.host.clone(), settings: self.settings.clone() };
+        if let Some(acting) = &acting {
+            context.host = acting.host.clone();
+            context.settings.names = Some(acting.names.clone());
+        }
 
         // A transaction with one snapshot does not change rows that it cannot see.
         let mut checked = ViewScope::crosschecked(self);

@@ -156,7 +156,8 @@ impl<'a> NestedRun<'a> {
                     !self.is_volatile,
                 )
                 .await?;
-                let mut run = pruned.start_unchecked(params, settings)?;
+                let pruned = pruned.instance(&params, &settings)?.unwrap_or(pruned);
+                let mut run = pruned.start_for(false, params, settings);
                 if is_limited {
                     run.execution.stop_after(self.limit);
                 }

@@ -122,9 +122,8 @@ impl Guc {
     /// Functions act for the owner of a table until the parameters go back to a mark: he has chosen them, not
     /// the session's role.
     pub fn lend_to(&mut self, owner: Oid) {
-        if self.derived.identity.current != owner {
-            self.change(LENT.to_owned(), Some(role_value(owner, "")), true);
-        }
+        let lent = (self.derived.identity.current != owner).then(|| role_value(owner, ""));
+        self.change(LENT.to_owned(), lent, true);
         self.change(RESTRICTED.to_owned(), Some("on".to_owned()), true);
     }
 

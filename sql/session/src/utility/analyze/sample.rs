@@ -4,6 +4,7 @@ use super::Part;
 use super::blocks::BlockSample;
 use super::column::Values;
 use super::large_values::read_sampled;
+use crate::access::ServerQuery;
 use crate::execute::{internal, pins};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
@@ -142,9 +143,9 @@ async fn query_rows(
     let rows = match estimate {
         Some(rows) => rows,
         None => {
+            let sql = format!("SELECT count(*) FROM {source}");
             let counted =
-                internal::query(shared, tx, view, &format!("SELECT count(*) FROM {source}"))
-                    .await?;
+                internal::query(shared, tx, view, ServerQuery::new(&sql, &[table.oid])).await?;
             match counted.first().and_then(|row| row.first()) {
                 Some(Datum::Int8(count)) => u64::try_from(*count).unwrap_or_default(),
                 _ => 0,
@@ -169,7 +170,7 @@ async fn query_rows(
     let mut take = |row: Vec<Datum>| {
         seen.iter_mut().zip(&row).for_each(|(values, value)| values.add(value));
     };
-    internal::each_row(shared, tx, view, &sql, &mut take).await?;
+    internal::each_row(shared, tx, view, ServerQuery::new(&sql, &[table.oid]), &mut take).await?;
     for values in seen.iter_mut().filter(|_| estimate.is_some() && rows > SAMPLE_ROWS * 2) {
         values.block_ends.extend((QUERY_BLOCK_ROWS..values.rows.len()).step_by(QUERY_BLOCK_ROWS));
         values.end_block();

@@ -2,17 +2,15 @@
 
 use super::Check;
 use super::report::Problem;
+use crate::access::ServerQuery;
 use crate::execute::violations::{conflicting_rows, duplicate_keys, mixed_nulls, orphan_rows};
-use crate::prepare::planning::plan_single;
+use crate::prepare::planning::plan_server_query;
 use crate::resolve::statement_context::StatementContext;
 use base::layout::PRIMARY_INDEX;
-use catalog::{CatalogSnapshot, ColumnId, Descriptor, Extension, IndexState, Oid, Table};
+use catalog::{CatalogSnapshot, ColumnId, Descriptor, IndexState, Oid, Table};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use types::{Datum, Settings, SqlResult};
-
-/// The types of `pg_catalog` have lower OIDs.
-const FIRST_EXTENSION_TYPE: Oid = 10_000;
+use types::{Datum, SqlResult};
 
 /// A catalog under which queries neither read secondary indexes nor rely on them.
 pub(super) fn without_indexes(catalog: &CatalogSnapshot) -> CatalogSnapshot {
@@ -30,6 +28,8 @@ pub(super) fn without_indexes(catalog: &CatalogSnapshot) -> CatalogSnapshot {
 /// A constraint whose violations a query finds.
 struct Constraint<'a> {
     table: &'a Table,
+    /// The table whose rows are compared with those of `table`.
+    other: Oid,
     name: &'a str,
     columns: &'a [ColumnId],
     problem: Problem,
@@ -44,18 +44,23 @@ impl Check {
     ) -> SqlResult<()> {
         for index in table.indexes.iter().filter(|index| index.is_valid()) {
             let columns: Vec<ColumnId> = index.columns.iter().map(|key| key.column).collect();
-            let constraint =
-                |problem| Constraint { table, name: &index.name, columns: &columns, problem };
+            let constraint = |problem| Constraint {
+                table,
+                other: table.oid,
+                name: &index.name,
+                columns: &columns,
+                problem,
+            };
 
             // A sound unique index has room for only one row under a key.
             if index.is_exclusion() {
                 let catalog =
                     if suspects.is_empty() { &self.view.catalog } else { &self.unindexed };
-                let view = self.query_view(catalog, table, &columns);
+                let view = self.query_view(catalog);
                 let sql = conflicting_rows(&view, table, index);
                 self.violations(&view, &constraint(Problem::ExclusionViolation), &sql).await?;
             } else if index.is_deferrable || index.is_unique && suspects.contains(&index.oid) {
-                let view = self.query_view(&self.unindexed, table, &columns);
+                let view = self.query_view(&self.unindexed);
                 let sql = duplicate_keys(&view, table, index);
                 self.violations(&view, &constraint(Problem::DuplicateKey), &sql).await?;
             }
@@ -66,12 +71,13 @@ impl Check {
             let Some(parent) = self.unindexed.table(key.references).filter(|_| is_promised) else {
                 continue;
             };
-            let view = self.query_view(&self.unindexed, parent, &key.referenced_columns);
+            let (parent, view) = (&parent.clone(), self.query_view(&self.unindexed));
             let queries =
                 [Some(orphan_rows(&view, table, key, parent)), mixed_nulls(&view, table, key)];
 
             let constraint = Constraint {
                 table,
+                other: parent.oid,
                 name: &key.name,
                 columns: &key.columns,
                 problem: Problem::OrphanRow,
@@ -83,44 +89,21 @@ impl Check {
         Ok(())
     }
 
-    /// A view whose search path finds the operators of these columns' types, and none that a user has put on the caller's.
-    fn query_view(
-        &self,
-        catalog: &Arc<CatalogSnapshot>,
-        table: &Table,
-        columns: &[ColumnId],
-    ) -> Arc<StatementContext> {
-        let shared = &self.view.shared;
-        let mut schemas = Vec::new();
-        for column in columns.iter().filter_map(|id| table.column(*id)) {
-            let ty = types::base_oid(column.ty.oid);
-            match catalog.object_with(ty) {
-                _ if ty < FIRST_EXTENSION_TYPE => {}
-                Some(object) => schemas.push(object.header().schema),
-                None => {
-                    schemas.extend(catalog.all::<Extension>().map(|extension| extension.schema))
-                }
-            }
-        }
-
-        let schemas = schemas.into_iter().filter_map(|schema| catalog.schema(schema));
-        let path = schemas
-            .filter(|schema| schema.database == shared.database)
-            .map(|schema| schema.name.clone());
-        Arc::new(StatementContext::new(shared.clone(), catalog.clone(), path.collect()))
+    fn query_view(&self, catalog: &Arc<CatalogSnapshot>) -> StatementContext {
+        let StatementContext { shared, path_names, .. } = &*self.view;
+        StatementContext::new(shared.clone(), catalog.clone(), path_names.clone())
     }
 
     /// Reports each row of a query. It pins no table: the snapshot keeps the storage that its catalog names.
     async fn violations(
         &mut self,
-        view: &Arc<StatementContext>,
+        view: &StatementContext,
         constraint: &Constraint<'_>,
         sql: &str,
     ) -> SqlResult<()> {
-        let settings = Settings { reads_former_labels: true, ..view.shared.settings() };
-        let planned =
-            Arc::new(plan_single(view, &grammar::parse_statement(sql)?, sql, &[], &settings)?);
-        let mut run = planned.start_unchecked(Arc::new([]), settings)?;
+        let tables = [constraint.table.oid, constraint.other];
+        let planned = Arc::new(plan_server_query(view, ServerQuery::new(sql, &tables))?);
+        let mut run = planned.start(Arc::new([]), view.server_settings())?;
 
         loop {
             let batch = run.execution.next_batch(&mut *self.tx).await;
