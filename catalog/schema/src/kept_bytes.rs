@@ -4,7 +4,7 @@ use crate::layout::{CHANGE_COUNT_TABLE, counter_key};
 use crate::record::{assert_kept_bytes, get_field};
 use crate::sampled_keys::SampledKey;
 use crate::wire::Wire;
-use crate::{BoundValue, Column, ColumnStatistics, Database, Index, Table};
+use crate::{BoundValue, BuiltInAcl, Column, ColumnStatistics, Database, Index, Table};
 use std::fmt::Debug;
 use types::SqlType;
 
@@ -39,6 +39,7 @@ fn fields_of_indexes() {
 #[test]
 fn fields_of_databases() {
     assert_field(Database::default(), |own| own.has_stems_of_18 = true, &[8, 1, 1]);
+    assert_field(BuiltInAcl::default(), |own| own.column = "c".into(), &[4, 2, 1, b'c']);
 }
 
 #[test]

@@ -116,7 +116,8 @@ fn relation(
     table.array_type = words.next()?.parse().ok()?;
 
     for word in words {
-        table.columns.push(column(table.next_column, word)?);
+        let column = column(table.next_column, word)?;
+        table.columns.push(Column { acl: column_privileges(name, &column.name), ..column });
         table.next_column += 1;
     }
 
@@ -195,6 +196,13 @@ fn privileges(name: &str) -> Vec<AclItem> {
     let privileges = right::SELECT | write;
     acl.push(AclItem { grantee, grantor: POSTGRES_ROLE, privileges, ..AclItem::default() });
     acl
+}
+
+/// Of a subscription all roles may read everything but the connection string, which may hold a password.
+fn column_privileges(relation: &str, column: &str) -> Option<Vec<AclItem>> {
+    let (grantor, privileges) = (POSTGRES_ROLE, right::SELECT);
+    let item = AclItem { grantee: EVERYBODY, grantor, privileges, ..AclItem::default() };
+    (relation == "pg_subscription" && column != "subconninfo").then(|| vec![item])
 }
 
 fn add_index(table: &mut Table, line: &str) {

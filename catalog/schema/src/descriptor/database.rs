@@ -54,9 +54,11 @@ pub struct BuiltInAcl {
     pub class: Oid,
     pub oid: Oid,
     pub acl: Vec<AclItem>,
+    /// For the class `pg_attribute`: a column of the relation `oid`. Its number would depend on the version of PostgreSQL.
+    pub column: String,
     pub unknown: UnknownFields,
 }
-record!(BuiltInAcl { 1: class, 2: oid, 3: acl });
+record!(BuiltInAcl { 1: class, 2: oid, 3: acl, 4: column });
 
 impl Object for Database {
     const CLASS: Oid = 1262;

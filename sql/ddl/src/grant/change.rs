@@ -204,14 +204,12 @@ impl Ddl<'_> {
         if let Some(object) =
             view.catalog.object(oid).filter(|own| built_in::is_system_relation(own))
         {
-            if !wanted.columns.is_empty() {
-                return Err(SqlError::not_supported(
-                    "column privileges are not supported for system catalogs",
-                ));
-            }
             plan::CatalogView::require_upgrade(&*view, "a privilege for a system catalog")?;
-            self.possible(object, AclKind::Table, wanted)?;
-            return self.grant_on_built_in((built_in::RELATIONS, oid), wanted, change).await;
+            let whole = self.possible(object, AclKind::Table, wanted)?;
+            if whole != 0 {
+                self.grant_on_built_in((built_in::RELATIONS, oid), wanted, change).await?;
+            }
+            return self.grant_on_system_columns(object, wanted, whole, change).await;
         }
 
         let mut new = self.lock(oid).await?;

@@ -1,7 +1,7 @@
 //! Why a role cannot be dropped: what it owns and what it may use.
 
-use catalog::{AclItem, DefaultAcl, Descriptor, Oid, Role};
-use sql::access::built_in::RELATIONS;
+use catalog::{AclItem, BuiltInAcl, DefaultAcl, Descriptor, Oid, Role};
+use sql::access::built_in::{COLUMNS, RELATIONS};
 use sql::depend::{Address, Graph, POLICY, describe};
 use sql::resolve::statement_context::StatementContext;
 use std::collections::BTreeMap;
@@ -35,13 +35,15 @@ pub(super) fn needs_of(view: &StatementContext, role: Oid) -> Vec<String> {
 
     // Privileges for the system's relations are kept with the databases.
     for database in view.catalog.databases() {
-        for own in
-            database.built_in.iter().filter(|own| own.class == RELATIONS && names(&own.acl, role))
-        {
+        let is_needed =
+            |own: &&BuiltInAcl| [RELATIONS, COLUMNS].contains(&own.class) && names(&own.acl, role);
+        for own in database.built_in.iter().filter(is_needed) {
             if database.oid == view.shared.database {
+                let column = view.catalog.table(own.oid).and_then(|t| t.column_named(&own.column));
+                let part = column.map_or(0, |column| column.attnum);
                 let name =
-                    describe(view, &graph, Address::new(own.class, own.oid)).unwrap_or_default();
-                lines.push(((own.oid, 0), format!("privileges for {name}")));
+                    describe(view, &graph, Address::column(own.oid, part)).unwrap_or_default();
+                lines.push(((own.oid, part), format!("privileges for {name}")));
             } else {
                 *elsewhere.entry(database.oid).or_default() += 1;
             }

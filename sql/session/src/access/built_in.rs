@@ -82,6 +82,7 @@ const RESTRICTED: &[(Oid, Option<Oid>)] = &[
 /// Kinds of objects of the system that have privileges, by the OID of the relation that lists them.
 pub const FUNCTIONS: Oid = 1255;
 pub const RELATIONS: Oid = 1259;
+pub const COLUMNS: Oid = 1249;
 pub const TYPES: Oid = 1247;
 pub const LANGUAGES: Oid = 2612;
 

@@ -1,10 +1,11 @@
 //! Privileges for single columns.
 
 use super::EffectiveRole;
+use super::built_in::{COLUMNS, is_system_relation};
 use crate::common::missing::missing_column;
 use crate::resolve::statement_context::StatementContext;
 use catalog::acl::right;
-use catalog::{AclItem, Descriptor};
+use catalog::{AclItem, Descriptor, Oid};
 use types::{Datum, SqlResult};
 
 impl StatementContext {
@@ -14,14 +15,43 @@ impl StatementContext {
         let acting = self.current();
         acting.has(object.header().owner)
             || self.held(acting, object, ANY) != 0
-            || acting.has_for_column(object, at, ANY)
+            || self.has_for_column(acting, object, at, ANY)
+    }
+
+    /// True when the list of a column itself gives a role one of these privileges.
+    pub fn has_for_column(
+        &self,
+        acting: &EffectiveRole,
+        object: &Descriptor,
+        at: usize,
+        any_of: u32,
+    ) -> bool {
+        // Only superusers write to the system's own tables.
+        let writes = if is_system_relation(object) { right::INSERT | right::UPDATE } else { 0 };
+        self.column_acl(object, at).is_some_and(|acl| acting.held_in(acl, any_of & !writes) != 0)
+    }
+
+    /// The list of a column in this database.
+    pub fn column_acl<'a>(&'a self, object: &'a Descriptor, at: usize) -> Option<&'a Vec<AclItem>> {
+        self.changed_column_acl(object.oid(), column_name(object, at)?)
+            .unwrap_or_else(|| column_acl(object, at))
+    }
+
+    /// What GRANT and REVOKE have left of the list of a system relation's column, if they have changed it.
+    pub fn changed_column_acl(&self, relation: Oid, column: &str) -> Option<Option<&Vec<AclItem>>> {
+        let mut changed = self.catalog.database(self.shared.database)?.built_in.iter();
+        let found = changed
+            .find(|own| (own.class, own.oid) == (COLUMNS, relation) && own.column == column)?;
+        Some((!found.acl.is_empty()).then_some(&found.acl))
     }
 }
 
-impl EffectiveRole {
-    /// True when the list of a column itself gives it one of these privileges.
-    pub fn has_for_column(&self, object: &Descriptor, at: usize, any_of: u32) -> bool {
-        column_acl(object, at).is_some_and(|acl| self.held_in(acl, any_of) != 0)
+/// The name of a column, by its place in the descriptor.
+fn column_name(object: &Descriptor, at: usize) -> Option<&str> {
+    match object {
+        Descriptor::Table(table) => Some(&table.columns.get(at)?.name),
+        Descriptor::View(view) => Some(&view.columns.get(at)?.name),
+        _ => None,
     }
 }
 
@@ -34,7 +64,7 @@ pub(crate) fn count(object: &Descriptor) -> usize {
     }
 }
 
-/// The list of a column, by its place in the descriptor.
+/// The list that a descriptor has for the column at a place.
 pub fn column_acl(object: &Descriptor, at: usize) -> Option<&Vec<AclItem>> {
     match object {
         Descriptor::Table(table) => table.columns.get(at)?.acl.as_ref(),
@@ -45,6 +75,7 @@ pub fn column_acl(object: &Descriptor, at: usize) -> Option<&Vec<AclItem>> {
 
 /// Has a role a privilege for the column alone, or the right to grant it?
 pub(super) fn has(
+    view: &StatementContext,
     acting: &EffectiveRole,
     object: &Descriptor,
     at: usize,
@@ -52,8 +83,8 @@ pub(super) fn has(
     is_option: bool,
 ) -> bool {
     match is_option {
-        false => acting.has_for_column(object, at, right),
-        true => column_acl(object, at).is_some_and(|acl| acting.may_grant(acl, object, right)),
+        false => view.has_for_column(acting, object, at, right),
+        true => view.column_acl(object, at).is_some_and(|acl| acting.may_grant(acl, object, right)),
     }
 }
 

@@ -57,7 +57,7 @@ fn has_privilege(view: &StatementContext, kind: &str, args: &[Datum]) -> SqlResu
         // A privilege for the table holds for each of its columns.
         return Ok(Datum::Bool(wanted.iter().any(|(right, is_option)| {
             has(view, &acting, object, *right, *is_option)
-                || columns::has(&acting, object, at, *right, *is_option)
+                || columns::has(view, &acting, object, at, *right, *is_option)
         })));
     }
 
@@ -65,7 +65,7 @@ fn has_privilege(view: &StatementContext, kind: &str, args: &[Datum]) -> SqlResu
     let of_any_column = |right: u32, is_option: bool| {
         kind == "any_column"
             && (0..columns::count(object))
-                .any(|at| columns::has(&acting, object, at, right, is_option))
+                .any(|at| columns::has(view, &acting, object, at, right, is_option))
     };
 
     Ok(Datum::Bool(wanted.iter().any(|(right, is_option)| {

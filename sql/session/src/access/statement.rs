@@ -6,7 +6,7 @@
 use super::{EffectiveRole, denied, word};
 use crate::resolve::statement_context::StatementContext;
 use catalog::acl::right;
-use catalog::{Descriptor, Oid, TableKind};
+use catalog::{Descriptor, Oid};
 use plan::Access;
 use std::collections::BTreeSet;
 use types::SqlResult;
@@ -77,7 +77,7 @@ impl StatementContext {
 
         // What the role lacks for the table it may have for each of the columns.
         let is_allowed = by_column.iter().all(|(privilege, columns)| {
-            missing & privilege == 0 || has_columns(acting, object, *privilege, columns)
+            missing & privilege == 0 || has_columns(self, acting, object, *privilege, columns)
         });
 
         // Others, such as DELETE, cannot be granted for columns.
@@ -91,19 +91,13 @@ impl StatementContext {
 
 /// Has a role the privilege for each of these columns? Without any: for some column at all.
 fn has_columns(
+    view: &StatementContext,
     acting: &EffectiveRole,
     object: &Descriptor,
     privilege: u32,
     columns: &BTreeSet<usize>,
 ) -> bool {
-    let may = |at: usize| acting.has_for_column(object, at, privilege);
-
-    // Relations of the catalog have privileges as a whole only.
-    if let Descriptor::Table(table) = object
-        && table.kind == TableKind::Virtual
-    {
-        return false;
-    }
+    let may = |at: usize| view.has_for_column(acting, object, at, privilege);
     match columns.is_empty() {
         true => (0..super::columns::count(object)).any(|at| !is_hidden(object, at) && may(at)),
         // A hidden column stands for nothing that could be granted.

@@ -5,7 +5,7 @@ use crate::own;
 use crate::source::ScanRequest;
 use catalog::acl::{AclKind, EVERYBODY};
 use catalog::{Descriptor, Oid};
-use sql::access::{Granted, column_acl, exploded};
+use sql::access::{Granted, exploded};
 use sql::deparse::sql_names::schema_name;
 use sql::resolve::statement_context::StatementContext;
 use types::Datum;
@@ -100,7 +100,7 @@ pub(super) fn of_columns(
 
         for (at, name) in names.into_iter().enumerate() {
             let Some(name) = name else { continue };
-            let own = column_acl(object, at).map(|acl| exploded(acl)).unwrap_or_default();
+            let own = view.column_acl(object, at).map(|acl| exploded(acl)).unwrap_or_default();
             let all = merged(&whole, own);
 
             let grants = all.into_iter().map(|granted| Grant {

@@ -4,7 +4,6 @@ use crate::source::ScanRequest;
 use crate::{not_null, own};
 use catalog::acl::{AclKind, EVERYBODY};
 use catalog::{AclItem, ColumnId, Descriptor, Header, Index, Oid, Relation, Table, TableKind};
-use sql::access::column_acl;
 use sql::resolve::statement_context::StatementContext;
 use std::sync::Arc;
 
@@ -38,7 +37,7 @@ pub(super) fn is_shown(view: &StatementContext, object: &Descriptor) -> bool {
     let is_for_role =
         |item: &AclItem| item.grantee == EVERYBODY || view.current().has(item.grantee);
     let has_column =
-        |at: usize| column_acl(object, at).is_some_and(|acl| acl.iter().any(is_for_role));
+        |at: usize| view.column_acl(object, at).is_some_and(|acl| acl.iter().any(is_for_role));
 
     // A privilege for a single column is enough.
     view.need(object, kind.all()).is_ok() || (0..columns).any(has_column)

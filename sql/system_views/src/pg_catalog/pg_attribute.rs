@@ -157,10 +157,13 @@ source! {
             };
             id(view.effective_collation(named, attribute.ty().oid))
         },
-        attacl => acl_value(view, match &attribute.of {
-            AttributeOwner::Table(table, place) => table.columns[*place].acl.as_ref(),
-            AttributeOwner::View(view, place, _) => view.columns[*place].acl.as_ref(),
-            _ => None,
+        attacl => acl_value(view, {
+            let changed = view.changed_column_acl(attribute.relation, attribute.name());
+            changed.unwrap_or(match &attribute.of {
+                AttributeOwner::Table(table, place) => table.columns[*place].acl.as_ref(),
+                AttributeOwner::View(view, place, _) => view.columns[*place].acl.as_ref(),
+                _ => None,
+            })
         }),
         attoptions => texts(attribute.own().map_or(&[], |column| &column.options)),
         attmissingval => opt_text(attribute.own().and_then(missing_text)),

@@ -1,7 +1,8 @@
 //! `pg_init_privs`: the privileges that PostgreSQL's own objects begin with. Dumps hold what differs from them.
 
-use crate::cell::{id, letter};
+use crate::cell::{id, int4, letter};
 use crate::own_columns;
+use crate::shape::shapes;
 use crate::source::{Items, ScanRequest, source};
 use catalog::acl::{AclKind, EVERYBODY, right};
 use catalog::{AclItem, Descriptor, Oid, PG_CATALOG, PUBLIC};
@@ -14,6 +15,8 @@ use types::{BUILT_IN_MAX, Datum};
 pub(crate) struct Initial {
     object: Oid,
     class: Oid,
+    /// 0 for the object as a whole.
+    column: i16,
     privileges: Datum,
 }
 
@@ -21,6 +24,7 @@ source! {
     "pg_init_privs", Items::Now(initial), |initial: Initial, view| {
         objoid => id(initial.object),
         classoid => id(initial.class),
+        objsubid => int4(initial.column),
         privtype => letter(if initial.class == RELATIONS && initial.object > BUILT_IN_MAX { 'e' } else { 'i' }),
         initprivs => initial.privileges.clone(),
     }
@@ -50,10 +54,21 @@ fn initial(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<Initial> {
                         false => privileges,
                     };
                 if !matches!(privileges, Datum::Null) {
-                    out.push(Initial { object: *object, class, privileges });
+                    out.push(Initial { object: *object, class, column: 0, privileges });
                 }
             }
         }
+    }
+
+    for table in shapes(view.version).values().map(|shape| &shape.table) {
+        out.extend(table.columns.iter().filter(|column| column.acl.is_some()).map(|column| {
+            Initial {
+                object: table.oid,
+                class: RELATIONS,
+                column: column.attnum,
+                privileges: acl_value(view, column.acl.as_ref()),
+            }
+        }));
     }
 
     // This extension's script alone grants something: all may read its views.
@@ -70,6 +85,7 @@ fn initial(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<Initial> {
             out.push(Initial {
                 object: member.oid,
                 class: RELATIONS,
+                column: 0,
                 privileges: acl_value(view, Some(&acl)),
             });
         }
@@ -80,7 +96,12 @@ fn initial(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<Initial> {
     let own = view.schema_named("public").map_or(PUBLIC, |schema| schema.oid);
     let built_in = view.catalog.schema(PG_CATALOG).and_then(|schema| schema.acl.as_ref());
     for (object, acl) in [(own, public.acl.as_ref()), (PG_CATALOG, built_in)] {
-        out.push(Initial { object, class: PG_NAMESPACE, privileges: acl_value(view, acl) });
+        out.push(Initial {
+            object,
+            class: PG_NAMESPACE,
+            column: 0,
+            privileges: acl_value(view, acl),
+        });
     }
     out
 }

@@ -102,7 +102,7 @@ fn readable_columns(view: &StatementContext, table: &Arc<Table>) -> Vec<u32> {
     }
 
     // A role without the privilege for the table may have it for single columns.
-    let may = |at: usize| acting.has_for_column(&object, at, right::SELECT);
+    let may = |at: usize| view.has_for_column(acting, &object, at, right::SELECT);
     let columns = table.columns.iter().enumerate();
     columns.filter(|(at, _)| all || may(*at)).map(|(_, column)| column.id).collect()
 }
