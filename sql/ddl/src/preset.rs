@@ -2,19 +2,20 @@
 
 use super::Ddl;
 use catalog::{DbRoleSetting, Descriptor, Header, Oid, SYSTEM, Setting};
+use grammar::ast::SettingChange;
 use grammar::utility::PresetOf;
-use grammar::utility::function::FunctionOption;
 use sql::access::refused;
-use sql::common::names::{fold, parts};
+use sql::common::names::fold;
 use sql::state::guc;
 use sql::state::identity::check_may_set;
-use types::{SqlError, SqlResult};
+use sql::utility::set::joined_values;
+use types::SqlResult;
 
 impl Ddl<'_> {
     pub(super) async fn change_preset(
         &mut self,
         of: &PresetOf,
-        change: &FunctionOption,
+        change: &SettingChange,
     ) -> SqlResult<()> {
         let database = self.database_of(of)?;
 
@@ -56,12 +57,8 @@ impl Ddl<'_> {
             }
         }
 
-        match change {
-            FunctionOption::Set(name, _)
-            | FunctionOption::SetCurrent(name)
-            | FunctionOption::Reset(Some(name))
-                if parts(name).join(".") == types::PostgresVersion::PARAMETER =>
-            {
+        match &change.name {
+            Some(name) if name.eq_ignore_ascii_case(types::PostgresVersion::PARAMETER) => {
                 Box::pin(self.choose_stems(database)).await
             }
             _ => Ok(()),
@@ -72,36 +69,25 @@ impl Ddl<'_> {
     pub(super) fn change_settings(
         &mut self,
         settings: &mut Vec<Setting>,
-        change: &FunctionOption,
+        change: &SettingChange,
         database: Option<Oid>,
     ) -> SqlResult<()> {
         let is_superuser = self.view().is_superuser;
-        let (name, value) = match change {
+        let Some(name) = change.name.clone() else {
             // RESET ALL leaves what only a superuser may set, except in a function.
-            FunctionOption::Reset(None) => {
-                settings.retain(|own| {
-                    database.is_some() && check_may_set(&own.name, is_superuser).is_err()
-                });
-                return Ok(());
-            }
-            FunctionOption::Reset(Some(name)) => {
-                let name = parts(name).join(".");
-                check_may_set(&name, is_superuser)?;
-                settings.retain(|setting| !setting.name.eq_ignore_ascii_case(&name));
-                return Ok(());
-            }
-            FunctionOption::Set(name, value) => (parts(name).join("."), value.clone()),
-            // `SET work_mem FROM CURRENT` keeps the value that the session has now.
-            FunctionOption::SetCurrent(name) => {
-                let name = parts(name).join(".");
-                let value = self.shared.guc.lock().show(&name)?;
-                (name, value)
-            }
-            _ => return Err(SqlError::internal("not a setting")),
+            settings.retain(|own| {
+                database.is_some() && check_may_set(&own.name, is_superuser).is_err()
+            });
+            return Ok(());
+        };
+
+        check_may_set(&name, is_superuser)?;
+        let Some(value) = joined_values(self.shared, &name, &change.values)? else {
+            settings.retain(|setting| !setting.name.eq_ignore_ascii_case(&name));
+            return Ok(());
         };
 
         // The value is checked as SET does it, and the session stays as it is.
-        check_may_set(&name, is_superuser)?;
         if database == Some(0) && guc::system::is_cluster_wide(&name)
             || database.is_some() && name.eq_ignore_ascii_case(types::PostgresVersion::PARAMETER)
         {

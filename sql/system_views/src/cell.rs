@@ -80,8 +80,15 @@ pub(super) fn texts(values: &[impl AsRef<str>]) -> Datum {
 
 /// Settings as an array of `name=value`; NULL without any.
 pub(super) fn assignments<'s>(settings: impl IntoIterator<Item = &'s Setting>) -> Datum {
-    let assignment = |setting: &Setting| text(format!("{}={}", setting.name, setting.value));
-    array_or_null(oid::TEXT, settings.into_iter().map(assignment).collect())
+    let shown = |setting: &Setting| text(assignment(&setting.name, &setting.value));
+    array_or_null(oid::TEXT, settings.into_iter().map(shown).collect())
+}
+
+/// `name=value`. Of a list without names pg_dump would make a SET without a value, so it has the empty name, which
+/// means the same.
+pub(super) fn assignment(name: &str, value: &str) -> String {
+    let is_empty_list = value.trim().is_empty() && sql::state::guc::has_names(name);
+    format!("{name}={}", if is_empty_list { "\"\"" } else { value })
 }
 
 /// Milliseconds since 1970 as a timestamptz.

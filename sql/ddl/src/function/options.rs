@@ -41,8 +41,8 @@ impl Ddl<'_> {
             FunctionOption::Cost(cost) => function.cost = Some(positive(cost, "COST")?),
             FunctionOption::Rows(rows) => function.rows = Some(expected_rows(function, rows)?),
             // A function runs with these parameters, and its caller keeps its own.
-            FunctionOption::Set(..) | FunctionOption::SetCurrent(_) | FunctionOption::Reset(_) => {
-                self.change_settings(&mut function.settings, option, None)?;
+            FunctionOption::Setting(change) => {
+                self.change_settings(&mut function.settings, change, None)?;
             }
             FunctionOption::Support(name) => {
                 self.function_of(name, &[oid::INTERNAL])?;
@@ -76,9 +76,7 @@ fn fits_procedure(option: &FunctionOption) -> bool {
         option,
         FunctionOption::Language(_)
             | FunctionOption::SecurityDefiner(_)
-            | FunctionOption::Set(..)
-            | FunctionOption::SetCurrent(_)
-            | FunctionOption::Reset(_)
+            | FunctionOption::Setting(_)
     )
 }
 

@@ -3,21 +3,21 @@
 use super::super::Ddl;
 use crate::preset::kept_name;
 use catalog::{Oid, Role, RoleSetting};
-use grammar::ast::Ident;
+use grammar::ast::{Ident, SettingChange};
 use grammar::utility::PresetOf;
-use grammar::utility::function::FunctionOption;
 use grammar::utility::role::RoleName;
-use sql::common::names::{fold, parts};
+use sql::common::names::fold;
 use sql::state::guc;
 use sql::state::identity::check_may_set;
-use types::{SqlError, SqlResult};
+use sql::utility::set::joined_values;
+use types::SqlResult;
 
 impl Ddl<'_> {
     pub(super) async fn configure_role(
         &mut self,
         name: Option<&RoleName>,
         database: Option<&Ident>,
-        change: &FunctionOption,
+        change: &SettingChange,
     ) -> SqlResult<()> {
         // `ALTER ROLE ALL SET …` names no role.
         let Some(name) = name else {
@@ -38,28 +38,16 @@ impl Ddl<'_> {
 
         let database = self.database_meant(database)?;
 
-        let (name, value) = match change {
+        let Some(name) = change.name.clone() else {
             // RESET ALL is about one database, or about the settings for all of them.
-            FunctionOption::Reset(None) => {
-                let is_superuser = self.view().is_superuser;
-                let stays = move |own: &RoleSetting| {
-                    own.database != database || check_may_set(&own.name, is_superuser).is_err()
-                };
-                return self.change_role(&role, |role| role.settings.retain(stays)).await;
-            }
-            FunctionOption::Reset(Some(name)) => (parts(name).join("."), None),
-            FunctionOption::Set(name, value) => {
-                // `SET x TO DEFAULT` removes the setting.
-                let is_default = value.eq_ignore_ascii_case("default");
-                (parts(name).join("."), (!is_default).then(|| value.clone()))
-            }
-            FunctionOption::SetCurrent(name) => {
-                let name = parts(name).join(".");
-                let value = self.shared.guc.lock().show(&name)?;
-                (name, Some(value))
-            }
-            _ => return Err(SqlError::internal("not a setting")),
+            let is_superuser = self.view().is_superuser;
+            let stays = move |own: &RoleSetting| {
+                own.database != database || check_may_set(&own.name, is_superuser).is_err()
+            };
+            return self.change_role(&role, |role| role.settings.retain(stays)).await;
         };
+
+        let value = joined_values(self.shared, &name, &change.values)?;
         self.check_setting(&name, value.as_deref())?;
 
         let name = kept_name(name);
@@ -99,13 +87,14 @@ impl Ddl<'_> {
 }
 
 fn set(settings: &mut Vec<RoleSetting>, database: Oid, name: String, value: Option<String>) {
-    let known = settings.iter_mut().find(|known| known.database == database && known.name == name);
-    match (known, value) {
+    let is_meant =
+        |known: &RoleSetting| known.database == database && known.name.eq_ignore_ascii_case(&name);
+    match (settings.iter_mut().find(|known| is_meant(known)), value) {
         (Some(known), Some(value)) => known.value = value,
         (None, Some(value)) => {
             let unknown = catalog::UnknownFields::default();
             settings.push(RoleSetting { database, name, value, unknown });
         }
-        (_, None) => settings.retain(|known| known.database != database || known.name != name),
+        (_, None) => settings.retain(|known| !is_meant(known)),
     }
 }

@@ -145,6 +145,17 @@ pub enum SetValue {
     Number(String),
     /// The string of `TIME ZONE INTERVAL '-08:00'`.
     Interval(String),
+    /// FROM CURRENT.
+    Current,
+}
+
+/// SET or RESET of a parameter that is kept with a function, a database or a role.
+#[derive(Clone, Debug, PartialEq)]
+pub struct SettingChange {
+    /// As in [`SessionCommand`]: folded, and `None` for ALL.
+    pub name: Option<String>,
+    /// None for RESET and DEFAULT.
+    pub values: Vec<SetValue>,
 }
 
 /// What DISCARD releases.

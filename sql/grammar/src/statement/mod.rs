@@ -13,6 +13,7 @@ mod set;
 mod transaction;
 
 pub(crate) use prepare::execute;
+pub(crate) use set::setting_change;
 
 use crate::ast::{Function, Ident, Statement};
 use crate::lookahead::Lookahead;

@@ -1,7 +1,9 @@
-//! SET, RESET, SHOW and DISCARD.
+//! SET, RESET, SHOW and DISCARD; SET and RESET also as clauses of functions, databases and roles.
 
 use super::transaction::modes;
-use crate::ast::{Discard, Expr, Ident, ObjectName, SessionCommand, SetValue, Statement, Value};
+use crate::ast::{
+    Discard, Expr, Ident, ObjectName, SessionCommand, SetValue, SettingChange, Statement, Value,
+};
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
@@ -36,6 +38,16 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     Ok(Some(Statement::Session(command)))
 }
 
+/// SET or RESET of a function, a database or a role.
+pub(crate) fn setting_change(parser: &mut Parser<'_>) -> Parsed<SettingChange> {
+    if parser.take("reset") {
+        return Ok(SettingChange { name: parameter_or_all(parser)?, values: Vec::new() });
+    }
+    parser.need("set")?;
+    let (name, values) = assignment(parser, true)?;
+    Ok(SettingChange { name: Some(name), values })
+}
+
 fn parameter_or_all(parser: &mut Parser<'_>) -> Parsed<Option<String>> {
     let phrases = [
         ("all", None),
@@ -62,7 +74,7 @@ fn parameter(name: &ObjectName) -> String {
 
 /// Whether the next word begins the name of a parameter, whatever else it may mean: `SET role = a`.
 fn is_assignment(parser: &Parser<'_>) -> bool {
-    matches!(parser.ahead(1), Token::Eq | Token::Period) || parser.is_ahead(1, "to")
+    matches!(parser.ahead(1), Token::Eq | Token::Period) || parser.is_any_ahead(1, &["to", "from"])
 }
 
 fn set(parser: &mut Parser<'_>) -> Parsed<SessionCommand> {
@@ -82,17 +94,32 @@ fn set(parser: &mut Parser<'_>) -> Parsed<SessionCommand> {
         if parser.take("session characteristics as transaction") {
             return modes(parser).map(SessionCommand::SetCharacteristics);
         }
-        if let Some((name, values)) = phrase(parser)? {
-            return Ok(SessionCommand::Set { name: name.to_owned(), values, is_local });
-        }
     }
 
-    let name = parameter(&parser.qualified_name()?);
-    if !parser.consume_token(&Token::Eq) {
-        parser.need("to")?;
-    }
-    let values = if parser.take("default") { Vec::new() } else { parser.list(value)? };
+    let (name, values) = assignment(parser, false)?;
     Ok(SessionCommand::Set { name, values, is_local })
+}
+
+/// A parameter and its values. In a clause, releases have taken any of them with or without TO.
+fn assignment(parser: &mut Parser<'_>, is_clause: bool) -> Parsed<(String, Vec<SetValue>)> {
+    let has_to = *parser.ahead(2) == Token::Eq || parser.is_ahead(2, "to");
+    let name = if is_clause && has_to && parser.take("time zone") {
+        "TimeZone".to_owned()
+    } else if !is_assignment(parser)
+        && let Some((name, values)) = phrase(parser)?
+    {
+        return Ok((name.to_owned(), values));
+    } else {
+        parameter(&parser.qualified_name()?)
+    };
+
+    if parser.take("from current") {
+        return Ok((name, vec![SetValue::Current]));
+    }
+    if !(parser.consume_token(&Token::Eq) || parser.take("to") || is_clause) {
+        return parser.unexpected();
+    }
+    Ok((name, if parser.take("default") { Vec::new() } else { parser.list(value)? }))
 }
 
 /// The forms of the standard, as the parameter that they set and its value: `TIME ZONE 'UTC'`.

@@ -71,7 +71,7 @@ use crate::ast::{
 use crate::parser::Parser;
 use crate::words::Parsed;
 use aggregate::{AggregateValue, CreateAggregate};
-use function::{CreateFunction, FunctionChange, FunctionName, FunctionOption, RoutineKind};
+use function::{CreateFunction, FunctionChange, FunctionName, RoutineKind};
 use grant::Grant;
 use policy::PolicyCommand;
 use role::{RoleCommand, RoleName};
@@ -142,7 +142,7 @@ pub enum Utility {
     /// ALTER DATABASE … RENAME TO.
     RenameDatabase { name: ObjectName, to: ObjectName },
     /// ALTER SYSTEM and ALTER DATABASE … SET and RESET. The change is one of a function's settings.
-    Preset { tag: &'static str, of: PresetOf, change: FunctionOption },
+    Preset { tag: &'static str, of: PresetOf, change: crate::ast::SettingChange },
     /// ALTER LARGE OBJECT … OWNER TO.
     OwnLargeObject { oid: u32, owner: RoleName },
     /// ALTER DATABASE with options.

@@ -2,9 +2,9 @@
 //! of roles are read with the other statements about roles.
 
 use super::Utility;
-use super::function::setting;
 use crate::ast::Ident;
 use crate::parser::Parser;
+use crate::statement::setting_change;
 use crate::words::{Parsed, Words};
 
 /// Whose sessions a setting is for.
@@ -20,7 +20,11 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     if parser.take("alter system") {
         // Such a setting is for all databases.
         let of = PresetOf { is_system: true, database: None };
-        return Ok(Some(Utility::Preset { tag: "ALTER SYSTEM", of, change: setting(parser)? }));
+        return Ok(Some(Utility::Preset {
+            tag: "ALTER SYSTEM",
+            of,
+            change: setting_change(parser)?,
+        }));
     }
 
     // SET TABLESPACE is no setting of sessions.
@@ -33,7 +37,11 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     if is_ahead("database") && sets(3) {
         parser.need("alter database")?;
         let of = PresetOf { is_system: false, database: Some(parser.label()?) };
-        return Ok(Some(Utility::Preset { tag: "ALTER DATABASE", of, change: setting(parser)? }));
+        return Ok(Some(Utility::Preset {
+            tag: "ALTER DATABASE",
+            of,
+            change: setting_change(parser)?,
+        }));
     }
     Ok(None)
 }

@@ -351,7 +351,7 @@ fn options(function: &Function) -> Vec<String> {
 
 /// The value of a setting as SET takes it. A list of names has quotes around each: one text would be one name.
 fn setting_value(setting: &Setting) -> String {
-    let values = match grammar::utility::function::has_names(&setting.name) {
+    let values = match crate::state::guc::has_names(&setting.name) {
         true => listed_names(&setting.value),
         false => vec![setting.value.clone()],
     };

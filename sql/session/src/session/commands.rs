@@ -33,7 +33,7 @@ impl Session {
         Box::pin(async move {
             match command {
                 SessionCommand::Set { name, values, is_local } => {
-                    let value = setting_value(name, values)?;
+                    let value = setting_value(&self.shared, name, values)?;
                     self.set_and_follow(name, value.as_deref(), *is_local).await?;
                 }
                 SessionCommand::SetTransaction(modes) => self.set_transaction(modes, false)?,

@@ -184,7 +184,7 @@ fn set_in_function(
     shared.require_gateway_in_block()?;
     let (name, value, is_local) = match command {
         SessionCommand::Set { name, values, is_local } => {
-            (name, setting_value(name, values)?, *is_local)
+            (name, setting_value(shared, name, values)?, *is_local)
         }
         SessionCommand::Reset(Some(name)) => (name, None, false),
         // Behind its COMMIT, a procedure may choose the modes of the transaction that follows.

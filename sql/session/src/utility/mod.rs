@@ -6,7 +6,7 @@ mod busy;
 pub mod check;
 mod command;
 mod maintain;
-pub(crate) mod set;
+pub mod set;
 pub(crate) mod show;
 mod vacuum;
 

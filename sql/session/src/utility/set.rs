@@ -1,9 +1,9 @@
 //! SET and RESET: which parameter a statement sets, and to what.
 
 use crate::common::{names, quote};
-use crate::state::guc::on_off;
+use crate::state::guc::{has_names, on_off};
+use crate::state::session_state::SessionState;
 use grammar::ast::{SetValue, TransactionMode};
-use grammar::utility::function::has_names;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 // The values of SET as texts.
@@ -41,37 +41,48 @@ fn interval_zone(text: &str) -> SqlResult<String> {
     Ok(format!("<{own}{shown}>{opposite}{shown}"))
 }
 
-/// The value of SET: words, numbers and strings, a list of them for list parameters.
-pub(crate) fn setting_value(name: &str, values: &[SetValue]) -> SqlResult<Option<String>> {
-    // `SET x = DEFAULT` is the same as `RESET x`.
-    if values.is_empty() {
-        return Ok(None);
-    }
+/// The value of the statement SET, which takes a list only for a list parameter.
+pub(crate) fn setting_value(
+    shared: &SessionState,
+    name: &str,
+    values: &[SetValue],
+) -> SqlResult<Option<String>> {
+    const OTHER_LISTS: [&str; 5] = [
+        "createrole_self_grant",
+        "datestyle",
+        "plpgsql.extra_errors",
+        "plpgsql.extra_warnings",
+        "restrict_nonsystem_relation_kind",
+    ];
 
-    let is_path = name.eq_ignore_ascii_case("search_path");
-    let is_list = has_names(name) || name.eq_ignore_ascii_case("datestyle");
-
+    let is_list = has_names(name) || OTHER_LISTS.iter().any(|own| own.eq_ignore_ascii_case(name));
     if values.len() > 1 && !is_list {
         let message = format!("SET {name} takes only one argument");
         return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
     }
+    joined_values(shared, name, values)
+}
+
+/// Words, numbers and strings as the text that the parameter gets. `None` is DEFAULT.
+pub fn joined_values(
+    shared: &SessionState,
+    name: &str,
+    values: &[SetValue],
+) -> SqlResult<Option<String>> {
+    // Quotes tell where a name ends: `SET search_path = 'a, b'` names one schema.
+    let item = |text: String| if has_names(name) { quote::identifier(&text) } else { text };
 
     let mut parts = Vec::with_capacity(values.len());
     for value in values {
-        let (text, is_quoted) = match value {
-            SetValue::Text(text) => (text.clone(), true),
-            SetValue::Number(digits) => (digits.clone(), is_path),
-            SetValue::Word(ident) => (names::fold(ident), ident.quote_style.is_some()),
-            SetValue::Interval(text) => (interval_zone(text)?, false),
-        };
-
-        // Several names are kept as a list, in which quotes tell where a name ends. A lone name of a
-        // schema needs them as well: SET search_path = 'a, b' names one schema in PostgreSQL.
-        let is_name = values.len() > 1 || is_path;
-        let needs_quotes = is_list && is_quoted && is_name;
-        parts.push(if needs_quotes { quote::identifier(&text) } else { text });
+        parts.push(match value {
+            SetValue::Text(text) => item(text.clone()),
+            SetValue::Word(ident) => item(names::fold(ident)),
+            SetValue::Number(digits) => digits.clone(),
+            SetValue::Interval(text) => interval_zone(text)?,
+            SetValue::Current => shared.guc.lock().show(name)?,
+        });
     }
-    Ok(Some(parts.join(", ")))
+    Ok((!parts.is_empty()).then(|| parts.join(", ")))
 }
 
 // SET TRANSACTION, and the parameters that belong to the open transaction.

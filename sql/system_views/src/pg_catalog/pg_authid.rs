@@ -1,6 +1,6 @@
 //! `pg_authid`: roles.
 
-use crate::cell::{id, int4, opt_text, text, texts, yes};
+use crate::cell::{assignment, id, int4, opt_text, text, texts, yes};
 use crate::source::{Items, ScanRequest, source};
 use catalog::builtin_roles::NEWER_ROLES;
 use catalog::{Oid, Role};
@@ -51,6 +51,6 @@ pub(super) fn valid_until(role: &Role) -> Datum {
 /// The parameters that sessions of a role begin with, in whatever database.
 pub(super) fn configuration(role: &Role, database: Oid) -> Datum {
     let settings = role.settings.iter().filter(|setting| setting.database == database);
-    let settings = settings.map(|setting| format!("{}={}", setting.name, setting.value));
+    let settings = settings.map(|setting| assignment(&setting.name, &setting.value));
     texts(&settings.collect::<Vec<_>>())
 }

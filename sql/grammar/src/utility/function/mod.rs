@@ -6,7 +6,7 @@ mod parameters;
 
 use super::Utility;
 use super::domain::cascade;
-use crate::ast::{Expr, Ident, ObjectName, Span};
+use crate::ast::{Expr, Ident, ObjectName, SettingChange, Span};
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
@@ -15,8 +15,6 @@ use options::next_option;
 use parameters::{data_type, parameters, table_column};
 use sqlparser::tokenizer::Token;
 
-pub use options::has_names;
-pub(super) use options::{option, setting};
 pub use parameters::ParameterType;
 pub(super) use parameters::parameter;
 
@@ -76,12 +74,7 @@ pub enum FunctionOption {
     Cost(String),
     Rows(String),
     Window,
-    /// SET name TO value; the value without quotes.
-    Set(ObjectName, String),
-    /// SET name FROM CURRENT.
-    SetCurrent(ObjectName),
-    /// RESET name, or RESET ALL without one.
-    Reset(Option<ObjectName>),
+    Setting(SettingChange),
     Support(ObjectName),
 }
 

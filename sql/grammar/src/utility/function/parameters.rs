@@ -1,7 +1,7 @@
 //! Parameters of functions, and types of what they take and give.
 
 use super::{Mode, Parameter};
-use crate::ast::{DataType, Ident, ObjectName};
+use crate::ast::{DataType, ObjectName};
 use crate::parser::Parser;
 use crate::words::{Parsed, Words, is_word};
 use sqlparser::tokenizer::Token;
@@ -65,13 +65,6 @@ fn mode(parser: &mut Parser<'_>) -> Option<Mode> {
         ("inout", Mode::InOut),
         ("variadic", Mode::Variadic),
     ])
-}
-
-pub(super) fn parameter_name(parser: &mut Parser<'_>) -> Parsed<ObjectName> {
-    match parser.take("time zone") {
-        true => Ok(Ident::new("timezone").into()),
-        false => parser.qualified_name(),
-    }
 }
 
 pub(super) fn table_column(parser: &mut Parser<'_>) -> Parsed<Parameter> {

@@ -8,10 +8,10 @@ pub use owner::Owned;
 
 use super::Utility;
 use super::domain::cascade;
-use super::function::{FunctionOption, option};
-use crate::ast::Ident;
+use crate::ast::{Ident, SettingChange};
 use crate::parser::Parser;
 use crate::phrases::Phrases;
+use crate::statement::setting_change;
 use crate::words::{Parsed, Words};
 use options::options;
 
@@ -72,7 +72,7 @@ pub enum RoleCommand {
     Configure {
         name: Option<RoleName>,
         database: Option<Ident>,
-        change: FunctionOption,
+        change: SettingChange,
     },
     Drop {
         names: Vec<RoleName>,
@@ -171,7 +171,7 @@ fn alter(parser: &mut Parser<'_>) -> Parsed<RoleCommand> {
 
     let database = parser.clause("in database", Words::name)?;
     if parser.is_ahead(0, "set") || parser.is_ahead(0, "reset") {
-        let Some(change) = option(parser)? else { return parser.unexpected() };
+        let change = setting_change(parser)?;
         return Ok(RoleCommand::Configure { name, database, change });
     }
 

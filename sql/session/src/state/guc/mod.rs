@@ -39,7 +39,7 @@ pub(crate) use planner::PlannerSettings;
 pub(crate) use snapshot::GucSnapshot;
 pub use undo::GucMark;
 pub(crate) use values::on_off;
-pub use values::{boolean_option, split_names};
+pub use values::{boolean_option, has_names, split_names};
 
 use catalog::Oid;
 use change::{WITH_OIDS, changeable, check_without_oids, checked, unrecognized};

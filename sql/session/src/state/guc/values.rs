@@ -50,6 +50,19 @@ pub(super) fn check(parameter: &Parameter, value: String) -> SqlResult<String> {
     }
 }
 
+/// Whether the value of a parameter is a list of names, with quotes where a name needs them.
+pub fn has_names(parameter: &str) -> bool {
+    const LISTS_OF_NAMES: [&str; 6] = [
+        "local_preload_libraries",
+        "search_path",
+        "session_preload_libraries",
+        "shared_preload_libraries",
+        "temp_tablespaces",
+        "unix_socket_directories",
+    ];
+    LISTS_OF_NAMES.iter().any(|known| parameter.eq_ignore_ascii_case(known))
+}
+
 /// The canonical value of a Boolean parameter.
 pub(crate) fn on_off(on: bool) -> String {
     if on { "on" } else { "off" }.to_owned()
