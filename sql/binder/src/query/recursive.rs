@@ -193,11 +193,7 @@ impl Binder<'_> {
 }
 
 /// False for a side of the UNION that is a set operation itself.
-fn is_plain(mut term: &SetExpr) -> bool {
-    // Parentheses around a SELECT do not matter.
-    while let SetExpr::Query(inner) = term {
-        term = &inner.body;
-    }
+fn is_plain(term: &SetExpr) -> bool {
     !matches!(term, SetExpr::SetOperation { .. })
 }
 

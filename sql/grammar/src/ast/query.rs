@@ -18,6 +18,15 @@ pub struct Query {
 }
 
 impl Query {
+    /// Whether it is more than its body.
+    pub(crate) fn has_clauses(&self) -> bool {
+        self.with.is_some()
+            || !self.order_by.is_empty()
+            || self.limit.is_some()
+            || self.offset.is_some()
+            || !self.locks.is_empty()
+    }
+
     /// Removes the INTO of SELECT INTO, which stands in the first of several SELECTs.
     pub fn take_into(&mut self) -> Option<SelectInto> {
         let mut body = &mut *self.body;
@@ -56,7 +65,7 @@ impl From<Select> for Query {
 pub enum SetExpr {
     /// Also `TABLE t`.
     Select(Box<Select>),
-    /// A query in parentheses.
+    /// An operand with clauses of its own: `(SELECT … LIMIT 1) UNION …`. Other parentheses leave no trace.
     Query(Box<Query>),
     SetOperation {
         left: Box<SetExpr>,
@@ -74,6 +83,13 @@ pub enum SetOperator {
     Union,
     Except,
     Intersect,
+}
+
+impl SetOperator {
+    /// INTERSECT binds more strongly than the others.
+    pub(crate) fn precedence(self) -> u8 {
+        1 + u8::from(self == SetOperator::Intersect)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -91,11 +91,21 @@ impl Display for SetExpr {
             Self::Select(select) => select.fmt(f),
             Self::Query(query) => write!(f, "({query})"),
             Self::SetOperation { left, op, all, right } => {
-                write!(f, "{left} {op} {}{right}", when(*all, "ALL "))
+                operand(f, left, op.precedence())?;
+                write!(f, " {op} {}", when(*all, "ALL "))?;
+                operand(f, right, op.precedence() + 1)
             }
             Self::Values(values) => values.fmt(f),
             Self::Dml(dml) => dml.fmt(f),
         })
+    }
+}
+
+/// A side of a set operation; in parentheses if it binds less strongly than it has to.
+fn operand(f: &mut Formatter<'_>, side: &SetExpr, precedence: u8) -> fmt::Result {
+    match side {
+        SetExpr::SetOperation { op, .. } if op.precedence() < precedence => write!(f, "({side})"),
+        _ => side.fmt(f),
     }
 }
 

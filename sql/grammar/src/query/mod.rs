@@ -106,23 +106,50 @@ fn behind_with(parser: &mut Parser<'_>, with: Option<With>) -> Parsed<Box<Query>
     let mut query = Query::from(set_expr(parser, 0)?);
     query.with = with;
     tail::read(parser, &mut query)?;
-    Ok(Box::new(query))
+    Ok(Box::new(merged(query)))
 }
 
-/// Queries with set operators between them; INTERSECT binds more strongly than the others.
+/// Clauses around a query in parentheses are its own: `(SELECT a FROM t LIMIT 1) ORDER BY b` sorts first.
+///
+/// PostgreSQL refuses a clause on both sides. Releases have taken that for two queries, and views may hold it.
+fn merged(outer: Query) -> Query {
+    let is_doubled = |inner: &Query| {
+        (outer.with.is_some() && inner.with.is_some())
+            || (!outer.order_by.is_empty() && !inner.order_by.is_empty())
+            || (outer.limit.is_some() && inner.limit.is_some())
+            || (outer.offset.is_some() && inner.offset.is_some())
+    };
+    if matches!(&*outer.body, SetExpr::Query(inner) if is_doubled(inner)) {
+        return outer;
+    }
+
+    let SetExpr::Query(inner) = *outer.body else { return outer };
+    Query {
+        with: inner.with.or(outer.with),
+        body: inner.body,
+        order_by: if outer.order_by.is_empty() { inner.order_by } else { outer.order_by },
+        limit: inner.limit.or(outer.limit),
+        with_ties: inner.with_ties || outer.with_ties,
+        offset: inner.offset.or(outer.offset),
+        locks: inner.locks.into_iter().chain(outer.locks).collect(),
+    }
+}
+
+/// Queries with set operators between them.
 fn set_expr(parser: &mut Parser<'_>, precedence: u8) -> Parsed<SetExpr> {
     let mut left = operand(parser)?;
 
     loop {
-        let (word, op, next) = if parser.is_ahead(0, "union") {
-            ("union", SetOperator::Union, 1)
+        let (word, op) = if parser.is_ahead(0, "union") {
+            ("union", SetOperator::Union)
         } else if parser.is_ahead(0, "except") {
-            ("except", SetOperator::Except, 1)
+            ("except", SetOperator::Except)
         } else if parser.is_ahead(0, "intersect") {
-            ("intersect", SetOperator::Intersect, 2)
+            ("intersect", SetOperator::Intersect)
         } else {
             return Ok(left);
         };
+        let next = op.precedence();
 
         // Operators that bind alike are taken from left to right, so this one is the caller's.
         if next <= precedence {
@@ -140,7 +167,8 @@ fn set_expr(parser: &mut Parser<'_>, precedence: u8) -> Parsed<SetExpr> {
 
 fn operand(parser: &mut Parser<'_>) -> Parsed<SetExpr> {
     if *parser.ahead(0) == Token::LParen {
-        return parser.parenthesized(read).map(SetExpr::Query);
+        let query = parser.parenthesized(read)?;
+        return Ok(if query.has_clauses() { SetExpr::Query(query) } else { *query.body });
     }
     if parser.is_ahead(0, "select") {
         return select::read(parser).map(|select| SetExpr::Select(Box::new(select)));

@@ -15,7 +15,7 @@ use crate::state::listed_cursors::ListedCursor;
 use crate::state::session_state::SessionState;
 use crate::transaction::misplaced;
 use executor::spill::CursorRows;
-use grammar::ast::{self, SetExpr};
+use grammar::ast;
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
@@ -171,12 +171,6 @@ impl DeclareContext<'_> {
     }
 }
 
-/// True when a query locks the rows that it returns. What only its subqueries lock does not count.
-fn locks_rows(query: &ast::Query) -> bool {
-    let is_inner = |inner: &SetExpr| matches!(inner, SetExpr::Query(query) if locks_rows(query));
-    !query.locks.is_empty() || is_inner(&query.body)
-}
-
 /// Rows that a cursor locks, or writes, are those of its transaction, met once.
 fn check_kind(planned: &CachedPlan, declare: &ast::Declare) -> SqlResult<()> {
     if planned.is_write() {
@@ -187,7 +181,7 @@ fn check_kind(planned: &CachedPlan, declare: &ast::Declare) -> SqlResult<()> {
 
     // The rows of such a cursor are locked as they are read. So it neither goes back nor outlives
     // its transaction.
-    let (message, kind, code) = match locks_rows(&declare.query) {
+    let (message, kind, code) = match !declare.query.locks.is_empty() {
         true if declare.hold => (
             "DECLARE CURSOR WITH HOLD ... FOR UPDATE is not supported",
             "Holdable",
