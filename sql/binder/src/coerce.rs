@@ -196,6 +196,8 @@ impl Binder<'_> {
         {
             return Ok(Expr::constant(value, to));
         }
+
+        self.note_called(functions::postgres::cast_function(expr.ty, to));
         Ok(cast_expr(expr, to, explicit))
     }
 

@@ -304,6 +304,7 @@ impl Binder<'_> {
         if function.state.is_none() {
             return Err(self.place(function.missing(), name.span));
         }
+        self.note_called(function.proc.map_or(0, |proc| proc.oid));
 
         // The parameters of many aggregates stand for any type, and the result's type
         // follows from the arguments.

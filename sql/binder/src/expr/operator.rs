@@ -12,6 +12,7 @@ use crate::resolve::{self, Choice};
 use crate::scope::Scope;
 use crate::syntax::number_text;
 use functions::Operator;
+use functions::postgres::operator_function;
 use grammar::ast::{self, BinaryOperator as B, Spanned, UnaryOperator as U};
 use plan::expr::{Callee, Expr, ExprKind};
 use types::{Oid, SqlError, SqlResult, SqlType, oid};
@@ -170,6 +171,7 @@ impl Binder<'_> {
         a: Expr,
         b: Expr,
     ) -> SqlResult<(Vec<Expr>, SqlType)> {
+        self.note_called(operator_function(op));
         let declared = [op.left, op.right];
         let actual = [a.ty.oid, b.ty.oid];
         let poly = polymorphic(&declared, &actual).unwrap_or_default();
@@ -289,6 +291,7 @@ impl Binder<'_> {
         match self.choose(&signatures, &[arg.ty.oid]) {
             Choice::One(i) => {
                 let op = candidates[i];
+                self.note_called(operator_function(op));
                 let arg = self.implicit(arg, SqlType::new(op.right))?;
                 let ty = SqlType::new(op.returns);
                 Ok(Expr::new(ExprKind::Call(Callee::Operator(op), vec![arg]), ty))

@@ -394,6 +394,7 @@ impl Binder<'_> {
         if !counts.contains(&args.len()) {
             return Err(self.place(unknown(), name.span));
         }
+        self.note_called(functions::postgres::window_function(&name.name, args.len()));
         Ok((function, args, ty))
     }
 

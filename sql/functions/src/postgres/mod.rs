@@ -10,7 +10,7 @@ mod relation;
 pub use leakproof::{is_leakproof, is_leakproof_operator};
 pub use proc::{Declared, Proc, ProcKind, newer_procs, proc_by_oid, proc_in, procs, procs_in};
 pub use properties::{
-    cast_calls, is_hashable_operator, is_immutable_cast, is_immutable_function,
-    is_immutable_operator,
+    cast_calls, cast_function, is_hashable_operator, is_immutable_cast, is_immutable_function,
+    is_immutable_operator, operator_function, window_function,
 };
 pub use relation::{Recorded, Value, recorded};

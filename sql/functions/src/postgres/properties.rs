@@ -1,6 +1,7 @@
 //! What PostgreSQL's catalog says of its operators, functions and casts: which of them give the same
 //! result at any time and under any settings, and which equalities can be hashed.
 
+use super::proc::{Proc, ProcKind, procs};
 use super::{proc_by_oid, recorded};
 use crate::{Function, Operator, Volatility};
 use std::collections::{HashMap, HashSet};
@@ -79,6 +80,24 @@ fn is_immutable(function: Oid, args: &[SqlType]) -> bool {
     proc.volatility == Volatility::Immutable
         || has_own_zone
         || only_casts && args.iter().all(|arg| is_immutable_cast(*arg, SqlType::TEXT))
+}
+
+/// The function behind an operator; 0 for one of an extension.
+pub fn operator_function(operator: &Operator) -> Oid {
+    CODE.get(&operator.oid).copied().unwrap_or(0)
+}
+
+/// The function behind a cast; 0 if there is none.
+pub fn cast_function(from: SqlType, to: SqlType) -> Oid {
+    CASTS.get(&(types::base_oid(from.oid), types::base_oid(to.oid))).copied().unwrap_or(0)
+}
+
+/// The function behind `name(…) OVER (…)` with so many arguments; 0 if there is none.
+pub fn window_function(name: &str, arity: usize) -> Oid {
+    static WINDOWS: LazyLock<Vec<&Proc>> =
+        LazyLock::new(|| procs().iter().filter(|proc| proc.kind == ProcKind::Window).collect());
+    let found = WINDOWS.iter().find(|proc| proc.name == name && proc.args.len() == arity);
+    found.map_or(0, |proc| proc.oid)
 }
 
 /// How many functions a cast calls: none where the value stays as it is, two by way of text.

@@ -21,6 +21,7 @@ use crate::resolve::statement_context::StatementContext;
 use crate::state::errors::from_job;
 use crate::state::notify;
 use crate::utility::check;
+use functions::postgres::{newer_procs, procs};
 use jobs::Order;
 use plan::catalog_view::HostFunction;
 use replication::Lsn;
@@ -67,8 +68,18 @@ static FUNCTIONS: LazyLock<Vec<Arc<HostFunction>>> = LazyLock::new(|| {
         own("count_versions", &[oid::INT8, oid::INT8], SqlType::INT8),
         own("count_intents", &[oid::INT8, oid::INT8], SqlType::INT8),
     ];
-    listed.into_iter().chain(declared).collect()
+    listed.into_iter().chain(declared).map(with_oid).collect()
 });
+
+/// A function that PostgreSQL has too gets its OID, by which EXECUTE is granted and revoked.
+fn with_oid(mut function: Arc<HostFunction>) -> Arc<HostFunction> {
+    let mut known = procs().iter().chain(newer_procs()).filter(|proc| proc.name == function.name);
+    let found = known.find(|proc| function.schema == "pg_catalog" && proc.args == function.args);
+    if let Some(proc) = found {
+        Arc::make_mut(&mut function).oid = proc.oid;
+    }
+    function
+}
 
 /// Functions with this name: the session's own, and those that users have written.
 pub(crate) fn named(
