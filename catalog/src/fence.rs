@@ -159,7 +159,24 @@ pub async fn release_all(
     Ok(had_all || Bug::FenceNotChecked.is_planted())
 }
 
-/// The same for fences that the owner has abandoned. Those that it claims stay.
+/// Removes those of an owner's fences of a table that `is_kept` denies. The others keep their places.
+pub async fn weaken(
+    txn: &mut Txn,
+    table: Oid,
+    owner: FenceOwner,
+    is_kept: impl Fn(TableLock) -> bool,
+) -> Result<(), CatalogError> {
+    let key = counter_key(FENCE_TABLE, table);
+    let mut fences = fences(txn, key.clone()).await?;
+    fences.retain(|fence| fence.owner != owner || is_kept(fence.lock));
+    match fences.is_empty() {
+        true => txn.delete(key),
+        false => txn.put(key, encode(&fences).into()),
+    }
+    Ok(())
+}
+
+/// [`release`] for fences that the owner has abandoned. Those that it claims stay.
 pub async fn release_abandoned(
     catalog: &Catalog,
     txn: &mut Txn,

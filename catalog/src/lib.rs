@@ -43,7 +43,7 @@ mod wait_queue;
 pub use bootstrap::public_schema;
 pub use catalog::{
     Catalog, CatalogBroadcast, Claim, DRAIN_TIMEOUT, Drain, FenceRequest, Pin, UnloggedFence,
-    with_present_privileges,
+    has_history, with_present_privileges,
 };
 pub use counters::{BULK_VALUES, Counters, next_index_number};
 pub use error::CatalogError;

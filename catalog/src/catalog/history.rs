@@ -1,13 +1,12 @@
-//! What tables were before their recent changes, kept while a snapshot of this process is older than the change.
+//! What tables and views were before their recent changes, kept while a snapshot of this process is older than the change.
 //!
 //! A change is dated by the load that has found it, which is a little later than its commit. So "unchanged since" is certain,
 //! while "was this table" is a guess that readers check ([`super::lifetime`]).
 
 use base::Timestamp;
 use schema::CatalogSnapshot;
-use schema::descriptor::{Object, Oid, Table, TableKind};
+use schema::descriptor::{Descriptor, Oid, TableKind};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::Arc;
 
 /// A snapshot is registered only when the oracle has answered, so changes stay for this much longer.
 const MARGIN_MILLIS: u64 = 10_000;
@@ -15,8 +14,19 @@ const MARGIN_MILLIS: u64 = 10_000;
 struct Change {
     at: Timestamp,
     table: Oid,
-    /// `None` for a new table.
-    before: Option<Arc<Table>>,
+    /// `None` for a new one.
+    before: Option<Descriptor>,
+}
+
+/// True for a table or view that several sessions can use.
+pub fn has_history(catalog: &CatalogSnapshot, object: &Descriptor) -> bool {
+    match object {
+        Descriptor::Table(table) => table.kind == TableKind::Ordinary,
+        Descriptor::View(view) => {
+            catalog.schema(view.schema).is_some_and(|own| !own.name.starts_with("pg_temp_"))
+        }
+        _ => false,
+    }
 }
 
 #[derive(Default)]
@@ -37,10 +47,10 @@ impl History {
             return;
         }
 
-        let changed = new.changed_since(old).chain(old.changed_since(new)).filter_map(Table::of);
-        let shared = changed.filter(|table| table.kind == TableKind::Ordinary);
-        for table in shared.map(|table| table.oid).collect::<BTreeSet<Oid>>() {
-            self.changes.push_back(Change { at, table, before: old.table(table).cloned() });
+        let changed = new.changed_since(old).filter(|own| has_history(new, own));
+        let dropped = old.changed_since(new).filter(|own| has_history(old, own));
+        for table in changed.chain(dropped).map(Descriptor::oid).collect::<BTreeSet<Oid>>() {
+            self.changes.push_back(Change { at, table, before: old.object(table).cloned() });
             self.latest.insert(table, at);
         }
     }
@@ -67,8 +77,8 @@ impl History {
         self.latest.get(&table).copied().unwrap_or(self.floor)
     }
 
-    /// The tables that have changed since a time, as they were then.
-    pub(super) fn tables_at(&self, at: Timestamp) -> BTreeMap<Oid, Arc<Table>> {
+    /// The relations that have changed since a time, as they were then.
+    pub(super) fn relations_at(&self, at: Timestamp) -> BTreeMap<Oid, Descriptor> {
         let mut tables = BTreeMap::new();
         for change in self.changes.iter().rev().take_while(|change| change.at > at) {
             match &change.before {

@@ -1,21 +1,19 @@
-//! Which storage a table has at a timestamp (`docs/design/catalog.md#storage-lifetime`).
+//! Which definition a relation has at a timestamp (`docs/design/catalog.md#definitions-of-a-snapshot`).
 //!
-//! Readers do not keep DDL out, so a plan may be older or younger than its snapshot. Abandoned keys are kept up no more, and
-//! new ones have no older versions. **So rows count only if the descriptor at the snapshot names their storage.** Mostly that
-//! is known without a read, because DDL that abandons storage has made its fence known before.
+//! Readers do not keep DDL out, so a plan may be older or younger than its snapshot. **Rows count only under a descriptor that fits
+//! the one at the snapshot.** Mostly that is known without a read, because DDL has made its fence known before it commits.
 
 use super::Catalog;
 use crate::{CatalogError, Garbage, store};
 use base::Timestamp;
-use schema::descriptor::{Object, Oid, Table};
+use schema::descriptor::{Descriptor, Oid, Table};
 use schema::{CatalogSnapshot, FenceOwner};
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 use txn::{Isolation, Txn};
 
 impl Catalog {
-    /// True if no storage that this snapshot names was abandoned up to now.
+    /// True if no definition of this snapshot has changed up to now.
     pub fn is_undisturbed(&self, planned: &CatalogSnapshot) -> bool {
         planned.fences().is_empty() && self.has_lease() && self.current_id() == planned.base_id()
     }
@@ -30,42 +28,37 @@ impl Catalog {
         Timestamp(self.last_change.load(Ordering::Acquire))
     }
 
-    /// A table whose storage has certainly been the same from a time up to now. `own`: a session whose fences do not count.
-    pub fn settled_table(
-        &self,
-        table: Oid,
-        since: Timestamp,
-        own: FenceOwner,
-    ) -> Option<Arc<Table>> {
+    /// An object whose storage and meaning have certainly been the same from a time up to now. Of a function only the present is
+    /// known. `own`: a session whose fences do not count.
+    pub fn settled(&self, object: Oid, since: Timestamp, own: FenceOwner) -> Option<Descriptor> {
         // A lease is granted only after the catalog is loaded, so it comes first.
         let has_lease = self.has_lease();
         let current = self.current.read();
-        let mut fences = current.snapshot.fences().get(&table).into_iter().flatten();
+        let mut fences = current.snapshot.fences().get(&object).into_iter().flatten();
 
         let is_settled = has_lease
             && fences.all(|fence| fence.owner == own)
-            && self.history.lock().last_change_of(table) <= since;
-        current.snapshot.table(table).filter(|_| is_settled).cloned()
+            && self.history.lock().last_change_of(object) <= since;
+        current.snapshot.object(object).filter(|_| is_settled).cloned()
     }
 
-    /// The tables that have changed since a time, as the process knew them then.
-    pub fn earlier_tables(&self, at: Timestamp) -> BTreeMap<Oid, Arc<Table>> {
-        self.history.lock().tables_at(at)
+    /// The tables and views that have changed since a time, as the process knew them then.
+    pub fn earlier_relations(&self, at: Timestamp) -> BTreeMap<Oid, Descriptor> {
+        self.history.lock().relations_at(at)
     }
 
-    /// Reads a table's descriptor at a timestamp.
-    pub async fn table_at(
+    /// Reads descriptors at a timestamp; `None` for objects that did not exist.
+    pub async fn objects_at(
         &self,
-        table: Oid,
+        objects: &BTreeSet<Oid>,
         at: Timestamp,
-    ) -> Result<Option<Arc<Table>>, CatalogError> {
-        Catalog::read_table(&mut self.reader_at(at), table).await
+    ) -> Result<BTreeMap<Oid, Option<Descriptor>>, CatalogError> {
+        store::read(&mut self.reader_at(at), objects).await
     }
 
-    /// Reads a table's descriptor in a transaction.
-    pub async fn read_table(txn: &mut Txn, table: Oid) -> Result<Option<Arc<Table>>, CatalogError> {
-        let stored = store::read(txn, &[table].into()).await?.remove(&table).flatten();
-        Ok(stored.as_ref().and_then(Table::of).cloned())
+    /// Reads an object's descriptor in a transaction.
+    pub async fn read_object(txn: &mut Txn, oid: Oid) -> Result<Option<Descriptor>, CatalogError> {
+        Ok(store::read(txn, &[oid].into()).await?.remove(&oid).flatten())
     }
 
     /// True if the table's storage was being loaded at a timestamp, which then shows a part of its rows.

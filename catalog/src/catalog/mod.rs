@@ -25,6 +25,7 @@ mod unlogged;
 pub use broadcast::CatalogBroadcast;
 pub use claim::Claim;
 pub use drain::{DRAIN_TIMEOUT, Drain};
+pub use history::has_history;
 pub use past::with_present_privileges;
 pub use pin::Pin;
 pub use unlogged::{FenceRequest, UnloggedFence};

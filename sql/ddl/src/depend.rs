@@ -23,9 +23,17 @@ impl Ddl<'_> {
         named: &[Address],
         cascade: bool,
     ) -> SqlResult<()> {
+        let objects = self.dropped_from(named.iter().copied());
+        self.fence_dropped(&objects).await?;
+
         let graph = Graph::new(&self.view().catalog);
         let targets =
             graph.dropped_with(named).map_err(|whole| self.is_part(named, &whole, &graph))?;
+
+        // Another session may be dropping a dependent.
+        for oid in self.dropped_from(targets.iter().rev().map(|target| target.address)) {
+            self.await_fence(oid).await?;
+        }
         self.report(named, &targets, &graph, cascade)?;
         if let Some(known) = &mut self.tx.named_drops {
             known.extend(named);
@@ -74,6 +82,8 @@ impl Ddl<'_> {
     }
 
     async fn remove_targets(&mut self, targets: &[Target], graph: &Graph) -> SqlResult<()> {
+        let objects = self.dropped_from(targets.iter().rev().map(|target| target.address));
+        self.fence_dropped(&objects).await?;
         let dropped: FxHashSet<Address> = targets.iter().map(|target| target.address).collect();
 
         // What goes away with its table needs no step of its own.

@@ -110,7 +110,7 @@ impl Ddl<'_> {
 
             self.tx.fences.claim(table, lock);
             if self.fence_unlogged(&[table], lock).await? {
-                return Ok(());
+                return self.check_fenced(table).await;
             }
             let taken = self.take_turn(table, lock).await?;
 
@@ -132,7 +132,7 @@ impl Ddl<'_> {
             self.tx.fences.set_drained(table, lock);
             // Rows that others have committed meanwhile are to be seen.
             self.tx.txn.begin_statement(false);
-            Ok(())
+            self.check_fenced(table).await
         })
     }
 
@@ -143,11 +143,9 @@ impl Ddl<'_> {
         lock: TableLock,
     ) -> SqlResult<bool> {
         self.fence_epoch()?;
-        let catalog = self.view().catalog.clone();
-        let is_ordinary = |oid: &Oid| {
-            catalog.table(*oid).is_some_and(|own| own.kind == catalog::TableKind::Ordinary)
-        };
-        if !tables.iter().all(is_ordinary) || !self.tx.fences.take_unlogged(tables, lock).await? {
+        if !tables.iter().all(|oid| self.is_shared(*oid))
+            || !self.tx.fences.take_unlogged(tables, lock).await?
+        {
             return Ok(false);
         }
 

@@ -6,7 +6,7 @@
 
 use super::Ddl;
 use base::BoxFuture;
-use catalog::{Drain, Fence, Oid, TableKind, TableLock, changes, fence};
+use catalog::{Drain, Fence, Oid, TableLock, changes, fence};
 use futures::future::{Either, select};
 use sql::locks::fence_wait::lock_timeout;
 use std::collections::BTreeSet;
@@ -36,16 +36,18 @@ impl Ddl<'_> {
                     break;
                 }
                 batch.iter().for_each(|table| self.tx.fences.claim(*table, lock));
-                if self.fence_unlogged(batch, lock).await? {
-                    continue;
-                }
-                if !self.try_batch(batch.to_vec(), lock).await? {
-                    return self.tx.fences.withdraw(batch).await;
-                }
+                if !self.fence_unlogged(batch, lock).await? {
+                    if !self.try_batch(batch.to_vec(), lock).await? {
+                        return self.tx.fences.withdraw(batch).await;
+                    }
 
-                batch.iter().for_each(|table| self.tx.fences.set_drained(*table, lock));
-                // Rows that others have committed meanwhile are to be seen.
-                self.tx.txn.begin_statement(false);
+                    batch.iter().for_each(|table| self.tx.fences.set_drained(*table, lock));
+                    // Rows that others have committed meanwhile are to be seen.
+                    self.tx.txn.begin_statement(false);
+                }
+                for table in batch {
+                    self.check_fenced(*table).await?;
+                }
             }
             Ok(())
         })
@@ -59,22 +61,24 @@ impl Ddl<'_> {
         let (mut seen, mut idle) = (BTreeSet::new(), Vec::new());
 
         while let Some(oid) = open.pop() {
-            let Some(table) = view.catalog.table(oid).filter(|_| seen.insert(oid)) else {
+            if view.catalog.object(oid).is_none() || !seen.insert(oid) {
                 continue;
-            };
-            open.extend(table.children.iter().rev().filter(|_| is_deep));
+            }
+            let table = view.catalog.table(oid);
+            open.extend(table.iter().filter(|_| is_deep).flat_map(|own| own.children.iter().rev()));
             if self.is_own(oid) || self.has_fenced(oid, lock) {
                 continue;
             }
 
             // The tables above a partition come before it.
-            let is_in_turn =
-                !table.is_partition() || table.parents.iter().all(|above| seen.contains(above));
+            let is_in_turn = table.is_none_or(|table| {
+                !table.is_partition() || table.parents.iter().all(|above| seen.contains(above))
+            });
             let is_used = self.tx.pins.on(oid).next().is_some()
                 || self.tx.fences.locks_on(oid).next().is_some()
                 || catalog.current().fences().get(&oid).is_some()
                 || catalog.is_in_use(Drain { table: oid, lock });
-            if table.kind != TableKind::Ordinary || !is_in_turn || is_used {
+            if !self.is_shared(oid) || !is_in_turn || is_used {
                 break;
             }
             idle.push(oid);

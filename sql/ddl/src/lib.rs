@@ -42,6 +42,7 @@ mod index;
 mod inherit;
 mod like;
 mod load;
+mod lock_protocol;
 mod lock_table;
 mod matview;
 mod messages;
@@ -94,7 +95,7 @@ pub use index::parallel::SortService;
 pub use runner::Runner;
 
 use binder::{BindContext, Stored};
-use catalog::{Oid, Table};
+use catalog::{CatalogSnapshot, Oid, Table};
 use grammar::ast::Expr;
 use sql::resolve::statement_context::{StatementContext, make_view};
 use sql::state::inputs::Inputs;
@@ -119,6 +120,10 @@ pub(crate) struct Ddl<'a> {
     extension: Option<Oid>,
     /// Objects that the statement has locked.
     locked: Vec<Oid>,
+    /// The committed catalog when the statement began, or an older one.
+    first_catalog: Arc<CatalogSnapshot>,
+    /// A lock has shown that the statement has to run again.
+    is_outdated: bool,
     /// While it builds an index concurrently.
     job: Option<Box<index::job::BuildRun>>,
 }
@@ -129,6 +134,7 @@ impl<'a> Ddl<'a> {
         tx: &'a mut Transaction,
         sql: &'a str,
     ) -> Ddl<'a> {
+        let first_catalog = shared.engine.catalog().current();
         let view = Arc::new(make_view(shared, Some(tx)));
         let view_version = tx.changes_version;
 
@@ -142,6 +148,8 @@ impl<'a> Ddl<'a> {
             first_schema: None,
             extension: None,
             locked: Vec::new(),
+            first_catalog,
+            is_outdated: false,
             job: None,
         }
     }

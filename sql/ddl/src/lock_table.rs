@@ -135,7 +135,9 @@ impl Ddl<'_> {
 
         match (lock, nowait) {
             (TableLock::AccessShare | TableLock::RowShare, _) => {
-                pins::pin_to_read(self.shared, self.tx, table.oid, lock).await
+                pins::pin_to_read(self.shared, self.tx, table.oid, lock).await?;
+                pins::keep_definition(self.shared, self.tx, table.oid);
+                Ok(())
             }
             (TableLock::RowExclusive, _) => {
                 let catalog = self.view().catalog.clone();

@@ -13,9 +13,16 @@ impl Ddl<'_> {
     pub(crate) async fn lock(&mut self, oid: Oid) -> SqlResult<Descriptor> {
         self.check_not_built_in(oid)?;
 
+        // The callers know which fence a change of a table needs. GRANT needs none.
+        if self.view.catalog.table(oid).is_none() {
+            self.await_fence(oid).await?;
+        }
+
         // A fence that is taken later must not wait for a session that waits for this lock.
         self.locked.push(oid);
-        self.lock_descriptor(oid).await
+        let found = self.lock_descriptor(oid).await;
+        self.check_locked(oid)?;
+        found
     }
 
     /// The same without keeping the lock.
@@ -36,10 +43,8 @@ impl Ddl<'_> {
 
         // The statement goes on to plan queries over the object, which must find it as it is now.
         let known = self.view().catalog.object(oid).map(|known| known.header().version);
-        if locked
-            .as_ref()
-            .is_some_and(|found| known.is_some_and(|known| known < found.header().version))
-        {
+        let version = locked.as_ref().map(|found| found.header().version);
+        if known.is_some_and(|known| version.is_none_or(|version| known < version)) {
             self.catch_up().await?;
             self.view_version = u64::MAX;
         }

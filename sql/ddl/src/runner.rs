@@ -28,9 +28,16 @@ impl DdlRunner for Runner {
         sql: &'a str,
         inputs: Inputs<'a>,
     ) -> BoxFuture<'a, SqlResult<String>> {
-        Box::pin(
-            async move { Ddl { inputs, ..Ddl::new(shared, tx, sql) }.statement(statement).await },
-        )
+        Box::pin(async move {
+            let (changes_version, mut runs) = (tx.changes_version, 1);
+            let mut ddl = Ddl { inputs, ..Ddl::new(shared, tx, sql) };
+            loop {
+                match ddl.statement(statement).await {
+                    Err(_) if ddl.begin_again(changes_version, runs) => runs += 1,
+                    done => return done,
+                }
+            }
+        })
     }
 
     fn queue_reindex<'a>(

@@ -66,6 +66,14 @@ impl Ddl<'_> {
         Ok(found)
     }
 
+    /// Waits for transactions that have drawn from a sequence, and keeps `nextval` and `setval` waiting.
+    pub(super) async fn fence_sequence(&mut self, oid: Oid) -> SqlResult<()> {
+        match self.is_shared(oid) {
+            true => self.fence_as(oid, catalog::TableLock::ShareRowExclusive).await,
+            false => Ok(()),
+        }
+    }
+
     /// Gives a sequence other options, and a new counter if it restarts.
     pub(super) async fn change_sequence(
         &mut self,
@@ -73,6 +81,7 @@ impl Ddl<'_> {
         options: &[SequenceOption],
         restart: Option<Option<i64>>,
     ) -> SqlResult<()> {
+        self.fence_sequence(oid).await?;
         let old = self.lock(oid).await?;
         let Descriptor::Sequence(sequence) = &old else {
             return Err(SqlError::internal("a sequence turned into something else"));

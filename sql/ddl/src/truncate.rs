@@ -15,26 +15,15 @@ use types::{SqlError, SqlResult, sqlstate};
 impl Ddl<'_> {
     pub(super) async fn truncate(&mut self, truncate: &Truncate) -> SqlResult<()> {
         let mut tables = self.named_tables(truncate)?;
-
-        // `TRUNCATE a, b` may name a table and what refers to it, so this waits for the whole list.
-        let cascade = truncate.cascade;
-        self.add_referencing(&mut tables, cascade)?;
         let mut seen = BTreeSet::new();
         tables.retain(|table| seen.insert(table.oid));
-        let named: Vec<Oid> = tables.iter().map(|table| table.oid).collect();
+        self.fence_truncated(&tables).await?;
 
-        // All sessions take the tables in the same order, so that two of them do not wait for each
-        // other.
-        tables.sort_by_key(|table| table.oid);
-        for table in &tables {
-            // A trigger that still writes to the table, or a deferred check, would lose its rows.
-            self.check_settled("TRUNCATE", table)?;
-        }
-        let sorted = Vec::from_iter(seen);
-        self.fence_together(&sorted, TableLock::AccessExclusive, false).await?;
-        for table in &tables {
-            self.fence_as(table.oid, TableLock::AccessExclusive).await?;
-        }
+        // `TRUNCATE a, b` may name a table and what refers to it, so this waits for the whole list.
+        let (cascade, count) = (truncate.cascade, tables.len());
+        self.add_referencing(&mut tables, cascade)?;
+        self.fence_truncated(&tables[count..]).await?;
+        let named: Vec<Oid> = tables.iter().map(|table| table.oid).collect();
 
         // All BEFORE triggers run while the tables still have their rows.
         self.fire_truncate(&tables, TriggerTiming::Before).await?;
@@ -44,6 +33,20 @@ impl Ddl<'_> {
         }
         self.log_truncation(named, cascade, restart);
         self.fire_truncate(&tables, TriggerTiming::After).await
+    }
+
+    /// In the order of the statement, which is the application's way to avoid a deadlock.
+    async fn fence_truncated(&mut self, tables: &[Arc<Table>]) -> SqlResult<()> {
+        for table in tables {
+            // A trigger that still writes to the table, or a deferred check, would lose its rows.
+            self.check_settled("TRUNCATE", table)?;
+        }
+        let oids: Vec<Oid> = tables.iter().map(|table| table.oid).collect();
+        self.fence_together(&oids, TableLock::AccessExclusive, false).await?;
+        for oid in oids {
+            self.fence_as(oid, TableLock::AccessExclusive).await?;
+        }
+        Ok(())
     }
 
     fn log_truncation(&mut self, all: Vec<Oid>, cascades: bool, restarts_identity: bool) {
@@ -70,10 +73,10 @@ impl Ddl<'_> {
                     if target.only && table.is_partitioned() {
                         return Err(only_partitioned());
                     }
+                    tables.push(table.clone());
                     if !target.only {
                         self.add_children(&table, &mut tables);
                     }
-                    tables.push(table);
                 }
                 Err(error) if truncate.if_exists && error.code == sqlstate::UNDEFINED_TABLE => {
                     self.skip(&error.message);
@@ -88,8 +91,8 @@ impl Ddl<'_> {
     fn add_children(&mut self, table: &Table, tables: &mut Vec<Arc<Table>>) {
         let view = self.view();
         for child in children_of(&view.catalog, table).filter(|child| !view.is_anothers(child)) {
-            self.add_children(child, tables);
             tables.push(child.clone());
+            self.add_children(child, tables);
         }
     }
 
@@ -116,6 +119,7 @@ impl Ddl<'_> {
         for sequence in self.sequences_of(oid) {
             // The right to TRUNCATE is not enough for the sequences.
             self.view().need_owner(sequence)?;
+            self.fence_sequence(sequence).await?;
             let old = self.lock(sequence).await?;
             if let Descriptor::Sequence(locked) = &old {
                 let mut new = (**locked).clone();

@@ -39,6 +39,7 @@ impl Ddl<'_> {
         }
         self.add_to_extension(&mut descriptor);
         self.note_needs(&mut descriptor);
+        self.pin_dependencies(None, &descriptor).await?;
         if let Descriptor::Table(table) = &descriptor {
             self.note_storage(table.storage_id);
         } else {
@@ -99,6 +100,8 @@ impl Ddl<'_> {
         }
         self.number_parts(&mut new).await?;
         self.note_needs(&mut new);
+        self.fence_redefined(old, &new).await?;
+        self.pin_dependencies(Some(old), &new).await?;
         let replaced = store::replace(&mut self.tx.txn, &mut self.tx.changes, old, new).await;
         self.tx.changed();
         let new = replaced.map_err(|error| self.catalog_error(error))?;

@@ -7,7 +7,6 @@ use super::Ddl;
 use catalog::acl::right;
 use catalog::{Oid, Table, TableKind, TableLock};
 use grammar::ast::{AlterTableOperation, TableConstraint};
-use sql::state::errors::catalog_changed;
 use types::SqlResult;
 
 impl Ddl<'_> {
@@ -18,18 +17,9 @@ impl Ddl<'_> {
         lock: TableLock,
     ) -> SqlResult<()> {
         // No other session can write to a temporary table.
-        if table.kind != TableKind::Ordinary || self.has_fenced(table.oid, lock) {
-            return Ok(());
-        }
-
-        let catalog = self.shared.engine.catalog().clone();
-        let before = catalog.current().table(table.oid).cloned();
-        self.fence_as(table.oid, lock).await?;
-
-        // What the statement has read of the table may be wrong by now: it runs again, under the fence.
-        match before == catalog.current().table(table.oid).cloned() {
-            true => Ok(()),
-            false => Err(catalog_changed()),
+        match table.kind {
+            TableKind::Ordinary => self.fence_as(table.oid, lock).await,
+            _ => Ok(()),
         }
     }
 
@@ -39,15 +29,10 @@ impl Ddl<'_> {
         tables: &[Oid],
         lock: TableLock,
     ) -> SqlResult<()> {
-        let before = self.shared.engine.catalog().current();
-        self.fence_together(tables, lock, true).await?;
-        let after = self.shared.engine.catalog().current();
-        match before.id() == after.id()
-            || tables.iter().all(|oid| before.table(*oid) == after.table(*oid))
-        {
-            true => Ok(()),
-            false => Err(catalog_changed()),
-        }
+        let view = self.view();
+        let tables: Vec<Oid> =
+            tables.iter().copied().filter(|oid| view.catalog.table(*oid).is_some()).collect();
+        self.fence_together(&tables, lock, true).await
     }
 
     /// The table that a new foreign key will fence, unless it fails before that.
@@ -68,8 +53,6 @@ impl Ddl<'_> {
         table: &Table,
         lock: TableLock,
     ) -> SqlResult<()> {
-        self.keep_writers_out_together(&[table.oid], lock).await?;
-        self.keep_writers_out(table, lock).await?;
         match table.kind {
             TableKind::Ordinary => self.fence_all_below(table.oid, lock).await,
             _ => Ok(()),

@@ -49,6 +49,7 @@ impl Ddl<'_> {
             self.view().need_owner(found.oid)?;
 
             // The parent is locked, since it has to know its new child.
+            self.fence_parent(found.oid).await?;
             ancestry.parents.push(self.lock_table(found.oid).await?);
         }
 
@@ -57,7 +58,8 @@ impl Ddl<'_> {
             self.check_may_divide(create, &found)?;
             self.view().need_owner(found.oid)?;
 
-            // The lock comes first: another session may be adding a partition with the same bound.
+            // Writers come to the default partition and to referenced tables by way of the parent, so it is fenced first.
+            self.fence_as(found.oid, catalog::TableLock::Definition).await?;
             let parent = self.lock_table(found.oid).await?;
             ancestry.bound = Some(self.new_bound(&parent, name, values).await?);
             ancestry.parents.push(parent);

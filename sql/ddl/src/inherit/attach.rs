@@ -8,6 +8,7 @@ use crate::table_facts::{is_default_partition, refers_to};
 use catalog::{Column, Oid, Relation, Table, TableKind, Trigger};
 use grammar::ast::{DetachPartitionMode, ForValues, ObjectName};
 use sql::deparse::partition_text::checked_condition;
+use sql::state::errors::catalog_changed;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -30,6 +31,7 @@ impl Ddl<'_> {
         name: &ObjectName,
         values: &ForValues,
     ) -> SqlResult<()> {
+        self.fence_parent(parent).await?;
         let parent = self.lock_table(parent).await?;
         check_partitioned(&parent, "ATTACH PARTITION", self.view.version.is_18())?;
         let child = self.attachable(name)?;
@@ -41,7 +43,13 @@ impl Ddl<'_> {
         check_triggers(&child, "a partition", "on partitions")?;
         self.check_trigger_names(&parent, &child)?;
 
-        // No session may write rows while they are compared with the bounds.
+        // No session may write rows while they are compared with the bounds. As in PostgreSQL, the default partition comes first.
+        let view = self.view();
+        if let Some(default) =
+            children_of(&view.catalog, &parent).find(|own| is_default_partition(own))
+        {
+            self.fence(default.oid).await?;
+        }
         self.fence(child.oid).await?;
         let child = self.lock_table(child.oid).await?;
         check_known_columns(&parent, &child)?;
@@ -247,7 +255,7 @@ impl Ddl<'_> {
         mode: Option<&DetachPartitionMode>,
     ) -> SqlResult<()> {
         let state = sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE;
-        let parent = self.lock_table(parent).await?;
+        let parent = self.view().catalog.table(parent).cloned().ok_or_else(catalog_changed)?;
         check_partitioned(&parent, "DETACH PARTITION", self.view.version.is_18())?;
         if mode == Some(&DetachPartitionMode::Concurrently) {
             let view = self.view();
@@ -278,18 +286,8 @@ impl Ddl<'_> {
             );
         }
 
-        // Writers of a referenced table rely on the bounds to find the referencing rows.
-        let referenced: Vec<Oid> = parent
-            .enforced_keys()
-            .filter(|key| !parent.is_copy_for_partition(key))
-            .map(|key| key.references)
-            .collect();
-        for table in referenced {
-            self.fence_all_below(table, catalog::TableLock::ShareRowExclusive).await?;
-        }
-        if mode.is_none() {
-            self.fence_ancestors(&child).await?;
-        }
+        self.fence_for_detach(&parent, &child, mode.is_some()).await?;
+        let parent = self.lock_table(parent.oid).await?;
         self.leave(&parent, child.oid).await
     }
 

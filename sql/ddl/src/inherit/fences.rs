@@ -3,9 +3,16 @@
 use crate::Ddl;
 use base::Version;
 use catalog::{CatalogSnapshot, Fence, Oid, Table, TableLock};
+use futures::future::{Either, select};
 use sql::deparse::partition_text::ancestors;
+use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 use types::SqlResult;
+
+/// How long DETACH CONCURRENTLY waits for a table while it holds another, beyond what the network explains. A writer in a
+/// cycle with it holds out for longer.
+const DETACH_PATIENCE: Duration = Duration::from_millis(150);
 
 impl Ddl<'_> {
     /// The tables whose pins may stand for a write to this one. Nodes of an earlier release pin the table that they name.
@@ -26,6 +33,68 @@ impl Ddl<'_> {
             self.view().catalog.partition_ancestors(partition).map(|table| table.oid).collect();
         for table in tables.into_iter().rev() {
             self.fence(table).await?;
+        }
+        Ok(())
+    }
+
+    /// Before a table gains or loses a child. Its writers go on, but other DDL waits, and readers look for the change.
+    pub(crate) async fn fence_parent(&mut self, parent: Oid) -> SqlResult<()> {
+        self.fence_as(parent, TableLock::ShareUpdateExclusive).await
+    }
+
+    /// The locks of DETACH PARTITION, in PostgreSQL's order.
+    pub(crate) async fn fence_for_detach(
+        &mut self,
+        parent: &Table,
+        partition: &Table,
+        is_concurrent: bool,
+    ) -> SqlResult<()> {
+        // Writers of a referenced table rely on the bounds to find the referencing rows.
+        let keys = parent.enforced_keys().filter(|key| !parent.is_copy_for_partition(key));
+        let mut wanted = vec![(partition.oid, TableLock::Definition)];
+        wanted.extend(keys.map(|key| (key.references, TableLock::ShareRowExclusive)));
+        if is_concurrent {
+            return self.fence_beside_writers(parent.oid, wanted).await;
+        }
+
+        self.fence_ancestors(partition).await?;
+        for (table, lock) in wanted {
+            self.fence_all_below(table, lock).await?;
+        }
+        Ok(())
+    }
+
+    /// Writers of the parent go on, and may take these tables in any order. So only the first is awaited for long. If another
+    /// stays in use, all are given up, and that one comes first.
+    async fn fence_beside_writers(
+        &mut self,
+        parent: Oid,
+        mut wanted: Vec<(Oid, TableLock)>,
+    ) -> SqlResult<()> {
+        let clock = self.shared.engine.clock().clone();
+        let begun = clock.now();
+        self.fence_parent(parent).await?;
+        let patience = DETACH_PATIENCE + clock.now().since(begun) * 2;
+        let held = self.tx.held_locks();
+
+        let mut at = 0;
+        while let Some((table, lock)) = wanted.get(at).copied() {
+            let is_granted = {
+                let fenced = pin!(self.fence_all_below(table, lock));
+                match at {
+                    0 => fenced.await.map(|()| true)?,
+                    _ => match select(fenced, clock.sleep(patience)).await {
+                        Either::Left((fenced, _)) => fenced.map(|()| true)?,
+                        Either::Right(_) => false,
+                    },
+                }
+            };
+            if is_granted {
+                at += 1;
+            } else {
+                self.tx.fences.retain(&held).await?;
+                wanted[..=std::mem::take(&mut at)].rotate_right(1);
+            }
         }
         Ok(())
     }

@@ -17,6 +17,7 @@ impl Ddl<'_> {
     /// `ALTER TABLE child INHERIT parent`.
     pub(crate) async fn inherit(&mut self, child: Oid, name: &ObjectName) -> SqlResult<()> {
         let parent = self.find_owned_table(name)?;
+        self.fence_parent(parent.oid).await?;
         let parent = self.lock_table(parent.oid).await?;
         let child = self.lock_table(child).await?;
 
@@ -48,6 +49,7 @@ impl Ddl<'_> {
             return Err(SqlError::new(sqlstate::UNDEFINED_TABLE, message));
         }
 
+        self.fence_parent(parent.oid).await?;
         let parent = self.lock_table(parent.oid).await?;
         self.leave(&parent, child.oid).await
     }

@@ -20,6 +20,10 @@ impl Ddl<'_> {
 
         let dropped = self.roles_to_drop(names, if_exists)?;
 
+        // Who gives something to a role pins it, and may have committed meanwhile.
+        self.fence_dropped(&Vec::from_iter(dropped.iter().map(|role| role.oid))).await?;
+        self.view_version = u64::MAX;
+
         // A membership between two dropped roles keeps neither of them.
         for role in &dropped {
             self.change_role(role, |role| role.memberships.clear()).await?;

@@ -241,11 +241,12 @@ pub(crate) fn commit<'a>(
                 shared.count_in_database(Counter::Commits);
                 shared.commit_settings();
 
-                // No fence has to wait for this transaction any more.
-                drop(pins);
+                // No fence has to wait for its rows any more. Who drops what its definitions need has to find those first.
+                let pins = has_ddl.then_some(pins);
 
                 let changed_at = at.filter(|_| has_ddl).map(|at| (draw, at));
                 tell_others(shared, changed_at, is_read_only).await;
+                drop(pins);
                 release_fences(fences).await;
                 shared.release_oids(freed_oids);
                 if !actions.is_empty() {

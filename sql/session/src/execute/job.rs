@@ -83,6 +83,12 @@ impl Job<'_> {
         attempt > 1 || planned.as_ref().is_some_and(|planned| has_effects(&planned.plan))
     }
 
+    /// True for LOCK TABLE.
+    pub(crate) fn is_lock(&self) -> bool {
+        let Job::Command { statement, .. } = self else { return false };
+        matches!(statement.command(), Some(Command(ast::Statement::Lock(_))))
+    }
+
     /// Another attempt sees another catalog, so it needs another plan.
     pub(crate) fn plan_again(&mut self) {
         if let Job::Plan { planned, .. } | Job::Open { planned, .. } = self {

@@ -4,6 +4,7 @@ use super::storage_checks::{self, concurrent_ddl};
 use crate::locks::fence_wait;
 use crate::prepare::planning::CachedPlan;
 use crate::resolve::snapshot_catalog::{has_storage_of, is_superseded};
+use crate::resolve::statement_context::statement_view;
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
@@ -231,5 +232,30 @@ pub async fn pin_to_read(
             Box::pin(fence_wait::wait(shared, transaction, table, lock)).await?;
             Err(catalog_changed())
         }
+    }
+}
+
+/// The same for a caller that goes on after a wait, and compares the definitions itself.
+pub async fn pin_after_ddl(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    table: Oid,
+    lock: TableLock,
+) -> SqlResult<()> {
+    loop {
+        match pin_to_read(shared, transaction, table, lock).await {
+            Err(error) if errors::is_catalog_changed(&error) => {
+                shared.interrupted().map_or(Ok(()), Err)?
+            }
+            other => return other,
+        }
+    }
+}
+
+/// LOCK TABLE: the transaction's snapshot keeps the definition, as if it had read the table.
+pub fn keep_definition(shared: &Arc<SessionState>, transaction: &mut Transaction, table: Oid) {
+    if transaction.first_catalog.is_some() && transaction.txn.snapshot_ts().is_some() {
+        let catalog = statement_view(shared, Some(transaction)).catalog;
+        transaction.first_uses.note(table, &catalog);
     }
 }

@@ -3,11 +3,11 @@
 //! **A row is written only under a pin, and by descriptors that were current after that pin was taken.** DDL may have changed
 //! the partition since the statement began. Then the statement runs again, or COPY goes on with a new plan.
 
-use super::pins::{pin_to_read, refuse_superseded};
+use super::pins::{pin_after_ddl, refuse_superseded};
 use crate::prepare::leaf_plan::LeafPlan;
 use crate::resolve::snapshot_catalog::{has_storage_of, is_superseded};
 use crate::resolve::statement_context::{StatementContext, statement_view};
-use crate::state::errors::{catalog_changed, is_catalog_changed};
+use crate::state::errors::catalog_changed;
 use crate::transaction::Transaction;
 use catalog::{CatalogSnapshot, Oid, Table, TableLock};
 use executor::TxnOwner;
@@ -137,14 +137,7 @@ async fn pin(
 ) -> SqlResult<()> {
     refuse_superseded(&view.catalog, table)?;
     transaction.written.extend((lock == TableLock::RowExclusive).then_some(table));
-    loop {
-        match pin_to_read(&view.shared, transaction, table, lock).await {
-            Err(error) if is_catalog_changed(&error) => {
-                view.shared.interrupted().map_or(Ok(()), Err)?
-            }
-            other => return other,
-        }
-    }
+    pin_after_ddl(&view.shared, transaction, table, lock).await
 }
 
 /// True if all tables from a leaf up to the root still have their places.

@@ -4,6 +4,7 @@ use crate::locks::advisory;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::{Savepoint, Transaction};
+use catalog::{Oid, TableLock};
 use std::sync::Arc;
 use types::SqlResult;
 
@@ -24,7 +25,7 @@ impl Savepoint {
             guc: shared.guc.lock().mark(),
             constraints: shared.constraints.lock().clone(),
             deferred: transaction.deferred.clone(),
-            used: transaction.pins.tables().chain(transaction.fences.tables()).collect(),
+            locks: transaction.held_locks(),
             large_objects: shared
                 .large_objects
                 .lock()
@@ -73,14 +74,17 @@ impl Savepoint {
             let pinned = transaction.pins.iter().map(|pin| (pin.table(), pin.at()));
             let fenced =
                 transaction.fences.tables().into_iter().map(|table| (table, base::Timestamp::MAX));
-            for (table, at) in pinned.chain(fenced).filter(|(table, _)| !self.used.contains(table))
-            {
+            let stays = |table: Oid| {
+                let modes = (table, TableLock::AccessShare)..=(table, TableLock::Definition);
+                self.locks.range(modes).next().is_some()
+            };
+            for (table, at) in pinned.chain(fenced).filter(|(table, _)| !stays(*table)) {
                 transaction.unlocked_tables.entry(table).or_insert(at);
             }
         }
 
-        transaction.pins.retain(&self.used);
-        transaction.fences.retain(&self.used).await
+        transaction.pins.retain(&self.locks);
+        transaction.fences.retain(&self.locks).await
     }
 
     /// What SET TRANSACTION says behind a savepoint holds until it is released or returned to.

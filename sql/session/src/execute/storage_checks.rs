@@ -1,15 +1,21 @@
-//! Checks that a plan reads the storage that its tables had at its snapshot, and that what SERIALIZABLE has read is still
-//! their storage at the commit (`docs/design/catalog.md#storage-lifetime`).
+//! Checks that a plan reads by definitions that fit its snapshot, and that what SERIALIZABLE has read is still the tables'
+//! storage at the commit (`docs/design/catalog.md#definitions-of-a-snapshot`).
 
 use crate::prepare::planning::CachedPlan;
-use crate::resolve::snapshot_catalog::has_storage_of;
+use crate::resolve::definitions::{
+    has_same_meaning, has_storage_of, keeps_meaning, may_be_null_in, misreads,
+};
+use crate::resolve::snapshot_catalog::{is_older, is_superseded};
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::zoo::Bug;
 use base::{BoxFuture, Timestamp};
 use catalog::standby::is_outdated;
-use catalog::{Catalog, CatalogError, Fence, Oid, Pin, Table, TableKind, TableLock};
+use catalog::{
+    Catalog, CatalogError, CatalogSnapshot, Descriptor, Fence, Object, Oid, Pin, Table, TableKind,
+    TableLock, has_history,
+};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use txn::Isolation;
@@ -27,10 +33,17 @@ pub(super) async fn before_reading(
 
     let snapshot = transaction.txn.read_ts();
     let doubtful = doubtful(shared, transaction, planned, snapshot.unwrap_or(Timestamp::MAX));
-    match doubtful.is_empty() {
-        true => Ok(()),
-        false => check_snapshot(shared, transaction, planned, doubtful).await,
+    if !doubtful.is_empty() {
+        check_snapshot(shared, transaction, planned, doubtful).await?;
     }
+
+    if transaction.first_catalog.is_some() {
+        let known = &planned.view.catalog;
+        for oid in relations_of(planned) {
+            transaction.first_uses.note(oid, known);
+        }
+    }
+    Ok(())
 }
 
 /// A standby commits DDL without fences, and together with the rows that followed it. So a plan must know all DDL that its
@@ -69,17 +82,18 @@ pub(super) async fn after_first_read(
     planned: &CachedPlan,
 ) -> SqlResult<()> {
     let Some(at) = transaction.txn.read_ts() else { return Ok(()) };
-    for table in doubtful(shared, transaction, planned, Timestamp::MAX) {
-        match Box::pin(was_abandoned(shared.engine.catalog(), table, at)).await {
-            Ok(true) => return Err(catalog_changed()),
-            Ok(false) => {}
-            Err(error) => return Err(errors::from_catalog(error, &planned.view.catalog)),
-        }
+    let doubtful = doubtful(shared, transaction, planned, Timestamp::MAX);
+    if doubtful.is_empty() {
+        return Ok(());
     }
-    Ok(())
+    match Box::pin(was_outdated(shared.engine.catalog(), &doubtful, at)).await {
+        Ok(true) => Err(catalog_changed()),
+        Ok(false) => Ok(()),
+        Err(error) => Err(errors::from_catalog(error, &planned.view.catalog)),
+    }
 }
 
-/// True if the storage that a plan reads is certainly still that of its tables.
+/// True if the definitions that a plan reads by are certainly still the newest ones.
 pub(super) fn is_settled(
     shared: &SessionState,
     transaction: &Transaction,
@@ -88,13 +102,18 @@ pub(super) fn is_settled(
     doubtful(shared, transaction, planned, Timestamp::MAX).is_empty()
 }
 
-/// The tables of a plan that may have had other storage at some time from `since` up to now.
+/// The tables that a plan reads, and the relations that it names. Some come twice.
+fn relations_of(planned: &CachedPlan) -> impl Iterator<Item = Oid> {
+    planned.read.iter().map(|(oid, _)| *oid).chain(planned.uses.objects())
+}
+
+/// The definitions of a plan that may not fit the rows of some time from `since` up to now.
 fn doubtful<'a>(
     shared: &SessionState,
     transaction: &Transaction,
     planned: &'a CachedPlan,
     since: Timestamp,
-) -> Vec<&'a Arc<Table>> {
+) -> Vec<&'a Descriptor> {
     let (catalog, known) = (shared.engine.catalog(), &planned.view.catalog);
     if planned.read.is_empty()
         || !known.is_private() && catalog.is_undisturbed(known) && catalog.is_unchanged_since(since)
@@ -105,53 +124,125 @@ fn doubtful<'a>(
         return Vec::new();
     }
 
-    let is_certain = |table: &Table| {
-        let settled = catalog.settled_table(table.oid, since, shared.fence_owner());
-        settled.is_some_and(|settled| has_storage_of(&settled, table))
+    let mut oids: BTreeSet<Oid> =
+        relations_of(planned).chain(planned.needs.functions.iter().copied()).collect();
+    if planned.uses.has_partitions() {
+        add_partitioned_below(&mut oids, known, &catalog.current());
+    }
+
+    // Between two versions with one meaning there may have been another.
+    let is_certain = |object: &Descriptor| {
+        let since = if let Descriptor::Function(_) = object { Timestamp::MAX } else { since };
+        let settled = catalog.settled(object.oid(), since, shared.fence_owner());
+        settled.is_some_and(|settled| {
+            settled.header().version == object.header().version
+                || since != Timestamp::MAX && fits(transaction, known, object, &settled)
+        })
     };
-    let tables = planned.read.iter().filter_map(|(oid, _)| known.table(*oid));
-    tables.filter(|table| is_shared(transaction, table) && !is_certain(table)).collect()
+
+    // No other session can change what is temporary, or what this transaction has made or changed.
+    let is_shared = |object: &Descriptor| {
+        (has_history(known, object) || matches!(object, Descriptor::Function(_)))
+            && object.oid() > types::BUILT_IN_MAX
+            && !transaction.changes.has_changed(object.oid())
+    };
+    let objects = oids.into_iter().filter_map(|oid| known.object(oid));
+    objects.filter(|object| is_shared(object) && !is_certain(object)).collect()
 }
 
-/// No other session can change a temporary table, or one that this transaction has made or changed.
-fn is_shared(transaction: &Transaction, table: &Table) -> bool {
-    table.kind == TableKind::Ordinary && !transaction.changes.has_changed(table.oid)
+/// A plan names the top of a partitioned table and some leaves. It also rests on the tables in between, if DDL is at them.
+fn add_partitioned_below(oids: &mut BTreeSet<Oid>, known: &CatalogSnapshot, now: &CatalogSnapshot) {
+    let partitioned = |oid: &Oid| known.table(*oid).filter(|table| table.is_partitioned());
+    let is_below =
+        |table: &&Arc<Table>| known.partition_ancestors(table).any(|up| oids.contains(&up.oid));
+    let fenced = now.fences().iter().filter_map(|(oid, _)| partitioned(oid)).filter(is_below);
+    let fenced: Vec<Oid> = fenced.map(|table| table.oid).collect();
+
+    let has_changed =
+        |oid: &&Oid| known.partition_generation(**oid) != now.partition_generation(**oid);
+    let mut open: Vec<&Arc<Table>> =
+        oids.iter().filter(has_changed).filter_map(partitioned).collect();
+    while let Some(table) = open.pop() {
+        open.extend(
+            table.children.iter().filter_map(partitioned).filter(|own| oids.insert(own.oid)),
+        );
+    }
+    oids.extend(fenced);
 }
 
-/// Compares tables with their stored descriptors at the snapshot.
+/// True if a plan's definition reads the rows that were written under `then` as the transaction has to see them.
+fn fits(
+    transaction: &Transaction,
+    known: &CatalogSnapshot,
+    planned: &Descriptor,
+    then: &Descriptor,
+) -> bool {
+    let tables = Table::of(planned).zip(Table::of(then));
+    let is_truncated = tables.is_some_and(|(planned, then)| then.truncations < planned.truncations);
+    if !is_truncated && tables.is_some_and(|(planned, then)| !has_rows_of(then, planned)) {
+        return false;
+    }
+
+    match transaction.first_uses.of(planned).and_then(|first| first.object(planned.oid())) {
+        Some(first) => keeps_meaning(first, planned, known),
+        None if is_older(planned, then) => is_still_right(planned, then),
+        // As in PostgreSQL, a snapshot does not keep the bodies of functions.
+        None if matches!(planned, Descriptor::Function(_)) => true,
+        None if tables.is_some_and(|(own, _)| is_superseded(own)) => {
+            tables.is_some_and(|(own, then)| !misreads(then, own) && own.children == then.children)
+        }
+        None if transaction.first_catalog.is_none() => keeps_meaning(then, planned, known),
+        None => tables.is_none_or(|(planned, then)| !misreads(then, planned)),
+    }
+}
+
+/// True if the storage and the not-null constraints that a plan relies on are there under another descriptor.
+fn has_rows_of(other: &Table, planned: &Table) -> bool {
+    has_storage_of(other, planned) && !planned.columns.iter().any(|own| may_be_null_in(other, own))
+}
+
+/// True if a later definition changes nothing for a plan. The partitions that it has pruned may have other bounds.
+fn is_still_right(planned: &Descriptor, later: &Descriptor) -> bool {
+    let is_same_table = |(planned, later): (&Arc<Table>, &Arc<Table>)| {
+        has_rows_of(later, planned) && !planned.is_partitioned()
+    };
+    has_same_meaning(planned, later)
+        && Table::of(planned).zip(Table::of(later)).is_none_or(is_same_table)
+}
+
+/// Compares definitions with the stored descriptors at the snapshot.
 #[inline(never)]
 fn check_snapshot<'a>(
     shared: &'a SessionState,
     transaction: &'a mut Transaction,
     planned: &'a CachedPlan,
-    mut tables: Vec<&'a Arc<Table>>,
+    mut objects: Vec<&'a Descriptor>,
 ) -> BoxFuture<'a, SqlResult<()>> {
     Box::pin(async move {
         let (catalog, known) = (shared.engine.catalog(), &planned.view.catalog);
         let failed = |error| errors::from_catalog(error, known);
 
-        // An optimistic snapshot would not notice the DDL: abandoned storage gets no newer versions.
+        // An optimistic snapshot would not notice the DDL: it reads no descriptor, and abandoned storage gets no newer versions.
         let stays = transaction.txn.snapshot_ts().is_some();
         let at = transaction.txn.snapshot().await.map_err(|error| errors::from_kv(error, known))?;
 
         // The draw may have taken longer than DDL on the other tables.
         if !stays && !Bug::SettledBeforeDraw.is_planted() {
-            tables = doubtful(shared, transaction, planned, at);
+            objects = doubtful(shared, transaction, planned, at);
         }
-        for table in tables {
-            if fits(catalog, transaction, table, at).await.map_err(failed)? {
+        let oids = objects.iter().map(|object| object.oid());
+        read_stored(catalog, transaction, oids, at).await.map_err(failed)?;
+        for object in objects {
+            if fits_stored(catalog, transaction, known, object, at).await.map_err(failed)? {
                 continue;
             }
             if transaction.stored.catalog_at(at).is_some() {
-                return Err(concurrent_ddl(&table.name));
+                return Err(concurrent_ddl(object.name()));
             }
 
-            // The next plan goes by the newest catalog, and by the exact one of a snapshot that stays.
             catalog.adopt(at, None).await.map_err(failed)?;
             if stays {
-                let whole = catalog.as_of(at).await.map_err(failed)?;
-                transaction.stored.at(at).whole = Some(Box::new(whole));
-                transaction.changed();
+                load_exact(catalog, transaction, object, at).await.map_err(failed)?;
             }
             return Err(catalog_changed());
         }
@@ -159,20 +250,48 @@ fn check_snapshot<'a>(
     })
 }
 
-/// True if a snapshot finds its rows of a table under this descriptor.
-async fn fits(
+/// The next plan goes by the newest catalog and the process's history. Unless an outdated plan was the only fault, a snapshot that
+/// stays gets its exact catalog.
+async fn load_exact(
     catalog: &Catalog,
     transaction: &mut Transaction,
-    table: &Table,
+    misfit: &Descriptor,
+    at: Timestamp,
+) -> Result<(), CatalogError> {
+    let keeps_first = transaction.is_read_only && transaction.first_catalog.is_some();
+    let then = transaction.stored.at(at).objects.get(&misfit.oid()).and_then(Option::as_ref);
+    if !keeps_first && then.is_some_and(|then| is_older(misfit, then)) {
+        return Ok(());
+    }
+
+    let whole = catalog.as_of(at).await?;
+    if keeps_first {
+        transaction.first_catalog = Some(Arc::new(whole.clone()));
+    }
+    transaction.stored.at(at).whole = Some(Box::new(whole));
+    transaction.changed();
+    Ok(())
+}
+
+/// [`fits`] for the descriptor that [`read_stored`] has found.
+async fn fits_stored(
+    catalog: &Catalog,
+    transaction: &mut Transaction,
+    known: &CatalogSnapshot,
+    planned: &Descriptor,
     at: Timestamp,
 ) -> Result<bool, CatalogError> {
-    match stored_table(catalog, transaction, table.oid, at).await? {
-        Some(then) if then.truncations >= table.truncations => {
-            return Ok(has_storage_of(&then, table));
-        }
-        None if is_dropped(catalog, table, at).await? => return Ok(false),
-        _ => {}
-    }
+    let then = transaction.stored.at(at).objects.get(&planned.oid()).cloned().flatten();
+    let is_right = match &then {
+        Some(then) => fits(transaction, known, planned, then),
+        None => !is_dropped(catalog, planned.oid(), at).await?,
+    };
+    let is_younger = |table: &&Arc<Table>| {
+        then.as_ref().and_then(Table::of).is_none_or(|then| then.truncations < table.truncations)
+    };
+    let Some(table) = Table::of(planned).filter(|_| is_right).filter(is_younger) else {
+        return Ok(is_right);
+    };
 
     // It was made or truncated later, and is empty as in PostgreSQL.
     let empty = &mut transaction.stored.at(at).empty;
@@ -183,36 +302,44 @@ async fn fits(
 }
 
 /// For a snapshot that was taken after the plan was made.
-async fn was_abandoned(
+async fn was_outdated(
     catalog: &Catalog,
-    table: &Table,
+    planned: &[&Descriptor],
     at: Timestamp,
 ) -> Result<bool, CatalogError> {
-    match catalog.table_at(table.oid, at).await? {
-        Some(then) => Ok(then.version > table.version && !has_storage_of(&then, table)),
-        None => is_dropped(catalog, table, at).await,
+    let stored = catalog.objects_at(&planned.iter().map(|own| own.oid()).collect(), at).await?;
+    for object in planned {
+        let is_outdated = match stored.get(&object.oid()).and_then(Option::as_ref) {
+            Some(then) => is_older(object, then) && !is_still_right(object, then),
+            None => is_dropped(catalog, object.oid(), at).await?,
+        };
+        if is_outdated {
+            catalog.adopt(at, None).await?;
+            return Ok(true);
+        }
     }
+    Ok(false)
 }
 
-/// A table without a descriptor at some time was dropped before, or made afterwards.
-async fn is_dropped(catalog: &Catalog, table: &Table, at: Timestamp) -> Result<bool, CatalogError> {
+/// An object without a descriptor at some time was dropped before, or made afterwards.
+async fn is_dropped(catalog: &Catalog, object: Oid, at: Timestamp) -> Result<bool, CatalogError> {
     catalog.adopt(at, None).await?;
-    Ok(catalog.current().table(table.oid).is_none())
+    Ok(catalog.current().object(object).is_none())
 }
 
-async fn stored_table(
+/// Adds the descriptors at a snapshot to those that the transaction keeps.
+async fn read_stored(
     catalog: &Catalog,
     transaction: &mut Transaction,
-    table: Oid,
+    objects: impl Iterator<Item = Oid>,
     at: Timestamp,
-) -> Result<Option<Arc<Table>>, CatalogError> {
-    let known = &mut transaction.stored.at(at).tables;
-    if let Some(found) = known.get(&table) {
-        return Ok(found.clone());
+) -> Result<(), CatalogError> {
+    let known = &mut transaction.stored.at(at).objects;
+    let missing: BTreeSet<Oid> = objects.filter(|oid| !known.contains_key(oid)).collect();
+    if !missing.is_empty() {
+        known.extend(catalog.objects_at(&missing, at).await?);
     }
-    let found = catalog.table_at(table, at).await?;
-    known.insert(table, found.clone());
-    Ok(found)
+    Ok(())
 }
 
 /// Before a SERIALIZABLE transaction commits or is prepared. Its reads are checked by their keys, and nobody writes to
@@ -239,7 +366,8 @@ pub(super) async fn secure_reads(
         let current = shared.engine.catalog().current();
         let table = current.table(oid);
         if transaction.changes.has_changed(oid)
-            || table.is_some_and(|table| !is_shared(transaction, table))
+            || current.object(oid).is_some()
+                && table.is_none_or(|own| own.kind != TableKind::Ordinary)
         {
             continue;
         }
@@ -274,22 +402,23 @@ async fn secure_table(
             }
             // DDL is under way. With the descriptor among its reads, the transaction commits only before that.
             Err(_) => {
-                return Ok(Catalog::read_table(&mut transaction.txn, table).await?.is_some()
+                return Ok(Catalog::read_object(&mut transaction.txn, table).await?.is_some()
                     && !is_prepared);
             }
         }
     }
 
     let since = transaction.txn.snapshot_ts().unwrap_or(Timestamp::ZERO);
-    if catalog.settled_table(table, since, owner).is_some() {
+    if catalog.settled(table, since, owner).is_some() {
         return Ok(true);
     }
 
     let at = transaction.txn.snapshot().await?;
-    let then = stored_table(catalog, transaction, table, at).await?;
-    Ok(match (then, catalog.current().table(table)) {
-        (Some(then), Some(now)) => has_storage_of(now, &then) && now.children == then.children,
-        (None, Some(_)) => catalog.settled_table(table, first_use, owner).is_some(),
+    read_stored(catalog, transaction, [table].into_iter(), at).await?;
+    let then = transaction.stored.at(at).objects.get(&table).and_then(Option::as_ref);
+    Ok(match (then.and_then(Table::of), catalog.current().table(table)) {
+        (Some(then), Some(now)) => has_storage_of(now, then) && now.children == then.children,
+        (None, Some(_)) => catalog.settled(table, first_use, owner).is_some(),
         // A relation without stored rows, such as a trigger's transition table, has no descriptor at all.
         (then, None) => then.is_none(),
     })
@@ -302,7 +431,7 @@ pub(super) fn concurrent_ddl(table: &str) -> SqlError {
         "could not serialize access due to concurrent DDL",
     )
     .with_detail(format!(
-        "The storage of table \"{table}\" has changed since the snapshot was taken."
+        "The definition or storage of \"{table}\" has changed since the snapshot was taken."
     ))
     .with_hint("The transaction might succeed if retried.")
 }

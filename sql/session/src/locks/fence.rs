@@ -17,8 +17,11 @@ use std::sync::Arc;
 use txn::{Isolation, Txn};
 use types::{SqlError, SqlResult, sqlstate};
 
-/// The fences of one transaction. They go with its commit, and not before: savepoints do not undo
-/// them. Whatever else ends the transaction releases them, in the background if need be.
+/// Tables, each with the modes in which a transaction has locked it.
+pub type HeldLocks = BTreeSet<(Oid, TableLock)>;
+
+/// The fences of one transaction. They go with its commit, or with a return to an earlier savepoint. Whatever else ends the
+/// transaction releases them, in the background if need be.
 pub struct Fences {
     shared: Arc<SessionState>,
     /// False as long as it may or may not be taken yet.
@@ -196,38 +199,59 @@ impl Fences {
 
     /// Removes those of some tables, on which nothing has relied yet.
     pub async fn withdraw(&mut self, tables: &[Oid]) -> SqlResult<()> {
-        let others = self.tables().into_iter().filter(|table| !tables.contains(table)).collect();
-        self.retain(&others).await
+        let others = self.held.keys().filter(|(table, _)| !tables.contains(table));
+        self.retain(&others.copied().collect()).await
     }
 
-    /// Removes all but those of some tables.
-    pub(crate) async fn retain(&mut self, used: &BTreeSet<Oid>) -> SqlResult<()> {
-        let mut tables = self.tables();
-        tables.retain(|table| !used.contains(table));
-        if tables.is_empty() {
+    /// Removes all but these.
+    pub async fn retain(&mut self, kept: &HeldLocks) -> SqlResult<()> {
+        let lost: HeldLocks = self.held.keys().filter(|own| !kept.contains(own)).copied().collect();
+        if lost.is_empty() {
             return Ok(());
         }
 
-        // Without their claims they protect nothing, also if the release fails.
-        self.claims.retain(|table, _| used.contains(table));
-        self.held.iter_mut().for_each(|((table, _), is_taken)| *is_taken &= used.contains(table));
+        // From here on they protect nothing, also if the release fails.
+        self.held.extend(lost.iter().map(|own| (*own, false)));
+        let tables: BTreeSet<Oid> = lost.iter().map(|(table, _)| *table).collect();
+        let (weakened, released): (Vec<Oid>, Vec<Oid>) =
+            tables.into_iter().partition(|table| self.locks_on(*table).next().is_some());
+        released.iter().for_each(|table| drop(self.claims.remove(table)));
 
         // Unlogged ones end with their anchor. A savepoint before that has undone their work too.
-        if self.anchor.take_if(|anchor| !used.contains(anchor)).is_some() {
-            self.held
-                .extend(self.unlogged.drain(..).map(|own| ((own.table, own.fence().lock), false)));
-        }
-        let unused: Vec<_> =
-            self.unlogged.extract_if(.., |own| !used.contains(&own.table)).collect();
+        let is_adrift = self.anchor.is_some_and(|anchor| !self.has(anchor));
+        let is_unused =
+            |own: &mut UnloggedFence| is_adrift || lost.contains(&(own.table, own.fence().lock));
+        let unused: Vec<_> = self.unlogged.extract_if(.., is_unused).collect();
+        self.held.extend(unused.iter().map(|own| ((own.table, own.fence().lock), false)));
+        self.anchor.take_if(|_| is_adrift);
         if !unused.is_empty() {
             Box::pin(self.shared.engine.catalog().withdraw_unlogged(&unused)).await;
         }
 
         // Every COMMIT comes here, and few have fences: in a box, the others need not make room for it.
         let owner = self.shared.fence_owner();
-        Box::pin(release(&self.shared.engine, &tables, owner)).await?;
-        self.held.retain(|(table, _), _| used.contains(table));
+        if !released.is_empty() {
+            Box::pin(release(&self.shared.engine, &released, owner)).await?;
+        }
+        if !weakened.is_empty() {
+            Box::pin(self.weaken(&weakened)).await?;
+        }
+        self.held.retain(|own, _| !lost.contains(own));
         Ok(())
+    }
+
+    /// Leaves only the granted fences in the rows of these tables.
+    async fn weaken(&self, tables: &[Oid]) -> SqlResult<()> {
+        let (engine, owner) = (&self.shared.engine, self.shared.fence_owner());
+        let catalog = engine.catalog().current();
+        let to_sql = |error| errors::from_catalog(error, &catalog);
+
+        let mut txn = engine.client().begin(Isolation::ReadCommitted, false);
+        for &table in tables {
+            let is_kept = |lock| self.has_taken(table, lock);
+            fence::weaken(&mut txn, table, owner, is_kept).await.map_err(to_sql)?;
+        }
+        commit_release(engine, txn, tables).await
     }
 }
 
@@ -258,7 +282,6 @@ pub(crate) async fn release(
     owner: FenceOwner,
 ) -> SqlResult<()> {
     let catalog = engine.catalog().current();
-    let to_sql = |error| errors::from_kv(error, &catalog);
     let to_sql_too = |error| errors::from_catalog(error, &catalog);
 
     // A fence may be gone already, or belong to another session by now.
@@ -288,11 +311,19 @@ pub(crate) async fn release(
         return Ok(());
     }
 
-    // Every node learns of it with the other changes of the catalog.
+    commit_release(engine, txn, &released).await
+}
+
+/// Every node learns of it with the other changes of the catalog.
+async fn commit_release(engine: &Engine, mut txn: Txn, tables: &[Oid]) -> SqlResult<()> {
+    let catalog = engine.catalog().current();
+    let to_sql = |error| errors::from_kv(error, &catalog);
+
     let draw = engine.client().now().await.map_err(to_sql)?;
-    changes::note(&mut txn, &CatalogChanges::default(), &released, draw);
+    changes::note(&mut txn, &CatalogChanges::default(), tables, draw);
     if let Some(at) = txn.commit().await.map_err(to_sql)? {
-        engine.catalog().publish(draw, at).await.map_err(to_sql_too)?;
+        let published = engine.catalog().publish(draw, at).await;
+        published.map_err(|error| errors::from_catalog(error, &catalog))?;
     }
     Ok(())
 }

@@ -6,7 +6,7 @@ use super::planning::{naming, plan_expanded};
 use super::unbound::UnboundStatement;
 use crate::resolve::statement_context::StatementContext;
 use base::memory::Meter;
-use catalog::TableLock;
+use catalog::{Oid, TableLock};
 use plan::BoundStatement;
 use plan::eval::Env;
 use plan::partition_tree::Selection;
@@ -30,6 +30,8 @@ pub(super) struct Template {
     settings: Settings,
     /// The partitions of all its instances that may overlap.
     planned: AtomicUsize,
+    /// What its names stand for.
+    objects: Vec<Oid>,
 }
 
 struct Expansion<'a> {
@@ -55,14 +57,16 @@ pub(super) fn plan_pruned(
     }
 
     static NEXT_ID: AtomicU64 = AtomicU64::new(0);
-    let template = deep(|| Template {
+    let mut template = deep(|| Template {
         id: NEXT_ID.fetch_add(1, Relaxed),
         bound: bound.clone(),
         expansion: Expansion { pruning, unbound: unbound.map(UnboundStatement::into_owned) },
         settings: Settings { names: None, ..settings.clone() },
         planned: AtomicUsize::new(0),
+        objects: Vec::new(),
     });
     let mut own = plan_expanded(bound, meter, noting, settings)?;
+    template.objects = own.uses.objects().collect();
     (own.template, own.bound) = (Some(Box::new(template)), None);
     Ok(own)
 }
@@ -144,8 +148,9 @@ impl Template {
 
         let (meter, noting, settings) =
             (Meter::start(), view.noting(), naming(view, &self.settings));
-        let planned =
+        let mut planned =
             deep(|| self.expansion.plan(self.bound.clone(), &key.1, &meter, &noting, &settings))?;
+        planned.uses.inherited.clone_from(&self.objects);
         let statement = Arc::new(PlannedStatement { arguments: arguments.cloned(), ..planned });
         cache.insert(key, statement.clone(), statement.bytes);
         Ok(Arc::new(CachedPlan { statement, view: view.clone() }))

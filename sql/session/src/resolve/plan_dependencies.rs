@@ -39,6 +39,8 @@ pub(crate) struct PlanDependencies {
     pub(crate) has_time_constant: bool,
     has_partitions: bool,
     list: FxHashSet<Dependency>,
+    /// The objects of its template, if it is an instance of one.
+    pub(crate) inherited: Vec<Oid>,
 }
 
 impl PlanDependencies {
@@ -58,6 +60,20 @@ impl PlanDependencies {
             Dependency::Statistics { table, mark: known } => mark(*table) == *known,
         };
         self.surroundings == catalog.surroundings() && self.list.iter().all(holds)
+    }
+
+    /// The objects that it has found by name or by id. Some come twice.
+    pub(crate) fn objects(&self) -> impl Iterator<Item = Oid> {
+        let found = self.list.iter().filter_map(|found| match found {
+            Dependency::Name { found: Some((oid, _)), .. }
+            | Dependency::Object { oid, version: Some(_) } => Some(*oid),
+            _ => None,
+        });
+        found.chain(self.inherited.iter().copied())
+    }
+
+    pub(crate) fn has_partitions(&self) -> bool {
+        self.has_partitions
     }
 
     /// The statistics of a table that the plan was made with.

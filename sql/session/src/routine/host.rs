@@ -61,7 +61,12 @@ impl Host for StatementContext {
             false if large_objects::has(&function.name) => {
                 Box::pin(async move { large_objects::call(self, &function.name, &args, txn).await })
             }
-            false => Box::pin(async move { Ok(functions::call(self, function, args).await?) }),
+            false => Box::pin(async move {
+                if matches!(function.name.as_str(), "nextval" | "setval") {
+                    functions::sequence::pin(self, &args, txn).await?;
+                }
+                Ok(functions::call(self, function, args).await?)
+            }),
         }
     }
 

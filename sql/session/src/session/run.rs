@@ -192,8 +192,11 @@ impl Session {
 
         let shared = self.shared.clone();
 
-        // The system catalogs have one snapshot, too.
-        if !transaction.has_run && transaction.isolation != Isolation::ReadCommitted {
+        // The system catalogs have one snapshot, too. LOCK TABLE comes before it.
+        if transaction.isolation != Isolation::ReadCommitted
+            && transaction.first_catalog.is_none()
+            && (!job.is_lock() || transaction.txn.snapshot_ts().is_some())
+        {
             transaction.first_catalog = Some(shared.engine.catalog().current());
         }
         transaction.has_run = true;

@@ -3,11 +3,11 @@
 
 use super::id::TransactionIdSlot;
 use crate::locks::advisory::AdvisoryLocks;
+use crate::locks::fence::HeldLocks;
 use base::meta_api::LeaseEpoch;
 use catalog::advisory::AdvisoryKey;
 use catalog::{Oid, Pin, TableLock};
 use parking_lot::Mutex;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use txn::TxnWatch;
@@ -129,10 +129,10 @@ impl Pins {
         self.pins.iter().map(Pin::table)
     }
 
-    /// Gives up all but these tables.
-    pub(crate) fn retain(&mut self, used: &BTreeSet<Oid>) {
-        self.pins.retain(|pin| used.contains(&pin.table()));
-        self.info.tables.lock().retain(|(table, _)| used.contains(table));
+    /// Gives up all but these.
+    pub(crate) fn retain(&mut self, kept: &HeldLocks) {
+        self.pins.retain(|pin| kept.contains(&(pin.table(), pin.lock())));
+        self.info.tables.lock().retain(|own| kept.contains(own));
     }
 
     /// The table is the transaction's own from now on.

@@ -21,8 +21,8 @@ mod uncommitted_types;
 
 use crate::depend::Address;
 use crate::locks::advisory::HeldLock;
-use crate::locks::fence::Fences;
-use crate::resolve::snapshot_catalog::StoredCatalog;
+use crate::locks::fence::{Fences, HeldLocks};
+use crate::resolve::snapshot_catalog::{FirstUses, StoredCatalog};
 use crate::routine::language::{Cache, CodeStack, Transition};
 use crate::state::guc::{Guc, GucMark};
 use crate::state::session_state::{Modes, SessionState};
@@ -89,6 +89,8 @@ pub struct Transaction {
     pub has_run: bool,
     /// With one snapshot for all statements: the catalog before it was drawn.
     pub(crate) first_catalog: Option<Arc<CatalogSnapshot>>,
+    /// In such a transaction: the definitions that it has read by.
+    pub(crate) first_uses: FirstUses,
     /// What it has read of the catalog at its snapshot.
     pub(crate) stored: StoredCatalog,
     /// SERIALIZABLE: the tables that a return to a savepoint has unlocked, with their first use. Their reads still count.
@@ -134,8 +136,8 @@ pub(crate) struct Savepoint {
     pub constraints: ConstraintModes,
     /// What deferred constraints had to say.
     pub deferred: Deferred,
-    /// Tables that the transaction had used or locked.
-    pub used: BTreeSet<Oid>,
+    /// The locks that the transaction had on tables.
+    pub locks: HeldLocks,
     /// The large objects that were open, by descriptor.
     pub large_objects: Vec<Option<Oid>>,
     /// Advisory locks that it had.
@@ -198,6 +200,7 @@ impl Transaction {
             placed_indexes: Vec::new(),
             has_run: false,
             first_catalog: None,
+            first_uses: FirstUses::default(),
             stored: StoredCatalog::default(),
             unlocked_tables: Default::default(),
             is_in_stable_function: false,
@@ -242,6 +245,12 @@ impl Transaction {
     /// The locks that it holds on a table, as pins or fences.
     pub fn locks_on(&self, table: Oid) -> Vec<TableLock> {
         self.pins.on(table).map(Pin::lock).chain(self.fences.locks_on(table)).collect()
+    }
+
+    /// All its pins and granted fences.
+    pub fn held_locks(&self) -> HeldLocks {
+        let fences = self.fences.taken().into_iter().map(|(table, fence)| (table, fence.lock));
+        self.pins.iter().map(|pin| (pin.table(), pin.lock())).chain(fences).collect()
     }
 
     /// Position of the innermost savepoint with this name.

@@ -35,6 +35,7 @@ impl Transaction {
             fences,
             deferred,
             first_catalog,
+            first_uses,
             stored,
             unlocked_tables,
             exported,
@@ -73,6 +74,7 @@ impl Transaction {
             && txn.try_end_reading();
         if has_ended {
             *first_catalog = None;
+            first_uses.clear();
             pins.clear();
             calls.clear();
             functions.keep_lasting();

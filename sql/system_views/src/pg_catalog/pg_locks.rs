@@ -8,7 +8,7 @@ use crate::cell::{id, int2, int4, opt_text, text, yes};
 use crate::source::{Items, ScanRequest, source};
 use base::{BoxFuture, TxnId};
 use catalog::advisory::AdvisoryKey;
-use catalog::{Oid, TableLock};
+use catalog::{Oid, Relation, TableLock};
 use sql::monitor::sessions::{self, SessionReport, Wait};
 use sql::resolve::statement_context::StatementContext;
 use types::{Datum, SqlResult};
@@ -16,6 +16,8 @@ use types::{Datum, SqlResult};
 /// What is locked.
 enum Target {
     Table(Oid),
+    /// Something that is no relation, by its catalog and OID.
+    Object(Oid, Oid),
     /// The end of a transaction.
     Transaction(TxnId),
     /// A transaction that may not have written anything: PostgreSQL numbers those apart.
@@ -37,12 +39,13 @@ source! {
     |lock: Lock, view| {
         locktype => text(match lock.target {
             Target::Table(_) => "relation",
+            Target::Object(..) => "object",
             Target::Transaction(_) => "transactionid",
             Target::Virtual => "virtualxid",
             Target::Advisory(_) => "advisory",
         }),
         database => match lock.target {
-            Target::Table(_) | Target::Advisory(_) => id(lock.database),
+            Target::Table(_) | Target::Object(..) | Target::Advisory(_) => id(lock.database),
             _ => Datum::Null,
         },
         relation => match lock.target {
@@ -56,9 +59,9 @@ source! {
             Target::Transaction(txn) => id(txn.unique() as u32),
             _ => Datum::Null,
         },
-        classid => lock.advisory(|key| id((key.number >> 32) as u32)),
-        objid => lock.advisory(|key| id(key.number as u32)),
-        objsubid => lock.advisory(|key| int2(if key.is_pair { 2 } else { 1 })),
+        classid => lock.address().map_or(Datum::Null, |(class, _, _)| id(class)),
+        objid => lock.address().map_or(Datum::Null, |(_, oid, _)| id(oid)),
+        objsubid => lock.address().map_or(Datum::Null, |(_, _, part)| int2(part)),
         virtualtransaction => text(lock.virtual_id()),
         pid => int4(lock.pid),
         mode => text(lock.mode),
@@ -72,10 +75,16 @@ impl Lock {
         format!("{}/1", self.pid)
     }
 
-    fn advisory(&self, part: impl Fn(&AdvisoryKey) -> Datum) -> Datum {
-        match &self.target {
-            Target::Advisory(key) => part(key),
-            _ => Datum::Null,
+    /// `classid`, `objid` and `objsubid`.
+    fn address(&self) -> Option<(Oid, Oid, i16)> {
+        match self.target {
+            Target::Object(class, oid) => Some((class, oid, 0)),
+            Target::Advisory(key) => Some((
+                (key.number >> 32) as u32,
+                key.number as u32,
+                if key.is_pair { 2 } else { 1 },
+            )),
+            _ => None,
         }
     }
 }
@@ -99,6 +108,10 @@ fn add(view: &StatementContext, session: &SessionReport, out: &mut Vec<Lock>) {
     let mut lock = |target, mode, is_granted| {
         out.push(Lock { target, mode, is_granted, database: session.database, pid: session.pid })
     };
+    let target = |oid| match view.catalog.object(oid) {
+        Some(object) if Relation::of(object).is_none() => Target::Object(object.class(), oid),
+        _ => Target::Table(oid),
+    };
     let mode = |number| TableLock::of_number(number).map_or("", TableLock::name);
 
     // In PostgreSQL each session that runs something holds a lock on its virtual transaction.
@@ -108,7 +121,7 @@ fn add(view: &StatementContext, session: &SessionReport, out: &mut Vec<Lock>) {
 
     // These are the locks that statements take by themselves.
     for (table, held) in &session.locks.tables {
-        lock(Target::Table(*table), mode(*held), true);
+        lock(target(*table), mode(*held), true);
     }
 
     // Fences are the locks that all nodes have to know of, as those of LOCK TABLE.
@@ -116,7 +129,7 @@ fn add(view: &StatementContext, session: &SessionReport, out: &mut Vec<Lock>) {
         for fence in
             fences.iter().filter(|fence| (fence.owner.node, fence.owner.session) == session.id)
         {
-            lock(Target::Table(*table), fence.lock.name(), true);
+            lock(target(*table), fence.lock.name(), true);
         }
     }
     for (key, is_shared) in &session.locks.advisory {
@@ -131,7 +144,7 @@ fn add(view: &StatementContext, session: &SessionReport, out: &mut Vec<Lock>) {
         lock(Target::Transaction(*txn), "ShareLock", false);
     }
     match session.wait {
-        Some(Wait::Table(table, wanted)) => lock(Target::Table(table), mode(wanted), false),
+        Some(Wait::Table(table, wanted)) => lock(target(table), mode(wanted), false),
         Some(Wait::Advisory(key, is_shared)) => {
             lock(Target::Advisory(key), advisory_mode(is_shared), false)
         }

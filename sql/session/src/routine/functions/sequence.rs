@@ -1,14 +1,19 @@
 //! nextval, currval, lastval, setval, and a sequence read as a table.
 
+use super::oid_arg;
 use crate::delegation::reserve;
+use crate::execute::pins::pin_after_ddl;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::engine::Engine;
 use crate::state::errors;
+use crate::transaction::Transaction;
 use crate::transaction::misplaced::read_only;
+use base::KvError;
 use base::api::increment::Counter;
 use catalog::acl::right;
 use catalog::{CatalogChanges, CatalogError, Descriptor, Sequence, changes, layout, store};
-use catalog::{OrderedSequences, ValueDemand};
+use catalog::{OrderedSequences, TableLock, ValueDemand};
+use executor::TxnOwner;
 use futures::future::select;
 use std::pin::pin;
 use std::sync::Arc;
@@ -18,6 +23,22 @@ use types::{Datum, Oid, SqlError, SqlResult, sqlstate};
 
 /// How long a statement that is over waits for the counter's range. Nothing worse than a gap comes of giving up.
 const GIVE_BACK_WAIT: Duration = Duration::from_secs(2);
+
+/// How long `setval` waits for the lock of a descriptor. Another `setval` holds it for a moment, a GRANT until its commit.
+const RENEW_WAIT: Duration = Duration::from_millis(250);
+
+/// Before `nextval` and `setval`: waits for ALTER SEQUENCE, and keeps it waiting until the transaction ends.
+pub(crate) async fn pin(
+    view: &StatementContext,
+    args: &[Datum],
+    txn: &mut dyn TxnOwner,
+) -> SqlResult<()> {
+    let sequence = oid_arg(args, 0).ok().and_then(|oid| view.catalog.sequence(oid));
+    let (Some(sequence), Some(transaction)) = (sequence, Transaction::behind(txn)) else {
+        return Ok(());
+    };
+    pin_after_ddl(&view.shared, transaction, sequence.oid, TableLock::RowExclusive).await
+}
 
 pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datum> {
     let sequence = find(view, oid)?;
@@ -166,17 +187,39 @@ pub(super) async fn setval(
 }
 
 /// Gives a sequence a new generation: what processes have fetched under the old one is void.
-async fn renew(engine: &Engine, sequence: &Sequence) -> Result<(), CatalogError> {
-    // No other process has fetched values of what this transaction has made. One that it has changed is locked.
-    let committed = engine.catalog().current().sequence(sequence.oid).map(|known| known.version);
-    if committed != Some(sequence.version) {
+async fn renew(engine: &Arc<Engine>, sequence: &Sequence) -> Result<(), CatalogError> {
+    // No other process has fetched values of a counter that this transaction has made.
+    let committed = engine.catalog().current().sequence(sequence.oid).cloned();
+    let Some(committed) = committed.filter(|known| known.storage_id == sequence.storage_id) else {
         return Ok(());
+    };
+    if committed.version >= sequence.version {
+        match next_generation(engine, sequence.oid, Some(RENEW_WAIT)).await {
+            Err(CatalogError::Kv(KvError::LockTimeout { .. })) => {}
+            renewed => return renewed,
+        }
     }
 
+    // An open transaction has locked the descriptor, maybe the caller's own.
+    let (own, oid) = (engine.clone(), sequence.oid);
+    engine.clock().spawn(Box::pin(async move {
+        if let Err(error) = next_generation(&own, oid, None).await {
+            tracing::warn!(%error, "other nodes may keep values from before a setval");
+        }
+    }));
+    Ok(())
+}
+
+async fn next_generation(
+    engine: &Engine,
+    sequence: Oid,
+    patience: Option<Duration>,
+) -> Result<(), CatalogError> {
     // Like the value itself, the new generation stays after a ROLLBACK.
     let mut txn = engine.client().begin(Isolation::ReadCommitted, false);
+    txn.set_lock_timeout(patience);
     let mut changes = CatalogChanges::default();
-    let Some(old) = store::lock(&mut txn, sequence.oid).await? else { return Ok(()) };
+    let Some(old) = store::lock(&mut txn, sequence).await? else { return Ok(()) };
     let mut new = old.clone();
     if let Descriptor::Sequence(sequence) = &mut new {
         Arc::make_mut(sequence).generation += 1;
@@ -280,7 +323,11 @@ fn check_writable(view: &StatementContext, sequence: &Sequence, function: &str) 
 
 fn find(view: &StatementContext, oid: Oid) -> SqlResult<Arc<Sequence>> {
     if let Some(sequence) = view.catalog.sequence(oid) {
-        return Ok(sequence.clone());
+        // It may have been restarted since the statement began.
+        let catalog = view.shared.engine.catalog();
+        let is_current = catalog.current_id() == view.catalog.base_id() || view.shared.is_in_past();
+        let newest = (!is_current).then(|| catalog.current().sequence(oid).cloned()).flatten();
+        return Ok(newest.filter(|own| own.version > sequence.version).unwrap_or(sequence.clone()));
     }
     match view.catalog.relation_by_oid(oid) {
         Some(relation) => Err(SqlError::new(

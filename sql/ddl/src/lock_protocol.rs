@@ -1,0 +1,228 @@
+//! **DDL acts on the catalog as it is under its locks** (`docs/design/catalog.md#locks-of-ddl`).
+//!
+//! A statement resolves names and dependents first, and locks what it has found. Each lock is followed by a comparison with the
+//! catalog that the statement began with. After a difference the statement runs again, and keeps its fences.
+
+use super::Ddl;
+use base::BoxFuture;
+use base::layout::FIRST_USER_OID;
+use catalog::{CatalogSnapshot, Descriptor, Fence, Oid, PUBLIC, TableLock};
+use sql::depend::{Address, STATISTICS};
+use sql::execute::pins::pin_after_ddl;
+use sql::locks::fence_wait;
+use sql::resolve::definitions::has_same_meaning;
+use sql::state::errors::catalog_changed;
+use std::collections::BTreeSet;
+use types::{SqlError, SqlResult};
+
+/// So often a statement runs again in place. Then it gives up its locks, like any statement after a conflict.
+const RUNS_MAX: u32 = 100;
+
+impl Ddl<'_> {
+    /// After an attempt has failed: true if a lock has shown its catalog to be outdated before it changed anything. It has the
+    /// newest one then.
+    pub(super) fn begin_again(&mut self, changes_version: u64, runs: u32) -> bool {
+        let is_repeatable = std::mem::take(&mut self.is_outdated)
+            && self.tx.changes_version == changes_version
+            && runs < RUNS_MAX;
+        if is_repeatable {
+            self.first_catalog = self.shared.engine.catalog().current();
+            self.view_version = u64::MAX;
+            self.view();
+        }
+        is_repeatable
+    }
+
+    fn outdated(&mut self) -> SqlError {
+        self.is_outdated = true;
+        catalog_changed()
+    }
+
+    /// After a new fence: fails if the object or its dependents have changed since the statement began.
+    pub(super) async fn check_fenced(&mut self, oid: Oid) -> SqlResult<()> {
+        let (first, now) = (&self.first_catalog, self.shared.engine.catalog().current());
+
+        // A statement that has committed a part of its work sees its own changes, and cannot run again.
+        if !self.tx.changed_apart.is_empty() || has_same_dependents(first, &now, oid) {
+            return Ok(());
+        }
+
+        // The name may belong to another object by now.
+        if !has_same_identity(first.object(oid), now.object(oid))
+            && !self.tx.changes.has_changed(oid)
+        {
+            self.tx.fences.withdraw(&[oid]).await?;
+        }
+        Err(self.outdated())
+    }
+
+    /// After the lock of a descriptor, which its caller reads anew. Dependents matter only to the holder of a fence.
+    pub(super) fn check_locked(&mut self, oid: Oid) -> SqlResult<()> {
+        let (first, now) = (&self.first_catalog, self.shared.engine.catalog().current());
+        let is_current = self.tx.changes.has_changed(oid)
+            || has_same_identity(first.object(oid), now.object(oid))
+                && (!self.tx.fences.has(oid) || has_same_version(first, &now, oid));
+        if is_current { Ok(()) } else { Err(self.outdated()) }
+    }
+
+    /// Waits for a session that has fenced an object in order to drop or redefine it.
+    pub(super) async fn await_fence(&mut self, oid: Oid) -> SqlResult<()> {
+        let wanted = Fence { owner: self.shared.fence_owner(), lock: TableLock::RowShare };
+        if self.tx.changes.has_changed(oid)
+            || self.shared.engine.catalog().current().in_the_way(oid, wanted).is_none()
+        {
+            return Ok(());
+        }
+        fence_wait::wait(self.shared, self.tx, oid, wanted.lock).await?;
+        self.check_fenced(oid).await
+    }
+
+    /// True for an object that other sessions can use, change and drop.
+    pub(super) fn is_shared(&mut self, oid: Oid) -> bool {
+        let view = self.view();
+        let is_temporary = |object: &Descriptor| {
+            let schema = view.catalog.schema(oid).or(view.catalog.schema(object.header().schema));
+            schema.is_some_and(|schema| schema.name.starts_with("pg_temp_"))
+        };
+        (oid >= FIRST_USER_OID || oid == PUBLIC)
+            && !self.is_own(oid)
+            && view.catalog.object(oid).is_some_and(|object| !is_temporary(object))
+    }
+
+    /// Before a descriptor is written: keeps what it newly depends on from being dropped or redefined until the commit.
+    #[inline(never)]
+    pub(super) fn pin_dependencies<'f>(
+        &'f mut self,
+        old: Option<&'f Descriptor>,
+        new: &'f Descriptor,
+    ) -> BoxFuture<'f, SqlResult<()>> {
+        Box::pin(async move {
+            let view = self.view();
+            let wholes = new_dependencies(old, new)
+                .into_iter()
+                .filter_map(|oid| view.catalog.object_with(oid).map(Descriptor::oid));
+            for oid in wholes.collect::<BTreeSet<Oid>>() {
+                // Whoever drops a changed object waits for the lock of its descriptor.
+                if oid != new.oid() && self.is_shared(oid) && !self.tx.changes.has_changed(oid) {
+                    self.pin_dependency(oid).await?;
+                }
+            }
+            Ok(())
+        })
+    }
+
+    async fn pin_dependency(&mut self, oid: Oid) -> SqlResult<()> {
+        pin_after_ddl(self.shared, self.tx, oid, TableLock::RowShare).await?;
+
+        let (first, now) = (&self.first_catalog, self.shared.engine.catalog().current());
+        let is_current = match first.object(oid) {
+            _ if self.tx.changed_apart.contains(&oid) => true,
+            // Definitions are bound to the parts of these.
+            Some(Descriptor::Table(_) | Descriptor::View(_) | Descriptor::Type(_)) => {
+                has_same_version(first, &now, oid)
+            }
+            known => now.object(oid).is_some() && has_same_identity(known, now.object(oid)),
+        };
+        if is_current { Ok(()) } else { Err(self.outdated()) }
+    }
+
+    /// Before a descriptor is replaced. Readers compare a definition with their snapshot only while it has a fence.
+    pub(super) async fn fence_redefined(
+        &mut self,
+        old: &Descriptor,
+        new: &Descriptor,
+    ) -> SqlResult<()> {
+        let oid = old.oid();
+        if self.tx.fences.locks_on(oid).next().is_some()
+            || has_same_meaning(old, new)
+            || !self.is_shared(oid)
+        {
+            return Ok(());
+        }
+
+        // What calls a function does not mind another body.
+        let lock = match old {
+            Descriptor::Function(_) => TableLock::ShareRowExclusive,
+            _ => TableLock::Definition,
+        };
+        self.fence_as(oid, lock).await
+    }
+
+    /// The shared objects that lose a part or go, in the order of the addresses.
+    pub(super) fn dropped_from(&mut self, addresses: impl Iterator<Item = Address>) -> Vec<Oid> {
+        let (view, mut seen) = (self.view(), BTreeSet::new());
+        addresses
+            .filter(|address| address.class != STATISTICS)
+            .filter_map(|address| view.catalog.object_with(address.oid).map(Descriptor::oid))
+            .filter(|oid| seen.insert(*oid) && self.is_shared(*oid))
+            .collect()
+    }
+
+    /// Waits for all that use these objects or have made something depend on them, and keeps new ones out.
+    pub(super) async fn fence_dropped(&mut self, objects: &[Oid]) -> SqlResult<()> {
+        self.fence_together(objects, TableLock::Definition, false).await?;
+        for oid in objects {
+            self.fence_as(*oid, TableLock::Definition).await?;
+        }
+        Ok(())
+    }
+}
+
+/// The objects, parts and roles that a descriptor needs in a way that its predecessor did not.
+fn new_dependencies(old: Option<&Descriptor>, new: &Descriptor) -> BTreeSet<Oid> {
+    let named = |object: &Descriptor| -> BTreeSet<Oid> {
+        object.references().into_iter().chain(roles_of(object)).collect()
+    };
+    let mut found = &named(new) - &old.map(named).unwrap_or_default();
+
+    // Another column of a table that it needs already.
+    let known: BTreeSet<_> = old.iter().flat_map(|old| &old.header().dependencies).collect();
+    let added = new.header().dependencies.iter().filter(|needed| !known.contains(needed));
+    found.extend(added.map(|needed| needed.object));
+    found
+}
+
+/// The roles that could not be dropped beside an object.
+fn roles_of(object: &Descriptor) -> Vec<Oid> {
+    let (header, mut roles) = (object.header(), Vec::new());
+    let mut lists = vec![&header.acl];
+    match object {
+        Descriptor::Table(table) => {
+            lists.extend(table.columns.iter().map(|column| &column.acl));
+            roles.extend(table.policies.iter().flat_map(|policy| &policy.roles));
+        }
+        Descriptor::View(view) => lists.extend(view.columns.iter().map(|column| &column.acl)),
+        Descriptor::Role(role) => roles.extend(role.memberships.iter().map(|own| own.role)),
+        _ => {}
+    }
+
+    let items = lists.into_iter().flatten().flatten();
+    roles.extend(items.flat_map(|item| [item.grantee, item.grantor]).chain([header.owner]));
+    roles
+}
+
+/// What a name and a check of ownership rest on. An object that is newer than the first catalog was found in a later one.
+fn has_same_identity(first: Option<&Descriptor>, now: Option<&Descriptor>) -> bool {
+    let identity = |object: &Descriptor| {
+        let header = object.header();
+        (header.schema, header.name.clone(), header.owner)
+    };
+    first.is_none() || first.map(identity) == now.map(identity)
+}
+
+fn has_same_version(first: &CatalogSnapshot, now: &CatalogSnapshot, oid: Oid) -> bool {
+    first.object(oid).map(version) == now.object(oid).map(version)
+}
+
+/// True if an object is unchanged, and so are all that refer to it or to its parts.
+fn has_same_dependents(first: &CatalogSnapshot, now: &CatalogSnapshot, oid: Oid) -> bool {
+    let has_same =
+        |of: Oid| first.referencing(of).map(version).eq(now.referencing(of).map(version));
+    let parts = || first.object(oid).into_iter().flat_map(Descriptor::parts);
+    first.shares_objects(now)
+        || has_same_version(first, now, oid) && has_same(oid) && parts().all(has_same)
+}
+
+fn version(object: &Descriptor) -> (Oid, u64) {
+    (object.oid(), object.header().version)
+}
