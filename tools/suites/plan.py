@@ -119,6 +119,12 @@ def expression_pairs(plan: Plan) -> list[Unit]:
     return [cluster_test("compare::pairs::all_on_three_nodes", {"PART": f"{part}/3"}) for part in range(3)]
 
 
+def rights(plan: Plan) -> list[Unit]:
+    parts = 23  # Prime, so that each part has all kinds of rights and roles.
+    chosen = [(plan.seed + part) % parts for part in range(min(parts, plan.count(3, parts)))]
+    return [cluster_test("compare::rights::all_on_three_nodes", {"PART": f"{part}/{parts}"}) for part in chosen]
+
+
 def replica_reads(plan: Plan) -> list[Unit]:
     return list(
         plan.fault_runs("--workloads registers --faults isolate,pause,partition --gap 7 --pace 2", 90, sample=2, whole=10)
@@ -147,6 +153,7 @@ RELEASE_SUITES: dict[str, Callable[[Plan], list[Unit]]] = {
     "torture": lambda plan: list(plan.fault_runs("", 150, sample=2, whole=12)),
     "differential": differential,
     "expression-pairs": expression_pairs,
+    "rights": rights,
     "delegated": lambda plan: list(plan.scripts("slt::with_delegation", 24, sample=72)),
     "upgrade": upgrade,
 }
