@@ -179,6 +179,16 @@ fn check_version(table: &Table, active: Version) -> SqlResult<()> {
         {
             "rows in the form of a later release"
         }
+        _ if active < Version::DROPPED_KEY_COLUMNS
+            && table.columns.iter().any(|own| own.is_dropped && table.has_values(own)) =>
+        {
+            "a dropped column in the keys of its rows"
+        }
+        _ if active < Version::STORED_PREDICATES
+            && table.indexes.iter().any(|index| index.membership != 0) =>
+        {
+            "a stored index predicate"
+        }
         _ if active >= Version::INTEGRITY => return Ok(()),
         _ if table
             .columns

@@ -1,6 +1,6 @@
 //! The keys of a table whose primary key was dropped without a rewrite (`docs/design/catalog.md#dropped-primary-keys`).
 
-use crate::descriptor::{IndexColumn, Table};
+use crate::descriptor::{Column, IndexColumn, Table};
 use base::codec::{Direction, NULL, put_null};
 use std::ops::Range;
 use types::Datum;
@@ -27,6 +27,16 @@ impl Table {
         if let Some(at) = self.position(self.key[0].column) {
             self.columns[at].is_not_null = !has_former_key;
         }
+    }
+
+    /// False for a dropped column, unless the former key has it. Writers and entries find the older rows by those values.
+    pub fn has_values(&self, column: &Column) -> bool {
+        !column.is_dropped || self.has_former_key && self.is_key_column(column.id)
+    }
+
+    /// True if a written row has a field for the column.
+    pub fn is_in_rows(&self, column: &Column) -> bool {
+        self.has_values(column) && !column.is_unstored
     }
 
     /// True if an UPDATE can give a row another key.
@@ -65,8 +75,8 @@ pub fn begin_key(row_id: &Datum, columns: usize, out: &mut Vec<u8>) -> Range<usi
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::descriptor::{Column, Header, TableKind};
-    use crate::layout::row_key;
+    use crate::descriptor::{Header, TableKind};
+    use crate::layout::{RowReader, row_key, row_value};
     use base::layout::INDEX_PREFIX_LEN;
     use types::SqlType;
 
@@ -82,5 +92,13 @@ mod tests {
         let new = row_key(&table, &[Datum::Int8(7), Datum::Int8(7)]).unwrap();
         assert_eq!(new.0[INDEX_PREFIX_LEN..], [2, 1, 0x80, 0, 0, 0, 0, 0, 0, 7]);
         assert!(old < new);
+
+        // A dropped column stays in the rows until they are rewritten.
+        table.columns[0].is_dropped = true;
+        let value = row_value(&table, &[Datum::Int8(7), Datum::Null]).unwrap();
+        let read = |table: &Table| RowReader::new(table).unwrap().read(&value).unwrap();
+        assert_eq!(row_key(&table, &read(&table)).unwrap(), old);
+        table.forget_former_key();
+        assert_eq!(read(&table)[0], Datum::Null);
     }
 }

@@ -320,7 +320,7 @@ impl RowReader {
         let mut missing = Vec::with_capacity(table.columns.len());
         for (position, column) in table.columns.iter().enumerate() {
             // A dropped column keeps its place in the row, but nothing is read into it.
-            if !column.is_dropped {
+            if table.has_values(column) {
                 wanted.push((column.id, position));
             }
             missing.push(column.missing_value()?);

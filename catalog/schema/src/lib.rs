@@ -13,6 +13,7 @@ pub mod fence;
 pub mod former_key;
 #[cfg(test)]
 mod kept_bytes;
+pub mod key_comparison;
 pub mod large_values;
 pub mod layout;
 pub mod map;
@@ -37,11 +38,11 @@ pub use builtin_roles::{
 pub use chosen_names::{free_name, object_name};
 pub use descriptor::{
     AclItem, Actions, Aggregate, Attribute, BaseBody, BoundKind, BoundValue, BuiltInAcl, Cast,
-    CastApplies, Check, CheckOption, CodedBody, Collation, Column, ColumnId, CompositeBody,
-    Condition, Database, DbRoleSetting, DdlEvent, DefaultAcl, Dependency, DependencyKind,
-    Descriptor, DomainBody, DomainCheck, EnumBody, EventTrigger, Extension, ForeignKey,
-    ForeignKeyAction, Function, FunctionKind, FunctionVolatility, Header, Identity, Index,
-    IndexColumn, IndexMethod, IndexState, Label, Locale, Mapping, Materialized, Membership,
+    CastApplies, Check, CheckOption, ClassOptions, CodedBody, Collation, Column, ColumnId,
+    CompositeBody, Condition, Database, DbRoleSetting, DdlEvent, DefaultAcl, Dependency,
+    DependencyKind, Descriptor, DomainBody, DomainCheck, EnumBody, EventTrigger, Extension,
+    ForeignKey, ForeignKeyAction, Function, FunctionKind, FunctionVolatility, Header, Identity,
+    Index, IndexColumn, IndexMethod, IndexState, Label, Locale, Mapping, Materialized, Membership,
     MovingAggregate, MultirangeBody, NotNull, NotNullConstraint, NotNullSyntax, Object, Oid,
     OnCommit, Operator, OperatorClass, OwnedBy, Parallel, Parameter, ParameterMode, PartComment,
     PartitionBound, PartitionKey, PartitionKeyPart, PartitionStrategy, Policy, PolicyCommand,

@@ -38,7 +38,7 @@ impl RowEncoder {
         Ok(Key(self.blocks.copy(&self.key)))
     }
 
-    /// Dropped columns are not stored. An updated row has a [`STAMP`]. All values are inline: see
+    /// Only the columns that [rows have](Table::is_in_rows) are stored. An updated row has a [`STAMP`]. All values are inline: see
     /// [`crate::large_values::externalize`].
     pub fn row_value(
         &mut self,
@@ -46,7 +46,7 @@ impl RowEncoder {
         row: &[Datum],
         stamp: Option<&Datum>,
     ) -> SqlResult<Bytes> {
-        let columns = table.columns.iter().zip(row).filter(|(column, _)| column.is_in_rows());
+        let columns = table.columns.iter().zip(row).filter(|(column, _)| table.is_in_rows(column));
         let columns = columns.map(|(column, datum)| (column.id, datum));
         let columns = columns.chain(stamp.map(|stamp| (STAMP, stamp)));
         encode_value(&mut self.tuples, &mut self.blocks, columns, ROW_BYTES_MAX)

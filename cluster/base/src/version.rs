@@ -89,6 +89,19 @@ impl Version {
     pub const C_SYMBOLS: Version = Version(9);
     /// Privileges for the row types of tables and views.
     pub const ROW_TYPE_PRIVILEGES: Version = Version(9);
+    /// A former key keeps its dropped columns.
+    pub const DROPPED_KEY_COLUMNS: Version = Version(9);
+    /// Rows store whether a partial index has them.
+    pub const STORED_PREDICATES: Version = Version(9);
+    /// Indexes keep the options of their operator classes.
+    pub const CLASS_OPTIONS: Version = Version(9);
+    /// Transaction ids count ticks of the oracle.
+    pub const TICK_IDS: Version = Version(9);
+    /// A standby keeps switches of its own.
+    pub const STANDBY_SETTINGS: Version = Version(9);
+    /// Tables keep parameters of expiry without a column, and the time before which no row expires.
+    pub const EXPIRY_GRACE: Version = Version(9);
+
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);
     /// The highest version that this program knows.

@@ -19,8 +19,8 @@ impl Binder<'_> {
         Ok(Get {
             acts_for: self.accesses.get_mut().acts_for,
             statistics: self.context.catalog.statistics(table),
-            predicates: self.index_predicates(table, &columns)?,
-            computed: self.indexed_expressions(table, &columns)?,
+            predicates: self.uncalled(|binder| binder.index_predicates(table, &columns))?,
+            computed: self.uncalled(|binder| binder.indexed_expressions(table, &columns))?,
             ..Get::new(table.clone(), alias.to_owned(), columns)
         })
     }
@@ -57,7 +57,8 @@ impl Binder<'_> {
         let scope = Scope::of(vec![item.clone()]);
         let texts = table.statistics.iter().flat_map(|object| &object.expressions);
         let bound = texts.map(|expression| {
-            let mut expr = self.table_expression(&expression.text, &scope)?;
+            let mut expr =
+                self.uncalled(|binder| binder.table_expression(&expression.text, &scope))?;
             plan::simplify::fold_expr(&mut expr, self.context.settings);
             Ok(expr)
         });

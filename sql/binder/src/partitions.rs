@@ -72,8 +72,8 @@ impl Binder<'_> {
         {
             return Ok(Vec::new());
         }
-        let mut key =
-            self.partition_key(table, &scan.table, &Item::of_table(&scan.table, &scan.columns))?;
+        let item = Item::of_table(&scan.table, &scan.columns);
+        let mut key = self.uncalled(|binder| binder.partition_key(table, &scan.table, &item))?;
         key.iter_mut().for_each(|part| fold_expr(part, self.context.settings));
         Ok(key)
     }

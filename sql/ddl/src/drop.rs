@@ -161,7 +161,7 @@ impl Ddl<'_> {
     }
 
     /// False if the encoding of the rows' keys needs their index, or may change with a type.
-    fn can_retire_key(&self, table: &Table) -> bool {
+    pub(super) fn can_retire_key(&self, table: &Table) -> bool {
         let may_change =
             |ty: Oid| types::is_row_type(ty) || types::oid::is_citext(types::code_of(ty));
         let mut columns = table.key.iter().filter_map(|key| table.column(key.column));

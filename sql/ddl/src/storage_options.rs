@@ -94,6 +94,30 @@ pub(super) fn set_of_index(
     set(options, changes, of_index(method))
 }
 
+/// The options of an operator class, as they are kept.
+pub(super) fn of_class(
+    method: IndexMethod,
+    class: &str,
+    given: &[StorageParameter],
+) -> SqlResult<Vec<String>> {
+    let known: Parameters = match (method, class) {
+        (IndexMethod::Brin, _) if class.ends_with("_bloom_ops") => &[
+            ("false_positive_rate", Real(0.0001, 0.25)),
+            ("n_distinct_per_range", Real(-1.0, MOST as f64)),
+        ],
+        (IndexMethod::Brin, _) if class.ends_with("_minmax_multi_ops") => {
+            &[("values_per_range", Int(8, 256))]
+        }
+        (IndexMethod::Gist, "gist__int_ops") => &[("numranges", Int(1, 252))],
+        (IndexMethod::Gist, _) if SIGNATURE_CLASSES.contains(&class) => &[("siglen", Int(1, 2024))],
+        _ => return Err(invalid(format!("operator class {class} has no options"))),
+    };
+
+    let mut options = Vec::new();
+    set(&mut options, given, known)?;
+    Ok(options)
+}
+
 /// The number of hash buckets in the parameters of an index; 0 without.
 pub(super) fn buckets(options: &[String]) -> u8 {
     options.iter().find_map(|option| option.strip_prefix("buckets=")?.parse().ok()).unwrap_or(0)
@@ -231,6 +255,16 @@ const TABLE: Parameters = &[
 /// They say what ANALYZE would find, where it guesses wrong.
 const COLUMN: Parameters =
     &[("n_distinct", Real(-1.0, f64::MAX)), ("n_distinct_inherited", Real(-1.0, f64::MAX))];
+
+/// The classes of GiST whose keys are signatures in PostgreSQL.
+const SIGNATURE_CLASSES: [&str; 6] = [
+    "gist__intbig_ops",
+    "gist__ltree_ops",
+    "gist_hstore_ops",
+    "gist_ltree_ops",
+    "gist_trgm_ops",
+    "tsvector_ops",
+];
 
 fn of_index(method: IndexMethod) -> Parameters {
     match method {

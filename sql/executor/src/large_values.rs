@@ -161,7 +161,7 @@ fn read_by_update(target: &WriteTarget, assigned: &[usize], unread: &[String]) -
         .chain(target.policy_checks.iter().map(|check| &check.condition))
         .for_each(|expr| add_slots(expr, &mut read));
     let columns = table.columns.iter().enumerate().filter(|(at, own)| {
-        !own.is_dropped && (needs_all || read.contains(at) || !unread.contains(&own.name))
+        table.has_values(own) && (needs_all || read.contains(at) || !unread.contains(&own.name))
     });
     columns.map(|(_, own)| own.id).chain(constrained(target)).collect()
 }

@@ -308,6 +308,10 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::session("pg_restore_attribute_stats", &[ANY], BOOL).variadic().null_aware(),
     Function::session("pg_clear_relation_stats", &[TEXT, TEXT], VOID).null_aware(),
     Function::session("pg_clear_attribute_stats", &[TEXT, TEXT, TEXT, BOOL], VOID).null_aware(),
+    Function::session("brin_summarize_new_values", &[REGCLASS], INT4),
+    Function::session("brin_summarize_range", &[REGCLASS, INT8], INT4),
+    Function::session("brin_desummarize_range", &[REGCLASS, INT8], VOID),
+    Function::session("gin_clean_pending_list", &[REGCLASS], INT8),
     Function::session("pg_sequence_last_value", &[REGCLASS], INT8),
     Function::session("pg_get_sequence_data", &[REGCLASS], RECORD)
         .columns(&[("last_value", INT8), ("is_called", BOOL)]),

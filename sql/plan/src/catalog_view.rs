@@ -127,6 +127,10 @@ pub trait CatalogView: Send + Sync {
     }
     /// True when a schema of this name exists: the error for a missing table depends on it.
     fn schema_exists(&self, name: &str) -> bool;
+    /// A value of `search_path` with the schemas of the database's extensions, and no others.
+    fn extension_path(&self) -> String {
+        String::new()
+    }
     /// Tables whose foreign keys point to this one.
     fn referencing(&self, table: Oid) -> Vec<Arc<Table>>;
     /// What ANALYZE has found out about a table.

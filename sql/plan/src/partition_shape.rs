@@ -84,6 +84,7 @@ impl Shape {
             (index.state as u8, index.is_deferrable, index.is_exclusion(), index.has_period)
                 .hash(self);
             index.columns.iter().for_each(|key| key.column.hash(self));
+            index.membership.hash(self);
             self.add_expression(index.predicate.as_deref());
         }
 

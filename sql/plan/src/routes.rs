@@ -89,6 +89,11 @@ fn position_in(named: &Table, table: &Table, column: &Column) -> Option<usize> {
         return named.position(named.row_id()?.id);
     }
 
+    // So it does of a former key, whose columns may be dropped.
+    if column.is_dropped && table.oid == named.oid && table.has_values(column) {
+        return named.position(column.id);
+    }
+
     // Columns belong together by their names, as a partition may have them in another order.
     let is_same = |other: &Column| other.is_visible() && other.name == column.name;
     named.columns.iter().position(is_same).filter(|_| column.is_visible())

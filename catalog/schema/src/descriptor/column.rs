@@ -145,11 +145,6 @@ impl Column {
         if self.storage == 0 { own() } else { self.storage }
     }
 
-    /// True if a new row has a field for it.
-    pub fn is_in_rows(&self) -> bool {
-        !self.is_dropped && !self.is_unstored
-    }
-
     /// Seen by `*` and by name.
     pub fn is_visible(&self) -> bool {
         !self.is_dropped && !self.is_hidden

@@ -29,6 +29,9 @@ pub struct Index {
     pub nulls_not_distinct: bool,
     /// WHERE of a partial index, SQL text.
     pub predicate: Option<String>,
+    /// The hidden column in which each row stores the predicate's value; 0 if that can be computed again. Since
+    /// [`base::Version::STORED_PREDICATES`].
+    pub membership: ColumnId,
     pub state: IndexState,
     /// Text of COMMENT ON.
     pub comment: Option<String>,
@@ -37,6 +40,8 @@ pub struct Index {
     pub method: IndexMethod,
     /// Operator classes of the key columns, 0 for a type's default; empty when all are defaults.
     pub classes: Vec<Oid>,
+    /// Kept to be shown. Since [`base::Version::CLASS_OPTIONS`].
+    pub class_options: Vec<ClassOptions>,
     /// Storage parameters, kept to be shown (`fillfactor=50`).
     pub options: Vec<String>,
     /// UNIQUE or PRIMARY KEY … DEFERRABLE. Its keys alone do not make it unique
@@ -103,7 +108,19 @@ record!(Index {
     90: has_unicode_trigrams,
     91: is_marked_invalid,
     92: is_marked_unready,
+    100: membership,
+    101: class_options,
 });
+
+/// The options of a key column's operator class: `siglen=32`.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ClassOptions {
+    /// The place of the column in the key.
+    pub place: u32,
+    pub options: Vec<String>,
+    pub unknown: UnknownFields,
+}
+record!(ClassOptions { 1: place, 2: options });
 
 /// `USING …` of CREATE INDEX.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -291,6 +308,12 @@ impl Index {
         self.classes.get(place).copied().unwrap_or(0)
     }
 
+    /// The options of that class.
+    pub fn options_of_class(&self, place: usize) -> &[String] {
+        let found = self.class_options.iter().find(|own| own.place as usize == place);
+        found.map_or(&[], |own| &own.options)
+    }
+
     /// True when no two rows may have the same key, at least at the end of a transaction.
     pub fn promises_unique(&self) -> bool {
         self.is_unique || (self.is_deferrable && !self.is_exclusion())
@@ -347,6 +370,11 @@ impl Index {
     pub fn has_column(&self, column: ColumnId) -> bool {
         self.columns.iter().any(|c| c.column == column)
     }
+
+    /// The same, or the column stores its predicate.
+    pub fn needs(&self, column: ColumnId) -> bool {
+        self.has_column(column) || self.membership == column
+    }
 }
 
 // The hidden columns of indexes.
@@ -365,6 +393,11 @@ impl Table {
     /// The columns of expressions whose values all rows have.
     pub fn filled_columns(&self) -> impl Iterator<Item = &Column> {
         self.computed_columns().filter(|column| !self.is_unfilled(column))
+    }
+
+    /// True for the column that stores the predicate of an index.
+    pub fn is_membership(&self, column: &Column) -> bool {
+        self.indexes.iter().any(|index| index.membership == column.id)
     }
 
     /// True if the keys of an index have to be computed from its rows.
@@ -417,8 +450,7 @@ impl Table {
     }
 
     fn is_held_only_by(&self, column: &Column, is_such: impl Fn(&Index) -> bool) -> bool {
-        let mut holders =
-            self.indexes.iter().filter(|index| index.has_column(column.id)).peekable();
+        let mut holders = self.indexes.iter().filter(|index| index.needs(column.id)).peekable();
         column.is_hidden
             && column.generated.is_some()
             && holders.peek().is_some()

@@ -52,7 +52,7 @@ pub use function::{
     ParameterMode, Setting,
 };
 pub use header::{AclItem, Dependency, DependencyKind, Header};
-pub use index::{Index, IndexColumn, IndexMethod, IndexState};
+pub use index::{ClassOptions, Index, IndexColumn, IndexMethod, IndexState};
 pub use materialized::Materialized;
 pub use not_null::{NotNull, NotNullConstraint, NotNullSyntax};
 pub use object::Object;

@@ -85,6 +85,8 @@ pub struct Table {
     /// Grows when logical replication has to send the rows anew: with TRUNCATE, and when a transaction has both
     /// changed rows and moved them to other storage.
     pub truncations: u64,
+    /// No row expires before this time, in microseconds since 1970. Since [`base::Version::EXPIRY_GRACE`].
+    pub expires_from: u64,
     pub unknown: UnknownFields,
 }
 record!(Table {
@@ -121,6 +123,7 @@ record!(Table {
     81: trigger_comments,
     82: truncations,
     90: toast_options,
+    91: expires_from,
     50: has_former_key,
 });
 
@@ -392,7 +395,7 @@ impl Table {
     /// Drops columns of expressions that no index holds any more.
     pub fn drop_unused_computed(&mut self) {
         let indexes = self.indexes.iter();
-        let is_used = |id: ColumnId| indexes.clone().any(|index| index.has_column(id));
+        let is_used = |id: ColumnId| indexes.clone().any(|index| index.needs(id));
         for column in self.columns.iter_mut().filter(|c| c.is_hidden && c.generated.is_some()) {
             if !is_used(column.id) {
                 // The column keeps its place: rows may still store values for it.

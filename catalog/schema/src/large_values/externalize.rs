@@ -48,7 +48,7 @@ pub fn externalize(
     let inline_bytes_max = inline_bytes_max.filter(|_| key.len() + SUFFIX_BYTES <= KEY_BYTES_MAX);
     let (mut out, mut all) = (Externalized::default(), Vec::new());
 
-    let stored = table.columns.iter().zip(values).filter(|(column, _)| column.is_in_rows());
+    let stored = table.columns.iter().zip(values).filter(|(column, _)| table.is_in_rows(column));
     for ((column, value), (id, field)) in stored.zip(tuple::fields(inline)?) {
         let (tag, payload) = field.as_variable().unwrap_or_default();
         let is_large = inline_bytes_max

@@ -3,6 +3,7 @@
 use super::result_relation::{CommandType, ResultRelation};
 use super::returning::RowImage;
 use super::statement::DmlStatement;
+use super::write_target::Write;
 use crate::Binder;
 use crate::columns::with_places;
 use crate::query::{BoundQuery, Clause};
@@ -72,7 +73,7 @@ impl Binder<'_> {
         let returning = delete.returning.as_ref();
         self.write_policies(written, PolicyCommand::Delete, &found, &[], returning)?;
         self.target = written.access;
-        let (mut target, _) = self.write_target(&table, &shown)?;
+        let (mut target, _) = self.target_of(Write::Delete, &table, &shown)?;
         written.fit(&mut target);
         let rel = LogicalPlan::Delete(Box::new(Delete { target, input, row_key, old }));
         self.returning(rel, returning, items, |_, items| {

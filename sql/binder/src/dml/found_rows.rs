@@ -61,7 +61,7 @@ impl Binder<'_> {
         let key = self.new_row_key();
         let stored = table.columns.iter().zip(&ids).enumerate();
         let columns: Vec<(ColId, usize)> =
-            stored.filter(|(_, (c, _))| !c.is_dropped).map(|(i, (_, id))| (*id, i)).collect();
+            stored.filter(|(_, (c, _))| table.has_values(c)).map(|(i, (_, id))| (*id, i)).collect();
         let mut get = Get { row_key: Some(key), ..self.table_scan(table, alias, columns)? };
         get.partition = self.partition_levels(&get)?;
 

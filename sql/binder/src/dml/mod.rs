@@ -7,6 +7,7 @@ mod current_of;
 mod delete;
 mod find_target;
 mod found_rows;
+mod index_upkeep;
 mod indirection;
 mod inherited_write;
 mod insert;

@@ -2,6 +2,7 @@
 
 use super::inherited_write::be_part;
 use super::result_relation::{CommandType, ResultRelation};
+use super::write_target::Write;
 use crate::deparse::Style;
 use crate::expr::call::CallName;
 use crate::make::{int8, null_test};
@@ -107,7 +108,7 @@ impl Binder<'_> {
         table: &Arc<Table>,
         conflict: Option<&RoutedConflict>,
     ) -> SqlResult<Leaf> {
-        let (mut target, item) = self.free_target(table, &table.name)?;
+        let (mut target, item) = self.free_target(Write::Any, table, &table.name)?;
         be_part(&mut target, root);
 
         // The way from the root decides about all below it, unless a trigger or DO UPDATE changes the row there.
@@ -198,7 +199,7 @@ impl Binder<'_> {
     }
 
     /// Whether a trigger of the table runs before each row is written, and so may change it.
-    fn may_change_rows(&self, table: &Arc<Table>, verb: CommandType) -> bool {
+    pub(super) fn may_change_rows(&self, table: &Arc<Table>, verb: CommandType) -> bool {
         let changes = |trigger: &Trigger| {
             trigger.is_for_rows && verb.is_of(trigger) && trigger.timing == TriggerTiming::Before
         };

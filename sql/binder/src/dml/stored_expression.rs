@@ -32,6 +32,14 @@ impl Binder<'_> {
         self.boolean(expr, what)
     }
 
+    /// Binds expressions whose functions PostgreSQL would not call in this statement, so that they need no privilege.
+    pub(crate) fn uncalled<T>(&mut self, bind: impl FnOnce(&mut Self) -> T) -> T {
+        let before = self.accesses.get_mut().mark();
+        let bound = bind(self);
+        self.accesses.get_mut().forget_since(before);
+        bound
+    }
+
     /// A default that the catalog keeps as text, as a value for this column.
     pub(super) fn stored_default(&mut self, sql: &str, column: &Column) -> SqlResult<Expr> {
         let expr = self.table_expression(sql, &Scope::default())?;

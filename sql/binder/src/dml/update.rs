@@ -3,6 +3,7 @@
 use super::result_relation::{CommandType, ResultRelation};
 use super::returning::RowImage;
 use super::statement::DmlStatement;
+use super::write_target::Write;
 use crate::Binder;
 use crate::columns::with_places;
 use crate::make::oid_constant;
@@ -75,11 +76,13 @@ impl Binder<'_> {
         let (input, assignments, mut items) = self.in_level(Clause::From, parts)?;
         self.target = written.access;
         let returning = update.returning.as_ref();
-        let (target, new_item) = self.update_target(written, &shown, &found, returning)?;
 
         // A new value in the partition key may take the row to another partition, whose name is
         // then the answer to `RETURNING tableoid`.
         let moves = self.moves(written, &assignments, routes)?;
+        let assigned: Vec<usize> = assignments.iter().map(|(position, _)| *position).collect();
+        let write = if moves.is_some() { Write::Any } else { Write::Update(&assigned) };
+        let (target, new_item) = self.update_target((written, write), &shown, &found, returning)?;
         let is_filtered = moves.is_some() && returning.is_some();
 
         // RETURNING has the columns in the order of the parent, which a partition need not share.
@@ -106,12 +109,12 @@ impl Binder<'_> {
     /// is stored.
     fn update_target(
         &mut self,
-        written: &ResultRelation,
+        (written, write): (&ResultRelation, Write<'_>),
         alias: &str,
         found: &[(ColId, usize)],
         returning: Option<&ast::Returning>,
     ) -> SqlResult<(Target, Item)> {
-        let (mut target, new_item) = self.write_target(&written.table, alias)?;
+        let (mut target, new_item) = self.target_of(write, &written.table, alias)?;
         written.fit(&mut target);
         self.use_named_expressions(written, &target.new)?;
 

@@ -1,15 +1,37 @@
 //! Everything that a write to a table has to do besides storing the row.
 
+use super::index_upkeep::Upkeep;
+use super::result_relation::CommandType;
 use crate::Binder;
 use crate::scope::{Item, Scope};
 use crate::trigger::trigger_below;
-use grammar::column_reference;
-use plan::expr::{ColId, Expr, ExprKind};
+use grammar::{column_reference, referenced_columns};
+use plan::expr::{ColId, Expr};
 use plan::logical::{Target, Triggers};
+use schema::TriggerTiming;
 use schema::descriptor::{Table, Trigger};
-use schema::{IndexState, TriggerTiming};
 use std::sync::Arc;
 use types::SqlResult;
+
+/// What a statement does to the rows of its target.
+#[derive(Clone, Copy)]
+pub(super) enum Write<'a> {
+    /// It makes new rows, or may do anything.
+    Any,
+    /// It assigns the columns at these positions, and no row leaves the table.
+    Update(&'a [usize]),
+    Delete,
+}
+
+impl Write<'_> {
+    fn may_fire(self, trigger: &Trigger) -> bool {
+        match self {
+            Write::Any => true,
+            Write::Update(_) => trigger.on_update,
+            Write::Delete => trigger.on_delete,
+        }
+    }
+}
 
 impl Binder<'_> {
     /// Everything a write has to do besides storing the row; expressions are over fresh columns
@@ -19,48 +41,72 @@ impl Binder<'_> {
         table: &Arc<Table>,
         alias: &str,
     ) -> SqlResult<(Target, Item)> {
-        let (mut target, item) = self.free_target(table, alias)?;
-        target.memberships = self.memberships(table, &item, None)?;
+        self.target_of(Write::Any, table, alias)
+    }
+
+    /// The same for one kind of write. It has only the expressions that this needs.
+    pub(super) fn target_of(
+        &mut self,
+        write: Write<'_>,
+        table: &Arc<Table>,
+        alias: &str,
+    ) -> SqlResult<(Target, Item)> {
+        let (mut target, item) = self.free_target(write, table, alias)?;
+        if !matches!(write, Write::Delete) {
+            target.memberships = self.memberships(table, &item, None)?;
+        }
         Ok((target, item))
     }
 
     /// The same, whatever the partitioned tables above say of its rows.
     pub(super) fn free_target(
         &mut self,
+        write: Write<'_>,
         table: &Arc<Table>,
         alias: &str,
     ) -> SqlResult<(Target, Item)> {
         let (item, new) = self.row_columns(table, alias)?;
         let scope = Scope::of(vec![item.clone()]);
-        let mut target = self.bare_target(table, new)?;
+        let mut target = self.fired_target(write, table, new)?;
 
-        // Besides GENERATED ALWAYS AS columns these are the hidden ones of indexed expressions.
-        for (position, column) in table.columns.iter().enumerate() {
-            let is_kept = !column.is_dropped && !table.is_given_up(column);
-            if column.is_virtual {
+        // As in PostgreSQL, an update computes only the columns that read an assigned one, unless a trigger may change any.
+        let is_triggered = self.may_change_rows(table, CommandType::Update);
+        let mut changed = match write {
+            Write::Update(assigned) => assigned.to_vec(),
+            Write::Any | Write::Delete => Vec::new(),
+        };
+        for (position, column) in
+            table.columns.iter().enumerate().filter(|(_, own)| own.is_visible())
+        {
+            let Some(sql) = &column.generated else { continue };
+            let is_read = |at: &usize| referenced_columns(sql).contains(&table.columns[*at].attnum);
+            match write {
+                Write::Delete => {}
                 // Whatever a trigger has put there is not stored.
-                target.generated.push((position, Expr::null(column.ty)));
-            } else if let Some(sql) = column.generated.as_ref().filter(|_| is_kept) {
-                let expr = self.table_expression(sql, &scope)?;
-                let mut value = self.assign(expr, column.ty, &column.name)?;
-
-                // The expression of a partial index may fail for other rows.
-                if let Some(predicate) = table.predicate_of(column) {
-                    let whens = vec![(self.table_condition(predicate, "WHERE", &scope)?, value)];
-                    value = Expr::new(ExprKind::Case { whens, otherwise: None }, column.ty);
+                _ if column.is_virtual => target.generated.push((position, Expr::null(column.ty))),
+                Write::Update(assigned)
+                    if !is_triggered
+                        && !assigned.contains(&position)
+                        && !assigned.iter().any(is_read) => {}
+                _ => {
+                    let expr = self.table_expression(sql, &scope)?;
+                    target.generated.push((position, self.assign(expr, column.ty, &column.name)?));
+                    changed.push(position);
                 }
-                target.generated.push((position, value));
             }
         }
 
-        for (name, text) in row_conditions(table) {
-            target.checks.push((name, self.table_condition(&text, "CHECK", &scope)?));
-        }
-
-        // A partial index has entries only for rows that its WHERE accepts.
-        for index in table.indexes.iter().filter(|index| index.state != IndexState::Failed) {
-            if let Some(sql) = &index.predicate {
-                target.predicates.push((index.id, self.table_condition(sql, "WHERE", &scope)?));
+        let upkeep = match write {
+            Write::Delete => Upkeep::Removal,
+            Write::Update(_) if !self.is_any_indexed(&target, &changed, &scope)? => {
+                if is_triggered { Upkeep::Unlikely } else { Upkeep::None }
+            }
+            _ => Upkeep::Full,
+        };
+        self.add_index_expressions(&mut target, upkeep, &scope)?;
+        if !matches!(write, Write::Delete) {
+            for (name, text) in row_conditions(table) {
+                target.checks.push((name, self.table_condition(&text, "CHECK", &scope)?));
             }
         }
 
@@ -76,6 +122,15 @@ impl Binder<'_> {
 
     /// A table with its triggers alone.
     pub(super) fn bare_target(&mut self, table: &Arc<Table>, new: Vec<ColId>) -> SqlResult<Target> {
+        self.fired_target(Write::Any, table, new)
+    }
+
+    fn fired_target(
+        &mut self,
+        write: Write<'_>,
+        table: &Arc<Table>,
+        new: Vec<ColId>,
+    ) -> SqlResult<Target> {
         Ok(Target {
             table: table.clone(),
             schema: self.schema_name(table.schema),
@@ -89,7 +144,7 @@ impl Binder<'_> {
             predicates: Vec::new(),
             parents: Vec::new(),
             children: Vec::new(),
-            triggers: self.triggers(table)?,
+            triggers: self.triggers(write, table)?,
             seen_by: None,
         })
     }
@@ -117,7 +172,11 @@ impl Binder<'_> {
     }
 
     /// The triggers of a table. Their conditions name columns of `old` and `new`.
-    fn triggers(&mut self, table: &Arc<Table>) -> SqlResult<Option<Box<Triggers>>> {
+    fn triggers(
+        &mut self,
+        write: Write<'_>,
+        table: &Arc<Table>,
+    ) -> SqlResult<Option<Box<Triggers>>> {
         let mut triggers = self.triggers_of(table);
         if triggers.is_empty() {
             return Ok(None);
@@ -133,7 +192,12 @@ impl Binder<'_> {
         let mut list = Vec::with_capacity(triggers.len());
         for trigger in triggers {
             let condition = match &trigger.condition {
-                Some(sql) => Some(self.table_condition(sql, "WHEN", &scope)?),
+                Some(sql) if write.may_fire(&trigger) => {
+                    Some(self.table_condition(sql, "WHEN", &scope)?)
+                }
+                Some(sql) => {
+                    Some(self.uncalled(|binder| binder.table_condition(sql, "WHEN", &scope))?)
+                }
                 None => None,
             };
             list.push((trigger, condition));
@@ -181,7 +245,7 @@ fn watch_generated_columns(table: &Table, triggers: &mut [Trigger]) {
             let Some(text) = table.column(id).and_then(|own| own.generated.as_ref()) else {
                 continue;
             };
-            let read = grammar::referenced_columns(text);
+            let read = referenced_columns(text);
             let sources =
                 table.visible_columns().filter(|own| may_change_any || read.contains(&own.attnum));
             trigger.columns.extend(sources.map(|own| own.id));

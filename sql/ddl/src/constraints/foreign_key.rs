@@ -7,6 +7,7 @@ use crate::columns::{constraint_name, is_system_column};
 use crate::table::fold_all;
 use crate::table_facts::joined_names;
 use catalog::acl::right;
+use catalog::key_comparison::KeyComparison;
 use catalog::{Column, ForeignKey, ForeignKeyAction, Index, Table, TableKind};
 use grammar::ast::{
     Deferral, ForeignKeyConstraint, Ident, KeyMatch, ObjectName, ReferentialAction,
@@ -14,8 +15,7 @@ use grammar::ast::{
 use sql::common::names::{fold, simple};
 use sql::execute::violations::{mixed_nulls, orphan_rows};
 use std::sync::Arc;
-use types::cast::CastContext;
-use types::{Datum, Oid, SqlError, SqlResult, SqlState, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlState, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn add_foreign_key(
@@ -293,7 +293,7 @@ pub(crate) fn check_key_types(
 
     for (column, id) in own.iter().zip(referenced) {
         let Some(other) = parent.column(*id) else { continue };
-        if !is_comparable(column.ty, other.ty) {
+        if !KeyComparison::new(column.ty, other.ty).is_possible() {
             return Err(incompatible(name, column, other));
         }
     }
@@ -312,26 +312,6 @@ fn incompatible(name: &str, column: &Column, other: &Column) -> SqlError {
         types::format_type(column.ty.oid, -1),
         types::format_type(other.ty.oid, -1)
     ))
-}
-
-/// Whether a column may refer to another one: equality compares the two types, or the referring type becomes
-/// the other by itself.
-fn is_comparable(own: SqlType, other: SqlType) -> bool {
-    use types::oid::{CIDR, DATE, FLOAT4, FLOAT8, INET, INT2, INT4, INT8};
-    use types::oid::{NAME, TEXT, TIMESTAMP, TIMESTAMPTZ, VARCHAR};
-
-    // Values of a domain are compared as those of its base type.
-    let (own, other) = (types::plain_type(own).oid, types::plain_type(other).oid);
-    let are_both = |family: &[Oid]| family.contains(&own) && family.contains(&other);
-    own == other
-        || are_both(&[INT2, INT4, INT8])
-        || are_both(&[FLOAT4, FLOAT8])
-        || are_both(&[DATE, TIMESTAMP, TIMESTAMPTZ])
-        || are_both(&[TEXT, VARCHAR, NAME])
-        || are_both(&[CIDR, INET])
-        // Arrays are compared with arrays of the same type alone.
-        || types::element_of(own).is_none()
-            && types::cast::context(own, other) == Some(CastContext::Implicit)
 }
 
 /// True for an index that keeps exactly these columns unique in all rows.

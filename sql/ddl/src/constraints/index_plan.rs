@@ -24,6 +24,7 @@ pub(crate) struct IndexPlan {
     pub(crate) predicate: Option<String>,
     pub(crate) method: IndexMethod,
     pub(crate) classes: Vec<catalog::Oid>,
+    pub(crate) class_options: Vec<catalog::ClassOptions>,
     pub(crate) options: Vec<String>,
     /// A primary key by which rows are not stored.
     pub(crate) is_primary: bool,
@@ -43,6 +44,7 @@ impl IndexPlan {
             nulls_not_distinct: index.nulls_not_distinct,
             method: index.method,
             classes: index.classes.clone(),
+            class_options: index.class_options.clone(),
             options: index.options.clone(),
             is_primary: index.is_primary,
             is_deferrable: index.is_deferrable,
@@ -127,6 +129,7 @@ impl Ddl<'_> {
             predicate: plan.predicate,
             method: plan.method,
             classes: plan.classes,
+            class_options: plan.class_options,
             buckets: self.buckets(&plan.options)?,
             options: plan.options,
             is_primary: plan.is_primary,

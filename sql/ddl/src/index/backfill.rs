@@ -76,7 +76,7 @@ impl Ddl<'_> {
         let filled = async {
             let mut columns = Vec::new();
             for (place, column) in table.columns.iter().enumerate() {
-                if index.has_column(column.id) && table.is_unfilled(column) && !column.is_unstored {
+                if index.needs(column.id) && table.is_unfilled(column) && !column.is_unstored {
                     columns.push((place, self.view().computed_expression(table, column)?));
                 }
             }
@@ -344,7 +344,7 @@ impl Entries {
     fn columns(&self, table: &Table) -> Vec<u32> {
         match self.index.predicate {
             Some(_) => {
-                table.columns.iter().filter(|own| !own.is_dropped).map(|own| own.id).collect()
+                table.columns.iter().filter(|own| table.has_values(own)).map(|own| own.id).collect()
             }
             None => self.reader.columns(),
         }

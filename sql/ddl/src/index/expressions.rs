@@ -11,7 +11,7 @@ use catalog::layout::{RowReader, is_stored_alike, row_span};
 use catalog::{Column, ColumnId, Index, Table};
 use sql::utility::check::is_about_data;
 use txn::TxnScan;
-use types::SqlResult;
+use types::{SqlResult, SqlType};
 
 impl Ddl<'_> {
     /// Gives the expressions of an index their columns. New ones are added to the table, and have to be filled.
@@ -39,7 +39,29 @@ impl Ddl<'_> {
                 None => own_column(table, column, predicate.is_some()),
             };
         }
+        index.membership = self.membership_column(table, index).await?;
         Ok(())
+    }
+
+    /// The column that stores the predicate of an index, unless writers can compute that again for an old row.
+    async fn membership_column(&mut self, table: &mut Table, index: &Index) -> SqlResult<ColumnId> {
+        let can_store = !table.is_partitioned()
+            && self.shared.engine.client().active_version() >= Version::STORED_PREDICATES;
+        let Some(predicate) = index.predicate.as_ref().filter(|_| can_store) else { return Ok(0) };
+        if self.is_trusted_predicate(table, predicate) {
+            return Ok(0);
+        }
+
+        // A rebuild keeps its column if no row has another answer by now.
+        let holds_it =
+            |own: &&Column| own.id == index.membership && own.generated == index.predicate;
+        let known = table.filled_columns().find(holds_it).cloned();
+        if let Some(known) = known
+            && self.is_current(table, &known).await?
+        {
+            return Ok(known.id);
+        }
+        Ok(table.add_computed("(predicate)", SqlType::BOOL, predicate.clone()))
     }
 
     /// Nodes of earlier releases would read such a column in all rows.
@@ -68,14 +90,14 @@ impl Ddl<'_> {
             .max_by_key(|column| (!column.is_partial, column.id));
         let Some(column) = best else { return Ok(None) };
 
-        if column.is_unstored {
-            return Ok(Some(column.id));
-        }
+        Ok((column.is_unstored || self.is_current(table, column).await?).then_some(column.id))
+    }
 
+    async fn is_current(&mut self, table: &Table, column: &Column) -> SqlResult<bool> {
         let before = self.lend_to(table.owner);
         let is_stale = self.is_stale(table, column).await;
         self.take_back(&before);
-        Ok((!is_stale?).then_some(column.id))
+        Ok(!is_stale?)
     }
 
     /// True if some row holds another value than the column's expression gives now.
@@ -127,7 +149,7 @@ impl Ddl<'_> {
 
 /// The column itself if no index holds it yet, or else a new one like it.
 fn own_column(table: &mut Table, like: Column, is_partial: bool) -> ColumnId {
-    let id = match table.indexes.iter().any(|index| index.has_column(like.id)) {
+    let id = match table.indexes.iter().any(|index| index.needs(like.id)) {
         true => table.add_computed(&like.name, like.ty, like.generated.unwrap_or_default()),
         false => like.id,
     };

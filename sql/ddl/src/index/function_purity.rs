@@ -181,6 +181,23 @@ impl<'a> Body<'a> {
             })
     }
 
+    /// True if it needs neither a search path nor a privilege.
+    pub(super) fn names_only_built_ins(&self) -> bool {
+        let is_built_in = |oid: &Oid| *oid <= types::BUILT_IN_MAX;
+        let is_free = |(word, rest): (String, &[Token])| match rest {
+            [Token::LParen, ..] => {
+                self.functions_named(&word).iter().all(|own| is_built_in(&own.oid))
+            }
+            _ => self.objects_named(&word).iter().all(is_built_in),
+        };
+
+        // The operators of an extension's types are found by the path, too.
+        let is_no_function = |oid: &Oid| self.catalog.function(*oid).is_none();
+        self.words().all(is_free)
+            && self.function.parameters.iter().all(|own| is_built_in(&own.ty.oid))
+            && self.function.header.dependencies.iter().all(|own| is_no_function(&own.object))
+    }
+
     /// True if it reads no table, has only [plain](is_plain) values, and calls only functions that are immutable for those.
     pub(super) fn is_pure(&self) -> bool {
         let has_query = self.words().any(|(word, _)| word == "select" || word == "perform");

@@ -27,7 +27,7 @@ use super::{Ddl, storage_options};
 use base::codec::Direction;
 use binder::Stored;
 use catalog::acl::right;
-use catalog::{ColumnId, Index, IndexColumn, IndexMethod, Oid, Table};
+use catalog::{ClassOptions, ColumnId, Index, IndexColumn, IndexMethod, Oid, Table};
 use executor::{RowExpr, TxnOwner};
 use grammar::ast::{CreateIndex, Expr, Ident, IndexElement, ObjectName};
 use grammar::utility::IndexChange;
@@ -139,6 +139,7 @@ impl Ddl<'_> {
             predicate,
             method,
             classes,
+            class_options: self.class_options(&create.columns, method)?,
             options,
             ..IndexPlan::default()
         };
@@ -389,6 +390,24 @@ impl Ddl<'_> {
             classes.clear();
         }
         Ok((out, classes))
+    }
+
+    /// The options of the operator classes. Below their cluster version they are only checked.
+    pub(super) fn class_options(
+        &self,
+        elements: &[IndexElement],
+        method: IndexMethod,
+    ) -> SqlResult<Vec<ClassOptions>> {
+        let mut all = Vec::new();
+        for (place, element) in (0..).zip(elements).filter(|(_, own)| !own.class_options.is_empty())
+        {
+            let class = element.operator_class.as_ref().map(simple).unwrap_or_default();
+            let options = storage_options::of_class(method, &class, &element.class_options)?;
+            all.push(ClassOptions { place, options, ..ClassOptions::default() });
+        }
+
+        let is_kept = self.shared.engine.client().active_version() >= base::Version::CLASS_OPTIONS;
+        Ok(if is_kept { all } else { Vec::new() })
     }
 
     /// The column that an element of an index names, or one that holds its expression.

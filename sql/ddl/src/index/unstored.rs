@@ -14,7 +14,7 @@ use plan::simplify::is_stable_cast;
 use sql::resolve::stored::columns_in;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use types::{Datum, SqlResult, oid};
+use types::{Datum, SqlResult, SqlType, oid};
 
 impl Ddl<'_> {
     /// Decides about the hidden columns that a table has got since `old`. True if rows need none of them.
@@ -32,28 +32,38 @@ impl Ddl<'_> {
             .map(|own| own.generated.clone())
             .collect();
 
+        let memberships: Vec<_> = table.indexes.iter().map(|index| index.membership).collect();
+
         let added = &mut table.columns[old.columns.len()..];
         for column in added.iter_mut() {
-            // Who changes a definition has to find this index. One that changes during the wait may name others.
-            let locked = definitions_of(&self.view().catalog, column);
-            for oid in &locked {
-                self.lock(*oid).await?;
-            }
-            column.is_unstored = locked == definitions_of(&self.view().catalog, column)
-                && (locked.is_empty() || !excluded.contains(&column.generated))
+            column.is_unstored = self.lock_definitions(column).await?
+                && !memberships.contains(&column.id)
+                && (!excluded.contains(&column.generated)
+                    || definitions_of(&self.view().catalog, column).is_empty())
                 && self.is_reproducible(old, column);
         }
         Ok(added.iter().all(|column| column.is_unstored))
     }
 
+    /// Who changes a definition has to find the index. False if one has changed during the wait, and names others now.
+    pub(super) async fn lock_definitions(&mut self, column: &Column) -> SqlResult<bool> {
+        let locked = definitions_of(&self.view().catalog, column);
+        for oid in &locked {
+            self.lock(*oid).await?;
+        }
+        Ok(locked == definitions_of(&self.view().catalog, column))
+    }
+
     /// True if a new index will leave the rows alone. Errors are left to the build.
     pub(super) fn keeps_rows(&mut self, old: &Table, create: &CreateIndex) -> bool {
         let mut table = old.clone();
-        create.columns.iter().all(|element| {
-            let id = self.indexed_column(&mut table, super::collated(element).0).ok();
-            let column = id.and_then(|id| table.column(id));
-            column.is_none_or(|own| !own.is_hidden || self.is_reproducible(old, own))
-        })
+        let predicate = self.stored_predicate(old, create.predicate.as_ref()).ok().flatten();
+        predicate.is_none_or(|text| self.is_trusted_predicate(old, &text))
+            && create.columns.iter().all(|element| {
+                let id = self.indexed_column(&mut table, super::collated(element).0).ok();
+                let column = id.and_then(|id| table.column(id));
+                column.is_none_or(|own| !own.is_hidden || self.is_reproducible(old, own))
+            })
     }
 
     /// Writes the descriptor of a fenced table, and builds the indexes that are new since `old`.
@@ -85,7 +95,27 @@ impl Ddl<'_> {
         Box::pin(self.rebuild_index(table, index))
     }
 
-    fn is_reproducible(&mut self, table: &Table, column: &Column) -> bool {
+    /// True if every writer gets the same answer for a row, whatever its role and its settings.
+    pub(super) fn is_trusted_predicate(&mut self, table: &Table, predicate: &str) -> bool {
+        let view = self.view();
+        let column = Column {
+            generated: Some(predicate.to_owned()),
+            ..Column::new(0, 0, "", SqlType::BOOL)
+        };
+        let definitions = definitions_of(&view.catalog, &column);
+        let mut functions = definitions.iter().filter_map(|oid| view.catalog.function(*oid));
+        let is_alone = functions.all(|own| {
+            Body::new(&view.catalog, self.shared.database, own)
+                .is_some_and(|body| body.names_only_built_ins())
+        });
+
+        // The expression is planned over the table as the catalog has it.
+        let stored = view.catalog.table(table.oid);
+        definitions.is_empty()
+            || is_alone && stored.is_some_and(|own| self.is_reproducible(own, &column))
+    }
+
+    pub(super) fn is_reproducible(&mut self, table: &Table, column: &Column) -> bool {
         let (view, Some(text)) = (self.view(), &column.generated) else { return false };
         if self.shared.engine.client().active_version() < Version::DDL_WITHOUT_REWRITE {
             return false;

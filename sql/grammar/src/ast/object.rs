@@ -91,6 +91,8 @@ pub struct IndexElement {
     pub expr: Expr,
     pub collation: Option<ObjectName>,
     pub operator_class: Option<ObjectName>,
+    /// `gist_trgm_ops (siglen = 32)`.
+    pub class_options: Vec<StorageParameter>,
     /// DESC is true, ASC is false.
     pub descending: Option<bool>,
     pub nulls_first: Option<bool>,

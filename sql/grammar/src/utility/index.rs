@@ -113,11 +113,9 @@ pub(super) fn nulls_not_distinct(parser: &mut Parser<'_>) -> bool {
 
 /// A column, a call, or an expression in parentheses, with collation, operator class and order.
 pub(super) fn element(parser: &mut Parser<'_>) -> Parsed<IndexElement> {
-    let element = unordered_element(parser)?;
-
-    // Options of an operator class are read over: `gist_trgm_ops (siglen = 32)`.
+    let mut element = unordered_element(parser)?;
     if element.operator_class.is_some() && *parser.ahead(0) == Token::LParen {
-        parameters(parser)?;
+        element.class_options = parameters(parser)?;
     }
     let descending = parser.take_one(&[("asc", false), ("desc", true)]);
     Ok(IndexElement { descending, nulls_first: take_nulls_first(parser), ..element })
@@ -130,5 +128,12 @@ pub(super) fn unordered_element(parser: &mut Parser<'_>) -> Parsed<IndexElement>
     let has_class = matches!(parser.ahead(0), Token::Word(_))
         && !parser.is_any_ahead(0, &["asc", "desc", "nulls", "with"]);
     let operator_class = has_class.then(|| parser.qualified_name()).transpose()?;
-    Ok(IndexElement { expr, collation, operator_class, descending: None, nulls_first: None })
+    Ok(IndexElement {
+        expr,
+        collation,
+        operator_class,
+        class_options: Vec::new(),
+        descending: None,
+        nulls_first: None,
+    })
 }

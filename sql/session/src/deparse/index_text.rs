@@ -3,7 +3,7 @@
 use super::sql_names::relation_name;
 use crate::common::quote;
 use crate::deparse::sql_names::schema_name;
-use crate::resolve::operator_class::operator_class_name;
+use crate::resolve::operator_class::{default_class, operator_class_name};
 use crate::resolve::statement_context::StatementContext;
 use crate::resolve::stored::expression;
 use base::codec::Direction;
@@ -88,8 +88,15 @@ pub fn key_element(
         out.push_str(&format!(" COLLATE {}", shown.unwrap_or_default()));
     }
 
-    if let Some((class, extension)) = operator_class_name(index.class(place)) {
+    // Options need their class in front of them, even the default one.
+    let options = index.options_of_class(place);
+    let class = match index.class(place) {
+        0 if !options.is_empty() => default_class(index.method, column.ty),
+        class => class,
+    };
+    if let Some((class, extension)) = operator_class_name(class) {
         out.push_str(&format!(" {}{class}", class_prefix(view, extension)));
+        out.extend(option_list(view, options).map(|list| format!(" ({list})")));
     }
 
     // NULL counts as larger than every value, so only the other place for it is written.
@@ -104,9 +111,12 @@ pub fn key_element(
 
 /// ` WITH (fillfactor='70')`, or nothing.
 pub fn options_clause(view: &StatementContext, index: &Index) -> String {
-    let options: Vec<String> =
-        index.options.iter().map(|option| shown_option(view, option)).collect();
-    if options.is_empty() { String::new() } else { format!(" WITH ({})", options.join(", ")) }
+    option_list(view, &index.options).map_or_else(String::new, |list| format!(" WITH ({list})"))
+}
+
+fn option_list(view: &StatementContext, options: &[String]) -> Option<String> {
+    let shown: Vec<String> = options.iter().map(|option| shown_option(view, option)).collect();
+    (!shown.is_empty()).then(|| shown.join(", "))
 }
 
 /// The collation that a key has unless the index names one; `None` if those of an expression conflict.

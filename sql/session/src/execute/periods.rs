@@ -4,6 +4,7 @@ use super::constraint_statement::prepare;
 use super::violations::{only_keyword, quoted_names};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors::catalog_changed;
+use crate::transaction::referential::compared;
 use catalog::{ColumnId, Oid, Table};
 use executor::PeriodQuery;
 use executor::host::ConstraintStatement;
@@ -18,8 +19,9 @@ pub(crate) fn plan_query(
     let now = |oid: Oid| view.catalog.table(oid).ok_or_else(catalog_changed);
     let (child, parent) = (now(child.oid)?, now(key.references)?);
     let tables = [&**child, &**parent];
-    let child = KeyEnd::new(view, child, &key.columns);
-    let parent = KeyEnd::new(view, parent, &key.referenced_columns);
+    let cast = |operands: Vec<String>| compared(operands, tables[0], key, tables[1]);
+    let child = KeyEnd::new(view, child, &key.columns, &cast);
+    let parent = KeyEnd::new(view, parent, &key.referenced_columns, &cast);
 
     let given = format!("${}", key.columns.len());
     let (within, covered) =
@@ -50,7 +52,12 @@ struct KeyEnd {
 }
 
 impl KeyEnd {
-    fn new(view: &StatementContext, table: &Table, columns: &[ColumnId]) -> KeyEnd {
+    fn new(
+        view: &StatementContext,
+        table: &Table,
+        columns: &[ColumnId],
+        cast: &dyn Fn(Vec<String>) -> Vec<String>,
+    ) -> KeyEnd {
         let types: Vec<Oid> = columns
             .iter()
             .filter_map(|id| Some(types::base_oid(table.column(*id)?.ty.oid)))
@@ -60,8 +67,9 @@ impl KeyEnd {
 
         let mut overlapping =
             format!("FROM {}{} WHERE ", only_keyword(table), view.display_name(table.oid));
-        for (at, name) in names.iter().enumerate() {
-            overlapping += &format!("{name} = ${} AND ", at + 1);
+        let params = cast((1..=names.len()).map(|number| format!("${number}")).collect());
+        for (name, param) in cast(names).iter().zip(params) {
+            overlapping += &format!("{name} = {param} AND ");
         }
         overlapping += &format!("{period} OPERATOR(pg_catalog.&&) ${}", columns.len());
         KeyEnd { overlapping, period, types }

@@ -3,6 +3,7 @@
 use crate::common::quote;
 use crate::resolve::statement_context::StatementContext;
 use crate::transaction::exclusion::{elements, query_operators};
+use crate::transaction::referential::compared;
 use catalog::{Collation, Column, ColumnId, ForeignKey, Index, Table};
 
 /// The condition under which a row `c` of a table refers to a row `p`.
@@ -12,7 +13,8 @@ pub fn matching_keys(
     key: &ForeignKey,
     parent: &Table,
 ) -> String {
-    let own = quoted_names(table, &key.columns);
+    let own = quoted_names(table, &key.columns).into_iter().map(|name| format!("c.{name}"));
+    let own = compared(own, table, key, parent);
     let mut other = quoted_names(parent, &key.referenced_columns);
 
     // Two collations would conflict. The referenced one is deterministic, so bytes decide.
@@ -29,7 +31,7 @@ pub fn matching_keys(
     }
     let pairs = own.iter().zip(other).enumerate().map(|(at, (a, b))| {
         let operator = if key.has_period && at + 1 == own.len() { "&&" } else { "=" };
-        format!("p.{b} {operator} c.{a}")
+        format!("p.{b} {operator} {a}")
     });
     pairs.collect::<Vec<_>>().join(" AND ")
 }

@@ -171,6 +171,18 @@ impl CatalogView for StatementContext {
         self.schema_named(name).is_some()
     }
 
+    fn extension_path(&self) -> String {
+        let extensions = self.catalog.all::<catalog::Extension>();
+        let schemas = extensions.filter_map(|extension| self.catalog.schema(extension.schema));
+        let names =
+            schemas.filter(|own| own.database == self.shared.database).map(|own| &*own.name);
+
+        // Unless it is named, the temporary schema comes first.
+        let names: Vec<String> =
+            names.chain(["pg_temp"]).map(crate::common::quote::identifier).collect();
+        names.join(", ")
+    }
+
     fn referencing(&self, table: Oid) -> Vec<Arc<Table>> {
         self.tables_referring_to(table)
     }

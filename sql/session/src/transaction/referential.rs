@@ -8,6 +8,7 @@ use crate::state::errors;
 use crate::state::session_state::SessionState;
 use binder::BindContext;
 use catalog::descriptor::{ForeignKey, ForeignKeyAction};
+use catalog::key_comparison::KeyComparison;
 use catalog::{Descriptor, Index, Object, Oid, Table, Timing, Trigger};
 use executor::host::ConstraintStatement;
 use executor::{Action, Change, Deferred, ExecError};
@@ -107,8 +108,9 @@ pub(crate) fn action_text(
     let types: Vec<Oid> = types.map(|column| column.ty.oid).collect();
     let declared = if *change == Change::Follow { types.repeat(2) } else { types };
     let param = |row: usize, at: usize| format!("${}", row * declared.len() + at + 1);
+    let operands = compared(columns.clone(), child, key, parent);
     let refers_to = |row: usize| {
-        let equal = columns.iter().enumerate().map(|(at, c)| format!("{c} = {}", param(row, at)));
+        let equal = operands.iter().enumerate().map(|(at, c)| format!("{c} = {}", param(row, at)));
         equal.collect::<Vec<_>>().join(" AND ")
     };
     let for_keys = |text: &dyn Fn(usize) -> String, separator: &str| {
@@ -149,6 +151,24 @@ pub(crate) fn action_text(
         _ => for_keys(&refers_to, " OR "),
     };
     Ok((format!("{verb} WHERE {condition}"), declared.repeat(*keys)))
+}
+
+/// Operands for the columns of a foreign key, in the types in which it compares them. `=` alone might cast the other side.
+pub(crate) fn compared(
+    operands: impl IntoIterator<Item = String>,
+    table: &Table,
+    key: &ForeignKey,
+    parent: &Table,
+) -> Vec<String> {
+    let casts = key.columns.iter().zip(&key.referenced_columns).map(|(own, other)| {
+        let ty = KeyComparison::new(table.column(*own)?.ty, parent.column(*other)?.ty).cast()?;
+        types::type_by_oid(ty.oid).filter(|_| ty.oid <= types::BUILT_IN_MAX)
+    });
+    let cast = |(operand, ty): (String, Option<types::TypeRef>)| match ty {
+        Some(ty) => format!("{operand}::pg_catalog.\"{}\"", ty.name),
+        None => operand,
+    };
+    operands.into_iter().zip(casts).map(cast).collect()
 }
 
 /// Fails if a subscriber could not follow an action on a table, or on one of its partitions.

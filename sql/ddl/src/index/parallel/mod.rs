@@ -71,7 +71,7 @@ impl Ddl<'_> {
             let text = format!("({}) IS TRUE", query_text(&view, stored, table)?);
             filter =
                 view.row_expression(table, &text).ok().and_then(|expr| expr.pushable(&mut columns));
-            if filter.is_none() {
+            if filter.is_none() || index.membership != 0 {
                 return Ok(None);
             }
         }

@@ -4,8 +4,9 @@ use crate::errors::shown;
 use base::{Key, layout};
 use schema::RowEncoder;
 use schema::descriptor::{ColumnId, Index, IndexColumn, Table};
+use schema::key_comparison::{KeyComparison, Referencing};
 use types::collation::Rules;
-use types::{Datum, Settings, SqlError, SqlResult, SqlType, base_type, cast, compare};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, base_type, compare};
 
 /// `(a, b)=(1, 2)`, for details of errors.
 pub(super) fn shown_values(
@@ -120,26 +121,57 @@ fn are_same_columns(columns: &[IndexColumn], named: &[ColumnId]) -> bool {
     columns.len() == named.len() && named.iter().all(has)
 }
 
-/// Values of referenced columns as the columns that refer to them hold them; `None` if these cannot: no row
-/// refers to 2.5 with an integer.
+/// A table with its columns of a foreign key.
+pub(super) type KeyColumns<'a> = (&'a Table, &'a [ColumnId]);
+
+fn comparisons<'a>(
+    (parent, referenced): KeyColumns<'a>,
+    (child, columns): KeyColumns<'a>,
+) -> impl Iterator<Item = KeyComparison> + 'a {
+    let pairs = columns.iter().zip(referenced);
+    pairs.map(|(own, other)| KeyComparison::new(type_of(child, *own), type_of(parent, *other)))
+}
+
+/// Puts the referenced values that equal some referencing ones into `out`. False if there are none: no `date` equals a
+/// `timestamp` at noon.
+pub(super) fn equal_referenced<'v>(
+    (referenced, own): (KeyColumns<'_>, KeyColumns<'_>),
+    values: impl Iterator<Item = &'v Datum>,
+    settings: &Settings,
+    out: &mut Vec<Datum>,
+) -> SqlResult<bool> {
+    out.clear();
+    for (comparison, value) in comparisons(referenced, own).zip(values) {
+        let Some(equal) = comparison.referenced(value, settings)? else { return Ok(false) };
+        out.push(equal);
+    }
+    Ok(true)
+}
+
+/// The reverse: no row refers to 2.5 with an integer, and many texts refer to one `char(4)`.
 pub(super) fn referring_values(
-    (parent, referenced): (&Table, &[ColumnId]),
-    (child, columns): (&Table, &[ColumnId]),
+    referenced: KeyColumns<'_>,
+    own: KeyColumns<'_>,
     values: &[Datum],
     settings: &Settings,
-) -> Option<Vec<Datum>> {
-    let fit = |((from, to), value): ((&ColumnId, &ColumnId), &Datum)| {
-        let (from, to) = (type_of(parent, *from), type_of(child, *to));
-        if from == to {
-            return Some(value.clone());
+) -> Referencing<Vec<Datum>> {
+    let mut out = Vec::with_capacity(own.1.len());
+    for (comparison, value) in comparisons(referenced, own).zip(values) {
+        match comparison.referencing(value, settings) {
+            Referencing::None => return Referencing::None,
+            Referencing::Only(equal) => out.push(equal),
+            Referencing::Unknown => return Referencing::Unknown,
         }
+    }
+    Referencing::Only(out)
+}
 
-        // A value that changes on the way there and back has no equal in the other type.
-        let there = cast::cast(value.clone(), from, to, true, settings).ok()?;
-        let back = cast::cast(there.clone(), to, from, true, settings).ok()?;
-        compare::eq_as(from.oid, &back, value).then_some(there)
-    };
-    referenced.iter().zip(columns).zip(values).map(fit).collect()
+/// A key at which a table never has a row. Row ids begin above the lowest number, and other keys have no NULLs.
+pub(super) fn absent_key(table: &Table) -> SqlResult<Key> {
+    let first = table.row_id().map_or(Datum::Null, |_| Datum::Int8(i64::MIN));
+    let mut out = layout::index_prefix(table.storage_id, layout::PRIMARY_INDEX);
+    schema::layout::put_key_prefix(table, &table.key, &vec![first; table.key.len()], &mut out)?;
+    Ok(out.into())
 }
 
 /// The type of a column's values, whatever their length or their domain.

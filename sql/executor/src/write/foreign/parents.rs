@@ -3,7 +3,8 @@
 
 use super::action::{Action, Change};
 use super::keys::{
-    equality_rules, looks_same, referenced_key, referring_values, shown_values, type_of, values_of,
+    KeyColumns, equal_referenced, equality_rules, looks_same, referenced_key, referring_values,
+    shown_values, type_of, values_of,
 };
 use super::unreferenced::may_have_rows;
 use super::{Event, QueueRun, References};
@@ -22,11 +23,12 @@ use plan::references::{ChildKey, Holder};
 use plan::routes::RoutesNode;
 use rustc_hash::FxHashMap;
 use schema::descriptor::{ColumnId, ForeignKeyAction, IndexColumn, Table};
+use schema::key_comparison::Referencing;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use txn::{Txn, TxnScan, ViewScope};
 use types::collation::Rules;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
 /// Most keys of one statement of an action.
 const ACTION_KEYS_MAX: usize = 256;
@@ -373,9 +375,14 @@ impl QueueRun<'_> {
         let own = (&*child.table, child.key.columns.as_slice());
 
         // Under a nondeterministic collation, equal values may lie in different partitions.
-        let mut holders = child.holders(left.len(), &|at| {
-            referring_values(referenced, own, &left[at].values, &self.settings)
-                .filter(|_| equality_rules(referenced).is_empty())
+        let mut holders = child.holders(left.len(), &|at| match referring_values(
+            referenced,
+            own,
+            &left[at].values,
+            &self.settings,
+        ) {
+            Referencing::Only(values) if equality_rules(referenced).is_empty() => Some(values),
+            _ => None,
         });
         let mut newer = None;
         if child.partitions.is_some() {
@@ -407,23 +414,44 @@ impl QueueRun<'_> {
 
             // Keys behind one that is referenced no longer matter.
             let end = first.as_ref().map_or(gone.len(), |(at, _)| *at);
-            let keys = keys[..keys.partition_point(|at| *at < end)].iter().copied();
-            let fitting = |at: usize| {
-                Some((at, referring_values(referenced, own, &gone[at].values, &self.settings)?))
+            let keys = &keys[..keys.partition_point(|at| *at < end)];
+            let spans = match referring_keys((referenced, own), gone, keys, &self.settings) {
+                Some(wanted) if wanted.is_empty() => continue,
+                Some(wanted) => {
+                    index_prefixes(table, columns, &equality_rules(referenced), &wanted)?
+                }
+                None => None,
             };
-            let wanted: Vec<WantedKey> = keys.filter_map(fitting).collect();
-            if wanted.is_empty() {
-                continue;
-            }
-            let rules = equality_rules(referenced);
-            let found = match index_prefixes(table, columns, &rules, &wanted)? {
+
+            let found = match spans {
                 Some(spans) => first_in_index(table, spans, self.txn).await?,
-                None => first_in_table(table, columns, &rules, &wanted, self.txn).await?,
+                None => {
+                    first_in_table((referenced, own), (gone, keys), &self.settings, self.txn)
+                        .await?
+                }
             };
             first = found.or(first);
         }
         Ok(first)
     }
+}
+
+/// Some removed keys as referencing rows hold them, without those that none can hold. `None` if a key has many forms there.
+pub(super) fn referring_keys(
+    (referenced, own): (KeyColumns<'_>, KeyColumns<'_>),
+    gone: &[RemovedKey],
+    keys: &[usize],
+    settings: &Settings,
+) -> Option<Vec<WantedKey>> {
+    let mut wanted = Vec::with_capacity(keys.len());
+    for at in keys {
+        match referring_values(referenced, own, &gone[*at].values, settings) {
+            Referencing::None => {}
+            Referencing::Only(values) => wanted.push((*at, values)),
+            Referencing::Unknown => return None,
+        }
+    }
+    Some(wanted)
 }
 
 /// Where an index that begins with the columns has the entries of each key.
@@ -504,24 +532,24 @@ async fn any_entry(spans: impl Iterator<Item = Span>, txn: &mut Txn) -> ExecResu
     Ok(None)
 }
 
-/// Reads the whole table once for all keys.
+/// Reads the whole table once for all keys, and compares as the referenced index does.
 async fn first_in_table(
-    table: &Table,
-    columns: &[ColumnId],
-    rules: &[Option<Rules>],
-    wanted: &[WantedKey],
+    (referenced, own): (KeyColumns<'_>, KeyColumns<'_>),
+    (gone, keys): (&[RemovedKey], &[usize]),
+    settings: &Settings,
     txn: &mut Txn,
 ) -> ExecResult<Option<(usize, Key)>> {
-    let mut types: Vec<_> = columns.iter().map(|column| type_of(table, *column)).collect();
-    for (ty, rules) in types.iter_mut().zip(rules) {
+    let mut types: Vec<_> = referenced.1.iter().map(|id| type_of(referenced.0, *id)).collect();
+    for (ty, rules) in types.iter_mut().zip(equality_rules(referenced)) {
         *ty = rules.map_or(*ty, Rules::sql_type);
     }
     let hashed = |values: &[Datum]| hash_key::of_values(values, types.iter().copied());
     let mut numbers = FxHashMap::default();
-    for (at, values) in wanted {
-        numbers.insert(hashed(values)?, *at);
+    for at in keys {
+        numbers.insert(hashed(&gone[*at].values)?, *at);
     }
 
+    let ((table, columns), mut equal) = (own, Vec::new());
     let mut decoder = RowDecoder::for_ids(missing_values(table, columns)?, false);
     let mut first: Option<(usize, Key)> = None;
     let mut rest = Some(schema::layout::row_span(table));
@@ -530,10 +558,12 @@ async fn first_in_table(
         for (key, row) in &page.rows {
             let values = decoder.decode(&[], row)?;
             // A key with a NULL refers to nothing.
-            if has_null(values) {
+            if has_null(values)
+                || !equal_referenced((referenced, own), values.iter(), settings, &mut equal)?
+            {
                 continue;
             }
-            if let Some(at) = numbers.get(&hashed(values)?)
+            if let Some(at) = numbers.get(&hashed(&equal)?)
                 && first.as_ref().is_none_or(|(first, _)| at < first)
             {
                 first = Some((*at, key.clone()));
@@ -541,7 +571,7 @@ async fn first_in_table(
         }
 
         // No key comes before the first one.
-        if first.as_ref().zip(wanted.first()).is_some_and(|(found, least)| found.0 == least.0) {
+        if first.as_ref().zip(keys.first()).is_some_and(|(found, least)| found.0 == *least) {
             break;
         }
         rest = page.resume;

@@ -2,8 +2,8 @@
 //! Mostly that is nearly all of them, and they need neither a check of their own nor an action.
 
 use super::action::Change;
-use super::keys::{equality_rules, referring_values};
-use super::parents::{RemovedKey, index_prefixes, row_keys};
+use super::keys::equality_rules;
+use super::parents::{RemovedKey, index_prefixes, referring_keys, row_keys};
 use super::{Event, QueueRun};
 use crate::errors::ExecResult;
 use base::Span;
@@ -92,20 +92,17 @@ impl QueueRun<'_> {
         let mut spans = Vec::new();
         for Holder { table, columns, keys } in holders {
             let own = (&*table, columns);
-            let fitting = |at: &usize| {
-                Some((
-                    first + at,
-                    referring_values(referenced, own, &left[*at].values, &self.settings)?,
-                ))
+            // A key that no row can hold is left to the action or the check.
+            let wanted = referring_keys((referenced, own), left, &keys, &self.settings);
+            let Some(wanted) = wanted.filter(|wanted| wanted.len() == keys.len()) else {
+                return Ok(None);
             };
-            let wanted: Option<Vec<_>> = keys.iter().map(fitting).collect();
-            let Some(wanted) = wanted else { return Ok(None) };
             let Some(found) =
                 index_prefixes(&table, columns, &equality_rules(referenced), &wanted)?
             else {
                 return Ok(None);
             };
-            spans.extend(found);
+            spans.extend(found.into_iter().map(|(at, span)| (first + at, span)));
         }
         Ok(Some(spans))
     }

@@ -1,7 +1,7 @@
 //! The rows that written rows refer to. Each is locked once against removal, and has to exist.
 
 use super::children::{missing_parent, mixed_nulls};
-use super::keys::{referenced_index, referenced_key, type_of};
+use super::keys::{absent_key, equal_referenced, referenced_index, referenced_key};
 use crate::errors::ExecResult;
 use crate::host::{NewerHost, Surroundings};
 use crate::kv::lock_order;
@@ -24,7 +24,7 @@ use schema::{ForeignKey, RowEncoder, Table};
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::sync::Arc;
 use txn::TxnLocked;
-use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType, cast, oid, tuple};
+use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType, oid, tuple};
 
 /// Keys beyond which they are sorted externally, and what each counts for where a transaction spills sooner.
 const KEYS_MAX: usize = 128 << 10;
@@ -91,14 +91,21 @@ impl ParentChecks {
 
         let named = now(&parent.table);
         let named = named.as_ref().unwrap_or(&parent.table);
-        convert((own, named), &parent.key, values.clone(), settings, &mut self.converted);
+        let key =
+            if convert((own, named), &parent.key, values.clone(), settings, &mut self.converted)? {
+                // The check itself looks for changes of partitions.
+                let (holder, referenced) = parent.holder(&self.converted)?;
+                let holder = if parent.partitions.is_some() { holder } else { named };
+                let index =
+                    referenced_index(holder, referenced, &self.converted, &mut self.ordered)?;
+                let is_new = |key: &[u8]| !self.seen.contains(key);
+                self.encoder.lookup_key(holder, index, &self.ordered, is_new)?
+            } else {
+                // The row fails in its turn, like one whose parent is missing.
+                Some(absent_key(named)?)
+            };
 
-        // The check itself looks for changes of partitions.
-        let (holder, referenced) = parent.holder(&self.converted)?;
-        let holder = if parent.partitions.is_some() { holder } else { named };
-        let index = referenced_index(holder, referenced, &self.converted, &mut self.ordered)?;
-        let is_new = |key: &[u8]| !self.seen.contains(key);
-        if let Some(key) = self.encoder.lookup_key(holder, index, &self.ordered, is_new)? {
+        if let Some(key) = key {
             self.seen.insert(key.0.clone());
             let source = self.wanted.source(target, number);
             self.wanted.keys.push(WantedKey { key, source, start: self.wanted.values.len() });
@@ -234,14 +241,10 @@ impl ParentChecks {
                 }
             };
 
-            if let Some(parent) = changed {
-                convert(
-                    (&target.table, &parent.table),
-                    key,
-                    values[wanted.start..].iter(),
-                    settings,
-                    &mut self.converted,
-                );
+            let own = values[wanted.start..].iter();
+            if let Some(parent) = changed
+                && convert((&target.table, &parent.table), key, own, settings, &mut self.converted)?
+            {
                 let (holder, referenced) = parent.holder(&self.converted)?;
                 wanted.key = referenced_key(holder, referenced, &self.converted)?;
             }
@@ -326,22 +329,16 @@ impl ParentChecks {
     }
 }
 
-/// Gives the values of a foreign key the types of the referenced columns.
+/// Gives the values of a foreign key the types of the referenced columns. False if those have no equal.
 fn convert<'v>(
     (child, parent): (&Table, &Table),
     key: &ForeignKey,
     values: impl Iterator<Item = &'v Datum>,
     settings: &Settings,
     out: &mut Vec<Datum>,
-) {
-    let columns = key.columns.iter().zip(&key.referenced_columns);
-    out.clear();
-    out.extend(columns.zip(values).map(|((from, to), value)| {
-        let (from, to) = (type_of(child, *from), type_of(parent, *to));
-        // A value that is out of the other type's range refers to no row, and finds none.
-        let other = (from != to).then(|| cast::cast(value.clone(), from, to, true, settings));
-        other.and_then(Result::ok).unwrap_or_else(|| value.clone())
-    }));
+) -> SqlResult<bool> {
+    let columns = ((parent, &key.referenced_columns[..]), (child, &key.columns[..]));
+    equal_referenced(columns, values, settings, out)
 }
 
 /// The rows to which the locked entries of unique indexes lead.

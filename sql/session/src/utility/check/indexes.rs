@@ -65,7 +65,8 @@ impl Check {
     pub(super) async fn rows_and_indexes(&mut self, table: &Table) -> SqlResult<BTreeSet<Oid>> {
         let mut comparisons = Vec::new();
         for index in table.secondary_indexes().filter(|index| index.is_valid()) {
-            let predicate = self.predicate(table, index.predicate.as_deref())?;
+            let computed = index.predicate.as_deref().filter(|_| index.membership == 0);
+            let predicate = self.predicate(table, computed)?;
             let reader = RowReader::for_entries(table, index)?;
             let mut unstored = Vec::new();
             for (at, column) in table.columns.iter().enumerate() {
@@ -117,7 +118,10 @@ impl Check {
     ) -> SqlResult<Vec<IndexEntry>> {
         self.pause().await?;
         let mut entries = Vec::new();
-        if self.satisfies(&mut comparison.predicate, row).await? {
+        let stored = comparison.table.position(comparison.index.membership);
+        if stored.is_none_or(|at| matches!(row[at], Datum::Bool(true)))
+            && self.satisfies(&mut comparison.predicate, row).await?
+        {
             let mut whole = std::borrow::Cow::Borrowed(row);
             for (at, expr) in &mut comparison.unstored {
                 whole.to_mut()[*at] = self.evaluate(expr, row).await?;
