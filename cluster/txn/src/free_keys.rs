@@ -5,14 +5,14 @@
 use crate::lock_rows::skipped;
 use crate::txn::{Isolation, Txn, TxnLocked};
 use base::api::lock::{LockStrength, LockWait, LockedValue};
-use base::{FingerMap, Key, KvResult, Timestamp};
+use base::{FingerMap, Key, KvError, KvResult, Timestamp};
 
 /// What becomes of a statement that finds a key taken.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OnDuplicate {
     Fail,
-    /// ON CONFLICT.
-    Continue,
+    /// ON CONFLICT, which waits or fails if another transaction writes a key.
+    Continue(LockWait),
 }
 
 impl Txn {
@@ -23,6 +23,7 @@ impl Txn {
         &mut self,
         keys: Vec<Key>,
         taken: Option<LockStrength>,
+        wait: LockWait,
     ) -> KvResult<Vec<TxnLocked>> {
         self.confirm().await?;
         self.prepare_view().await?;
@@ -30,8 +31,8 @@ impl Txn {
         // The transaction knows what it has written itself.
         let wanted = keys.iter().filter(|key| !self.buffer.contains(key)).cloned().collect();
         let locked = match taken {
-            Some(strength) => self.lock_newest(wanted, strength, LockWait::Block).await?,
-            None => self.lock_if_free(wanted, OnDuplicate::Continue).await?,
+            Some(strength) => self.lock_newest(wanted, strength, wait).await?,
+            None => self.lock_if_free(wanted, OnDuplicate::Continue(wait)).await?,
         };
 
         // The client learns that these keys are taken. For SERIALIZABLE that is a read.
@@ -79,11 +80,23 @@ impl Txn {
                 Box::pin(self.read_unwritten(&mut locked)).await?;
             }
 
-            // No later key is held during a wait, so that two statements do not wait for each other.
-            let awaited = skipped(&locked).into_iter().next();
-            if let Some(awaited) = &awaited {
-                keys.extend(locked.keys().filter(|key| *key > awaited).cloned());
-                locked.retain(|key, _| key < awaited);
+            // No later key is held during a wait, so that statements with one order do not wait for each other.
+            let mut awaited = None;
+            if let Some(key) = skipped(&locked).into_iter().next() {
+                if on_duplicate == OnDuplicate::Continue(LockWait::Error) {
+                    return Err(KvError::LockNotAvailable { key });
+                }
+                let mut order: Vec<Key> = locked.keys().cloned().collect();
+                order.sort();
+                if fails {
+                    self.buffer.sort_as_inserted(&mut order);
+                }
+
+                let mut rest = order
+                    .into_iter()
+                    .skip_while(|key| locked.get(key) != Some(&LockedValue::Skipped));
+                (awaited, keys) = (rest.next(), rest.collect());
+                awaited.iter().chain(&keys).for_each(|key| drop(locked.remove(key)));
             }
             let has_duplicate = locked.values().any(is_taken);
             if awaited.is_some() || has_duplicate && !fails {

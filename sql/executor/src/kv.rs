@@ -29,7 +29,7 @@ pub(crate) fn present(
     keys.into_iter().zip(values).filter_map(|(key, value)| Some((key, value?)))
 }
 
-/// Keys in the order in which they are locked, each once.
+/// Keys in the order in which they are locked unless the statement gives one, each once.
 pub(crate) fn lock_order<'k>(keys: impl IntoIterator<Item = &'k Key>) -> Vec<Key> {
     // Keys are locked in their own order, so that two statements do not wait for each other.
     let sorted: BTreeSet<Key> = keys.into_iter().cloned().collect();

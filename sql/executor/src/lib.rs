@@ -28,6 +28,7 @@ pub mod large_values;
 mod one_time;
 mod op;
 mod owner;
+mod portions;
 pub mod pushdown;
 mod reuse;
 mod row_expr;

@@ -209,14 +209,21 @@ impl WriteBuffer {
                 keys.push(key);
             }
         }
-        keys.sort();
-        keys.dedup();
 
         // The check may fail or be cancelled, so the keys stay on the list.
-        for key in &keys {
+        for key in keys.iter().rev() {
             self.unchecked.push_front(key.clone());
         }
+        keys.sort();
+        keys.dedup();
         keys
+    }
+
+    /// Puts keys of [`WriteBuffer::unchecked`] into the order in which they were inserted.
+    pub(crate) fn sort_as_inserted(&self, keys: &mut [Key]) {
+        let oldest = self.unchecked.iter().take(UNCHECKED_MAX).enumerate().rev();
+        let places: BTreeMap<&Key, usize> = oldest.map(|(place, key)| (key, place)).collect();
+        keys.sort_by_cached_key(|key| places.get(key).copied());
     }
 
     /// No more inserts than this are unchecked.

@@ -6,6 +6,7 @@ use super::{Operator, Step, build, mismatch};
 use crate::errors::{ExecError, ExecResult};
 use crate::kv::lock_order;
 use crate::large_values::resolve;
+use crate::portions::{Portion, Portions};
 use crate::rows::RowDecoder;
 use crate::state::Cx;
 use crate::write::changes_key;
@@ -126,21 +127,47 @@ struct LockedRow {
 
 /// Locks the rows of a batch; answers those that were not skipped, and what each target has found.
 async fn lock_batch(
-    mut batch: Batch,
+    batch: Batch,
     targets: &[LockTarget],
     cx: &mut Cx<'_>,
 ) -> ExecResult<(Batch, Vec<LockedRows>)> {
     crate::write::bound_locks(cx).await?;
+    let may_wait = match targets {
+        _ if targets.iter().all(|target| target.lock.wait != LockWait::Block) => true,
+        [only] => (0..batch.rows).filter_map(|row| batch.key_at(only.key, row)).is_sorted(),
+        _ => false,
+    };
+
+    let mut all: Vec<LockedRows> = targets.iter().map(|_| LockedRows::new()).collect();
+    let (mut portions, mut kept) = (Portions::new(batch.rows, may_wait), Vec::new());
+    while let Some(portion) = portions.next(cx.txn) {
+        let result = lock_portion(&batch, &portion, targets, cx).await;
+        let Some((rows, found)) = portions.end(portion, result, cx.txn).await? else { continue };
+        kept.extend(rows);
+        all.iter_mut().zip(found).for_each(|(all, found)| all.extend(found));
+    }
+    Ok((batch.gather(&kept), all))
+}
+
+/// The same for some of its rows, which it answers by their places.
+async fn lock_portion(
+    batch: &Batch,
+    portion: &Portion,
+    targets: &[LockTarget],
+    cx: &mut Cx<'_>,
+) -> ExecResult<(Vec<u32>, Vec<LockedRows>)> {
+    let mut kept: Vec<u32> = portion.rows.clone().map(|row| row as u32).collect();
     let mut all = Vec::with_capacity(targets.len());
     for LockTarget { key, lock } in targets {
         // A LEFT JOIN may have no row on this side.
-        let keys: Vec<Option<Key>> = (0..batch.rows).map(|row| batch.key_at(*key, row)).collect();
+        let keys: Vec<Option<Key>> =
+            kept.iter().map(|row| batch.key_at(*key, *row as usize)).collect();
 
         // A hidden row was changed by the statement itself, or by the transaction since the cursor was declared.
         // As in PostgreSQL such a row is passed over.
         let sorted = lock_order(keys.iter().flatten().filter(|key| !cx.txn.is_hidden(key)));
         let mut locked = Vec::new();
-        lock_rows(&sorted, *lock, &mut locked, cx).await?;
+        lock_rows(&sorted, within(portion, *lock), &mut locked, cx).await?;
         let mut rows = LockedRows::new();
         for (key, found) in sorted.into_iter().zip(locked) {
             let (value, is_changed) = match found {
@@ -156,15 +183,39 @@ async fn lock_batch(
             );
         }
 
-        let is_kept =
-            |row: &u32| keys[*row as usize].as_ref().is_none_or(|key| rows.contains_key(key));
-        batch = batch.gather(&(0..batch.rows as u32).filter(is_kept).collect::<Vec<_>>());
+        let mut keys = keys.iter();
+        kept.retain(|_| {
+            keys.next().and_then(Option::as_ref).is_none_or(|key| rows.contains_key(key))
+        });
         all.push(rows);
     }
-    Ok((batch, all))
+    Ok((kept, all))
 }
 
-/// Locks rows of the snapshot, and puts what it finds in place of what the list holds.
+fn within(portion: &Portion, lock: RowLock) -> RowLock {
+    if lock.wait == LockWait::Block { RowLock { wait: portion.wait, ..lock } } else { lock }
+}
+
+/// Like [`lock_rows`], but it waits in the order of the list.
+pub(super) async fn lock_rows_in_order(
+    keys: &[Key],
+    lock: RowLock,
+    answers: &mut Vec<TxnLocked>,
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    let (mut portions, mut found) = (Portions::new(keys.len(), false), Vec::new());
+    answers.clear();
+    while let Some(portion) = portions.next(cx.txn) {
+        let result =
+            lock_rows(&keys[portion.rows.clone()], within(&portion, lock), &mut found, cx).await;
+        if portions.end(portion, result, cx.txn).await?.is_some() {
+            answers.append(&mut found);
+        }
+    }
+    Ok(())
+}
+
+/// Locks rows of the snapshot in key order, and puts what it finds in place of what the list holds.
 pub(super) async fn lock_rows(
     keys: &[Key],
     lock: RowLock,

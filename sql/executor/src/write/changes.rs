@@ -12,7 +12,7 @@ use crate::host::{TableUse, TriggerEvent};
 use crate::reuse;
 use crate::state::Cx;
 use base::Key;
-use base::api::lock::LockStrength;
+use base::api::lock::{LockStrength, LockWait};
 use base::change_log::{LogEntry, RowChange};
 use bytes::Bytes;
 use plan::batch::BATCH_ROWS;
@@ -518,7 +518,7 @@ impl Changes {
         }
 
         for keys in self.keys_from_elsewhere().chunks(BATCH_ROWS) {
-            let found = Box::pin(cx.txn.lock_free(keys.to_vec(), None)).await?;
+            let found = Box::pin(cx.txn.lock_free(keys.to_vec(), None, LockWait::Block)).await?;
             if found.iter().any(|own| matches!(own, txn::TxnLocked::Held { value: Some(_), .. })) {
                 return Ok(false);
             }

@@ -16,7 +16,7 @@ use crate::op::mismatch;
 use crate::reuse;
 use crate::state::Cx;
 use base::Key;
-use base::api::lock::LockStrength;
+use base::api::lock::{LockStrength, LockWait};
 use base::chunks::has_references;
 use base::layout::PRIMARY_INDEX;
 use bytes::Bytes;
@@ -29,6 +29,7 @@ use rustc_hash::FxHashMap;
 use schema::RowEncoder;
 use schema::layout::RowReader;
 use std::mem::take;
+use std::ops::Range;
 use txn::TxnLocked;
 use types::{Datum, SqlError, SqlResult};
 
@@ -52,9 +53,9 @@ struct Buffers {
     strength: Option<LockStrength>,
     /// The keys that decide about the row at hand, with the index of each.
     own: Vec<(u16, Key)>,
-    /// Those of all proposed rows, and how many each row has.
+    /// Those of all proposed rows, and where those of each row end.
     keys: Vec<(u16, Key)>,
-    counts: Vec<usize>,
+    ends: Vec<usize>,
     /// Sorted keys to lock: of rows, of entries, and of the rows behind those.
     locked: [Vec<Key>; 3],
     /// For each written row the place of its change among the changed ones.
@@ -97,23 +98,74 @@ impl Arbiter {
         })
     }
 
-    /// Writes the rows, and leaves those that were inserted or updated, each with its place. A statement may write its
-    /// rows with several calls.
+    fn at_work<'a>(
+        &'a mut self,
+        plan: &'a Inserter<'a>,
+    ) -> ExecResult<(Arbitration<'a>, &'a mut Changes)> {
+        let Some(conflict) = plan.conflict else { return mismatch() };
+        let keeps_changed = plan.target.is_watched() || plan.target.compares_rows();
+        let Arbiter { reader, held, buffers, changes, changed, inserted } = self;
+        Ok((
+            Arbitration { plan, conflict, reader, held, buffers, changed, keeps_changed, inserted },
+            changes,
+        ))
+    }
+
+    /// Finds the keys that decide about some rows. A statement may write its rows in several portions.
+    pub(super) async fn propose(
+        &mut self,
+        plan: &Inserter<'_>,
+        rows: &[(usize, Vec<Datum>)],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        if spilling::may_forget(self.held.len(), cx) {
+            self.held.clear();
+        }
+
+        let (mut work, _) = self.at_work(plan)?;
+        work.buffers.keys.clear();
+        work.buffers.ends.clear();
+        for (_, row) in rows {
+            know_entries(plan.target, row, cx).await?;
+            work.find_keys(row, cx)?;
+            let Buffers { keys, own, ends, .. } = &mut *work.buffers;
+            keys.append(own);
+            ends.push(keys.len());
+        }
+        Ok(())
+    }
+
+    /// True if only primary keys decide about the proposed rows, and these ascend.
+    pub(super) fn is_in_key_order(&self) -> bool {
+        let keys = &self.buffers.keys;
+        keys.iter().all(|(index, _)| *index == PRIMARY_INDEX) && keys.is_sorted()
+    }
+
+    /// Locks the keys of some of the proposed rows, and finds out what they hold.
+    pub(super) async fn look_at(
+        &mut self,
+        plan: &Inserter<'_>,
+        rows: Range<usize>,
+        wait: LockWait,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let start_of =
+            |row: usize| row.checked_sub(1).map_or(0, |before| self.buffers.ends[before]);
+        let own = start_of(rows.start)..start_of(rows.end);
+        let keys = take(&mut self.buffers.keys);
+        let result = self.at_work(plan)?.0.look_at(&keys[own], wait, cx).await;
+        self.buffers.keys = keys;
+        result
+    }
+
+    /// Writes the proposed rows, once all were looked at. Leaves those that were inserted or updated, each with its place.
     pub(super) async fn run(
         &mut self,
         plan: &Inserter<'_>,
         rows: &mut Vec<(usize, Vec<Datum>)>,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        let Some(conflict) = plan.conflict else { return mismatch() };
-        if spilling::may_forget(self.held.len(), cx) {
-            self.held.clear();
-        }
-
-        let keeps_changed = plan.target.is_watched() || plan.target.compares_rows();
-        let Arbiter { reader, held, buffers, changes, changed, inserted } = self;
-        let mut work =
-            Arbitration { plan, conflict, reader, held, buffers, changed, keeps_changed, inserted };
+        let (mut work, changes) = self.at_work(plan)?;
         work.run(rows, changes, cx).await
     }
 
@@ -133,13 +185,13 @@ impl Arbiter {
         self.held.shrink_to(16);
         self.changes.reset();
 
-        let Buffers { encoder, own, keys, counts, locked, replaced, old, both, .. } =
+        let Buffers { encoder, own, keys, ends, locked, replaced, old, both, .. } =
             &mut self.buffers;
         encoder.reset();
         [own, keys].into_iter().for_each(reuse::clear);
         [old, both].into_iter().for_each(Vec::clear);
         locked.iter_mut().for_each(reuse::clear);
-        reuse::clear(counts);
+        reuse::clear(ends);
         reuse::clear(replaced);
     }
 }
@@ -151,27 +203,14 @@ impl Arbitration<'_> {
         changes: &mut Changes,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        let mut keys = take(&mut self.buffers.keys);
-        keys.clear();
-        self.buffers.counts.clear();
+        let keys = take(&mut self.buffers.keys);
         self.buffers.replaced.clear();
-        for (_, row) in rows.iter() {
-            know_entries(self.plan.target, row, cx).await?;
-            self.find_keys(row, cx)?;
-            self.buffers.counts.push(self.buffers.own.len());
-            keys.append(&mut self.buffers.own);
-        }
-
         let apart = ExclusionCheck::all(&self.plan.target.table, &self.conflict.indexes, cx)?;
-
-        // All keys are looked at before the first row is written, in their own order: so two
-        // statements do not wait for each other.
-        self.look_at(&keys, cx).await?;
 
         let (first_change, mut start) = (self.changed.len(), 0);
         for at in 0..rows.len() {
             let (place, row) = take(&mut rows[at]);
-            let own = &keys[start..][..self.buffers.counts[at]];
+            let own = &keys[start..self.buffers.ends[at]];
             start += own.len();
             let decision = self.decide(own, cx).await?;
             know_entries(self.plan.target, &row, cx).await?;
@@ -303,7 +342,7 @@ impl Arbitration<'_> {
                 return Err(ExecError::Restart);
             }
             seen = now;
-            Box::pin(self.look_at(&[(index, key)], cx)).await?;
+            Box::pin(self.look_at(&[(index, key)], LockWait::Block, cx)).await?;
         }
         Ok(Decision::Insert)
     }
@@ -409,7 +448,12 @@ impl Arbitration<'_> {
     }
 
     /// Finds out what keys hold, and what the rows are to which entries lead.
-    async fn look_at(&mut self, keys: &[(u16, Key)], cx: &mut Cx<'_>) -> ExecResult<()> {
+    async fn look_at(
+        &mut self,
+        keys: &[(u16, Key)],
+        wait: LockWait,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
         self.buffers.locked.iter_mut().for_each(Vec::clear);
         let [mut rows, mut entries, mut behind] = take(&mut self.buffers.locked);
         for (index, key) in keys {
@@ -423,8 +467,8 @@ impl Arbitration<'_> {
                 Some(assigned_strength(&self.plan.target.table, &self.conflict.assigned()));
         }
         let strength = self.buffers.strength;
-        self.lock(&mut rows, strength, cx).await?;
-        self.lock(&mut entries, None, cx).await?;
+        self.lock(&mut rows, strength, wait, cx).await?;
+        self.lock(&mut entries, None, wait, cx).await?;
 
         for entry in &entries {
             if let Some(Held::Taken(value)) = self.held.get(entry).cloned() {
@@ -432,7 +476,7 @@ impl Arbitration<'_> {
             }
         }
         behind.retain(|key| rows.binary_search(key).is_err());
-        self.lock(&mut behind, strength, cx).await?;
+        self.lock(&mut behind, strength, wait, cx).await?;
         self.buffers.locked = [rows, entries, behind];
         Ok(())
     }
@@ -442,6 +486,7 @@ impl Arbitration<'_> {
         &mut self,
         keys: &mut Vec<Key>,
         taken: Option<LockStrength>,
+        wait: LockWait,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
         // The transaction does not have all rows yet that this statement has written.
@@ -449,7 +494,7 @@ impl Arbitration<'_> {
         keys.sort_unstable();
         keys.dedup();
         for chunk in keys.chunks(BATCH_ROWS) {
-            let locked = Box::pin(cx.txn.lock_free(chunk.to_vec(), taken)).await?;
+            let locked = Box::pin(cx.txn.lock_free(chunk.to_vec(), taken, wait)).await?;
             for (key, found) in chunk.iter().zip(locked) {
                 let held = match found {
                     // A row that this statement has written must not be changed by it again.

@@ -16,6 +16,8 @@ use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{ENTRY_BYTES, borrowed, foreign, is_instead, routed};
 use crate::errors::ExecResult;
 use crate::host::{RoutedPartition, TriggerEvent};
+use crate::op::mismatch;
+use crate::portions::{Portion, Portions};
 use crate::reuse;
 use crate::state::Cx;
 use functions::vector::datum_memory;
@@ -315,11 +317,59 @@ impl RowWriter {
         self.pending >= PORTION_BYTES
     }
 
+    /// Locks the keys that decide for ON CONFLICT, in the order of the rows over all partitions.
+    async fn look_at_proposed(&mut self, to: &Destination<'_>, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let (mut first, mut end, mut may_wait) = (usize::MAX, 0, None);
+        for table in &mut self.tables {
+            let (Some(own_first), Some(own_last)) = (table.proposed.first(), table.proposed.last())
+            else {
+                continue;
+            };
+            (first, end) = (first.min(own_first.0), end.max(own_last.0 + 1));
+
+            let way = to.way(self.leaves.get(&table.leaf));
+            let arbiter = match &mut table.arbiter {
+                Some(arbiter) => arbiter,
+                none => none.insert(Box::new(Arbiter::new(way.target)?)),
+            };
+            arbiter.propose(&way, &table.proposed, cx).await?;
+            may_wait = Some(may_wait.is_none() && arbiter.is_in_key_order());
+        }
+
+        let mut portions = Portions::new(end.saturating_sub(first), may_wait == Some(true));
+        while let Some(portion) = portions.next(cx.txn) {
+            let result = self.look_at_portion(to, first, &portion, cx).await;
+            portions.end(portion, result, cx.txn).await?;
+        }
+        Ok(())
+    }
+
+    /// The rows of the portion are counted from the place `first`.
+    async fn look_at_portion(
+        &mut self,
+        to: &Destination<'_>,
+        first: usize,
+        portion: &Portion,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        for TableWriter { leaf, proposed, arbiter, .. } in &mut self.tables {
+            let before = |row: usize| proposed.partition_point(|(place, _)| *place < first + row);
+            let rows = before(portion.rows.start)..before(portion.rows.end);
+            if let Some(arbiter) = arbiter.as_mut().filter(|_| !rows.is_empty()) {
+                arbiter.look_at(&to.way(self.leaves.get(leaf)), rows, portion.wait, cx).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Ends a portion: the transaction gets its rows, and constraints between rows and triggers hear of them.
     pub(super) async fn flush(&mut self, to: &Destination<'_>, cx: &mut Cx<'_>) -> ExecResult<()> {
         self.pending = 0;
         self.changes.apply(cx)?;
 
+        if self.tables.iter().any(|table| !table.proposed.is_empty()) {
+            Box::pin(self.look_at_proposed(to, cx)).await?;
+        }
         let mut upserted = Vec::new();
         for table in &mut self.tables {
             let way = to.way(self.leaves.get(&table.leaf));
@@ -451,10 +501,7 @@ impl TableWriter {
         upserted: &mut Vec<(usize, usize, TriggerRow)>,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        let arbiter = match &mut self.arbiter {
-            Some(arbiter) => arbiter,
-            none => none.insert(Box::new(Arbiter::new(way.target)?)),
-        };
+        let Some(arbiter) = &mut self.arbiter else { return mismatch() };
         Box::pin(arbiter.run(way, &mut self.proposed, cx)).await?;
 
         let (inserted, updated) = arbiter.take_written();

@@ -5,7 +5,7 @@ use super::{ScanOp, key_set};
 use crate::errors::{ExecError, ExecResult};
 use crate::keys::KeySet;
 use crate::large_values::{resolve_scanned, values_of};
-use crate::op::lock::lock_rows;
+use crate::op::lock::{lock_rows, lock_rows_in_order};
 use crate::reuse::{clear, clear_queue};
 use crate::rows::filters;
 use crate::state::Cx;
@@ -160,7 +160,9 @@ impl ScanOp {
         let tried = self.locks.locked.len();
         self.keys.extend(self.locks.unlocked.drain(..count.max(tried)));
         cx.state.count_read(self.id, scan, count.max(tried) as u64);
-        if tried == 0 {
+        if tried == 0 && scan.ordered && lock.wait == LockWait::Block && !self.keys.is_sorted() {
+            Box::pin(lock_rows_in_order(&self.keys, lock, &mut self.locks.locked, cx)).await?;
+        } else if tried == 0 {
             lock_rows(&self.keys, lock, &mut self.locks.locked, cx).await?;
         }
 

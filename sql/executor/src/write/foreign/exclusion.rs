@@ -12,6 +12,7 @@ use crate::write::row::belongs;
 use crate::write::table_error;
 use crate::{Context, start};
 use base::Key;
+use base::api::lock::LockWait;
 use plan::Plan;
 use plan::eval::Env;
 use plan::eval::values::has_null;
@@ -119,7 +120,7 @@ impl ExclusionCheck {
         // As for a unique key, the row in the way is read, and a transaction with one snapshot has to see it.
         let Some(conflict) = found else { return Ok(false) };
         if cx.txn.isolation() != Isolation::ReadCommitted {
-            Box::pin(cx.txn.lock_free(vec![conflict.key], None)).await?;
+            Box::pin(cx.txn.lock_free(vec![conflict.key], None, LockWait::Block)).await?;
         }
         Ok(true)
     }

@@ -1,0 +1,61 @@
+//! Locks rows in batches, yet in the order of their statement.
+//!
+//! **A statement that waits for a row holds the rows before it, and none behind it**, as in PostgreSQL. So a portion of
+//! several rows never waits. It is given up and halved, until the contended row is alone.
+
+use crate::errors::{ExecError, ExecResult};
+use base::KvError;
+use base::api::lock::LockWait;
+use std::ops::Range;
+use txn::Txn;
+
+/// How far the rows of a batch are locked.
+pub(crate) struct Portions {
+    rest: Range<usize>,
+    size: usize,
+    /// A request that waits keeps the rows' order by itself.
+    may_wait: bool,
+}
+
+/// Rows that are locked together.
+pub(crate) struct Portion {
+    pub(crate) rows: Range<usize>,
+    /// In place of [`LockWait::Block`].
+    pub(crate) wait: LockWait,
+    mark: usize,
+}
+
+impl Portions {
+    /// `may_wait`: each row has one key, and these ascend; or nothing is waited for.
+    pub(crate) fn new(rows: usize, may_wait: bool) -> Portions {
+        Portions { rest: 0..rows, size: rows, may_wait }
+    }
+
+    pub(crate) fn next(&self, txn: &Txn) -> Option<Portion> {
+        let rows = self.rest.start..self.rest.end.min(self.rest.start + self.size);
+        let wait = if self.may_wait || rows.len() == 1 { LockWait::Block } else { LockWait::Error };
+        (!rows.is_empty()).then(|| Portion { rows, wait, mark: txn.lock_mark() })
+    }
+
+    /// Takes the result of locking a portion. `None` if its rows come again.
+    pub(crate) async fn end<T>(
+        &mut self,
+        portion: Portion,
+        result: ExecResult<T>,
+        txn: &mut Txn,
+    ) -> ExecResult<Option<T>> {
+        match result {
+            Err(ExecError::Kv(KvError::LockNotAvailable { .. }))
+                if portion.wait == LockWait::Error =>
+            {
+                Box::pin(txn.unlock_since(portion.mark, &|_| true)).await;
+                self.size = portion.rows.len() / 2;
+                Ok(None)
+            }
+            result => {
+                (self.rest.start, self.size) = (portion.rows.end, 2 * portion.rows.len());
+                result.map(Some)
+            }
+        }
+    }
+}
