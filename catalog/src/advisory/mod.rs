@@ -13,20 +13,25 @@
 //!   opened, so it commits nothing more under them.
 //!
 //! An entry stays until no commit that rests on it can arrive any more.
+//!
+//! A session that waits has a [`Place`] in its own table, with a timestamp. **A request is not granted while a place in
+//! conflict with it has a lower timestamp.** Places only refuse, so mutual exclusion does not rest on them.
 
 mod roster;
 mod table;
 
-use crate::{Catalog, CatalogError, Wakeup};
-use base::NodeId;
+use crate::{Catalog, CatalogError};
+use base::codec::{Needs, Since};
 use base::meta_api::LeaseEpoch;
+use base::{BoxFuture, NodeId, Timestamp, Version};
 use bincode::{Decode, Encode};
-use futures::future::join_all;
+use futures::future::{join_all, select};
 use roster::{Scope, Update};
 use schema::FenceOwner;
 use schema::descriptor::Oid;
 use std::sync::Arc;
 use std::time::Duration;
+pub use table::Place;
 pub(crate) use table::Tables;
 use table::{Entered, Table, Ticket};
 
@@ -35,6 +40,9 @@ const CONTEND_POLL: Duration = Duration::from_millis(1);
 
 /// Pause before a silent process is asked again.
 const SILENT_POLL: Duration = Duration::from_millis(250);
+
+/// How long the answer to a waiter is put off while nothing changes. Less than a process has to answer.
+const WATCH: Duration = Duration::from_millis(400);
 
 /// What is locked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
@@ -51,6 +59,10 @@ pub struct Question {
     from: NodeId,
     key: AdvisoryKey,
     is_shared: bool,
+    /// The places below this timestamp count.
+    behind: Since<{ Version::ADVISORY_QUEUES.0 }, Timestamp>,
+    /// The answer is put off while it would be this.
+    unless: Since<{ Version::ADVISORY_QUEUES.0 }, Option<Obstacle>>,
 }
 
 /// What a process answers to a [`Question`].
@@ -68,15 +80,19 @@ enum Obstacle {
     Holder(u64),
     /// Another request, which is not decided yet.
     Request,
+    /// The session with this number has an earlier place.
+    Waiter(u64, Needs<{ Version::ADVISORY_QUEUES.0 }>),
 }
 
 /// What has come of a request.
 pub enum Attempt {
     Granted(Grant),
-    /// Another session has the lock. `freed` is ready when one of this process gives it back.
     Refused {
-        holder: FenceOwner,
-        freed: Option<Wakeup>,
+        by: FenceOwner,
+        /// Otherwise that session waits for the lock, and goes first.
+        is_holder: bool,
+        /// Ready when another attempt may succeed. Without it the caller has to poll.
+        changed: Option<BoxFuture<'static, ()>>,
     },
 }
 
@@ -114,22 +130,37 @@ pub async fn release(catalog: &Catalog, grants: Vec<Grant>) -> Result<(), Catalo
     Ok(())
 }
 
-/// Takes a lock unless another session holds it. Waits only while that is not known.
+/// Makes later requests wait behind a session. Needs [`Version::ADVISORY_QUEUES`].
+pub fn queue(
+    catalog: &Catalog,
+    session: u64,
+    key: AdvisoryKey,
+    is_shared: bool,
+    since: Timestamp,
+) -> Place {
+    catalog.advisory().of(key.database).queue(session, key, is_shared, since)
+}
+
+/// Takes a lock unless another session holds it, or has a place below `behind`. Waits only while that is not known.
 pub async fn take(
     catalog: &Arc<Catalog>,
     owner: FenceOwner,
     key: AdvisoryKey,
     is_shared: bool,
+    behind: Timestamp,
 ) -> Result<Attempt, CatalogError> {
     let (table, clock) = (catalog.advisory().of(key.database), catalog.client().clock());
-    let question = Question { from: owner.node, key, is_shared };
+    let question =
+        Question { from: owner.node, key, is_shared, behind: Since(behind), unless: Since(None) };
     loop {
         let epoch = catalog.lease_epoch();
-        let (ticket, others) = match table.enter(owner.session, key, is_shared, epoch) {
+        let (ticket, others) = match table.enter(owner.session, question, epoch) {
             Entered::Requested { ticket, others } => (ticket, others),
-            Entered::Held { session, freed } => {
-                let holder = FenceOwner { session, ..owner };
-                return Ok(Attempt::Refused { holder, freed: Some(freed) });
+            Entered::Refused { session, is_holder, changed } => {
+                let changed: BoxFuture<'static, ()> =
+                    Box::pin(async move { changed.await.unwrap_or(()) });
+                let by = FenceOwner { session, ..owner };
+                return Ok(Attempt::Refused { by, is_holder, changed: Some(changed) });
             }
             Entered::Contended => {
                 clock.sleep(CONTEND_POLL).await;
@@ -154,20 +185,50 @@ pub async fn take(
         // Others need not wait for a request that waits itself.
         drop(ticket);
         match verdict {
-            Verdict::Held(node, session) => return Ok(held_elsewhere(node, session)),
+            Verdict::Held(node, session) | Verdict::Queued(node, session) => {
+                let is_holder = matches!(verdict, Verdict::Held(..));
+                let obstacle = if is_holder {
+                    Obstacle::Holder(session)
+                } else {
+                    Obstacle::Waiter(session, Needs)
+                };
+                let changed = watch(catalog, node, question, obstacle);
+                return Ok(Attempt::Refused { by: elsewhere(node, session), is_holder, changed });
+            }
             Verdict::Free | Verdict::Yield => clock.sleep(CONTEND_POLL).await,
             Verdict::Silent(node) => {
                 if !Box::pin(wait_out(catalog, &table, node, question)).await? {
                     // No session has the number 0.
-                    return Ok(held_elsewhere(node, 0));
+                    return Ok(Attempt::Refused {
+                        by: elsewhere(node, 0),
+                        is_holder: true,
+                        changed: None,
+                    });
                 }
             }
         }
     }
 }
 
-fn held_elsewhere(node: NodeId, session: u64) -> Attempt {
-    Attempt::Refused { holder: FenceOwner { node, session, process_started: 0 }, freed: None }
+fn elsewhere(node: NodeId, session: u64) -> FenceOwner {
+    FenceOwner { node, session, process_started: 0 }
+}
+
+/// Ready soon after an obstacle has left another process. Nothing is sent until it is polled.
+fn watch(
+    catalog: &Arc<Catalog>,
+    node: NodeId,
+    question: Question,
+    obstacle: Obstacle,
+) -> Option<BoxFuture<'static, ()>> {
+    if catalog.client().active_version() < Version::ADVISORY_QUEUES {
+        return None;
+    }
+    let (catalog, question) =
+        (catalog.clone(), Question { unless: Since(Some(obstacle)), ..question });
+    Some(Box::pin(async move {
+        catalog.ask_for_advisory(node, question).await;
+    }))
 }
 
 /// What the other processes say of a request. Of several, the greatest counts.
@@ -177,6 +238,7 @@ enum Verdict {
     /// A request of another process goes first.
     Yield,
     Silent(NodeId),
+    Queued(NodeId, u64),
     Held(NodeId, u64),
 }
 
@@ -203,6 +265,7 @@ async fn ask(catalog: &Catalog, table: &Table, node: NodeId, question: Question)
         match answer.obstacle {
             None => return Verdict::Free,
             Some(Obstacle::Holder(session)) => return Verdict::Held(node, session),
+            Some(Obstacle::Waiter(session, _)) => return Verdict::Queued(node, session),
             Some(Obstacle::Request) if node < question.from => return Verdict::Yield,
             Some(Obstacle::Request) => catalog.client().clock().sleep(CONTEND_POLL).await,
         }
@@ -241,6 +304,9 @@ async fn wait_out(
 pub async fn answer(catalog: &Catalog, question: Question) -> Result<Answer, CatalogError> {
     let table = catalog.advisory().of(question.key.database);
     table.settle_earlier_life(catalog).await?;
+    if let Some(changed) = table.watch(question) {
+        select(changed, catalog.client().clock().sleep(WATCH)).await;
+    }
     Ok(table.answer(question))
 }
 

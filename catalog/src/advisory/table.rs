@@ -4,8 +4,9 @@ use super::roster::{Listing, Roster, Scope};
 use super::{AdvisoryKey, Answer, Obstacle, Question};
 use crate::Catalog;
 use crate::wait_queue::{WaitQueue, Wakeup};
+use base::codec::Needs;
 use base::meta_api::LeaseEpoch;
-use base::{KvResult, NodeId};
+use base::{KvResult, NodeId, Timestamp};
 use parking_lot::Mutex;
 use schema::descriptor::Oid;
 use std::collections::{BTreeMap, BTreeSet};
@@ -54,6 +55,9 @@ struct State {
 #[derive(Default)]
 struct Lock {
     entries: Vec<Entry>,
+    /// Whether each is shared, its timestamp, and its session.
+    places: BTreeSet<(bool, Timestamp, u64)>,
+    /// Dropped when a holder or a place goes.
     waiters: Option<WaitQueue>,
 }
 
@@ -66,11 +70,24 @@ struct Entry {
 
 impl Lock {
     /// A session never waits for itself, and shared locks go together. `own`: the session, if it is of this process.
-    fn obstacle(&self, own: Option<u64>, is_shared: bool) -> Option<Obstacle> {
+    fn obstacle(&self, own: Option<u64>, question: Question) -> Option<Obstacle> {
+        let Question { is_shared, behind, .. } = question;
         let conflicts =
             |entry: &&Entry| Some(entry.session) != own && !(is_shared && entry.is_shared);
-        let found = self.entries.iter().filter(conflicts).max_by_key(|entry| entry.is_granted)?;
-        Some(if found.is_granted { Obstacle::Holder(found.session) } else { Obstacle::Request })
+        let entry = self.entries.iter().filter(conflicts).max_by_key(|entry| entry.is_granted);
+        if let Some(holder) = entry.filter(|entry| entry.is_granted) {
+            return Some(Obstacle::Holder(holder.session));
+        }
+
+        let first =
+            |shared| self.places.range((shared, Timestamp::ZERO, 0)..(shared, behind.0, 0)).next();
+        let waiter = first(false).or_else(|| first(true).filter(|_| !is_shared));
+        let waiter = waiter.map(|(_, _, session)| Obstacle::Waiter(*session, Needs));
+        waiter.or(entry.map(|_| Obstacle::Request))
+    }
+
+    fn is_unused(&self) -> bool {
+        self.entries.is_empty() && self.places.is_empty()
     }
 }
 
@@ -87,9 +104,10 @@ pub(super) enum Entered {
         ticket: Ticket,
         others: Vec<NodeId>,
     },
-    Held {
+    Refused {
         session: u64,
-        freed: Wakeup,
+        is_holder: bool,
+        changed: Wakeup,
     },
     /// Another request for the lock is not decided yet.
     Contended,
@@ -102,17 +120,20 @@ impl Table {
     pub(super) fn enter(
         self: &Arc<Self>,
         session: u64,
-        key: AdvisoryKey,
-        is_shared: bool,
+        question: Question,
         epoch: LeaseEpoch,
     ) -> Entered {
-        let mut state = self.state.lock();
+        let (Question { key, is_shared, .. }, mut state) = (question, self.state.lock());
         if let Some(lock) = state.locks.get_mut(&key)
-            && let Some(obstacle) = lock.obstacle(Some(session), is_shared)
+            && let Some(obstacle) = lock.obstacle(Some(session), question)
         {
-            let Obstacle::Holder(session) = obstacle else { return Entered::Contended };
-            let freed = lock.waiters.get_or_insert_default().wait();
-            return Entered::Held { session, freed };
+            let (session, is_holder) = match obstacle {
+                Obstacle::Holder(session) => (session, true),
+                Obstacle::Waiter(session, _) => (session, false),
+                Obstacle::Request => return Entered::Contended,
+            };
+            let changed = lock.waiters.get_or_insert_default().wait();
+            return Entered::Refused { session, is_holder, changed };
         }
         if !state.is_ready(epoch) {
             return Entered::Closed;
@@ -128,12 +149,33 @@ impl Table {
         Entered::Requested { ticket: Ticket { table: self.clone(), key, id }, others }
     }
 
+    /// Others see the place from the next request on, for which the process opens.
+    pub(super) fn queue(
+        self: Arc<Self>,
+        session: u64,
+        key: AdvisoryKey,
+        is_shared: bool,
+        since: Timestamp,
+    ) -> Place {
+        let place = (is_shared, since, session);
+        self.state.lock().locks.entry(key).or_default().places.insert(place);
+        Place { table: self, key, place }
+    }
+
+    /// Ready when the answer may have changed; `None` if the asker does not know it yet.
+    pub(super) fn watch(&self, question: Question) -> Option<Wakeup> {
+        let (known, mut state) = (question.unless.0?, self.state.lock());
+        let lock = state.locks.get_mut(&question.key)?;
+        (lock.obstacle(None, question) == Some(known))
+            .then(|| lock.waiters.get_or_insert_default().wait())
+    }
+
     /// From now on this process asks the other one, too.
-    pub(super) fn answer(&self, Question { from, key, is_shared }: Question) -> Answer {
-        let mut state = self.state.lock();
+    pub(super) fn answer(&self, question: Question) -> Answer {
+        let (Question { from, key, .. }, mut state) = (question, self.state.lock());
         state.askers.insert(from);
         state.others.insert(from, Scope::Any);
-        let obstacle = state.locks.get(&key).and_then(|lock| lock.obstacle(None, is_shared));
+        let obstacle = state.locks.get(&key).and_then(|lock| lock.obstacle(None, question));
         Answer { obstacle, is_open: state.open.is_some() }
     }
 
@@ -219,7 +261,26 @@ impl Drop for Ticket {
         if lock.entries.extract_if(.., is_own).any(|entry| entry.is_granted) {
             lock.waiters = None;
         }
-        if lock.entries.is_empty() {
+        if lock.is_unused() {
+            state.locks.remove(&self.key);
+        }
+    }
+}
+
+/// A session's place among the waiters of all processes. It goes when this is dropped.
+pub struct Place {
+    table: Arc<Table>,
+    key: AdvisoryKey,
+    place: (bool, Timestamp, u64),
+}
+
+impl Drop for Place {
+    fn drop(&mut self) {
+        let mut state = self.table.state.lock();
+        let Some(lock) = state.locks.get_mut(&self.key) else { return };
+        lock.places.remove(&self.place);
+        lock.waiters = None;
+        if lock.is_unused() {
             state.locks.remove(&self.key);
         }
     }
@@ -228,12 +289,18 @@ impl Drop for Ticket {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use base::Timestamp;
+    use base::codec::Since;
 
     const EPOCH: LeaseEpoch = LeaseEpoch(Timestamp::ZERO);
     const KEY: AdvisoryKey = AdvisoryKey { database: 5, is_pair: false, number: 7 };
     const OTHER: NodeId = NodeId(2);
-    const QUESTION: Question = Question { from: OTHER, key: KEY, is_shared: false };
+    const QUESTION: Question = Question {
+        from: OTHER,
+        key: KEY,
+        is_shared: false,
+        behind: Since(Timestamp::MAX),
+        unless: Since(None),
+    };
 
     fn open(others: Roster) -> Arc<Table> {
         let table = Arc::new(Table::default());
@@ -242,7 +309,7 @@ mod tests {
     }
 
     fn request(table: &Arc<Table>, key: AdvisoryKey) -> (Ticket, Vec<NodeId>) {
-        match table.enter(1, key, false, EPOCH) {
+        match table.enter(1, Question { key, ..QUESTION }, EPOCH) {
             Entered::Requested { ticket, others } => (ticket, others),
             _ => panic!("the request is not entered"),
         }
@@ -276,6 +343,27 @@ mod tests {
         ticket.grant();
         assert_eq!(table.answer(QUESTION).obstacle, Some(Obstacle::Holder(1)));
         drop(ticket);
-        assert!(matches!(table.enter(1, KEY, false, EPOCH), Entered::Closed));
+        assert!(matches!(table.enter(1, QUESTION, EPOCH), Entered::Closed));
+    }
+
+    #[test]
+    fn a_place_refuses_later_requests_in_conflict_and_is_listed() {
+        let table = open(Roster::new());
+        let obstacle = |is_shared, behind| {
+            table
+                .answer(Question { is_shared, behind: Since(Timestamp(behind)), ..QUESTION })
+                .obstacle
+        };
+        let places = [(1, true, 10), (2, false, 20)].map(|(session, is_shared, since)| {
+            table.clone().queue(session, KEY, is_shared, Timestamp(since))
+        });
+
+        assert_eq!([obstacle(false, 10), obstacle(true, 20)], [None, None]);
+        assert_eq!(obstacle(false, 11), Some(Obstacle::Waiter(1, Needs)));
+        assert_eq!(obstacle(true, 21), Some(Obstacle::Waiter(2, Needs)));
+        assert_eq!(table.park(), Scope::Only([KEY].into()));
+
+        drop(places);
+        assert_eq!(table.park(), Scope::Only([].into()));
     }
 }

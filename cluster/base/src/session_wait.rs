@@ -1,6 +1,7 @@
 //! What nodes tell each other of sessions that wait, to find deadlocks over tables and advisory locks.
 
-use crate::{NodeId, TxnId};
+use crate::codec::Since;
+use crate::{NodeId, TxnId, Version};
 use bincode::{Decode, Encode};
 
 /// A session of a node.
@@ -21,4 +22,17 @@ pub struct SessionWait {
     pub for_session: Option<SessionId>,
     /// It waits for the lock of this number on a table, until no other session uses the table.
     pub for_table: Option<(u32, u8)>,
+    /// The advisory locks that it holds.
+    pub advisory: Since<{ Version::ADVISORY_QUEUES.0 }, Vec<AdvisoryUse>>,
+    /// It waits for this one. Below that version `for_session` names one of its holders.
+    pub for_advisory: Since<{ Version::ADVISORY_QUEUES.0 }, Option<AdvisoryUse>>,
+}
+
+/// An advisory lock in one of its strengths.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct AdvisoryUse {
+    /// The database, whether the key is a pair, and its number.
+    pub key: (u32, bool, i64),
+    /// Others may hold it in this strength too.
+    pub is_shared: bool,
 }

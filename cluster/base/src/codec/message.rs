@@ -89,7 +89,7 @@ fn config() -> impl bincode::config::Config {
 
 /// A field that version `V` has added. Older messages have its default. Any other value must wait
 /// until `V` is the cluster's active version.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Since<const V: u8, T>(pub T);
 
 impl<const V: u8, T: Encode + Default + PartialEq> Encode for Since<V, T> {

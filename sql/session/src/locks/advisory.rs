@@ -4,15 +4,18 @@
 //! As in PostgreSQL, a lock is lost only with its session: when the lease of its node is revoked, the
 //! session ends, and commits nothing more.
 
-use super::deadlock::{LOOK_AFTER, check_deadlock};
+use super::advisory_queue::QueueEntry;
+use super::deadlock::{LOOK_AFTER, check_deadlock, is_queued_in_cycle};
 use crate::state::engine::Engine;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::info::AwaitedLock;
 use base::meta_api::{LEASE_DURATION, LeaseEpoch};
 use base::zoo::Bug;
-use catalog::CatalogError;
-use catalog::advisory::{self, AdvisoryKey, Attempt, Grant};
+use base::{BoxFuture, MonoTime, Timestamp, Version};
+use catalog::advisory::{self, AdvisoryKey, Attempt, Grant, Place};
+use catalog::{CatalogError, FenceOwner};
+use futures::channel::oneshot::Receiver;
 use futures::future::{Either, select};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::pin::pin;
@@ -20,7 +23,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use types::{Severity, SqlError, SqlResult, sqlstate};
 
-/// Pauses between looks at a lock that others hold.
+/// Pauses between looks at a lock whose holder cannot tell of its release.
 const POLL_MIN: Duration = Duration::from_millis(2);
 const POLL_MAX: Duration = Duration::from_millis(50);
 
@@ -308,70 +311,166 @@ async fn take(shared: &Arc<SessionState>, request: Request) -> SqlResult<Option<
 
 async fn take_when_free(shared: &Arc<SessionState>, request: Request) -> SqlResult<Option<Grant>> {
     let Request { key, is_shared, waits, .. } = request;
-    let (engine, owner) = (&shared.engine, shared.fence_owner());
-    let (mut pause, mut next_check) = (POLL_MIN, engine.clock().now() + LOOK_AFTER);
+    let engine = &shared.engine;
+    let has_places = engine.client().active_version() >= Version::ADVISORY_QUEUES;
+
+    // A session that has the lock in its other strength is what the others wait for, so it goes before them.
+    let is_holder = shared.transaction.advisory.lock().held.contains_key(&(key, !is_shared));
+    let newcomer =
+        if has_places && !(waits && is_holder) { Timestamp::MAX } else { Timestamp::ZERO };
+    let mut waiter: Option<Box<Waiter<'_>>> = None;
 
     // `pg_locks` shows the wait until this is dropped.
     let mut shown = None;
-    let mut cycle_until = None;
-    let mut queued = None;
-
     loop {
-        let attempt = advisory::take(engine.catalog(), owner, key, is_shared).await;
-        let (holder, freed) = match attempt.map_err(|error| to_sql(engine, error)) {
-            Ok(Attempt::Granted(grant)) => return Ok(Some(grant)),
-            Ok(Attempt::Refused { .. }) if !waits => return Ok(None),
-            Ok(Attempt::Refused { holder, freed }) => (holder, freed),
-            Err(error) if errors::is_retryable(&error) => {
-                engine.clock().sleep(POLL_MIN).await;
-                continue;
+        let behind = waiter.as_ref().map_or(newcomer, |own| own.since);
+        let attempt =
+            advisory::take(engine.catalog(), shared.fence_owner(), key, is_shared, behind).await;
+        let result = match (attempt.map_err(|error| to_sql(engine, error)), &mut waiter) {
+            (Ok(Attempt::Granted(grant)), _) => return Ok(Some(grant)),
+            (Ok(Attempt::Refused { .. }), _) if !waits => return Ok(None),
+            (Ok(Attempt::Refused { by, is_holder, changed }), Some(waiter)) => {
+                Box::pin(waiter.wait(by, is_holder, changed)).await?;
+                Ok(())
             }
-            Err(error) => return Err(error),
+            (Ok(Attempt::Refused { .. }), None) => {
+                let since = match newcomer {
+                    Timestamp::ZERO => Ok(newcomer),
+                    _ => engine.client().now().await.map_err(|error| to_sql(engine, error.into())),
+                };
+                since.map(|since| {
+                    let own = Waiter::new(shared, (key, is_shared), since, has_places, is_holder);
+                    waiter = Some(Box::new(own));
+                    shown =
+                        Some(shared.transaction.wait_for(AwaitedLock::Advisory { key, is_shared }));
+                })
+            }
+            (Err(error), _) => Err(error),
         };
 
-        shown.get_or_insert_with(|| {
-            shared.transaction.wait_for(AwaitedLock::Advisory { key, is_shared })
-        });
+        match result {
+            Err(error) if errors::is_retryable(&error) => engine.clock().sleep(POLL_MIN).await,
+            result => result?,
+        }
+        if let Some(waiter) = &mut waiter {
+            Box::pin(waiter.wait_for_turn()).await?;
+        }
+    }
+}
 
-        // A session that has the lock in its other strength is what the queue waits for.
-        let is_holder = shared.transaction.advisory.lock().held.contains_key(&(key, !is_shared));
-        if queued.is_none() && !is_holder {
-            let (entry, turn) =
-                engine.fence_waits().advisory_queues.join((key, is_shared), shared.session_id);
-            queued = Some(entry);
-            if let Some(mut turn) = turn {
-                while let Either::Right(_) =
-                    select(&mut turn, engine.clock().sleep(LOOK_AFTER)).await
-                {
-                    check_deadlock(engine, shared.session_id).await?;
-                }
-                next_check = engine.clock().now() + LOOK_AFTER;
-                continue;
+/// A session that was refused a lock.
+struct Waiter<'a> {
+    shared: &'a Arc<SessionState>,
+    lock: HeldLock,
+    /// It waits behind those with a lower timestamp, so behind nobody if this is zero.
+    since: Timestamp,
+    /// `None` below [`Version::ADVISORY_QUEUES`].
+    place: Option<Place>,
+    /// `None` for a holder, which must not stand behind those who wait for it.
+    queued: Option<QueueEntry<'a>>,
+    /// Ready when it is the first of its process with this strength.
+    turn: Option<Receiver<()>>,
+    pause: Duration,
+    next_check: MonoTime,
+    cycle_until: Option<MonoTime>,
+}
+
+impl<'a> Waiter<'a> {
+    fn new(
+        shared: &'a Arc<SessionState>,
+        lock: HeldLock,
+        since: Timestamp,
+        has_place: bool,
+        is_holder: bool,
+    ) -> Waiter<'a> {
+        let (engine, session) = (&shared.engine, shared.session_id);
+        let place =
+            has_place.then(|| advisory::queue(engine.catalog(), session, lock.0, lock.1, since));
+        let queued =
+            (!is_holder).then(|| engine.fence_waits().advisory_queues.join(lock, since, session));
+        let (queued, turn) = queued.unzip();
+
+        let (pause, next_check) = (POLL_MIN, engine.clock().now() + LOOK_AFTER);
+        Waiter {
+            shared,
+            lock,
+            since,
+            place,
+            queued,
+            turn: turn.flatten(),
+            pause,
+            next_check,
+            cycle_until: None,
+        }
+    }
+
+    async fn wait_for_turn(&mut self) -> SqlResult<()> {
+        let clock = self.shared.engine.clock();
+        while let Some(turn) = &mut self.turn {
+            match select(turn, clock.sleep(LOOK_AFTER)).await {
+                Either::Left(_) => (self.turn, self.next_check) = (None, clock.now() + LOOK_AFTER),
+                Either::Right(_) => _ = self.check().await?,
             }
         }
+        Ok(())
+    }
+
+    /// Returns when another attempt is due.
+    async fn wait(
+        &mut self,
+        by: FenceOwner,
+        is_holder: bool,
+        changed: Option<BoxFuture<'static, ()>>,
+    ) -> SqlResult<()> {
+        let engine = &self.shared.engine;
+        let (clock, owner) = (engine.clock(), self.shared.fence_owner());
+        self.queued.iter().for_each(|entry| entry.note_refusal(by));
 
         // The holder waits for this session. That is a deadlock if it lasts: the holder may have been woken already.
-        let _waiting = match engine.fence_waits().waiting(owner, holder) {
+        let _waiting = match is_holder.then(|| engine.fence_waits().waiting(owner, by)).transpose()
+        {
             Ok(waiting) => waiting,
             Err(deadlock) => {
-                let now = engine.clock().now();
-                if now >= *cycle_until.get_or_insert(now + LOOK_AFTER) {
+                if clock.now() >= *self.cycle_until.get_or_insert(clock.now() + LOOK_AFTER) {
                     return Err(deadlock);
                 }
-                engine.clock().sleep(POLL_MIN).await;
-                continue;
+                clock.sleep(POLL_MIN).await;
+                return Ok(());
             }
         };
-        cycle_until = None;
-        if engine.clock().now() >= next_check {
-            next_check = engine.clock().now() + LOOK_AFTER;
-            check_deadlock(engine, shared.session_id).await?;
+        self.cycle_until = None;
+        if clock.now() >= self.next_check {
+            self.next_check = clock.now() + LOOK_AFTER;
+            if self.check().await? {
+                return Ok(());
+            }
         }
 
-        match freed {
-            Some(freed) => drop(select(freed, engine.clock().sleep(LOOK_AFTER)).await),
-            None => engine.clock().sleep(pause).await,
+        match changed {
+            Some(changed) => {
+                drop(select(changed, clock.sleep(self.next_check.since(clock.now()))).await)
+            }
+            None => clock.sleep(self.pause).await,
         }
-        pause = (pause * 2).min(POLL_MAX);
+        self.pause = (self.pause * 2).min(POLL_MAX);
+        Ok(())
     }
+
+    /// Fails in a deadlock. As in PostgreSQL, it goes before the other waiters if that resolves one; then it is true.
+    async fn check(&mut self) -> SqlResult<bool> {
+        let Waiter { shared, lock, .. } = *self;
+        check_deadlock(&shared.engine, shared.session_id).await?;
+        let passes = self.since > Timestamp::ZERO
+            && is_queued_in_cycle(&shared.engine, shared.session_id).await;
+        if passes {
+            (self.queued, self.place) = (None, None);
+            *self = Waiter::new(shared, lock, Timestamp::ZERO, true, false);
+        }
+        Ok(passes)
+    }
+}
+
+/// The session in the way of one that waits for an advisory lock, also if it only has an earlier place.
+pub(crate) fn blocker_of(engine: &Engine, session: u64) -> Option<FenceOwner> {
+    engine.fence_waits().advisory_queues.blocker_of(session)
 }

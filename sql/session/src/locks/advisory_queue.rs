@@ -2,12 +2,14 @@
 //! session, and one asks the other nodes.
 
 use super::advisory::HeldLock;
+use base::Timestamp;
+use catalog::FenceOwner;
 use futures::channel::oneshot::{Receiver, Sender, channel};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 
-/// A lock, and a number in the order of arrival.
-type Position = (HeldLock, u64);
+/// A lock, the timestamp of the session's place, and a number in the order of arrival.
+type Position = (HeldLock, Timestamp, u64);
 
 #[derive(Default)]
 pub(super) struct AdvisoryQueues(Mutex<Queues>);
@@ -23,11 +25,16 @@ struct Waiter {
     session: u64,
     /// Dropped when it becomes the first.
     turn: Option<Sender<()>>,
+    /// Who has refused its last attempt.
+    behind: Option<FenceOwner>,
 }
 
 impl Queues {
     fn head(&mut self, lock: HeldLock) -> Option<&mut Waiter> {
-        self.waiters.range_mut((lock, 0)..=(lock, u64::MAX)).next().map(|(_, waiter)| waiter)
+        self.waiters
+            .range_mut((lock, Timestamp::ZERO, 0)..=(lock, Timestamp::MAX, u64::MAX))
+            .next()
+            .map(|(_, waiter)| waiter)
     }
 }
 
@@ -36,13 +43,16 @@ impl AdvisoryQueues {
     pub(super) fn join(
         &self,
         lock: HeldLock,
+        since: Timestamp,
         session: u64,
     ) -> (QueueEntry<'_>, Option<Receiver<()>>) {
         let mut queues = self.0.lock();
-        let (turn, receiver) = queues.head(lock).is_some().then(channel).unzip();
         queues.arrivals += 1;
-        let position = (lock, queues.arrivals);
-        queues.waiters.insert(position, Waiter { session, turn });
+        let position = (lock, since, queues.arrivals);
+        let has_earlier =
+            queues.waiters.range((lock, Timestamp::ZERO, 0)..position).next().is_some();
+        let (turn, receiver) = has_earlier.then(channel).unzip();
+        queues.waiters.insert(position, Waiter { session, turn, behind: None });
         queues.by_session.insert(session, lock);
         (QueueEntry { all: self, position, session }, receiver)
     }
@@ -53,6 +63,13 @@ impl AdvisoryQueues {
         let lock = *queues.by_session.get(&session)?;
         queues.head(lock).map(|head| head.session)
     }
+
+    /// Who has refused the first session of that queue.
+    pub(super) fn blocker_of(&self, session: u64) -> Option<FenceOwner> {
+        let mut queues = self.0.lock();
+        let lock = *queues.by_session.get(&session)?;
+        queues.head(lock)?.behind
+    }
 }
 
 /// The session leaves its queue when this is dropped.
@@ -60,6 +77,14 @@ pub(super) struct QueueEntry<'a> {
     all: &'a AdvisoryQueues,
     position: Position,
     session: u64,
+}
+
+impl QueueEntry<'_> {
+    pub(super) fn note_refusal(&self, by: FenceOwner) {
+        if let Some(waiter) = self.all.0.lock().waiters.get_mut(&self.position) {
+            waiter.behind = Some(by);
+        }
+    }
 }
 
 impl Drop for QueueEntry<'_> {

@@ -7,12 +7,14 @@
 //! Before it gives up, it hides its wait from the others and looks again. So of two that find their cycle at the same moment,
 //! at most one still sees it.
 
+use super::advisory::HeldLock;
 use super::wait_graph::WaitGraph;
 use crate::state::engine::Engine;
 use crate::state::listed_session::SessionInfo;
 use crate::transaction::info::AwaitedLock;
-use base::session_wait::{SessionId, SessionWait};
-use base::{BoxFuture, MonoTime};
+use base::codec::Since;
+use base::session_wait::{AdvisoryUse, SessionId, SessionWait};
+use base::{BoxFuture, MonoTime, Version};
 use std::sync::Arc;
 use std::time::Duration;
 use types::{SqlError, SqlResult, sqlstate};
@@ -43,7 +45,13 @@ pub(crate) async fn check_deadlock(engine: &Engine, session: u64) -> SqlResult<(
     }
 }
 
-/// The same for a session that waits for a table. Another one in the cycle may go before those that wait
+/// True if the graph of the last check shows that the session waits for itself only because it stands behind other
+/// waiters for an advisory lock.
+pub(super) async fn is_queued_in_cycle(engine: &Engine, session: u64) -> bool {
+    engine.fence_waits().graph.0.lock().await.1.is_queued_in_cycle((engine.node(), session))
+}
+
+/// Like [`check_deadlock`], for a session that waits for a table. Another one in the cycle may go before those that wait
 /// for its table with it, and then there is no cycle any more. `seen` counts how often there was one.
 #[inline(never)]
 pub fn check_deadlock_again<'a>(
@@ -143,21 +151,30 @@ impl Engine {
 
     async fn wait_of(&self, session: &Arc<SessionInfo>) -> Option<SessionWait> {
         let transaction = &session.transaction;
-        let for_session: Option<SessionId> =
-            self.fence_waits().awaited_by(session.id).map(|owner| (owner.node, owner.session));
-        let for_table = match transaction.awaited() {
-            Some(AwaitedLock::Table(table, lock)) => Some((table, lock.number())),
-            _ => None,
+        let tells_advisory = self.client().active_version() >= Version::ADVISORY_QUEUES;
+        let (for_table, for_advisory) = match transaction.awaited() {
+            Some(AwaitedLock::Table(table, lock)) => (Some((table, lock.number())), None),
+            Some(AwaitedLock::Advisory { key, is_shared }) if tells_advisory => {
+                (None, Some(advisory_use((key, is_shared))))
+            }
+            _ => (None, None),
         };
+        let owner = self.fence_waits().awaited_by(session.id).filter(|_| for_advisory.is_none());
+        let for_session: Option<SessionId> = owner.map(|owner| (owner.node, owner.session));
 
         // Most sessions wait for no row, and then no range is asked. One that does not answer will do so
         // at the next look.
         let for_txns = self.client().blockers(&transaction.rows).await.unwrap_or_default();
-        if for_session.is_none() && for_table.is_none() && for_txns.is_empty() {
+        if for_session.is_none()
+            && for_table.is_none()
+            && for_advisory.is_none()
+            && for_txns.is_empty()
+        {
             return None;
         }
 
         let uses = transaction.tables().into_iter().map(|(table, lock)| (table, lock.number()));
+        let held = if tells_advisory { transaction.advisory.lock().held() } else { Vec::new() };
         Some(SessionWait {
             session: (self.node(), session.id),
             txn: transaction.rows.txn(),
@@ -165,6 +182,12 @@ impl Engine {
             for_txns,
             for_session,
             for_table,
+            advisory: Since(held.into_iter().map(advisory_use).collect()),
+            for_advisory: Since(for_advisory),
         })
     }
+}
+
+fn advisory_use((key, is_shared): HeldLock) -> AdvisoryUse {
+    AdvisoryUse { key: (key.database, key.is_pair, key.number), is_shared }
 }

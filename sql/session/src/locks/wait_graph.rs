@@ -12,6 +12,8 @@ pub(super) struct WaitGraph {
     by_session: BTreeMap<SessionId, usize>,
     by_txn: BTreeMap<TxnId, usize>,
     by_table: BTreeMap<Oid, Vec<(usize, TableLock)>>,
+    /// The holders of each advisory lock, and whether they share it.
+    by_advisory: BTreeMap<(Oid, bool, i64), Vec<(usize, bool)>>,
 }
 
 impl WaitGraph {
@@ -23,6 +25,9 @@ impl WaitGraph {
             for &(table, lock) in &wait.uses {
                 let user = TableLock::of_number(lock).map(|lock| (at, lock));
                 graph.by_table.entry(table).or_default().extend(user);
+            }
+            for held in &wait.advisory.0 {
+                graph.by_advisory.entry(held.key).or_default().push((at, held.is_shared));
             }
         }
         WaitGraph { waits, ..graph }
@@ -49,6 +54,31 @@ impl WaitGraph {
         Vec::new()
     }
 
+    /// True if a session would wait for itself, as long as it stands behind others who wait for an advisory lock.
+    pub(super) fn is_queued_in_cycle(&self, own: SessionId) -> bool {
+        let Some(&own) = self.by_session.get(&own) else { return false };
+        let mut reached: Vec<usize> = self.advisory_holders(own, true).collect();
+        let mut seen = BTreeSet::new();
+        while let Some(waiter) = reached.pop() {
+            if seen.insert(waiter) {
+                reached.extend(self.awaited_by(waiter));
+                reached.extend(self.advisory_holders(waiter, true));
+            }
+        }
+        seen.contains(&own)
+    }
+
+    /// Those who hold the lock that a session wants, in conflict with it or not. It waits for the latter too: the earlier
+    /// waiter that keeps it from joining them does.
+    fn advisory_holders(&self, waiter: usize, compatible: bool) -> impl Iterator<Item = usize> {
+        self.waits[waiter].for_advisory.0.into_iter().flat_map(move |wanted| {
+            let holders = self.by_advisory.get(&wanted.key).into_iter().flatten();
+            let meant = holders
+                .filter(move |(_, is_shared)| (*is_shared && wanted.is_shared) == compatible);
+            meant.map(|(at, _)| *at).filter(move |at| *at != waiter)
+        })
+    }
+
     fn awaited_by(&self, waiter: usize) -> BTreeSet<usize> {
         let wait = &self.waits[waiter];
         let mut awaited: BTreeSet<usize> =
@@ -62,6 +92,8 @@ impl WaitGraph {
             awaited.extend(users.filter(|(_, held)| lock.conflicts(*held)).map(|(at, _)| *at));
         }
 
+        awaited.extend(self.advisory_holders(waiter, false));
+
         // A session may have used the table that it locks now. It does not wait for itself.
         awaited.remove(&waiter);
         awaited
@@ -72,6 +104,8 @@ impl WaitGraph {
 mod tests {
     use super::*;
     use base::NodeId;
+    use base::codec::Since;
+    use base::session_wait::AdvisoryUse;
 
     fn cycle_of(own: SessionId, waits: &[SessionWait]) -> Vec<SessionWait> {
         WaitGraph::new(waits.to_vec()).cycle_of(own)
@@ -85,7 +119,28 @@ mod tests {
             for_txns: Vec::new(),
             for_session: None,
             for_table: None,
+            advisory: Since::default(),
+            for_advisory: Since::default(),
         }
+    }
+
+    #[test]
+    fn a_cycle_over_a_queue_is_no_deadlock() {
+        let lock = |number, is_shared| AdvisoryUse { key: (5, false, number), is_shared };
+        let session = |node, held, wanted| SessionWait {
+            advisory: Since(vec![held]),
+            for_advisory: Since(Some(wanted)),
+            ..wait(node)
+        };
+        let graph = |is_shared| {
+            let first = session(1, lock(1, true), lock(2, false));
+            WaitGraph::new(vec![first, session(2, lock(2, false), lock(1, is_shared))])
+        };
+
+        let (first, second) = ((NodeId(1), 7), (NodeId(2), 7));
+        assert!(graph(true).cycle_of(first).is_empty() && graph(true).cycle_of(second).is_empty());
+        assert!(graph(true).is_queued_in_cycle(second) && !graph(true).is_queued_in_cycle(first));
+        assert_eq!(graph(false).cycle_of(second).len(), 2);
     }
 
     #[test]

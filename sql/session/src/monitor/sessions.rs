@@ -1,6 +1,7 @@
 //! Sessions as all nodes see them, and who keeps whom waiting.
 
 use super::{Answer, Question, gather};
+use crate::locks::advisory;
 use crate::state::engine::Engine;
 use crate::state::listed_session::{SessionInfo, has_process_id};
 use crate::state::session_state::SessionState;
@@ -166,6 +167,7 @@ async fn locks(engine: &Engine, session: &SessionInfo) -> Locks {
         behind_session: engine
             .fence_waits()
             .awaited_by(session.id)
+            .or_else(|| advisory::blocker_of(engine, session.id))
             .map(|owner| (owner.node, owner.session)),
     }
 }
