@@ -23,6 +23,19 @@ pub(super) struct Statement {
     /// Its name in the spec, or its first word.
     pub(super) kind: String,
     pub(super) sql: String,
+    /// It is sent again and again until the others of its step are answered.
+    pub(super) polls: bool,
+}
+
+impl Statement {
+    pub(super) fn ends_transaction(&self) -> bool {
+        self.kind == "COMMIT" || self.sql == "ROLLBACK"
+    }
+
+    /// It neither writes nor locks.
+    pub(super) fn is_plain_query(&self) -> bool {
+        self.kind.starts_with("read")
+    }
 }
 
 #[derive(Clone)]
@@ -45,7 +58,8 @@ pub(super) fn enumerate<'a>(
     tuples.shuffle(&mut rng);
 
     let mut variants = Vec::new();
-    for schema in spec.schemas.keys() {
+    let is_meant = |name: &&String| schedule.schemas.as_ref().is_none_or(|own| own.matches(name));
+    for schema in spec.schemas.keys().filter(is_meant) {
         variants.extend(schedule.levels.iter().map(|level| (schema.as_str(), *level)));
     }
     variants.shuffle(&mut rng);
@@ -86,23 +100,36 @@ impl<'a> History<'a> {
             if line == "linger" {
                 return Step::Linger;
             }
-            let (sessions, text) = line.split_once(' ').expect("sessions and a statement");
-            Step::Send(sessions.chars().map(|name| self.statement(spec, name, text)).collect())
+
+            let mut statements = Vec::new();
+            for part in line.split(" & ") {
+                let (sessions, text) = part.split_once(' ').expect("sessions and a statement");
+                let (names, polls) = (sessions.trim_end_matches('*'), sessions.ends_with('*'));
+                let statement = |name| Statement { polls, ..self.statement(spec, name, text) };
+                statements.extend(names.chars().map(statement));
+            }
+            Step::Send(statements)
         };
         self.schedule.steps.iter().map(step).collect()
     }
 
     fn statement(&self, spec: &Spec, name: char, text: &str) -> Statement {
         let session = SESSIONS.iter().position(|known| *known == name).expect("a session");
-        let Some(slot) = text.strip_prefix('$') else {
-            let kind = text.split([' ', ';']).next().unwrap_or(text).to_owned();
-            return Statement { session, kind, sql: text.to_owned() };
+        let word = text.split([' ', ';']).next().unwrap_or(text);
+        let Some((before, slot)) = text.split_once('$') else {
+            return Statement {
+                session,
+                kind: word.to_owned(),
+                sql: text.to_owned(),
+                polls: false,
+            };
         };
 
         let (slot, row) = slot.split_once('@').unwrap_or((slot, "1"));
         let kind = self.kinds[slot.parse::<usize>().expect("the number of a slot") - 1];
         let fresh = format!("{}{slot}", session + 1);
         let sql = spec.statements[kind].replace("$row", row).replace("$new", &fresh);
-        Statement { session, kind: kind.to_owned(), sql }
+        let kind = if before.is_empty() { kind } else { word };
+        Statement { session, kind: kind.to_owned(), sql: format!("{before}{sql}"), polls: false }
     }
 }

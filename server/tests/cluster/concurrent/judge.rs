@@ -1,30 +1,97 @@
 //! Compares ShardDB's trace of a history with PostgreSQL's.
 //!
 //! They have to be equal up to a point at which PostgreSQL has a choice itself: the victim of a deadlock, the winner
-//! among waiters that wake together, and who fails at SERIALIZABLE. Whatever follows, the constraints have to hold,
-//! READ COMMITTED has no 40001, and the commits at SERIALIZABLE have a serial order.
+//! among waiters that wake together, and who fails at SERIALIZABLE. **From there on a [`witness`] has to give the
+//! same results, and each abort needs a [`cause`].** DDL may pass a reader, if the results are those of PostgreSQL or
+//! of a serial order.
 
-use super::history::Step;
-use super::player::{PlayOptions, Player};
+use super::player::Player;
 use super::spec::Level;
-use super::trace::{
-    DEADLOCK, Event, LOCK_NOT_AVAILABLE, Outcome, SERIALIZATION_FAILURE, Trace, Transaction,
-};
+use super::trace::{DEADLOCK, Event, Outcome, SERIALIZATION_FAILURE, Trace};
+use super::{cause, witness};
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Equal,
-    /// They part at such a point.
+    /// They part at such a point, and the rest is explained.
     Choice(&'static str),
-    /// `statement: PostgreSQL's outcome -> ShardDB's`, or what else is wrong.
-    Difference(String),
+    /// `statement: PostgreSQL's outcome -> ShardDB's`, or what else is wrong. There are several descriptions of one
+    /// difference if several witnesses come equally close.
+    Difference(Vec<String>),
 }
 
-pub(super) fn compare(level: Level, theirs: &Trace, ours: &Trace) -> Verdict {
+/// One history, and what both servers have made of it.
+#[derive(Clone, Copy)]
+pub(super) struct Case<'a> {
+    pub(super) level: Level,
+    /// PostgreSQL serves its waiters in the order of their arrival.
+    pub(super) is_fifo: bool,
+    pub(super) theirs: &'a Trace,
+    pub(super) ours: &'a Trace,
+}
+
+pub(super) async fn verdict(postgres: &mut Player<'_>, case: Case<'_>) -> Verdict {
+    if case.theirs == case.ours {
+        return Verdict::Equal;
+    }
+    let explained = match postgres.spec.has_ddl {
+        true => explain_ddl(postgres, case).await,
+        false => explain_rows(postgres, case).await,
+    };
+    explained.map_or_else(Verdict::Difference, Verdict::Choice)
+}
+
+/// The name of a choice, or the descriptions of a difference.
+type Explanation = Result<&'static str, Vec<String>>;
+
+async fn explain_rows(postgres: &mut Player<'_>, case: Case<'_>) -> Explanation {
+    let choice = first_choice(case).map_err(|difference| vec![difference])?;
+    witness::order_of_waiters(postgres, case.level, case.ours).await?;
+    cause::of_deadlocks(postgres, case).await?;
+    if case.level == Level::Serializable {
+        cause::of_serialization_failures(postgres, case.ours).await?;
+    }
+    Ok(choice)
+}
+
+async fn explain_ddl(postgres: &mut Player<'_>, case: Case<'_>) -> Explanation {
+    let Case { level, theirs, ours, .. } = case;
+    if let Some(victim) = ours.find(DEADLOCK).filter(|_| theirs.find(DEADLOCK).is_none()) {
+        return Err(vec![format!("{}: no deadlock -> {DEADLOCK}", victim.kind)]);
+    }
+
+    let choice = match other_result(theirs, ours) {
+        None => "the same results with other waits",
+        Some(_) if witness::serial_order(postgres, level, ours).await => {
+            cause::of_serialization_failures(postgres, ours).await?;
+            "the results of a serial order"
+        }
+        Some(difference) => return Err(vec![format!("{difference}, in no serial order")]),
+    };
+    match first_choice(case) {
+        Err(difference) if difference.ends_with("-> waits") => Err(vec![difference]),
+        _ => Ok(choice),
+    }
+}
+
+/// The first result that is not PostgreSQL's, whoever has waited.
+fn other_result(theirs: &Trace, ours: &Trace) -> Option<String> {
+    let expected = theirs.calls();
+    let other = ours.calls().into_iter().find_map(|call| {
+        let outcome = call.among(&expected).map_or(&Outcome::Waits, |own| own.outcome);
+        (outcome != call.outcome).then(|| call.differs_from(outcome))
+    });
+    other.or_else(|| (theirs.final_rows != ours.final_rows).then(|| "other final rows".into()))
+}
+
+/// The choice at which the traces part, or else their first difference.
+fn first_choice(case: Case<'_>) -> Result<&'static str, String> {
+    let Case { level, is_fifo, theirs, ours } = case;
     let Some(step) = theirs.events.iter().zip(&ours.events).position(|(a, b)| a != b) else {
-        return match theirs == ours {
-            true => Verdict::Equal,
-            false => Verdict::Difference("other final rows".into()),
+        return if theirs.has_race() {
+            Ok("another winner of a race")
+        } else {
+            Err("other final rows".into())
         };
     };
 
@@ -32,25 +99,29 @@ pub(super) fn compare(level: Level, theirs: &Trace, ours: &Trace) -> Verdict {
     let (expected, found) = (&theirs.events[step], &ours.events[step]);
     let counts = |class| [expected, found].map(|event| count(event, class));
     if counts(DEADLOCK).iter().all(|victims| *victims > 0) {
-        return Verdict::Choice("another victim of a deadlock");
-    }
-    if let Some(victim) = ours.find(DEADLOCK).filter(|_| count(found, DEADLOCK) > 0) {
-        let outcome = expected.get(&victim.session).map_or("none", |(_, own)| own.class());
-        return Verdict::Difference(format!("{}: {outcome} -> {DEADLOCK}", victim.kind));
+        return Ok("another victim of a deadlock");
     }
     if level == Level::Serializable && counts(SERIALIZATION_FAILURE) != [0, 0] {
-        return Verdict::Choice("other serialization failures");
+        return Ok("other serialization failures");
     }
 
     let waiters =
         theirs.events[..step].last().map_or(0, |before| count(before, Outcome::Waits.class()));
-    if waiters > 1 && !leaves_compatible_waiter(expected, found) {
-        return Verdict::Choice("another order of waiters");
+    if !is_fifo && !leaves_compatible_waiter(expected, found) {
+        if waiters > 1 {
+            return Ok("another order of waiters");
+        }
+        if expected.len() - waiters > 1 {
+            return Ok("another winner of a race");
+        }
     }
 
-    let mut pairs = expected.values().zip(found.values());
-    let ((statement, expected), (_, found)) = pairs.find(|(a, b)| a != b).expect("they differ");
-    Verdict::Difference(format!("{}: {} -> {}", statement.kind, expected.class(), found.class()))
+    // A needless victim explains why others go on.
+    let differing = || expected.values().zip(found.values()).filter(|(a, b)| a != b);
+    let victim = differing().find(|(_, (_, own))| own.class() == DEADLOCK);
+    let ((statement, expected), (_, found)) =
+        victim.or_else(|| differing().next()).expect("they differ");
+    Err(format!("{}: {} -> {}", statement.kind, expected.class(), found.class()))
 }
 
 fn count(event: &Event, class: &str) -> usize {
@@ -65,12 +136,8 @@ fn leaves_compatible_waiter(expected: &Event, found: &Event) -> bool {
 }
 
 /// What no choice and no accepted difference excuses.
-pub(super) async fn violations(
-    postgres: &mut Player<'_>,
-    level: Level,
-    theirs: &Trace,
-    ours: &Trace,
-) -> Vec<String> {
+pub(super) async fn violations(postgres: &mut Player<'_>, case: Case<'_>) -> Vec<String> {
+    let Case { level, theirs, ours, .. } = case;
     let mut classes = vec![Outcome::Stalls.class(), "40003", "XX000"];
     classes.extend((level == Level::Committed).then_some(SERIALIZATION_FAILURE));
     classes.retain(|class| theirs.find(class).is_none());
@@ -79,39 +146,10 @@ pub(super) async fn violations(
         .filter_map(|class| Some(format!("{}: {class}", ours.find(class)?.kind)))
         .collect();
 
-    if found.is_empty() && level == Level::Serializable && !has_serial_order(postgres, ours).await {
+    // With DDL the verdict has looked for one, and PostgreSQL's own results may have none.
+    let needs_order = found.is_empty() && level == Level::Serializable && !postgres.spec.has_ddl;
+    if needs_order && !witness::serial_order_of_commits(postgres, ours).await {
         found.push("no serial order".into());
     }
     found
-}
-
-/// True if the committed transactions, one after the other on PostgreSQL, give the same answers and rows.
-async fn has_serial_order(postgres: &mut Player<'_>, trace: &Trace) -> bool {
-    let mut committed = trace.committed();
-
-    // A conflict that a savepoint has caught tells nothing about the rows.
-    let conflicts = [SERIALIZATION_FAILURE, DEADLOCK, LOCK_NOT_AVAILABLE];
-    for transaction in &mut committed {
-        transaction.retain(|(_, outcome)| !conflicts.contains(&outcome.class()));
-    }
-
-    for order in permutations(committed.len()) {
-        let statements = order.iter().flat_map(|place| &committed[*place]);
-        let steps: Vec<Step> = statements.map(|(own, _)| Step::Send(vec![own.clone()])).collect();
-        let serial = postgres.play(Level::Serializable, &steps, PlayOptions::default()).await;
-        let is_same = |own: &Transaction<'_>| *own == serial.transaction(own[0].0.session);
-        if serial.final_rows == trace.final_rows && committed.iter().all(is_same) {
-            return true;
-        }
-    }
-    false
-}
-
-fn permutations(length: usize) -> Vec<Vec<usize>> {
-    let Some(last) = length.checked_sub(1) else { return vec![Vec::new()] };
-    let mut all = Vec::new();
-    for shorter in permutations(last) {
-        all.extend((0..length).rev().map(|at| [&shorter[..at], &[last], &shorter[at..]].concat()));
-    }
-    all
 }

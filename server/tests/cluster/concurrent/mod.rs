@@ -1,31 +1,36 @@
 //! Concurrent SQL with PostgreSQL as the judge of answers, waits, errors and final rows.
 //!
-//! Each history of `testdata/concurrent/spec.yaml` is played on PostgreSQL 15, on one range, and on split ranges of
+//! Each history of `testdata/concurrent` is played on PostgreSQL 15, on one range, and on split ranges of
 //! three nodes. `HISTORY` is a regular expression for the names of those to play, `HISTORIES` limits their number for
 //! each schedule, `SEED` draws another sample, and `RANGES=one` or `split` leaves out the other cluster.
 
+mod cause;
 mod history;
 mod judge;
+mod planted;
 mod player;
 mod report;
 mod spec;
 mod trace;
+mod witness;
 
 use crate::common::Cluster;
 use crate::postgres::Postgres;
 use crate::slt::keys::Splitter;
 use history::{History, Step};
-use judge::Verdict;
+use judge::{Case, Verdict};
 use player::{PlayOptions, Player, Server};
 use report::Report;
 use spec::{Pattern, Schedule, Spec};
 use std::cell::RefCell;
 use std::time::Duration;
-use trace::{Outcome, Trace};
+use trace::{Outcome, Trace, Transaction};
 
 /// A lock that is being released may show as a wait for a moment. So a difference in waits counts only if it comes
 /// again with waits that are seen for this long.
 const CONFIRMED_WAIT: Duration = Duration::from_secs(1);
+
+const DIFFERS: &str = "ShardDB differs; `make concurrent HISTORY=…` replays a history";
 
 /// Plays the histories of one schema.
 struct Worker<'a> {
@@ -37,21 +42,36 @@ struct Worker<'a> {
 
 #[tokio::test]
 async fn a_sample_of_histories_goes_as_in_postgresql() {
-    let spec = Spec::load();
-    let mut histories = choose(&spec, |schedule| schedule.sample);
-    if std::env::var_os("HISTORY").is_none() {
-        histories.extend(spec.regressions.iter().map(|name| History::named(&spec, name)));
-    }
-    run(&spec, &histories).await;
+    run_sample(&Spec::load("rows")).await;
+}
+
+#[tokio::test]
+async fn a_sample_of_histories_with_ddl_goes_as_in_postgresql() {
+    run_sample(&Spec::load("ddl")).await;
 }
 
 #[tokio::test]
 #[ignore = "make concurrent"]
 async fn all_histories_go_as_in_postgresql() {
-    let spec = Spec::load();
-    let all = choose(&spec, |schedule| schedule.limit.unwrap_or(usize::MAX));
-    let (offset, stride) = testkit::part();
-    run(&spec, &all.into_iter().skip(offset).step_by(stride).collect::<Vec<_>>()).await;
+    let (specs, (offset, stride)) = (Spec::NAMES.map(Spec::load), testkit::part());
+    let (mut played, mut is_clean) = (0, true);
+    for spec in &specs {
+        let all = choose(spec, |schedule| schedule.limit.unwrap_or(usize::MAX));
+        let part: Vec<_> = all.into_iter().skip(offset).step_by(stride).collect();
+        played += part.len();
+        is_clean &= part.is_empty() || run(spec, &part).await;
+    }
+    assert!(played > 0, "no history is chosen");
+    assert!(is_clean, "{DIFFERS}");
+}
+
+async fn run_sample(spec: &Spec) {
+    let mut histories = choose(spec, |schedule| schedule.sample);
+    if std::env::var_os("HISTORY").is_none() {
+        histories.extend(spec.regressions.iter().map(|name| History::named(spec, name)));
+    }
+    assert!(!histories.is_empty(), "no history is chosen");
+    assert!(run(spec, &histories).await, "{DIFFERS}");
 }
 
 /// The schedules take turns, so that the beginning of a long run covers all of them.
@@ -72,8 +92,8 @@ fn choose(spec: &Spec, usual_limit: fn(&Schedule) -> usize) -> Vec<History<'_>> 
     chosen.into_iter().map(|(_, history)| history).collect()
 }
 
-async fn run(spec: &Spec, histories: &[History<'_>]) {
-    assert!(!histories.is_empty(), "no history is chosen");
+/// True if nothing is found.
+async fn run(spec: &Spec, histories: &[History<'_>]) -> bool {
     println!("{} histories", histories.len());
     let postgres = Postgres::start().expect("PostgreSQL 15 is installed (see .ci/install)");
     let mut clusters = Vec::new();
@@ -99,7 +119,7 @@ async fn run(spec: &Spec, histories: &[History<'_>]) {
 
     for (server, cluster) in &clusters {
         let admin = cluster.client(0).await;
-        if *server == Server::SplitRanges {
+        if *server == Server::SplitRanges && !spec.has_ddl {
             Splitter::default().split(cluster, &admin).await;
         }
         admin.batch_execute(&spec.cluster_setup).await.expect("the cluster is set up");
@@ -109,10 +129,7 @@ async fn run(spec: &Spec, histories: &[History<'_>]) {
     // The logs of the nodes would bury the report.
     drop(clusters);
     println!("\n{}", report.borrow());
-    assert!(
-        report.borrow().is_clean(),
-        "ShardDB differs; `make concurrent HISTORY=…` replays a history"
-    );
+    report.into_inner().is_clean()
 }
 
 impl Worker<'_> {
@@ -123,8 +140,8 @@ impl Worker<'_> {
             let theirs = self.postgres.play(history.level, &steps, PlayOptions::default()).await;
 
             // Commits race only where neither has had to wait for the other.
-            let is_race =
-                theirs.find(Outcome::Waits.class()).is_none() && theirs.committed().len() > 1;
+            let commits = theirs.transactions().into_iter().filter(Transaction::has_committed);
+            let is_race = theirs.find(Outcome::Waits.class()).is_none() && commits.count() > 1;
             for player in &mut players {
                 let plays = match player.server {
                     Server::SplitRanges if history.schedule.undoes_splits => 0,
@@ -147,68 +164,48 @@ impl Worker<'_> {
     ) {
         let options = PlayOptions { expected: Some(theirs), ..PlayOptions::default() };
         let ours = player.play(history.level, steps, options).await;
-        let verdict = self.verdict(history, steps, theirs, &ours).await;
-        if verdict == Verdict::Equal {
-            return self.report.borrow_mut().count("equal");
-        }
+        let case =
+            Case { level: history.level, is_fifo: history.schedule.is_fifo, theirs, ours: &ours };
+        let verdict = judge::verdict(&mut self.postgres, case).await;
 
-        let mut differences =
-            judge::violations(&mut self.postgres, history.level, theirs, &ours).await;
+        let mut violations = Vec::new();
+        if verdict != Verdict::Equal {
+            violations = judge::violations(&mut self.postgres, case).await;
+        }
         if ours.final_rows != theirs.final_rows {
-            differences.extend(player.query(&self.spec.corruption).await);
+            violations.extend(player.query(&self.spec.corruption).await);
         }
+        violations.extend(player.reset().await.err().map(|class| format!("the reset: {class}")));
+
+        let mut differences: Vec<_> = violations.into_iter().map(|own| vec![own]).collect();
         match verdict {
-            Verdict::Difference(difference) => differences.push(difference),
+            Verdict::Difference(descriptions) => differences.push(descriptions),
             Verdict::Choice(choice) => self.report.borrow_mut().count(choice),
-            Verdict::Equal => {}
+            Verdict::Equal => self.report.borrow_mut().count("equal"),
         }
 
-        for difference in differences {
-            let finding = format!("{} {:?} {difference}", history.name, player.server);
-            let mut accepted = self.spec.accepted.iter();
+        let server = player.server;
+        let finding = |difference: &String| format!("{} {server:?} {difference}", history.name);
+        for descriptions in differences {
             if let Some(known) =
-                accepted.find(|own| own.findings.iter().any(|own| own.matches(&finding)))
+                descriptions.iter().find_map(|own| self.spec.accepts(&finding(own)))
             {
-                self.report.borrow_mut().count(&format!("accepted: {}", known.manual));
+                self.report.borrow_mut().count(&format!("accepted: {known}"));
                 continue;
             }
 
-            let is_doubtful =
-                difference.ends_with("-> waits") && !self.report.borrow().has(&difference);
-            if is_doubtful {
+            let difference = &descriptions[0];
+            if difference.ends_with("-> waits") && !self.report.borrow().has(difference) {
                 let options = PlayOptions { wait_min: CONFIRMED_WAIT, ..options };
                 let again = player.play(history.level, steps, options).await;
-                if !matches!(
-                    self.verdict(history, steps, theirs, &again).await,
-                    Verdict::Difference(_)
-                ) {
+                let verdict =
+                    judge::verdict(&mut self.postgres, Case { ours: &again, ..case }).await;
+                if !matches!(verdict, Verdict::Difference(_)) {
                     self.report.borrow_mut().count("a passing wait");
                     continue;
                 }
             }
-            self.report.borrow_mut().add(&difference, &finding, theirs, &ours);
-        }
-    }
-
-    /// Simultaneous statements may take effect in either order.
-    async fn verdict(
-        &mut self,
-        history: &History<'_>,
-        steps: &[Step],
-        theirs: &Trace,
-        ours: &Trace,
-    ) -> Verdict {
-        let verdict = judge::compare(history.level, theirs, ours);
-        let has_race = steps.iter().any(|step| matches!(step, Step::Send(all) if all.len() > 1));
-        if !has_race || !matches!(verdict, Verdict::Difference(_)) {
-            return verdict;
-        }
-
-        let options = PlayOptions { is_reversed: true, ..PlayOptions::default() };
-        let reversed = self.postgres.play(history.level, steps, options).await;
-        match judge::compare(history.level, &reversed, ours) {
-            Verdict::Difference(_) => verdict,
-            other => other,
+            self.report.borrow_mut().add(difference, &finding(difference), theirs, &ours);
         }
     }
 }

@@ -9,10 +9,13 @@ use super::trace::{Event, Outcome, Trace};
 use crate::common::{PATIENCE, connect_to};
 use futures::future::{LocalBoxFuture, join_all};
 use futures::stream::{FuturesUnordered, StreamExt};
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use tokio::time::timeout;
-use tokio_postgres::{Client, SimpleQueryMessage};
+use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
 
 /// The pause between two looks at the waits doubles between these.
 const POLL_MIN: Duration = Duration::from_millis(1);
@@ -21,8 +24,13 @@ const POLL_MAX: Duration = Duration::from_millis(32);
 /// Longer than a range takes to report a wait to the deadlock detector.
 const LINGER: Duration = Duration::from_millis(200);
 
+const SYNTAX_ERROR: &str = "42601";
+
 /// After so many histories the dead rows are removed.
 const VACUUM_EVERY: usize = 300;
+
+/// Numbers the databases.
+static DATABASES: AtomicUsize = AtomicUsize::new(0);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Server {
@@ -33,8 +41,6 @@ pub(super) enum Server {
 
 #[derive(Clone, Copy, Default)]
 pub(super) struct PlayOptions<'a> {
-    /// PostgreSQL gets simultaneous statements one by one, so that its answers are repeatable: the last first.
-    pub(super) is_reversed: bool,
     /// How long a wait has to be seen.
     pub(super) wait_min: Duration,
     /// Saves looks for waits where this trace has none.
@@ -43,9 +49,12 @@ pub(super) struct PlayOptions<'a> {
 
 pub(super) struct Player<'a> {
     pub(super) server: Server,
-    spec: &'a Spec,
+    pub(super) spec: &'a Spec,
+    pub(super) observer: Client,
+    ports: Vec<u16>,
+    schema: &'a str,
     reset: String,
-    observer: Client,
+    is_reset: bool,
     waits_query: tokio_postgres::Statement,
     sessions: Vec<Client>,
     pids: Vec<i32>,
@@ -69,13 +78,18 @@ impl<'a> Player<'a> {
         server: Server,
         ports: &[u16],
         spec: &'a Spec,
-        name: &str,
+        name: &'a str,
     ) -> Player<'a> {
-        let (schema, database) = (&spec.schemas[name], format!("schema_{name}"));
+        let schema = &spec.schemas[name];
+        let database = format!("{name}_{}", DATABASES.fetch_add(1, Ordering::Relaxed));
         execute(&open(ports[0], "postgres").await, &format!("CREATE DATABASE {database}")).await;
         let observer = open(ports[0], &database).await;
-        let reset = format!("BEGIN; {}; {}; COMMIT", spec.reset, schema.rows);
-        for sql in [&spec.session, &schema.tables, &reset] {
+
+        // DDL may leave anything of the tables.
+        let (once, each_time) =
+            if spec.has_ddl { ("", &*schema.tables) } else { (&*schema.tables, "") };
+        let reset = format!("BEGIN; {}; {each_time}; {}; COMMIT", spec.reset, schema.rows);
+        for sql in [&spec.session, once, &reset] {
             execute(&observer, sql).await;
         }
 
@@ -94,8 +108,40 @@ impl<'a> Player<'a> {
             _ => "SELECT pid, blocked_by FROM sharddb.waits WHERE pid = ANY ($1::int[])",
         };
         let waits_query = observer.prepare(waits).await.expect(waits);
-        let level = Level::Committed;
-        Player { server, spec, reset, observer, waits_query, sessions, pids, level, played: 0 }
+        Player {
+            server,
+            spec,
+            observer,
+            ports: ports.to_vec(),
+            schema: name,
+            reset,
+            is_reset: true,
+            waits_query,
+            sessions,
+            pids,
+            level: Level::Committed,
+            played: 0,
+        }
+    }
+
+    /// Undoes the last history. If it has made that impossible, the player moves to a new database.
+    pub(super) async fn reset(&mut self) -> Result<(), String> {
+        if std::mem::replace(&mut self.is_reset, true) {
+            return Ok(());
+        }
+        if !self.spec.has_ddl {
+            self.query(&self.reset).await;
+            return Ok(());
+        }
+
+        let answer = timeout(PATIENCE, outcome(&self.observer, &self.reset)).await;
+        match answer.unwrap_or(Outcome::Stalls) {
+            Outcome::Done(..) => Ok(()),
+            failure => {
+                *self = Player::new(self.server, &self.ports.clone(), self.spec, self.schema).await;
+                Err(failure.class().to_owned())
+            }
+        }
     }
 
     pub(super) async fn play(
@@ -104,6 +150,9 @@ impl<'a> Player<'a> {
         steps: &[Step],
         options: PlayOptions<'_>,
     ) -> Trace {
+        // The caller has had its chance to judge a failure.
+        self.reset().await.ok();
+        self.is_reset = false;
         if std::mem::replace(&mut self.level, level) != level {
             self.in_all_sessions(&format!("SET default_transaction_isolation = '{}'", level.sql()))
                 .await;
@@ -112,7 +161,6 @@ impl<'a> Player<'a> {
         if self.played.is_multiple_of(VACUUM_EVERY) {
             execute(&self.observer, "VACUUM").await;
         }
-        self.query(&self.reset).await;
 
         let play = Play {
             player: self,
@@ -129,11 +177,13 @@ impl<'a> Player<'a> {
     /// The rows of some statements. They go as a pipeline of single ones, whose plans are cached.
     pub(super) async fn query(&self, sql: &str) -> Vec<String> {
         let pipeline = join_all(sql.split(';').map(|one| outcome(&self.observer, one.trim())));
-        let rows = |answer: Outcome| match answer {
+        let rows = |(answer, sql): (Outcome, &str)| match answer {
             Outcome::Done(rows, _) => rows,
+            Outcome::Error(code) if self.spec.has_ddl => vec![format!("({}: {code})", sql.trim())],
             other => panic!("{:?}: {sql}: {}", self.server, other.class()),
         };
-        timeout(PATIENCE, pipeline).await.expect(sql).into_iter().flat_map(rows).collect()
+        let answers = timeout(PATIENCE, pipeline).await.expect(sql);
+        answers.into_iter().zip(sql.split(';')).flat_map(rows).collect()
     }
 
     async fn in_all_sessions(&self, sql: &str) {
@@ -158,6 +208,9 @@ impl Play<'_> {
             self.event.retain(|_, (_, outcome)| *outcome == Outcome::Waits);
             if self.trace.find(Outcome::Stalls.class()).is_some() {
                 self.running.clear();
+                for client in &self.player.sessions {
+                    client.cancel_token().cancel_query(NoTls).await.expect("a cancel is sent");
+                }
                 self.player.in_all_sessions("ROLLBACK").await;
                 return self.trace;
             }
@@ -180,22 +233,30 @@ impl Play<'_> {
         Some(Step::Send(now))
     }
 
-    async fn send(&mut self, mut statements: Vec<Statement>) {
-        if self.options.is_reversed {
-            statements.reverse();
-        }
-
+    /// PostgreSQL gets simultaneous statements one by one, so that its answers are repeatable.
+    async fn send(&mut self, statements: Vec<Statement>) {
         let (player, count) = (self.player, statements.len());
+        let unanswered = Rc::new(Cell::new(statements.iter().filter(|own| !own.polls).count()));
         for (place, statement) in statements.into_iter().enumerate() {
             let (session, sql) = (statement.session, statement.sql.clone());
             if statement.kind == "BEGIN" {
                 self.in_transaction.insert(session);
-            } else if sql == "COMMIT" || sql == "ROLLBACK" {
+            } else if statement.ends_transaction() {
                 self.in_transaction.remove(&session);
             }
 
-            let client = &player.sessions[session];
-            self.running.push(Box::pin(async move { (session, outcome(client, &sql).await) }));
+            let (client, unanswered) = (&player.sessions[session], unanswered.clone());
+            let polls = statement.polls;
+            self.running.push(Box::pin(async move {
+                if polls {
+                    let goes_on = || unanswered.get() > 0 && player.server != Server::Postgres;
+                    return (session, poll(client, &sql, goes_on).await);
+                }
+                let answer = outcome(client, &sql).await;
+                unanswered.set(unanswered.get() - 1);
+                (session, answer)
+            }));
+
             self.event.insert(session, (statement, Outcome::Waits));
             if player.server == Server::Postgres || place + 1 == count {
                 self.settle().await;
@@ -284,11 +345,24 @@ async fn execute(client: &Client, sql: &str) {
     timeout(PATIENCE, client.batch_execute(sql)).await.expect(sql).expect(sql);
 }
 
+/// One commit beside a query changes its answer at most once. Returns the second of its different answers: the one
+/// from after the commit, unless another has come in between.
+async fn poll(client: &Client, sql: &str, goes_on: impl Fn() -> bool) -> Outcome {
+    let first = outcome(client, sql).await;
+    while goes_on() {
+        let next = outcome(client, sql).await;
+        if next != first {
+            return next;
+        }
+    }
+    first
+}
+
 async fn outcome(client: &Client, sql: &str) -> Outcome {
     let messages = match client.simple_query(sql).await {
         Ok(messages) => messages,
         Err(error) => {
-            let code = error.code().map(|code| code.code()).filter(|code| !code.starts_with("42"));
+            let code = error.code().map(|code| code.code()).filter(|code| *code != SYNTAX_ERROR);
             return Outcome::Error(code.unwrap_or_else(|| panic!("{sql}: {error:?}")).to_owned());
         }
     };

@@ -32,7 +32,10 @@ impl Report {
 
     /// Prints the finding at once, the first of its kind with its traces: a whole run is long.
     pub(super) fn add(&mut self, difference: &str, finding: &str, theirs: &Trace, ours: &Trace) {
-        let example = format!("HISTORY={finding}\n  PostgreSQL\n{theirs}  ShardDB\n{ours}");
+        let (of_theirs, of_ours) = (own_rows(theirs, ours), own_rows(ours, theirs));
+        let example = format!(
+            "HISTORY={finding}\n  PostgreSQL\n{theirs}{of_theirs}  ShardDB\n{ours}{of_ours}"
+        );
         let Some(group) = self.groups.get_mut(difference) else {
             print!("{example}");
             self.groups.insert(difference.to_owned(), Group { count: 1, example });
@@ -44,6 +47,21 @@ impl Report {
         if example.len() < group.example.len() {
             group.example = example;
         }
+    }
+}
+
+/// The final rows that the other trace has less often.
+fn own_rows(trace: &Trace, other: &Trace) -> String {
+    let mut rows = trace.final_rows.clone();
+    for row in &other.final_rows {
+        if let Some(place) = rows.iter().position(|own| own == row) {
+            rows.remove(place);
+        }
+    }
+    if rows.is_empty() {
+        String::new()
+    } else {
+        format!("    at the end, only here: {}\n", rows.join(" "))
     }
 }
 

@@ -1,4 +1,4 @@
-//! `testdata/concurrent/spec.yaml`, which explains its fields.
+//! The files of `testdata/concurrent`. `rows.yaml` explains the fields.
 
 use regex::Regex;
 use serde::Deserialize;
@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Spec {
+    #[serde(default)]
+    pub(super) has_ddl: bool,
     pub(super) schemas: BTreeMap<String, Schema>,
     pub(super) session: String,
     pub(super) reset: String,
@@ -34,6 +36,7 @@ pub(super) struct Schema {
 #[serde(deny_unknown_fields)]
 pub(super) struct Schedule {
     pub(super) slots: Vec<Pattern>,
+    pub(super) schemas: Option<Pattern>,
     pub(super) levels: Vec<Level>,
     pub(super) steps: Vec<String>,
     pub(super) limit: Option<usize>,
@@ -42,6 +45,8 @@ pub(super) struct Schedule {
     pub(super) repeats: usize,
     #[serde(default)]
     pub(super) undoes_splits: bool,
+    #[serde(default)]
+    pub(super) is_fifo: bool,
 }
 
 #[derive(Deserialize)]
@@ -65,8 +70,17 @@ pub(super) enum Level {
 pub(super) struct Pattern(Regex);
 
 impl Spec {
-    pub(super) fn load() -> Spec {
-        serde_yaml_ng::from_str(&read("testdata/concurrent/spec.yaml")).expect("a valid spec")
+    pub(super) const NAMES: [&str; 2] = ["rows", "ddl"];
+
+    pub(super) fn load(name: &str) -> Spec {
+        serde_yaml_ng::from_str(&read(&format!("testdata/concurrent/{name}.yaml"))).expect(name)
+    }
+
+    /// The words in which the manual admits a finding.
+    pub(super) fn accepts(&self, finding: &str) -> Option<&str> {
+        let admits =
+            |own: &&AcceptedDifference| own.findings.iter().any(|own| own.matches(finding));
+        self.accepted.iter().find(admits).map(|own| own.manual.as_str())
     }
 }
 
@@ -109,7 +123,7 @@ fn read(file: &str) -> String {
 #[test]
 fn accepted_differences_are_in_the_manual() {
     let manual = read("docs/compatibility.md");
-    for accepted in Spec::load().accepted {
+    for accepted in Spec::NAMES.into_iter().flat_map(|name| Spec::load(name).accepted) {
         assert!(manual.contains(&accepted.manual), "not in the manual: {}", accepted.manual);
     }
 }

@@ -106,13 +106,35 @@ statements:
   child_update: UPDATE child SET ref = ref, n = n + 1 WHERE id = $row
   child_delete: DELETE FROM child WHERE ref = $row
 
+  # Two rows in one statement, in an order that it states.
+  both_lock: SELECT id FROM parent WHERE id > 0 ORDER BY id FOR UPDATE
+  both_lock_down: SELECT id FROM parent WHERE id > 0 ORDER BY id DESC FOR UPDATE
+  both_lock_sorted: SELECT id FROM parent WHERE id > 0 ORDER BY -code FOR NO KEY UPDATE
+  both_share_down: SELECT id FROM parent WHERE code > 0 ORDER BY code DESC FOR SHARE
+  both_lock_join: SELECT p.id FROM parent p JOIN child c ON c.id = p.id ORDER BY -c.id FOR UPDATE
+  both_update_sorted: UPDATE parent SET n = n + 1 WHERE id = ANY (ARRAY(SELECT id FROM parent WHERE id > 0 ORDER BY -id FOR UPDATE))
+  both_upsert: INSERT INTO parent VALUES (1, 1, 1, 0, NULL), (2, 2, 2, 0, NULL) ON CONFLICT (id) DO UPDATE SET n = parent.n + 1
+  both_upsert_down: INSERT INTO parent VALUES (2, 2, 2, 0, NULL), (1, 1, 1, 0, NULL) ON CONFLICT (id) DO UPDATE SET n = parent.n + 1
+  both_insert_down: INSERT INTO parent VALUES (4, 4, 2, 0, NULL), (3, 3, 1, 0, NULL)
+  both_insert_nothing_down: INSERT INTO parent VALUES (4, 4, 2, 0, NULL), (3, 3, 1, 0, NULL) ON CONFLICT (id) DO NOTHING
+  both_children_down: INSERT INTO child VALUES ($new, 2, 0), (100 + $new, 1, 0)
+
+  # More keys than a read set keeps apart, of two tables.
+  scattered: DO 'BEGIN PERFORM FROM note; FOR k IN 1..4200 LOOP PERFORM FROM parent WHERE id = 2 * k; END LOOP; END'
+
+  advisory: SELECT pg_advisory_xact_lock($row)
+  advisory_shared: SELECT pg_advisory_xact_lock_shared($row)
+  advisory_try: SELECT pg_try_advisory_xact_lock($row)
+  advisory_try_shared: SELECT pg_try_advisory_xact_lock_shared($row)
+
 # A step names its session, or several that send at the same moment. $1 is the statement of the first slot, and $1@2 the same
 # on row 2. The steps of a session that waits are put off. `linger` outlasts the delay of the deadlock detector.
 # `make test` plays `sample` histories, and `make concurrent` all, or `limit`. A race across ranges is played `repeats` more times.
+# `schemas` chooses among those above. With `is_fifo`, waiters have to get their turns in the order of their arrival.
 schedules:
   # Pairs in two sessions.
   commit:
-    slots: [&locking '(lock|update|delete|insert|upsert|merge|child).*', '.*']
+    slots: [&locking '(lock|update|delete|insert|upsert|merge|child).*', &any '(read|lock|try|update|delete|insert|upsert|merge|child).*']
     levels: &all [committed, repeatable, serializable]
     steps: [ab BEGIN, a $1, b $2, a COMMIT, b COMMIT]
     sample: 150
@@ -122,12 +144,12 @@ schedules:
     steps: [ab BEGIN, a SAVEPOINT s, a $1, b $2, a ROLLBACK TO s, b COMMIT, a ROLLBACK]
     sample: 40
   autocommit:
-    slots: [*locking, '.*']
+    slots: [*locking, *any]
     levels: [committed]
     steps: [a BEGIN, a $1, b $2, a COMMIT]
     sample: 60
   snapshot:
-    slots: [&writing '(update|delete|insert|upsert|merge|child).*', '.*']
+    slots: [&writing '(update|delete|insert|upsert|merge|child).*', *any]
     levels: *all
     steps: [a BEGIN; TABLE note, b $1, a $2, a COMMIT]
     sample: 60
@@ -150,6 +172,47 @@ schedules:
             b BEGIN; TABLE note, b $2, b COMMIT, a INSERT INTO note VALUES (1), a COMMIT]
     undoes_splits: true
     sample: 5
+
+  unrelated:
+    slots: [scattered, 'child_.*']
+    levels: [serializable]
+    steps: [a BEGIN, a $1, b $2, a INSERT INTO note VALUES (1), a COMMIT]
+    sample: 3
+
+  # a takes two rows one by one, and b both at once. They deadlock only if their orders differ.
+  descending:
+    slots: [&single 'lock_update|update|delete|upsert|insert', 'both.*']
+    levels: [committed]
+    steps: [ab BEGIN, a $1@2, b $2, a $1, a COMMIT, b COMMIT]
+    sample: 20
+  ascending:
+    slots: [*single, 'both.*']
+    levels: [committed]
+    steps: [ab BEGIN, a $1, b $2, a $1@2, a COMMIT, b COMMIT]
+    sample: 10
+
+  # Advisory locks: a queue, a holder that asks again, two locks, and a lock beside a row.
+  turns:
+    slots: [&advisory 'advisory(_shared)?', *advisory, &trying 'advisory.*', *trying]
+    schemas: primary
+    levels: [committed]
+    steps: [abcd BEGIN, a $1, b $2, c $3, d $4, a COMMIT, b COMMIT, c COMMIT, d COMMIT]
+    is_fifo: true
+    sample: 12
+  again:
+    slots: [*advisory, *advisory, *advisory, *trying]
+    schemas: primary
+    levels: [committed]
+    steps: [abc BEGIN, a $1, b $2, c $3, a $4, a COMMIT, b COMMIT, c COMMIT]
+    is_fifo: true
+    sample: 6
+  ring:
+    slots: [*advisory, 'advisory(_shared)?|update', *advisory, *advisory]
+    schemas: primary
+    levels: [committed]
+    steps: [abc BEGIN, a $1, c $2@2, b $3, c $4, a $2@2, a COMMIT, b COMMIT, c COMMIT]
+    is_fifo: true
+    sample: 3
 
   # Pairs as one transaction, which several sessions run.
   alone:
@@ -219,10 +282,24 @@ regressions:
   - upgrade/spilled/committed/child_insert/delete_by_merge/update
   - skew/deferred/serializable/update_id/insert_overlap
   - upgrade/deferred/committed/child_of_new/delete/child_move
+  - unrelated/primary/serializable/scattered/child_update
+  - descending/primary/committed/update/both_lock_down
+  - descending/unique/committed/update/both_lock_sorted
+  - descending/partitioned/committed/upsert/both_share_down
+  - descending/primary/committed/upsert/both_upsert_down
+  - descending/primary/committed/insert/both_insert_down
+  - ascending/unique/committed/update/both_lock_join
+  - turns/primary/committed/advisory_shared/advisory/advisory_shared/advisory_try_shared
+  - turns/primary/committed/advisory/advisory/advisory_shared/advisory
+  - ring/primary/committed/advisory_shared/update/advisory_shared/advisory
+  - ring/primary/committed/advisory_shared/advisory/advisory/advisory_shared
 
 # Differences that docs/compatibility.md admits in the words of `manual`. A finding reads
 # `history OneRange|SplitRanges statement: PostgreSQL's outcome -> ShardDB's`.
 accepted:
+  - manual: a statement that refers to so many parents that their keys spill
+    findings:
+      - '(a|de)scending/spilled/.*/both_children_down .*40P01.*'
   - manual: an INSERT with the unique key of a row that another transaction is changing
     findings:
       - '.*/(update(_by_index|_all_columns|_all_rows|_period|_overlap|_join)?|upsert|merge)\b.* insert_same_(code|id): waits -> 23505'
@@ -231,14 +308,14 @@ accepted:
   - manual: a transaction that deletes a row and inserts one with the same key
     findings:
       - '\w+/\w+/committed/(.*/)?(delete\w*|update_id)/(.*/)?(insert_same_\w+|upsert\w*|merge) \w+ ((lock|update|delete)\w*: none -> \w+|child_\w+: 23503 -> rows|merge: 23505 -> rows)'
-      - '\w+/\w+/repeatable/delete\w*/.*/(insert_same_\w+|upsert\w*|merge) \w+ (child_|lock_key_share)\w*: 40001 -> rows'
+      - '\w+/\w+/(repeatable|serializable)/delete\w*/.*/(insert_same_\w+|upsert\w*|merge) \w+ (child_|lock_key_share)\w*: 40001 -> rows'
   - manual: a foreign key check above READ COMMITTED, if another unique key of the parent has changed
     findings:
-      - '\w+/\w+/repeatable/(.*/)?update_(code\w*|id)/.* (child_\w+|COMMIT): 40001 -> (rows|none)'
-      - '\w+/deferred/repeatable/(.*/)?child_\w+/(.*/)?update_code.* COMMIT: 40001 -> none'
+      - '\w+/\w+/(repeatable|serializable)/(.*/)?update_(code\w*|id)/.* (child_\w+|COMMIT): 40001 -> (rows|none)'
+      - '\w+/deferred/(repeatable|serializable)/(.*/)?child_\w+/(.*/)?update_code.* COMMIT: 40001 -> none'
   - manual: a foreign key check or FOR KEY SHARE above READ COMMITTED, if the row was updated under FOR UPDATE
     findings:
-      - 'upgrade/\w+/repeatable/lock_update\w*/\w+/(update(_by_index|_all_columns|_all_rows|_period|_overlap|_join)?|upsert|merge) \w+ (child_\w+|lock_key_share\w*|COMMIT): 40001 -> (rows|none)'
+      - 'upgrade/\w+/(repeatable|serializable)/lock_update\w*/\w+/(update(_by_index|_all_columns|_all_rows|_period|_overlap|_join)?|upsert|merge) \w+ (child_\w+|lock_key_share\w*|COMMIT): 40001 -> (rows|none)'
   - manual: a deferred unique or exclusion constraint that two open transactions violate together
     findings:
       - '\w+/deferred/.*insert_(same_code|free_).*: (waits|40P01) -> (rows|none|23505|23503|23P01)'
@@ -249,7 +326,7 @@ accepted:
       - '\w+/deferred/.*(_overlap/.*update_(code|id)|update_(code\w*|id)/.*_overlap).*: (waits|40P01) -> (rows|none|23P01)'
   - manual: a foreign key check above READ COMMITTED, if its parent is partitioned
     findings:
-      - '\w+/partitioned/repeatable/.* child_\w+: (23503 -> 40001|rows -> 23503)'
+      - '\w+/partitioned/(repeatable|serializable)/.* child_\w+: (23503 -> 40001|rows -> 23503)'
   - manual: a row that violates an exclusion constraint with both a committed row and one of an open transaction
     findings:
       - '\w+/deferred/.*_overlap.*: (waits -> 23P01|40P01 -> (rows|none|23P01))'
@@ -259,10 +336,10 @@ accepted:
       - '\w+/\w+/committed/.*(insert_same_|upsert|/merge).* \w+_by_merge: none -> \w+'
   - manual: ON CONFLICT DO NOTHING on an exclusion constraint above READ COMMITTED
     findings:
-      - '\w+/keyless/repeatable/.* upsert_any: 40001 -> none'
+      - '\w+/keyless/(repeatable|serializable)/.* upsert_any: 40001 -> none'
   - manual: ON CONFLICT DO UPDATE above READ COMMITTED that waits for a locked row
     findings:
-      - 'upgrade/\w+/repeatable/lock_(share|no_key_by_index|update)/upsert/(delete\w* \w+ upsert: 40001 -> rows|update_id \w+ upsert: 40001 -> (rows|23505))'
+      - 'upgrade/\w+/(repeatable|serializable)/lock_(share|no_key_by_index|update)/upsert/(delete\w* \w+ upsert: 40001 -> rows|update_id \w+ upsert: 40001 -> (rows|23505))'
   - manual: a second UPDATE of a row in one transaction that keeps its foreign key
     findings:
       - 'upgrade/\w+/\w+/child_update/\w+/child_update \w+ (child_update: (waits|40P01) -> rows|(update|delete)\w*: 40P01 -> waits)'
