@@ -1,4 +1,4 @@
-"""Runs the units that this commit has not passed. The exit status is 1 if one has failed, and 2 if some are left."""
+"""Runs the units that this commit has not passed. The exit status is 1 if one has ever failed on it, and 2 if some are left."""
 
 import argparse
 import math
@@ -10,6 +10,7 @@ import time
 from collections import Counter
 from pathlib import Path
 
+from suites.failures import Failures
 from suites.plan import RELEASE_SUITES, SUITES, VARIABLES, Plan, Unit, interleave
 from suites.results import Results
 from suites.runner import Runner
@@ -53,12 +54,10 @@ def report(suites: dict[str, list[Unit]], results: Results) -> int:
         states = Counter(results.state(unit.name) for unit in units)
         total += states
         print(f"{suite:18}{', '.join(f'{count} {state}' for state, count in states.items())}")
-
-        # A race that has shown once is still there when its unit passes.
         for unit in units:
             for attempt in [attempt for attempt in results.of(unit.name) if not attempt.passed][-1:]:
-                print(f"  {'FAILED' if results.state(unit.name) == 'failed' else 'FLAKY'} {unit.name}\n    {attempt.log}")
-    return 1 if total["failed"] else 2 if total["not run"] else 0
+                print(f"  {results.state(unit.name).upper()} {unit.name}\n    {attempt.log}")
+    return 1 if total["failed"] or total["flaky"] else 2 if total["not run"] else 0
 
 
 def main() -> int:
@@ -70,9 +69,15 @@ def main() -> int:
     if not all(suites.values()):
         sys.exit("these options leave a suite without units")
 
+    # A call that chooses its units by a variable runs only those.
+    failures = Failures(options.results)
+    for name, units in suites.items():
+        units[:0] = [unit for unit in failures.of(name) if unit not in units and not variables]
+
     # Known failures come last, or they could use up every budget.
     results = Results(snapshot.folder)
-    due = [unit for unit in interleave(list(suites.values())) if options.again or results.state(unit.name) != "passed"]
+    due = interleave(list(suites.values()))
+    due = [unit for unit in due if options.again or results.state(unit.name) in ("not run", "failed")]
     due.sort(key=lambda unit: results.state(unit.name) == "failed")
     print(f"{snapshot.folder.name}: {len(due)} of {sum(map(len, suites.values()))} units to run", flush=True)
     if options.minutes == 0:
@@ -82,6 +87,8 @@ def main() -> int:
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: runner.interrupted.set())
     runner.run(due, options.jobs, options.ports)
+    for name, units in suites.items():
+        failures.update(name, [unit for unit in units if unit in due], results)
     return report(suites, results)
 
 

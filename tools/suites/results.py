@@ -31,8 +31,9 @@ class Results:
         return [attempt for attempt in self.attempts if attempt.unit == unit]
 
     def state(self, unit: str) -> str:
-        attempts = self.of(unit)
-        return "not run" if not attempts else "passed" if attempts[-1].passed else "failed"
+        """A race that has shown once is still there when its unit passes."""
+        passed = [attempt.passed for attempt in self.of(unit)]
+        return "not run" if not passed else "passed" if all(passed) else "flaky" if passed[-1] else "failed"
 
     def record(self, attempt: Attempt) -> None:
         with self.lock, self.path.open("a") as out:

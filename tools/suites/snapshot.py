@@ -14,6 +14,8 @@ ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = ["sharddb", "cluster", "seeds", "fuzz"]
 # What the suites read while they run.
 SOURCES = ["testdata", "docs", "tools/torture"]
+# All but the docs. `make test` checks what the suites quote of those.
+CODE = ["--", ".", ":(exclude)*.md"]
 
 
 def output(*command: str | Path) -> bytes:
@@ -25,12 +27,19 @@ def digest(data: bytes) -> str:
 
 
 def revision() -> str:
-    """The commit, with a digest of the changes since. Results of an edited tree do not count for its commit."""
-    commit, changes = output("git", "rev-parse", "HEAD").decode()[:8], output("git", "diff", "--binary", "HEAD")
-    for name in output("git", "ls-files", "-z", "--others", "--exclude-standard").split(b"\0"):
+    """The last commit of code, with a digest of the changes since. Results of an edited tree do not count for its commit."""
+    commit = output("git", "rev-list", "-1", "HEAD", *CODE).decode()[:8]
+    changes = output("git", "diff", "--binary", "HEAD", *CODE)
+    for name in output("git", "ls-files", "-z", "--others", "--exclude-standard", *CODE).split(b"\0"):
         if (path := ROOT / name.decode()).is_file():
             changes += name + digest(path.read_bytes()).encode()
     return f"{commit}-edited-{digest(changes)}" if changes else commit
+
+
+def has_code_of(commit: str, version: bytes) -> bool:
+    """Whether `sharddb --version` names the commit, or one of docs that follows it."""
+    later = output("git", "rev-list", f"{commit}..HEAD").split()
+    return any(name[:8] in version for name in [commit.encode(), *later])
 
 
 def artifacts(messages: bytes) -> dict[str, Path]:
@@ -62,7 +71,7 @@ class Snapshot:
         source = name = revision()
         self.commit = source[:8]
         given = prebuilt(programs.absolute()) if programs else None
-        if given and self.commit.encode() not in (version := output(given["sharddb"], "--version")):
+        if given and not has_code_of(self.commit, version := output(given["sharddb"], "--version")):
             print(f"the programs are not of {self.commit}, so their results are kept apart: {version.decode().strip()}")
             name += f"-programs-{digest(version)}"
 

@@ -5,8 +5,9 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+from unittest.mock import patch
 
-from suites.snapshot import PROGRAMS, ROOT
+from suites.snapshot import PROGRAMS, ROOT, revision
 
 PASS = "echo 'test result: ok. 1 passed'"
 
@@ -15,7 +16,7 @@ class RunnerTest(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.folder / "bin").mkdir()
-        self.install("git", '[ "$1" != rev-parse ] || echo "$COMMIT"')
+        self.install("git", '[ "$1" != rev-list ] || echo "$COMMIT"')
         for name in PROGRAMS:
             self.install(name, 'echo "$COMMIT"')
 
@@ -38,8 +39,30 @@ class RunnerTest(unittest.TestCase):
         self.assertEqual(self.fuzz("--minutes=0"), (2, []))
         self.assertEqual(self.fuzz(), (1, [100, 110, 120]))
         (self.folder / "mended").touch()
-        self.assertEqual(self.fuzz("--scale=1.3"), (0, [130, 110]))
+        self.assertEqual(self.fuzz("--scale=1.3"), (1, [130, 110]))
         self.assertIn("FLAKY SEED=110", self.output)
+        self.assertEqual(self.fuzz(), (1, []))
+
+    def test_later_commits_replay_a_failure_until_it_passes(self) -> None:
+        self.install("fuzz", f"[ $SEED != 110 -o -e {self.folder}/mended ] && {PASS}")
+        self.assertEqual(self.fuzz(), (1, [100, 110, 120]))
+        self.assertEqual(self.fuzz("--scale=0.1", commit="000000c8"), (1, [110, 200]))
+        (self.folder / "mended").touch()
+        self.assertEqual(self.fuzz("--scale=0.1", commit="0000012c"), (0, [110, 300]))
+        self.assertEqual(self.fuzz("--scale=0.1", commit="00000190"), (0, [400]))
+
+    def test_a_commit_of_docs_has_the_revision_of_its_parent(self) -> None:
+        def commit(name: str) -> str:
+            (self.folder / name).write_text(name)
+            git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.com"]
+            for command in (["init", "-q"], ["add", "."], ["commit", "-qm", name]):
+                subprocess.run(git + command, cwd=self.folder, check=True)
+            with patch("suites.snapshot.ROOT", self.folder):
+                return revision()
+
+        first = commit("main.rs")
+        self.assertEqual(commit("README.md"), first)
+        self.assertNotEqual(commit("lib.rs"), first)
 
     def test_each_commit_has_its_own_programs_seeds_and_results(self) -> None:
         self.install("fuzz", PASS)
@@ -47,7 +70,7 @@ class RunnerTest(unittest.TestCase):
         self.install("fuzz", "echo 'test result: ok. 0 passed'")
         self.assertEqual(self.fuzz(), (0, [110, 120]))
         self.assertEqual(self.fuzz(commit="0000006e"), (1, [110, 120, 130]))
-        self.assertEqual(self.fuzz(), (0, []))
+        self.assertEqual(self.fuzz(), (1, [130]))
 
     def test_an_interrupted_unit_has_no_result(self) -> None:
         self.install("fuzz", "kill $PPID; sleep 600")

@@ -1,0 +1,31 @@
+"""Units that have failed on some revision. Each later one replays them, since it draws other samples."""
+
+import json
+from dataclasses import asdict
+from pathlib import Path
+
+from suites.plan import Unit
+from suites.results import Results
+from suites.snapshot import digest
+
+
+class Failures:
+    """A file for each unit, so that runs of several revisions need no lock."""
+
+    def __init__(self, results: Path) -> None:
+        self.folder = results / "failures"
+
+    def of(self, suite: str) -> list[Unit]:
+        return [Unit(**json.loads(path.read_text())) for path in sorted((self.folder / suite).glob("*.json"))]
+
+    def update(self, suite: str, units: list[Unit], results: Results) -> None:
+        """Only a revision on which a unit has never failed clears it."""
+        for unit in units:
+            path, state = self.folder / suite / f"{digest(unit.name.encode())}.json", results.state(unit.name)
+            if state == "passed":
+                path.unlink(missing_ok=True)
+            elif state != "not run":
+                path.parent.mkdir(parents=True, exist_ok=True)
+                draft = path.with_suffix(".draft")
+                draft.write_text(json.dumps(asdict(unit)))
+                draft.rename(path)
