@@ -13,6 +13,7 @@ mod implied_constants;
 mod indexed_expressions;
 mod join_guards;
 mod join_order;
+mod lateral_calls;
 mod leakproof;
 mod nested_exists;
 mod ors;
@@ -117,6 +118,8 @@ impl Optimizer<'_> {
 fn settle(rel: LogicalPlan, checker: &Checker) -> LogicalPlan {
     let mut rel = filters::push(rel, Vec::new());
     checker.after("filters", &rel);
+    lateral_calls::share(&mut rel);
+    checker.after("lateral_calls", &rel);
     cte::note_sizes(&mut rel, &mut BTreeMap::new());
     let mut rel = join_order::reorder(rel);
     checker.after("join_order", &rel);
