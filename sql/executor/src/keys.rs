@@ -11,7 +11,7 @@ use plan::physical::{KeyColumn, KeyRange, KeySpec, Scan};
 use schema::buckets::{in_each_bucket, insert_bucket};
 use schema::descriptor::Table;
 use std::ops::Bound;
-use types::{Datum, SqlError, SqlResult, SqlType};
+use types::{Datum, SqlResult, SqlType};
 
 /// Where to look.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,9 +21,6 @@ pub enum KeySet {
     /// These spans, sorted, apart from each other.
     Spans(Vec<Span>),
 }
-
-/// Most keys that lists in conditions may multiply to.
-const KEYS_MAX: usize = 1 << 20;
 
 /// Keys up to a quarter of this size are cut from a common chunk.
 const CHUNK_BYTES: usize = 512;
@@ -193,19 +190,22 @@ pub(crate) fn resolve<R: Row + ?Sized>(
     }
 
     // `a IN (1, 2) AND b IN (3, 4)` has four prefixes.
+    let mut columns = 0;
     for column in &spec.equal {
         let values = equal_values(column, row, env)?;
-        check_count(prefixes.len(), values.len())?;
+        if is_beyond_limit(spec, columns, (prefixes.len(), values.len())) {
+            break;
+        }
         prefixes = multiply(&prefixes, &values, column);
+        columns += 1;
     }
 
     match table.buckets(index) {
         0 => {}
-        buckets if table.scattered_over(index, spec.equal.len()) == 0 => {
+        buckets if table.scattered_over(index, columns) == 0 => {
             prefixes.iter_mut().for_each(|key| insert_bucket(buckets, key));
         }
         buckets => {
-            check_count(prefixes.len(), usize::from(buckets))?;
             prefixes = prefixes.iter().flat_map(|key| in_each_bucket(buckets, key)).collect();
         }
     }
@@ -218,7 +218,7 @@ pub(crate) fn resolve<R: Row + ?Sized>(
     }
 
     let mut spans = Vec::with_capacity(prefixes.len());
-    match &spec.range {
+    match spec.range.as_ref().filter(|_| columns == spec.equal.len()) {
         None => spans.extend(prefixes.into_iter().map(|p| Span::prefix(p.into()))),
         Some(range) if spec.is_tid_range => {
             let wanted = tid_span(range, row, env)?;
@@ -242,11 +242,13 @@ pub(crate) fn resolve<R: Row + ?Sized>(
     Ok(KeySet::Spans(spans))
 }
 
-fn check_count(prefixes: usize, factor: usize) -> SqlResult<()> {
-    match prefixes.saturating_mul(factor) > KEYS_MAX {
-        true => Err(SqlError::not_supported("too many keys in the conditions of one scan")),
-        false => Ok(()),
-    }
+/// Whether the values of the column at this place are left to the filters. A single list never is.
+fn is_beyond_limit(spec: &KeySpec, place: usize, (prefixes, values): (usize, usize)) -> bool {
+    spec.limit.is_some_and(|limit| {
+        place >= limit.columns
+            && prefixes.min(values) > 1
+            && prefixes.saturating_mul(values) > limit.keys
+    })
 }
 
 /// The keys of all arms of an OR.

@@ -10,7 +10,7 @@ mod write;
 pub use lock::{LockTarget, Recheck, RecheckedTable};
 pub use partition_lookup::{PartitionLookups, prunable};
 pub use scan::{
-    ColumnFacts, IndexSearch, KeyColumn, KeyRange, KeySpec, NEAREST, PartialAggregate,
+    ColumnFacts, IndexSearch, KeyColumn, KeyLimit, KeyRange, KeySpec, NEAREST, PartialAggregate,
     PartitionTest, Scan, ScanColumn, SearchFor, SearchTest, SkipScan, TopRows, key_columns,
 };
 pub use scan_method::{Batching, KeySource, Locking, ScanFeature, ScanMethod};

@@ -177,6 +177,16 @@ pub struct KeySpec {
     pub row: Option<KeyColumn>,
     /// Instead of all that: the keys of any of these, one for each arm of an OR.
     pub union: Vec<KeySpec>,
+    /// For lists that multiply to a number that is known only when they run.
+    pub limit: Option<KeyLimit>,
+}
+
+/// A list that would make too many keys is left out, with all columns behind it. The filters have their conditions too.
+#[derive(Clone, Copy, Debug)]
+pub struct KeyLimit {
+    /// So many leading columns are never left out.
+    pub columns: usize,
+    pub keys: usize,
 }
 
 impl KeySpec {

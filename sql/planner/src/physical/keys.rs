@@ -19,7 +19,7 @@ use base::codec::Direction;
 use plan::expr::equal::same_expr;
 use plan::expr::{Callee, ColId, Expr, ExprKind};
 use plan::logical::Get;
-use plan::physical::{ColumnFacts, KeyColumn, KeyRange, KeySpec};
+use plan::physical::{ColumnFacts, KeyColumn, KeyLimit, KeyRange, KeySpec};
 use plan::walk::deep;
 use schema::descriptor::IndexColumn;
 use std::collections::BTreeSet;
@@ -31,6 +31,9 @@ const POINTS_MAX: usize = 10_000;
 
 /// The same for a table of unknown size, which may be very large.
 const POINTS_OF_UNKNOWN: usize = 100_000;
+
+/// The same for lists of unknown length, in a table of any size.
+const POINTS_OF_ARRAYS: usize = 1 << 20;
 
 /// Rows that are read in their order in the time of one that is looked up by its key.
 pub(super) const ROWS_PER_POINT: u64 = 10;
@@ -340,14 +343,29 @@ fn match_index(
 
     // Only a key with all its columns names a single row, and many rows may have a NULL.
     let has_null = spec.equal.iter().any(|column| column.null_matches);
-    spec.unique = unique && spec.equal.len() == columns.len() && !has_null;
+    spec.limit = key_limit(get, &used[..spec.equal.len()]);
+    spec.unique = unique && spec.equal.len() == columns.len() && !has_null && spec.limit.is_none();
+
+    let certain = &used[..spec.limit.map_or(used.len(), |limit| limit.columns)];
     IndexMatch {
         spec,
-        exact: used.iter().filter(|r| r.is_exact).map(|r| r.part).collect(),
+        exact: certain.iter().filter(|r| r.is_exact).map(|r| r.part).collect(),
         share: restriction_selectivity(get, used.iter().copied(), EXPECTED_PART),
         used: used.iter().map(|r| r.part).collect(),
         points,
     }
+}
+
+/// The limit for the equalities of leading columns, if they have several lists and not all lengths are known.
+fn key_limit(get: &Get, equal: &[&Restriction]) -> Option<KeyLimit> {
+    let is_open =
+        |r: &&Restriction| matches!(&r.test, Test::EqualAny(array) if array.as_const().is_none());
+    let mut lists = (0..equal.len()).filter(|at| {
+        is_open(&equal[*at]) || listed(&equal[*at].test).is_some_and(|count| count > 1)
+    });
+
+    let columns = lists.nth(1).filter(|_| equal.iter().any(is_open))?;
+    Some(KeyLimit { columns, keys: points_max(get.rows()).min(POINTS_OF_ARRAYS) })
 }
 
 /// How many keys may be listed for a table with so many rows.

@@ -117,8 +117,11 @@ impl PhysicalPlanner<'_> {
         let rows = whole_rows(table_rows(get.rows()) * selectivity(&get, &parts));
         let (condition, rest) = split_by_access(&get, parts, &access);
         let AccessPath { index, found, covering, entries, mut skip, .. } = access;
-        let has_short_spans =
-            get.rows().is_some() && skip.is_none() && entries <= SHORT_SPAN * found.points as f64;
+        let has_short_spans = match get.rows() {
+            Some(_) => skip.is_none() && entries <= SHORT_SPAN * found.points as f64,
+            // Lists that multiply name too many spans to ask for each.
+            None => found.spec.limit.is_some(),
+        };
 
         // All columns of a unique key have one value each.
         let rows = if found.spec.is_point() { 1.0 } else { rows };
