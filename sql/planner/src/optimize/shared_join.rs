@@ -115,13 +115,14 @@ impl Part {
         let (shared, own): (Vec<Expr>, Vec<Expr>) =
             volatile.into_iter().partition(|part| part.reads_only(&joined));
         let input = input.filter(Expr::and(shared));
+        let takes_all = own.is_empty();
         *place = LogicalPlan::Unit.filter(Expr::and(own));
 
-        // A subquery in SET reads other tables too.
+        // A subquery in SET reads other tables too. It may fail, so it never runs ahead of a condition.
+        let is_shared =
+            |value: &Expr| takes_all && sources_in(value, cte) > 0 && !has_effect(value);
         let mut exprs = Vec::new();
-        for (_, value) in
-            assignments.iter_mut().filter(|(_, own)| sources_in(own, cte) > 0 && !has_effect(own))
-        {
+        for (_, value) in assignments.iter_mut().filter(|(_, own)| is_shared(own)) {
             let (id, ty) = (add_column(metas, "?column?", value.ty), value.ty);
             exprs.push((id, std::mem::replace(value, Expr::column(id, ty))));
         }
