@@ -223,18 +223,25 @@ async fn run(
     Ok(result?)
 }
 
-/// A volatile function never runs at an optimistic snapshot.
+/// A volatile function never runs at an optimistic snapshot, nor with an argument that its domain may still refuse: it could
+/// commit that value, or change the tables that the domain reads.
 async fn before_call(
-    shared: &SessionState,
+    shared: &Arc<SessionState>,
     function: &HostFunction,
     txn: &mut dyn TxnOwner,
 ) -> SqlResult<()> {
-    match Transaction::behind(txn) {
-        Some(transaction) if function.volatility == Volatility::Volatile => {
-            before_effect(shared, transaction).await
-        }
-        _ => Ok(()),
+    let is_volatile = function.volatility == Volatility::Volatile;
+    let Some(transaction) = Transaction::behind(txn).filter(|_| is_volatile) else { return Ok(()) };
+    before_effect(shared, transaction).await?;
+    if !shared.domain_checks.has_any() {
+        return Ok(());
     }
+
+    // The check is a query within the caller's, which goes on afterwards.
+    let caller = transaction.txn.enter_function(false);
+    let checked = crate::execute::domain_condition::settle(shared, transaction).await;
+    transaction.txn.leave_function(caller);
+    checked
 }
 
 fn entry_of<'a>(view: &'a StatementContext, function: &'a HostFunction) -> Entry<'a> {

@@ -34,6 +34,9 @@ impl Interpreter<'_> {
             );
         }
 
+        // A rollback may take away the rows that the domain of a variable has read.
+        self.settle_domains().await?;
+
         // AND CHAIN gives these to the next transaction.
         let (isolation, is_read_only) = (self.transaction.isolation, self.transaction.is_read_only);
         let modes = *self.shared.modes.lock();

@@ -69,7 +69,7 @@ impl Interpreter<'_> {
     }
 
     /// A violation belongs to the block in which the value was made.
-    async fn settle_domains(&mut self) -> SqlResult<()> {
+    pub(super) async fn settle_domains(&mut self) -> SqlResult<()> {
         if self.shared.domain_checks.has_any() {
             crate::execute::domain_condition::settle(self.shared, self.transaction).await?;
         }
