@@ -70,12 +70,13 @@ struct Trail {
 impl Txn {
     /// Writes the entries of rows that move at the same time, so that they may take each other's keys.
     pub fn forward_rows(&mut self, moves: Vec<RowMove>) {
+        self.move_step += 1;
+        let step = self.move_step;
+        self.note_own_moves(&moves);
         if !self.has_forwarding() {
             return;
         }
 
-        self.move_step += 1;
-        let step = self.move_step;
         for RowMove { from, to } in moves {
             let Some(to) = to else {
                 self.delete_unconditional(entry_key(&from, step, EXIT, &[]));
@@ -134,6 +135,25 @@ impl Txn {
             }
         }
         Ok(fates)
+    }
+
+    /// The key to which other transactions have moved the row that a snapshot shows under this one; `None` if it is gone.
+    pub(crate) async fn moved_since(
+        &mut self,
+        key: Key,
+        snapshot: Timestamp,
+    ) -> KvResult<Option<Key>> {
+        let mut trail = [Trail { place: 0, key, since: (snapshot, u64::MAX), is_locked: false }];
+        while self.has_forwarding()
+            && let Some(entry) = self.next_entries(&trail, snapshot).await?.pop().flatten()
+        {
+            if entry.kind != DEPARTURE {
+                return Ok(None);
+            }
+            (trail[0].key, trail[0].since) = (entry.other, entry.time);
+        }
+        let [Trail { key, .. }] = trail;
+        Ok(Some(key))
     }
 
     fn has_forwarding(&self) -> bool {

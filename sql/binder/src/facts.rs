@@ -36,6 +36,8 @@ pub(crate) struct TableFacts {
     pub(crate) rule_returning: Option<grammar::ast::Span>,
     /// `merge_action()`, while the RETURNING of a MERGE is bound.
     pub(crate) merge_action: Option<ColId>,
+    /// The table references whose `xmin` is read, by their first columns.
+    pub(crate) versions: Vec<ColId>,
     /// Where the stamps of rows come from, by the columns of the table reference.
     pub(crate) stamps: Vec<(Vec<ColId>, crate::stamps::Stamp)>,
 }

@@ -101,6 +101,15 @@ pub(crate) fn ascending(column: ColId, ty: SqlType) -> SortKey {
     SortKey { expr: Expr::column(column, ty), desc: false, nulls_first: false, rules: None }
 }
 
+/// A call of a stable function of the session that has no name in SQL.
+pub(crate) fn session_call(name: &str, args: Vec<Expr>, returns: SqlType) -> Expr {
+    let function = plan::HostFunction {
+        volatility: functions::Volatility::Stable,
+        ..plan::HostFunction::new("sharddb", name, &type_oids(&args), returns)
+    };
+    Expr::new(ExprKind::Host(function.into(), args), returns)
+}
+
 /// Each left row with each right row. `lateral`: the right side reads the left row.
 pub(crate) fn all_pairs(left: LogicalPlan, right: LogicalPlan, lateral: bool) -> LogicalPlan {
     let (left, right) = (Box::new(left), Box::new(right));

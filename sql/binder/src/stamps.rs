@@ -46,6 +46,14 @@ impl Binder<'_> {
         }
     }
 
+    /// True for a row that is read neither by a scan nor by RETURNING.
+    pub(crate) fn is_given_row(&self, first: ColId) -> bool {
+        let is_stored = |(own, stamp): &(Vec<ColId>, Stamp)| {
+            own.contains(&first) && matches!(stamp, Stamp::Stored)
+        };
+        self.clause() != crate::query::Clause::Returning && !self.facts.stamps.iter().any(is_stored)
+    }
+
     /// Has the rows of one table reference hand out their stamps as `column`.
     pub(crate) fn add_stamp(&mut self, rel: &mut LogicalPlan, column: ColId) {
         match rel {

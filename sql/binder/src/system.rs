@@ -3,13 +3,13 @@
 use crate::Binder;
 use crate::errors::{ambiguous_column, unsupported_system_column};
 use crate::inherit::InheritanceSet;
-use crate::make::{cast_expr, function_call, oid_constant};
+use crate::make::{cast_expr, function_call, oid_constant, session_call};
 use crate::query::Clause;
 use crate::scope::{Item, fold};
 use crate::stored::Stored;
 use functions::ROW_VERSION;
 use grammar::ast::Ident;
-use plan::expr::{ColId, Expr};
+use plan::expr::{Callee, ColId, Expr, ExprKind};
 use schema::descriptor::{TableKind, TriggerTiming};
 use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -71,6 +71,7 @@ impl Binder<'_> {
             // A number made of all that the row holds.
             "xmin" => {
                 let args = item.values().chain([self.stamp(first)]).collect();
+                self.note_version(table, first);
                 function_call(&ROW_VERSION, args, SqlType::new(oid::XID))
             }
             "xmax" => Expr::constant(Datum::Oid(0), SqlType::new(oid::XID)),
@@ -79,6 +80,43 @@ impl Binder<'_> {
             _ => return Err(unsupported_system_column(name)),
         };
         Ok(Some(self.if_present(item, value)))
+    }
+
+    /// Notes an `xmin` whose row has a key at hand. The conditions of triggers and of ON CONFLICT have none.
+    fn note_version(&mut self, table: types::Oid, first: ColId) {
+        if self.has_row_keys(table)
+            && !self.is_given_row(first)
+            && !self.facts.versions.contains(&first)
+        {
+            self.facts.versions.push(first);
+        }
+    }
+
+    /// Compared with the transaction's id, `xmin` is that id for the rows that the transaction has written. Elsewhere it
+    /// stays what later transactions will read, or optimistic locking would see conflicts.
+    pub(crate) fn compare_versions(&mut self, a: &mut Expr, b: &mut Expr) {
+        if self.facts.versions.is_empty() {
+            return;
+        }
+        let version = match (a.any(&is_transaction_id), b.any(&is_transaction_id)) {
+            (true, false) => b,
+            (false, true) => a,
+            _ => return,
+        };
+
+        version.rewrite(&mut |part| {
+            let ExprKind::Call(Callee::Function(function), args) = &part.kind else { return };
+            let first = args
+                .first()
+                .and_then(Expr::as_column)
+                .filter(|_| function.name == ROW_VERSION.name);
+            let Some(first) = first.filter(|first| self.facts.versions.contains(first)) else {
+                return;
+            };
+            let key = self.mark(first);
+            let own = session_call("own_xid", vec![self.column_expr(key)], part.ty);
+            *part = Expr::new(ExprKind::Coalesce(vec![own, part.clone()]), part.ty);
+        });
     }
 
     /// A system column that each row of a table reference tells by itself.
@@ -143,6 +181,12 @@ impl Binder<'_> {
     fn inherited(&self, first: ColId) -> Option<&InheritanceSet> {
         self.facts.inherited.iter().find(|rows| rows.first == first)
     }
+}
+
+fn is_transaction_id(expr: &Expr) -> bool {
+    let ExprKind::Host(function, _) = &expr.kind else { return false };
+    let name = function.name.strip_suffix("_if_assigned").unwrap_or(&function.name);
+    function.code.is_none() && matches!(name, "txid_current" | "pg_current_xact_id")
 }
 
 fn is_system_name(name: &str) -> bool {

@@ -118,11 +118,6 @@ pub trait FunctionEnv: Send + Sync {
     fn current_query(&self) -> Option<String> {
         None
     }
-    /// The key of the row of a table on which a cursor stands, for WHERE CURRENT OF.
-    fn cursor_row(&self, cursor: &str, _table: Oid) -> SqlResult<Datum> {
-        let message = format!("cursor \"{cursor}\" does not exist");
-        Err(SqlError::new(sqlstate::UNDEFINED_CURSOR, message))
-    }
     /// Name of an object for the output of a reg* type, quoted and qualified as the search path
     /// demands; None when there is no such object.
     fn reg_name(&self, _reg_type: Oid, _object: Oid) -> Option<String> {

@@ -1,7 +1,7 @@
 //! Functions about the session and the server, and about other values.
 
 use super::errors::null_not_allowed;
-use super::native::{Native, int4_of, mismatch, plain_array, text as text_result, text_of};
+use super::native::{Native, int4_of, plain_array, text as text_result, text_of};
 use super::{EvalContext, Function};
 use std::hash::Hasher;
 use std::net::SocketAddr;
@@ -126,9 +126,12 @@ pub fn with_modifier(name: &str, ty: types::SqlType) -> String {
 /// A number made of all the values of a row and its stamp, for the system column `xmin`. Like the transaction ids that clients expect it is a positive int4 and none of the
 /// first three, which have a meaning of their own.
 pub static ROW_VERSION: Function =
-    Function::new("row_version", &[ANY], XID, row_version).variadic().null_aware();
+    Function::new("row_version", &[ANY], XID, |args, _| Ok(row_version(args)))
+        .variadic()
+        .null_aware();
 
-fn row_version(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+/// The value of [`ROW_VERSION`].
+pub fn row_version(args: &[Datum]) -> Datum {
     const FIRST: u64 = 3;
     let mut encoded = Vec::new();
 
@@ -138,7 +141,7 @@ fn row_version(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let mut state = Fnv::new();
     state.write(&encoded);
     let number = state.finish() % (i32::MAX as u64 - FIRST) + FIRST;
-    Ok(Datum::Oid(number as u32))
+    Datum::Oid(number as u32)
 }
 
 /// The stamp that the transaction gives to the rows that it updates, if both arguments are the same; else NULL.
@@ -160,15 +163,6 @@ pub static LABELLED: Function = Function::new("labelled argument", &[TEXT, ANY],
 
 fn labelled(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(args[1].clone())
-}
-
-/// The key of the row of a table on which a cursor stands: what WHERE CURRENT OF compares with.
-pub static CURSOR_ROW: Function =
-    Function::new("cursor_row", &[TEXT, OID], BYTEA, cursor_row).stable();
-
-fn cursor_row(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let Datum::Oid(table) = args[1] else { return Err(mismatch("oid", &args[1])) };
-    context.env.cursor_row(text_of(&args[0])?, table)
 }
 
 fn client_address(_: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {

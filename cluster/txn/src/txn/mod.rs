@@ -119,6 +119,7 @@ pub struct Txn {
     pub(crate) is_doomed: bool,
     /// How often it has moved rows ([`crate::forwarding`]).
     pub(crate) move_step: u64,
+    pub(crate) own_moves: Option<crate::move_watch::OwnMoves>,
     pub(crate) kept: Option<KeptLocks>,
     pub(crate) reads: ReadLog,
     /// Locked keys that were emptied after the snapshot ([`crate::shadowed`]).
@@ -165,6 +166,7 @@ impl Txn {
             unconfirmed: Vec::new(),
             is_doomed: false,
             move_step: 0,
+            own_moves: None,
             kept: None,
             reads: ReadLog::default(),
             shadowed: BTreeSet::new(),

@@ -22,6 +22,7 @@ impl Txn {
             must_know: false,
             is_doomed: false,
             move_step: 0,
+            own_moves: _,
             unspillable_bytes: 0,
             unspillable_locks: 0,
             buffer,

@@ -26,6 +26,7 @@ pub(super) struct Savepoint {
     /// The sequence number for the locks behind it: one that no rollback has named.
     pub(super) lock_sequence: u64,
     pub(super) log: u64,
+    move_step: u64,
 }
 
 impl Txn {
@@ -40,6 +41,7 @@ impl Txn {
             lock_sequence: buffer.sequence,
             locks: self.locks.mark(),
             log: self.log.mark(),
+            move_step: self.move_step,
         };
         self.savepoints.push(savepoint);
         id
@@ -100,6 +102,7 @@ impl Txn {
         }
         self.buffer.keep_savepoints(at + 1);
         self.log.undo_to(marks.log);
+        self.undo_own_moves(marks.move_step);
 
         let undone = marks.buffer.sequence..self.buffer.advance();
         self.savepoints[at].lock_sequence = undone.end;

@@ -2,9 +2,8 @@
 
 use super::result_relation::ResultRelation;
 use crate::Binder;
-use crate::make::{function_call, oid_constant};
+use crate::make::{oid_constant, session_call};
 use crate::scope::{Scope, fold};
-use functions::CURSOR_ROW;
 use grammar::ast;
 use plan::expr::{ColId, Expr};
 use types::{Datum, SqlError, SqlResult, SqlType, oid};
@@ -32,7 +31,7 @@ impl Binder<'_> {
 
         // The row of a cursor is known only when the statement runs.
         let table = oid_constant(written.table.oid);
-        let wanted = function_call(&CURSOR_ROW, vec![cursor, table], SqlType::BYTEA);
+        let wanted = session_call("cursor_row", vec![cursor, table], SqlType::BYTEA);
         self.operator("=", Expr::column(row_key, SqlType::BYTEA), wanted)
     }
 }

@@ -89,10 +89,13 @@ impl Binder<'_> {
         &mut self,
         schema: Option<&str>,
         symbol: &str,
-        a: Expr,
-        b: Expr,
+        mut a: Expr,
+        mut b: Expr,
     ) -> SqlResult<Expr> {
         self.check_operator_schema(schema)?;
+        if matches!(symbol, "=" | "<>") {
+            self.compare_versions(&mut a, &mut b);
+        }
         if let Some(schema) = schema.filter(|own| *own != "pg_catalog" && self.bindings.is_none()) {
             self.check_operators_in(schema, symbol, [a.ty.oid, b.ty.oid])?;
         }

@@ -12,7 +12,7 @@ use base::{BoxFuture, Version};
 use plan::Batch;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use txn::{CursorView, Isolation, Txn};
+use txn::{CursorView, Isolation, MoveWatch, Txn};
 use types::{Datum, SqlResult};
 
 /// A plan between two batches. It sees the snapshot of its first statement and the writes up to then, whatever its
@@ -20,6 +20,8 @@ use types::{Datum, SqlResult};
 pub(crate) struct Reading {
     pub run: Run,
     pub access: Access,
+    /// For WHERE CURRENT OF, until the portal of a cursor takes it.
+    pub moves: Option<MoveWatch>,
 }
 
 /// How it gets at its rows.
@@ -62,7 +64,9 @@ impl Reading {
             && shared.engine.client().active_version() >= Version::INTEGRITY;
         run.execution.hold_rows(planned.has_locks() && !goes_on);
         run.execution.read_lazily();
-        Ok(Box::new(Reading { run, access }))
+        let moves = planned.plan.output.iter().any(|column| column.ty.oid == types::oid::TID);
+        let moves = moves.then(|| transaction.txn.watch_moves());
+        Ok(Box::new(Reading { run, access, moves }))
     }
 
     /// Its cursor may go back. Rows that it has locked are only met once.
@@ -80,7 +84,7 @@ impl Reading {
         wanted: u64,
     ) -> BoxFuture<'a, SqlResult<Rows>> {
         Box::pin(async move {
-            let Reading { run, access } = self;
+            let Reading { run, access, .. } = self;
             let may_restart = run.rows_sent == 0
                 && run.planned.has_locks()
                 && transaction.isolation == Isolation::ReadCommitted;

@@ -9,6 +9,8 @@
 //! DELETE FROM people WHERE CURRENT OF c              deletes the row with that key
 //! ```
 //!
+//! If the row's key has changed since the cursor began, they follow it ([`MoveWatch`]).
+//!
 //! A query that has no such column (it groups, or reads a view) gives a cursor for which WHERE CURRENT OF
 //! says that its rows are not simply those of a table.
 
@@ -16,11 +18,14 @@ use super::Portal;
 use super::cursors;
 use crate::common::names::{fold, qualified};
 use crate::resolve::statement_context::StatementContext;
+use crate::state::errors;
+use base::Key;
 use catalog::{Oid, Relation};
 use grammar::ast::{self, Expr, Ident, ObjectName, SelectItem, SetExpr, TableFactor};
 use parking_lot::Mutex;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::sync::{Arc, Weak};
+use txn::{MoveWatch, Txn};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// The cursors of a session by their names. They go with their portals.
@@ -34,6 +39,7 @@ pub(crate) struct CursorRow {
     /// Those whose rows FOR UPDATE or FOR SHARE locks; `None` without such a clause.
     locked: Option<Vec<bool>>,
     place: Mutex<Place>,
+    moves: Mutex<Option<Arc<MoveWatch>>>,
 }
 
 enum Place {
@@ -52,23 +58,44 @@ impl CursorRows {
         self.0.retain(|_, row| row.strong_count() > 0);
         self.0.insert(name.to_owned(), Arc::downgrade(row));
     }
+}
 
-    /// The key of the row of a table on which a cursor stands.
-    pub(crate) fn key(&self, cursor: &str, table: Oid, table_name: &str) -> SqlResult<Datum> {
-        let row = self.0.get(cursor).and_then(Weak::upgrade);
-        let row = row.ok_or_else(|| cursors::missing(cursor))?;
+/// The present key of the row of a table on which a cursor stands; NULL if the table does not have it.
+pub(crate) async fn cursor_row(
+    view: &StatementContext,
+    args: &[Datum],
+    txn: &mut Txn,
+) -> SqlResult<Datum> {
+    let [Datum::Text(cursor), Datum::Oid(table)] = args else { return Ok(Datum::Null) };
+    let row = view.shared.current_rows.lock().0.get(&**cursor).and_then(Weak::upgrade);
+    let row = row.ok_or_else(|| cursors::missing(cursor))?;
+    let name = view.catalog.table(*table).map_or("", |table| table.name.as_str());
 
+    let moves = row.moves.lock().clone();
+    match (row.fetched_key(cursor, *table, name)?, moves) {
+        (Datum::Bytea(key), Some(moves)) => {
+            let key = txn.follow_watched(&moves, Key(key), row.locked.is_some()).await;
+            let key = key.map_err(|error| errors::from_kv(error, &view.catalog))?;
+            Ok(key.map_or(Datum::Null, |key| Datum::Bytea(key.0)))
+        }
+        (key, _) => Ok(key),
+    }
+}
+
+impl CursorRow {
+    /// The key with which the cursor has read its row of a table.
+    fn fetched_key(&self, cursor: &str, table: Oid, table_name: &str) -> SqlResult<Datum> {
         let refused = |why: String| {
             let message = format!("cursor \"{cursor}\" {why}");
             Err(SqlError::new(sqlstate::INVALID_CURSOR_STATE, message))
         };
 
-        let place = row.place.lock();
+        let place = self.place.lock();
         if matches!(*place, Place::Held) {
             return refused("is held from a previous transaction".to_owned());
         }
 
-        let at = match row.place_of(table) {
+        let at = match self.place_of(table) {
             Ok(at) => at,
             Err(why) => return refused(format!("{why} table \"{table_name}\"")),
         };
@@ -83,9 +110,7 @@ impl CursorRows {
             _ => refused("is not positioned on a row".to_owned()),
         }
     }
-}
 
-impl CursorRow {
     /// Which of the cursor's tables is meant, or why none is.
     fn place_of(&self, table: Oid) -> Result<usize, &'static str> {
         let is_meant = |at: &usize| {
@@ -123,13 +148,19 @@ impl Portal {
         self.is_held = true;
         if let Some(current) = &self.current {
             *current.place.lock() = Place::Held;
+            *current.moves.lock() = None;
         }
     }
 }
 
 impl CursorRow {
     fn over(tables: Vec<Vec<Oid>>, locked: Option<Vec<bool>>) -> CursorRow {
-        CursorRow { tables, locked, place: Mutex::new(Place::Nowhere) }
+        CursorRow { tables, locked, place: Mutex::new(Place::Nowhere), moves: Mutex::default() }
+    }
+
+    /// Its query has begun.
+    pub(crate) fn watch(&self, moves: MoveWatch) {
+        *self.moves.lock() = (!self.tables.is_empty()).then(|| Arc::new(moves));
     }
 
     /// For a cursor that has no hidden columns.

@@ -113,6 +113,9 @@ impl Portal {
         if !self.is_one_way {
             reading.allow_scrolling();
         }
+        if let Some((current, moves)) = self.current.as_ref().zip(reading.moves.take()) {
+            current.watch(moves);
+        }
         self.progress = Progress::Suspended(Suspended::of_query((reading, VecDeque::new())));
     }
 

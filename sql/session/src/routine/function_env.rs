@@ -104,11 +104,6 @@ impl FunctionEnv for StatementContext {
         Some(self.info()?.activity.lock().query.to_string())
     }
 
-    fn cursor_row(&self, cursor: &str, table: Oid) -> SqlResult<Datum> {
-        let name = self.catalog.table(table).map_or("", |table| table.name.as_str());
-        self.shared.current_rows.lock().key(cursor, table, name)
-    }
-
     fn setting(&self, name: &str) -> Option<String> {
         // SET TRANSACTION changes these for the open transaction only.
         let modes = *self.shared.modes.lock();

@@ -1,6 +1,9 @@
 //! The session as the executor sees it: functions with side effects, virtual tables, numbers.
 
-use super::{functions, language, large_objects, statistics, transaction_functions, user_ordering};
+use super::{
+    functions, language, large_objects, row_functions, statistics, transaction_functions,
+    user_ordering,
+};
 use crate::delegation::reserve::Counter;
 use crate::execute::{constraint_statement, periods, routing};
 use crate::resolve::statement_context::StatementContext;
@@ -54,6 +57,9 @@ impl Host for StatementContext {
             }),
             false if statistics::has(&function.name) => {
                 Box::pin(async move { statistics::call(self, &function.name, &args, txn).await })
+            }
+            false if row_functions::has(&function.name) => {
+                Box::pin(async move { row_functions::call(self, &function.name, &args, txn).await })
             }
             false if user_ordering::has(function) => {
                 Box::pin(async move { user_ordering::call(self, &function.name, &args, txn).await })

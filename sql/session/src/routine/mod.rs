@@ -6,6 +6,7 @@ pub mod functions;
 mod host;
 pub mod language;
 pub mod large_objects;
+mod row_functions;
 mod statistics;
 mod transaction_functions;
 pub(crate) mod user_ordering;

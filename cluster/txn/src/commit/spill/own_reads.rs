@@ -1,12 +1,14 @@
 //! A statement does not see its own writes after they have spilled either, and still knows which rows it has written.
 
 use crate::txn::Txn;
+use crate::view_scope::ViewScope;
 use base::api::ReadAt;
 use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait};
 use base::api::spill::WriteStamp;
 use base::codec::Needs;
 use base::{BoxFuture, Key, KvResult, Timestamp};
+use std::sync::Arc;
 
 impl Txn {
     /// What a request has to say so that it reads a snapshot as the statement sees it.
@@ -16,6 +18,24 @@ impl Txn {
             Some(sequence) => ReadAt::Before { ts, sequence, needs: Needs },
             None => ReadAt::Snapshot(ts),
         }
+    }
+
+    /// Whether the newest version under a key is one that this transaction has put there.
+    pub async fn has_written(&mut self, key: &Key) -> KvResult<bool> {
+        if let Some(slot) = self.buffer.get(key) {
+            return Ok(slot.change.value().is_some());
+        }
+        if !self.spilled.as_ref().is_some_and(|own| own.has_history && own.cover.contains(key)) {
+            return Ok(false);
+        }
+
+        // Only the range knows its intents: the key is read with and without them.
+        let mut txn = ViewScope::latest(self).await?;
+        let newest = txn.get_one(key).await?;
+        let before = txn.reads_before.replace(Arc::new(0));
+        let committed = txn.get_one(key).await;
+        txn.reads_before = before;
+        Ok(newest.is_some() && newest != committed?)
     }
 
     /// The statement's horizon, if writes beyond it have spilled.

@@ -204,7 +204,11 @@ impl Interpreter<'_> {
                 // reader of its own.
                 let reader = self.transaction.txn.reader().await;
                 let reader = reader.map_err(|e| errors::from_kv(e, &planned.view.catalog))?;
-                let reading = Box::new(Reading { run, access: Access::Reader(Box::new(reader)) });
+                let reading = Box::new(Reading {
+                    run,
+                    access: Access::Reader(Box::new(reader)),
+                    moves: None,
+                });
                 let rows = Rows::known(columns, waiting.into());
                 if is_cursor || self.is_atomic || !self.transaction.txn.has_spilled() {
                     return Ok(Rows { reading: Some(reading), ..rows });
@@ -262,6 +266,7 @@ impl Interpreter<'_> {
         // The code does not see the columns with the keys.
         let shown = rows.columns.len() - current.hidden_columns();
         rows.columns.truncate(shown);
+        current.watch(self.transaction.txn.watch_moves());
         rows.current = Some(Arc::new(current));
         Ok(rows)
     }
