@@ -58,7 +58,7 @@ pub use coerce::can_coerce;
 pub use collations::collation_of_stored;
 pub use context::{BindContext, TextIndex};
 pub use deparse::definition::{
-    bind_view_query, print_expression, print_policy, print_view, view_origins,
+    bind_view_query, default_node_tag, print_expression, print_policy, print_view, view_origins,
 };
 pub use deparse::rule::{print_body_statement, print_rule_text};
 pub use dml::{

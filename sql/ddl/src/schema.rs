@@ -188,7 +188,7 @@ pub(super) fn check_schema_exists(view: &StatementContext, name: Option<&str>) -
 pub(super) fn searched_schemas(view: &StatementContext, name: Option<&str>) -> Vec<Oid> {
     match name {
         Some(name) => view.schema_named(name).map(|schema| schema.oid).into_iter().collect(),
-        None => view.path.clone(),
+        None => view.lasting_path(),
     }
 }
 

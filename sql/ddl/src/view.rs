@@ -206,6 +206,7 @@ impl Ddl<'_> {
         view.header.owner = found.owner;
         view.header.comment.clone_from(&found.comment);
         view.header.acl.clone_from(&found.acl);
+        view.header.row_type_acl.clone_from(&found.row_type_acl);
         view.column_comments.clone_from(&found.column_comments);
 
         // Other objects may use the type of the view's rows.

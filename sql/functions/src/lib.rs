@@ -57,6 +57,7 @@ mod support;
 mod system;
 mod text;
 mod textsearch;
+mod typmod;
 mod uuid;
 pub mod vector;
 mod waiter;
@@ -86,7 +87,7 @@ pub use registry::{
 };
 pub use sample::{SAMPLE_ROWS, SAMPLE_SEED, SAMPLE_SHARE, SAMPLE_SYSTEM};
 pub use server::COLLATED;
-pub use system::{CURSOR_ROW, LABELLED, ROW_VERSION, UPDATE_STAMP, update_stamp, with_modifier};
+pub use system::{LABELLED, ROW_VERSION, UPDATE_STAMP, row_version, update_stamp, with_modifier};
 pub use text::{Charset, like_matches, md5, quote_identifier, regex_first_group, regex_matches};
 pub use textsearch::{Dictionary, KINDS as TOKEN_KINDS};
 pub use waiter::{BoxedCall, Waiter, waiter_interrupted, with_waiter};

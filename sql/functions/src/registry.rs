@@ -50,6 +50,7 @@ const FUNCTIONS: &[&[&[Function]]] = &[
         lsn::FUNCTIONS,
         network_masks::FUNCTIONS,
         size::FUNCTIONS,
+        crate::typmod::FUNCTIONS,
         snapshot::FUNCTIONS,
         hash::FUNCTIONS,
         enums::FUNCTIONS,

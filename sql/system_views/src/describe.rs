@@ -204,7 +204,7 @@ fn expressions(
 ) -> Option<String> {
     let Some(Datum::Text(stored)) = stored else { return None };
     let table = view.catalog.table(table).map(|table| &**table);
-    let each = stored.split(EXPRESSIONS_SEPARATOR);
+    let each = crate::pg_catalog::pg_attrdef::source_of(stored).split(EXPRESSIONS_SEPARATOR);
     let each = each.map(|stored| expression(view, stored, table, is_pretty));
     Some(each.collect::<Vec<_>>().join(", "))
 }

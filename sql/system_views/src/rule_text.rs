@@ -64,6 +64,29 @@ pub(super) fn rule_with(view: &StatementContext, rule: Oid, is_pretty: bool) -> 
     Some(rule_definition(view, &found, is_pretty))
 }
 
+/// The actions of a rule in the form of `pg_rewrite.ev_action`. They show no columns of tables.
+pub(super) fn rule_action(rule: &Rule) -> String {
+    // PostgreSQL's numbers for the kinds of statements.
+    let command = |action: &Condition| match grammar::parse_statement(&action.query) {
+        Ok(statement) => match statement.tag().split(' ').next() {
+            Some("SELECT") => 1,
+            Some("UPDATE") => 2,
+            Some("INSERT") => 3,
+            Some("DELETE") => 4,
+            _ => 6,
+        },
+        Err(_) => 0,
+    };
+    const NOTHING: i32 = 7;
+
+    let commands =
+        rule.actions.iter().map(command).chain(rule.actions.is_empty().then_some(NOTHING));
+    let query = |command| {
+        format!("{{QUERY :commandType {command} :querySource 0 :canSetTag true :targetList <>}}")
+    };
+    format!("({})", commands.map(query).collect::<Vec<_>>().join(" "))
+}
+
 /// The whole statement.
 pub(super) fn rule_definition(view: &StatementContext, found: &RuleRow, is_pretty: bool) -> String {
     let relation = relation_name(view, found.relation.header(), is_pretty);

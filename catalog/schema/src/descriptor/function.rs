@@ -43,6 +43,9 @@ pub struct Function {
     pub sources: Vec<ViewSource>,
     /// Such a body as it was written, without references.
     pub written_body: String,
+    /// What LANGUAGE c has named, if not empty. `language` and `body` are those of the extension's function then.
+    pub library: String,
+    pub symbol: String,
     pub unknown: UnknownFields,
 }
 record!(Function {
@@ -66,6 +69,8 @@ record!(Function {
     18: aggregate,
     19: sources,
     20: written_body,
+    21: library,
+    22: symbol,
 });
 
 /// An aggregate: a function takes its state from row to row, and another one makes the result of

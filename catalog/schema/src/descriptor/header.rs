@@ -27,6 +27,8 @@ pub struct Header {
     pub dependencies: Vec<Dependency>,
     /// False for objects of versions that did not note what they need: it has to be looked up.
     pub notes_needs: bool,
+    /// Of a table or view: the privileges for the type of its rows, likewise.
+    pub row_type_acl: Option<Vec<AclItem>>,
     pub unknown: UnknownFields,
 }
 record!(Header {
@@ -39,6 +41,7 @@ record!(Header {
     7: acl,
     8: dependencies,
     9: notes_needs,
+    10: row_type_acl,
 });
 
 impl Header {

@@ -118,7 +118,7 @@ impl Places<'_> {
 
     fn header(&mut self, header: &mut Header) {
         self.all([&mut header.oid, &mut header.schema, &mut header.owner]);
-        self.acl(header.acl.iter_mut().flatten());
+        self.acl(header.acl.iter_mut().chain(&mut header.row_type_acl).flatten());
         self.all(
             header
                 .dependencies

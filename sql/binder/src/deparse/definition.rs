@@ -33,6 +33,22 @@ pub fn print_expression(
     Ok(super::expression(&bound, table, &columns, &written, style))
 }
 
+/// The kind of PostgreSQL's root node for the default of a column, or what it is generated from: the context's text.
+pub fn default_node_tag(
+    table: Option<&Table>,
+    ty: types::SqlType,
+    context: &BindContext<'_>,
+) -> SqlResult<&'static str> {
+    let ast = grammar::parse_expression(context.sql)?;
+    let mut binder = Binder::recording(context);
+    binder.is_stored = true;
+    binder.push_level(Clause::Select);
+
+    let scope = binder.table_scope(table)?;
+    let bound = binder.expr(&ast, &scope)?;
+    Ok(super::node_tag::assigned(&bound, ty, &binder.recorded()))
+}
+
 /// The query of a view as a statement. The view need not be in the catalog.
 pub fn bind_view_query(view: &View, context: &BindContext<'_>) -> SqlResult<BoundStatement> {
     let mut binder = Binder::new(context);

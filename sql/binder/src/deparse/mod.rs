@@ -22,6 +22,7 @@ mod from;
 mod json;
 mod layout;
 mod names;
+mod node_tag;
 pub(crate) mod record;
 pub(crate) mod rule;
 mod select;

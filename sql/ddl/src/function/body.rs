@@ -31,10 +31,8 @@ impl Ddl<'_> {
             return Err(refused("permission denied for language internal"));
         }
 
-        // Only the scripts of extensions may use this language.
-        let is_own = self.extension.is_some() && function.language == EXTENSION;
-        if !is_language(&function.language) && !is_own {
-            return Err(no_language(&function.language));
+        if !is_language(&function.language) && function.language != EXTENSION {
+            return Err(no_object("language", &function.language));
         }
 
         // REVOKE USAGE ON LANGUAGE can have taken this right away.
@@ -53,8 +51,17 @@ impl Ddl<'_> {
         if create.has_two_bodies {
             return Err(invalid("duplicate function body specified"));
         }
+
+        // Only the scripts of extensions name the code of this program directly.
+        let is_symbol = function.language == EXTENSION && self.extension.is_none();
         function.body = match &create.body {
             None => return Err(invalid("no function body specified")),
+            Some(Body::Text(file)) if is_symbol => {
+                return self.set_symbol(function, file, &function.name.clone());
+            }
+            Some(Body::Symbol(file, symbol)) if is_symbol => {
+                return self.set_symbol(function, file, symbol);
+            }
             Some(Body::Text(text)) => text.clone(),
             // `AS 'file', 'symbol'` is the form for functions in C.
             Some(Body::Symbol(..)) => {
@@ -80,13 +87,6 @@ impl Ddl<'_> {
             return Err(SqlError::new(sqlstate::UNDEFINED_FUNCTION, message));
         }
         Ok(())
-    }
-}
-
-fn no_language(name: &str) -> SqlError {
-    match name {
-        "c" => SqlError::not_supported("functions in language \"c\" are not supported"),
-        _ => no_object("language", name),
     }
 }
 

@@ -9,6 +9,7 @@ mod parameters;
 mod polymorphic;
 mod replace;
 mod shell;
+mod symbol;
 
 pub(super) use aggregate::is_switched_on;
 

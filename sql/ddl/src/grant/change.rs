@@ -188,6 +188,9 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let oid = match target {
             Target::Object(oid) => oid,
+            Target::RowType(relation) => {
+                return self.grant_on_row_type(relation, wanted, change).await;
+            }
             Target::BuiltIn(class, oid) => {
                 return self.grant_on_built_in((class, oid), wanted, change).await;
             }

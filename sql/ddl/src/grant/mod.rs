@@ -7,6 +7,7 @@ mod change;
 mod columns;
 mod defaults;
 mod large_object;
+mod row_type;
 mod target;
 mod wanted;
 

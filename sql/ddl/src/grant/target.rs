@@ -19,6 +19,8 @@ use types::{SqlError, SqlResult, sqlstate};
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Target {
     Object(Oid),
+    /// The row type of this table or view.
+    RowType(Oid),
     /// A function, type or language of the system: the relation that lists it, and its OID.
     BuiltIn(Oid, Oid),
     /// One whose privileges say nothing here.
@@ -117,6 +119,7 @@ impl Ddl<'_> {
     }
 
     fn type_target(&mut self, kind: GrantKind, name: &ObjectName) -> SqlResult<Target> {
+        let view = self.view();
         match self.find_type(name)? {
             // Every domain is a type, but not every type is a domain.
             TypeLookup::Type(ty)
@@ -125,8 +128,15 @@ impl Ddl<'_> {
                 Err(not_of_kind(&ty.name, "a domain"))
             }
             TypeLookup::Type(ty) => Ok(Target::Object(ty.oid)),
-            // An array type has the privileges of the type of its elements.
+            TypeLookup::Other(_) if kind == GrantKind::Domain => {
+                Err(not_of_kind(&fold_last(name), "a domain"))
+            }
             TypeLookup::Other(oid) if oid > types::BUILT_IN_MAX => {
+                if let Some(relation) = view.relation_of_row_type(oid) {
+                    return Ok(Target::RowType(relation.oid()));
+                }
+
+                // An array type has the privileges of the type of its elements.
                 Err(super::invalid("cannot set privileges of array types")
                     .with_hint("Set the privileges of the element type instead."))
             }

@@ -76,6 +76,13 @@ pub(super) fn reasons(object: &Descriptor, role: Oid) -> Vec<(&'static str, Addr
     } else if header.acl.as_ref().is_some_and(|acl| names(acl, role)) {
         out.push(("privileges for", whole));
     }
+    if let Some((row_type, _)) =
+        sql::access::row_type::granted(object).filter(|(_, acl)| names(acl, role))
+        && header.owner != role
+    {
+        out.push(("privileges for", Address::new(sql::depend::TYPE, row_type)));
+    }
+
     let columns = column_acls(object).into_iter();
     let named = columns.filter(|(_, acl)| header.owner != role && names(acl, role));
     out.extend(named.map(|(part, _)| ("privileges for", Address { part, ..whole })));

@@ -145,6 +145,7 @@ fn forget(object: &mut Descriptor, owner: Oid, role: Oid) {
         }
     };
     take(&mut object.header_mut().acl);
+    take(&mut object.header_mut().row_type_acl);
 
     // Columns have lists of their own.
     match object {

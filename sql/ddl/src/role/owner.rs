@@ -146,6 +146,7 @@ impl Ddl<'_> {
 
             new.header_mut().owner = to;
             renamed(&mut new.header_mut().acl);
+            renamed(&mut new.header_mut().row_type_acl);
             match &mut new {
                 Descriptor::Table(table) => {
                     let columns = Arc::make_mut(table).columns.iter_mut();

@@ -102,6 +102,13 @@ fn holds_built_in(
     oid: Oid,
     wanted: &[(u32, bool)],
 ) -> bool {
+    let element = types::element_of(oid).unwrap_or(oid);
+    if let Some(relation) = view.relation_of_row_type(element).filter(|_| kind == "type") {
+        return wanted
+            .iter()
+            .any(|(_, option)| super::row_type::has_usage(acting, relation, *option));
+    }
+
     let class = match kind {
         "function" => Some(built_in::FUNCTIONS),
         "type" => Some(built_in::TYPES),

@@ -12,6 +12,7 @@ mod inquire;
 mod maintenance;
 mod object;
 mod policy;
+pub mod row_type;
 mod server_query;
 mod statement;
 mod text;
@@ -170,7 +171,7 @@ impl StatementContext {
         match self.catalog.object(oid) {
             _ if self.is_superuser => Ok(()),
             Some(object) => self.need(object, any_of),
-            None if oid > types::BUILT_IN_MAX => Ok(()),
+            None if oid > types::BUILT_IN_MAX => self.need_row_type(oid),
             None if any_of & right::EXECUTE != 0 => self.need_built_in(built_in::FUNCTIONS, oid),
             None => self.need_built_in(built_in::TYPES, oid),
         }

@@ -287,7 +287,8 @@ impl Routine {
         if let Some(result) = self.result(view) {
             out.push_str(&format!(" RETURNS {result}\n"));
         }
-        out.push_str(&format!(" LANGUAGE {}\n", view.quoted(&function.language)));
+        let language = if function.symbol.is_empty() { &function.language } else { "c" };
+        out.push_str(&format!(" LANGUAGE {}\n", view.quoted(language)));
 
         out.push_str(&options_line(&options(function)));
         for setting in &function.settings {
@@ -296,6 +297,10 @@ impl Routine {
         }
         match function.is_sql_body {
             true => out.push_str(&shown_body(view, function)),
+            false if !function.symbol.is_empty() => {
+                let library = crate::common::quote::literal(&function.library);
+                out.push_str(&format!("AS {library}, {}", dollar_quoted(&function.symbol, tag)));
+            }
             false => out.push_str(&format!("AS {}", dollar_quoted(&function.body, tag))),
         }
         out.push('\n');
@@ -341,7 +346,8 @@ fn options(function: &Function) -> Vec<String> {
     let mut out: Vec<String> = words.map(str::to_owned).collect();
 
     // These numbers are PostgreSQL's defaults.
-    let usual_cost = if function.language == "internal" { "1" } else { "100" };
+    let is_fast = function.language == "internal" || !function.symbol.is_empty();
+    let usual_cost = if is_fast { "1" } else { "100" };
     out.extend(
         function.cost.iter().filter(|cost| *cost != usual_cost).map(|c| format!("COST {c}")),
     );

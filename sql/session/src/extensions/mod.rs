@@ -2,8 +2,10 @@
 
 pub mod cron_schedule;
 mod isn;
+mod symbols;
 mod updates;
 
+pub use symbols::functions_of_symbol;
 pub use updates::Update;
 
 use catalog::IndexMethod::{Bloom, Btree, Gin, Gist, Hash, Hnsw, Ivfflat};

@@ -177,7 +177,7 @@ fn has_several_functions(text: &str) -> bool {
 /// Functions of users with a name, and with these arguments if any are given.
 fn written(view: &StatementContext, text: &str, args: Option<&[Oid]>) -> Vec<Oid> {
     let (schemas, name) = match quote::split_qualified(text).as_deref() {
-        Some([name]) => (view.path.clone(), name.clone()),
+        Some([name]) => (view.lasting_path(), name.clone()),
         Some([schema, name]) => (view.schemas_to_search(Some(schema)), name.clone()),
         _ => return Vec::new(),
     };

@@ -20,11 +20,17 @@ impl StatementContext {
         self.schema_oid("pg_temp") == Some(schema)
     }
 
-    /// Where a name is looked for: in the schema that it has, or else along the path.
+    /// The path without the temporary schema, in which only relations and types are found by their plain names.
+    pub fn lasting_path(&self) -> Vec<Oid> {
+        let temporary = self.schema_oid("pg_temp");
+        self.path.iter().copied().filter(|schema| Some(*schema) != temporary).collect()
+    }
+
+    /// Where a name of anything else is looked for: in the schema that it has, or else along that path.
     pub(crate) fn schemas_to_search(&self, schema: Option<&str>) -> Vec<Oid> {
         match schema {
             Some(schema) => self.schema_oid(schema).into_iter().collect(),
-            None => self.path.clone(),
+            None => self.lasting_path(),
         }
     }
 

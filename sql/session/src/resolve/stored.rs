@@ -237,6 +237,16 @@ pub fn expression(
     text.unwrap_or_else(|_| unprinted(view, stored, &[]))
 }
 
+/// The kind of node that PostgreSQL has at the root of the default of a column of this type.
+pub fn default_node_tag(
+    view: &StatementContext,
+    stored: &str,
+    table: Option<&Table>,
+    ty: types::SqlType,
+) -> SqlResult<&'static str> {
+    binder::default_node_tag(table, ty, &view.bind_context(stored, &Settings::default()))
+}
+
 /// A kept statement of a form that the printer does not know, with names that the session's search path finds.
 pub fn unprinted(view: &StatementContext, text: &str, sources: &[catalog::ViewSource]) -> String {
     let by_name = |name: &str| {

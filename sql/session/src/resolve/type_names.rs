@@ -13,7 +13,8 @@ impl StatementContext {
     }
 
     fn type_in(&self, schema: Oid, name: &str) -> Option<Oid> {
-        let found = self.type_called(schema, name)?;
+        let found =
+            self.type_called(schema, name).or_else(|| self.row_array_called(schema, name))?;
         // The type of a relation's rows is made known when something uses it.
         self.define_rows(found);
         Some(found)
@@ -29,6 +30,15 @@ impl StatementContext {
             Descriptor::View(view) => view.row_type,
             _ => return None,
         })
+    }
+
+    /// The type of arrays of a relation's rows. It holds no name, so any other type may take that.
+    fn row_array_called(&self, schema: Oid, name: &str) -> Option<Oid> {
+        let found = self.catalog.named(NameKind::Type, schema, name.strip_prefix('_')?)?;
+        match self.catalog.object(found)? {
+            Descriptor::Type(_) => None,
+            relation => types_of(relation).map(|(_, arrays)| arrays),
+        }
     }
 
     /// True when an unqualified name finds this type, for an array that of its elements; `None` when there

@@ -4,7 +4,7 @@ pub(crate) mod comments;
 mod pg_aggregate;
 mod pg_am;
 mod pg_amproc;
-mod pg_attrdef;
+pub(crate) mod pg_attrdef;
 mod pg_attribute;
 mod pg_auth_members;
 mod pg_authid;

@@ -15,6 +15,7 @@ use types::{Datum, oid};
 /// OID of the language `internal`.
 const LANGUAGE_INTERNAL: Oid = 12;
 /// OIDs of the languages of users' functions.
+const LANGUAGE_C: Oid = 13;
 const LANGUAGE_SQL: Oid = 14;
 const LANGUAGE_PLPGSQL: Oid = 13_563;
 /// What a call is taken to cost, and a set to hold, when the declaration says nothing.
@@ -30,11 +31,12 @@ source! {
         proacl => acl_value(view, function.acl.as_ref()),
         prolang => id(match function.kind {
             FunctionKind::Aggregate => LANGUAGE_INTERNAL,
+            _ if !function.symbol.is_empty() => LANGUAGE_C,
             _ if function.language == INTERNAL => LANGUAGE_INTERNAL,
             _ if function.language == "plpgsql" => LANGUAGE_PLPGSQL,
             _ => LANGUAGE_SQL,
         }),
-        procost => number(function.cost.as_deref(), if function.language == INTERNAL { 1.0 } else { USUAL_COST }),
+        procost => number(function.cost.as_deref(), if function.language == INTERNAL || !function.symbol.is_empty() { 1.0 } else { USUAL_COST }),
         prorows => number(
             function.rows.as_deref(),
             if function.returns_set { USUAL_ROWS } else { 0.0 },
@@ -75,8 +77,10 @@ source! {
         prosrc => text(match function.kind {
             FunctionKind::Aggregate => "aggregate_dummy",
             _ if function.is_sql_body => "",
+            _ if !function.symbol.is_empty() => function.symbol.as_str(),
             _ => function.body.as_str(),
         }),
+        probin => if function.symbol.is_empty() { Datum::Null } else { text(&function.library) },
         proconfig => assignments(&function.settings),
         prosqlbody => if function.is_sql_body { text(&function.body) } else { Datum::Null },
     }

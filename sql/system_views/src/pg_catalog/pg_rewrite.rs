@@ -2,7 +2,7 @@
 
 use crate::cell::{id, letter, text, yes};
 use crate::own;
-use crate::rule_text::{RuleRow, rules};
+use crate::rule_text::{RuleRow, rule_action, rules};
 use crate::source::{Items, ScanRequest, source};
 use crate::view_text::view_action;
 use catalog::Oid;
@@ -23,7 +23,7 @@ source! {
                 let query = own::query_of(&found.relation);
                 query.map_or_else(String::new, |query| view_action(view, &query))
             }
-            Some(_) => String::new(),
+            Some(rule) => rule_action(rule),
         }),
     }
 }

@@ -164,6 +164,7 @@ source! {
         typcollation => id(found.info().map_or(0, |info| view.effective_collation(0, info.oid))),
         typacl => match &found.object {
             Descriptor::Type(ty) if !found.is_array => acl_value(view, ty.acl.as_ref()),
+            relation if !found.is_array => acl_value(view, relation.header().row_type_acl.as_ref()),
             _ => types::Datum::Null,
         },
         typdefaultbin => opt_text(found.default()),

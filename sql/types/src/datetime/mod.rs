@@ -36,7 +36,7 @@ pub use date::{
 };
 pub use interval::{
     Interval, apply_interval_typmod, decode_interval, display_interval_typmod, encode_interval,
-    format_interval, interval_to_time, make_interval, parse_interval,
+    field, format_interval, interval_to_time, make_interval, parse_interval,
 };
 pub use part::{PartOf, extract, extract_float};
 pub use posix::PosixZone;
