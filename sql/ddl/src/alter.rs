@@ -13,7 +13,6 @@ use grammar::ast::{
 };
 use sql::common::missing::missing_relation;
 use sql::common::names::fold;
-use sql::locks::fence_wait;
 use sql::resolve::statement_context::StatementContext;
 use sql::state::errors::name_taken;
 use std::sync::Arc;
@@ -93,7 +92,7 @@ impl Ddl<'_> {
 
         match all(lets_others_write) {
             // Another session may have the table's fence, and change the table.
-            true => fence_wait::wait(self.shared, self.tx, table.oid, lock).await?,
+            true => self.await_fence(table.oid, lock).await?,
             // From the first change on: a later one must not wait for writers that wait for this transaction.
             false if alter.only => self.keep_writers_out(&table, lock).await?,
             false => self.keep_writers_out_below(&table, lock).await?,
@@ -107,8 +106,22 @@ impl Ddl<'_> {
         use AlterTableOperation as Op;
 
         // Changes of types are one step: each USING reads the row as it was before all of them.
+        let mut added = Vec::new();
         for step in steps(&alter.operations) {
             match step {
+                Step::One(operation @ Op::AddColumn { column_def, .. }) => {
+                    let known = self.lock_table(table).await?;
+                    added.extend(
+                        known.column_named(&fold(&column_def.name)).is_none().then_some(column_def),
+                    );
+                    self.alter_family(table, operation, alter.only).await?
+                }
+                Step::OfColumn(column, add)
+                    if added.iter().any(|own| std::ptr::eq(*own, column)) =>
+                {
+                    self.alter_family(table, &add, alter.only).await?
+                }
+                Step::OfColumn(..) => {}
                 Step::One(Op::OwnerTo(to)) => {
                     let found = self.find(&alter.name)?;
                     self.set_table_owner(&found, to).await?
@@ -209,8 +222,9 @@ impl Ddl<'_> {
             ));
         }
 
+        // A partitioned table has no rows to log, and PostgreSQL 15 leaves it as it is.
         let mut new = (*old).clone();
-        new.is_unlogged = unlogged;
+        new.is_unlogged = if old.is_partitioned() { old.is_unlogged } else { unlogged };
         self.replace_table(&old, new).await.map(|_| ())
     }
 }

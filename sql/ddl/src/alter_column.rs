@@ -14,7 +14,6 @@ use catalog::{
 };
 use executor::{RowExpr, TxnOwner};
 use grammar::ast::{AlterColumnOperation, ColumnDef, IdentityDef};
-use sql::access::ServerQuery;
 use sql::common::names::fold;
 use sql::common::place::unplaced;
 use sql::depend::Address;
@@ -160,6 +159,7 @@ impl RowChange for NewColumn {
 }
 
 impl Ddl<'_> {
+    /// The constraints beside the column are steps of their own: see [`super::passes`].
     pub(super) async fn add_column(
         &mut self,
         oid: catalog::Oid,
@@ -180,7 +180,6 @@ impl Ddl<'_> {
         if self.is_constraint(&plan.column.not_null) {
             self.check_not_null_name(&old, &plan.column.not_null.name)?;
         }
-        let constraints = plan.constraints.clone();
 
         // Names of new sequences, which the catalog does not show yet.
         let mut taken = BTreeSet::new();
@@ -199,11 +198,6 @@ impl Ddl<'_> {
 
         if is_filled {
             self.fill_rows(&old, &new).await?;
-        }
-
-        // Constraints come last: they check the values that the rows have now.
-        for constraint in &constraints {
-            self.add_constraint_to(oid, constraint, false).await?;
         }
         Ok(())
     }
@@ -276,15 +270,8 @@ impl Ddl<'_> {
     async fn leave_without_value(&mut self, old: &Arc<Table>, column: &Column) -> SqlResult<()> {
         if types::domain_of(column.ty.oid).is_some() {
             // The domain says whether the rows can have NULL there.
-            let (sql, view) = (format!("SELECT NULL::{}", type_text(column.ty)), self.view());
-            match internal::query(
-                self.shared,
-                self.tx,
-                &view,
-                ServerQuery::new(&sql, &[]).with_session_names(),
-            )
-            .await
-            {
+            let view = self.view();
+            match internal::value_in_column(self.shared, self.tx, &view, "NULL", column.ty).await {
                 Err(error) if is_refused_by_domain(&error) => {
                     return self.expect_empty(old, |_| error).await;
                 }

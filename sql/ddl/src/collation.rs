@@ -92,9 +92,7 @@ impl Ddl<'_> {
         let (found, view) = (self.find_defined(DefinedKind::Collation, name)?, self.view());
         let own = view.effective_collation(0, ty.oid);
         if own == 0 {
-            let message =
-                format!("collations are not supported by type {}", types::format_type(ty.oid, -1));
-            return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
+            return Err(not_collatable(ty));
         }
         if let Some(name) = Collation::newer_name(found) {
             plan::CatalogView::require_upgrade(&*view, &format!("collation \"{name}\""))?;
@@ -130,21 +128,28 @@ impl Ddl<'_> {
         table: &Table,
         what: &str,
     ) -> SqlResult<Oid> {
-        let (view, settings) = (self.view(), self.shared.settings());
-        let settings = types::Settings { names: Some(types::Names(view.clone())), ..settings };
-
-        binder::collation_of_stored(
-            expr,
-            table,
-            &binder::BindContext::new(self.sql, &*view, &settings),
-        )?
-        .ok_or_else(|| {
+        self.derived_collation(expr, table)?.ok_or_else(|| {
             SqlError::new(
                 sqlstate::INDETERMINATE_COLLATION,
                 format!("could not determine which collation to use for {what} expression"),
             )
             .with_hint("Use the COLLATE clause to set the collation explicitly.")
         })
+    }
+
+    /// `None` if the parts of the expression disagree.
+    pub(super) fn derived_collation(
+        &mut self,
+        expr: &Expr,
+        table: &Table,
+    ) -> SqlResult<Option<Oid>> {
+        let (view, settings) = (self.view(), self.shared.settings());
+        let settings = types::Settings { names: Some(types::Names(view.clone())), ..settings };
+        binder::collation_of_stored(
+            expr,
+            table,
+            &binder::BindContext::new(self.sql, &*view, &settings),
+        )
     }
 
     /// Gives the columns of an index the sort keys that their collations ask for.
@@ -260,6 +265,12 @@ impl Ddl<'_> {
         }
         Ok(())
     }
+}
+
+pub(super) fn not_collatable(ty: SqlType) -> SqlError {
+    let message =
+        format!("collations are not supported by type {}", types::format_type(ty.oid, -1));
+    SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
 }
 
 /// ICU4X has only the tailorings that are compiled into it.

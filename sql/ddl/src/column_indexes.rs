@@ -1,58 +1,211 @@
-//! Indexes on expressions over a column whose type changes. They are removed before the change and made
-//! again from their definitions afterwards, since the expression may mean something else then.
+//! The indexes that rest on a column whose type changes.
+//!
+//! Each is bound again from its descriptor. One whose entries may differ leaves the table while the rows change, and
+//! comes back under its OID, so what refers to it stays.
 
 use super::Ddl;
-use super::column_type::NewType;
-use super::table_facts::is_computed_from;
-use catalog::{ColumnId, Index, Oid, Table};
-use sql::common::place::unplaced;
-use sql::common::quote;
-use sql::deparse::index_text::index_definition;
+use super::alter_column::is_about;
+use super::collation::not_collatable;
+use super::column_type::{Retyped, resolves_alike};
+use super::widening::{Conversion, has_other_keys};
+use base::layout::PRIMARY_INDEX;
+use binder::Stored;
+use catalog::{Column, Index, IndexColumn, Oid, Table};
+use grammar::ast::{Expr, Ident};
+use sql::resolve::operator_class::operator_class_name;
+use sql::resolve::stored::columns_in;
 use types::SqlResult;
 
+/// Indexes that are to be built again.
+pub(super) struct DetachedIndexes {
+    /// The table under its new types, with these indexes and their expressions alone.
+    source: Table,
+    /// The numbers of their former entries.
+    former: Vec<u16>,
+}
+
 impl Ddl<'_> {
-    /// Removes the indexes whose expressions would change with the column; the statements that make them again.
-    pub(super) async fn remove_expression_indexes(
+    /// Binds the indexes of `old` to the types of `new`, and takes those out of it that cannot keep their entries.
+    pub(super) fn rebind_indexes(
         &mut self,
-        oid: Oid,
-        new: &NewType<'_>,
-    ) -> SqlResult<Vec<String>> {
-        let table = self.lock_table(oid).await?;
-        // Those of partitions are made by the partitioned table's own.
-        if table.is_partitioned() || table.is_partition() || self.keeps_expressions(&table, new) {
-            return Ok(Vec::new());
-        }
-        let column = table.columns[new.position].id;
-        let concerned = table.indexes.iter().filter(|index| is_computed_of(&table, index, column));
-        let concerned: Vec<Index> = concerned.cloned().collect();
+        old: &Table,
+        new: &mut Table,
+        retyped: &[Retyped],
+    ) -> SqlResult<DetachedIndexes> {
+        let mut source = new.clone();
+        source.indexes.clear();
+        source.drop_unused_computed();
+        let (mut detached, mut former) = (Vec::new(), Vec::new());
 
-        let mut statements = Vec::new();
-        for index in &concerned {
-            let view = self.view();
-            statements.push(index_definition(&view, &table, index, false));
-
-            // The definition of an index does not include its comment.
-            if let Some(comment) = &index.comment {
-                let name = self.quoted_in_schema(&table, &index.name);
-                statements.push(format!("COMMENT ON INDEX {name} IS {}", quote::literal(comment)));
+        new.indexes.clear();
+        for index in &old.indexes {
+            if !retyped.iter().any(|column| is_about(old, index, column.id)) {
+                new.indexes.push(index.clone());
+                continue;
             }
-            self.remove_index(oid, index.oid).await?;
+
+            // The rows are the entries of the primary key.
+            let bound = self.rebind_index(old, &mut source, index, retyped)?;
+            if index.id == PRIMARY_INDEX
+                || self.keeps_entries((old, index), (&source, &bound), retyped)?
+            {
+                let keys = bound.columns.iter().zip(&index.columns);
+                let columns = keys.map(|(key, was)| IndexColumn { column: was.column, ..*key });
+                new.indexes.push(Index { columns: columns.collect(), ..bound });
+            } else {
+                former.extend(index.is_stored().then_some(index.id));
+                detached.push(bound);
+            }
         }
-        Ok(statements)
+        source.indexes = detached;
+        Ok(DetachedIndexes { source, former })
     }
 
-    /// Makes them again.
-    pub(super) async fn restore_indexes(&mut self, statements: &[String]) -> SqlResult<()> {
-        for sql in statements {
-            let statement = grammar::parse_statement(sql)?;
-            Box::pin(self.statement(&statement)).await.map_err(unplaced)?;
+    /// The index as its definition reads under the new types. Its expressions get columns in `new`.
+    fn rebind_index(
+        &mut self,
+        old: &Table,
+        new: &mut Table,
+        index: &Index,
+        retyped: &[Retyped],
+    ) -> SqlResult<Index> {
+        let mut bound = Index { columns: Vec::new(), classes: Vec::new(), ..index.clone() };
+        if let Some(text) = &mut bound.predicate {
+            self.rebind_condition((old, new), text, Stored::Predicate, retyped)?;
+        }
+
+        for (place, key) in index.columns.iter().enumerate() {
+            let Some(column) = old.column(key.column) else { continue };
+            let (key, element) = self.rebind_key((old, new), *key, column)?;
+            let ty = new.column(key.column).map_or(column.ty, |own| own.ty);
+
+            // The default class has no name here, so it becomes that of the new type.
+            let class = match operator_class_name(index.class(place)) {
+                _ if ty.oid == column.ty.oid => index.class(place),
+                named => self.class_of(index.method, ty, named.map(|(name, _)| name))?,
+            };
+            if let Some(operator) = index.exclusion.get(place).filter(|_| !index.has_period) {
+                self.check_operator(new, index.method, (&element, ty), operator)?;
+            }
+            bound.columns.push(key);
+            bound.classes.push(class);
+        }
+
+        if bound.classes.iter().all(|class| *class == 0) {
+            bound.classes.clear();
+        }
+        if bound.is_unique {
+            self.check_unique_order(new, &bound.columns)?;
+        }
+        Ok(bound)
+    }
+
+    /// A key of an index under the new types, and what it holds.
+    fn rebind_key(
+        &mut self,
+        (old, new): (&Table, &mut Table),
+        key: IndexColumn,
+        column: &Column,
+    ) -> SqlResult<(IndexColumn, Expr)> {
+        // Without COLLATE a key has the collation of its column or expression.
+        let (id, element, before, after) = match &column.generated {
+            Some(text) if column.is_hidden => {
+                let expr = self.reparsed(text, old)?;
+                let id = self.computed_column(new, &expr)?;
+                let before = self.derived_collation(&expr, old)?;
+                let after = self.derived_collation(&expr, new)?;
+                (id, expr, before, after)
+            }
+            _ => {
+                let after = new.column(column.id).map(|own| own.collation);
+                let name = Expr::Identifier(Ident::with_quote('"', &column.name));
+                (column.id, name, Some(column.collation), after)
+            }
+        };
+
+        let (view, ty) = (self.view(), new.column(id).map_or(column.ty, |own| own.ty));
+        let own = view.effective_collation(key.collation, column.ty.oid);
+        let is_derived =
+            before.is_some_and(|it| view.effective_collation(it, column.ty.oid) == own);
+        let collation = match view.effective_collation(0, ty.oid) {
+            _ if is_derived => match after {
+                Some(derived) => derived,
+                None => self.collation_of_expression(&element, new, "index")?,
+            },
+            0 => return Err(not_collatable(ty)),
+            usual if usual == own => 0,
+            _ => own,
+        };
+        Ok((IndexColumn { column: id, collation, ..key }, element))
+    }
+
+    /// True if each row would get the entries that it has.
+    fn keeps_entries(
+        &mut self,
+        (old, index): (&Table, &Index),
+        (new, bound): (&Table, &Index),
+        retyped: &[Retyped],
+    ) -> SqlResult<bool> {
+        let is_same_text = |before: &str, after: &str| {
+            let read = columns_in(before, old);
+            retyped.iter().all(|column| column.keeps_meaning || !read.contains(&column.id))
+                && resolves_alike(before, after)
+        };
+        let is_same_key = |(before, after): (&Column, &Column)| {
+            match (before.generated.as_deref().filter(|_| before.is_hidden), &after.generated) {
+                (Some(text), Some(now)) => before.ty == after.ty && is_same_text(text, now),
+                _ => retyped.iter().filter(|own| own.id == before.id).all(|own| {
+                    // Constraints that entries do not enforce are checked with the build.
+                    let is_plain =
+                        !index.has_search_keys && !index.is_exclusion() && !index.is_deferrable;
+                    match own.keeps_meaning {
+                        true => !index.method.is_of_vectors() || before.ty == after.ty,
+                        false => is_plain && !has_other_keys(before.ty, after.ty),
+                    }
+                }),
+            }
+        };
+
+        let ordered = self.order_keys(new, bound)?;
+        let is_same = |(before, after): (&IndexColumn, &IndexColumn)| {
+            before.order == after.order
+                && old.column(before.column).zip(new.column(after.column)).is_some_and(is_same_key)
+        };
+        let is_rewritten =
+            |own: &Retyped| own.conversion == Conversion::Rewritten && is_about(old, index, own.id);
+        let predicates = index.predicate.as_deref().zip(bound.predicate.as_deref());
+        Ok(index.is_valid()
+            && !index.lacks_partitions
+            && !retyped.iter().any(is_rewritten)
+            && predicates.is_none_or(|(before, after)| is_same_text(before, after))
+            && index.columns.iter().zip(&ordered).all(is_same))
+    }
+
+    /// Gives up the entries of the detached indexes of a table whose storage stays.
+    pub(super) fn abandon_entries(&mut self, old: &Table, detached: &DetachedIndexes) {
+        detached.former.iter().for_each(|id| self.abandon(old, Some(*id)));
+    }
+
+    /// Puts the indexes back into their table, and builds them.
+    pub(super) async fn restore_indexes(
+        &mut self,
+        table: Oid,
+        DetachedIndexes { source, .. }: &DetachedIndexes,
+    ) -> SqlResult<()> {
+        for index in &source.indexes {
+            let old = self.lock_table(table).await?;
+            let mut new = (*old).clone();
+            let (columns, include) = self.copy_key(&mut new, source, index)?;
+            let index = Index {
+                columns,
+                include,
+                lacks_partitions: false,
+                is_marked_invalid: false,
+                is_marked_unready: false,
+                ..index.clone()
+            };
+            Box::pin(self.restore_index(&old, new, index)).await?;
         }
         Ok(())
     }
-}
-
-/// Whether an index has an expression that reads a column.
-fn is_computed_of(table: &Table, index: &Index, column: ColumnId) -> bool {
-    !index.is_constraint
-        && index.columns.iter().any(|key| is_computed_from(table, key.column, column))
 }

@@ -7,7 +7,7 @@ use super::constraints::not_null::check_validated;
 use super::generated::refused_for_virtual;
 use super::inherit::not_with_only;
 use super::messages::needs_integer_type;
-use super::related::has_children;
+use super::related::{family_of, has_children};
 use catalog::{Column, Identity, Oid, Table};
 use grammar::ast::{AlterColumnOperation, Ident, SequenceOption, SourceChange};
 use sql::common::names::fold;
@@ -35,14 +35,31 @@ impl Ddl<'_> {
             }
             SourceChange::SetExpression(_) => {}
         }
-        let column = old.column_named(&name).ok_or_else(|| missing_column(&name, &old.name))?;
+        if !matches!(change, SourceChange::DropExpression { .. }) {
+            return self.change_own_source(table, &name, change, is_only).await;
+        }
 
+        for table in family_of(&self.view().catalog, table) {
+            self.change_own_source(table, &name, change, is_only).await?;
+        }
+        Ok(())
+    }
+
+    async fn change_own_source(
+        &mut self,
+        table: Oid,
+        name: &str,
+        change: &SourceChange,
+        is_only: bool,
+    ) -> SqlResult<()> {
+        let old = self.lock_table(table).await?;
+        let column = old.column_named(name).ok_or_else(|| missing_column(name, &old.name))?;
         if !self.has_source(&old, column, change)? {
             return Ok(());
         }
 
         if let SourceChange::SetExpression(expr) = change {
-            return Box::pin(self.set_expression(&old, &name, expr, is_only)).await;
+            return Box::pin(self.set_expression(&old, name, expr, is_only)).await;
         }
         if column.is_virtual {
             return Err(refused_for_virtual("DROP EXPRESSION", "", &old, column));
@@ -63,8 +80,7 @@ impl Ddl<'_> {
             SourceChange::AlterIdentity { options, restart, .. } => {
                 self.alter_identity(sequence, options, *restart).await
             }
-            // The tables below compute the column in the same way, or not at all.
-            _ => self.finish_family(old, false, &[]).await,
+            _ => Ok(()),
         }
     }
 

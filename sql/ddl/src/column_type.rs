@@ -1,15 +1,21 @@
 //! ALTER TABLE … ALTER COLUMN … TYPE.
+//!
+//! Each table of the family is planned first: its new values, and all that rests on the columns, are bound to the new
+//! types. Only then is a row read.
 
 use super::alter::missing_column;
+use super::alter_column::needs_column;
+use super::column_indexes::DetachedIndexes;
 use super::columns::check_not_inside;
 use super::constraints::check_key_types;
 use super::related::{family_of, tables_needing};
 use super::rewrite::ComputeColumns;
-use super::widening::{Conversion, indexes_with_other_entries};
+use super::widening::Conversion;
 use super::{Ddl, typed};
 use binder::Stored;
-use catalog::{Column, Oid, Table};
+use catalog::{Column, ColumnId, Oid, Table};
 use executor::RowExpr;
+use grammar::References;
 use grammar::ast::{AlterTableOperation, ColumnType, DataType, Expr, ObjectName, SequenceOption};
 use sql::common::names::fold;
 use sql::common::place::unplaced;
@@ -17,20 +23,39 @@ use sql::common::quote;
 use sql::depend::{
     Address, FUNCTION, Graph, POLICY, PUBLISHED_TABLE, RELATION, RULE, TRIGGER, describe,
 };
-use sql::resolve::operator_class::operator_class_name;
 use sql::resolve::statement_context::StatementContext;
 use sql::resolve::stored;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 /// A new type for a column.
 pub(super) struct NewType<'a> {
-    pub(super) position: usize,
+    name: String,
     pub(super) ty: SqlType,
     /// 0 is the type's own.
-    pub(super) collation: Oid,
+    collation: Oid,
     pub(super) using: Option<&'a Expr>,
+}
+
+/// What a new type does to a column of one table.
+pub(super) struct Retyped {
+    pub(super) id: ColumnId,
+    pub(super) conversion: Conversion,
+    /// Its values stay, and compare as before.
+    pub(super) keeps_meaning: bool,
+}
+
+/// All that the new types do to one table.
+struct TablePlan {
+    old: Arc<Table>,
+    new: Table,
+    retyped: Vec<Retyped>,
+    /// The values that a rewrite computes, by position.
+    values: Vec<(usize, RowExpr)>,
+    indexes: DetachedIndexes,
+    /// The checks that rows may fail now.
+    checks: Vec<Oid>,
 }
 
 impl Ddl<'_> {
@@ -41,48 +66,68 @@ impl Ddl<'_> {
         operations: &[&AlterTableOperation],
         is_only: bool,
     ) -> SqlResult<()> {
-        let before = self.lock_table(oid).await?;
-        let mut types: Vec<NewType<'_>> = Vec::new();
-        let (mut usings, mut indexes) = (Vec::new(), Vec::new());
+        let root = self.lock_table(oid).await?;
+        let types = self.new_types(&root, operations).await?;
+        let tables = family_of(&self.view().catalog, oid);
+        if let Some(new) = types.first().filter(|_| is_only && tables.len() > 1) {
+            let message = format!(
+                "type of inherited column \"{}\" must be changed in child tables too",
+                new.name
+            );
+            return Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
+        }
 
+        // No session may write values of the old types while the rows are changed.
+        let mut plans = Vec::with_capacity(tables.len());
+        for table in &tables {
+            self.fence(*table).await?;
+            let old = self.lock_table(*table).await?;
+            for new in &types {
+                self.check_one_line(&old, &tables, &new.name, "alter")?;
+            }
+            plans.push(self.plan_types(old, &types)?);
+        }
+        self.check_key_ends(&plans)?;
+
+        // Values that were equal may differ now, and the other way round.
+        let is_converted = |at: &usize| {
+            plans.iter().any(|plan| plan.retyped[*at].conversion != Conversion::Widened)
+        };
+        let converted: Vec<String> =
+            (0..types.len()).filter(is_converted).map(|at| types[at].name.clone()).collect();
+        for plan in plans {
+            Box::pin(self.set_types(plan)).await?;
+        }
+        self.complete_partitions(oid).await?;
+        Box::pin(self.revalidate_foreign_keys(&tables, &converted)).await
+    }
+
+    /// What the actions say, as far as the named table can judge it.
+    async fn new_types<'a>(
+        &mut self,
+        table: &Table,
+        operations: &[&'a AlterTableOperation],
+    ) -> SqlResult<Vec<NewType<'a>>> {
+        let mut types: Vec<NewType<'a>> = Vec::new();
         for operation in operations {
             let AlterTableOperation::SetType(change) = operation else { continue };
             let ColumnType { column_name, data_type, collation, using } = change;
-            self.check_inherited(&before, operation)?;
-            typed::check_change(&before, operation)?;
+            self.check_inherited(table, operation)?;
+            typed::check_change(table, operation)?;
 
             let name = fold(column_name);
             let column =
-                before.column_named(&name).ok_or_else(|| missing_column(&name, &before.name))?;
-            if types.iter().any(|new| before.columns[new.position].id == column.id) {
+                table.column_named(&name).ok_or_else(|| missing_column(&name, &table.name))?;
+            if types.iter().any(|new| new.name == name) {
                 let message = format!("cannot alter type of column \"{name}\" twice");
                 return Err(SqlError::not_supported(message));
             }
 
-            let (using, collation) = (using.as_ref(), collation.as_ref());
-            let (ty, collation) = self.wanted_type(&before, column, data_type, collation).await?;
-
-            // Indexes on expressions with the column are made again with its new type.
-            let position = before.position(column.id).unwrap_or_default();
-            let new = NewType { position, ty, collation, using };
-            indexes.extend(self.remove_expression_indexes(oid, &new).await?);
-            check_using(column, using)?;
-            types.push(new);
-            usings.extend(using.map(|using| (name, using)));
+            let (ty, collation) =
+                self.wanted_type(table, column, data_type, collation.as_ref()).await?;
+            types.push(NewType { name, ty, collation, using: using.as_ref() });
         }
-
-        self.set_types(oid, &types).await?;
-        self.restore_indexes(&indexes).await?;
-        self.finish_family(before.clone(), is_only, &usings).await?;
-
-        // Values that were equal may differ now, and the other way round.
-        if self.lock_table(oid).await?.storage_id == before.storage_id {
-            return Ok(());
-        }
-        let names: Vec<String> =
-            types.iter().map(|new| before.columns[new.position].name.clone()).collect();
-        let tables = family_of(&self.view().catalog, oid);
-        Box::pin(self.revalidate_keys(&tables, &names)).await
+        Ok(types)
     }
 
     /// The new type of a column, and its collation. The sequence of an identity column takes the
@@ -118,42 +163,93 @@ fn check_using(column: &Column, using: Option<&Expr>) -> SqlResult<()> {
         .with_detail(format!("Column \"{}\" is a generated column.", column.name)))
 }
 
-// How values of a column become those of its new type.
+// The plan for one table.
 
 impl Ddl<'_> {
-    /// How the values of a column change with its type, if what reads the column allows it.
-    fn type_change(&mut self, old: &Arc<Table>, new: &NewType<'_>) -> SqlResult<RowExpr> {
-        let &NewType { position, ty: to, using, .. } = new;
-        let column = &old.columns[position];
-        let from = column.ty;
-        if from.oid != to.oid || using.is_some() {
-            self.check_rows_not_stored(old)?;
+    fn plan_types(&mut self, old: Arc<Table>, types: &[NewType<'_>]) -> SqlResult<TablePlan> {
+        let (view, mut new) = (self.view(), (*old).clone());
+        let (mut retyped, mut values) = (Vec::new(), Vec::new());
+
+        for wanted in types {
+            let column = old
+                .column_named(&wanted.name)
+                .ok_or_else(|| missing_column(&wanted.name, &old.name))?;
+            let position = old.position(column.id).unwrap_or_default();
+            let conversion = self.conversion(&old, column, wanted);
+            let keeps_meaning = conversion == Conversion::Widened
+                && view.effective_collation(column.collation, column.ty.oid)
+                    == view.effective_collation(wanted.collation, wanted.ty.oid);
+
+            check_using(column, wanted.using)?;
+            if column.ty.oid != wanted.ty.oid || wanted.using.is_some() || !keeps_meaning {
+                self.check_rows_not_stored(&old)?;
+            }
+            let value = self.new_value(&old, column, wanted)?;
+            self.check_readers(&old, column)?;
+
+            let active = self.shared.engine.client().active_version();
+            retype(&mut new.columns[position], wanted, conversion, active)?;
+            if conversion >= Conversion::Retagged && !column.is_virtual {
+                values.push((position, value));
+            }
+            retyped.push(Retyped { id: column.id, conversion, keeps_meaning });
         }
 
-        let text = match using {
+        // Bound when all columns have their new types, since an expression may read several.
+        self.check_sources(&old, &new, &retyped).map_err(unplaced)?;
+        let indexes = self.rebind_indexes(&old, &mut new, &retyped).map_err(unplaced)?;
+        let checks = self.rebind_checks(&old, &mut new, &retyped).map_err(unplaced)?;
+        self.rebind_statistics(&old, &mut new, &retyped).map_err(unplaced)?;
+        Ok(TablePlan { old, new, retyped, values, indexes, checks })
+    }
+
+    /// What a row gets in a column: its value or that of USING, assigned to the new type.
+    fn new_value(
+        &mut self,
+        table: &Table,
+        column: &Column,
+        new: &NewType<'_>,
+    ) -> SqlResult<RowExpr> {
+        let text = match new.using {
+            None => grammar::column_reference(column.attnum),
             Some(expr) => {
-                self.check_expression(expr, Some(old), Stored::Transform, to)?;
+                self.check_expression(expr, Some(table), Stored::Transform, new.ty)?;
                 expr.to_string()
             }
-            None => grammar::column_reference(column.attnum),
         };
-        let change =
-            self.view().assigned_expression(old, &text, to).map_err(|error| match error.code {
-                sqlstate::DATATYPE_MISMATCH => not_assignable(column, to, using.is_some()),
-                _ => unplaced(error),
-            })?;
-        self.check_type_readers(old, column)?;
-        if let Some(row) = self.used_row(old) {
-            self.check_field_readers(row, &column.name)?;
-        }
-        check_generated_readers(old, column, self.keeps_expressions(old, new))?;
-        Ok(change)
+
+        self.view().assigned_expression(table, &text, new.ty).map_err(|error| match error.code {
+            sqlstate::DATATYPE_MISMATCH => not_assignable(column, new.ty, new.using.is_some()),
+            _ => unplaced(error),
+        })
     }
 
     /// An expression over the columns of a table, to be evaluated row by row.
     pub(super) fn row_expression(&mut self, table: &Table, text: &str) -> SqlResult<RowExpr> {
         self.view().row_expression(table, text)
     }
+}
+
+/// Gives the descriptor of a column its new type.
+fn retype(
+    column: &mut Column,
+    new: &NewType<'_>,
+    conversion: Conversion,
+    active: base::Version,
+) -> SqlResult<()> {
+    // Rows older than the column do not store it: the value that stands for theirs is cast instead, unless a rewrite
+    // gives each row a value of its own.
+    let missing = match conversion {
+        Conversion::Rewritten => Datum::Null,
+        _ => cast_missing_value(column, new.ty)?,
+    };
+    (column.ty, column.collation) = (new.ty, new.collation);
+    column.set_missing_value(&missing, active);
+    column.is_retagged |= conversion == Conversion::Retagged && !column.is_virtual;
+
+    // As in PostgreSQL, these are the new type's own again.
+    (column.storage, column.compression) = (0, 0);
+    Ok(())
 }
 
 /// The missing value of a column as one of a type that stores it in the same way.
@@ -187,6 +283,20 @@ fn not_assignable(column: &Column, to: SqlType, has_using: bool) -> SqlError {
 // What reads a column has been bound to its type.
 
 impl Ddl<'_> {
+    /// Fails if something reads the column that is not bound again.
+    fn check_readers(&mut self, table: &Arc<Table>, column: &Column) -> SqlResult<()> {
+        self.check_type_readers(table, column)?;
+        if let Some(row) = self.used_row(table) {
+            self.check_field_readers(row, &column.name)?;
+        }
+
+        let reads = |text: &String| stored::columns_in(text, table).contains(&column.id);
+        match table.visible_columns().find(|other| other.generated.as_ref().is_some_and(reads)) {
+            Some(other) => Err(used_by_generated(&column.name, &other.name)),
+            None => Ok(()),
+        }
+    }
+
     /// What reads a column has been bound to its type.
     fn check_type_readers(&mut self, table: &Table, column: &Column) -> SqlResult<()> {
         let view = self.view();
@@ -219,105 +329,128 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// What is kept with the table must go together with the column's new type: its default, indexes and foreign keys.
-    fn check_with_new_type(
-        &mut self,
-        old: &Table,
-        table: &Table,
-        position: usize,
-    ) -> SqlResult<()> {
-        let column = &table.columns[position];
-        if let Some(default) = &column.default {
-            let expr = self.reparsed(default, old)?;
+    /// The default or the generation expression of each column has to fit its new type.
+    fn check_sources(&mut self, old: &Table, new: &Table, retyped: &[Retyped]) -> SqlResult<()> {
+        for column in retyped.iter().filter_map(|own| new.column(own.id)) {
+            let (text, table, kind) = match (&column.default, &column.generated) {
+                (Some(text), _) => (text, None, Stored::Default),
+                (_, Some(text)) => (text, Some(new), Stored::Generated),
+                _ => continue,
+            };
 
-            // PostgreSQL has an error of its own for a default that does not fit.
-            let checked = self.check_expression(&expr, None, Stored::Default, column.ty);
-            checked.map_err(|error| match error.code {
-                sqlstate::DATATYPE_MISMATCH => default_not_assignable(column),
-                _ => error,
-            })?;
-        }
-
-        if let Some(text) = column.generated.as_ref().filter(|_| column.is_virtual) {
+            // PostgreSQL has an error of its own for one that does not fit.
             let expr = self.reparsed(text, old)?;
-            self.check_expression(&expr, Some(table), Stored::Generated, column.ty)?;
-        }
-
-        self.check_classes(table, column)?;
-        self.check_keys_with_new_type(table)
-    }
-
-    /// A stored expression as a user would write it now.
-    fn reparsed(&mut self, stored: &str, table: &Table) -> SqlResult<Expr> {
-        match grammar::Bindings::of(stored) {
-            Some(_) => grammar::parse_expression(&stored::expression_text(
-                &self.view(),
-                stored,
-                Some(table),
-                false,
-            )?),
-            None => grammar::parse_expression(stored),
-        }
-    }
-
-    /// Checks and index predicates over a column with a new type are resolved anew from their printed form, as in
-    /// PostgreSQL. For example `CHECK (a > 0)` does not go together with a text.
-    fn rebind_conditions(&mut self, old: &Table, table: &mut Table) -> SqlResult<()> {
-        let new = table.clone();
-        let is_changed = |id| old.column(id).map(|own| own.ty) != new.column(id).map(|own| own.ty);
-        let checks = table.checks.iter_mut().map(|check| (&mut check.expr, Stored::Check));
-        let predicates = table.indexes.iter_mut().filter_map(|index| index.predicate.as_mut());
-
-        for (text, kind) in checks.chain(predicates.map(|text| (text, Stored::Predicate))) {
-            if stored::columns_in(text, old).into_iter().any(is_changed) {
-                let expr = self.reparsed(text, old)?;
-                self.check_expression(&expr, Some(&new), kind, SqlType::BOOL)?;
-                if grammar::Bindings::of(text).is_some() {
-                    *text = self.stored_text(&expr, Some(&new), SqlType::BOOL)?;
+            self.check_expression(&expr, table, kind, column.ty).map_err(|error| {
+                match error.code {
+                    sqlstate::DATATYPE_MISMATCH => default_not_assignable(column),
+                    _ => error,
                 }
-            }
+            })?;
         }
         Ok(())
     }
 
-    /// The indexes of the column can hold the new type, under the operator classes that they have.
-    fn check_classes(&mut self, table: &Table, column: &Column) -> SqlResult<()> {
-        for index in &table.indexes {
-            let place = index.columns.iter().position(|key| key.column == column.id);
-            let Some(place) = place else { continue };
+    /// A stored expression as a user would write it now.
+    pub(super) fn reparsed(&mut self, stored: &str, table: &Table) -> SqlResult<Expr> {
+        let text = stored::expression_text(&self.view(), stored, Some(table), false)?;
+        grammar::parse_expression(&text)
+    }
 
-            // 0 stands for the default class, which has no name here.
-            let class = index.classes.get(place).copied().unwrap_or(0);
-            let named = operator_class_name(class).map(|(name, _)| name);
-            self.class_of(index.method, column.ty, named)?;
+    /// A check or an index predicate over a column with a new type is resolved anew from its printed form, as in
+    /// PostgreSQL. For example `CHECK (a > 0)` does not go together with a text.
+    pub(super) fn rebind_condition(
+        &mut self,
+        (old, new): (&Table, &Table),
+        text: &mut String,
+        kind: Stored,
+        retyped: &[Retyped],
+    ) -> SqlResult<()> {
+        let read = stored::columns_in(text, old);
+        if retyped.iter().any(|column| read.contains(&column.id)) {
+            let expr = self.reparsed(text, old)?;
+            self.check_expression(&expr, Some(new), kind, SqlType::BOOL)?;
+            *text = self.stored_text(&expr, Some(new), SqlType::BOOL)?;
+        }
+        Ok(())
+    }
+
+    /// Answers the valid checks that may be false for a row now.
+    fn rebind_checks(
+        &mut self,
+        old: &Table,
+        new: &mut Table,
+        retyped: &[Retyped],
+    ) -> SqlResult<Vec<Oid>> {
+        let mut doubted = Vec::new();
+        for (at, check) in old.checks.iter().enumerate() {
+            let mut text = check.expr.clone();
+            self.rebind_condition((old, new), &mut text, Stored::Check, retyped)?;
+
+            let read = stored::columns_in(&check.expr, old);
+            let holds = retyped.iter().all(|own| own.keeps_meaning || !read.contains(&own.id))
+                && resolves_alike(&check.expr, &text);
+            doubted.extend((!holds && !check.is_not_valid).then_some(check.oid));
+            new.checks[at].expr = text;
+        }
+        Ok(doubted)
+    }
+
+    fn rebind_statistics(
+        &mut self,
+        old: &Table,
+        new: &mut Table,
+        retyped: &[Retyped],
+    ) -> SqlResult<()> {
+        for (at, object) in old.statistics.iter().enumerate() {
+            if !retyped.iter().any(|column| needs_column(old, object, column.id)) {
+                continue;
+            }
+
+            let mut expressions = Vec::with_capacity(object.expressions.len());
+            for known in &object.expressions {
+                let expr = self.reparsed(&known.text, old)?;
+                expressions.push(self.statistics_expression(new, &expr)?);
+            }
+            new.statistics[at].expressions = expressions;
         }
         Ok(())
     }
 
     /// Both ends of each foreign key can still be compared.
-    fn check_keys_with_new_type(&mut self, table: &Table) -> SqlResult<()> {
-        // Foreign keys in both directions are concerned. The catalog still has this table with the
-        // old type, so the new descriptor takes its place.
+    fn check_key_ends(&mut self, plans: &[TablePlan]) -> SqlResult<()> {
+        // The catalog still has the old types, so the new descriptors take their place.
         let view = self.view();
-        let referring =
-            tables_needing(&view.catalog, table.oid).filter(|child| child.oid != table.oid);
-        for child in referring.chain([table]) {
-            for key in &child.foreign_keys {
-                let parent = if key.references == table.oid {
-                    Some(table)
-                } else {
-                    view.catalog.table(key.references).map(|parent| &**parent)
-                };
+        let planned: BTreeMap<Oid, &Table> =
+            plans.iter().map(|plan| (plan.new.oid, &plan.new)).collect();
+        let now = |oid: Oid| planned.get(&oid).copied().or(view.catalog.table(oid).map(|t| &**t));
 
-                let is_concerned = child.oid == table.oid || key.references == table.oid;
-                let Some(parent) = parent.filter(|_| is_concerned) else { continue };
-                let own: Vec<Column> =
-                    key.columns.iter().filter_map(|id| child.column(*id).cloned()).collect();
-                check_key_types(&key.name, &own, parent, &key.referenced_columns)?;
+        for TablePlan { old, new, .. } in plans {
+            let referring = tables_needing(&view.catalog, old.oid).filter_map(|own| now(own.oid));
+            for child in referring.filter(|child| child.oid != old.oid).chain([new]) {
+                for key in &child.foreign_keys {
+                    let ends =
+                        [(child.oid, &key.columns), (key.references, &key.referenced_columns)];
+                    for (_, columns) in ends.into_iter().filter(|(end, _)| *end == old.oid) {
+                        let Some(parent) = now(key.references) else { continue };
+                        let own: Vec<Column> = key
+                            .columns
+                            .iter()
+                            .filter_map(|id| child.column(*id).cloned())
+                            .collect();
+                        check_key_types(&key.name, &own, parent, &key.referenced_columns)?;
+                        self.check_same_equality(old, new, columns)?;
+                    }
+                }
             }
         }
         Ok(())
     }
+}
+
+/// True if two stored expressions call the same functions and operators of users.
+pub(super) fn resolves_alike(one: &str, other: &str) -> bool {
+    let (one, other) = (References::of(one), References::of(other));
+    (one.functions, one.operators) == (other.functions, other.operators)
 }
 
 /// True if the filter of a publication's entry reads the column.
@@ -329,32 +462,10 @@ fn has_filter(view: &StatementContext, entry: Oid, column: &Column) -> bool {
     filter.is_some_and(|filter| grammar::referenced_columns(filter).contains(&column.attnum))
 }
 
-/// Other columns may be computed from this one. `keeps_expressions`: those of indexes stay right.
-fn check_generated_readers(
-    table: &Table,
-    column: &Column,
-    keeps_expressions: bool,
-) -> SqlResult<()> {
-    for other in table.stored_columns().filter(|other| !(other.is_hidden && keeps_expressions)) {
-        if let Some(text) = &other.generated
-            && stored::columns_in(text, table).contains(&column.id)
-        {
-            // The hidden column holds the values of an index on an expression.
-            if other.is_hidden {
-                let message = "cannot alter type of a column used by an index on an expression";
-                return Err(SqlError::not_supported(message)
-                    .with_hint("Drop the index, and create it again afterwards."));
-            }
-            return Err(used_by_generated(&column.name, &other.name));
-        }
-    }
-    Ok(())
-}
-
 fn default_not_assignable(column: &Column) -> SqlError {
     let (name, ty) = (&column.name, types::format_type(column.ty.oid, -1));
-    let message =
-        format!("default for column \"{name}\" cannot be cast automatically to type {ty}");
+    let what = if column.generated.is_some() { "generation expression" } else { "default" };
+    let message = format!("{what} for column \"{name}\" cannot be cast automatically to type {ty}");
     SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
 }
 
@@ -363,106 +474,37 @@ fn used_by_generated(column: &str, generated: &str) -> SqlError {
         .with_detail(format!("Column \"{column}\" is used by generated column \"{generated}\"."))
 }
 
-// New types for columns of a table. The rows are written once.
+// The plan is carried out.
 
 impl Ddl<'_> {
-    /// Gives columns of a table, and of no other one, new types. The rows are written once.
-    pub(super) async fn set_types(&mut self, oid: Oid, types: &[NewType<'_>]) -> SqlResult<()> {
-        // No session may write values of the old types while the rows are changed.
-        self.fence(oid).await?;
-        let old = self.lock_table(oid).await?;
-        let mut table = (*old).clone();
+    /// Gives columns of a table, and of no other one, new types. The rows are written at most once for that.
+    async fn set_types(&mut self, plan: TablePlan) -> SqlResult<()> {
+        let TablePlan { old, mut new, retyped, values, indexes, checks } = plan;
+        let has_new_values = |own: &Retyped| {
+            own.conversion == Conversion::Rewritten
+                && old.column(own.id).is_some_and(|column| !column.is_virtual)
+        };
 
-        // How the values change, and whether everything that uses the columns agrees.
-        let mut changes: Vec<(usize, RowExpr)> = Vec::new();
-        let (mut converted, mut retags, mut rebuilt) = (Vec::new(), Vec::new(), BTreeSet::new());
-        for new in types {
-            let &NewType { position, ty: to, collation, .. } = new;
-            let column = &old.columns[position];
-            let change = self.type_change(&old, new)?;
-            let conversion = self.conversion(&old, new);
-            let is_rewritten = conversion == Conversion::Rewritten && !column.is_virtual;
-
-            table.columns[position].ty = to;
-            set_collation(&mut table, position, collation);
-
-            // Rows older than the column do not store it: the value that stands for theirs is cast
-            // instead, unless a rewrite gives each row a value of its own.
-            let missing = if is_rewritten { Datum::Null } else { cast_missing_value(column, to)? };
-            table.columns[position]
-                .set_missing_value(&missing, self.shared.engine.client().active_version());
-
-            // Where both types store the values in the same way, the rows stay as they are.
-            if is_rewritten {
-                changes.push((position, change));
-            } else if conversion == Conversion::Retagged && !column.is_virtual {
-                table.columns[position].is_retagged = true;
-                retags.push((position, change));
-                rebuilt.extend(indexes_with_other_entries(&old, column, to));
-            }
-            converted.extend((conversion != Conversion::Widened).then_some(column.id));
+        // Another collation gives other keys. Other sessions read the old rows until the commit, so the new ones get
+        // storage of their own.
+        let is_rewritten = self.reorder_keys(&mut new)? || retyped.iter().any(has_new_values);
+        match is_rewritten {
+            true => self.move_storage(&mut new).await?,
+            false => self.abandon_entries(&old, &indexes),
         }
-
-        // Checked when all columns have their new types, since an expression may read several.
-        for new in types {
-            self.check_with_new_type(&old, &table, new.position).map_err(unplaced)?;
-        }
-        self.rebind_conditions(&old, &mut table).map_err(unplaced)?;
-
-        // Other sessions read the old rows until the commit, so the new ones get storage of their own.
-        for key in &table.foreign_keys {
-            self.check_same_equality(&old, &table, &key.columns)?;
-        }
-        for child in self.view().tables_referring_to(oid) {
-            for key in child.foreign_keys.iter().filter(|key| key.references == oid) {
-                self.check_same_equality(&old, &table, &key.referenced_columns)?;
-            }
-        }
-
-        // Another collation gives other keys.
-        let is_rewritten = self.reorder_keys(&mut table)? || !changes.is_empty();
-        for index in table.indexes.iter().filter(|index| index.method.is_of_vectors()) {
-            if index.columns.iter().any(|key| {
-                table.column(key.column).map(|own| own.ty)
-                    != old.column(key.column).map(|own| own.ty)
-            }) {
-                let error = SqlError::not_supported(format!(
-                    "cannot alter type of a column used by index \"{}\"",
-                    index.name
-                ));
-                return Err(error.with_hint("Drop the index, and make it again afterwards."));
-            }
-        }
+        let new = self.replace_table(&old, new).await?;
         if is_rewritten {
-            self.move_storage(&mut table).await?;
-        }
-        let new = self.replace_table(&old, table).await?;
-        if is_rewritten {
-            changes.extend(retags);
-            self.rewrite(&old, &new, &mut ComputeColumns(changes)).await?;
-        } else if new.has_rows() {
-            for index in rebuilt {
-                if new.index_by_oid(index).is_some_and(|own| own.is_valid()) {
-                    Box::pin(self.rebuild_index(oid, index)).await?;
-                }
-            }
+            self.rewrite(&old, &new, &mut ComputeColumns(values)).await?;
         }
 
-        self.forget_statistics(oid, &converted);
+        let changed = retyped.iter().filter(|own| !own.keeps_meaning);
+        self.forget_statistics(new.oid, &changed.map(|own| own.id).collect::<Vec<_>>());
+        self.restore_indexes(new.oid, &indexes).await?;
 
-        // A check may be false for a value that has changed with its type.
-        self.revalidate_checks(&new, &converted).await
+        let new = self.lock_table(new.oid).await?;
+        for check in new.checks.iter().filter(|check| checks.contains(&check.oid)) {
+            self.validate_check(&new, Some(check)).await?;
+        }
+        Ok(())
     }
-}
-
-/// Gives a column another collation, and its keys in indexes with it.
-fn set_collation(table: &mut Table, position: usize, collation: Oid) {
-    let column = &mut table.columns[position];
-    if column.collation == collation {
-        return;
-    }
-    column.collation = collation;
-    let id = column.id;
-    let keys = table.indexes.iter_mut().flat_map(|index| index.columns.iter_mut());
-    keys.filter(|key| key.column == id).for_each(|key| key.collation = collation);
 }

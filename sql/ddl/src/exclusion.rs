@@ -86,7 +86,7 @@ impl Ddl<'_> {
     }
 
     /// The operator is there for the type, and an index of this method could answer it.
-    fn check_operator(
+    pub(super) fn check_operator(
         &mut self,
         table: &Table,
         method: IndexMethod,

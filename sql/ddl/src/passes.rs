@@ -1,9 +1,10 @@
 //! In which order the changes of one ALTER TABLE are made: what goes first, then new types, new columns and new
 //! constraints, as in PostgreSQL.
 
+use super::constraints::remove_redundant;
 use grammar::ast::{
-    AlterColumnOperation, AlterTableOperation, Expr, SourceChange, TableConstraint,
-    visit_expressions,
+    AlterColumnOperation, AlterTableOperation, ColumnDef, ColumnOption, Expr, SourceChange,
+    TableConstraint, visit_expressions,
 };
 use std::ops::ControlFlow;
 
@@ -12,24 +13,51 @@ pub(super) enum Step<'a> {
     One(&'a AlterTableOperation),
     /// ALTER COLUMN … TYPE, of any number of columns.
     Types(Vec<&'a AlterTableOperation>),
+    /// ADD CONSTRAINT for one that stands beside a new column. It is skipped with that column.
+    OfColumn(&'a ColumnDef, Box<AlterTableOperation>),
 }
 
 /// The changes in the order in which they are made.
 pub(super) fn steps(changes: &[AlterTableOperation]) -> Vec<Step<'_>> {
-    let mut ordered: Vec<&AlterTableOperation> = changes.iter().collect();
+    let columns = changes.iter().filter_map(|change| match change {
+        AlterTableOperation::AddColumn { column_def, .. } => Some(column_def),
+        _ => None,
+    });
+    let mut ordered: Vec<Step<'_>> = columns.flat_map(constraints_of).collect();
+    ordered.extend(changes.iter().map(Step::One));
 
     // The sort is stable: changes of one pass stay in the order of the statement.
-    ordered.sort_by_key(|change| pass(change, changes));
+    ordered.sort_by_key(|step| match step {
+        Step::One(change) => pass(change, changes),
+        Step::OfColumn(_, change) => pass(change, changes),
+        Step::Types(_) => 0,
+    });
 
     let mut steps = Vec::with_capacity(ordered.len());
-    for change in ordered {
-        match (change, steps.last_mut()) {
-            (AlterTableOperation::SetType(_), Some(Step::Types(types))) => types.push(change),
-            (AlterTableOperation::SetType(_), _) => steps.push(Step::Types(vec![change])),
-            _ => steps.push(Step::One(change)),
+    for step in ordered {
+        match (step, steps.last_mut()) {
+            (Step::One(change @ AlterTableOperation::SetType(_)), last) => match last {
+                Some(Step::Types(types)) => types.push(change),
+                _ => steps.push(Step::Types(vec![change])),
+            },
+            (step, _) => steps.push(step),
         }
     }
     steps
+}
+
+fn constraints_of(column: &ColumnDef) -> impl Iterator<Item = Step<'_>> {
+    let constraints = column.options.iter().filter_map(|option| match option {
+        ColumnOption::Constraint(constraint) => Some(constraint.clone()),
+        _ => None,
+    });
+    let mut constraints = constraints.collect();
+    remove_redundant(&mut constraints);
+
+    constraints.into_iter().map(move |constraint| {
+        let add = AlterTableOperation::AddConstraint { constraint, not_valid: false };
+        Step::OfColumn(column, Box::new(add))
+    })
 }
 
 fn pass(operation: &AlterTableOperation, all: &[AlterTableOperation]) -> u8 {
@@ -43,7 +71,7 @@ fn pass(operation: &AlterTableOperation, all: &[AlterTableOperation]) -> u8 {
             2
         }
         Op::DropColumn { .. } => 0,
-        Op::Source { change: SourceChange::AlterIdentity { .. }, .. } => 8,
+        Op::Source { change: SourceChange::AlterIdentity { .. }, .. } => 10,
         Op::Source { change: SourceChange::SetExpression(_), .. } => 4,
         Op::Source { .. } => 0,
         Op::SetType(_) => 1,
@@ -52,13 +80,18 @@ fn pass(operation: &AlterTableOperation, all: &[AlterTableOperation]) -> u8 {
             Change::DropDefault | Change::DropNotNull => 0,
             // `ALTER a SET NOT NULL, ADD COLUMN a int` works, since new columns come first.
             Change::SetNotNull => 5,
-            _ => 7,
+            _ => 8,
         },
         // New columns come before constraints, which may name them.
         Op::AddColumn { .. } => 3,
-        Op::AddConstraint { constraint: TableConstraint::NotNull(_), .. } => 5,
-        Op::AddConstraint { .. } => 6,
-        _ => 8,
+        Op::AddConstraint { constraint, .. } => match constraint {
+            TableConstraint::NotNull(_) => 5,
+            TableConstraint::UsingIndex(_) => 6,
+            // A foreign key may refer to a key that the statement adds later.
+            TableConstraint::Check(_) | TableConstraint::ForeignKey(_) => 9,
+            _ => 7,
+        },
+        _ => 10,
     }
 }
 

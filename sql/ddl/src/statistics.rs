@@ -1,5 +1,6 @@
 //! CREATE, ALTER and DROP STATISTICS.
 
+use super::alter_column::needs_column;
 use super::columns::SYSTEM_COLUMNS;
 use super::names::free_name;
 use super::rename::missing_column;
@@ -59,15 +60,23 @@ impl Ddl<'_> {
 
     /// Drops what is known of columns whose values were replaced.
     pub(super) fn forget_statistics(&mut self, table: Oid, columns: &[ColumnId]) {
-        let is_stale =
-            |known: &catalog::Statistics| columns.iter().any(|id| known.column(*id).is_some());
-        let Some(known) = self.view().statistics_of(table).filter(|known| is_stale(known)) else {
+        let view = self.view();
+        let Some(described) = view.catalog.table(table) else { return };
+        let reads_them = |joint: &catalog::JointStatistics| {
+            let mut objects = described.statistics.iter().filter(|own| own.oid == joint.object);
+            objects.any(|object| columns.iter().any(|id| needs_column(described, object, *id)))
+        };
+        let is_stale = |known: &catalog::Statistics| {
+            columns.iter().any(|id| known.column(*id).is_some())
+                || known.joint.iter().any(reads_them)
+        };
+        let Some(known) = view.statistics_of(table).filter(|known| is_stale(known)) else {
             return;
         };
 
         let mut kept = (*known).clone();
         kept.columns.retain(|own| !columns.contains(&own.column));
-        kept.joint.retain(|own| !own.columns.iter().any(|id| columns.contains(id)));
+        kept.joint.retain(|own| !reads_them(own));
         kept.restored.retain(|own| own.column.is_none_or(|id| !columns.contains(&id)));
         catalog::statistics::put(&mut self.tx.txn, &mut self.tx.changes, table, kept);
         self.tx.changed();
@@ -333,9 +342,9 @@ impl Ddl<'_> {
         Ok((columns, expressions))
     }
 
-    fn statistics_expression(
+    pub(super) fn statistics_expression(
         &mut self,
-        table: &Arc<Table>,
+        table: &Table,
         element: &Expr,
     ) -> SqlResult<StatisticsExpression> {
         let (stored, none) = (Stored::Statistics, SqlType::UNKNOWN);

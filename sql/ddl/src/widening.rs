@@ -5,11 +5,9 @@
 
 use super::Ddl;
 use super::column_type::NewType;
-use super::table_facts::is_computed_from;
-use catalog::{Column, Index, Table};
+use catalog::{Column, Table};
 use grammar::ast::Expr;
 use sql::common::names::fold;
-use sql::resolve::stored::columns_in;
 use types::typmod::numeric_parts;
 use types::{Oid, SqlType, oid};
 
@@ -31,8 +29,12 @@ pub(super) enum Conversion {
 
 impl Ddl<'_> {
     /// What a new type does to a column of a table.
-    pub(super) fn conversion(&mut self, table: &Table, new: &NewType<'_>) -> Conversion {
-        let column = &table.columns[new.position];
+    pub(super) fn conversion(
+        &mut self,
+        table: &Table,
+        column: &Column,
+        new: &NewType<'_>,
+    ) -> Conversion {
         let (mut to, mut found, mut rest) = (new.ty, Conversion::Widened, new.using);
 
         // Readers retag by the column's type, and do not look into a domain.
@@ -50,18 +52,18 @@ impl Ddl<'_> {
                 Expr::Nested(inner) => Some(inner),
                 Expr::Cast { expr, data_type, .. } => {
                     let Ok(from) = self.part_type(data_type) else { return Conversion::Rewritten };
-                    (to, found) = (from, found.max(between(from, to)));
+                    (to, found) = (from, found.max(self.cast_between(from, to)));
                     Some(expr)
                 }
                 _ => return Conversion::Rewritten,
             };
         }
 
-        match found.max(between(column.ty, to)) {
+        match found.max(self.cast_between(column.ty, to)) {
             Conversion::Retagged if !may_retag => Conversion::Rewritten,
             Conversion::Relabelled
-                if table.has_former_key && table.is_key_column(column.id)
-                    || !indexes_with_other_entries(table, column, new.ty).is_empty() =>
+                if table.is_key_column(column.id)
+                    && (table.has_former_key || has_other_keys(column.ty, new.ty)) =>
             {
                 Conversion::Rewritten
             }
@@ -69,21 +71,12 @@ impl Ddl<'_> {
         }
     }
 
-    /// True when the indexes on expressions over a column hold the same under its new type.
-    pub(super) fn keeps_expressions(&mut self, table: &Table, new: &NewType<'_>) -> bool {
-        let column = &table.columns[new.position];
-        let becomes_text = (column.ty.oid, new.ty.oid) == (oid::VARCHAR, oid::TEXT);
-
-        // The type of an expression may be that of the column, with its old limit.
-        let keeps_type = |computed: &Column| match column.ty.oid == new.ty.oid {
-            true => computed.ty.typmod < 0,
-            false => becomes_text && computed.ty == SqlType::TEXT,
-        };
-        let mut computed =
-            table.computed_columns().filter(|c| is_computed_from(table, c.id, column.id));
-        column.collation == new.collation
-            && computed.all(keeps_type)
-            && self.conversion(table, new) == Conversion::Widened
+    /// The cast of a user may do anything.
+    fn cast_between(&self, from: SqlType, to: SqlType) -> Conversion {
+        match plan::CatalogView::cast(&*self.view, from.oid, to.oid) {
+            Some(cast) if from.oid != to.oid && !cast.is_relabel => Conversion::Rewritten,
+            _ => between(from, to),
+        }
     }
 }
 
@@ -167,18 +160,10 @@ fn resolution(typmod: i32) -> (usize, i32) {
     (smallest, if has_seconds { (typmod & 0xffff).min(SECOND_DIGITS_MAX) } else { 0 })
 }
 
-/// The indexes that may have other keys, or entries for other rows, although the values of a column stay.
-pub(super) fn indexes_with_other_entries(table: &Table, column: &Column, to: SqlType) -> Vec<Oid> {
+/// True if the same values may have other keys under another type.
+pub(super) fn has_other_keys(from: SqlType, to: SqlType) -> bool {
     // Keys of these types leave out what comparisons ignore.
-    let is_folded = |ty: SqlType| {
+    [from, to].iter().any(|ty| {
         matches!(types::base_oid(ty.oid), oid::BPCHAR | oid::CITEXT | oid::UNICODE_CITEXT)
-    };
-    let has_other_keys = is_folded(column.ty) || is_folded(to);
-
-    let differs = |index: &Index| {
-        let predicate = index.predicate.as_deref();
-        (index.has_column(column.id) && (has_other_keys || index.has_search_keys))
-            || predicate.is_some_and(|text| columns_in(text, table).contains(&column.id))
-    };
-    table.all_indexes().filter(|index| differs(index)).map(|index| index.oid).collect()
+    })
 }

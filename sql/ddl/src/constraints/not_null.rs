@@ -318,7 +318,10 @@ impl Ddl<'_> {
         let own =
             NotNull { no_inherit, syntax: NotNullSyntax::Constraint, ..column.not_null.clone() };
         self.store_not_null(old.oid, position, own).await?;
-        self.finish_family(old, false, &[]).await
+        match no_inherit {
+            true => self.withdraw_not_null(&old, &column.name).await,
+            false => self.pass_not_null(old.oid, &column.name).await,
+        }
     }
 
     /// Columns of a primary key have values. The caller checks the rows.

@@ -30,12 +30,19 @@ impl Ddl<'_> {
         tables: &[Oid],
         changed: &[String],
     ) -> SqlResult<()> {
-        let view = self.view();
         for oid in tables {
             let table = self.lock_table(*oid).await?;
             self.revalidate_indexes(&table, changed).await?;
         }
+        self.revalidate_foreign_keys(tables, changed).await
+    }
 
+    pub(crate) async fn revalidate_foreign_keys(
+        &mut self,
+        tables: &[Oid],
+        changed: &[String],
+    ) -> SqlResult<()> {
+        let view = self.view();
         for (table, key) in foreign_keys_on(&view.catalog, tables, changed) {
             // The referenced rows must not go while the references to them are looked at.
             self.fence_all_below(key.references, TableLock::ShareRowExclusive).await?;

@@ -87,7 +87,7 @@ impl Ddl<'_> {
             true if create.table.only => self.leave_partitions_out(&old, old.oid).await,
             true => {
                 let before = self.lend_to(old.owner);
-                let followed = self.follow(old, &[]).await;
+                let followed = self.complete_partitions(old.oid).await;
                 self.take_back(&before);
                 followed
             }
@@ -271,7 +271,11 @@ fn not_an_expression(column: &str, index: &str) -> SqlError {
 
 impl Ddl<'_> {
     /// The column that holds an expression: one that another index has, or a new one.
-    fn computed_column(&mut self, table: &mut Table, expr: &Expr) -> SqlResult<ColumnId> {
+    pub(super) fn computed_column(
+        &mut self,
+        table: &mut Table,
+        expr: &Expr,
+    ) -> SqlResult<ColumnId> {
         let ty = self.check_expression(expr, Some(table), Stored::Index, SqlType::UNKNOWN)?;
         if ty.oid == types::oid::RECORD {
             let message = "column \"row\" has pseudo-type record";

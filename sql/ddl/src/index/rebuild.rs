@@ -8,6 +8,7 @@ use catalog::layout::{RowReader, row_key, row_span};
 use catalog::{Descriptor, Index, IndexState, Oid, Table, TypeBody, next_index_number};
 use sql::state::errors::catalog_changed;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use txn::TxnScan;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -18,10 +19,35 @@ impl Ddl<'_> {
         let old = self.lock_table(table).await?;
         let mut new = (*old).clone();
         let id = self.renew_index(&mut new, index, IndexState::Public).await?;
-        self.fill_index(&old, new, id).await?;
+        self.fill_and_validate(&old, new, (id, index)).await
+    }
+
+    /// Gives a fenced table an index that it has had before, and builds it. `new` has the columns of its expressions.
+    pub(crate) async fn restore_index(
+        &mut self,
+        old: &Arc<Table>,
+        mut new: Table,
+        index: Index,
+    ) -> SqlResult<()> {
+        if let Some(predicate) = &index.predicate {
+            self.lock_predicate(predicate).await?;
+        }
+        let index = self.without_entries(&mut new, index, IndexState::Public).await?;
+        let numbers = (index.id, index.oid);
+        new.indexes.push(index);
+        self.fill_and_validate(old, new, numbers).await
+    }
+
+    async fn fill_and_validate(
+        &mut self,
+        old: &Arc<Table>,
+        new: Table,
+        (id, index): (u16, Oid),
+    ) -> SqlResult<()> {
+        self.fill_index(old, new, id).await?;
 
         let before = self.lend_to(old.owner);
-        let validated = self.validate_index(table, index).await;
+        let validated = self.validate_index(old.oid, index).await;
         self.take_back(&before);
         validated
     }

@@ -1,19 +1,15 @@
 //! Changes of a table that the tables below it follow.
 //!
-//! ALTER TABLE changes the named table first. What has changed is then read from its two descriptors, before
-//! and after, and done to each child: a new column, another name, a dropped index.
+//! ALTER TABLE changes the named table first, and then runs the action on each table below, whether or not it has
+//! changed anything above. What the action has made there, such as a check with its chosen name, is passed down.
 
 use super::errors::not_with_only;
-use super::only::check_only;
 use crate::Ddl;
-use crate::related::{children_of, has_children, parents_of};
-use crate::table_facts::find_check_by_oid;
-use base::BoxFuture;
+use crate::related::{children_of, family_of, has_children, parents_of};
+use crate::table_facts::{find_check, find_check_by_oid, inheritable_checks};
 use catalog::{Check, Column, Oid, Table};
-use grammar::ast::{AlterTableOperation, Expr};
-use sql::resolve::statement_context::StatementContext;
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use grammar::ast::{AlterColumnOperation, AlterTableOperation, StorageChange, TableConstraint};
+use sql::common::names::fold;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
@@ -28,62 +24,141 @@ impl Ddl<'_> {
         self.check_inherited(&before, operation)?;
         self.check_new_foreign_key(&before, operation, is_only)?;
         self.alter_operation(oid, operation, is_only).await?;
-        self.finish_family(before, is_only, &[]).await
-    }
-
-    /// After a change of a table: what becomes of those below it. `before`: the table as it was. `usings`: how
-    /// values get another type, by column.
-    pub(crate) async fn finish_family(
-        &mut self,
-        before: Arc<Table>,
-        is_only: bool,
-        usings: &[(String, &Expr)],
-    ) -> SqlResult<()> {
-        let (oid, view) = (before.oid, self.view());
-        if !has_children(&view.catalog, &before) {
+        if !has_children(&self.view().catalog, &before) {
             return Ok(());
         }
 
-        // What has changed tells whether ONLY is allowed.
-        if is_only {
-            let after = self.lock_table(oid).await?;
-            check_only(&before, &after)?;
-            self.check_values_below(&before, &after)?;
-            self.leave_columns(&before, &after).await?;
-            return self.leave_partitions_out(&before, oid).await;
+        let after = self.lock_table(oid).await?;
+        if !is_only {
+            return Box::pin(self.alter_children(&before, &after, operation)).await;
         }
-        self.follow(before, usings).await
+        self.check_only(&before, &after, operation)?;
+        self.check_values_below(&before, &after)?;
+        self.leave_columns(&before, &after).await?;
+        self.leave_partitions_out(&before, oid).await
     }
 
-    /// Does to the children of a table what was done to it. `usings` is how values get another type, by column.
-    pub(crate) fn follow<'a>(
-        &'a mut self,
-        before: Arc<Table>,
-        usings: &'a [(String, &'a Expr)],
-    ) -> BoxFuture<'a, SqlResult<()>> {
-        Box::pin(async move {
-            let view = self.view();
-            let Some(after) = view.catalog.table(before.oid).cloned() else { return Ok(()) };
-            for child in &after.children {
-                // Dropped children are still in the list.
-                if view.catalog.table(*child).is_none() {
-                    continue;
-                }
+    /// Runs an action on the tables below the one that it has taken from `before` to `after`. Dropped columns, indexes
+    /// and foreign keys take their counterparts with them as dependents.
+    async fn alter_children(
+        &mut self,
+        before: &Table,
+        after: &Table,
+        operation: &AlterTableOperation,
+    ) -> SqlResult<()> {
+        use AlterColumnOperation::{DropDefault, DropNotNull, SetDefault, SetNotNull};
+        use AlterTableOperation as Op;
 
-                // The tables below the child follow what this step does to it.
-                let child_before = self.lock_table(*child).await?;
-                self.follow_columns(&before, &after, *child, usings).await?;
-                self.follow_checks(&before, &after, *child).await?;
-
-                // Only partitions share indexes and foreign keys with the table above.
-                if after.is_partitioned() {
-                    self.follow_indexes(&before, &after, *child).await?;
-                    self.complete_partition(&after, *child, false).await?;
+        let family = family_of(&self.view().catalog, after.oid);
+        match operation {
+            Op::AlterColumn { op: SetDefault(_) | DropDefault, .. }
+            | Op::Storage(StorageChange::Statistics(..) | StorageChange::Storage(..)) => {
+                for child in &family[1..] {
+                    self.alter_operation(*child, operation, true).await?;
                 }
-                self.follow(child_before, usings).await?;
+                Ok(())
             }
-            Ok(())
-        })
+            Op::RenameColumn { from, to } => {
+                self.rename_below(&family, &fold(from), &fold(to)).await
+            }
+            Op::AddColumn { column_def, .. } => match fold(&column_def.name) {
+                name if before.column_named(&name).is_some() => Ok(()),
+                name => self.pass_column(after.oid, &name).await,
+            },
+            Op::AlterColumn { column_name, op: SetNotNull } => {
+                self.pass_not_null(after.oid, &fold(column_name)).await
+            }
+            Op::AlterColumn { column_name, op: DropNotNull } => {
+                self.withdraw_not_null(before, &fold(column_name)).await
+            }
+
+            Op::AddConstraint { constraint, .. } => {
+                self.pass_constraint(before, after, constraint).await
+            }
+            Op::DropConstraint { name, if_exists, .. } => {
+                match self.find_not_null(before, &fold(name), *if_exists) {
+                    Some(at) => self.withdraw_not_null(before, &before.columns[at].name).await,
+                    None if passes_check(before, &fold(name)) => {
+                        self.withdraw_check(after.oid, &fold(name)).await
+                    }
+                    None => Ok(()),
+                }
+            }
+            Op::RenameConstraint { from, to } => {
+                self.rename_constraint_below(before, &family, &fold(from), &fold(to)).await
+            }
+            Op::ValidateConstraint(name) => match self.find_not_null(after, &fold(name), false) {
+                Some(at) => self.pass_not_null(after.oid, &after.columns[at].name).await,
+                None => Ok(()),
+            },
+            _ => Ok(()),
+        }
+    }
+
+    /// Gives the tables below a constraint that their parent has got.
+    async fn pass_constraint(
+        &mut self,
+        before: &Table,
+        after: &Table,
+        constraint: &TableConstraint,
+    ) -> SqlResult<()> {
+        let is_new = |check: &&Check| find_check_by_oid(before, check.oid).is_none();
+        if let Some(check) = inheritable_checks(after).find(is_new) {
+            return self.pass_check(after.oid, &check.name).await;
+        }
+
+        let is_primary = match constraint {
+            TableConstraint::NotNull(written) => {
+                return self.pass_not_null(after.oid, &fold(&written.column)).await;
+            }
+            TableConstraint::UsingIndex(using) => using.is_primary,
+            other => matches!(other, TableConstraint::PrimaryKey(_)),
+        };
+
+        // A child that merely inherits gets no index, but the NOT NULL of a primary key.
+        let keys = after.indexes.iter().filter(|index| is_primary && index.is_primary);
+        let columns =
+            keys.flat_map(|index| &index.columns).filter_map(|key| after.column(key.column));
+        for name in columns.map(|column| &column.name).collect::<Vec<_>>() {
+            self.pass_not_null(after.oid, name).await?;
+        }
+        self.complete_partitions(after.oid).await
+    }
+
+    /// RENAME CONSTRAINT for the tables of a family but the first, which was `before`.
+    async fn rename_constraint_below(
+        &mut self,
+        before: &Table,
+        family: &[Oid],
+        from: &str,
+        to: &str,
+    ) -> SqlResult<()> {
+        if !self.passes_constraint(before, from) {
+            return Ok(());
+        }
+
+        for child in &family[1..] {
+            let (table, view) = (self.lock_table(*child).await?, self.view());
+            let mut others = parents_of(&view.catalog, &table).filter(|p| !family.contains(&p.oid));
+            if others.any(|other| self.passes_constraint(other, from)) {
+                let message = format!("cannot rename inherited constraint \"{from}\"");
+                return Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message));
+            }
+
+            // A child that had a not-null constraint of its own has another name for it.
+            if self.passes_constraint(&table, from) {
+                self.rename_constraint(*child, from, to.to_owned()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// True if the children of a table have its check or not-null constraint of this name.
+    pub(super) fn passes_constraint(&self, table: &Table, name: &str) -> bool {
+        match self.find_not_null(table, name, false) {
+            Some(at) => table.columns[at].has_inheritable_not_null(),
+            None => passes_check(table, name),
+        }
     }
 
     /// Columns and checks that a table has lost alone are its children's own from then on.
@@ -158,21 +233,17 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// A column that comes from unrelated parents too cannot change with one of them.
-    pub(super) fn check_one_line(
+    /// A column that also comes from a parent outside of the altered `family` cannot change.
+    pub(crate) fn check_one_line(
         &mut self,
         table: &Table,
-        parent: &Table,
+        family: &[Oid],
         column: &str,
         verb: &str,
     ) -> SqlResult<()> {
         let view = self.view();
-
-        let own = line_of(&view, parent);
-        let others = parents_of(&view.catalog, table);
-        let mut others = others.filter(|other| other.column_named(column).is_some());
-        // Parents with a common ancestor change together.
-        if others.all(|other| !line_of(&view, other).is_disjoint(&own)) {
+        let mut others = parents_of(&view.catalog, table).filter(|own| !family.contains(&own.oid));
+        if others.all(|other| other.column_named(column).is_none()) {
             return Ok(());
         }
 
@@ -192,13 +263,6 @@ impl Ddl<'_> {
     }
 }
 
-/// A table and all that it inherits from.
-fn line_of(view: &StatementContext, table: &Table) -> BTreeSet<Oid> {
-    let mut above = vec![table.oid];
-    let mut at = 0;
-    while let Some(oid) = above.get(at).copied() {
-        at += 1;
-        above.extend(view.catalog.table(oid).iter().flat_map(|table| &table.parents));
-    }
-    above.into_iter().collect()
+fn passes_check(table: &Table, name: &str) -> bool {
+    find_check(table, name).is_some_and(|check| !check.no_inherit)
 }

@@ -1,73 +1,57 @@
-//! What ALTER TABLE does to checks is done to those of the children, too.
+//! The tables below get and lose the checks of their parent.
 
 use super::create::in_child;
 use super::refusals::check_mergeable;
 use crate::Ddl;
-use crate::columns::{constraint_exists, has_constraint};
 use crate::constraints::sort_checks;
-use crate::table_facts::{find_check, find_check_by_oid, inheritable_checks};
+use crate::related::children_of;
+use crate::table_facts::find_check;
 use catalog::{Check, Oid, Table};
 use types::SqlResult;
 
 impl Ddl<'_> {
-    pub(super) async fn follow_checks(
-        &mut self,
-        before: &Table,
-        after: &Table,
-        child: Oid,
-    ) -> SqlResult<()> {
-        // Checks that are gone, or have another name.
-        for check in inheritable_checks(before) {
-            let now = find_check_by_oid(after, check.oid);
-            if now.is_some_and(|now| now.name == check.name) {
-                continue;
-            }
-            self.change_check(check, now, child).await?;
-        }
-
-        for check in inheritable_checks(after) {
-            if find_check_by_oid(before, check.oid).is_some() {
-                continue;
-            }
-            self.add_inherited_check(after, check, child).await?;
-        }
-        Ok(())
-    }
-
-    /// A check of the parent is gone, or has another name.
-    async fn change_check(
-        &mut self,
-        check: &Check,
-        now: Option<&Check>,
-        child: Oid,
-    ) -> SqlResult<()> {
-        let old = self.lock_table(child).await?;
-        let mut new = (*old).clone();
-        match now {
-            Some(now) => {
-                // Over another parent the child may have the new name already.
-                let is_here = find_check(&old, &check.name).is_some();
-                if is_here && has_constraint(&old, &now.name) {
-                    return Err(constraint_exists(&now.name, &old));
+    /// Gives all tables below a check that their parent has got.
+    pub(super) async fn pass_check(&mut self, root: Oid, name: &str) -> SqlResult<()> {
+        let mut parents = vec![root];
+        while let Some(parent) = parents.pop() {
+            let (parent, view) = (self.lock_table(parent).await?, self.view());
+            let Some(check) = find_check(&parent, name) else { continue };
+            for child in children_of(&view.catalog, &parent) {
+                if self.add_inherited_check(&parent, check, child.oid).await? {
+                    parents.push(child.oid);
                 }
-                let same = new.checks.iter_mut().filter(|known| known.name == check.name);
-                same.for_each(|known| known.name.clone_from(&now.name));
             }
-            // A check stays that another parent has, or that the child has declared itself.
-            None if self.is_check_of_parent(&old, &check.name) => return Ok(()),
-            None => new.checks.retain(|known| !known.is_inherited || known.name != check.name),
         }
-        self.replace_table(&old, new).await?;
         Ok(())
     }
 
-    /// Gives a child a check that its parent has got.
+    /// Takes a check from the tables below that have had it from their parent alone.
+    pub(super) async fn withdraw_check(&mut self, root: Oid, name: &str) -> SqlResult<()> {
+        let mut parents = vec![root];
+        while let Some(parent) = parents.pop() {
+            let (parent, view) = (self.lock_table(parent).await?, self.view());
+            for child in children_of(&view.catalog, &parent) {
+                let old = self.lock_table(child.oid).await?;
+                if find_check(&old, name).is_some_and(|own| own.is_inherited)
+                    && !self.is_check_of_parent(&old, name)
+                {
+                    let mut new = (*old).clone();
+                    new.checks.retain(|own| own.name != name);
+                    self.replace_table(&old, new).await?;
+                    parents.push(child.oid);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// False if the child has the check already.
     async fn add_inherited_check(
         &mut self,
         after: &Table,
         check: &Check,
         child: Oid,
-    ) -> SqlResult<()> {
+    ) -> SqlResult<bool> {
         let old = self.lock_table(child).await?;
         if let Some(known) = find_check(&old, &check.name) {
             let is_same = self.say_the_same((&known.expr, &old), (&check.expr, after))?;
@@ -81,7 +65,7 @@ impl Ddl<'_> {
                 own.for_each(|own| own.is_inherited = true);
                 self.replace_table(&old, new).await?;
             }
-            return Ok(());
+            return Ok(false);
         }
 
         // Rows that are written during the check would escape it.
@@ -99,6 +83,6 @@ impl Ddl<'_> {
         if !own.is_not_valid {
             self.validate_check(&new, Some(&own)).await?;
         }
-        Ok(())
+        Ok(true)
     }
 }

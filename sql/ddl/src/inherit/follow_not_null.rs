@@ -3,9 +3,10 @@
 use super::errors::conflicting_check;
 use crate::Ddl;
 use crate::constraints::not_null::inheritance_differs;
-use crate::related::parents_of;
+use crate::related::{children_of, parents_of};
 use crate::table_facts::is_in_primary_key;
 use catalog::{Column, NotNull, NotNullSyntax, Oid, Table};
+use grammar::ast::AlterColumnOperation::DropNotNull;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -22,70 +23,106 @@ impl Ddl<'_> {
             .any(|parent| parent.column_named(column).is_some_and(Column::has_inheritable_not_null))
     }
 
-    /// Does to the column at a position of a child what was done to the constraint of the parent's.
-    pub(super) async fn follow_not_null(
+    /// Makes all tables below promise as much for a column as their parent does.
+    pub(crate) async fn pass_not_null(&mut self, root: Oid, name: &str) -> SqlResult<()> {
+        let mut parents = vec![root];
+        while let Some(parent) = parents.pop() {
+            let (parent, view) = (self.lock_table(parent).await?, self.view());
+            let column = parent.column_named(name).filter(|own| own.has_inheritable_not_null());
+            let Some(column) = column else { continue };
+
+            for child in children_of(&view.catalog, &parent) {
+                self.inherit_not_null(&parent, column, child.oid).await?;
+                parents.push(child.oid);
+            }
+        }
+        Ok(())
+    }
+
+    async fn inherit_not_null(
         &mut self,
-        (before, old): (&Table, &Column),
-        (after, new): (&Table, &Column),
+        parent: &Table,
+        column: &Column,
         child: Oid,
-        position: usize,
     ) -> SqlResult<()> {
         let table = self.lock_table(child).await?;
-        let own = &table.columns[position];
-        let name = after.not_null_name(new.id);
+        let Some(own) = table.column_named(&column.name) else { return Ok(()) };
+        let position = table.position(own.id).unwrap_or_default();
 
-        match (old.has_inheritable_not_null(), new.has_inheritable_not_null(), own.refuses_nulls())
-        {
-            (false, true, false) => {
-                let constraint =
-                    NotNull { is_not_valid: !new.is_not_null, ..inherited_not_null(new, name) };
-                self.store_not_null(child, position, constraint).await
-            }
-            (false, true, true) if own.not_null.no_inherit => {
-                let is_set = new.not_null.syntax == NotNullSyntax::Plain
-                    && !is_in_primary_key(after, new.id);
-                let code = if is_set {
-                    sqlstate::FEATURE_NOT_SUPPORTED
-                } else {
-                    sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE
-                };
-                Err(inheritance_differs(code, &table, own))
-            }
-            (_, true, true) if new.is_not_null && !own.is_not_null => {
-                self.make_not_null_valid(child, position, own).await
-            }
-            (true, true, true) => {
-                let former = before.not_null_name(old.id);
-                if former == name || former != table.not_null_name(own.id) {
-                    return Ok(());
-                }
-                self.check_not_null_name(&table, &name)?;
-                self.change_column(&table, position, |own| own.not_null.name = name).await
-            }
-            (true, false, true) => self.lose_not_null(&table, position, old, new).await,
-            _ => Ok(()),
+        if !own.refuses_nulls() {
+            let inherited = inherited_not_null(column, parent.not_null_name(column.id));
+            let constraint = NotNull { is_not_valid: !column.is_not_null, ..inherited };
+            self.store_not_null(child, position, constraint).await
+        } else if own.not_null.no_inherit {
+            let is_set = column.not_null.syntax == NotNullSyntax::Plain
+                && !is_in_primary_key(parent, column.id);
+            let code = if is_set {
+                sqlstate::FEATURE_NOT_SUPPORTED
+            } else {
+                sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE
+            };
+            Err(inheritance_differs(code, &table, own))
+        } else if column.is_not_null && !own.is_not_null {
+            self.make_not_null_valid(child, position, own).await
+        } else {
+            Ok(())
         }
     }
 
-    /// The parent's constraint is gone, or is NO INHERIT now.
-    async fn lose_not_null(
-        &mut self,
-        table: &Arc<Table>,
-        position: usize,
-        old: &Column,
-        new: &Column,
-    ) -> SqlResult<()> {
-        let own = &table.columns[position];
-        if new.refuses_nulls() || is_in_primary_key(table, own.id) {
-            return self.change_column(table, position, Column::make_not_null_local).await;
-        }
-
-        // PostgreSQL 15 does not know why a child has it.
-        let has_reason = !own.inherits_not_null() || self.is_not_null_above(table, &own.name);
-        if has_reason && (self.is_constraint(&old.not_null) || self.is_constraint(&own.not_null)) {
+    /// A table that was `before` passes on no not-null constraint for a column any more.
+    pub(crate) async fn withdraw_not_null(&mut self, before: &Table, name: &str) -> SqlResult<()> {
+        let Some(former) = before.column_named(name) else { return Ok(()) };
+        if self.is_constraint(&former.not_null) && !former.has_inheritable_not_null() {
             return Ok(());
         }
-        self.change_column(table, position, |own| own.set_not_null(None)).await
+
+        let mut parents = vec![before.oid];
+        while let Some(parent) = parents.pop() {
+            let (parent, view) = (self.lock_table(parent).await?, self.view());
+            for child in children_of(&view.catalog, &parent) {
+                let table = self.lock_table(child.oid).await?;
+                if self.lose_not_null(&parent, &table, former).await? {
+                    parents.push(child.oid);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The parent's constraint on `former` is gone, or is NO INHERIT now. False if the child keeps its own.
+    async fn lose_not_null(
+        &mut self,
+        parent: &Table,
+        table: &Arc<Table>,
+        former: &Column,
+    ) -> SqlResult<bool> {
+        let Some(own) = table.column_named(&former.name) else { return Ok(false) };
+        let position = table.position(own.id).unwrap_or_default();
+        let stays_above = parent.column_named(&own.name).is_some_and(Column::refuses_nulls);
+
+        // PostgreSQL 15 does not know why a child has it.
+        if !stays_above
+            && !self.is_constraint(&former.not_null)
+            && !self.is_constraint(&own.not_null)
+        {
+            return self
+                .alter_column(table.oid, &own.name, &DropNotNull, true)
+                .await
+                .map(|()| true);
+        }
+        if !own.refuses_nulls() {
+            return Ok(false);
+        }
+        if stays_above || is_in_primary_key(table, own.id) {
+            return self
+                .change_column(table, position, Column::make_not_null_local)
+                .await
+                .map(|()| false);
+        }
+        if !own.inherits_not_null() || self.is_not_null_above(table, &own.name) {
+            return Ok(false);
+        }
+        self.drop_not_null(table, position).await.map(|()| true)
     }
 
     /// A table that becomes a child has to promise as much as its parent.

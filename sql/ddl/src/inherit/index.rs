@@ -1,9 +1,9 @@
 //! Indexes and foreign keys of partitioned tables: each partition has its own, which belongs to that of the
 //! table above.
 
-use super::reference::drop_with_copies;
 use crate::Ddl;
 use crate::constraints::{IndexPlan, column_names, second_key};
+use crate::related::children_of;
 use crate::table_facts::has_primary_key;
 use base::BoxFuture;
 use catalog::{ColumnId, Index, IndexColumn, IndexMethod, Oid, Table};
@@ -49,35 +49,19 @@ impl Ddl<'_> {
         })
     }
 
-    /// Drops the indexes and foreign keys of a partition whose counterparts above are gone.
-    pub(super) async fn follow_indexes(
-        &mut self,
-        before: &Table,
-        after: &Table,
-        child: Oid,
-    ) -> SqlResult<()> {
-        let is_gone = |oid: Oid| {
-            before.indexes.iter().any(|index| index.oid == oid)
-                && !after.indexes.iter().any(|index| index.oid == oid)
-        };
-        let table = self.lock_table(child).await?;
-        for index in table.indexes.iter().filter(|index| is_gone(index.parent)) {
-            self.remove_index(child, index.oid).await?;
+    /// Gives the partitions the indexes that a table has got since `before`.
+    pub(crate) async fn follow(&mut self, before: Arc<Table>, _: &[()]) -> SqlResult<()> {
+        match self.lock_table(before.oid).await?.indexes.len() > before.indexes.len() {
+            true => self.complete_partitions(before.oid).await,
+            false => Ok(()),
         }
+    }
 
-        let is_gone = |oid: Oid| {
-            before.foreign_keys.iter().any(|key| key.oid == oid)
-                && !after.foreign_keys.iter().any(|key| key.oid == oid)
-        };
-        if table.foreign_keys.iter().any(|key| is_gone(key.parent)) {
-            // The removal of indexes has changed the descriptor.
-            let old = self.lock_table(child).await?;
-            let mut new = (*old).clone();
-            let gone = new.foreign_keys.iter().filter(|key| is_gone(key.parent));
-            for key in gone.map(|key| key.oid).collect::<Vec<_>>() {
-                drop_with_copies(&mut new, key);
-            }
-            self.replace_table(&old, new).await?;
+    /// The same for all partitions of a table. Tables that merely inherit share neither.
+    pub(crate) async fn complete_partitions(&mut self, table: Oid) -> SqlResult<()> {
+        let (parent, view) = (self.lock_table(table).await?, self.view());
+        for child in children_of(&view.catalog, &parent).filter(|child| child.is_partition()) {
+            self.complete_partition(&parent, child.oid, false).await?;
         }
         Ok(())
     }
