@@ -89,7 +89,13 @@ impl Binder<'_> {
 
         let sql = match (&column.default, column.sequence, column.identity) {
             (Some(sql), _, _) => sql.clone(),
-            (None, Some(sequence), Some(_)) => format!("nextval('{sequence}'::regclass)"),
+            // An identity is no call of the user's, and needs no EXECUTE.
+            (None, Some(sequence), Some(_)) => {
+                let before = self.accesses.get_mut().mark();
+                let next = self.stored_default(&format!("nextval('{sequence}'::regclass)"), column);
+                self.accesses.get_mut().forget_since(before);
+                return next;
+            }
             // A column without a default takes that of its domain.
             _ => match types::domain_of(column.ty.oid) {
                 Some(domain) => match &domain.default {

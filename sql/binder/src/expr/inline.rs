@@ -9,7 +9,7 @@ use super::host_call::parameter_names;
 use crate::Binder;
 use crate::coerce::holds_records;
 use crate::make::{cast_expr, function_call, null_test, null_when};
-use crate::query::BoundQuery;
+use crate::query::{BoundQuery, Clause};
 use crate::scope::{Scope, fold};
 use functions::{Function, Volatility};
 use grammar::ast::Ident;
@@ -78,6 +78,11 @@ impl Binder<'_> {
             return Ok(None);
         }
         if matches!(function.returns.oid, oid::VOID | oid::RECORD) {
+            return Ok(None);
+        }
+
+        // The condition of a new trigger is searched for subqueries. Those of a body do not count.
+        if matches!(self.clause(), Clause::Trigger(_)) {
             return Ok(None);
         }
 
