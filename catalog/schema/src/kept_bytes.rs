@@ -4,7 +4,9 @@ use crate::layout::{CHANGE_COUNT_TABLE, counter_key};
 use crate::record::{assert_kept_bytes, get_field};
 use crate::sampled_keys::SampledKey;
 use crate::wire::Wire;
-use crate::{BoundValue, BuiltInAcl, Column, ColumnStatistics, Database, Index, Table};
+use crate::{
+    BoundValue, BuiltInAcl, ClassOptions, Column, ColumnStatistics, Database, Index, Table,
+};
 use std::fmt::Debug;
 use types::SqlType;
 
@@ -34,6 +36,13 @@ fn fields_of_indexes() {
     assert_field(Index::default(), |own| own.has_unicode_trigrams = true, &[90, 1, 1]);
     assert_field(Index::default(), |own| own.is_marked_invalid = true, &[91, 1, 1]);
     assert_field(Index::default(), |own| own.is_marked_unready = true, &[92, 1, 1]);
+    assert_field(Index::default(), |own| own.membership = 3, &[100, 1, 3]);
+
+    fn options() -> ClassOptions {
+        ClassOptions { place: 1, options: vec!["o".into()], ..ClassOptions::default() }
+    }
+    let bytes = [101, 10, 1, 1, 1, 1, 2, 3, 1, 1, b'o', 0];
+    assert_field(Index::default(), |own| own.class_options.push(options()), &bytes);
 }
 
 #[test]

@@ -160,8 +160,26 @@ impl Ddl<'_> {
         self.follow(old, &[]).await
     }
 
+    /// Lets the rows keep their keys, although `new` has dropped a column of them. False if they have to move.
+    pub(super) fn keep_in_former_key(&self, old: &Table, new: &mut Table, id: ColumnId) -> bool {
+        let Some(at) = new.position(id) else { return false };
+
+        // Nothing keeps the type of a dropped column from being dropped.
+        let ty = types::plain_type(new.columns[at].ty);
+        let can_stay = ty.oid <= types::BUILT_IN_MAX
+            && self.shared.engine.client().active_version() >= base::Version::DROPPED_KEY_COLUMNS
+            && (old.has_former_key || self.can_retire_key(old));
+        if can_stay {
+            new.columns[at].ty = ty;
+            if !old.has_former_key {
+                new.retire_key();
+            }
+        }
+        can_stay
+    }
+
     /// False if the encoding of the rows' keys needs their index, or may change with a type.
-    pub(super) fn can_retire_key(&self, table: &Table) -> bool {
+    fn can_retire_key(&self, table: &Table) -> bool {
         let may_change =
             |ty: Oid| types::is_row_type(ty) || types::oid::is_citext(types::code_of(ty));
         let mut columns = table.key.iter().filter_map(|key| table.column(key.column));

@@ -43,7 +43,7 @@ impl Ddl<'_> {
         if let Descriptor::Table(table) = &descriptor {
             self.note_storage(table.storage_id);
         } else {
-            self.before_redefinition(None, &descriptor).await?;
+            self.before_naming(None, &descriptor).await?;
         }
         let made_type = match &descriptor {
             Descriptor::Type(ty) => Some((self.view().catalog.definition(ty), ty.clone())),
@@ -89,15 +89,20 @@ impl Ddl<'_> {
     }
 
     /// Replaces a locked object; the new one as it was written.
-    pub(super) async fn put(
+    pub(super) async fn put(&mut self, old: &Descriptor, new: Descriptor) -> SqlResult<Descriptor> {
+        self.check_no_type_cycle(old, &new).await?;
+        match new {
+            Descriptor::Table(_) => self.write_over(old, new).await,
+            _ => self.redefine(old, new).await,
+        }
+    }
+
+    /// The same, whatever unstored expressions rest on the object.
+    pub(super) async fn write_over(
         &mut self,
         old: &Descriptor,
         mut new: Descriptor,
     ) -> SqlResult<Descriptor> {
-        self.check_no_type_cycle(old, &new).await?;
-        if !matches!(new, Descriptor::Table(_)) {
-            self.before_redefinition(Some(old), &new).await?;
-        }
         self.number_parts(&mut new).await?;
         self.note_needs(&mut new);
         self.fence_redefined(old, &new).await?;

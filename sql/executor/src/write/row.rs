@@ -1,6 +1,7 @@
 //! One row on its way into a table: generated columns, constraints, key, index entries.
 
 use super::table_error;
+use super::unstored::reads_the_same;
 use crate::errors::{ExecResult, shown};
 use crate::state::Cx;
 use plan::eval::{self, Env, eval_condition, eval_row};
@@ -19,6 +20,21 @@ pub(super) async fn complete(
 ) -> ExecResult<()> {
     complete_proposed(target, row, cx).await?;
     check_shown(target, row, cx).await
+}
+
+/// The same for the successor of a row.
+pub(super) async fn complete_changed(
+    target: &WriteTarget,
+    old: &[Datum],
+    new: &mut [Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    if cx.state.plan.awaited.is_empty() {
+        complete_from(target, Some(old), new, &cx.state.env())?;
+    } else {
+        cx.evaluate(|env| complete_from(target, Some(old), new, env)).await?;
+    }
+    check_shown(target, new, cx).await
 }
 
 /// Gives a row an id if an update takes it away from its [former key](schema::former_key), where another row may be.
@@ -96,8 +112,25 @@ fn generate(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) -> SqlResult
 }
 
 pub(super) fn completed(target: &WriteTarget, row: &mut [Datum], env: &Env<'_>) -> SqlResult<()> {
+    complete_from(target, None, row, env)
+}
+
+/// What the `old` row stores for its indexes stays while the columns that it was computed from do.
+fn complete_from(
+    target: &WriteTarget,
+    old: Option<&[Datum]>,
+    row: &mut [Datum],
+    env: &Env<'_>,
+) -> SqlResult<()> {
     // The checks below read generated columns too.
-    generate(target, row, env)?;
+    for (position, expr) in &target.generated {
+        let column = &target.table.columns[*position];
+        let is_kept = column.is_hidden && !column.is_unstored && !target.table.is_unfilled(column);
+        row[*position] = match old.filter(|old| is_kept && reads_the_same(expr, old, row)) {
+            Some(old) => old[*position].clone(),
+            None => eval_row(expr, &*row, env)?,
+        };
+    }
 
     for (column, value) in target.table.columns.iter().zip(row.iter()) {
         if matches!(value, Datum::Null) && column.is_always_stored() {

@@ -51,9 +51,12 @@ pub(super) async fn fill(
 /// Spares an old row the expressions that read the same values in its complete successor.
 pub(super) fn copy_unchanged(target: &WriteTarget, old: &mut [Datum], new: &[Datum]) {
     for (at, expr) in columns(target) {
-        if !expr.any(&|own| own.as_slot().is_some_and(|slot| !is_untouched(&old[slot], &new[slot])))
-        {
+        if reads_the_same(expr, old, new) {
             old[*at] = new[*at].clone();
         }
     }
+}
+
+pub(super) fn reads_the_same(expr: &Expr, old: &[Datum], new: &[Datum]) -> bool {
+    !expr.any(&|own| own.as_slot().is_some_and(|slot| !is_untouched(&old[slot], &new[slot])))
 }

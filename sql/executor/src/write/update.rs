@@ -4,7 +4,7 @@ use super::changes::Changes;
 use super::inherited_write::tell;
 use super::returning::ReturningRows;
 use super::row::{
-    check_policies, check_routed, complete, is_member, know_entries, know_replaced,
+    check_policies, check_routed, complete_changed, is_member, know_entries, know_replaced,
     leave_former_key,
 };
 use super::stored_row::{FoundRow, with_values};
@@ -310,7 +310,7 @@ impl Work<'_> {
     async fn replace(&mut self, row: FoundRow<'_>, cx: &mut Cx<'_>) -> ExecResult<()> {
         let target = &self.plan.target;
         let Buffers { found, old, new, changes, returned } = &mut *self.buffers;
-        complete(target, new, cx).await?;
+        complete_changed(target, old, new, cx).await?;
         leave_former_key(&target.table, old, new, cx).await?;
         super::unstored::copy_unchanged(target, old, new);
         super::unstored::fill(target, old, cx).await?;

@@ -1,5 +1,6 @@
 //! Runs plans and commands in a transaction: retries after conflicts, savepoints, the work of a commit.
 
+pub mod attempt;
 pub mod chain;
 pub(crate) mod constraint_statement;
 pub(crate) mod domain_condition;

@@ -77,6 +77,17 @@ impl Attribute {
         }
     }
 
+    /// An index has those of its operator classes.
+    fn options(&self) -> &[String] {
+        match &self.of {
+            AttributeOwner::Index(table, ..) => {
+                let index = table.index_by_oid(self.relation);
+                index.map_or(&[], |index| index.options_of_class(self.number as usize - 1))
+            }
+            _ => self.own().map_or(&[], |column| &column.options),
+        }
+    }
+
     fn identity(&self, view: &StatementContext) -> Option<Identity> {
         let AttributeOwner::Table(table, place) = &self.of else { return None };
         let column = &table.columns[*place];
@@ -165,7 +176,7 @@ source! {
                 _ => None,
             })
         }),
-        attoptions => texts(attribute.own().map_or(&[], |column| &column.options)),
+        attoptions => texts(attribute.options()),
         attmissingval => opt_text(attribute.own().and_then(missing_text)),
     }
 }

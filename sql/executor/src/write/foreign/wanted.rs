@@ -20,7 +20,7 @@ use plan::batch::{BATCH_ROWS, BatchBuilder};
 use plan::physical::{SortSlot, WriteTarget};
 use plan::references::ParentKey;
 use rustc_hash::FxHashSet;
-use schema::{ForeignKey, RowEncoder, Table};
+use schema::{ForeignKey, Index, RowEncoder, Table};
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::sync::Arc;
 use txn::TxnLocked;
@@ -462,8 +462,13 @@ impl WantedKeys {
         let missing = keys.iter().zip(found).filter(|(wanted, found)| match found {
             TxnLocked::Held { value, .. } => value.is_none(),
             // REPEATABLE READ has one snapshot. As in PostgreSQL a row that it does not show is not
-            // there, unless partitions hold it: those are looked up in the newest state.
-            TxnLocked::Younger => parent_of(wanted).1.partitions.is_none(),
+            // there, unless partitions hold it: those are looked up in the newest state. In an index that
+            // was rebuilt since, all entries are younger.
+            TxnLocked::Younger => {
+                let parent = parent_of(wanted).1;
+                let index = split_key(&wanted.key).and_then(|(_, id, _)| parent.table.index(id));
+                parent.partitions.is_none() && index.is_none_or(Index::is_readable)
+            }
             TxnLocked::Skipped => true,
         });
 

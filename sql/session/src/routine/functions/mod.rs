@@ -4,6 +4,7 @@ mod activity;
 mod backup;
 mod blocking;
 mod cluster;
+mod index_maintenance;
 mod inspect;
 mod leader_of;
 mod locks;
@@ -170,6 +171,7 @@ async fn dispatch(
             let size = view.shared.engine.system_views.size(view, name, args.first()).await;
             size_of_fork(size, args.get(1))
         }
+        name if index_maintenance::has(name) => index_maintenance::call(view, name, args),
         _ => dispatch_to_cluster(view, function, args).await,
     }
 }
