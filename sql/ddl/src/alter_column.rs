@@ -9,6 +9,7 @@ use super::rename::column_exists;
 use super::rewrite::{Changed, RowChange, changed, contains_nulls};
 use super::table_facts::is_computed_from;
 use super::type_kinds::default_of_domain;
+use base::layout::PRIMARY_INDEX;
 use catalog::{
     Column, ColumnId, Descriptor, Identity, Index, Oid, Sequence, StatisticsObject, Table,
 };
@@ -386,8 +387,8 @@ impl Ddl<'_> {
         let before = self.lock_table(oid).await?;
         let mut table = without_column(&before, id, &indexes, &checks);
 
-        // Without its primary key the table gets a row id in every row.
-        if before.is_key_column(id) {
+        // Rows that cannot keep their keys get row ids.
+        if before.is_key_column(id) && !self.keep_in_former_key(&before, &mut table, id) {
             if !table.has_former_key {
                 table.add_row_id();
             }
@@ -395,7 +396,9 @@ impl Ddl<'_> {
             let new = self.replace_table(&before, table).await?;
             self.rewrite(&before, &new, &mut FreshRowIds(new.columns.len())).await?;
         } else {
-            indexes.iter().for_each(|index| self.abandon(&before, Some(*index)));
+            for index in indexes.into_iter().filter(|index| *index != PRIMARY_INDEX) {
+                self.abandon(&before, Some(index));
+            }
             self.replace_table(&before, table).await?;
         }
         self.drop_owned_sequences(oid, Some(id)).await

@@ -53,6 +53,7 @@ impl Ddl<'_> {
             predicate,
             method,
             classes,
+            class_options: self.class_options(&keys, method)?,
             is_deferrable,
             initially_deferred,
             exclusion,
