@@ -16,6 +16,7 @@
 # make crossed   all SQL scripts with splits, pages of one row and spills, then dumped, restored and copied
 # make expression-pairs  all pairs of testdata/pairs in GROUP BY, OR, indexes and more, compared with PostgreSQL
 # make rights    each place of an expression with each kind of missing right (testdata/rights), compared with PostgreSQL
+# make alterations  each ALTER TABLE action with each dependent object and kind of table (testdata/alter), compared with PostgreSQL
 # make differential  all SQL scripts beside PostgreSQL: queries repeated and as views, dumps, the OIDs of the catalog
 # make delegated  all SQL scripts, with each transaction on another node if it may run there
 # make joins     joins of millions of rows on three nodes; ROWS sets another number
@@ -178,7 +179,7 @@ $(TARGET)/$(RELEASED)/sharddb: | deps rocksdb
 	cd $(@D)/source && cargo test $(QUICKER) --release --locked --workspace --test release --no-run --target-dir $(abspath $(TARGET))
 	mv $(TARGET)/release/sharddb $@
 
-LONG_RUNS := simulate crossed delegated concurrent differential expression-pairs rights torture replica-reads upgrade fuzz joins rolling-restart
+LONG_RUNS := simulate crossed delegated concurrent differential expression-pairs rights alterations torture replica-reads upgrade fuzz joins rolling-restart
 .PHONY: release-check runner-tests $(LONG_RUNS)
 
 BUILD_PROGRAMS := cargo test $(QUICKER) --release --locked --workspace --test cluster --test seeds --test fuzz --no-run \

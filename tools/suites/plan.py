@@ -125,6 +125,12 @@ def rights(plan: Plan) -> list[Unit]:
     return [cluster_test("compare::rights::all_on_three_nodes", {"PART": f"{part}/{parts}"}) for part in chosen]
 
 
+def alterations(plan: Plan) -> list[Unit]:
+    parts = 31
+    chosen = [(plan.seed + part) % parts for part in range(min(parts, plan.count(3, parts)))]
+    return [cluster_test("compare::alters::all_on_three_nodes", {"PART": f"{part}/{parts}"}) for part in chosen]
+
+
 def replica_reads(plan: Plan) -> list[Unit]:
     return list(
         plan.fault_runs("--workloads registers --faults isolate,pause,partition --gap 7 --pace 2", 90, sample=2, whole=10)
@@ -154,6 +160,7 @@ RELEASE_SUITES: dict[str, Callable[[Plan], list[Unit]]] = {
     "differential": differential,
     "expression-pairs": expression_pairs,
     "rights": rights,
+    "alterations": alterations,
     "delegated": lambda plan: list(plan.scripts("slt::with_delegation", 24, sample=72)),
     "upgrade": upgrade,
 }
