@@ -214,6 +214,10 @@ pub trait Host: Send + Sync {
         let message = format!("trigger \"{}\" cannot run here", firing.trigger.name);
         Box::pin(async move { Err(SqlError::internal(message).into()) })
     }
+    /// Fails if the session must not evaluate the WHEN of a trigger.
+    fn admit_condition(&self, _trigger: &Trigger, _condition: &plan::expr::Expr) -> SqlResult<()> {
+        Ok(())
+    }
     /// The role for which a trigger that is queued now is to run; `None` for whichever counts then.
     fn trigger_role(&self) -> Option<Oid> {
         None

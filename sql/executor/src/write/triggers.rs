@@ -88,6 +88,7 @@ fn triggers_at<'a>(
 
 /// Whether the condition of a trigger holds for a row.
 async fn holds(
+    trigger: &Trigger,
     condition: Option<&Expr>,
     old: Option<&[Datum]>,
     new: Option<&[Datum]>,
@@ -95,6 +96,7 @@ async fn holds(
     cx: &mut Cx<'_>,
 ) -> ExecResult<bool> {
     let Some(condition) = condition else { return Ok(true) };
+    cx.state.host.admit_condition(trigger, condition)?;
 
     // WHEN reads OLD in front of NEW. A row that does not exist is NULL.
     let mut both = Vec::with_capacity(2 * width);
@@ -121,7 +123,7 @@ pub(super) async fn before_statement(
     for (_, trigger, condition) in
         triggers_at(triggers, target, TriggerTiming::Before, false, trigger_op)
     {
-        if holds(condition, None, None, target.table.columns.len(), cx).await? {
+        if holds(trigger, condition, None, None, target.table.columns.len(), cx).await? {
             let firing = Firing::new(target, trigger, trigger_op.event);
             let host = cx.state.host.clone();
             host.fire(&firing, cx.txn).await?;
@@ -145,7 +147,7 @@ pub(super) async fn before_row(
     // The triggers of a view run in place of the change.
     let timing = if triggers.is_instead { TriggerTiming::InsteadOf } else { TriggerTiming::Before };
     for (_, trigger, condition) in triggers_at(triggers, target, timing, true, trigger_op) {
-        if !holds(condition, old, new.as_deref(), width, cx).await? {
+        if !holds(trigger, condition, old, new.as_deref(), width, cx).await? {
             continue;
         }
 
@@ -269,7 +271,7 @@ async fn note_each(
         for (at, trigger, condition) in
             triggers_at(triggers, target, TriggerTiming::After, true, trigger_op)
         {
-            if !holds(condition, old.as_deref(), new.as_deref(), width, cx).await? {
+            if !holds(trigger, condition, old.as_deref(), new.as_deref(), width, cx).await? {
                 continue;
             }
 
@@ -310,10 +312,10 @@ async fn note_statement(
 ) -> ExecResult<()> {
     let width = target.table.columns.len();
 
-    for (number, _, condition) in
+    for (number, trigger, condition) in
         triggers_at(triggers, target, TriggerTiming::After, false, trigger_op)
     {
-        if holds(condition, None, None, width, cx).await? {
+        if holds(trigger, condition, None, None, width, cx).await? {
             let (target, tables) = (target.clone(), tables.clone());
             let (event, old, new) = (trigger_op.event, None, None);
             let role = queued_role(false, cx);
