@@ -99,6 +99,7 @@ mod shutdown;
 mod signatures;
 mod slots;
 mod slt;
+mod snapshot_definitions;
 mod snapshot_files;
 mod space;
 mod split_move;

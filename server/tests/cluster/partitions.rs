@@ -92,7 +92,8 @@ async fn a_copy_goes_on_after_ddl_on_partitions_that_it_had_not_reached() {
             .map_err(|error| error.code().expect("a code").code().to_owned())
     };
 
-    let ddl = "CREATE INDEX ON t1 (n); TRUNCATE t2; CREATE INDEX ON t3 ((n + 1)); CREATE TABLE t4 PARTITION OF t FOR VALUES IN (4)";
+    let ddl = "CREATE INDEX ON t1 (n); TRUNCATE t2; CREATE INDEX ON t3 ((n + 1));
+        CREATE TABLE t4 (LIKE t); ALTER TABLE t ATTACH PARTITION t4 FOR VALUES IN (4)";
     assert_eq!(copy(ddl, "0\t1\t1\n1\t1\t1\n2\t1\t1\n3\t1\t1\n9\t1\t1\n").await, Ok(5));
     for (ddl, lines, code) in [
         ("ALTER TABLE t1 ADD FOREIGN KEY (day, n) REFERENCES t3 NOT VALID", "1\t2\t1\n", "23503"),
@@ -146,7 +147,7 @@ async fn a_copy_keeps_its_earlier_rows_when_it_gets_a_new_plan() {
     for day in [1, 2] {
         let mut sink = Box::pin(client.copy_in("COPY t FROM STDIN").await.expect("begins"));
         rows(&other, &format!("CREATE TRIGGER earlier BEFORE INSERT ON t{day} FOR EACH ROW EXECUTE FUNCTION earlier();
-            CREATE TABLE t1{day} PARTITION OF t FOR VALUES IN (1{day})")).await;
+            CREATE TABLE t1{day} (LIKE t); ALTER TABLE t ATTACH PARTITION t1{day} FOR VALUES IN (1{day})")).await;
         let mut lines: Vec<String> = (0..30_000).map(|id| format!("0\t{day}{id}\t0\n")).collect();
         lines.push(format!("{day}\t0\t0\n1{day}\t0\t0\n0\t-{day}\t0\n"));
         sink.send(bytes::Bytes::from(lines.concat())).await.expect("sends");
@@ -169,7 +170,7 @@ async fn the_foreign_key_of_a_copy_follows_ddl_on_referenced_partitions() {
 
     for (ddl, line, expected) in [
         (
-            "CREATE TABLE t2 PARTITION OF t FOR VALUES IN (2); INSERT INTO t VALUES (2, 1)",
+            "CREATE TABLE t2 (LIKE t); ALTER TABLE t ATTACH PARTITION t2 FOR VALUES IN (2); INSERT INTO t VALUES (2, 1)",
             "2\t1\n",
             Ok(1),
         ),

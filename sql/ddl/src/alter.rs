@@ -4,7 +4,7 @@ use super::messages::{action_refused, not_of_kind, system_catalog, unsupported_f
 use super::passes::{Step, steps};
 use super::related::tables_needing;
 use super::table_facts::refers_to;
-use super::writers::{lets_others_lock_rows, lets_others_write};
+use super::writers::{leaves_children_alone, lets_others_lock_rows, lets_others_write};
 use super::{Ddl, typed, view_options};
 use catalog::acl::right;
 use catalog::{Descriptor, NameKind, Oid, Relation, Table, TableKind, TableLock};
@@ -94,7 +94,9 @@ impl Ddl<'_> {
             // Another session may have the table's fence, and change the table.
             true => self.await_fence(table.oid, lock).await?,
             // From the first change on: a later one must not wait for writers that wait for this transaction.
-            false if alter.only => self.keep_writers_out(&table, lock).await?,
+            false if alter.only || all(leaves_children_alone) => {
+                self.keep_writers_out(&table, lock).await?
+            }
             false => self.keep_writers_out_below(&table, lock).await?,
         }
 

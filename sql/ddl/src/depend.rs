@@ -2,7 +2,7 @@
 
 use super::Ddl;
 use super::inherit::drop_with_copies;
-use catalog::{Descriptor, Oid, Relation, Type, TypeBody, View};
+use catalog::{Descriptor, Oid, Relation, TableLock, Type, TypeBody, View};
 use rustc_hash::FxHashSet;
 use sql::depend::{
     Address, CAST, COLLATION, CONFIGURATION, CONSTRAINT, DEFAULT, DICTIONARY, EVENT_TRIGGER,
@@ -32,7 +32,7 @@ impl Ddl<'_> {
 
         // Another session may be dropping a dependent.
         for oid in self.dropped_from(targets.iter().rev().map(|target| target.address)) {
-            self.await_fence(oid).await?;
+            self.await_fence(oid, TableLock::RowShare).await?;
         }
         self.report(named, &targets, &graph, cascade)?;
         if let Some(known) = &mut self.tx.named_drops {

@@ -65,15 +65,15 @@ impl Ddl<'_> {
         if is_current { Ok(()) } else { Err(self.outdated()) }
     }
 
-    /// Waits for a session that has fenced an object in order to drop or redefine it.
-    pub(super) async fn await_fence(&mut self, oid: Oid) -> SqlResult<()> {
-        let wanted = Fence { owner: self.shared.fence_owner(), lock: TableLock::RowShare };
+    /// Waits for sessions whose fences of an object would keep this lock out, and takes none.
+    pub(super) async fn await_fence(&mut self, oid: Oid, lock: TableLock) -> SqlResult<()> {
+        let wanted = Fence { owner: self.shared.fence_owner(), lock };
         if self.tx.changes.has_changed(oid)
             || self.shared.engine.catalog().current().in_the_way(oid, wanted).is_none()
         {
             return Ok(());
         }
-        fence_wait::wait(self.shared, self.tx, oid, wanted.lock).await?;
+        fence_wait::wait(self.shared, self.tx, oid, lock).await?;
         self.check_fenced(oid).await
     }
 

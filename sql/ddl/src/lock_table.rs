@@ -37,20 +37,14 @@ pub(crate) async fn lock_tables(
         | right::MAINTAIN
         | if is_weak { rights_for(TableLock::RowExclusive) } else { 0 };
 
+    let (changes_version, mut runs) = (tx.changes_version, 1);
     let mut ddl = Ddl::new(shared, tx, "");
-    for target in &lock.tables {
-        let found = ddl.find(&target.name)?;
-        ddl.view().need_of(found.oid(), needed)?;
-
-        // For a view, these are the tables that it reads. Nobody can change those of the past.
-        for table in tables_of(&ddl.view, found)?.into_iter().filter(|_| !shared.is_in_past()) {
-            ddl.lock_in_mode(&table, mode, lock.nowait).await?;
-            if !target.only {
-                ddl.lock_below(&table, mode, lock.nowait).await?;
-            }
+    loop {
+        match ddl.lock_named(lock, mode, needed).await {
+            Err(_) if ddl.begin_again(changes_version, runs) => runs += 1,
+            done => return done,
         }
     }
-    Ok(())
 }
 
 /// The privileges that let a role lock a table in a mode.
@@ -99,6 +93,24 @@ fn tables_of(view: &StatementContext, found: Relation) -> SqlResult<Vec<Arc<Tabl
 }
 
 impl Ddl<'_> {
+    /// `needed`: one of these privileges is enough.
+    async fn lock_named(&mut self, lock: &Lock, mode: TableLock, needed: u32) -> SqlResult<()> {
+        for target in &lock.tables {
+            let found = self.find(&target.name)?;
+            self.view().need_of(found.oid(), needed)?;
+
+            // For a view, these are the tables that it reads. Nobody can change those of the past.
+            let is_in_past = self.shared.is_in_past();
+            for table in tables_of(&self.view, found)?.into_iter().filter(|_| !is_in_past) {
+                self.lock_in_mode(&table, mode, lock.nowait).await?;
+                if !target.only {
+                    self.lock_below(&table, mode, lock.nowait).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Partitions, and tables that inherit from this one.
     async fn lock_below(&mut self, table: &Table, lock: TableLock, nowait: bool) -> SqlResult<()> {
         let mut below = table.children.clone();

@@ -2,7 +2,7 @@
 
 use super::Ddl;
 use super::messages::system_catalog;
-use catalog::{Descriptor, Oid, Table, TableKind, store};
+use catalog::{Descriptor, Oid, Table, TableKind, TableLock, store};
 use sql::access::refused;
 use sql::state::errors::catalog_changed;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ impl Ddl<'_> {
 
         // The callers know which fence a change of a table needs. GRANT needs none.
         if self.view.catalog.table(oid).is_none() {
-            self.await_fence(oid).await?;
+            self.await_fence(oid, TableLock::RowShare).await?;
         }
 
         // A fence that is taken later must not wait for a session that waits for this lock.

@@ -86,3 +86,17 @@ pub(super) fn lets_others_write(operation: &AlterTableOperation) -> bool {
             | Op::ResetOptions(_)
     )
 }
+
+/// Operations of ALTER TABLE that concern only the table that it names.
+pub(super) fn leaves_children_alone(operation: &AlterTableOperation) -> bool {
+    use AlterTableOperation as Op;
+    matches!(
+        operation,
+        Op::Rename(_)
+            | Op::OwnerTo(_)
+            | Op::RowSecurity(_)
+            | Op::ForceRowSecurity(_)
+            | Op::ReplicaIdentity(_)
+            | Op::FireRule(..)
+    )
+}

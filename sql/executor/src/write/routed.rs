@@ -3,7 +3,7 @@
 use super::has_triggers_before_rows;
 use super::row::{check_row_conditions, has_row_conditions};
 use super::row_writer::{Destination, RowWriter};
-use crate::errors::{ExecResult, shown};
+use crate::errors::{ExecError, ExecResult, shown};
 use crate::state::Cx;
 use plan::eval::{Env, eval_row};
 use plan::physical::{UpdateNode, WriteTarget};
@@ -87,12 +87,32 @@ fn own_leaf<'r>(target: &WriteTarget, routes: &'r RoutesNode) -> Option<&'r Leaf
 }
 
 /// The partition that holds a row, by its number in the tree. `key` is only memory to work in.
-pub(super) fn leaf_of(
+pub(super) async fn route(
+    routes: &RoutesNode,
+    row: &[Datum],
+    key: &mut Vec<Datum>,
+    cx: &mut Cx<'_>,
+) -> ExecResult<usize> {
+    let (at, missing) = match cx.evaluate(|env| leaf_of(routes, row, key, env)).await? {
+        Ok(leaf) => return Ok(leaf),
+        Err(unrouted) => unrouted,
+    };
+
+    // The statement has pinned the root alone. DDL may be adding the partition to a table further down.
+    let table = vec![routes.tree.nodes[at].table.oid];
+    match at > 0 && cx.state.host.pin_partitions(table, &mut *cx.txn).await?.is_some() {
+        true => Err(ExecError::Restart),
+        false => Err((*missing).into()),
+    }
+}
+
+/// The inner error has the table that lacks a partition for the row.
+fn leaf_of(
     routes: &RoutesNode,
     row: &[Datum],
     key: &mut Vec<Datum>,
     env: &Env<'_>,
-) -> SqlResult<usize> {
+) -> SqlResult<Result<usize, (usize, Box<SqlError>)>> {
     let mut at = 0;
     while let Some(fork) = &routes.tree.nodes[at].fork {
         key.clear();
@@ -100,12 +120,13 @@ pub(super) fn leaf_of(
             key.push(eval_row(part, row, env)?);
         }
 
-        let missing = || {
-            no_partition(&routes.tree.nodes[at].table, &routes.keys[fork.key], key, env.settings)
+        let Some(child) = fork.bounds.find(key)? else {
+            let (table, routing) = (&routes.tree.nodes[at].table, &routes.keys[fork.key]);
+            return Ok(Err((at, Box::new(no_partition(table, routing, key, env.settings)))));
         };
-        at = fork.first_child + fork.bounds.find(key)?.ok_or_else(missing)?;
+        at = fork.first_child + child;
     }
-    Ok(at)
+    Ok(Ok(at))
 }
 
 fn no_partition(

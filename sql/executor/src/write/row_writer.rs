@@ -213,7 +213,7 @@ impl RowWriter {
         cx: &mut Cx<'_>,
     ) -> ExecResult<usize> {
         let RowWriter { row, scratch, leaves, .. } = self;
-        let leaf = cx.evaluate(|env| routed::leaf_of(routes, row, scratch, env)).await?;
+        let leaf = routed::route(routes, row, scratch, cx).await?;
 
         let opened = match leaves.entry(leaf) {
             Entry::Occupied(known) => known.into_mut(),

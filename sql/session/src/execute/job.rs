@@ -108,28 +108,31 @@ pub(crate) async fn work(
 ) -> SqlResult<JobResult> {
     match job {
         Job::Plan { statement, planned, params, output } => {
-            let planned = plan_of(shared, transaction, statement, planned.take())?;
+            let values = (*params, output.announce);
+            let (planned, params) =
+                plan_of(shared, transaction, statement, planned.take(), values)?;
             // A run is large, and would be copied out of a result.
             planned.check()?;
-            let (audit, settings) = (planned.audit(params)?, shared.settings());
+            let (audit, settings) = (planned.audit(&params)?, shared.settings());
             let planned = match planned.key_queries() {
                 [] => planned,
                 _ => {
-                    super::key_queries::pruned(transaction, planned, params, &settings, false)
+                    super::key_queries::pruned(transaction, planned, &params, &settings, false)
                         .await?
                 }
             };
-            let planned = planned.instance(params, &settings)?.unwrap_or(planned);
-            let mut run = planned.start_for(false, (*params).clone(), settings);
+            let planned = planned.instance(&params, &settings)?.unwrap_or(planned);
+            let mut run = planned.start_for(false, params, settings);
             run.audit = audit;
             query::run_plan(shared, transaction, &mut run, *output, is_alone, sink)
                 .await
                 .map(JobResult::Tag)
         }
         Job::Open { statement, planned, params, wanted } => {
-            let planned = plan_of(shared, transaction, statement, planned.take())?;
+            let (planned, params) =
+                plan_of(shared, transaction, statement, planned.take(), (params, false))?;
             let mut reading =
-                Box::pin(Reading::open(shared, transaction, &planned, params)).await?;
+                Box::pin(Reading::open(shared, transaction, &planned, &params)).await?;
             let rows = if *wanted > 0 {
                 reading.next(transaction, *wanted).await?
             } else {
@@ -159,19 +162,20 @@ pub(crate) async fn work(
     }
 }
 
-/// The plan of a statement, made now where the job has none.
+/// The plan of a statement, made now where the job has none, and its parameters. See [`Statement::replan`].
 fn plan_of(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     statement: &Statement,
     known: Option<Arc<CachedPlan>>,
-) -> SqlResult<Arc<CachedPlan>> {
+    values: (&Arc<[Datum]>, bool),
+) -> SqlResult<(Arc<CachedPlan>, Arc<[Datum]>)> {
     if let Some(planned) = known {
-        return Ok(planned);
+        return Ok((planned, values.0.clone()));
     }
     let snapshot = transaction.old_snapshot(shared);
     let view = Arc::new(view_at(shared, Some(transaction), snapshot));
-    statement.plan(&view, &shared.settings())
+    statement.replan(&view, &shared.settings(), values)
 }
 
 async fn command(

@@ -3,7 +3,7 @@
 
 use crate::prepare::planning::CachedPlan;
 use crate::resolve::definitions::{
-    has_same_meaning, has_storage_of, keeps_meaning, may_be_null_in, misreads,
+    has_same_meaning, has_storage_of, is_projection_of, keeps_meaning, may_be_null_in, misreads,
 };
 use crate::resolve::snapshot_catalog::{is_older, is_superseded};
 use crate::state::errors::{self, catalog_changed};
@@ -201,13 +201,16 @@ fn has_rows_of(other: &Table, planned: &Table) -> bool {
     has_storage_of(other, planned) && !planned.columns.iter().any(|own| may_be_null_in(other, own))
 }
 
-/// True if a later definition changes nothing for a plan. The partitions that it has pruned may have other bounds.
+/// True if a later definition changes nothing for a plan. It may overlook new columns, since its client may have been told of the
+/// old ones. But the partitions that it has pruned may have other bounds.
 fn is_still_right(planned: &Descriptor, later: &Descriptor) -> bool {
-    let is_same_table = |(planned, later): (&Arc<Table>, &Arc<Table>)| {
-        has_rows_of(later, planned) && !planned.is_partitioned()
+    let (Descriptor::Table(planned), Descriptor::Table(later)) = (planned, later) else {
+        return has_same_meaning(planned, later);
     };
-    has_same_meaning(planned, later)
-        && Table::of(planned).zip(Table::of(later)).is_none_or(is_same_table)
+    is_projection_of(planned, later)
+        && has_rows_of(later, planned)
+        && (&planned.children, &planned.bound) == (&later.children, &later.bound)
+        && !planned.is_partitioned()
 }
 
 /// Compares definitions with the stored descriptors at the snapshot.

@@ -18,7 +18,7 @@ use txn::{Isolation, Txn};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// Tables, each with the modes in which a transaction has locked it.
-pub type HeldLocks = BTreeSet<(Oid, TableLock)>;
+pub(crate) type HeldLocks = BTreeSet<(Oid, TableLock)>;
 
 /// The fences of one transaction. They go with its commit, or with a return to an earlier savepoint. Whatever else ends the
 /// transaction releases them, in the background if need be.

@@ -22,7 +22,7 @@ use grammar::ast::{self, SessionCommand};
 use parking_lot::{Mutex, RwLock};
 use std::ops::{Deref, Range};
 use std::sync::{Arc, OnceLock};
-use types::{Oid, Settings, SqlError, SqlResult};
+use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType, text};
 
 /// About what a syntax tree takes for each byte of its text.
 pub(crate) const SYNTAX_BYTES: usize = 64;
@@ -115,7 +115,7 @@ impl SharedStatement {
             return Ok(Arc::new(planned));
         }
 
-        let fresh = self.plan_unshared(view, settings)?;
+        let fresh = self.plan_unshared(view, settings, &self.params)?;
 
         // Other sessions have other statements under the same name.
         if !self.ast.as_ref().is_some_and(explains_execute) {
@@ -140,10 +140,11 @@ impl SharedStatement {
         self: &Arc<Self>,
         view: &Arc<StatementContext>,
         settings: &Settings,
+        params: &[Oid],
     ) -> SqlResult<CachedPlan> {
         match self.text.len() < LONG_TEXT_BYTES {
-            true => self.plan_anew(view, settings),
-            false => self.plan_offloaded(view, settings),
+            true => self.plan_anew(view, settings, params),
+            false => self.plan_offloaded(view, settings, params.to_vec()),
         }
     }
 
@@ -151,13 +152,14 @@ impl SharedStatement {
         &self,
         view: &Arc<StatementContext>,
         settings: &Settings,
+        params: &[Oid],
     ) -> SqlResult<CachedPlan> {
         let Some(ast) = &self.ast else {
             return Err(SqlError::internal("an empty query has no plan"));
         };
         let text = (&*self.sql, self.index.as_deref());
         let planned =
-            plan_statement(view, ast, text, self.source(), &self.params, self.purpose, settings)?;
+            plan_statement(view, ast, text, self.source(), params, self.purpose, settings)?;
         Ok(planned.with_origin(match self.purpose {
             Purpose::Arguments => Origin::Expression(self.audited_text()),
             _ => Origin::Statement(self.audited_text()),
@@ -170,9 +172,10 @@ impl SharedStatement {
         self: &Arc<Self>,
         view: &Arc<StatementContext>,
         settings: &Settings,
+        params: Vec<Oid>,
     ) -> SqlResult<CachedPlan> {
         let (statement, own_view, settings) = (self.clone(), view.clone(), settings.clone());
-        offload::run(&view.shared, move || statement.plan_anew(&own_view, &settings))
+        offload::run(&view.shared, move || statement.plan_anew(&own_view, &settings, &params))
     }
 }
 
@@ -191,8 +194,8 @@ pub struct Statement {
     pub(crate) parsed_under: Option<u64>,
     /// The columns that the client was told of first.
     pub(crate) fields: OnceLock<Option<Arc<[Field]>>>,
-    /// The types that its first plan has given the parameters.
-    inferred: OnceLock<Arc<[Oid]>>,
+    /// The types that its first plan has given the parameters. All values are read as these.
+    pub(crate) inferred: OnceLock<Arc<[Oid]>>,
     /// The plan of its last use, which has those columns. No other session wants this lock.
     last_plan: Mutex<Option<Arc<PlannedStatement>>>,
 }
@@ -293,7 +296,7 @@ impl Statement {
     /// Types of its parameters, as far as they are known.
     pub fn param_types(&self) -> Vec<Oid> {
         let planned = self.shared.planned.read();
-        let known = planned.as_ref().map(|planned| &planned.params).or(self.inferred.get());
+        let known = self.inferred.get().or(planned.as_ref().map(|planned| &planned.params));
         known.map_or_else(|| self.declared.clone(), |params| params.to_vec())
     }
 
@@ -317,7 +320,7 @@ impl Statement {
         known.filter(|known| known.fits(view))
     }
 
-    /// The plan for this view of the catalog. Its columns are always the same.
+    /// The plan for this view of the catalog. Its columns and the types of its parameters are always the same.
     pub(crate) fn plan(
         &self,
         view: &Arc<StatementContext>,
@@ -327,24 +330,65 @@ impl Statement {
             return Ok(Arc::new(CachedPlan { statement, view: view.clone() }));
         }
 
-        // The sessions that share it expect constants that are read under the settings of its Parse message.
-        let is_current = |key: u64| key == view.shared.guc.lock().derived().types_key;
-        let planned = match self.parsed_under.is_none_or(is_current) {
-            true => self.shared.plan(view, settings)?,
-            false => Arc::new(self.shared.plan_unshared(view, settings)?),
-        };
-
-        self.inferred.get_or_init(|| planned.params.clone());
-        let first = self.fields.get_or_init(|| planned.fields.clone());
-        let is_same = *first == planned.fields
-            || are_same_columns(first.as_deref(), planned.fields.as_deref());
-        if !is_same {
-            return Err(result_type_changed());
+        let mut planned = self.plan_as_written(view, settings)?;
+        let inferred = self.inferred.get_or_init(|| planned.params.clone());
+        if *inferred != planned.params {
+            planned = Arc::new(self.shared.plan_unshared(view, settings, inferred)?);
         }
+
+        self.check_columns(&planned)?;
         if !self.ast.as_ref().is_some_and(explains_execute) {
             *self.last_plan.lock() = Some(planned.statement().clone());
         }
         Ok(planned)
+    }
+
+    /// The plan for another attempt with these values, and the values as it needs them. PostgreSQL would have waited for DDL before
+    /// it read them, or described the columns of a simple query.
+    pub(crate) fn replan(
+        &self,
+        view: &Arc<StatementContext>,
+        settings: &Settings,
+        (params, is_simple): (&Arc<[Datum]>, bool),
+    ) -> SqlResult<(Arc<CachedPlan>, Arc<[Datum]>)> {
+        let inferred = self.inferred.get().filter(|_| !self.is_from_sql);
+        let Some(inferred) = inferred.filter(|_| self.known_plan(view).is_none()) else {
+            return Ok((self.plan(view, settings)?, params.clone()));
+        };
+        let planned = self.plan_as_written(view, settings)?;
+        if !is_simple {
+            self.check_columns(&planned)?;
+        }
+
+        let convert = |(value, (from, to)): (&Datum, (&Oid, &SqlType))| match value {
+            _ if *from == to.oid => Ok(value.clone()),
+            Datum::Null => types::null_of(*to, settings),
+            _ => text::parse(*to, &text::to_string(value, SqlType::new(*from), settings), settings),
+        };
+        let values = params.iter().zip(inferred.iter().zip(&*planned.param_types)).map(convert);
+        let values = values.collect::<SqlResult<_>>()?;
+        Ok((planned, values))
+    }
+
+    /// Parameters that the client has not declared get the types that their places have now.
+    fn plan_as_written(
+        &self,
+        view: &Arc<StatementContext>,
+        settings: &Settings,
+    ) -> SqlResult<Arc<CachedPlan>> {
+        // The sessions that share it expect constants that are read under the settings of its Parse message.
+        let is_current = |key: u64| key == view.shared.guc.lock().derived().types_key;
+        match self.parsed_under.is_none_or(is_current) {
+            true => self.shared.plan(view, settings),
+            false => self.shared.plan_unshared(view, settings, &self.shared.params).map(Arc::new),
+        }
+    }
+
+    fn check_columns(&self, planned: &CachedPlan) -> SqlResult<()> {
+        let first = self.fields.get_or_init(|| planned.fields.clone());
+        let is_same = *first == planned.fields
+            || are_same_columns(first.as_deref(), planned.fields.as_deref());
+        if is_same { Ok(()) } else { Err(result_type_changed()) }
     }
 }
 

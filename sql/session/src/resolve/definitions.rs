@@ -36,6 +36,11 @@ pub(crate) fn keeps_meaning(old: &Descriptor, new: &Descriptor, now: &CatalogSna
 
 /// Names, columns and row security.
 pub(super) fn has_same_shape(one: &Table, other: &Table) -> bool {
+    is_projection_of(one, other) && one.visible_columns().count() == other.visible_columns().count()
+}
+
+/// The same, except that the second may have more columns at its end.
+pub(crate) fn is_projection_of(one: &Table, other: &Table) -> bool {
     fn column(own: &Column) -> impl PartialEq {
         (
             own.id,
@@ -45,8 +50,10 @@ pub(super) fn has_same_shape(one: &Table, other: &Table) -> bool {
             own.generated.as_ref().filter(|_| own.is_virtual),
         )
     }
+    let first = other.visible_columns().take(one.visible_columns().count());
+
     (one.schema, &one.name) == (other.schema, &other.name)
-        && one.visible_columns().map(column).eq(other.visible_columns().map(column))
+        && one.visible_columns().map(column).eq(first.map(column))
         && one.row_security == other.row_security
         && (!one.row_security
             || (one.force_row_security, &one.policies)

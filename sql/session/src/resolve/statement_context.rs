@@ -372,6 +372,11 @@ pub(crate) fn view_at(
     {
         view.catalog = Arc::new(fitted);
     }
+
+    // Values of row types find their fields by the type alone.
+    if snapshot.is_some() && transaction.first_catalog.is_some() {
+        transaction.uncommitted_types.follow_snapshot(&transaction.changes, &view.catalog);
+    }
     view
 }
 

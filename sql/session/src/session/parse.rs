@@ -77,7 +77,9 @@ impl Session {
             return None;
         };
         let values = input.values(shape.literals, &settings)?;
-        Some((Statement::of(statement), values))
+        let statement = Statement::of(statement);
+        statement.inferred.get_or_init(|| planned.params.clone());
+        Some((statement, values))
     }
 
     fn plan_shape(&mut self, key: &StatementKey) -> CacheEntry {

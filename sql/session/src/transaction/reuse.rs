@@ -8,7 +8,7 @@ use txn::Isolation;
 impl Transaction {
     /// Commits it if it holds nothing but a snapshot and pins for reading. Only [`Transaction::begin_again`] may follow then.
     pub(crate) fn try_end_reading(&mut self) -> bool {
-        // Each field is either as new, or reset by one of these two functions. Types follow `changes`.
+        // Each field is either as new, or reset by one of these two functions.
         let Transaction {
             changes_version: 0,
             text_aliases: None,
@@ -43,7 +43,7 @@ impl Transaction {
             firing,
             calls,
             functions,
-            uncommitted_types: _,
+            uncommitted_types,
             isolation: _,
             is_read_only: _,
             is_read_only_for_past: _,
@@ -75,6 +75,7 @@ impl Transaction {
         if has_ended {
             *first_catalog = None;
             first_uses.clear();
+            uncommitted_types.reset();
             pins.clear();
             calls.clear();
             functions.keep_lasting();

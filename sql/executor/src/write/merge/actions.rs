@@ -335,8 +335,7 @@ impl<'p> MergeWriter<'p> {
     ) -> ExecResult<Option<WrittenRow>> {
         let mut table = self.plan.target.table.oid;
         if let Some(routes) = self.routes {
-            let leaf =
-                cx.evaluate(|env| routed::leaf_of(routes, &new, &mut Vec::new(), env)).await?;
+            let leaf = routed::route(routes, &new, &mut Vec::new(), cx).await?;
             table = routes.tree.nodes[leaf].table.oid;
             if !self.places.contains_key(&table) {
                 self.open_partition(routes, leaf, cx).await?;
