@@ -141,10 +141,7 @@ impl Ddl<'_> {
         }
         if index.id != PRIMARY_INDEX {
             self.abandon(&old, Some(index.id));
-            self.replace_table(&old, new).await?;
-
-            // The partitions lose their part of the index, too.
-            return self.follow(old, &[]).await;
+            return self.replace_table(&old, new).await.map(|_| ());
         }
 
         // Uniqueness is enforced no more, so new rows need a key that cannot clash.
@@ -157,7 +154,7 @@ impl Ddl<'_> {
             let new = self.replace_table(&old, new).await?;
             self.rewrite(&old, &new, &mut FreshRowIds(new.columns.len())).await?;
         }
-        self.follow(old, &[]).await
+        Ok(())
     }
 
     /// Lets the rows keep their keys, although `new` has dropped a column of them. False if they have to move.

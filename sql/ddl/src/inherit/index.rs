@@ -49,14 +49,6 @@ impl Ddl<'_> {
         })
     }
 
-    /// Gives the partitions the indexes that a table has got since `before`.
-    pub(crate) async fn follow(&mut self, before: Arc<Table>, _: &[()]) -> SqlResult<()> {
-        match self.lock_table(before.oid).await?.indexes.len() > before.indexes.len() {
-            true => self.complete_partitions(before.oid).await,
-            false => Ok(()),
-        }
-    }
-
     /// The same for all partitions of a table. Tables that merely inherit share neither.
     pub(crate) async fn complete_partitions(&mut self, table: Oid) -> SqlResult<()> {
         let (parent, view) = (self.lock_table(table).await?, self.view());
