@@ -21,6 +21,11 @@ impl Timestamp {
     /// Higher than the timestamp of every version.
     pub const MAX: Timestamp = Timestamp(u64::MAX);
 
+    /// So many timestamps, about 64 µs, make one step of the transaction ids.
+    pub const TICK: u64 = 1 << 14;
+    /// The id of a commit lies at most so many steps behind its tick.
+    pub const SPARE_TICKS: u64 = 7;
+
     /// Builds a timestamp from milliseconds since 1970 and a logical counter.
     pub fn new(millis: u64, logical: u32) -> Self {
         assert!(logical < 1 << LOGICAL_BITS, "logical counter overflow");

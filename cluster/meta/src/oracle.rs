@@ -19,6 +19,7 @@ use base::oracle_time::ClockSample;
 use base::{MonoTime, Timestamp};
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 /// Interval between updates of the oracle's present time. A read of the past is no more exact than this.
 const REFRESH_NANOS: u64 = 20_000;
@@ -132,6 +133,12 @@ impl Oracle {
     pub(crate) fn present(&self) -> Timestamp {
         let next = self.next.load(Ordering::Acquire);
         Timestamp(next.max(self.present.load(Ordering::Acquire)))
+    }
+
+    /// How far the draws have run ahead of the present time.
+    pub(crate) fn lead(&self) -> Duration {
+        let present = Timestamp(self.present.load(Ordering::Acquire));
+        Duration::from_millis(self.drawn().millis().saturating_sub(present.millis()))
     }
 
     /// The end of the window.

@@ -317,10 +317,80 @@ async fn transaction_ids_fit_snapshots() {
     let Message::Begin { commit, xid, .. } = messages(&client, "get").await.remove(0).1 else {
         panic!("no BEGIN")
     };
-    assert_eq!(xid, (commit.0 as u32).max(3));
+    assert!(!is_visible(xid, &before));
     let visible = format!(
         "SELECT pg_visible_in_snapshot('{0}', '{before}'), pg_visible_in_snapshot('{0}', pg_current_snapshot())",
         commit.0
     );
     assert_eq!(rows(&client, &visible).await, [["f", "t"]]);
+}
+
+/// Judges the 32 bits of the stream as a sync service does.
+fn is_visible(xid: u32, snapshot: &str) -> bool {
+    let snapshot = types::Snapshot::parse(snapshot).expect("a snapshot");
+    (xid.wrapping_sub(snapshot.next as u32) as i32) < 0
+        && snapshot.running.iter().all(|running| *running as u32 != xid)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_snapshot_and_the_stream_behind_it_have_each_row_once() {
+    let cluster = Cluster::start(3).await;
+    let (reader, holder) = (with_slot(&cluster).await, cluster.client(1).await);
+    let snapshot = async || {
+        let sql = "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_current_snapshot(); SELECT id FROM t; COMMIT";
+        rows(&reader, sql).await.concat()
+    };
+    run(
+        &holder,
+        "BEGIN; SELECT txid_current(); INSERT INTO t VALUES (98); PREPARE TRANSACTION 'late'",
+    )
+    .await;
+    run(&holder, "BEGIN; SELECT txid_current(); INSERT INTO t VALUES (99)").await;
+
+    // Snapshots are taken amid commits, of which some have ids of their own.
+    let write = async |node: usize| {
+        let client = cluster.client(node).await;
+        for id in (1..=60).map(|n| n * 100 + node) {
+            let asks = if id % 300 < 100 { "SELECT txid_current();" } else { "" };
+            run(&client, &format!("{asks} INSERT INTO t VALUES ({id})")).await;
+        }
+    };
+    let read = async {
+        let mut copies = Vec::new();
+        while copies.len() < 40 {
+            copies.push(snapshot().await);
+        }
+        copies
+    };
+    let (.., mut copies) = tokio::join!(write(0), write(1), write(2), read);
+    run(&holder, "COMMIT").await;
+    run(&holder, "COMMIT PREPARED 'late'").await;
+    copies.push(snapshot().await);
+
+    let (mut current, mut count) = (0, 0);
+    for (_, message) in messages(&reader, "get").await {
+        match message {
+            Message::Begin { xid, .. } => current = xid,
+            Message::Insert { new, .. } => {
+                let Value::Text(id) = &new[0] else { panic!("{new:?}") };
+                for copy in &copies {
+                    let has_row = copy[1..].iter().any(|own| own.as_bytes() == &id[..]);
+                    assert_eq!(
+                        is_visible(current, &copy[0]),
+                        has_row,
+                        "{id:?} by {current} in {}",
+                        copy[0]
+                    );
+                }
+                count += 1;
+            }
+            _ => {}
+        }
+    }
+    assert_eq!(count, 182);
+
+    // The ids of one day lie within half of the 32 bits.
+    let [today, tomorrow] =
+        [0, 86_400_000].map(|millis| types::Snapshot::id_of(base::Timestamp::new(millis, 0).0));
+    assert!(tomorrow - today < 1 << 31);
 }

@@ -9,6 +9,12 @@ use crate::{SqlError, SqlResult};
 /// Highest number of a transaction in a snapshot.
 const ID_MAX: u64 = i64::MAX as u64;
 
+/// An id is this number plus a count of ticks. Lower ones are timestamps, as ids were before cluster version 9.
+const FIRST_TICK: u64 = 1 << 62;
+
+/// A tick has 2^14 timestamps: `base::Timestamp::TICK`.
+const TICK_BITS: u32 = 14;
+
 /// A snapshot taken apart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Snapshot {
@@ -47,8 +53,24 @@ impl Snapshot {
         Some(Snapshot { lowest, next, running: ids })
     }
 
-    /// Whether the changes of a transaction are seen, if it committed.
+    /// The id of a timestamp's tick. An id is its own.
+    pub fn id_of(timestamp: u64) -> u64 {
+        if timestamp < FIRST_TICK { FIRST_TICK + (timestamp >> TICK_BITS) } else { timestamp }
+    }
+
+    /// The first timestamp of an id.
+    pub fn timestamp_of(id: u64) -> u64 {
+        id.checked_sub(FIRST_TICK).map_or(id, |ticks| ticks.saturating_mul(1 << TICK_BITS))
+    }
+
+    /// Whether the changes of a transaction are seen, if it committed. A commit's LSN may stand for it.
     pub fn sees(&self, transaction: u64) -> bool {
+        let counts_ticks = (FIRST_TICK..Snapshot::id_of(FIRST_TICK - 1)).contains(&self.next);
+        if counts_ticks && transaction < FIRST_TICK {
+            return Snapshot::id_of(transaction) < self.next
+                && !self.running.contains(&transaction);
+        }
+
         transaction < self.lowest
             || transaction < self.next && self.running.binary_search(&transaction).is_err()
     }

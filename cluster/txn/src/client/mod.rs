@@ -6,6 +6,7 @@ mod feed;
 mod replicas;
 pub(crate) mod sample;
 mod span_transfers;
+mod ticks;
 
 pub use feed::Feed;
 

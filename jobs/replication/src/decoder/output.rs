@@ -9,7 +9,7 @@ use crate::pgoutput::{Message, OldRow, Relation, Value};
 use crate::slot::SlotStatistics;
 use base::change_log::BLOCK_POSITIONS;
 use base::chunks::has_references;
-use base::{Span, Timestamp};
+use base::{Span, Timestamp, Version};
 use bytes::Bytes;
 use catalog::large_values::with_placeholders;
 use catalog::{Actions, CatalogSnapshot, Oid, Table};
@@ -17,7 +17,7 @@ use jobs::JobResult;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use txn::TxnClient;
-use types::{Datum, Drafts, Settings, SqlResult};
+use types::{Datum, Drafts, Settings, Snapshot, SqlResult};
 
 pub(super) struct Output {
     client: TxnClient,
@@ -36,6 +36,8 @@ pub(super) struct Output {
     commit: Timestamp,
     time: i64,
     xid: u32,
+    /// The last id that a commit was given, which had none of its own.
+    last_id: u64,
     positions: Positions,
     /// A transaction without published changes is not sent.
     has_begun: bool,
@@ -90,6 +92,7 @@ impl Output {
             commit: Timestamp::ZERO,
             time: 0,
             xid: 0,
+            last_id: 0,
             positions: Positions::default(),
             has_begun: false,
             is_skipped: false,
@@ -108,8 +111,18 @@ impl Output {
         (self.commit, self.time, self.positions) = (commit, time, Positions::default());
         self.is_skipped = false;
 
-        // Ids are timestamps, so snapshots judge the commit's rightly as one. The numbers below 3 are special in PostgreSQL.
-        self.xid = (commit.0 as u32).max(3);
+        // Snapshots judge the commit's tick as an id. Further commits of a tick borrow the ids that snapshots leave spare.
+        let id = self.id_of(commit.0);
+        self.last_id = id.max(self.last_id + 1).min(id + Timestamp::SPARE_TICKS);
+
+        // The numbers below 3 are special in PostgreSQL.
+        self.xid = (self.last_id as u32).max(3);
+    }
+
+    /// A timestamp or a transaction's id, on the scale of today's snapshots.
+    fn id_of(&self, number: u64) -> u64 {
+        let counts_ticks = self.client.active_version() >= Version::TICK_IDS;
+        if counts_ticks { Snapshot::id_of(number) } else { number }
     }
 
     /// Takes what the header of the transaction's log says.
@@ -121,7 +134,7 @@ impl Output {
     ) {
         self.is_skipped = is_replicated && self.options.skips_replicated;
         self.positions.blocks = blocks;
-        self.xid = xid.map_or(self.xid, |xid| xid as u32);
+        self.xid = xid.map_or(self.xid, |xid| self.id_of(xid) as u32);
     }
 
     /// Makes room for changes that are in no log, before the first one.

@@ -28,6 +28,12 @@ pub(crate) async fn prepare_write(
     if let Some(shadow) = &shared.shadow {
         shadow.check_plan(planned.is_write(), planned.has_locks())?;
     }
+    let is_first = transaction.txn.isolation() != txn::Isolation::ReadCommitted
+        && transaction.txn.snapshot_ts().is_none();
+    if is_first && tells_snapshot(planned) && shared.engine.counts_ticks() {
+        let drawn = Box::pin(transaction.txn.draw_snapshot_between_ticks()).await;
+        drawn.map_err(|error| errors::from_kv(error, &planned.view.catalog))?;
+    }
     let fixed = transaction.txn.fix_snapshot().await;
     fixed.map_err(|error| errors::from_kv(error, &planned.view.catalog))?;
     if transaction.refuses_writes(shared) {
@@ -124,6 +130,13 @@ pub(crate) fn check_read_only(shared: &SessionState, planned: &CachedPlan) -> Sq
 pub fn is_own_temporary(shared: &SessionState, catalog: &CatalogSnapshot, table: &Table) -> bool {
     let own = catalog.schema_named(shared.database, &shared.temp_schema_name());
     own.is_some_and(|own| own.oid == table.schema)
+}
+
+/// True if it calls `pg_current_snapshot`, whose ids judge all commits exactly only between two ticks.
+fn tells_snapshot(planned: &CachedPlan) -> bool {
+    planned.plan.awaited.iter().any(|awaited| {
+        matches!(awaited, plan::physical::Awaited::Call(function) if function.name.ends_with("_current_snapshot"))
+    })
 }
 
 /// Only REFRESH changes the rows of a materialised view.

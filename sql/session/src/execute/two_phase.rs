@@ -73,7 +73,10 @@ async fn list(
         return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
     }
 
+    // Snapshots take its id for ended from now on, so the stream has to tell that of its commit.
+    let id = transaction.id.lock().take();
     finish_log(shared, transaction).await?;
+    *transaction.id.lock() = id;
 
     secure_reads(shared, transaction, true).await?;
     transaction.fences.write_rows(&transaction.fences.tables()).await?;

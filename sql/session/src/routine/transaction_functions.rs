@@ -8,7 +8,7 @@ use crate::transaction::id::{TransactionId, whole};
 use executor::{ExecError, TxnOwner};
 use std::sync::Arc;
 use txn::Txn;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, Snapshot, SqlError, SqlResult, sqlstate};
 
 /// Whether a function is one of these.
 pub(super) fn has(name: &str) -> bool {
@@ -64,6 +64,9 @@ pub(super) async fn call(
 async fn snapshot(view: &StatementContext, txn: &mut Txn) -> Result<Datum, ExecError> {
     let engine = &view.shared.engine;
     let to_sql = |error| errors::from_kv(error, &view.catalog);
+    if engine.counts_ticks() {
+        txn.draw_snapshot_between_ticks().await.map_err(to_sql)?;
+    }
     let at = txn.snapshot().await.map_err(to_sql)?;
     let mut all = engine.catalog().transactions_elsewhere(at).await.map_err(to_sql)?;
     all.push(engine.running_transactions(at).await);
@@ -95,7 +98,7 @@ pub(super) async fn status(engine: &Arc<Engine>, args: &[Datum]) -> SqlResult<Da
     let is_future = asked > highest && {
         let nodes = engine.client().nodes().await.map_err(to_sql)?;
         let is_alone = nodes.iter().filter(|node| node.descriptor.is_proxy).count() < 2;
-        is_alone || asked > engine.client().now().await.map_err(to_sql)?.0
+        is_alone || Snapshot::timestamp_of(asked) > engine.client().now().await.map_err(to_sql)?.0
     };
     if is_future {
         let message = format!("transaction ID {asked} is in the future");

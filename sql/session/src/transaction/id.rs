@@ -1,11 +1,11 @@
 //! Numbers of transactions, and snapshots that say which of them have ended: `txid_current()`,
 //! `txid_current_snapshot()` and their kin.
 //!
-//! A transaction gets its number when it is asked for it. It is a timestamp, so numbers grow over all nodes. Each
-//! process knows how its own transactions have ended, and a snapshot asks all of them.
+//! A transaction gets its number when it is asked for it. It is a tick of the oracle that no other draw shares, so
+//! numbers grow over all nodes (`docs/design/transactions.md#transaction-ids`). Each process knows how its own transactions have ended, and a snapshot asks all of them.
 
 use crate::state::engine::Engine;
-use base::{KvError, Timestamp};
+use base::{KvError, Timestamp, Version};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -90,15 +90,24 @@ impl Engine {
         while ids.known.lock().draws.first().is_some_and(|first| *first < begun) {
             self.clock().sleep(POLL).await;
         }
-        let snapshot = ids.known.lock().snapshot(at);
+        let next = if self.counts_ticks() { Snapshot::id_of(at.next().0) } else { at.next().0 };
+        let snapshot = ids.known.lock().snapshot(at, next);
         (snapshot.next, snapshot.running)
+    }
+
+    /// Before, numbers are timestamps.
+    pub(crate) fn counts_ticks(&self) -> bool {
+        self.client().active_version() >= Version::TICK_IDS
     }
 }
 
 impl TransactionId {
     pub(crate) async fn draw(engine: &Arc<Engine>) -> Result<TransactionId, KvError> {
         let drawing = engine.transaction_ids().begin_draw();
-        let Timestamp(number) = engine.client().now().await?;
+        let number = match engine.counts_ticks() {
+            true => Snapshot::id_of(engine.client().draw_tick().await?.0),
+            false => engine.client().now().await?.0,
+        };
         let mut known = engine.transaction_ids().known.lock();
         known.running.insert(number);
         known.highest = known.highest.max(number);
@@ -133,11 +142,8 @@ impl IdTable {
         }
     }
 
-    /// What a statement sees that reads at `at`.
-    fn snapshot(&self, at: Timestamp) -> Snapshot {
-        // The first number that no transaction had when the statement began.
-        let mut next = at.next().0;
-
+    /// What a statement sees that reads at `at`. `next`: the first number that no transaction had then.
+    fn snapshot(&self, at: Timestamp, mut next: u64) -> Snapshot {
         // This happens only to a statement that has read for long: older ones may be unknown.
         if self.forgotten > at {
             next = next.min(self.ended.keys().next().copied().unwrap_or(next));
@@ -174,12 +180,22 @@ mod tests {
     use super::*;
 
     #[test]
+    fn an_id_stands_for_one_tick() {
+        let id = Snapshot::id_of(5 * Timestamp::TICK);
+        assert_eq!(
+            [6 * Timestamp::TICK - 1, 6 * Timestamp::TICK].map(Snapshot::id_of),
+            [id, id + 1]
+        );
+        assert_eq!(Snapshot::timestamp_of(id), 5 * Timestamp::TICK);
+    }
+
+    #[test]
     fn a_snapshot_lists_what_runs_and_what_ended_later() {
         let mut known = IdTable::default();
         known.running.extend([10, 20, 30, 90]);
         known.end(20, Outcome::Committed(Timestamp(25)));
         known.end(30, Outcome::Committed(Timestamp(60)));
-        let snapshot = |at| known.snapshot(Timestamp(at)).to_string();
+        let snapshot = |at| known.snapshot(Timestamp(at), at + 1).to_string();
         assert_eq!(snapshot(50), "10:51:10,30");
         assert_eq!(snapshot(70), "10:71:10");
         assert_eq!(known.status(20), Some("committed"));
