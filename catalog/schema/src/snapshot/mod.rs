@@ -468,8 +468,8 @@ impl CatalogSnapshot {
     /// The settings with which sessions of all roles begin in a database, those that count most
     /// last. What is said of a role is in its descriptor.
     pub fn db_role_settings(&self, database: Oid) -> impl Iterator<Item = &Arc<DbRoleSetting>> {
-        // ALTER SYSTEM, then ALTER ROLE ALL, then ALTER DATABASE.
-        let places = [(0, SYSTEM), (0, 0), (database, 0)];
+        // ALTER SYSTEM, then ALTER ROLE ALL, then a standby's own, then ALTER DATABASE.
+        let places = [(0, SYSTEM), (0, 0), (0, DbRoleSetting::OF_STANDBY), (database, 0)];
         places.into_iter().filter_map(|(database, role)| self.db_role_setting(database, role))
     }
 

@@ -3,7 +3,7 @@
 use super::contents::Contents;
 use super::roles::RoleReport;
 use super::selection::{Selection, is_of_cluster, system_key};
-use super::{Progress, Restore, Stage};
+use super::{Progress, Restore, Stage, presets};
 use crate::Env;
 use base::layout::PRIMARY_INDEX;
 use base::{BoxFuture, Span, Version};
@@ -51,6 +51,11 @@ pub(super) async fn run(
         if !is_there && restore.database.is_some() && matches!(object, Descriptor::Role(_)) {
             report.created.push(object.name().to_owned());
         }
+        let present = env.catalog.current();
+        report
+            .expiring
+            .extend(presets::expires(&present, &object).then(|| object.name().to_owned()));
+        report.runs_jobs |= restore.new_name.is_none() && presets::runs_jobs(&present, &object);
         put(&env.catalog, &mut txn, &mut changes, object, is_there, &restore, &mut report).await?;
     }
 
@@ -189,12 +194,15 @@ async fn put(
     restore: &Restore,
     report: &mut RoleReport,
 ) -> JobResult<()> {
-    if let Descriptor::DbRoleSetting(new) = &object
-        && let Some(old) =
-            catalog.current().db_role_setting(new.database, new.role).map(|old| old.oid)
-        && let Some(old) = store::lock(txn, old).await?
-    {
-        store::remove(txn, changes, &old);
+    if let Descriptor::DbRoleSetting(new) = &mut object {
+        let mut present = catalog.current();
+        if let Some(old) = present.db_role_setting(new.database, new.role).map(|old| old.oid)
+            && let Some(old) = store::lock(txn, old).await?
+        {
+            store::remove(txn, changes, &old);
+            present = Arc::new(present.with_changes([(&old.oid(), &Some(old))]));
+        }
+        report.settings.extend(presets::merge(&present, Arc::make_mut(new)));
     }
     if !is_there {
         return Ok(store::create(txn, changes, object).await?);

@@ -74,6 +74,7 @@ impl Contents {
 
         // The backup of a standby restores to a cluster that takes writes.
         descriptors.remove(&catalog::standby::MARKER);
+        descriptors.remove(&catalog::DbRoleSetting::OF_STANDBY);
         Ok(Contents {
             catalog: CatalogSnapshot::new(descriptors.into_values()),
             statistics,

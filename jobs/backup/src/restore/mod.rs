@@ -13,6 +13,7 @@
 mod commit;
 mod contents;
 mod load;
+mod presets;
 mod roles;
 mod selection;
 

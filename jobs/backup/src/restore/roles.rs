@@ -1,25 +1,35 @@
-//! What a restore does to the logins of existing roles, and what it reports about roles.
+//! What a restore does to the logins of existing roles, and what it reports about roles, settings and scheduled work.
 
 use catalog::{Oid, Role};
 
 const CREATED: &str = "roles created without login, password or attributes: ";
 const CHANGED: &str = "roles changed by the backup: ";
 const KEPT: &str = "roles that keep their present login: ";
+const SETTINGS: &str = "settings that keep their present value: ";
+const EXPIRING: &str =
+    "tables whose rows expire after one expire_every, unless sharddb.row_expiry is set to off: ";
+const CRON: &str = "cron jobs run, unless cron.launch_active_jobs is set to off";
 
-/// The notice about roles in the description of a restore that has ended.
+/// So many tables are named.
+const TABLES_MAX: usize = 20;
+
+/// The notice in the description of a restore that has ended.
 pub fn role_notice(description: &str) -> Option<&str> {
-    [CREATED, CHANGED, KEPT]
+    [CREATED, CHANGED, KEPT, SETTINGS, EXPIRING, CRON]
         .iter()
         .find_map(|lead| description.find(lead))
         .map(|at| &description[at..])
 }
 
-/// The names of the roles that an operator should look at.
+/// The names of what an operator should look at.
 #[derive(Default)]
 pub(super) struct RoleReport {
     pub created: Vec<String>,
     changed: Vec<String>,
     kept: Vec<String>,
+    pub settings: Vec<String>,
+    pub expiring: Vec<String>,
+    pub runs_jobs: bool,
 }
 
 impl RoleReport {
@@ -44,12 +54,24 @@ impl RoleReport {
     }
 
     pub(super) fn append_to(&self, description: &mut String) {
-        for (lead, names) in
-            [(CREATED, &self.created), (CHANGED, &self.changed), (KEPT, &self.kept)]
-        {
+        let expiring = &self.expiring[..self.expiring.len().min(TABLES_MAX)];
+        for (lead, names) in [
+            (CREATED, &self.created[..]),
+            (CHANGED, &self.changed),
+            (KEPT, &self.kept),
+            (SETTINGS, &self.settings),
+            (EXPIRING, expiring),
+        ] {
             if !names.is_empty() {
                 *description += &format!("; {lead}\"{}\"", names.join("\", \""));
             }
+        }
+
+        if self.expiring.len() > TABLES_MAX {
+            *description += &format!(" and {} more", self.expiring.len() - TABLES_MAX);
+        }
+        if self.runs_jobs {
+            *description += &format!("; {CRON}");
         }
     }
 }

@@ -153,7 +153,8 @@ pub async fn promote(catalog: &Arc<Catalog>) -> JobResult<u64> {
 
     let ((time, highest), next) = (reached, client.next_ids(IdKind::Oid, 1).await?);
     client.next_ids(IdKind::Oid, u64::from(highest).saturating_sub(next)).await?;
-    let changes = remove_marker(&mut txn).await?;
+    let mut changes = remove_marker(&mut txn).await?;
+    super::settings::adopt(catalog, &mut txn, &mut changes).await?;
     commit_and_publish(catalog, txn, changes).await?;
     tracing::info!(target: "audit", as_of = crate::shown(time), "the standby was promoted");
     Ok(time)

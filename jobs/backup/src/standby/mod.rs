@@ -7,9 +7,11 @@ mod control;
 mod difference;
 mod leftovers;
 mod replay;
+mod settings;
 mod step;
 
 pub use control::{Status, catch_up, follow, promote, status};
+pub use settings::set;
 
 use crate::restore::{commit_and_publish, verbatim_parts};
 use crate::{Archive, Env, LOAD, Layer, Location};

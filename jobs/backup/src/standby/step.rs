@@ -12,8 +12,8 @@ use catalog::record::get_field;
 use catalog::standby::{MARKER, marker};
 use catalog::wire::Wire;
 use catalog::{
-    Catalog, CatalogChanges, CatalogSnapshot, Descriptor, Garbage, Malformed, Oid, statistics,
-    store,
+    Catalog, CatalogChanges, CatalogSnapshot, DbRoleSetting, Descriptor, Garbage, Malformed, Oid,
+    statistics, store,
 };
 use jobs::{Claim, Job, JobError, JobResult, rows};
 use std::collections::BTreeMap;
@@ -183,7 +183,7 @@ impl<'a> Step<'a> {
 fn adapt(objects: &mut Objects, stored: &CatalogSnapshot) -> JobResult<()> {
     // Temporary schemas are left out, and with them all that they hold.
     objects.retain(|oid, object| {
-        *oid != MARKER
+        ![MARKER, DbRoleSetting::OF_STANDBY].contains(oid)
             && !matches!(object, Some(Descriptor::Schema(own)) if own.name.starts_with("pg_temp"))
     });
     let next = stored.next(&*objects);

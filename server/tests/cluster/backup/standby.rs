@@ -197,3 +197,79 @@ async fn a_standby_has_exactly_the_large_values_of_its_rows() {
     }
     compare().await;
 }
+
+/// The row of `events` has expired, and a job writes to `runs`.
+async fn start_scheduled_work(client: &Client) {
+    run(client, "ALTER SYSTEM SET log_min_duration_statement = '250s'").await;
+    run(client, "ALTER SYSTEM SET pgaudit.log = ddl").await;
+    run(client, "ALTER ROLE ALL SET cron.launch_active_jobs = on").await;
+    run(client, "CREATE EXTENSION pg_cron; CREATE TABLE runs (at timestamptz); SELECT cron.schedule('1 second', 'INSERT INTO runs VALUES (now())');
+        CREATE TABLE events WITH (expire_column = at, expire_every = '1 day') AS SELECT now() AS at").await;
+}
+
+const SWITCHES: [&str; 2] = ["sharddb.row_expiry", "cron.launch_active_jobs"];
+
+async fn shown(cluster: &Cluster, names: &[&str]) -> Vec<String> {
+    let query: String = names.iter().map(|name| format!("SHOW {name};")).collect();
+    rows(&cluster.client(0).await, &query).await.concat()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_keeps_the_settings_of_its_cluster_and_tells_of_scheduled_work() {
+    let (first, second, third) =
+        tokio::join!(Cluster::start(1), Cluster::start(1), Cluster::start(1));
+    let dir = tempfile::tempdir().expect("a folder");
+    let (place, target) = (url_of(dir.path()), second.client(0).await);
+    start_scheduled_work(&first.client(0).await).await;
+    succeeds(&["backup", "create", &place, "--url", &first.url(0)]);
+
+    for name in SWITCHES {
+        run(&target, &format!("ALTER SYSTEM SET {name} = off")).await;
+    }
+    run(&target, "ALTER SYSTEM SET pgaudit.log = read").await;
+    let said = succeeds(&["backup", "restore", &place, "--url", &second.url(0)]);
+    assert!(
+        said.contains("keep their present value") && !said.contains("whose rows expire"),
+        "{said}"
+    );
+    let names = [SWITCHES[0], SWITCHES[1], "pgaudit.log", "log_min_duration_statement"];
+    assert_eq!(shown(&second, &names).await, ["off", "off", "read", "250s"]);
+
+    // Without the switches there is a notice, and one pause to react in.
+    let said = succeeds(&["backup", "restore", &place, "--url", &third.url(0)]);
+    assert!(said.contains("to off: \"events\"") && said.contains("cron jobs run"), "{said}");
+    let client = third.client(0).await;
+    let waits = "SELECT next_run > now() + '23 h' FROM sharddb.jobs WHERE kind = 'row expiry'";
+    eventually("the job waits", async || rows(&client, waits).await == [["t"]]).await;
+    assert_eq!(value(&client, "SELECT count(*) FROM events").await, "1");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_switches_of_a_standby_outlast_replay_and_promotion() {
+    let (first, second) = tokio::join!(Cluster::start(1), Cluster::start(3));
+    let dir = tempfile::tempdir().expect("a folder");
+    let (place, primary, standby) =
+        (url_of(dir.path()), first.client(0).await, second.client(1).await);
+    start_scheduled_work(&primary).await;
+    succeeds(&["backup", "create", &place, "--url", &first.url(0)]);
+    run(&standby, &format!("SELECT sharddb.follow_backup('{place}')")).await;
+
+    for name in SWITCHES {
+        assert_eq!(failure(&standby, &format!("ALTER SYSTEM SET {name} = maybe")).await, "22023");
+        run(&standby, &format!("ALTER SYSTEM SET {name} = off")).await;
+    }
+    assert_eq!(failure(&standby, "ALTER SYSTEM SET work_mem = '1MB'").await, "25006");
+    run(&primary, "ALTER SYSTEM SET sharddb.row_expiry = on").await;
+    ship(&primary, &standby, &place).await;
+    assert_eq!(shown(&second, &SWITCHES).await, ["off", "off"]);
+
+    promote(&second.url(2), &[]);
+    assert_eq!(
+        shown(&second, &[SWITCHES[0], SWITCHES[1], "pgaudit.log"]).await,
+        ["off", "off", "ddl"]
+    );
+    let runs: u32 = value(&standby, "SELECT count(*) FROM runs").await.parse().expect("a count");
+    run(&standby, "ALTER SYSTEM RESET cron.launch_active_jobs").await;
+    let has_run = format!("SELECT count(*) > {runs} FROM runs");
+    eventually("the job runs", async || value(&standby, &has_run).await == "t").await;
+}

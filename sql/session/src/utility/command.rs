@@ -1,8 +1,8 @@
 //! The one way for statements without a plan, whether a client asks for them, a function in SQL or code in
 //! PL/pgSQL. COPY alone stands beside it, because it needs the client.
 
-use super::maintain;
 use super::set::{characteristic, setting_value};
+use super::{maintain, standby_setting};
 use crate::audit::{self, Scope};
 use crate::prepare::classify::{Class, classify};
 use crate::resolve::statement_context::make_view;
@@ -74,6 +74,11 @@ impl Command<'_> {
                 Statement::Query(_) => "SELECT INTO".to_owned(),
                 _ => self.0.tag(),
             };
+            if let Some((switch, values)) = standby_setting::of(shared, self.0) {
+                standby_setting::set(shared, switch, values).await?;
+                audit::log_command(shared, self.0, &[]);
+                return Ok(name);
+            }
             if tx.refuses_writes(shared) && !self.may_read_only() {
                 return Err(read_only(&name));
             }

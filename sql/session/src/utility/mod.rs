@@ -8,6 +8,7 @@ mod command;
 mod maintain;
 pub mod set;
 pub(crate) mod show;
+mod standby_setting;
 mod vacuum;
 
 pub(crate) use command::{Code, Command, Language};

@@ -20,10 +20,9 @@ source! {
 
 /// Those of databases and of all roles, then roles with each of the databases for which they have settings.
 fn settings(view: &StatementContext, _wanted: &ScanRequest<'_>) -> Vec<SettingRow> {
-    let of_all = view
-        .catalog
-        .all::<DbRoleSetting>()
-        .filter(|preset| ![SYSTEM, catalog::standby::MARKER].contains(&preset.role));
+    let of_all = view.catalog.all::<DbRoleSetting>().filter(|preset| {
+        ![SYSTEM, catalog::standby::MARKER, DbRoleSetting::OF_STANDBY].contains(&preset.role)
+    });
     let of_all = of_all.map(|preset| (preset.database, preset.role, assignments(&preset.settings)));
     of_all.chain(view.catalog.roles().flat_map(|role| of_role(role))).collect()
 }
