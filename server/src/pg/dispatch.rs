@@ -2,7 +2,7 @@
 
 use super::client::Client;
 use super::errors;
-use sql::{BindParams, DELEGATED_BYTES_MAX, Format, Message, Session, TxnStatus};
+use sql::{BindParams, DELEGATED_BYTES_MAX, Failed, Format, Message, Session, TxnStatus};
 use types::{SqlError, SqlResult};
 use wire::frontend::{Bind, Params};
 use wire::{FrontendEvent, Target, TransactionStatus};
@@ -48,13 +48,13 @@ pub(super) async fn dispatch(
         FrontendEvent::Query(sql) => {
             // In a box, this large future does not make the future of every other message as large.
             let outcome = Box::pin(session.simple_query(&sql, client)).await;
-            settle(outcome, client);
+            settle(logged(outcome, session, Failed::Text(&sql)), client);
             Next::Ready
         }
         FrontendEvent::Sync => {
             // Outside of BEGIN … COMMIT, Sync commits what the messages before it have done.
             let outcome = session.sync(client).await;
-            settle(outcome, client);
+            settle(logged(outcome, session, Failed::Last), client);
             Next::Ready
         }
         FrontendEvent::FunctionCall(call) => {
@@ -63,7 +63,7 @@ pub(super) async fn dispatch(
             set_values(&call.arguments, &mut arguments);
             let called = Box::pin(session.call_function(call.function, arguments, client)).await;
             let outcome = called.and_then(|returned| client.function_result(&returned, format));
-            settle(outcome, client);
+            settle(logged(outcome, session, Failed::Text("")), client);
             Next::Ready
         }
         FrontendEvent::Flush => Next::Flush,
@@ -114,6 +114,10 @@ fn message(event: FrontendEvent) -> Option<Message> {
     })
 }
 
+fn logged<T>(outcome: SqlResult<T>, session: &Session, failed: Failed<'_>) -> SqlResult<T> {
+    outcome.inspect_err(|error| session.log_error(error, failed))
+}
+
 async fn fail(error: &SqlError, session: &mut Session, client: &mut Client) {
     client.failure = Some(error.code.0);
     session.fail().await;
@@ -128,12 +132,14 @@ async fn fail(error: &SqlError, session: &mut Session, client: &mut Client) {
 async fn step(event: FrontendEvent, session: &mut Session, client: &mut Client) -> SqlResult<()> {
     match event {
         FrontendEvent::Parse(parse) => {
-            session.parse(&parse.name, &parse.sql, &parse.param_types).await?;
+            let parsed = session.parse(&parse.name, &parse.sql, &parse.param_types).await;
+            logged(parsed, session, Failed::Text(&parse.sql))?;
             client.out.parse_complete();
         }
         FrontendEvent::Bind(bind) => {
             set_params(&bind, &mut client.bind);
             let bound = session.bind(&bind.portal, &bind.statement, &client.bind).await;
+            let bound = logged(bound, session, Failed::Prepared(&bind.statement));
 
             // The values would keep the input buffer from serving again.
             client.input.recycle(bind);
@@ -147,7 +153,8 @@ async fn step(event: FrontendEvent, session: &mut Session, client: &mut Client) 
             // If Sync is the next message, the session can commit together with the statement.
             let sync_follows = client.sync_follows();
             let max_rows = execute.max_rows.map_or(0, u64::from);
-            session.execute(&execute.portal, max_rows, sync_follows, client).await?;
+            let executed = session.execute(&execute.portal, max_rows, sync_follows, client).await;
+            logged(executed, session, Failed::Last)?;
         }
         FrontendEvent::Close(target) => {
             match target {
@@ -168,7 +175,8 @@ async fn step(event: FrontendEvent, session: &mut Session, client: &mut Client) 
 async fn describe(target: Target, session: &mut Session, client: &mut Client) -> SqlResult<()> {
     match target {
         Target::Statement(name) => {
-            let description = session.describe_statement(&name).await?;
+            let description = session.describe_statement(&name).await;
+            let description = logged(description, session, Failed::Prepared(&name))?;
             // A statement has at most 65535 parameters.
             let _ = client.out.parameter_description(&description.params);
             match description.fields {

@@ -169,3 +169,44 @@ async fn the_log_has_no_password_and_tells_of_its_own_end() {
         assert!(log.contains(text), "{text}: {log}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_statement_hides_its_values_and_logins_and_refusals_are_logged() {
+    let cluster = Cluster::start(1).await;
+    let admin = cluster.client(0).await;
+    rows(&admin, "CREATE USER ann; CREATE TABLE accounts (iban text); CREATE TABLE closed (); GRANT ALL ON accounts TO ann;
+        GRANT ALL ON SCHEMA public TO ann; ALTER ROLE ann SET pgaudit.log = 'write, ddl'").await;
+    assert!(!cluster.nodes[0].log().contains("connection authorized"));
+    rows(&admin, "ALTER SYSTEM SET log_connections = on").await;
+    let ann = connect_to(&cluster.url(0).replace("postgres@", "ann@")).await.expect("connects");
+
+    rows(&ann, "UPDATE accounts SET iban = 'DE02' /* alter user password */").await;
+    rows(&ann, "INSERT INTO accounts VALUES ('alter user ann password ''x'''), ('DE03')").await;
+    rows(&ann, "CREATE FUNCTION f() RETURNS void LANGUAGE sql AS $$ /* create user, no password */ DELETE FROM accounts $$").await;
+    assert!(ann.batch_execute("TABLE closed").await.is_err());
+    assert!(ann.execute("DELETE FROM closed WHERE $1", &[&true]).await.is_err());
+    for sql in ["ALTER ROLE postgres PASSWORD 'hush'", "ALTER ROLE ann PASSWORD 'x' 'hush'"] {
+        assert!(ann.batch_execute(sql).await.is_err());
+    }
+    assert!(admin.batch_execute("SET log_connections = off").await.is_err());
+    rows(&admin, "SET log_min_error_statement = panic").await;
+    assert!(admin.batch_execute("SELECT 1 / 0 AS hush").await.is_err());
+
+    let log = cluster.nodes[0].log();
+    for parts in [
+        ["connection authorized", "user=\"ann\""],
+        ["AUDIT", "'DE02'"],
+        ["AUDIT", "'DE03'"],
+        ["AUDIT", "DELETE FROM accounts"],
+        ["permission denied for table closed", "statement=\"TABLE closed\""],
+        ["permission denied for table closed", "DELETE FROM closed WHERE $1"],
+        ["code=\"42501\"", "ALTER ROLE postgres PASSWORD <REDACTED>"],
+        ["code=\"22012\"", "division by zero"],
+    ] {
+        assert!(
+            log.lines().any(|line| parts.iter().all(|part| line.contains(part))),
+            "{parts:?}: {log}"
+        );
+    }
+    assert!(!log.contains("hush"), "{log}");
+}

@@ -46,10 +46,10 @@ pub use common::sink::{Backpressure, CopyFormat, CopyInput, Field, Format, RowSi
 pub use functions::Charset;
 pub use logical::sender::Sender;
 pub use scheduler::Launcher;
-pub use session::Session;
 pub use session::function_call::Returned;
 pub use session::gateway::DELEGATED_BYTES_MAX;
 pub use session::shadow::Shadows;
+pub use session::{Failed, Session};
 pub use state::cancel::{
     CLIENT_CHECK_INTERVAL, CLIENT_GRACE_INTERVALS, CancelToken, transaction_timed_out,
 };

@@ -1,6 +1,6 @@
 //! The lines of one substatement, and their CSV.
 
-use super::redaction::{REDACTED, is_sensitive, redact};
+use super::redaction::redact;
 use crate::state::guc::{AuditClass, AuditSettings};
 use crate::state::session_state::SessionState;
 use bytestring::ByteString;
@@ -67,26 +67,25 @@ impl Entry {
             return;
         }
 
-        let are_secret = is_sensitive(&self.text);
-        let shown = |(value, ty): (&Datum, &SqlType)| match value {
+        let redacted = redact(&self.text);
+        let shown = |(number, (value, ty)): (usize, (&Datum, &SqlType))| match value {
             Datum::Null => String::new(),
             _ => match types::text::to_string(value, *ty, settings) {
                 text if text.len() > self.settings.parameter_bytes_max => {
                     "<long param suppressed>".into()
                 }
-                text if are_secret || is_sensitive(&text) => REDACTED.into(),
-                text => csv(&text).into_owned(),
+                text => csv(&redacted.parameter(number, &text)).into_owned(),
             },
         };
         self.parameters =
-            Some(values.iter().zip(declared).map(shown).collect::<Vec<_>>().join(","));
+            Some((1..).zip(values.iter().zip(declared)).map(shown).collect::<Vec<_>>().join(","));
     }
 
     /// Each line's audit type, and all that follows its numbers.
     pub(super) fn render(&self) -> Vec<(&'static str, String)> {
         let settings = &self.settings;
         let statement =
-            if settings.logs_statement { redact(&self.text) } else { NOT_LOGGED.into() };
+            if settings.logs_statement { redact(&self.text).text } else { NOT_LOGGED.into() };
         let parameters = match settings.logs_statement && settings.logs_parameter {
             true => self.parameters.as_deref().unwrap_or("<none>"),
             false => NOT_LOGGED,

@@ -1,14 +1,14 @@
 //! What `pg_stat_statements` and the log learn of a statement.
 
 use super::Session;
-use crate::audit::Scope;
+use crate::audit::{Scope, redact};
 use crate::common::sink::RowSink;
 use crate::execute::job::Output;
 use crate::monitor::counters::Counter;
 use crate::monitor::ddl_log::DdlEntry;
 use crate::monitor::sessions::{self, Wait};
 use crate::monitor::statements::Measurement;
-use crate::monitor::statements::redaction::{has_secret, redacted};
+use crate::monitor::statements::redaction::redacted;
 use crate::prepare::classify::Class;
 use crate::prepare::prepared::{SharedStatement, Statement};
 use crate::state::guc::{Identity, LogStatement, Logging};
@@ -191,31 +191,30 @@ impl Session {
             true => (self.info.activity.lock().query.clone(), &[][..]),
             false => (statement.text.clone(), params),
         };
-        let (text, params) = match has_secret(&text) {
-            true => (redacted(&text).into(), &[][..]),
-            false => (text, params),
-        };
 
-        let settings = self.settings();
-        let shown = |(value, ty): (&Datum, catalog::Oid)| match value {
+        let (redacted, settings) = (redact(&text), self.settings());
+        let shown = |(number, (value, ty)): (usize, (&Datum, catalog::Oid))| match value {
             _ if functions::is_large(value) => "…".to_owned(),
             Datum::Null => "NULL".to_owned(),
-            _ => format!(
-                "'{}'",
-                types::text::to_string(value, SqlType::new(ty), &settings).replace('\'', "''")
-            ),
+            _ => {
+                let text = types::text::to_string(value, SqlType::new(ty), &settings);
+                format!("'{}'", redacted.parameter(number, &text).replace('\'', "''"))
+            }
         };
-        let parameters =
-            params.iter().zip(statement.param_types()).map(shown).collect::<Vec<_>>().join(", ");
+        let numbered = (1..).zip(params.iter().zip(statement.param_types()));
+        let parameters = numbered.map(shown).collect::<Vec<_>>().join(", ");
 
-        let cut = |text: &str| text[..text.floor_char_boundary(LOGGED_BYTES_MAX)].to_owned();
         let (user, parameters) =
             (user_of(&self.shared), Some(cut(&parameters)).filter(|text| !text.is_empty()));
-        tracing::info!(target: "query", pid = self.info.process_id, user, database = self.shared.database_name, statement = cut(&text), parameters, "{message}");
+        tracing::info!(target: "query", pid = self.info.process_id, user, database = self.shared.database_name, statement = cut(&redacted.text), parameters, "{message}");
     }
 }
 
-fn user_of(shared: &SessionState) -> Option<String> {
+pub(super) fn cut(text: &str) -> &str {
+    &text[..text.floor_char_boundary(LOGGED_BYTES_MAX)]
+}
+
+pub(super) fn user_of(shared: &SessionState) -> Option<String> {
     shared.engine.catalog().current().role(shared.login).map(|role| role.name.clone())
 }
 

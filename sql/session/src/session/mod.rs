@@ -70,6 +70,7 @@
 mod audited;
 mod bind;
 mod blocks;
+mod client_log;
 mod commands;
 mod first_password;
 pub(crate) mod function_call;
@@ -90,6 +91,8 @@ mod restore;
 mod run;
 pub(crate) mod shadow;
 mod simple;
+
+pub use client_log::Failed;
 
 use crate::common::api::TxnStatus;
 use crate::common::sink::{Format, RowSink};

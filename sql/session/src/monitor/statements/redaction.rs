@@ -1,4 +1,4 @@
-//! Keeps passphrases, keys and passwords in statements out of the views and the log.
+//! Keeps passphrases, keys and passwords in statements out of the views.
 
 use crate::monitor::Fingerprint;
 use crate::monitor::fingerprint::{Kind, token};
@@ -7,8 +7,8 @@ use crate::monitor::fingerprint::{Kind, token};
 const DEPTH_MAX: usize = 3;
 
 /// What a secret follows.
-const KEYWORDS: [&str; 2] = ["password", "connection"];
-const FUNCTIONS: [&str; 4] = ["backup", "schedule_backup", "restore", "follow_backup"];
+pub(crate) const KEYWORDS: [&str; 2] = ["password", "connection"];
+pub(crate) const FUNCTIONS: [&str; 4] = ["backup", "schedule_backup", "restore", "follow_backup"];
 
 /// The text, without its constants if one of them may be secret.
 pub(crate) fn redacted(sql: &str) -> String {

@@ -1,4 +1,4 @@
-//! The parameters of scheduled work, which have one value in the cluster: that of ALTER SYSTEM.
+//! The parameters that have one value in the cluster, that of ALTER SYSTEM: those of scheduled work, and `log_connections`.
 
 use super::{parameter, parse_bool};
 use catalog::CatalogSnapshot;
@@ -7,7 +7,9 @@ pub(crate) const ROW_EXPIRY: &str = "sharddb.row_expiry";
 
 /// True for those.
 pub fn is_cluster_wide(name: &str) -> bool {
-    parameter(name).is_some_and(|own| own.name.starts_with("cron.") || own.name == ROW_EXPIRY)
+    parameter(name).is_some_and(|own| {
+        own.name.starts_with("cron.") || [ROW_EXPIRY, "log_connections"].contains(&own.name)
+    })
 }
 
 /// The present value. A session shows that of its start.

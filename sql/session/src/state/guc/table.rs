@@ -197,6 +197,7 @@ pub(super) const TABLE: &[Parameter] = &[
     p("lock_timeout", Int(0, 2147483647, "ms"), User, "0", false, "Client Connection Defaults / Statement Behavior", "Sets the maximum allowed duration of any wait for a lock."),
     p("log_autovacuum_min_duration", Int(-1, 2147483647, "ms"), Sighup, "600000", false, "Reporting and Logging / What to Log", "Sets the minimum execution time above which autovacuum actions will be logged."),
     p("log_checkpoints", Bool, Sighup, "on", false, "Reporting and Logging / What to Log", "Logs each checkpoint."),
+    p("log_connections", Bool, Superuser, "off", false, "Reporting and Logging / What to Log", "Logs each successful connection."),
     p("log_destination", Text, Sighup, "stderr", false, "Reporting and Logging / Where to Log", "Sets the destination for server log output."),
     p("log_directory", Text, Sighup, "log", false, "Reporting and Logging / Where to Log", "Sets the destination directory for log files."),
     p("log_duration", Bool, Superuser, "off", false, "Reporting and Logging / What to Log", "Logs the duration of each completed SQL statement."),
