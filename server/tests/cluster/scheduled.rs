@@ -1,5 +1,7 @@
 //! `pg_cron` and row expiry. The simulator has the failovers of the scheduler.
 
+mod expiry;
+
 use crate::backup::dump;
 use crate::common::{Cluster, connect, eventually, rows, value};
 use crate::past::{failure, run};
@@ -123,7 +125,6 @@ async fn rows_expire_with_triggers_and_foreign_keys_beside_locks_and_a_kill() {
         "SET (expire_column = id)",
         "SET (expire_after = 30)",
         "SET (expire_after = '-1 day')",
-        "RESET (expire_column)",
     ] {
         assert_eq!(failure(&client, &format!("ALTER TABLE sessions {change}")).await, "22023");
     }

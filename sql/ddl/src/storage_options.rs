@@ -4,9 +4,11 @@
 use super::Ddl;
 use super::messages::{invalid_option_value, unknown_parameter};
 use Kind::{Bool, Int, Real, Word};
+use base::Version;
 use catalog::{IndexMethod, Oid, Table};
 use grammar::ast::{ObjectName, StorageParameter};
 use plan::CatalogView;
+use sql::common::expiry::Expiry;
 use sql::common::names::{parts, simple};
 use sql::state::guc::parse_bool;
 use types::{SqlError, SqlResult, sqlstate};
@@ -21,6 +23,7 @@ impl Ddl<'_> {
         let old = self.lock_table(oid).await?;
         let mut new = (*old).clone();
         self.set_table_options(&mut new, changes)?;
+        self.follow_expiry(&old, &mut new)?;
         match new == *old {
             true => Ok(()),
             false => self.replace_table(&old, new).await.map(|_| ()),
@@ -34,6 +37,7 @@ impl Ddl<'_> {
         changes: &[StorageParameter],
     ) -> SqlResult<()> {
         set_of_table(&mut table.options, changes)?;
+        self.check_expiry_version(table)?;
         if !self.view().stores_bindings() {
             return Ok(());
         }
@@ -63,7 +67,30 @@ impl Ddl<'_> {
                 _ => {}
             }
         }
+        self.check_expiry_version(&new)?;
+        self.follow_expiry(&old, &mut new)?;
         self.replace_table(&old, new).await.map(|_| ())
+    }
+
+    /// Nodes of earlier releases refuse to alter such a table.
+    fn check_expiry_version(&self, table: &Table) -> SqlResult<()> {
+        if !Expiry::lacks_column(table) {
+            return Ok(());
+        }
+        let feature = "a parameter of row expiry without expire_column";
+        self.shared.engine.require_version(Version::EXPIRY_GRACE, feature)
+    }
+
+    /// Tells the client if more rows will expire, and gives it time to react.
+    fn follow_expiry(&self, old: &Table, new: &mut Table) -> SqlResult<()> {
+        let engine = &self.shared.engine;
+        if let Some(report) = Expiry::follow_change(old, new, engine.clock().wall_micros())? {
+            self.tell(report.severity, report);
+        }
+        if engine.client().active_version() < Version::EXPIRY_GRACE {
+            new.expires_from = 0;
+        }
+        Ok(())
     }
 }
 

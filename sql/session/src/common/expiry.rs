@@ -2,15 +2,22 @@
 
 use super::quote::{identifier, literal};
 use catalog::{Table, TableKind};
-use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{Datum, Settings, Severity, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 const COLUMN: &str = "expire_column=";
+const AFTER: &str = "expire_after=";
+const EVERY: &str = "expire_every=";
 const BATCH_ROWS: usize = 500;
+
+/// The time to react to a change that shortens the life of rows, in microseconds.
+const GRACE: u64 = 60_000_000;
 
 /// What the parameters say.
 pub struct Expiry {
     /// SQL that is true for expired rows, under any search path.
     pub(crate) condition: String,
+    /// Microseconds from a row's time until it expires.
+    after: u64,
     /// Microseconds between two passes.
     pub(crate) period: u64,
     pub(crate) batch_rows: usize,
@@ -44,15 +51,24 @@ impl Expiry {
         option(table, COLUMN)
     }
 
+    /// True if the table has parameters that wait for a column.
+    pub fn lacks_column(table: &Table) -> bool {
+        Expiry::column_name(table).is_none() && option(table, "expire_").is_some()
+    }
+
     /// Fails if the parameters do not fit the table.
     pub fn of(table: &Table) -> SqlResult<Option<Expiry>> {
-        let Some(name) = Expiry::column_name(table) else {
-            let error = || invalid("the parameters of row expiry need \"expire_column\"");
-            return option(table, "expire_").map_or(Ok(None), |_| Err(error()));
-        };
+        if option(table, "expire_").is_none() {
+            return Ok(None);
+        }
         if table.kind != TableKind::Ordinary || table.materialized.is_some() {
             return Err(invalid("rows of temporary tables and materialized views cannot expire"));
         }
+
+        let written = option(table, AFTER).unwrap_or("0 s");
+        let after = micros("expire_after", written)?;
+        let period = micros("expire_every", option(table, EVERY).unwrap_or("1 min"))?;
+        let Some(name) = Expiry::column_name(table) else { return Ok(None) };
 
         let ty = match table.column_named(name).map(|column| types::base_oid(column.ty.oid)) {
             Some(oid::TIMESTAMPTZ) => "timestamptz",
@@ -66,16 +82,59 @@ impl Expiry {
             }
         };
 
-        let after = option(table, "expire_after=").unwrap_or("0 s");
-        micros("expire_after", after)?;
         let condition = format!(
             "{} OPERATOR(pg_catalog.<=) (pg_catalog.now() OPERATOR(pg_catalog.-) {}::pg_catalog.interval)::pg_catalog.{ty}",
             identifier(name),
-            literal(after)
+            literal(written)
         );
-        let period = micros("expire_every", option(table, "expire_every=").unwrap_or("1 min"))?;
         let batch_rows = option(table, "expire_batch_rows=").and_then(|rows| rows.parse().ok());
-        Ok(Some(Expiry { condition, period, batch_rows: batch_rows.unwrap_or(BATCH_ROWS) }))
+        Ok(Some(Expiry { condition, after, period, batch_rows: batch_rows.unwrap_or(BATCH_ROWS) }))
+    }
+
+    /// Puts expiry off after a change of the parameters by which more rows go, and answers what the client has to be told.
+    pub fn follow_change(old: &Table, new: &mut Table, now: u64) -> SqlResult<Option<SqlError>> {
+        let own = |table: &Table| {
+            [COLUMN, AFTER, EVERY].map(|name| option(table, name).map(str::to_owned))
+        };
+        if own(old) == own(new) {
+            return Ok(None);
+        }
+        let (Some(expiry), Some(column)) = (Expiry::of(new)?, Expiry::column_name(new)) else {
+            new.expires_from = 0;
+            let message =
+                format!("rows of table \"{}\" do not expire without expire_column", new.name);
+            let notice = SqlError::new(sqlstate::SUCCESSFUL_COMPLETION, message);
+            return Ok(Expiry::lacks_column(new).then(|| notice.with_severity(Severity::Notice)));
+        };
+
+        // Without `expire_after` the statement may be the first of two. One that sets the pause has chosen it.
+        let is_explicit = option(new, AFTER).is_some();
+        let is_chosen = is_explicit || option(old, EVERY) != option(new, EVERY);
+        let grace = if is_chosen { GRACE.min(expiry.period) } else { GRACE };
+
+        let id = |table: &Table| Some(table.column_named(Expiry::column_name(table)?)?.id);
+        let before = Expiry::of(old).ok().flatten().filter(|_| id(old) == id(new));
+        if before.is_some_and(|before| before.after <= expiry.after) {
+            new.expires_from = new.expires_from.min(now + grace);
+            return Ok(None);
+        }
+
+        let after =
+            option(new, AFTER).map_or("in the past".to_owned(), |after| format!("{after} ago"));
+        let message =
+            format!("rows of table \"{}\" will be deleted if \"{column}\" is {after}", new.name);
+        let report = match is_explicit {
+            true => SqlError::new(sqlstate::SUCCESSFUL_COMPLETION, message)
+                .with_severity(Severity::Notice),
+            false => SqlError::new(sqlstate::WARNING, message).with_severity(Severity::Warning),
+        };
+        let seconds = grace.max(expiry.period) / 1_000_000;
+        new.expires_from = now + grace;
+        Ok(Some(
+            report
+                .with_detail(format!("The first pass begins in {seconds} s."))
+                .with_hint("To keep the rows, set a longer expire_after, or reset expire_column."),
+        ))
     }
 
     /// Keeps the parameter with its column when that is renamed.

@@ -218,6 +218,14 @@ impl Host for StatementContext {
         Box::pin(language::fire(self, firing, txn))
     }
 
+    fn admit_condition(
+        &self,
+        trigger: &catalog::Trigger,
+        condition: &plan::expr::Expr,
+    ) -> SqlResult<()> {
+        self.check_trigger_condition(trigger, condition)
+    }
+
     fn trigger_role(&self) -> Option<Oid> {
         self.database_version().is_18().then_some(self.role)
     }

@@ -1,11 +1,11 @@
 //! One run of a job of `pg_cron`, in a session of its owner.
 
+use crate::audit::redact;
 use crate::common::api::{ConnectParams, TxnStatus};
 use crate::common::quote::literal;
 use crate::common::sink::RowCounter;
 use crate::common::values::first_value;
-use crate::monitor::statements::redaction::redacted;
-use crate::session::Session;
+use crate::session::{Failed, Session};
 use crate::state::cancel::CancelToken;
 use crate::state::engine::Engine;
 use crate::state::guc::system;
@@ -71,13 +71,8 @@ impl CronJob {
 pub(super) fn connect(engine: &Arc<Engine>, database: Oid) -> JobResult<Session> {
     let catalog = engine.catalog().current();
     let database = catalog.database(database).ok_or(JobError::Lost)?;
-    let settings = [
-        ("application_name", "pg_cron scheduler"),
-        ("search_path", "pg_catalog"),
-        ("pgaudit.log", "none"),
-        ("pgaudit.role", ""),
-    ];
-    Ok(engine.connect_for_job((oldest_superuser(&catalog)?, database), &settings)?)
+    let settings = [("application_name", "pg_cron scheduler"), ("search_path", "pg_catalog")];
+    Ok(engine.connect_for_job((oldest_superuser(&catalog)?, database), false, &settings)?)
 }
 
 /// A run that has not started.
@@ -151,9 +146,10 @@ impl Run {
     }
 
     async fn complete(self) {
-        let Run { engine, job: CronJob { id: job, command, .. }, session, details } = self;
+        let Run { engine, job: CronJob { id: job, command, user, database, .. }, session, details } =
+            self;
         if system::is_on(&engine.catalog().current(), "cron.log_statement") {
-            tracing::info!(job, command = redacted(&command), "a cron job starts");
+            tracing::info!(target: "query", job, user, database, command = &*redact(&command).text, "a cron job starts");
         }
 
         let outcome = match session {
@@ -195,6 +191,9 @@ async fn execute(mut session: Session, command: &str) -> Result<String, String> 
         Ok(_) => session.run_text(command, &mut sink).await,
         Err(error) => Err(error),
     };
+    if let Err(error) = &outcome {
+        session.log_error(error, Failed::Text(command));
+    }
     let (is_cancelled, status) = (session.cancel_token().is_terminated(), session.status());
     session.close().await;
 

@@ -8,8 +8,10 @@ use crate::state::engine::Engine;
 use crate::state::guc::system;
 use catalog::wire::Wire;
 use catalog::{CatalogSnapshot, Database, Oid, Role};
+use futures::future::{Either, select};
 use futures::lock::Mutex;
 use jobs::{Claim, Job, JobError, JobResult};
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use types::{Datum, SqlError, sqlstate};
@@ -27,10 +29,26 @@ const REST: u32 = 4;
 const SEARCH_REST_MAX: Duration = Duration::from_secs(300);
 const BATCH_REST_MAX: Duration = Duration::from_secs(5);
 
-const SEARCH: &[(&str, &str)] = &[("application_name", "row expiry")];
-/// A batch gives way to the application's locks, and a trigger cannot keep the node's turn.
-const BATCH: &[(&str, &str)] =
-    &[SEARCH[0], ("lock_timeout", "200ms"), ("statement_timeout", "1min")];
+/// A batch that takes longer, with its rest, goes on beside those of other tables.
+const TURN_MAX: Duration = Duration::from_millis(500);
+
+/// What the settings of the owner and of the database must not change.
+const FIXED: &[(&str, &str)] = &[
+    ("application_name", "row expiry"),
+    ("client_encoding", "UTF8"),
+    ("default_transaction_isolation", "read committed"),
+    ("default_transaction_read_only", "off"),
+    ("session_replication_role", "origin"),
+    ("sharddb.read_at", ""),
+    ("standard_conforming_strings", "on"),
+];
+
+/// A policy must not hide expired rows without a word.
+const SEARCH: &[(&str, &str)] =
+    &[("row_security", "off"), ("lock_timeout", "0"), ("statement_timeout", "0")];
+
+/// A batch gives way to the application's locks.
+const BATCH: &[(&str, &str)] = &[("lock_timeout", "200ms"), ("statement_timeout", "1min")];
 
 /// The table as it is now. Each statement looks anew.
 struct Target {
@@ -38,6 +56,7 @@ struct Target {
     owner: Arc<Role>,
     database: Arc<Database>,
     expiry: Expiry,
+    expires_from: u64,
     is_enabled: bool,
 }
 
@@ -50,13 +69,15 @@ impl Target {
             name: qualified(&schema.name, &table.name),
             owner: catalog.role(table.owner)?.clone(),
             expiry: Expiry::of(table).ok()??,
+            expires_from: table.expires_from,
             is_enabled: !database.is_closed && system::is_on(catalog, system::ROW_EXPIRY),
             database,
         })
     }
 }
 
-/// The checkpoint is the time at which the last pass has ended.
+/// The checkpoint is the time at which the last pause has begun. **A new job and a new condition begin with one**, so that
+/// there is time to react to an ALTER, a restore or a promotion.
 pub(super) async fn run(
     engine: &Arc<Engine>,
     claim: &Claim,
@@ -64,13 +85,21 @@ pub(super) async fn run(
     turn: &Mutex<()>,
 ) -> JobResult<()> {
     let (clock, mut ended) = (engine.clock(), claim.job.checkpoint::<u64>()?);
-    while let Some(Target { expiry, is_enabled, .. }) =
+    let mut known = None;
+    while let Some(Target { expiry, expires_from, is_enabled, .. }) =
         Target::of(&engine.catalog().current(), table)
     {
         let begun = clock.wall_micros();
-        if is_enabled && begun.abs_diff(ended) >= expiry.period {
-            let mut pass = Pass { engine, table, turn, failure: None };
+        let due =
+            |ended: u64| ended.saturating_add(expiry.period).max(expires_from).min(i64::MAX as u64);
+        let condition = &expiry.condition;
+        if known.replace(condition.clone()).map_or(ended == 0, |old| old != *condition) {
+            ended = begun;
+            claim.save(|job| (job.checkpoint, job.due) = (ended.to_bytes(), due(ended))).await?;
+        } else if is_enabled && begun.abs_diff(ended) >= expiry.period && begun >= expires_from {
+            let mut pass = Pass { engine, table, condition, turn, failure: None };
             let failure = match pass.run().await {
+                Err(JobError::Lost) if pass.target().is_err() => continue,
                 Err(error) if error.is_transient() => return Err(error),
                 outcome => outcome.err().or(pass.failure.map(JobError::from)),
             };
@@ -78,7 +107,7 @@ pub(super) async fn run(
             ended = clock.wall_micros();
             let record = |job: &mut Job| {
                 job.checkpoint = ended.to_bytes();
-                job.due = ended.saturating_add(expiry.period).min(i64::MAX as u64);
+                job.due = due(ended);
                 if let Some(name) = super::describe(&engine.catalog().current(), table) {
                     job.description = name;
                 }
@@ -97,16 +126,18 @@ pub(super) async fn run(
 struct Pass<'a> {
     engine: &'a Arc<Engine>,
     table: Oid,
+    condition: &'a str,
     turn: &'a Mutex<()>,
     /// Why some row stays.
     failure: Option<SqlError>,
 }
 
 impl Pass<'_> {
-    /// Without one the run ends, and the next one finds out why.
+    /// Without one the pass ends, and the job finds out why.
     fn target(&self) -> JobResult<Target> {
         let target = Target::of(&self.engine.catalog().current(), self.table);
-        target.filter(|target| target.is_enabled).ok_or(JobError::Lost)
+        let goes_on = |own: &Target| own.is_enabled && own.expiry.condition == self.condition;
+        target.filter(goes_on).ok_or(JobError::Lost)
     }
 
     async fn run(&mut self) -> JobResult<()> {
@@ -152,14 +183,23 @@ impl Pass<'_> {
         let ids: Vec<String> = rows.iter().flatten().filter_map(id).collect();
         let ids = literal(&format!("{{{}}}", ids.join(",")));
 
-        let _turn = self.turn.lock().await;
+        let turn = self.turn.lock().await;
         let target = self.target()?;
         let (name, condition) = (&target.name, &target.expiry.condition);
         let delete = format!(
             "DELETE FROM {name} WHERE ctid OPERATOR(pg_catalog.=) ANY (ARRAY(SELECT ctid FROM {name} \
              WHERE ctid OPERATOR(pg_catalog.=) ANY ({ids}::pg_catalog.tid[]) AND {condition} FOR UPDATE SKIP LOCKED)) RETURNING 1"
         );
-        Ok(self.execute(&target, &delete, BATCH, BATCH_REST_MAX).await?.len())
+
+        let batch = pin!(self.execute(&target, &delete, BATCH, BATCH_REST_MAX));
+        let deleted = match select(batch, self.engine.clock().sleep(TURN_MAX)).await {
+            Either::Left((deleted, _)) => deleted,
+            Either::Right(((), batch)) => {
+                drop(turn);
+                batch.await
+            }
+        };
+        Ok(deleted?.len())
     }
 
     /// Runs a statement, and rests. Its session does not last, since that would keep the database from being dropped.
@@ -171,8 +211,8 @@ impl Pass<'_> {
         rest_max: Duration,
     ) -> JobResult<Vec<Vec<Datum>>> {
         let (clock, begun) = (self.engine.clock(), self.engine.clock().now());
-        let mut session =
-            self.engine.connect_for_job((&target.owner, &target.database), settings)?;
+        let (login, settings) = ((&*target.owner, &*target.database), [FIXED, settings].concat());
+        let mut session = self.engine.connect_for_job(login, true, &settings)?;
         let rows = session.rows_of_text(sql).await;
         session.close().await;
         clock.sleep(rest_max.min(clock.now().since(begun) * REST)).await;

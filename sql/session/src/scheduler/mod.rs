@@ -106,7 +106,7 @@ fn describe(catalog: &CatalogSnapshot, oid: Oid) -> Option<String> {
 struct Scheduled {
     /// The engine owns its jobs, so they must not own it.
     engine: Weak<Engine>,
-    /// A node deletes one batch of expired rows at a time.
+    /// A node deletes one batch of expired rows at a time, unless that is slow.
     turn: Arc<futures::lock::Mutex<()>>,
 }
 

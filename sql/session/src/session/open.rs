@@ -1,7 +1,7 @@
 //! The begin of a session.
 
-use super::login;
 use super::{Session, ViewKey};
+use super::{client_log, login};
 use crate::common::api::ConnectParams;
 use crate::common::sink::NoSink;
 use crate::execute::job::Job;
@@ -10,13 +10,14 @@ use crate::resolve::statement_context::StatementContext;
 use crate::routine::events;
 use crate::state::cancel::CancelToken;
 use crate::state::engine::Engine;
-use crate::state::guc::{Guc, INHERITED};
+use crate::state::guc::{Guc, INHERITED, role_value};
 use crate::state::past::READ_AT;
 use crate::state::session_state::{SessionState, oldest_superuser};
 use crate::transaction::State;
 use base::BoxFuture;
 use catalog::{CatalogSnapshot, Database, Role};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use types::Severity;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -26,7 +27,14 @@ impl Engine {
     pub fn connect(self: &Arc<Engine>, params: ConnectParams) -> BoxFuture<'_, SqlResult<Session>> {
         Box::pin(async move {
             let catalog = self.catalog().current();
-            let opened = Session::open(self.clone(), &catalog, params);
+            let opened = Session::open(self.clone(), &catalog, params.clone());
+            match &opened {
+                Ok(session) => session.log_connection(),
+                Err(error) if params.connection.is_some() => {
+                    client_log::log_refusal(&params, error)
+                }
+                Err(_) => {}
+            }
             opened.map_err(|error| error.with_severity(Severity::Fatal))
         })
     }
@@ -37,10 +45,12 @@ impl Engine {
         self.connect_with(self.catalog().current(), database)
     }
 
-    /// The same as any role, and also with its time zone and audit. The statements stay out of `pg_stat_statements`.
+    /// An unattended session of any role, which needs no login. Its statements stay out of `pg_stat_statements`. With
+    /// `has_presets` it begins with the settings of the role and the database, or else with the [`INHERITED`] ones.
     pub(crate) fn connect_for_job(
         self: &Arc<Engine>,
         (role, database): (&Role, &Database),
+        has_presets: bool,
         settings: &[(&str, &str)],
     ) -> SqlResult<Session> {
         let (user, name) = (role.name.clone(), database.name.clone());
@@ -50,13 +60,24 @@ impl Engine {
 
         let usual = login::parameters(&catalog, role, database.oid, &params)?;
         let mut guc = Guc::new(role.oid, &role.name, role.is_superuser);
-        let names = crate::state::guc::parameters().iter().map(|own| own.name);
-        let audit = names.filter(|name| name.starts_with("pgaudit."));
-        for name in INHERITED.into_iter().chain(["TimeZone"]).chain(audit) {
+        for name in INHERITED {
             guc.set_initial(name, usual.get(name).unwrap_or_default())?;
         }
+        if has_presets {
+            // They may name another role to begin as.
+            guc = usual;
+            guc.begin_as("role", role_value(0, "none"), role.is_superuser);
+            guc.begin_as(
+                "session_authorization",
+                role_value(role.oid, &role.name),
+                role.is_superuser,
+            );
+        }
         settings.iter().try_for_each(|(name, value)| guc.set_initial(name, value))?;
-        Session::start(self.clone(), &catalog, (role, database), params, guc)
+
+        let session = Session::start(self.clone(), &catalog, (role, database), params, guc)?;
+        session.shared.is_unattended.store(true, Ordering::Relaxed);
+        Ok(session)
     }
 
     /// The same for a database that only this catalog may have.

@@ -19,3 +19,4 @@ pub(crate) mod past;
 pub(crate) mod prefetch;
 pub mod session_state;
 pub mod system_views;
+mod unattended;

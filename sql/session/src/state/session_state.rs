@@ -106,6 +106,8 @@ pub struct SessionState {
     pub(crate) has_slots: AtomicBool,
     /// It applies the changes of a subscription.
     pub(crate) is_subscriber: AtomicBool,
+    /// A job has opened it [in the name of a role](super::unattended).
+    pub(crate) is_unattended: AtomicBool,
     pub(crate) copy_checkpoint: Mutex<Option<CopyCheckpoint>>,
     /// Its writes commit only while this job has not changed hands.
     pub(crate) job: std::sync::OnceLock<jobs::Claim>,
@@ -333,6 +335,7 @@ impl SessionState {
             sizes: Mutex::default(),
             has_slots: AtomicBool::new(false),
             is_subscriber: AtomicBool::default(),
+            is_unattended: AtomicBool::default(),
             copy_checkpoint: Mutex::default(),
             job: Default::default(),
             shadow: None,
@@ -409,9 +412,10 @@ impl SessionState {
         self.is_subscriber.load(Ordering::Relaxed)
     }
 
-    /// Fails while a subscriber acts for a table's owner, whose code must leave nothing that other roles would then use.
+    /// Fails while a subscriber or a job acts for another role, whose code must leave nothing that other roles would then use.
     pub(crate) fn check_not_confined(&self, command: &str) -> SqlResult<()> {
-        if self.is_subscriber() && self.identity().is_restricted {
+        let identity = self.identity();
+        if self.is_subscriber() && identity.is_restricted || self.distrusts(identity.current) {
             return Err(crate::access::refused(format!(
                 "cannot execute {command} within security-restricted operation"
             )));

@@ -33,6 +33,8 @@ pub(super) struct CallerState {
     caller: txn::Caller,
     /// Parameters as they were, and the names of those that the function has for itself.
     settings: Option<(GucMark, Vec<String>)>,
+    /// All that it has set ends with it.
+    is_confined: bool,
     /// The mode of the transaction, if the function has its own.
     was_read_only: Option<bool>,
     could_end: bool,
@@ -102,6 +104,7 @@ impl Entry<'_> {
         let around = CallerState {
             caller,
             settings,
+            is_confined: self.owner.is_some_and(|owner| shared.distrusts(owner)),
             was_read_only,
             could_end,
             was_stable: std::mem::replace(&mut transaction.is_in_stable_function, !self.is_fresh),
@@ -136,7 +139,10 @@ impl CallerState {
         }
         if let Some((before, own)) = self.settings {
             let mut guc = shared.guc.lock();
-            guc.leave_function(&before, &own);
+            match self.is_confined {
+                true => guc.rollback_to(&before),
+                false => guc.leave_function(&before, &own),
+            }
             if own.iter().any(|name| name.eq_ignore_ascii_case("transaction_timeout")) {
                 shared.time_transaction(&guc);
             }

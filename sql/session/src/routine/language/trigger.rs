@@ -103,11 +103,15 @@ pub async fn fire(
     // Only a volatile function sees what the statement has written so far.
     let is_fresh = function.volatility == FunctionVolatility::Volatile;
 
+    let owner = match function.is_security_definer {
+        true => Some(function.owner),
+        false => view.trigger_author(firing.trigger)?,
+    };
     let entry = Entry {
         name: &function.name,
         catalog: &view.catalog,
         settings,
-        owner: function.is_security_definer.then_some(function.owner),
+        owner,
         is_procedure: false,
         is_fresh,
     };

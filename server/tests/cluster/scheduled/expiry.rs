@@ -1,0 +1,175 @@
+//! Whose rights and settings row expiry has, and what a change of its parameters does.
+
+use super::until;
+use crate::common::{Cluster, rows, value};
+use crate::past::{client_of, run};
+use std::process::Command;
+use tokio_postgres::Client;
+
+const EXPIRES: &str = "(id int PRIMARY KEY, at timestamptz DEFAULT now()) \
+    WITH (expire_column = at, expire_after = '0 s', expire_every = '1 s')";
+
+async fn add_trigger(client: &Client, table: &str, clauses: &str, body: &str) {
+    let function = format!(
+        "CREATE FUNCTION {table}_f() RETURNS trigger LANGUAGE plpgsql {clauses} AS $$ BEGIN {body}; RETURN OLD; END $$"
+    );
+    let trigger = format!(
+        "CREATE TRIGGER t AFTER DELETE ON {table} FOR EACH ROW EXECUTE FUNCTION {table}_f()"
+    );
+    run(client, &format!("{function}; {trigger}")).await;
+}
+
+async fn empties(client: &Client, table: &str) {
+    until(client, &format!("SELECT count(*) FROM {table}"), "0").await;
+}
+
+/// Waits until the job of a table shows an error, and the table still has its row.
+async fn fails_with(client: &Client, table: &str, pattern: &str) {
+    let job =
+        format!("SELECT error ~ '{pattern}' FROM sharddb.jobs WHERE description LIKE '%.{table}'");
+    until(client, &job, "t").await;
+    assert_eq!(value(client, &format!("SELECT count(*) FROM {table}")).await, "1");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn expiry_lends_out_no_rights() {
+    let cluster = Cluster::start(3).await;
+    let admin = cluster.client(0).await;
+    run(&admin, "CREATE USER app; CREATE USER ann; GRANT ALL ON SCHEMA public TO public;
+        CREATE TABLE log (what text, who text DEFAULT current_user, path text DEFAULT current_setting('search_path')); GRANT ALL ON log TO public").await;
+    let tables = ["granted", "parent", "grasping", "planted", "steered", "chosen", "called"];
+    for table in tables {
+        run(&admin, &format!("CREATE TABLE {table} {EXPIRES}; GRANT ALL ON {table} TO app")).await;
+    }
+    let (app, ann) = (client_of(&cluster, 1, "app").await, client_of(&cluster, 2, "ann").await);
+    run(&ann, &format!("CREATE TABLE anns {EXPIRES}; GRANT ALL ON anns TO app")).await;
+
+    // Triggers of another role run for that role, on the table itself and behind a foreign key.
+    run(&app, "CREATE TABLE child (id int REFERENCES parent ON DELETE CASCADE)").await;
+    for table in ["granted", "child", "anns"] {
+        add_trigger(&app, table, "", "INSERT INTO log VALUES (TG_TABLE_NAME)").await;
+    }
+    add_trigger(&app, "grasping", "", "ALTER ROLE app SUPERUSER").await;
+
+    // They leave nothing for the owner's own triggers to trip over.
+    add_trigger(&app, "planted", "SECURITY DEFINER", "CREATE TEMP TABLE log (what text)").await;
+    add_trigger(&app, "steered", "SECURITY DEFINER", "SET search_path = pg_temp").await;
+    run(&admin, "CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.log VALUES (TG_TABLE_NAME); RETURN OLD; END';
+        CREATE TRIGGER z AFTER DELETE ON steered FOR EACH ROW WHEN (OLD.id > 0) EXECUTE FUNCTION note()").await;
+
+    // WHEN is code too.
+    run(&app, "CREATE FUNCTION grasp() RETURNS bool LANGUAGE plpgsql AS 'BEGIN ALTER ROLE app SUPERUSER; RETURN true; END';
+        CREATE TRIGGER t AFTER DELETE ON chosen FOR EACH ROW WHEN (grasp()) EXECUTE FUNCTION note();
+        CREATE TRIGGER t AFTER DELETE ON called WHEN (query_to_xml('SELECT grasp()', true, true, '') IS NULL) EXECUTE FUNCTION note()").await;
+
+    let inserts = tables.map(|table| format!("INSERT INTO {table} VALUES (1);")).concat();
+    run(&app, &format!("{inserts} INSERT INTO child VALUES (1); INSERT INTO anns VALUES (1)"))
+        .await;
+    for table in ["granted", "parent", "steered"] {
+        empties(&admin, table).await;
+    }
+    fails_with(&admin, "grasping", "security-restricted").await;
+    fails_with(&admin, "planted", "security-restricted").await;
+    fails_with(&admin, "anns", "its function belongs to another role").await;
+    fails_with(&admin, "chosen", "uses an object of another role").await;
+    fails_with(&admin, "called", "may have written its condition").await;
+
+    assert_eq!(value(&admin, "SELECT rolsuper FROM pg_roles WHERE rolname = 'app'").await, "f");
+    let log =
+        rows(&admin, "SELECT what, who, path = '\"$user\", public' FROM log ORDER BY 1").await;
+    assert_eq!(log, [["child", "app", "t"], ["granted", "app", "t"], ["steered", "postgres", "t"]]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_scheduler_of_cron_lends_out_no_rights() {
+    let cluster = Cluster::start(1).await;
+    let admin = cluster.client(0).await;
+    run(&admin, "CREATE EXTENSION pg_cron; CREATE USER app; GRANT ALL ON SCHEMA public, cron TO app; GRANT ALL ON cron.job_run_details TO app").await;
+    run(&client_of(&cluster, 0, "app").await, "CREATE TABLE log (who text DEFAULT current_user);
+        CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.log DEFAULT VALUES; RETURN NEW; END';
+        CREATE TRIGGER t BEFORE INSERT ON cron.job_run_details FOR EACH ROW EXECUTE FUNCTION note();
+        SELECT cron.schedule('1 second', 'SELECT 4711')").await;
+    until(&admin, "SELECT DISTINCT who FROM log", "app").await;
+    cluster.logs(0, "command=\"SELECT 4711\"").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn expiry_has_the_settings_of_its_database_and_waits_for_no_other_table() {
+    let cluster = Cluster::start(1).await;
+    let admin = cluster.client(0).await;
+    run(&admin, "CREATE USER ann; GRANT ALL ON SCHEMA public TO ann; ALTER DATABASE postgres SET app.region = eu; ALTER ROLE ann SET app.team = a").await;
+    let ann = client_of(&cluster, 0, "ann").await;
+    run(&admin, "ALTER ROLE ann SET session_replication_role = replica; ALTER ROLE ann SET default_transaction_read_only = on").await;
+    for table in ["stuck", "logs", "tenants"] {
+        run(&ann, &format!("CREATE TABLE {table} {EXPIRES}")).await;
+    }
+
+    add_trigger(&ann, "stuck", "", "PERFORM pg_sleep(600)").await;
+    run(&ann, "INSERT INTO stuck VALUES (1)").await;
+    let asleep =
+        "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'DELETE FROM public.stuck%'";
+    until(&admin, asleep, "1").await;
+
+    run(&ann, "CREATE TABLE seen (setting text)").await;
+    add_trigger(
+        &ann,
+        "logs",
+        "",
+        "INSERT INTO seen VALUES (current_setting('app.region') || current_setting('app.team'))",
+    )
+    .await;
+    run(&ann, "INSERT INTO logs VALUES (1)").await;
+    until(&admin, "TABLE seen", "eua").await;
+    let first = "SELECT error IS NULL AND as_of < (SELECT at FROM stuck) IS NOT FALSE FROM sharddb.jobs WHERE description LIKE '%.stuck'";
+    assert_eq!(value(&admin, first).await, "t");
+
+    run(&ann, "INSERT INTO tenants VALUES (1); ALTER TABLE tenants ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY").await;
+    fails_with(&admin, "tenants", "row-level security").await;
+}
+
+/// What psql prints besides the command tag.
+fn told(cluster: &Cluster, sql: &str) -> String {
+    let output = Command::new("psql").args(["-Xq", &cluster.url(0), "-c", sql]).output();
+    let output = output.expect("psql runs");
+    assert!(output.status.success(), "{sql}: {output:?}");
+    String::from_utf8_lossy(&output.stderr).into_owned()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_order_of_two_steps_deletes_rows_at_once() {
+    const ON: &str = "expire_column = at, expire_after = '90 days',";
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    let steps = [
+        ("", "SET (expire_after = '90 days')", "NOTICE", "SET (expire_column = at)"),
+        ("", "SET (expire_column = at)", "WARNING", "SET (expire_after = '90 days')"),
+        (ON, "RESET (expire_column)", "NOTICE", "RESET (expire_after)"),
+        (ON, "RESET (expire_after)", "WARNING", "RESET (expire_column)"),
+    ];
+    for (at, (options, first, level, _)) in steps.iter().enumerate() {
+        let table = format!(
+            "CREATE TABLE t{at} WITH ({options} expire_every = '1 s') AS SELECT now() - interval '1 day' AS at"
+        );
+        run(&client, &table).await;
+        let said = told(&cluster, &format!("ALTER TABLE t{at} {first}"));
+        assert!(said.starts_with(level), "{first}: {said}");
+    }
+
+    // By now each job would have made a pass.
+    run(&client, &format!("CREATE TABLE witness {EXPIRES}")).await;
+    for _ in 0..2 {
+        run(&client, "INSERT INTO witness VALUES (1)").await;
+        empties(&client, "witness").await;
+    }
+    for (at, (.., second)) in steps.iter().enumerate() {
+        told(&cluster, &format!("ALTER TABLE t{at} {second}"));
+        assert_eq!(value(&client, &format!("SELECT count(*) FROM t{at}")).await, "1", "{second}");
+    }
+
+    // What is meant still happens.
+    run(&client, "INSERT INTO t1 VALUES (now() - interval '100 days')").await;
+    until(&client, "SELECT count(*) FROM t1", "1").await;
+    let said = told(&cluster, "ALTER TABLE t0 SET (expire_after = '1 hour')");
+    assert!(said.contains("will be deleted if \"at\" is 1 hour ago"), "{said}");
+    empties(&client, "t0").await;
+}
