@@ -114,6 +114,21 @@ def standby(cluster: Cluster) -> None:
             time.sleep(0.5)
 
 
+def damaged(cluster: Cluster) -> None:
+    """The second statement of each race begins before the first one commits, and may wait for that."""
+    script, races = (HERE / "format-8-damaged.sql").read_text().split("-- races\n")
+    cluster.start(1)
+    cluster.run(script)
+    for race in races.splitlines():
+        first, second = race.split("; ")
+        session = cluster.session(f"BEGIN; {first}")
+        later = subprocess.Popen(PSQL + ["-h", f"{HOST}.1", "-c", second])
+        time.sleep(2)
+        session.communicate(b"COMMIT;\n")
+        assert (session.returncode, later.wait()) == (0, 0), race
+    cluster.kill(1, how=signal.SIGTERM)
+
+
 def transfer(source, target):
     return (
         f"BEGIN; UPDATE accounts SET balance = balance - 7 WHERE id = {source};"
@@ -168,6 +183,7 @@ FIXTURES = {
     "format-7": (lambda cluster: featured_node(cluster, "format-7.sql"), 1, [1], "format-6 format-7"),
     "format-8": (lambda cluster: featured_node(cluster, "format-7.sql", "format-8.sql"), 1, [1], "format-6 format-7 format-8"),
     "format-8-standby": (standby, 1, [1], "format-8"),
+    "format-8-damaged": (damaged, 1, [1], "format-8-damaged"),
 }
 
 

@@ -143,6 +143,33 @@ async fn violated_constraints_are_found() {
 }
 
 #[tokio::test]
+async fn only_validated_conditions_are_checked() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    define(&client, "f", "1").await;
+    run(
+        &client,
+        "CREATE DOMAIN low AS int CONSTRAINT small CHECK (f(VALUE) < 3); CREATE DOMAIN lower AS low; CREATE SEQUENCE s;
+         CREATE TABLE t (id int PRIMARY KEY, value int, d lower, CONSTRAINT fits CHECK (6 / f(value) > 1),
+             CHECK (tableoid <> 0 AND nextval('s') > 0), CHECK (true));
+         INSERT INTO t VALUES (1, 1, 1), (2, 0, NULL), (3, 9, 3), (4, NULL, 2);
+         ALTER TABLE t ADD CHECK (id < 0) NOT VALID; ALTER DOMAIN lower ADD CHECK (VALUE < 0) NOT VALID",
+    )
+    .await;
+    assert_eq!(problems(&client, "t").await, NONE);
+
+    define(&client, "f", "n").await;
+    assert_eq!(
+        problems(&client, "t").await,
+        [
+            "d domain_violation row (id)=(3) violates small of domain low",
+            "fits check_violation row (id)=(2): division by zero",
+            "fits check_violation row (id)=(3)"
+        ]
+    );
+}
+
+#[tokio::test]
 async fn only_superusers_check_and_functions_run_for_the_owner() {
     let cluster = Cluster::start(1).await;
     let client = cluster.client(0).await;

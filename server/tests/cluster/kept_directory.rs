@@ -1,5 +1,6 @@
 //! Data directories of formats 2 and 6 to 8 open in place. `testdata/directory/README.md` tells how they were made.
 
+mod damaged;
 pub(crate) mod fixture;
 // Other systems have one loopback address only.
 #[cfg(target_os = "linux")]

@@ -9,7 +9,14 @@ use executor::RowExpr;
 use grammar::{column_reference, expression_reference};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use types::{Datum, SqlResult, sqlstate};
+use types::{Datum, SqlResult, SqlState, SqlType, sqlstate};
+
+/// The errors of a condition that writes, or reads what only the writer's session has: `currval`, a parameter.
+const NEEDS_WRITER: [SqlState; 3] = [
+    sqlstate::READ_ONLY_SQL_TRANSACTION,
+    sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE,
+    sqlstate::UNDEFINED_OBJECT,
+];
 
 /// What each row has to satisfy.
 pub(super) struct Condition {
@@ -64,8 +71,7 @@ impl Check {
                 Ok(Datum::Null) if is_about_nulls => String::new(),
                 Ok(Datum::Bool(false)) if !is_about_nulls => String::new(),
                 Ok(_) => continue,
-                // The check writes nothing, so it cannot judge a condition that does.
-                Err(error) if error.code == sqlstate::READ_ONLY_SQL_TRANSACTION => continue,
+                Err(error) if NEEDS_WRITER.contains(&error.code) && !error.is_raised => continue,
                 Err(error) if is_about_data(&error) => format!(": {}", error.message),
                 Err(error) => return Err(error),
             };
@@ -88,7 +94,7 @@ fn domain_conditions(
 
     let mut out = Vec::new();
     for (ty, body) in std::iter::successors(domain(column.ty.oid), |own| domain(own.1.base.oid)) {
-        let (view, table) = with_value_column(view, table, column);
+        let (view, table) = with_value_column(view, table, column, body.base);
         let not_null = body.not_null_name(&ty.name);
         let not_null = not_null.iter().map(|name| (Problem::NullValue, name, "value"));
         let checks = body.checks.iter().filter(|own| !own.is_not_valid);
@@ -106,15 +112,19 @@ fn domain_conditions(
     Ok(out)
 }
 
-/// A catalog in which a column has the name that the conditions of domains use, and its table there.
+/// A catalog in which a column has the name and the type of VALUE in the conditions of a domain, and its table there.
 fn with_value_column(
     view: &StatementContext,
     table: &Table,
     column: &Column,
+    base: SqlType,
 ) -> (Arc<StatementContext>, Arc<Table>) {
     let mut renamed = view.catalog.table(table.oid).map_or(table, |own| own).clone();
     for own in &mut renamed.columns {
-        own.name = if own.id == column.id { "value".to_owned() } else { format!("c{}", own.id) };
+        own.name = format!("c{}", own.id);
+        if own.id == column.id {
+            (own.name, own.ty, own.collation) = ("value".to_owned(), base, 0);
+        }
     }
     let renamed = Arc::new(renamed);
     let changes = BTreeMap::from([(table.oid, Some(Descriptor::Table(renamed.clone())))]);
