@@ -8,6 +8,9 @@ use std::net::TcpStream;
 /// The first OID of objects that users make.
 const FIRST_MADE: u32 = 16384;
 
+/// What COPY FROM STDIN gets.
+const COPIED_ROW: &[u8] = b"7\n";
+
 /// One session, in the simple query protocol.
 pub(super) struct Connection {
     stream: BufReader<TcpStream>,
@@ -70,6 +73,10 @@ impl Connection {
                 b'D' => answer.rows.push(fields.row()?),
                 b'C' => answer.tag = fields.text()?,
                 b'E' => answer.error = Some(fields.error()?),
+                b'G' => {
+                    self.send(Some(b'd'), COPIED_ROW)?;
+                    self.send(Some(b'c'), &[])?;
+                }
                 b'Z' => {
                     answer.status = char::from(payload[0]);
                     return Ok(answer);

@@ -14,6 +14,7 @@ mod expressions;
 mod known;
 mod pairs;
 mod queries;
+mod rights;
 mod round;
 mod schema;
 mod servers;

@@ -30,16 +30,19 @@ async fn compare(nodes: usize, part: (usize, usize)) {
 }
 
 fn differences(servers: &mut Servers, (offset, stride): (usize, usize)) -> Vec<String> {
-    for sql in paragraphs("schema.sql").concat() {
+    for sql in paragraphs("pairs/schema.sql").concat() {
         let answers = run(servers, &sql);
         assert_eq!((answers.postgres.error, answers.sharddb.error), (None, None), "{sql}");
     }
     let split = servers.sharddb.run("SELECT sharddb.split_table('t', 6)").expect("ShardDB answers");
     assert_eq!(split.error, None);
 
-    let contexts = paragraphs("contexts.sql");
-    let pairs: Vec<_> =
-        paragraphs("expressions.txt").concat().iter().flat_map(|line| pairs_of(line)).collect();
+    let contexts = paragraphs("pairs/contexts.sql");
+    let pairs: Vec<_> = paragraphs("pairs/expressions.txt")
+        .concat()
+        .iter()
+        .flat_map(|line| pairs_of(line))
+        .collect();
     let (mut reports, mut answered) = (Vec::new(), vec![0; contexts.len()]);
     for (number, (a, b)) in pairs.iter().enumerate() {
         // A mistyped expression would fail alike on both servers.
@@ -75,7 +78,7 @@ fn run(servers: &mut Servers, sql: &str) -> Difference {
     both
 }
 
-fn report(script: &[String], both: &Difference) -> Option<String> {
+pub(super) fn report(script: &[String], both: &Difference) -> Option<String> {
     let kind = both.kind(&[])?;
     let [expected, found] = [&both.postgres, &both.sharddb].map(|answer| {
         let mut rows: Vec<_> = answer
@@ -115,9 +118,9 @@ fn pairs_of(template: &str) -> Vec<(String, String)> {
     pairs
 }
 
-/// The lines of a file without its comments, in the groups that blank lines make.
-fn paragraphs(file: &str) -> Vec<Vec<String>> {
-    let path = testkit::repository_file("testdata/pairs").join(file);
+/// The lines of a file in `testdata` without its comments, in the groups that blank lines make.
+pub(super) fn paragraphs(file: &str) -> Vec<Vec<String>> {
+    let path = testkit::repository_file("testdata").join(file);
     let text = std::fs::read_to_string(path).expect("the file is there");
     let lines: Vec<_> =
         text.lines().filter(|line| !line.starts_with("--")).map(str::to_owned).collect();

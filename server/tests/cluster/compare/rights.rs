@@ -1,0 +1,110 @@
+//! Each place of an expression, with each kind of right that a role may lack. PostgreSQL judges as whom the expression runs,
+//! what it may read and call, and which rows a constraint is checked against.
+//!
+//! `testdata/rights` has the schema, the rights and the places.
+
+use super::pairs::{paragraphs, report};
+use super::servers::{Difference, Servers};
+use crate::common::Cluster;
+use crate::postgres::Postgres;
+
+/// The sample has one in so many cases. It is prime, so that all places, rights and roles have their turn.
+const SAMPLE_STRIDE: usize = 29;
+
+/// Who owns the objects of a place, and who acts on them. Only `app` lacks rights.
+const ROLES: [(&str, &str); 3] = [("app", "app"), ("app", "chief"), ("chief", "app")];
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_sample_on_one_node() {
+    compare(1, (0, SAMPLE_STRIDE)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "takes minutes: make rights"]
+async fn all_on_three_nodes() {
+    compare(3, testkit::part()).await;
+}
+
+async fn compare(nodes: usize, part: (usize, usize)) {
+    let postgres = Postgres::start().expect("PostgreSQL 15 is installed (see .ci/install)");
+    let cluster = Cluster::start(nodes).await;
+    let ports = [postgres.port, cluster.nodes[0].sql];
+    let reports = tokio::task::block_in_place(|| differences(&mut Servers::connect(ports), part));
+    assert!(reports.is_empty(), "{} differences\n{}", reports.len(), reports.join("\n"));
+}
+
+fn differences(servers: &mut Servers, (offset, stride): (usize, usize)) -> Vec<String> {
+    paragraphs("rights/schema.sql").concat().iter().for_each(|sql| prepare(servers, sql));
+
+    let (places, rights) = (paragraphs("rights/places.sql"), paragraphs("rights/rights.sql"));
+    let pairs = places.iter().flat_map(|place| rights.iter().map(move |right| (place, right)));
+    let cases = pairs.flat_map(|(place, right)| ROLES.map(|roles| Case::new(place, right, roles)));
+
+    let (mut reports, mut count, mut refused) = (Vec::new(), 0, 0);
+    for case in cases.skip(offset).step_by(stride) {
+        case.preparation.iter().for_each(|sql| prepare(servers, sql));
+        let answers: Vec<_> = case.action.iter().map(|sql| run(servers, sql)).collect();
+        let is_refused =
+            |both: &Difference| both.postgres.error.as_ref().is_some_and(|own| own.0 == "42501");
+        (count, refused) = (count + 1, refused + usize::from(answers.iter().any(is_refused)));
+
+        reports.extend(answers.iter().enumerate().find_map(|(last, both)| {
+            let script = case.preparation.iter().chain(&case.action[..=last]);
+            report(&script.map(|sql| format!("{sql};")).collect::<Vec<_>>(), both)
+        }));
+        prepare(servers, "RESET row_security; SET search_path = ''; DROP SCHEMA work CASCADE");
+    }
+
+    println!("{count} cases, of which PostgreSQL refuses {refused}");
+    assert!(0 < refused && refused < count, "the rights make no difference");
+    reports
+}
+
+/// A place with the expression of a right, for an owner and an actor.
+struct Case {
+    preparation: Vec<String>,
+    action: Vec<String>,
+}
+
+impl Case {
+    fn new(place: &[String], right: &[String], (owner, actor): (&str, &str)) -> Case {
+        let (expression, guards) = right.split_first().expect("a paragraph has lines");
+        let place: Vec<String> = place.iter().map(|sql| filled(sql, expression)).collect();
+        let half = place.iter().position(|line| line == "\\act").expect("a place has two halves");
+
+        // The owner loses the rights only after his objects are there.
+        let mut preparation = vec![format!(
+            "ALTER ROLE app SUPERUSER; CREATE SCHEMA work AUTHORIZATION app; SET search_path = work; SET ROLE {owner}"
+        )];
+        preparation.extend_from_slice(&place[..half]);
+        preparation.push(
+            "RESET ROLE; ALTER ROLE app NOSUPERUSER; GRANT ALL ON ALL TABLES IN SCHEMA work TO app"
+                .to_owned(),
+        );
+        preparation.extend_from_slice(guards);
+
+        let mut action = vec![format!("SET ROLE {actor}")];
+        action.extend_from_slice(&place[half + 1..]);
+        action.extend(["RESET ROLE", "TABLE t"].map(str::to_owned));
+        Case { preparation, action }
+    }
+}
+
+/// Puts the expression over `k` in the place of each `{k}`.
+fn filled(sql: &str, expression: &str) -> String {
+    let part = |(at, text): (usize, &str)| match at % 2 {
+        0 => text.to_owned(),
+        _ => expression.replace("$K", text),
+    };
+    sql.split(['{', '}']).enumerate().map(part).collect()
+}
+
+fn prepare(servers: &mut Servers, sql: &str) {
+    let both = run(servers, sql);
+    assert_eq!((both.postgres.error, both.sharddb.error), (None, None), "{sql}");
+}
+
+fn run(servers: &mut Servers, sql: &str) -> Difference {
+    let postgres = servers.postgres.run(sql).expect("PostgreSQL answers");
+    Difference { postgres, sharddb: servers.sharddb.run(sql).expect("ShardDB answers") }
+}
