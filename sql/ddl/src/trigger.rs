@@ -400,6 +400,7 @@ impl Ddl<'_> {
             event: TriggerEvent::Truncate,
             old: None,
             new: None,
+            system: None,
             tables: TransitionTables::default(),
             row_type: Some(row_type),
         };

@@ -62,6 +62,8 @@ pub struct Firing<'a> {
     pub event: TriggerEvent,
     pub old: Option<Arc<Record>>,
     pub new: Option<Arc<Record>>,
+    /// `None` unless the trigger's code may read them.
+    pub system: Option<Box<crate::write::system_columns::SystemColumns>>,
     pub tables: TransitionTables,
     /// The columns of the table.
     pub row_type: Option<Arc<RowType>>,
@@ -78,6 +80,7 @@ impl<'a> Firing<'a> {
             event,
             old: None,
             new: None,
+            system: None,
             tables: TransitionTables::default(),
             row_type: target.triggers.as_ref().map(|triggers| triggers.row_type.clone()),
         }

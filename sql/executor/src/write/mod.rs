@@ -26,6 +26,7 @@ mod row;
 mod row_writer;
 mod spilling;
 mod stored_row;
+pub(crate) mod system_columns;
 mod target_rows;
 mod transition_rows;
 mod triggers;

@@ -6,6 +6,7 @@
 
 use super::foreign::{Event, References};
 use super::row::is_member;
+use super::system_columns;
 use super::transition_rows::TransitionRows;
 use crate::errors::ExecResult;
 use crate::host::{Firing, TriggerEvent};
@@ -144,6 +145,10 @@ pub(super) async fn before_row(
     let Some(triggers) = &target.triggers else { return Ok(Some(new.unwrap_or_default())) };
     let width = target.table.columns.len();
 
+    if let Some(old) = old {
+        system_columns::note_replaced(target, old, cx).await?;
+    }
+
     // The triggers of a view run in place of the change.
     let timing = if triggers.is_instead { TriggerTiming::InsteadOf } else { TriggerTiming::Before };
     for (_, trigger, condition) in triggers_at(triggers, target, timing, true, trigger_op) {
@@ -154,6 +159,7 @@ pub(super) async fn before_row(
         let firing = Firing {
             old: old.map(|row| triggers.record(row)),
             new: new.as_deref().map(|row| triggers.record(row)),
+            system: system_columns::before(target, old, cx).await?,
             ..Firing::new(target, trigger, trigger_op.event)
         };
         let host = cx.state.host.clone();
@@ -268,6 +274,7 @@ async fn note_each(
     let Some(triggers) = &target.triggers else { return Ok(()) };
     let width = target.table.columns.len();
     for (old, new) in written {
+        let system = system_columns::after(target, (old.as_deref(), new.as_deref()), cx)?;
         for (at, trigger, condition) in
             triggers_at(triggers, target, TriggerTiming::After, true, trigger_op)
         {
@@ -284,6 +291,7 @@ async fn note_each(
                 event: trigger_op.event,
                 old: old.as_deref().map(|row| triggers.record(row)),
                 new: new.as_deref().map(|row| triggers.record(row)),
+                system: system.clone(),
                 tables: tables.clone(),
             };
             cx.state.references.note(event, is_deferred);
@@ -317,9 +325,18 @@ async fn note_statement(
     {
         if holds(trigger, condition, None, None, width, cx).await? {
             let (target, tables) = (target.clone(), tables.clone());
-            let (event, old, new) = (trigger_op.event, None, None);
+            let (event, old, new, system) = (trigger_op.event, None, None, None);
             let role = queued_role(false, cx);
-            cx.state.references.now(Event::Fired { role, target, number, event, old, new, tables });
+            cx.state.references.now(Event::Fired {
+                role,
+                target,
+                number,
+                event,
+                old,
+                new,
+                system,
+                tables,
+            });
         }
     }
     Ok(())

@@ -16,7 +16,7 @@ pub use scan::{
 pub use scan_method::{Batching, KeySource, Locking, ScanFeature, ScanMethod};
 pub use write::{
     ConflictNode, DeleteNode, InheritedMerge, InheritedWriteNode, InsertNode, MergeHolder,
-    MergeNode, TargetTriggers, UpdateNode, WriteTarget,
+    MergeNode, TargetTriggers, UpdateNode, WriteTarget, names_system_columns,
 };
 
 use crate::catalog_view::{HostFunction, Relation};

@@ -54,6 +54,8 @@ pub struct TargetTriggers {
     pub positions: Vec<usize>,
     /// Conditions are over the old row by position, then the new one.
     pub list: Vec<(Trigger, Option<Expr>)>,
+    /// When those run that may read `ctid` or `xmin` of a stored row.
+    pub system_readers: Vec<TriggerTiming>,
 }
 
 /// INSERT. Output: the new row by position.
@@ -142,6 +144,14 @@ pub struct InheritedWriteNode {
     pub assigned: Option<Vec<usize>>,
 }
 
+/// False if it is certain that the code of a trigger names no system column.
+pub fn names_system_columns(body: &str) -> bool {
+    let mut words = body.split(|c: char| !c.is_alphanumeric() && c != '_');
+    words.any(|word| {
+        ["tableoid", "ctid", "xmin", "xmax"].iter().any(|name| word.eq_ignore_ascii_case(name))
+    })
+}
+
 impl TargetTriggers {
     /// A row as triggers see it: without columns that are dropped or hidden.
     pub fn shown(&self, row: &[Datum]) -> Vec<Datum> {
@@ -153,10 +163,11 @@ impl TargetTriggers {
         Arc::new(Record { row_type: self.row_type.clone(), values: self.shown(row) })
     }
 
-    /// Whether some run before each row, or in place of its change.
+    /// Whether some run before each row or in place of its change, or need the version that it has had before.
     pub fn change_rows(&self) -> bool {
         let is_before = |trigger: &Trigger| trigger.timing != TriggerTiming::After;
-        self.list.iter().any(|(trigger, _)| is_before(trigger) && trigger.is_for_rows)
+        !self.system_readers.is_empty()
+            || self.list.iter().any(|(trigger, _)| is_before(trigger) && trigger.is_for_rows)
     }
 }
 

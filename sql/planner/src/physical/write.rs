@@ -203,7 +203,19 @@ impl PhysicalPlanner<'_> {
             .unzip();
         let is_instead = table.kind == TableKind::Virtual;
         let row_type = Arc::new(RowType { fields });
-        Ok(TargetTriggers { is_instead, row_type, positions, list })
+
+        let reads_system_columns = |trigger: &&schema::Trigger| {
+            let function = self
+                .planner
+                .catalog
+                .function(trigger.function)
+                .filter(|_| trigger.is_for_rows && !is_instead);
+            let code = function.as_ref().and_then(|function| function.code.as_ref());
+            code.is_some_and(|code| plan::physical::names_system_columns(&code.body))
+        };
+        let readers = list.iter().map(|(trigger, _)| trigger).filter(reads_system_columns);
+        let system_readers = readers.map(|trigger| trigger.timing).collect();
+        Ok(TargetTriggers { is_instead, row_type, positions, list, system_readers })
     }
 }
 

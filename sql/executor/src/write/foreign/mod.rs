@@ -69,6 +69,7 @@ pub(super) enum Event {
         event: TriggerEvent,
         old: Option<Arc<Record>>,
         new: Option<Arc<Record>>,
+        system: Option<Box<crate::write::system_columns::SystemColumns>>,
         tables: TransitionTables,
     },
     /// Keys of a unique index that one row may have, by what their entries begin with.
@@ -211,6 +212,8 @@ pub struct References {
     later: Deferred,
     /// Writes of this statement whose triggers for the whole statement have been looked at.
     writes: StatementWrites,
+    /// `xmin` of replaced rows by their keys, until their triggers are noted.
+    pub(super) replaced: BTreeMap<Key, Datum>,
 }
 
 /// What waits for the end of the transaction.
@@ -476,10 +479,15 @@ impl<'a> QueueRun<'a> {
                         let more = self.settle_left(&target, number, left).await?;
                         noted.extend(more);
                     }
-                    Event::Fired { role, target, number, event, old, new, tables } => {
+                    Event::Fired { role, target, number, event, old, new, system, tables } => {
                         let Some(trigger) = trigger_at(&target, number) else { continue };
-                        let firing =
-                            Firing { old, new, tables, ..Firing::new(&target, trigger, event) };
+                        let firing = Firing {
+                            old,
+                            new,
+                            system,
+                            tables,
+                            ..Firing::new(&target, trigger, event)
+                        };
 
                         let acting = role.and_then(|role| self.host.acting_for(role));
                         let host =

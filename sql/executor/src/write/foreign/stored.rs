@@ -230,9 +230,12 @@ impl Event {
                 put_sized(out, prefix);
                 put_row(out, Some(values));
             }),
-            Event::Fired { old, new, .. } => [old, new]
-                .iter()
-                .for_each(|row| put_row(out, row.as_ref().map(|row| &row.values[..]))),
+            Event::Fired { old, new, system, .. } => {
+                [old, new]
+                    .iter()
+                    .for_each(|row| put_row(out, row.as_ref().map(|row| &row.values[..])));
+                system.iter().for_each(|system| put_row(out, Some(&system.to_row())));
+            }
         }
     }
 
@@ -260,13 +263,17 @@ impl Event {
                 *keys = take_all(payload, |rest| Ok((take_sized(rest)?.to_vec(), values(rest)?)))?
             }
 
-            Event::Fired { target, old, new, .. } => {
+            Event::Fired { target, old, new, system, .. } => {
                 let mut rows = take_all::<_, Vec<_>>(payload, take_row)?.into_iter();
                 let mut next = || {
                     let row_type = target.triggers.as_ref()?.row_type.clone();
                     Some(Arc::new(Record { row_type, values: rows.next()?? }))
                 };
                 (*old, *new) = (next(), next());
+                *system = rows
+                    .next()
+                    .flatten()
+                    .and_then(crate::write::system_columns::SystemColumns::from_row);
             }
         }
         Ok(event)

@@ -22,7 +22,13 @@ pub(super) struct Slot {
     pub held: Option<SqlType>,
     /// Those of the query that has given a record its row.
     pub collations: Collations,
+    /// Of OLD and NEW: the values of [`SYSTEM_COLUMNS`].
+    pub system: Option<Box<[Datum; 4]>>,
 }
+
+/// What OLD and NEW have beside their fields.
+const SYSTEM_COLUMNS: [(&str, types::Oid); 4] =
+    [("tableoid", oid::OID), ("ctid", oid::TID), ("xmin", oid::XID), ("xmax", oid::XID)];
 
 /// All variables by their numbers.
 pub(super) struct Frame {
@@ -37,7 +43,16 @@ impl Slot {
             row_type: None,
             held: None,
             collations: Collations::default(),
+            system: None,
         }
+    }
+
+    /// The type and value of a system column, if it has one of this name.
+    pub(super) fn system_column(&self, name: &str) -> Option<(SqlType, &Datum)> {
+        let mut columns = SYSTEM_COLUMNS.iter().zip(self.system.as_deref()?);
+        columns
+            .find(|((own, _), _)| *own == name)
+            .map(|((_, ty), value)| (SqlType::new(*ty), value))
     }
 
     /// The type that SQL sees.
@@ -86,7 +101,12 @@ impl Frame {
         };
 
         let row_type = self.row_type(used.variable)?;
-        let at = row_type.position(field)?;
+        let Some(at) = row_type.position(field) else {
+            return slot
+                .system_column(field)
+                .filter(|(ty, _)| *ty == used.ty)
+                .map(|(_, value)| value.clone());
+        };
         let is_same = row_type.fields[at].ty == used.ty;
         is_same.then(|| match &slot.value {
             Datum::Record(record) => record.values.get(at).cloned().unwrap_or(Datum::Null),

@@ -96,13 +96,14 @@ impl Variables for VariableScope<'_> {
 
         // The plan gets this field alone, not the whole row.
         let row_type = row_type.ok_or_else(|| not_assigned(name))?;
-        let at = row_type.position(field).ok_or_else(|| no_field(name, field))?;
-        let ty = row_type.fields[at].ty;
+        let (slot, at) = (&self.frame.slots[variable], row_type.position(field));
+        let ty = at.map(|at| row_type.fields[at].ty).or_else(|| Some(slot.system_column(field)?.0));
+        let ty = ty.ok_or_else(|| no_field(name, field))?;
         let used = VariableUse { variable, field: Some(field.clone()), ty, row_type: None };
         let parameter = self.number(used);
 
-        let slot = &self.frame.slots[variable];
-        let (collation, field_of) = (slot.collations.of(at), Some((slot.seen_type().oid, at)));
+        let collation = at.map_or(0, |at| slot.collations.of(at));
+        let field_of = at.map(|at| (slot.seen_type().oid, at));
         Ok(Some(Variable { parameter, ty, row_type: None, names: taken + 1, collation, field_of }))
     }
 

@@ -35,6 +35,8 @@ pub(crate) struct Program {
     pub plans: Vec<RwLock<Option<Arc<Prepared>>>>,
     /// False if it is certain that the code names none of `TG_OP` and its kin.
     pub may_name_trigger: bool,
+    /// The same for system columns.
+    pub may_name_system_columns: bool,
     /// What it was made from.
     pub(super) function: Option<Arc<Function>>,
     uses: PlanDependencies,
@@ -103,6 +105,9 @@ impl Program {
         let body = function.as_ref().map(|function| function.body.to_ascii_lowercase());
 
         Program {
+            may_name_system_columns: body
+                .as_deref()
+                .is_some_and(plan::physical::names_system_columns),
             may_name_trigger: body.is_some_and(|body| body.contains("tg_") || body.contains("u&")),
             plans: (0..code.sql_count).map(|_| RwLock::new(None)).collect(),
             code,

@@ -4,10 +4,11 @@ use super::frame::Frame;
 use super::returns::{other_type, other_width};
 use super::{Interpreter, SessionProgram, current_view};
 use crate::resolve::statement_context::StatementContext;
+use crate::routine::row_functions::xid;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use catalog::{Function, Trigger, TriggerTiming};
-use executor::{Firing, TriggerEvent};
+use executor::{ExecError, Firing, TriggerEvent};
 use plan::{CatalogView, HostFunction};
 use std::sync::Arc;
 use types::{Array, Datum, Record, SqlError, SqlResult, SqlType, oid, sqlstate};
@@ -47,6 +48,9 @@ async fn returned_row(
     // The code returns a row of the table, or NULL.
     interpreter.wanted.ty = SqlType::RECORD;
     set_rows(&mut interpreter.frame, firing, view);
+    if interpreter.program.may_name_system_columns {
+        Box::pin(set_system_columns(interpreter, firing, view)).await?;
+    }
     if interpreter.program.may_name_trigger {
         // Behind OLD stand TG_NAME and the others.
         let told = interpreter.frame.slots[OLD + 1..].iter_mut().zip(variables(firing));
@@ -110,6 +114,38 @@ fn set_rows(frame: &mut Frame, firing: &Firing<'_>, view: &StatementContext) {
         slot.row_type.clone_from(&firing.row_type);
         slot.held = ty;
     }
+}
+
+/// Gives OLD and NEW their system columns. A row that is not stored, or not yet, has no place and no transaction.
+async fn set_system_columns(
+    interpreter: &mut Interpreter<'_>,
+    firing: &Firing<'_>,
+    view: &StatementContext,
+) -> SqlResult<()> {
+    let none = || Box::new([const { Datum::Null }; 4]);
+    let (mut old, mut new) = (none(), none());
+    let table = Datum::Oid(firing.relation);
+    if firing.new.is_some() {
+        new[0] = table.clone();
+    }
+
+    // The transaction has locked the old row, and written the new one.
+    if let Some(system) = &firing.system {
+        let own = xid(view, interpreter.transaction).await.map_err(|error| match error {
+            ExecError::Sql(error) => error,
+            other => SqlError::internal(other.to_string()),
+        })?;
+        if firing.old.is_some() {
+            let xmin = if matches!(system.old_xmin, Datum::Null) { &own } else { &system.old_xmin };
+            *old = [table.clone(), system.old_ctid.clone(), xmin.clone(), own.clone()];
+        }
+        if !matches!(system.new_ctid, Datum::Null) {
+            *new = [table, system.new_ctid.clone(), own, Datum::Oid(0)];
+        }
+    }
+    let slots = &mut interpreter.frame.slots;
+    (slots[OLD].system, slots[NEW].system) = (Some(old), Some(new));
+    Ok(())
 }
 
 /// Runs the function of an event trigger.

@@ -1,0 +1,105 @@
+//! `ctid` and `xmin` of OLD and NEW, for triggers whose code names them.
+
+use crate::errors::ExecResult;
+use crate::state::Cx;
+use base::Key;
+use plan::physical::{TargetTriggers, WriteTarget};
+use schema::TriggerTiming;
+use schema::layout::{STAMP, row_key};
+use txn::ViewScope;
+use types::{Datum, SqlResult};
+
+/// What a row trigger is told beside the values of its rows. Each is NULL without such a row.
+#[derive(Clone)]
+pub struct SystemColumns {
+    pub old_ctid: Datum,
+    /// Also NULL if the transaction itself has written that version.
+    pub old_xmin: Datum,
+    pub new_ctid: Datum,
+}
+
+impl SystemColumns {
+    pub(super) fn to_row(&self) -> [Datum; 3] {
+        [self.old_ctid.clone(), self.old_xmin.clone(), self.new_ctid.clone()]
+    }
+
+    pub(super) fn from_row(row: Vec<Datum>) -> Option<Box<SystemColumns>> {
+        let [old_ctid, old_xmin, new_ctid] = row.try_into().ok()?;
+        Some(Box::new(SystemColumns { old_ctid, old_xmin, new_ctid }))
+    }
+}
+
+/// The triggers of a stored table, if one of those that run at a time may read system columns.
+fn readers(target: &WriteTarget, timing: TriggerTiming) -> Option<&TargetTriggers> {
+    target.triggers.as_ref().filter(|triggers| triggers.system_readers.contains(&timing))
+}
+
+/// For the triggers BEFORE a row is written. The new one has no place yet.
+pub(super) async fn before(
+    target: &WriteTarget,
+    old: Option<&[Datum]>,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Option<Box<SystemColumns>>> {
+    let (Some(triggers), Some(old)) = (readers(target, TriggerTiming::Before), old) else {
+        return Ok(None);
+    };
+    let key = row_key(&target.table, old)?;
+    let old_xmin = Box::pin(xmin(&key, triggers.shown(old), cx)).await?;
+    Ok(Some(Box::new(SystemColumns {
+        old_ctid: Datum::Bytea(key.0),
+        old_xmin,
+        new_ctid: Datum::Null,
+    })))
+}
+
+/// Precedes the update or deletion of a locked row. Its version is gone when [`after`] needs it.
+pub(super) async fn note_replaced(
+    target: &WriteTarget,
+    old: &[Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    if let Some(triggers) = readers(target, TriggerTiming::After) {
+        let key = row_key(&target.table, old)?;
+        let version = Box::pin(xmin(&key, triggers.shown(old), cx)).await?;
+        cx.state.references.replaced.insert(key, version);
+    }
+    Ok(())
+}
+
+/// For the triggers AFTER a row was written.
+pub(super) fn after(
+    target: &WriteTarget,
+    (old, new): (Option<&[Datum]>, Option<&[Datum]>),
+    cx: &mut Cx<'_>,
+) -> SqlResult<Option<Box<SystemColumns>>> {
+    if readers(target, TriggerTiming::After).is_none() {
+        return Ok(None);
+    }
+
+    let key = |row: Option<&[Datum]>| row.map(|row| row_key(&target.table, row)).transpose();
+    let (old, new) = (key(old)?, key(new)?);
+    let old_xmin = old.as_ref().and_then(|key| cx.state.references.replaced.remove(key));
+    let [old_ctid, new_ctid] =
+        [old, new].map(|key| key.map_or(Datum::Null, |key| Datum::Bytea(key.0)));
+    Ok(Some(Box::new(SystemColumns {
+        old_ctid,
+        old_xmin: old_xmin.unwrap_or(Datum::Null),
+        new_ctid,
+    })))
+}
+
+/// What a query reads as `xmin` of a locked row with these values; NULL for one that the transaction has written.
+async fn xmin(key: &Key, mut values: Vec<Datum>, cx: &mut Cx<'_>) -> ExecResult<Datum> {
+    if cx.txn.has_written(key).await? {
+        return Ok(Datum::Null);
+    }
+
+    // The statement may have waited for a version that its snapshot does not show.
+    let stored = ViewScope::latest(cx).await?.txn.get_one(key).await?;
+    let mut stamp = [Datum::Null];
+    if let Some(stored) = stored {
+        types::tuple::read_into(&stored, &[(STAMP, 0)], &mut stamp)?;
+    }
+    values.extend(stamp);
+    Ok(functions::row_version(&values))
+}
