@@ -83,3 +83,6 @@ RELEASE end;
 COMMIT TRAN;
 CREATE INDEX i ON t (a);
 ALTER INDEX i RESET (fillfactor = 1);
+CREATE FUNCTION kept() RETURNS int LANGUAGE sql SET search_path public SET TIME ZONE TO 'UTC' SET app.list = a, b AS 'SELECT 1';
+CREATE VIEW sorted_twice AS WITH a AS (SELECT 1) (WITH b AS (SELECT 2) SELECT id FROM t ORDER BY a LIMIT 2) ORDER BY id LIMIT 1;
+TABLE sorted_twice;

@@ -7,6 +7,8 @@ use sqlparser::tokenizer::Token;
 
 /// Pieces of a statement, on top of [`Words`].
 pub(crate) trait Phrases {
+    /// Takes a word that is a name to PostgreSQL's grammar, and so may have quotes: `"login"`.
+    fn take_name(&mut self, name: &str) -> bool;
     /// Takes one of these words, which mean the same, if it is next.
     fn take_any(&mut self, choices: &[&str]) -> bool;
     /// The same; something else is an error.
@@ -49,6 +51,14 @@ pub(crate) trait Phrases {
 }
 
 impl Phrases for Parser<'_> {
+    fn take_name(&mut self, name: &str) -> bool {
+        let is_next = matches!(self.ahead(0), Token::Word(word) if word.value == name);
+        if is_next {
+            self.advance_token();
+        }
+        is_next || self.take(name)
+    }
+
     fn take_any(&mut self, choices: &[&str]) -> bool {
         choices.iter().any(|words| self.take(words))
     }

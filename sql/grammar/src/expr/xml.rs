@@ -163,7 +163,7 @@ fn column(parser: &mut Parser<'_>) -> Parsed<XmlTableColumn> {
     let mut column = XmlTableColumn { name, data_type, path: None, default: None, not_null: false };
 
     loop {
-        if parser.take("path") {
+        if parser.take_name("path") {
             column.path = Some(parser.parse_subexpr(precedence::IS)?);
         } else if parser.take("default") {
             column.default = Some(parser.parse_subexpr(precedence::IS)?);

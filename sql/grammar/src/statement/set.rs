@@ -138,6 +138,8 @@ fn phrase(parser: &mut Parser<'_>) -> Parsed<Option<(&'static str, Vec<SetValue>
         "TimeZone" if parser.take("local") => Vec::new(),
         "TimeZone" if parser.is_ahead(0, "interval") => vec![interval(parser)?],
         "client_encoding" if parser.is_end_ahead(0) => Vec::new(),
+        "xmloption" if parser.take("document") => vec![SetValue::Text("DOCUMENT".to_owned())],
+        "xmloption" if parser.take("content") => vec![SetValue::Text("CONTENT".to_owned())],
         "role" if parser.is_ahead(0, "default") => return parser.unexpected(),
         _ if parser.take("default") => Vec::new(),
         _ => vec![value(parser)?],

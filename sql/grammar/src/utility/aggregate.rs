@@ -98,6 +98,7 @@ fn shown(parser: &mut Parser<'_>) -> Parsed<String> {
             Token::SingleQuotedString(string) => {
                 text.push_str(string);
             }
+            Token::Word(word) => text.push_str(&word.value),
             token => text.push_str(&token.to_string()),
         }
         parser.advance_token();

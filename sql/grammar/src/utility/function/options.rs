@@ -38,9 +38,7 @@ fn option(parser: &mut Parser<'_>) -> Parsed<Option<FunctionOption>> {
     } else if parser.take("rows") {
         O::Rows(number(parser)?)
     } else if parser.take("parallel") {
-        parser.name()?;
-        let message = "parameter \"parallel\" must be SAFE, RESTRICTED, or UNSAFE";
-        return parser.refuse(NOWHERE, message);
+        O::Parallel(parallel(parser)?)
     } else if parser.take("support") {
         O::Support(parser.function_name()?)
     } else if parser.is_ahead(0, "reset") || parser.is_ahead(0, "set") {
@@ -69,14 +67,21 @@ fn plain_option(parser: &mut Parser<'_>) -> Option<FunctionOption> {
         ("security invoker", O::SecurityDefiner(false)),
         ("leakproof", O::Leakproof(true)),
         ("not leakproof", O::Leakproof(false)),
-        ("parallel safe", O::Parallel('s')),
-        ("parallel restricted", O::Parallel('r')),
-        ("parallel unsafe", O::Parallel('u')),
         ("window", O::Window),
     ];
 
     let found = plain.iter().find(|(words, _)| parser.take(words));
     found.map(|(_, option)| option.clone())
+}
+
+/// The letter of `proparallel`.
+fn parallel(parser: &mut Parser<'_>) -> Parsed<char> {
+    let levels = [("safe", 's'), ("restricted", 'r'), ("unsafe", 'u')];
+    if let Some((_, letter)) = levels.into_iter().find(|(name, _)| parser.take_name(name)) {
+        return Ok(letter);
+    }
+    parser.name()?;
+    parser.refuse(NOWHERE, "parameter \"parallel\" must be SAFE, RESTRICTED, or UNSAFE")
 }
 
 fn number(parser: &mut Parser<'_>) -> Parsed<String> {

@@ -84,10 +84,10 @@ fn switch(parser: &mut Parser<'_>) -> Option<RoleOption> {
     ];
     // Each has an opposite: SUPERUSER and NOSUPERUSER.
     for (word, switch) in switches {
-        if parser.take(word) {
+        if parser.take_name(word) {
             return Some(switch(true));
         }
-        if parser.take(&format!("no{word}")) {
+        if parser.take_name(&format!("no{word}")) {
             return Some(switch(false));
         }
     }
