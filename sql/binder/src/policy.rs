@@ -185,20 +185,20 @@ fn chosen(policy: &Policy, using: bool) -> Option<Condition> {
 // Policies for statements that write: what is asked of the rows that they find, and of new ones.
 
 impl Binder<'_> {
-    /// INSERT: what is asked of new rows. `returns`: they are read again.
+    /// INSERT: what is asked of new rows. `reads`: RETURNING or the arbiter of ON CONFLICT reads them.
     pub(crate) fn insert_policies(
         &mut self,
         table: &Table,
         new: &[ColId],
-        returns: bool,
+        reads: bool,
     ) -> SqlResult<Vec<PolicyCheck>> {
         let Some(policies) = self.policies(table)? else { return Ok(Vec::new()) };
         let columns = with_places(new);
         let command = PolicyCommand::Insert;
         let mut checks = self.policy_checks(table, &policies, command, false, &columns)?;
 
-        // RETURNING reads the new rows again, so they have to be visible too.
-        if returns {
+        // Rows that are read have to be visible too.
+        if reads {
             checks.extend(self.seen(table, &policies, &columns)?);
         }
         Ok(checks)
@@ -311,7 +311,7 @@ impl Binder<'_> {
 }
 
 /// RETURNING reads rows unless it has only constants.
-fn reads_rows(returning: &ast::Returning) -> bool {
+pub(crate) fn reads_rows(returning: &ast::Returning) -> bool {
     let is_constant = |item: &SelectItem| {
         matches!(
             item,

@@ -12,6 +12,7 @@ use crate::columns::with_places;
 use crate::errors::unequal_lists;
 use crate::expr::call::{CallName, call_name};
 use crate::make::with_ctes;
+use crate::policy::reads_rows;
 use crate::query::{BoundQuery, Clause, all_fields_of};
 use crate::scope::{Item, Scope, fold};
 use crate::syntax::width_of;
@@ -56,7 +57,10 @@ impl Binder<'_> {
         let (input, values) = self.without_excepted(&written, input, values)?;
 
         let returns = insert.returning.is_some();
-        let (target, item) = self.insert_target(&written, &alias, returns)?;
+        let has_arbiter =
+            insert.on_conflict.as_ref().is_some_and(|on| on.conflict_target.is_some());
+        let reads = has_arbiter || insert.returning.as_ref().is_some_and(reads_rows);
+        let (target, item) = self.insert_target(&written, &alias, reads)?;
         let conflict = self.conflict(insert, &written, &alias, &target)?;
 
         // The rows of a partitioned table are stored in its partitions.
@@ -108,12 +112,12 @@ impl Binder<'_> {
         Ok(RowImage { item, is_absent: self.operator("=", xmax, zero)?, computed })
     }
 
-    /// What a write to the target has to do for new rows. `returns`: they are read again.
+    /// What a write to the target has to do for new rows. `reads`: the statement needs SELECT.
     fn insert_target(
         &mut self,
         written: &ResultRelation,
         alias: &str,
-        returns: bool,
+        reads: bool,
     ) -> SqlResult<(Target, Item)> {
         let table = &written.table;
         // A write in the WITH clause has had a target of its own.
@@ -126,7 +130,7 @@ impl Binder<'_> {
 
         // Through a view, policies count for the role that the view acts as.
         target.policy_checks =
-            self.as_target(written, |binder| binder.insert_policies(table, &target.new, returns))?;
+            self.as_target(written, |binder| binder.insert_policies(table, &target.new, reads))?;
         target.policy_checks.extend(waiting);
         Ok((target, item))
     }
