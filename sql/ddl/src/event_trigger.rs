@@ -48,7 +48,7 @@ impl Ddl<'_> {
         let to = self.role_named(to)?;
 
         // An event trigger acts on commands of all roles, also on those of superusers.
-        if !to.is_superuser {
+        if !to.is_superuser && to.oid != found.owner {
             return Err(owner_is_no_superuser(&found.name));
         }
         self.give(found.oid, to.oid).await

@@ -50,8 +50,7 @@ impl Ddl<'_> {
         let release = create.version.as_deref().unwrap_or(available.default_release(view.version));
         let update = update_to(available, release)?;
 
-        // PostgreSQL trusts all of these extensions, so the right to create in the database is
-        // enough.
+        // These extensions load no code, so the right to create in the database is enough.
         view.need_of(database, right::CREATE)
             .map_err(|_| refused(format!("permission denied to create extension \"{name}\"")))?;
 

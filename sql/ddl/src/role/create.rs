@@ -19,9 +19,20 @@ impl Ddl<'_> {
         can_login: bool,
         options: &[RoleOption],
     ) -> SqlResult<()> {
-        let name = self.new_role_name(name)?;
+        // PostgreSQL tells of `public` first, then of the options and the right, and then of `pg_`.
+        let has_prefix = matches!(name, RoleName::Named(name) if name.folded().starts_with("pg_"));
+        if !has_prefix {
+            self.new_role_name(name)?;
+        }
         check_once(options)?;
+        for option in options {
+            if let RoleOption::ConnectionLimit(limit) = option {
+                connection_limit(*limit)?;
+            }
+        }
         self.check_may_create_role(options)?;
+
+        let name = self.new_role_name(name)?;
         self.check_role_is_new(&name)?;
 
         let header = Header::new(0, 0, name);

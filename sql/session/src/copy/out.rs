@@ -37,6 +37,9 @@ pub(super) async fn copy_out(
         SqlError::new(sqlstate::FEATURE_NOT_SUPPORTED, "COPY query must have a RETURNING clause")
     })?;
 
+    // A refusal comes before the client is told that data follows.
+    planned.check()?;
+
     let mut settings = settings;
     settings.names = Some(types::Names(view.clone()));
     let is_binary = options.form == CopyForm::Binary;
