@@ -51,6 +51,7 @@ mod import;
 mod interleaved;
 mod join_work;
 mod kept_directory;
+mod key_migration;
 mod large_transactions;
 mod ledger;
 mod letters;

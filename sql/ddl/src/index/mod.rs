@@ -173,7 +173,7 @@ impl Ddl<'_> {
                 return self.compute_columns(old, table).await;
             }
             let table = self.replace_table(old, table).await?;
-            match table.index(id).is_some_and(Index::is_stored) {
+            match table.has_rows() && table.index(id).is_some_and(Index::is_stored) {
                 true => self.build_index(&table, id).await,
                 false => Ok(()),
             }
