@@ -39,6 +39,7 @@ pub fn expand_partitions(
         _ => result = binder.expand(rel, selection).map(|is_done| open -= usize::from(is_done)),
     });
 
+    bound.functions.extend(binder.accesses.get_mut().take().1);
     bound.columns = binder.columns;
     result?;
     if open == 0 { Ok(()) } else { Err(not_expanded()) }

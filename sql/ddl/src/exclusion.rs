@@ -170,7 +170,10 @@ impl Ddl<'_> {
 
         // An index on an expression adds a hidden column.
         if table.columns.len() > old.columns.len() {
-            self.compute_columns(old, table).await?;
+            let before = self.lend_to(old.owner);
+            let computed = self.compute_columns(old, table).await;
+            self.take_back(&before);
+            computed?;
         } else {
             let new = self.replace_table(old, table).await?;
             self.build_index(&new, index.id).await?;
@@ -187,8 +190,14 @@ impl Ddl<'_> {
             return Ok(());
         }
         self.validate_periods(table, index).await?;
+
+        // The query computes the keys and the predicate, which is a part of building the index.
+        let before = self.lend_to(table.owner);
         let sql = conflicting_rows(&self.view(), table, index) + " LIMIT 1";
-        self.expect_no_rows(&[table.oid], &sql, |row| rows_in_conflict(table, index, row)).await
+        let violation = |row: &[Datum]| rows_in_conflict(table, index, row);
+        let checked = self.expect_no_rows(&[table.oid], &sql, violation).await;
+        self.take_back(&before);
+        checked
     }
 }
 

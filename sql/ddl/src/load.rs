@@ -26,7 +26,7 @@ pub(super) fn fill_writer(
         true => format!("DELETE FROM ONLY {}", view.display_name(table.oid)),
         false => "SELECT".to_owned(),
     };
-    let view = Arc::new(view.without_rules());
+    let view = Arc::new(view.for_indexes_of(table).without_rules());
     let planned = plan_server_query(&view, ServerQuery::new(&sql, &[table.oid]))?;
 
     // Unlike DELETE, this computes the predicates and keys, so the role needs their functions.

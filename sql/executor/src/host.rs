@@ -275,6 +275,10 @@ pub trait Host: Send + Sync {
     fn plan_exclusion_test(&self, _table: &Table, _index: &Index) -> SqlResult<Arc<Plan>> {
         Err(SqlError::internal("an exclusion constraint cannot be checked here"))
     }
+    /// Plans the query that computes the predicate of such a constraint for the rows of its table.
+    fn plan_predicate(&self, _table: &Table, _index: &Index) -> SqlResult<Arc<Plan>> {
+        Err(SqlError::internal("an exclusion constraint cannot be checked here"))
+    }
     /// Plans a query of a temporal foreign key.
     fn plan_periods(&self, _query: PeriodQuery<'_>) -> SqlResult<Arc<dyn ConstraintStatement>> {
         Err(SqlError::internal("a temporal foreign key cannot be checked here"))

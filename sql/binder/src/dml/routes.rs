@@ -25,16 +25,17 @@ use types::{Settings, SqlError, SqlResult, SqlType};
 /// A row of the table that a statement names: what names see, and all columns by position.
 type Row<'r> = (&'r Item, &'r [ColId]);
 
-/// Binds the write to a partition that a row is routed to.
+/// Binds the write to a partition that a row is routed to. Also answers the functions that need EXECUTE.
 pub fn bind_leaf(
     routes: &RoutesNode,
     table: &Arc<Table>,
 
     context: &BindContext<'_>,
-) -> SqlResult<(Leaf, Vec<ColumnMeta>)> {
+) -> SqlResult<(Leaf, Vec<ColumnMeta>, Vec<types::Oid>)> {
     let mut binder = Binder::new(context);
     let leaf = binder.leaf(routes.tree.root(), table, routes.conflict.as_ref())?;
-    Ok((leaf, binder.columns))
+    let (_, functions) = binder.accesses.get_mut().take();
+    Ok((leaf, binder.columns, functions))
 }
 
 impl Binder<'_> {

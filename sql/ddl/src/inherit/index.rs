@@ -152,7 +152,10 @@ impl Ddl<'_> {
 
         // An expression has got a column.
         if table.columns.len() > old.columns.len() {
-            return self.compute_columns(old, table).await;
+            let before = self.lend_to(old.owner);
+            let computed = self.compute_columns(old, table).await;
+            self.take_back(&before);
+            return computed;
         }
 
         // The index of a deferrable key lets duplicates in, so a query looks for them.

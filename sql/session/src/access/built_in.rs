@@ -6,7 +6,7 @@ use super::{EffectiveRole, denied};
 use crate::resolve::statement_context::StatementContext;
 use catalog::acl::{AclKind, EVERYBODY, right};
 use catalog::{AclItem, Descriptor, Oid, POSTGRES_ROLE, TableKind};
-use functions::postgres::proc_by_oid;
+use functions::postgres::{ProcKind, proc_by_oid};
 use std::borrow::Cow;
 use types::SqlResult;
 
@@ -212,7 +212,8 @@ impl StatementContext {
             return Ok(());
         }
         let (word, name) = described(class, oid);
-        Err(denied(word, &name))
+        let is_aggregate = proc_by_oid(oid).is_some_and(|proc| proc.kind == ProcKind::Aggregate);
+        Err(denied(if class == FUNCTIONS && is_aggregate { "aggregate" } else { word }, &name))
     }
 }
 

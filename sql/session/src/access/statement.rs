@@ -58,7 +58,12 @@ impl StatementContext {
             let other = access.acts_for.map(|role| self.acting(role));
             self.check_access(access, other.as_ref().unwrap_or(self.current()))?;
         }
-        needs.functions.iter().try_for_each(|function| self.need_of(*function, right::EXECUTE))
+        self.check_calls(&needs.functions)
+    }
+
+    /// Fails if the session's role may not call one of these functions.
+    pub(crate) fn check_calls(&self, functions: &[Oid]) -> SqlResult<()> {
+        functions.iter().try_for_each(|function| self.need_of(*function, right::EXECUTE))
     }
 
     fn check_access(&self, access: &Access, acting: &EffectiveRole) -> SqlResult<()> {

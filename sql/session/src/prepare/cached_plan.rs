@@ -294,6 +294,7 @@ impl CachedPlan {
     ) -> SqlResult<Option<Arc<CachedPlan>>> {
         let Some(template) = &self.template else { return Ok(None) };
         let instance = template.instance(&self.view, self.arguments.as_ref(), params, settings)?;
+        self.view.check_calls(&instance.needs.functions)?;
         instance.check_published()?;
         Ok(Some(instance))
     }

@@ -19,6 +19,8 @@ pub(crate) struct LeafPlan {
     pub(crate) node: Arc<LeafNode>,
     /// The other tables that its foreign keys read or change.
     pub(crate) related: Vec<(Oid, TableLock)>,
+    /// Those that need EXECUTE.
+    functions: Vec<Oid>,
     /// `None` if it was made for a private catalog, and serves no other.
     uses: Option<PlanDependencies>,
     /// The last catalog that it was found to fit.
@@ -34,7 +36,7 @@ impl LeafPlan {
         let (cache, key) =
             (&view.shared.engine.partitions.leaves, (partition.routes.id, partition.node));
         if let Some(known) = cache.get(&key).filter(|known| known.fits(view)) {
-            return Ok(known);
+            return view.check_calls(&known.functions).map(|()| known);
         }
 
         let (meter, table) = (Meter::start(), &partition.routes.tree.nodes[partition.node].table);
@@ -46,7 +48,7 @@ impl LeafPlan {
         };
         let fresh = Arc::new(LeafPlan::new(view, partition, table)?.ok_or_else(unlike)?);
         cache.insert(key, fresh.clone(), meter.bytes());
-        Ok(fresh)
+        view.check_calls(&fresh.functions).map(|()| fresh)
     }
 
     /// `None` if the statement's plan is not ready for the calls of this table.
@@ -58,7 +60,8 @@ impl LeafPlan {
         let RoutedPartition { plan, routes, node, .. } = partition;
         let (noting, settings) =
             (view.noting(), &naming(&Arc::new(view.without_notes()), &view.shared.settings()));
-        let (leaf, columns) = binder::bind_leaf(routes, table, &noting.bind_context("", settings))?;
+        let (leaf, columns, functions) =
+            binder::bind_leaf(routes, table, &noting.bind_context("", settings))?;
         let sample = &routes.samples[routes.tree.nodes[node].shape];
         let node = planner::plan_leaf(
             leaf,
@@ -87,6 +90,7 @@ impl LeafPlan {
         Ok(node.map(|node| LeafPlan {
             node: Arc::new(node),
             related,
+            functions,
             uses,
             checked: view.catalog.id().into(),
         }))

@@ -51,6 +51,7 @@ impl StatementContext {
         table: &Table,
         column: &Column,
     ) -> SqlResult<RowExpr> {
-        self.assigned_expression(table, &computed_text(table, column), column.ty)
+        let view = if column.is_hidden { &Arc::new(self.for_indexes_of(table)) } else { self };
+        view.assigned_expression(table, &computed_text(table, column), column.ty)
     }
 }

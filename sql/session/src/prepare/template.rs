@@ -81,10 +81,12 @@ impl Expansion<'_> {
         settings: &Settings,
     ) -> SqlResult<PlannedStatement> {
         if let Some(unbound) = &self.unbound {
-            let BoundStatement { rel, columns, output, .. } =
+            let BoundStatement { rel, columns, output, functions, .. } =
                 unbound.bind(Some(selection), noting, settings)?;
             bound.output.iter_mut().zip(output).for_each(|((id, _), (new, _))| *id = new);
-            (bound.rel, bound.columns) = (rel, columns);
+
+            // Partitions have checks and triggers of their own.
+            (bound.rel, bound.columns, bound.functions) = (rel, columns, functions);
         }
         planner::share_between_writes(&mut bound);
         binder::expand_partitions(&mut bound, selection, &noting.bind_context("", settings))?;

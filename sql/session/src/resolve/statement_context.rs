@@ -228,6 +228,13 @@ impl StatementContext {
         }
     }
 
+    /// The same view for the expressions of a table's indexes. As in PostgreSQL, whatever builds an index computes them for
+    /// the table's owner.
+    pub fn for_indexes_of(&self, table: &catalog::Table) -> StatementContext {
+        let lent = (self.lent.is_some() || table.owner != self.role).then_some(table.owner);
+        StatementContext { lent, ..self.without_notes() }
+    }
+
     /// The view of a session that acts for an owner: its search path has the schemas that he may use.
     pub(crate) fn for_owner(&self, owner: Oid) -> StatementContext {
         let mut view = StatementContext { lent: None, security: None, ..self.of_role(owner) };

@@ -288,6 +288,10 @@ impl Host for StatementContext {
         exclusion::plan_test(self, table, index)
     }
 
+    fn plan_predicate(&self, table: &Table, index: &Index) -> SqlResult<Arc<Plan>> {
+        exclusion::plan_predicate(self, table, index)
+    }
+
     fn plan_periods(&self, query: PeriodQuery<'_>) -> SqlResult<Arc<dyn ConstraintStatement>> {
         periods::plan_query(self, query)
     }

@@ -61,6 +61,17 @@ pub(crate) fn plan_test(
     plan_text(view, ServerQuery::new(&sql, &[table.oid]).with_params(&types), view.role)
 }
 
+/// Plans the predicate of a constraint, for an [`executor::RowExpr`].
+pub(crate) fn plan_predicate(
+    view: &StatementContext,
+    table: &Table,
+    index: &Index,
+) -> SqlResult<Arc<Plan>> {
+    let predicate = expression_reference(index.predicate.as_deref().unwrap_or("true"));
+    let sql = format!("SELECT {predicate} FROM ONLY {}", view.display_name(table.oid));
+    plan_text(view, ServerQuery::new(&sql, &[table.oid]), view.role)
+}
+
 /// The operators of a constraint, as a [`ServerQuery`] writes them.
 pub(crate) fn query_operators(
     view: &StatementContext,

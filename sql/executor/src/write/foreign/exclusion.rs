@@ -10,12 +10,13 @@ use crate::op::mismatch;
 use crate::state::Cx;
 use crate::write::row::belongs;
 use crate::write::table_error;
-use crate::{Context, start};
+use crate::{Context, RowExpr, start};
 use base::Key;
 use base::api::lock::LockWait;
 use plan::Plan;
 use plan::eval::Env;
 use plan::eval::values::has_null;
+use plan::expr::{Expr, ExprKind};
 use plan::physical::WriteTarget;
 use schema::RowEncoder;
 use schema::descriptor::{Index, Table};
@@ -205,23 +206,36 @@ impl QueueRun<'_> {
         let columns = key_columns(index);
         let mut found = self.txn.get(&rows).await?;
         resolve_constrained(target, &mut found, self.txn).await?;
-        let env = Env { functions: self.host.functions(), ..Env::bare(&self.settings) };
+        let (host, settings) = (self.host.clone(), self.settings.clone());
+        let env = || Env { functions: host.functions(), ..Env::bare(&settings) };
         let mut out = Vec::with_capacity(rows.len());
+
+        // The calls in a predicate belong to the plan of the statement, which may have ended.
+        let is_awaited = |expr: &Expr| matches!(expr.kind, ExprKind::Awaited { .. });
+        let mut predicate = None;
+        if target.predicates.iter().any(|(id, own)| *id == index.id && own.any(&is_awaited)) {
+            let context = Context { host: self.host.clone(), settings: self.settings.clone() };
+            predicate =
+                Some(RowExpr::new(&self.host.plan_predicate(&target.table, index)?, context)?);
+        }
 
         for (key, row) in rows.into_iter().zip(found) {
             let Some(row) = row else { continue };
             let mut row = reader.read(&row)?;
             for (at, expr) in crate::write::unstored::columns(target) {
                 if index.has_column(target.table.columns[*at].id) {
-                    row[*at] = plan::eval::eval_row(expr, &row[..], &env)?;
+                    row[*at] = plan::eval::eval_row(expr, &row[..], &env())?;
                 }
             }
             let values = values_of(&target.table, &columns, &row);
 
             // NULL conflicts with nothing.
-            if !has_null(&values) && belongs(target, index, &row, &env)? {
-                out.push((key, values));
-            }
+            let counts = match &mut predicate {
+                _ if has_null(&values) => false,
+                Some(own) => matches!(own.value(&row, self.txn).await?, Datum::Bool(true)),
+                None => belongs(target, index, &row, &env())?,
+            };
+            out.extend(counts.then_some((key, values)));
         }
         Ok(out)
     }
