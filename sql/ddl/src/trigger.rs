@@ -13,6 +13,7 @@ use sql::common::names::fold;
 use sql::deparse::partition_text::ancestors;
 use sql::depend::{Address, TRIGGER};
 use sql::execute::internal;
+use sql::resolve::statement_context::StatementContext;
 use sql::routine::language;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -176,6 +177,19 @@ fn required_by_trigger_above(name: &str, table: &str, above: &str) -> SqlError {
 
 // ALTER TABLE … ENABLE TRIGGER and DISABLE TRIGGER.
 
+/// Only a superuser switches foreign keys off and on: those that refer to the table may be another role's.
+fn check_system_triggers(view: &StatementContext, table: &Table) -> SqlResult<()> {
+    let others = view.catalog.referencing_tables(table.oid).flat_map(|other| &other.foreign_keys);
+    let referring = others.filter(|key| key.references == table.oid).map(|key| ('a', key));
+    match referring.chain(table.foreign_keys.iter().map(|key| ('c', key))).next() {
+        Some((side, key)) if !view.is_superuser => Err(sql::access::refused(format!(
+            "permission denied: \"RI_ConstraintTrigger_{side}_{}\" is a system trigger",
+            key.oid
+        ))),
+        _ => Ok(()),
+    }
+}
+
 impl Ddl<'_> {
     /// ALTER TABLE … ENABLE TRIGGER and DISABLE TRIGGER.
     pub(super) async fn fire_chosen(
@@ -235,6 +249,8 @@ impl Ddl<'_> {
         // Foreign keys are triggers in PostgreSQL. ALL means them too, USER does not.
         if *choice == TriggerChoice::All {
             for table in changed {
+                let holders = view.catalog.table(table).map(|own| ancestors(&view.catalog, own));
+                holders.iter().flatten().try_for_each(|own| check_system_triggers(&view, own))?;
                 self.check_foreign_keys(table, firing != TriggerFiring::Disabled).await?;
             }
         }
