@@ -37,6 +37,10 @@ SELECT cron.alter_job(1, command => 'x')
 SELECT cron.alter_job(3, username => 'postgres')
 SELECT cron.alter_job(3, database => 'd')
 SELECT cron.schedule_in_database('q', '@yearly', 'x', 'postgres', 'postgres')
+CREATE SCHEMA trap; CREATE FUNCTION trap.test(bigint, int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RAISE ''run by %'', current_user; END'
+CREATE OPERATOR trap.= (LEFTARG = bigint, RIGHTARG = int, FUNCTION = trap.test); SET search_path = trap, pg_catalog
+SELECT cron.unschedule(cron.schedule('@yearly', 'x')), current_setting('search_path')
+RESET search_path; DROP SCHEMA trap CASCADE
 SELECT cron.unschedule('it''s'); SELECT current_user
 RESET ROLE
 SELECT jobid, schedule, command, nodename, database, username, active, jobname FROM cron.job ORDER BY 1

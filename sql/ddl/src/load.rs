@@ -29,8 +29,11 @@ pub(super) fn fill_writer(
     let view = Arc::new(view.for_indexes_of(table).without_rules());
     let planned = plan_server_query(&view, ServerQuery::new(&sql, &[table.oid]))?;
 
-    // Unlike DELETE, this computes the predicates and keys, so the role needs their functions.
-    for index in table.secondary_indexes().filter(|own| has_expressions(own) && is_filled(own)) {
+    // Unlike DELETE, this computes the predicates and keys, so the owner needs their functions. No query can name a
+    // materialized view without data.
+    let is_populated = table.materialized.as_ref().is_none_or(|own| own.is_populated);
+    let is_computed = |own: &&Index| is_populated && has_expressions(own) && is_filled(own);
+    for index in table.secondary_indexes().filter(is_computed) {
         let keys = index.columns.iter().filter_map(|key| table.column(key.column));
         let keys = keys.filter(|column| column.is_hidden).filter_map(|own| own.generated.as_ref());
         for stored in keys.chain(&index.predicate) {
