@@ -181,8 +181,9 @@ async fn views_that_read_each_other_can_be_locked_and_dropped() {
     let cluster = Cluster::start(1).await;
     let (a, b) = (cluster.client(0).await, cluster.client(0).await);
     run(&a, "CREATE VIEW v AS SELECT 1 AS n; CREATE VIEW w AS SELECT 1 AS n").await;
-    run(&a, "BEGIN; CREATE OR REPLACE VIEW v AS TABLE w").await;
-    run(&b, "CREATE OR REPLACE VIEW w AS TABLE v").await;
+    run(&a, "CREATE VIEW over_v AS TABLE v; CREATE VIEW over_w AS TABLE w").await;
+    run(&a, "BEGIN; CREATE OR REPLACE VIEW v AS TABLE over_w").await;
+    run(&b, "CREATE OR REPLACE VIEW w AS TABLE over_v").await;
     run(&a, "COMMIT").await;
 
     run(&a, "BEGIN; LOCK v; DROP VIEW v CASCADE; COMMIT").await;

@@ -142,7 +142,7 @@ async fn single_queries_never_mix_two_moments() {
     let moved =
         "CREATE TABLE part{n} PARTITION OF tree FOR VALUES IN ({n}); UPDATE top SET id = {n}";
     let more = "CREATE FUNCTION net(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT $1';
-        CREATE POLICY cheap ON item USING (price < 100);
+        CREATE POLICY cheap ON item USING (id < 3);
         CREATE TABLE top (kind int, id int, price int) PARTITION BY LIST (kind);
         CREATE TABLE tree PARTITION OF top FOR VALUES IN (0) PARTITION BY LIST (id);
         CREATE TABLE part0 PARTITION OF tree FOR VALUES IN (0);

@@ -9,6 +9,7 @@
 //! * `documents`: large values; each reader gets those of its rows, and no chunk is left over.
 //! * `two_phase`: write skew among prepared transactions; also the commits of `schema` and `locks` in two steps.
 //! * `snapshots`: snapshots that outlast DDL, and changes of primary keys; every statement finds all its rows.
+//! * `migrations`: definitions and rows that change together, beside `snapshots`; no statement mixes two moments.
 //! * `orders`: foreign key checks that stay open during DDL; no orphan.
 //! * `prices`: a cached table; no stale read and no orphan.
 //! * `payments`: delegated transactions; each takes effect once, and its client gets its own answer.
@@ -31,6 +32,7 @@ mod gifts;
 mod hot_rows;
 pub(crate) mod joins;
 mod locks;
+mod migrations;
 mod orders;
 pub(crate) mod payments;
 pub(crate) mod periods;
@@ -166,6 +168,9 @@ pub(crate) async fn set_up(clients: &Clients) -> bool {
             if text == references::TABLES && periods::are_available(connection) {
                 connection.run(periods::TABLES).await?;
             }
+            if text == snapshots::TABLES {
+                connection.run(migrations::TABLES).await?;
+            }
             connection.run(text).await
         })
     });
@@ -210,6 +215,9 @@ pub(crate) async fn session(clients: &Clients, id: u64) {
                     Workload::References => references::one(connection, id).await,
                     Workload::Schema => schema::one(connection, id).await,
                     Workload::Locks => locks::one(connection, id).await,
+                    Workload::Snapshots if connection.world().chance(0.3) => {
+                        migrations::one(connection).await
+                    }
                     Workload::Snapshots => snapshots::one(connection, id).await,
                     Workload::Orders => orders::one(connection, id).await,
                     Workload::Joins => joins::one(connection).await,
