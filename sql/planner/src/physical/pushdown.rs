@@ -7,8 +7,11 @@ use plan::expr::{Expr, ExprKind};
 use plan::physical::*;
 use plan::pushable::is_pushable;
 use plan::volatility::is_volatile;
-use types::SqlType;
 use types::collation::Rules;
+use types::{Datum, SqlType};
+
+/// Shards reduce the rows of no more short spans than these.
+const FRAGMENT_SPANS_MAX: usize = 256;
 
 /// Tells the scans below that no more rows are needed.
 pub(super) fn push_limit(node: &mut PhysicalPlan, bounds: &LimitExprs) {
@@ -201,8 +204,21 @@ fn gives_spans(scan: &Scan) -> bool {
         && scan.partial.is_none()
         && !scan.row_key
         && !scan.keys.is_points()
+        && !has_many_short_spans(scan)
         && scan.search.is_none()
         && (scan.covering || scan.index == PRIMARY_INDEX)
+}
+
+/// A fragment runs once for each span, while the rows of many short ones come with one request.
+fn has_many_short_spans(scan: &Scan) -> bool {
+    let listed = |column: &KeyColumn| match &column.values[..] {
+        [Expr { kind: ExprKind::Const(Datum::Array(array)), .. }] if column.is_array => {
+            array.values.len()
+        }
+        values => values.len(),
+    };
+    let spans = scan.keys.equal.iter().map(listed).fold(1, usize::saturating_mul);
+    scan.has_short_spans && (scan.keys.limit.is_some() || spans > FRAGMENT_SPANS_MAX)
 }
 
 /// Whether expressions are worth making in which these ones take the place of slots.

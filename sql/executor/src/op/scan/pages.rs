@@ -19,6 +19,9 @@ const SCATTER_SPANS: usize = 16;
 /// Short spans that are read with one request.
 const PROBED_SPANS: usize = 256;
 
+/// Spans with more rows than this on average are read page by page.
+const SHORT_SPAN_ROWS: usize = 200;
+
 /// With more rows than this on average, a request for each span costs little beside the locks.
 const LOCKED_SPAN_ROWS: usize = 32;
 
@@ -137,10 +140,23 @@ impl ScanOp {
         }
     }
 
-    /// All rows of the next short spans.
+    /// All rows of the next short spans, unless they turn out to be long.
     pub(super) async fn probe(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
-        let spans = self.spans.drain(..self.spans.len().min(PROBED_SPANS)).collect();
-        let rows = Box::pin(cx.txn.probe(spans)).await?;
+        let count = self.spans.len().min(PROBED_SPANS);
+        let rows = if scan.keys.limit.is_none() {
+            Box::pin(cx.txn.probe(self.spans.drain(..count).collect())).await?
+        } else {
+            // A list may have been left out of the keys, and then the spans can be of any length.
+            let spans = self.spans.iter().take(count).cloned().collect();
+            let Some(rows) = Box::pin(cx.txn.probe_within(spans, count * SHORT_SPAN_ROWS)).await?
+            else {
+                self.method.batching = Batching::None;
+                return Ok(());
+            };
+            self.spans.drain(..count);
+            rows
+        };
+
         cx.state.count_read(self.id, scan, rows.len() as u64);
         match scan.has_all_columns() {
             true => self.gather(scan, rows, false, cx).await,
