@@ -31,7 +31,9 @@ impl Binder<'_> {
         self.distinct_values(a, b, negated).map_err(|e| place_at(e, position))
     }
 
-    fn distinct_values(&mut self, a: Expr, b: Expr, negated: bool) -> SqlResult<Expr> {
+    fn distinct_values(&mut self, mut a: Expr, mut b: Expr, negated: bool) -> SqlResult<Expr> {
+        self.compare_versions(&mut a, &mut b);
+
         // The operator decides only where neither value is NULL.
         let eq = self.built_in_operator("=", a.ty.oid, b.ty.oid)?;
         let (args, _) = self.operator_args(eq, a, b)?;

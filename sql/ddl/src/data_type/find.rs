@@ -61,6 +61,7 @@ impl Ddl<'_> {
             TypeLookup::Type(ty) if domains && !matches!(ty.body, TypeBody::Domain(_)) => {
                 Err(not_of_kind(&name.to_string(), "a domain"))
             }
+            TypeLookup::Other(_) if domains => Err(not_of_kind(&name.to_string(), "a domain")),
             TypeLookup::Type(ty) => {
                 self.view().need_owner_to_drop(ty.oid)?;
                 Ok(ty.oid)

@@ -4,6 +4,7 @@ use super::transaction_functions;
 use crate::portal::current_row::cursor_row;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
+use crate::transaction::Transaction;
 use base::Key;
 use executor::{ExecResult, TxnOwner};
 use types::Datum;
@@ -22,6 +23,7 @@ pub(super) async fn call(
     match (name, args) {
         ("cursor_row", _) => Ok(cursor_row(view, args, txn).await?),
         // The transaction's id if it has written the row with this key.
+        (_, [key]) if is_in_new_table(view, key, txn) => xid(view, txn).await,
         (_, [Datum::Bytea(key)]) => {
             let is_own = txn.has_written(&Key(key.clone())).await;
             match is_own.map_err(|error| errors::from_kv(error, &view.catalog))? {
@@ -31,6 +33,19 @@ pub(super) async fn call(
         }
         _ => Ok(Datum::Null),
     }
+}
+
+/// True for the key of a row in a table that the transaction has created. It may have loaded the row, which leaves no intent.
+pub(super) fn is_in_new_table(
+    view: &StatementContext,
+    key: &Datum,
+    txn: &mut dyn TxnOwner,
+) -> bool {
+    let Datum::Bytea(key) = key else { return false };
+    let Some(storage) = base::layout::table_of(&Key(key.clone())) else { return false };
+    let is_uncommitted = |oid| view.shared.engine.catalog().current().table(oid).is_none();
+    Transaction::behind(txn).is_some_and(|own| own.new_storages.contains(&storage))
+        && view.catalog.table_by_storage(storage).is_some_and(|table| is_uncommitted(table.oid))
 }
 
 /// `pg_current_xact_id()::xid`.

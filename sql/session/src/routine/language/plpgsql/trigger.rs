@@ -4,7 +4,7 @@ use super::frame::Frame;
 use super::returns::{other_type, other_width};
 use super::{Interpreter, SessionProgram, current_view};
 use crate::resolve::statement_context::StatementContext;
-use crate::routine::row_functions::xid;
+use crate::routine::row_functions::{is_in_new_table, xid};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use catalog::{Function, Trigger, TriggerTiming};
@@ -136,7 +136,9 @@ async fn set_system_columns(
             other => SqlError::internal(other.to_string()),
         })?;
         if firing.old.is_some() {
-            let xmin = if matches!(system.old_xmin, Datum::Null) { &own } else { &system.old_xmin };
+            let is_own = matches!(system.old_xmin, Datum::Null)
+                || is_in_new_table(view, &system.old_ctid, interpreter.transaction);
+            let xmin = if is_own { &own } else { &system.old_xmin };
             *old = [table.clone(), system.old_ctid.clone(), xmin.clone(), own.clone()];
         }
         if !matches!(system.new_ctid, Datum::Null) {
