@@ -3,6 +3,7 @@
 use super::result_relation::ResultRelation;
 use super::rule_rows::{RuleRows, seen_as};
 use crate::Binder;
+use crate::columns::with_places;
 use crate::make::extended;
 use crate::query::Clause;
 use crate::scope::{Item, Scope, fold};
@@ -30,7 +31,8 @@ impl Binder<'_> {
             target.alias.as_ref().map_or_else(|| written.name.clone(), |alias| fold(&alias.name));
 
         // The statement sees the rows as the view shows them, the rule as the relation has them.
-        let (rows, item, ..) = self.found_rows(written, &alias)?;
+        let (rows, item, _, old) = self.found_rows(written, &alias)?;
+        self.as_target(written, |b| b.guard_read(&written.table, &with_places(&old), false))?;
         let (rel, seen) = self.through(written, rows, item.clone(), true)?;
         scope.items.push(seen);
         Ok((rel, item))
