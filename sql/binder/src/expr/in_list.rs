@@ -223,6 +223,8 @@ impl Binder<'_> {
             return test.map_err(|e| place_at(e, position));
         }
 
+        let arg = self.comparable(schema_of(op), arg)?;
+        let element = self.comparable(schema_of(op), Expr::null(SqlType::new(element)))?.ty.oid;
         let is_own = self.is_stored || function.is_some();
         let symbol = if is_own { text_operator(symbol, arg.ty.oid) } else { symbol };
         self.quantify(symbol, arg, (array, element), all).map_err(|e| place_at(e, position))

@@ -157,7 +157,7 @@ impl Binder<'_> {
     /// An operand as operators see it. Those of `citext` are found by the search path as all are: without its
     /// schema in it values are text, unless the operator is written with it.
     pub(super) fn comparable(&mut self, schema: Option<&str>, operand: Expr) -> SqlResult<Expr> {
-        let ty = operand.ty.oid;
+        let ty = types::plain_type(operand.ty).oid;
         if !oid::is_citext(types::code_of(ty)) || oid::is_citext(ty) {
             return Ok(operand);
         }
