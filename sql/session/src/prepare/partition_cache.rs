@@ -47,7 +47,12 @@ impl PartitionCache {
         let mut tree = PartitionTree::new(root, &|oid| catalog.table(oid).cloned())?;
         tree.generation = generation;
         let tree = Arc::new(tree);
-        if let Some(generation) = generation {
+
+        // Bounds are read by the fields that a composite type has now, and ALTER TYPE starts no generation.
+        let keys = tree.keys.iter().filter_map(|table| table.partition_key.as_ref());
+        let mut parts = keys.flat_map(|key| &key.parts);
+        let has_fields = parts.any(|part| types::has_part(part.ty.oid, &types::is_row_type));
+        if let Some(generation) = generation.filter(|_| !has_fields) {
             self.trees.insert(generation, tree.clone(), meter.bytes());
         }
         Ok(tree)
