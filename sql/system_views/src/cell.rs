@@ -84,14 +84,34 @@ pub(super) fn assignments<'s>(settings: impl IntoIterator<Item = &'s Setting>) -
     array_or_null(oid::TEXT, settings.into_iter().map(shown).collect())
 }
 
-/// `name=value`. Of a list without names pg_dump would make a SET without a value, so it has the empty name, which
-/// means the same.
+/// `name=value`. Releases have stored lists of names without their quotes. Those that are empty or have blanks get
+/// them back: pg_dump would make a SET without a value of such a list.
 pub(super) fn assignment(name: &str, value: &str) -> String {
-    let is_empty_list = value.trim().is_empty() && sql::state::guc::has_names(name);
-    format!("{name}={}", if is_empty_list { "\"\"" } else { value })
+    let needs_quotes = |item: &str| item.is_empty() || item.contains(char::is_whitespace);
+    let items = || value.split(',').map(str::trim);
+    if !sql::state::guc::has_names(name) || value.contains('"') || !items().any(needs_quotes) {
+        return format!("{name}={value}");
+    }
+
+    let shown =
+        |item: &str| if needs_quotes(item) { format!("\"{item}\"") } else { item.to_owned() };
+    format!("{name}={}", items().map(shown).collect::<Vec<_>>().join(", "))
 }
 
 /// Milliseconds since 1970 as a timestamptz.
 pub(super) fn moment(millis: u64) -> Datum {
     Datum::Timestamptz(millis as i64 * 1000 - 946_684_800_000_000)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::assignment;
+
+    #[test]
+    fn stored_lists_get_their_quotes_back() {
+        assert_eq!(assignment("search_path", ""), r#"search_path="""#);
+        assert_eq!(assignment("search_path", ", a, B c"), r#"search_path="", a, "B c""#);
+        assert_eq!(assignment("search_path", r#"a,"b, c""#), r#"search_path=a,"b, c""#);
+        assert_eq!(assignment("application_name", "a b"), "application_name=a b");
+    }
 }
