@@ -18,6 +18,7 @@
 # make rights    each place of an expression with each kind of missing right (testdata/rights), compared with PostgreSQL
 # make alterations  each ALTER TABLE action with each dependent object and kind of table (testdata/alter), compared with PostgreSQL
 # make differential  all SQL scripts beside PostgreSQL: queries repeated and as views, dumps, the OIDs of the catalog
+# make as-owner  all SQL scripts and their dumps as an ordinary owner beside PostgreSQL, with forced policies, other settings and spellings
 # make delegated  all SQL scripts, with each transaction on another node if it may run there
 # make joins     joins of millions of rows on three nodes; ROWS sets another number
 # make large-upsert  five million upserts under a savepoint on a node with 750 MB; ROWS sets another number
@@ -179,7 +180,7 @@ $(TARGET)/$(RELEASED)/sharddb: | deps rocksdb
 	cd $(@D)/source && cargo test $(QUICKER) --release --locked --workspace --test release --no-run --target-dir $(abspath $(TARGET))
 	mv $(TARGET)/release/sharddb $@
 
-LONG_RUNS := simulate crossed delegated concurrent differential expression-pairs rights alterations torture replica-reads upgrade fuzz joins rolling-restart
+LONG_RUNS := simulate crossed delegated concurrent differential as-owner expression-pairs rights alterations torture replica-reads upgrade fuzz joins rolling-restart
 .PHONY: release-check runner-tests $(LONG_RUNS)
 
 BUILD_PROGRAMS := cargo test $(QUICKER) --release --locked --workspace --test cluster --test seeds --test fuzz --no-run \
@@ -191,7 +192,7 @@ RUNNER = PYTHONPATH=tools $(WITH_TOOLS) $(VENV)/bin/python -m suites --results $
 
 release-check $(LONG_RUNS): deps rocksdb $(VENV)/installed
 release-check upgrade: $(OLD)
-release-check differential: WITH_TOOLS := .ci/with-postgres-18
+release-check differential as-owner: WITH_TOOLS := .ci/with-postgres-18
 
 release-check:
 	@$(RUNNER) --sample $(SUITES)

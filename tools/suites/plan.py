@@ -11,7 +11,7 @@ from pathlib import Path
 from suites.snapshot import Snapshot
 
 # They choose what runs. A unit gets only those that are part of its name.
-VARIABLES = ["SEED", "SEEDS", "FILES", "HISTORY", "HISTORIES", "RANGES", "ROWS", "TIME", "ARGS", "FUZZ_MS", "BUG"]
+VARIABLES = ["SEED", "SEEDS", "FILES", "VARIANTS", "HISTORY", "HISTORIES", "RANGES", "ROWS", "TIME", "ARGS", "FUZZ_MS", "BUG"]
 
 
 @dataclass
@@ -107,6 +107,13 @@ def differential(plan: Plan) -> list[Unit]:
     return list(plan.scripts("slt::differential::all_scripts", 12, sample=72))
 
 
+def as_owner(plan: Plan) -> list[Unit]:
+    units = list(plan.scripts("slt::differential::owner::all_scripts", 6, sample=36))
+    for unit in units:
+        unit.env |= plan.given("VARIANTS")
+    return units
+
+
 def concurrent(plan: Plan) -> list[Unit]:
     env = {"SEED": str(plan.seed)} | plan.given("HISTORY", "HISTORIES", "RANGES")
     parts = 1 if "HISTORY" in env else math.ceil(int(env["HISTORIES"]) / 25) if "HISTORIES" in env else 251
@@ -158,6 +165,7 @@ RELEASE_SUITES: dict[str, Callable[[Plan], list[Unit]]] = {
     "concurrent": concurrent,
     "torture": lambda plan: list(plan.fault_runs("", 150, sample=2, whole=12)),
     "differential": differential,
+    "as-owner": as_owner,
     "expression-pairs": expression_pairs,
     "rights": rights,
     "alterations": alterations,

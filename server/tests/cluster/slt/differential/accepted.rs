@@ -1,4 +1,4 @@
-//! The differences that the manual names: `testdata/differential/accepted.txt`.
+//! The differences that the manual names, such as those in `testdata/differential/accepted.txt`.
 
 use super::{read, testdata};
 
@@ -7,10 +7,10 @@ pub(super) struct Accepted(Vec<(String, bool)>);
 
 impl Accepted {
     /// Each paragraph begins with a quotation from `docs/compatibility.md`.
-    pub(super) fn read() -> Accepted {
+    pub(super) fn read(file: &str) -> Accepted {
         let manual = read(&testdata("../../docs/compatibility.md"));
         let mut patterns = Vec::new();
-        for paragraph in read(&testdata("accepted.txt")).split("\n\n") {
+        for paragraph in read(&testdata(file)).split("\n\n") {
             let mut lines = paragraph.lines().filter(|line| !line.starts_with('#'));
             let Some(first) = lines.next() else { continue };
             let is_quoted =

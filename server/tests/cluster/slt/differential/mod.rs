@@ -1,9 +1,11 @@
 //! The scripts on ShardDB and PostgreSQL in lockstep, with checks that no script spells out: each query is repeated and read
 //! through a view ([`queries`]), and the schema is dumped and its OIDs are followed ([`schema`]).
 //!
-//! `testdata/differential` has the SQL of the checks, and the differences that are [`accepted`].
+//! `testdata/differential` has the SQL of the checks, and the differences that are [`accepted`]. [`owner`] runs the scripts
+//! under other conditions.
 
 mod accepted;
+mod owner;
 mod pair;
 mod queries;
 mod schema;
@@ -70,7 +72,8 @@ async fn all_scripts() {
 /// Prints each difference, and fails at the end. Answers the comparisons by check.
 async fn run_all(files: Vec<PathBuf>) -> BTreeMap<String, usize> {
     let (cluster, mut references) = (Cluster::start(1).await, BTreeMap::new());
-    let (mut accepted, mut counts, mut failed) = (Accepted::read(), BTreeMap::new(), Vec::new());
+    let (mut accepted, mut counts, mut failed) =
+        (Accepted::read("accepted.txt"), BTreeMap::new(), Vec::new());
     for file in &files {
         let (name, is_18) = (stem(file), is_in("newer", file) || is_in("v18", file));
         let (postgres, programs) = references.entry(is_18).or_insert_with(|| start_postgres(is_18));

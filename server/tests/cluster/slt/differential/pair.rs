@@ -44,6 +44,10 @@ impl Answer {
 pub(super) struct Session(Connection);
 
 impl Session {
+    pub(super) async fn open(url: String) -> Session {
+        Session(open(url).await.expect("connects"))
+    }
+
     pub(super) async fn run(&mut self, sql: &str) -> Answer {
         let output = tokio::time::timeout(5 * PATIENCE, self.0.run(sql)).await;
         match output.unwrap_or_else(|_| panic!("no answer to {sql}")) {
@@ -68,10 +72,7 @@ pub(super) struct Pair {
 
 impl Pair {
     pub(super) async fn open([postgres, sharddb]: [String; 2]) -> Pair {
-        Pair {
-            postgres: Session(open(postgres).await.expect("connects")),
-            sharddb: Session(open(sharddb).await.expect("connects")),
-        }
+        Pair { postgres: Session::open(postgres).await, sharddb: Session::open(sharddb).await }
     }
 
     /// PostgreSQL's answer and ShardDB's.

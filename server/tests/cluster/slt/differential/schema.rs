@@ -55,49 +55,78 @@ impl Databases {
     }
 
     pub(super) fn check_dump(&self, report: &mut Report) {
-        let [expected, found] =
-            self.catalog_urls().map(|url| tokio::task::block_in_place(|| self.dump(&url)));
-        let (expected, found) = match (expected, found) {
-            (Ok(expected), Ok(found)) => (expected, found),
-            (_, Err(error)) => return report.add("dump", [error]),
-            (Err(error), _) => return report.add("dump", [format!("in PostgreSQL: {error}")]),
-        };
-
-        for object in expected.keys().chain(found.keys()).collect::<BTreeSet<_>>() {
-            let (expected, found) = (expected.get(object), found.get(object));
-            let difference = || {
-                format!(
-                    "{object} has [{:.600}] instead of [{:.600}]",
-                    surplus(found, expected),
-                    surplus(expected, found)
-                )
-            };
-            report.add("dump", (expected != found).then(difference));
+        match self.dumps(&["--schema-only"]) {
+            [Ok(expected), Ok(found)] => compare(&expected, &found, report),
+            [_, Err(error)] => report.add("dump", [error]),
+            [Err(error), _] => report.add("dump", [format!("in PostgreSQL: {error}")]),
         }
     }
 
-    fn dump(&self, url: &str) -> Result<Dump, String> {
-        let output = Command::new(&self.pg_dump)
-            .args(["--schema-only", url])
-            .output()
-            .expect("pg_dump runs");
-        if !output.status.success() {
-            return Err(String::from_utf8_lossy(&output.stderr).into_owned());
-        }
-
-        // Comments name the server's release, and psql's commands have a random key.
-        let (mut dump, mut object) = (Dump::new(), String::new());
-        for line in String::from_utf8_lossy(&output.stdout).lines() {
-            if let Some(name) = line.strip_prefix("-- Name: ") {
-                name.clone_into(&mut object);
-            } else if !line.is_empty()
-                && !["--", "\\", "SET default_table"].iter().any(|start| line.starts_with(start))
-            {
-                dump.entry(object.clone()).or_default().push(line.to_owned());
+    /// The same for dumps that PostgreSQL may refuse too. Answers its dump.
+    pub(super) fn compare_dumps(&self, options: &[&str], report: &mut Report) -> Option<String> {
+        let [expected, found] = self.dumps(options);
+        match (&expected, found) {
+            // ShardDB ignores `quote_all_identifiers`, so only pg_dump's own part of a definition has the quotes.
+            (Ok(expected), Ok(found)) if options.contains(&"--quote-all-identifiers") => {
+                compare(&expected.replace('"', ""), &found.replace('"', ""), report)
             }
+            (Ok(expected), Ok(found)) => compare(expected, &found, report),
+            (Ok(_), Err(error)) => report.add("dump", [error]),
+            (Err(error), Ok(_)) if error.contains("permission denied") => {
+                report.add("dump", [format!("only in PostgreSQL: {error}")])
+            }
+            (Err(_), _) => {}
         }
-        Ok(dump)
+        expected.ok()
     }
+
+    fn dumps(&self, options: &[&str]) -> [Result<String, String>; 2] {
+        self.catalog_urls().map(|url| {
+            let mut command = Command::new(&self.pg_dump);
+            let output = tokio::task::block_in_place(|| command.args(options).arg(url).output());
+            let output = output.expect("pg_dump runs");
+            match output.status.success() {
+                true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+                false => Err(String::from_utf8_lossy(&output.stderr).into_owned()),
+            }
+        })
+    }
+}
+
+fn compare(expected: &str, found: &str, report: &mut Report) {
+    let (expected, found) = (objects(expected), objects(found));
+    for object in expected.keys().chain(found.keys()).collect::<BTreeSet<_>>() {
+        let (expected, found) = (expected.get(object), found.get(object));
+        let difference = || {
+            format!(
+                "{object} has [{:.600}] instead of [{:.600}]",
+                surplus(found, expected),
+                surplus(expected, found)
+            )
+        };
+        report.add("dump", (expected != found).then(difference));
+    }
+}
+
+fn objects(text: &str) -> Dump {
+    // Comments name the server's release, and psql's commands have a random key. Sequences skip their cached values.
+    const VARYING: [&str; 4] = ["--", "\\", "SET default_table", "SELECT pg_catalog.setval("];
+
+    let (mut dump, mut object) = (Dump::new(), String::new());
+    for line in text.lines() {
+        if let Some(name) = line.strip_prefix("-- Name: ").or(line.strip_prefix("-- Data for ")) {
+            name.clone_into(&mut object);
+        } else if !line.is_empty() && !VARYING.iter().any(|start| line.starts_with(start)) {
+            dump.entry(object.clone()).or_default().push(line.to_owned());
+        }
+    }
+
+    // Rows may hold the time or a random value, so only their number counts.
+    for (_, lines) in dump.iter_mut().filter(|(object, _)| object.contains("Type: TABLE DATA")) {
+        *lines =
+            vec![format!("{} rows", lines.iter().filter(|row| row.starts_with("\t(")).count())];
+    }
+    dump
 }
 
 /// The lines of a definition that the other one lacks.

@@ -7,22 +7,22 @@ use super::{Report, one_line};
 use crate::slt::records;
 use sqllogictest::{Connection, DefaultColumnType, QueryExpect, Record, StatementExpect};
 use std::collections::hash_map::{Entry, HashMap};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// Parts of the names of functions whose effects no ROLLBACK undoes.
 const LASTING_EFFECTS: [&str; 6] =
     ["advisory", "nextval", "setval", "setseed", "pg_sleep", "_backend("];
 
-struct Step {
-    line: u32,
-    connection: Connection,
-    sql: String,
+pub(super) struct Step {
+    pub(super) line: u32,
+    pub(super) connection: Connection,
+    pub(super) sql: String,
     /// `onlyif sharddb`.
-    is_own: bool,
-    fails: bool,
+    pub(super) is_own: bool,
+    pub(super) fails: bool,
     /// The recorded rows of a query.
-    rows: Option<Vec<String>>,
-    is_ordered: bool,
+    pub(super) rows: Option<Vec<String>>,
+    pub(super) is_ordered: bool,
 }
 
 impl Step {
@@ -52,12 +52,31 @@ impl Step {
         })
     }
 
-    fn statements(&self) -> Vec<&str> {
+    /// One that is no part of a script.
+    pub(super) fn statement(sql: &str) -> Step {
+        Step {
+            line: 0,
+            connection: Connection::Default,
+            sql: sql.to_owned(),
+            is_own: false,
+            fails: false,
+            rows: None,
+            is_ordered: false,
+        }
+    }
+
+    /// Whether a rollback undoes all that it does.
+    pub(super) fn may_repeat(&self) -> bool {
+        let text = self.sql.to_lowercase();
+        !LASTING_EFFECTS.iter().any(|name| text.contains(name))
+    }
+
+    pub(super) fn statements(&self) -> Vec<&str> {
         grammar::split(&self.sql).unwrap_or_default()
     }
 
     /// Whether it carries out one of these commands.
-    fn runs(&self, commands: &[&str]) -> bool {
+    pub(super) fn runs(&self, commands: &[&str]) -> bool {
         !self.fails && self.statements().iter().any(|sql| starts_with(sql, commands))
     }
 
@@ -66,11 +85,8 @@ impl Step {
             pair.sharddb.run(&self.sql).await;
             return;
         }
-        let (statements, lowercase) = (self.statements(), self.sql.to_lowercase());
-        let last = statements
-            .last()
-            .copied()
-            .filter(|_| !LASTING_EFFECTS.iter().any(|name| lowercase.contains(name)));
+        let statements = self.statements();
+        let last = statements.last().copied().filter(|_| self.may_repeat());
 
         // A write can run only once. After a refused attempt, that run has the plan of a repeated statement.
         if statements.len() == 1
@@ -120,7 +136,7 @@ impl Step {
 }
 
 /// Scripts ignore the amount of white space.
-fn normalized(answer: &Answer) -> Answer {
+pub(super) fn normalized(answer: &Answer) -> Answer {
     match answer {
         Answer::Rows(width, rows) => {
             Answer::Rows(*width, rows.iter().map(|row| one_line(row)).collect())
@@ -129,24 +145,31 @@ fn normalized(answer: &Answer) -> Answer {
     }
 }
 
-fn starts_with(sql: &str, words: &[&str]) -> bool {
+pub(super) fn starts_with(sql: &str, words: &[&str]) -> bool {
     words
         .iter()
         .any(|word| sql.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word)))
 }
 
-pub(super) async fn run(file: PathBuf, databases: Databases) -> Report {
-    let steps: Vec<Step> = records(&file).into_iter().filter_map(Step::of).collect();
-    let (mut sessions, mut report) = (HashMap::new(), Report::default());
-    let mut observer = Pair::open(databases.urls.clone()).await;
+pub(super) fn steps(file: &Path) -> Vec<Step> {
+    records(file).into_iter().filter_map(Step::of).collect()
+}
 
-    // Dumps are comparable until ShardDB alone defines something. Scripts clean up, so one is taken before that too.
+/// Where a script begins to clean up, and where ShardDB alone first defines something: up to there dumps are comparable.
+pub(super) fn dump_places(steps: &[Step]) -> (Option<usize>, usize) {
     let defines = |step: &Step| {
         step.runs(&["create", "alter"]) && !step.sql.to_lowercase().contains(" split ")
     };
     let end = steps.iter().position(|step| step.is_own && defines(step)).unwrap_or(steps.len());
     let last_create = steps[..end].iter().rposition(|step| step.runs(&["create"])).unwrap_or(0);
-    let cleanup = (last_create..end).find(|at| steps[*at].runs(&["drop"]));
+    ((last_create..end).find(|at| steps[*at].runs(&["drop"])), end)
+}
+
+pub(super) async fn run(file: PathBuf, databases: Databases) -> Report {
+    let steps = steps(&file);
+    let (mut sessions, mut report) = (HashMap::new(), Report::default());
+    let mut observer = Pair::open(databases.urls.clone()).await;
+    let (cleanup, end) = dump_places(&steps);
 
     let mut is_alone = true;
     for (at, step) in steps.iter().enumerate() {
@@ -180,7 +203,7 @@ pub(super) async fn run(file: PathBuf, databases: Databases) -> Report {
 }
 
 /// Whether pg_dump would wait for a transaction of the script.
-async fn would_wait(observer: &mut Pair) -> bool {
+pub(super) async fn would_wait(observer: &mut Pair) -> bool {
     let locks =
         "SELECT 1 FROM pg_locks WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock'";
     !observer.postgres.rows(locks).await.is_empty()
