@@ -106,8 +106,11 @@ impl Binder<'_> {
     /// MERGE changes rows in the partitions that it reads. New rows are routed.
     fn expand_merge(&mut self, merge: &mut Merge, selection: &Selection) -> SqlResult<()> {
         if let Some(MergeHolders { targets, routes: Some(routes), .. }) = &mut merge.holders {
-            *targets =
-                self.holder_targets(&merge.target.table, &selection.leaves(&routes.tree, false))?;
+            *targets = self.holder_targets(
+                &merge.target.table,
+                &selection.leaves(&routes.tree, false),
+                &merge.clauses,
+            )?;
         }
         Ok(())
     }

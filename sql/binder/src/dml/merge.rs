@@ -5,6 +5,7 @@ use super::inherited_write::{be_part, keep_statement_triggers};
 use super::merge_target::verb_of;
 use super::result_relation::{CommandType, ResultRelation};
 use super::returning::RowImage;
+use super::write_target::Write;
 use crate::Binder;
 use crate::columns::with_places;
 use crate::errors::syntax_error;
@@ -53,11 +54,14 @@ impl Binder<'_> {
             .in_level(Clause::From, |b| b.merge_join(merge, (rows, &old_item), &written, outer))?;
 
         self.target = written.access;
-        let (mut target, item) = self.write_target(&written.table, &shown)?;
+        let assigned = assigned_by(&clauses);
+        let write = write_of(&clauses, table_oid.is_none().then_some(&assigned[..]));
+        let (mut target, item) = self.target_of(write, &written.table, &shown)?;
         let policies =
             self.merge_checks(&written, &mut target, &item, merge.returning.is_some())?;
-        let holders =
-            table_oid.map(|oid| self.merge_holders(&written, &mut target, oid)).transpose()?;
+        let holders = table_oid
+            .map(|oid| self.merge_holders(&written, &mut target, oid, &clauses))
+            .transpose()?;
         let outcome = self.merge_outcome(&item);
         let write =
             Merge { target, input, source_mark, row_key, old, clauses, holders, policies, outcome };
@@ -176,14 +180,18 @@ impl Binder<'_> {
         written: &ResultRelation,
         target: &mut Target,
         table_oid: ColId,
+        clauses: &[MergeWhen],
     ) -> SqlResult<MergeHolders> {
         let root = &written.table;
         keep_statement_triggers(target);
 
         // Partitions are added after pruning.
         let (targets, routes) = match root.is_partitioned() {
+            true if matches!(write_of(clauses, None), Write::Delete) => {
+                (Vec::new(), Some(self.uncalled(|binder| binder.plain_routes(root))?))
+            }
             true => (Vec::new(), Some(self.plain_routes(root)?)),
-            false => (self.holder_targets(root, &self.holders(root))?, None),
+            false => (self.holder_targets(root, &self.holders(root), clauses)?, None),
         };
         Ok(MergeHolders { table_oid, targets, routes })
     }
@@ -193,10 +201,11 @@ impl Binder<'_> {
         &mut self,
         root: &Table,
         tables: &[Arc<Table>],
+        clauses: &[MergeWhen],
     ) -> SqlResult<Vec<Target>> {
         let mut targets = Vec::with_capacity(tables.len());
         for table in tables {
-            let (mut holder, _) = self.write_target(table, &table.name)?;
+            let (mut holder, _) = self.target_of(write_of(clauses, None), table, &table.name)?;
             be_part(&mut holder, root);
             targets.push(holder);
         }
@@ -358,4 +367,26 @@ fn check_reachable(clauses: &[ast::MergeClause]) -> SqlResult<()> {
         }
     }
     Ok(())
+}
+
+/// The positions that any clause assigns.
+fn assigned_by(clauses: &[MergeWhen]) -> Vec<usize> {
+    let assignments = clauses.iter().flat_map(|clause| match &clause.action {
+        MergeAction::Update(assignments) => &assignments[..],
+        _ => &[],
+    });
+    assignments.map(|(position, _)| *position).collect()
+}
+
+/// What the clauses do together. `assigned` is known only for a single table.
+fn write_of<'a>(clauses: &[MergeWhen], assigned: Option<&'a [usize]>) -> Write<'a> {
+    let actions = clauses.iter().map(|clause| &clause.action);
+    let mut actions = actions.filter(|action| !matches!(action, MergeAction::Nothing));
+    match assigned {
+        _ if actions.clone().all(|action| matches!(action, MergeAction::Delete)) => Write::Delete,
+        Some(assigned) if actions.all(|action| matches!(action, MergeAction::Update(_))) => {
+            Write::Update(assigned)
+        }
+        _ => Write::Any,
+    }
 }

@@ -285,7 +285,10 @@ impl Ddl<'_> {
 
         // Indexes on the same expression share its column, unless `choose_columns` finds a reason against it.
         let is_same = |known: &str| grammar::same_expression(known, &text);
-        let known = table.filled_columns().find(|c| c.generated.as_deref().is_some_and(is_same));
+        let holds_it = |own: &&catalog::Column| {
+            !table.is_membership(own) && own.generated.as_deref().is_some_and(is_same)
+        };
+        let known = table.filled_columns().find(holds_it);
         if let Some(known) = known {
             return Ok(known.id);
         }
