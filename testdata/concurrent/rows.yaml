@@ -120,7 +120,7 @@ statements:
   both_children_down: INSERT INTO child VALUES ($new, 2, 0), (100 + $new, 1, 0)
 
   # More keys than a read set keeps apart, of two tables.
-  scattered: DO 'BEGIN PERFORM FROM note; FOR k IN 1..4200 LOOP PERFORM FROM parent WHERE id = 2 * k; END LOOP; END'
+  scattered: DO 'BEGIN PERFORM FROM note; FOR k IN 1..420 LOOP PERFORM FROM parent WHERE id = ANY (ARRAY(SELECT generate_series(20 * k, 20 * k + 18, 2))); END LOOP; END'
 
   advisory: SELECT pg_advisory_xact_lock($row)
   advisory_shared: SELECT pg_advisory_xact_lock_shared($row)
@@ -289,6 +289,7 @@ regressions:
   - descending/primary/committed/upsert/both_upsert_down
   - descending/primary/committed/insert/both_insert_down
   - ascending/unique/committed/update/both_lock_join
+  - descending/unique/committed/lock_update/both_children_down
   - turns/primary/committed/advisory_shared/advisory/advisory_shared/advisory_try_shared
   - turns/primary/committed/advisory/advisory/advisory_shared/advisory
   - ring/primary/committed/advisory_shared/update/advisory_shared/advisory

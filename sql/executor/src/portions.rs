@@ -13,6 +13,7 @@ use txn::Txn;
 pub(crate) struct Portions {
     rest: Range<usize>,
     size: usize,
+    size_max: usize,
     /// A request that waits keeps the rows' order by itself.
     may_wait: bool,
 }
@@ -22,13 +23,18 @@ pub(crate) struct Portion {
     pub(crate) rows: Range<usize>,
     /// In place of [`LockWait::Block`].
     pub(crate) wait: LockWait,
-    mark: usize,
+    /// The transaction's [`Txn::lock_mark`] before it.
+    pub(crate) mark: usize,
 }
 
 impl Portions {
     /// `may_wait`: each row has one key, and these ascend; or nothing is waited for.
     pub(crate) fn new(rows: usize, may_wait: bool) -> Portions {
-        Portions { rest: 0..rows, size: rows, may_wait }
+        Portions { rest: 0..rows, size: rows, size_max: rows, may_wait }
+    }
+
+    pub(crate) fn at_most(self, size: usize) -> Portions {
+        Portions { size, size_max: size, ..self }
     }
 
     pub(crate) fn next(&self, txn: &Txn) -> Option<Portion> {
@@ -49,13 +55,24 @@ impl Portions {
                 if portion.wait == LockWait::Error =>
             {
                 Box::pin(txn.unlock_since(portion.mark, &|_| true)).await;
-                self.size = portion.rows.len() / 2;
+                self.halve(&portion);
                 Ok(None)
             }
             result => {
-                (self.rest.start, self.size) = (portion.rows.end, 2 * portion.rows.len());
+                self.advance(&portion);
                 result.map(Some)
             }
         }
+    }
+
+    /// A row of the portion is contended, and its locks were given up.
+    pub(crate) fn halve(&mut self, portion: &Portion) {
+        self.size = portion.rows.len() / 2;
+    }
+
+    /// The portion is locked.
+    pub(crate) fn advance(&mut self, portion: &Portion) {
+        self.rest.start = portion.rows.end;
+        self.size = self.size_max.min(2 * portion.rows.len());
     }
 }

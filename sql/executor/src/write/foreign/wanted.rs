@@ -7,6 +7,7 @@ use crate::host::{NewerHost, Surroundings};
 use crate::kv::lock_order;
 use crate::op::RowKeys;
 use crate::owner::TxnOwner;
+use crate::portions::{Portion, Portions};
 use crate::reuse;
 use crate::spill::Sorter;
 use crate::spill::shared_file::{put_row, row_memory, take_row};
@@ -255,8 +256,7 @@ impl ParentChecks {
 
     /// Locks the keys that are in memory, and fails for a missing one.
     ///
-    /// As in PostgreSQL, it waits for a key only once those of all earlier rows are found. So a batch never waits: it is
-    /// halved, in the order of the rows, until the contended key is alone.
+    /// As in PostgreSQL, it waits for a key only once those of all earlier rows are found ([`Portions`]).
     async fn lock(
         &mut self,
         txn: &mut dyn TxnOwner,
@@ -270,12 +270,13 @@ impl ParentChecks {
             (sources[a.source].1, &a.key).cmp(&(sources[b.source].1, &b.key))
         });
 
-        let (mut done, mut size, mut is_in_row_order) = (0, BATCH_ROWS, false);
-        while let Some(chunk) = self.wanted.keys[done..].chunks(size).next() {
+        let mut portions = Portions::new(keys.len(), false).at_most(BATCH_ROWS);
+        let mut is_in_row_order = false;
+        while let Some(portion) = portions.next(txn) {
+            let chunk = &self.wanted.keys[portion.rows.clone()];
             self.asked.clear();
             self.asked.extend(chunk.iter().map(|wanted| wanted.key.clone()));
-            let mark = txn.lock_mark();
-            let wait = if chunk.len() > 1 { LockWait::Error } else { LockWait::Block };
+            let Portion { mark, wait, .. } = portion;
             let result = if txn.insert_observer().is_some() {
                 let mode = LockMode::rows(LockStrength::KeyShared);
                 txn.lock_rows_into(&self.asked, mode, wait, &mut self.locked).await
@@ -285,20 +286,27 @@ impl ParentChecks {
 
             if wait == LockWait::Error && matches!(result, Err(KvError::LockNotAvailable { .. })) {
                 Box::pin(unlock(lock_order(self.asked.iter()), mark, txn)).await;
-                size = chunk.len() / 2;
-                if !std::mem::replace(&mut is_in_row_order, true) {
-                    self.wanted.keys[done..].sort_unstable_by_key(|wanted| wanted.start);
-                }
-                continue;
-            }
-            result?;
-            self.wanted.refuse_missing(chunk, &self.locked, settings)?;
+            } else {
+                result?;
+                self.wanted.refuse_missing(chunk, &self.locked, settings)?;
 
-            let rows = rows_behind(&self.asked, &self.locked, host)?;
-            if rows.is_empty() || Box::pin(lock_behind(&self.asked, &rows, mark, txn)).await? {
-                self.rows.extend(rows);
-                done += chunk.len();
-                size = BATCH_ROWS.min(2 * size);
+                let rows = rows_behind(&self.asked, &self.locked, host)?;
+                if rows.is_empty()
+                    || Box::pin(lock_behind(&self.asked, &rows, &portion, txn)).await?
+                {
+                    self.rows.extend(rows);
+                    portions.advance(&portion);
+                    continue;
+                }
+            }
+
+            // A single key has waited for its row, and comes again as it is.
+            if wait == LockWait::Error {
+                portions.halve(&portion);
+                if !std::mem::replace(&mut is_in_row_order, true) {
+                    self.wanted.keys[portion.rows.start..]
+                        .sort_unstable_by_key(|wanted| wanted.start);
+                }
             }
         }
         self.forget_keys();
@@ -371,16 +379,19 @@ fn rows_behind(
 async fn lock_behind(
     entries: &[Key],
     rows: &[Key],
-    mark: usize,
+    portion: &Portion,
     txn: &mut dyn TxnOwner,
 ) -> ExecResult<bool> {
     let wanted = lock_order(rows.iter().filter(|row| !txn.holds_row(row)));
     let found = txn.lock_rows(wanted.clone(), LockStrength::KeyShared, LockWait::Skip).await?;
-    let first = found.iter().position(|own| *own == TxnLocked::Skipped);
-    let Some(first) = first else { return Ok(true) };
+    if !found.contains(&TxnLocked::Skipped) {
+        return Ok(true);
+    }
 
-    unlock(lock_order(entries.iter().chain(&wanted[first..])), mark, txn).await;
-    txn.lock_rows(wanted, LockStrength::KeyShared, LockWait::Block).await?;
+    unlock(lock_order(entries.iter().chain(&wanted)), portion.mark, txn).await;
+    if portion.wait == LockWait::Block {
+        txn.lock_rows(wanted, LockStrength::KeyShared, LockWait::Block).await?;
+    }
     Ok(false)
 }
 
