@@ -164,11 +164,5 @@ fn job_table(view: &StatementContext) -> SqlResult<&Arc<Table>> {
 /// The first value that a statement returns.
 async fn as_owner(call: &mut Call<'_>, view: &StatementContext, sql: &str) -> SqlResult<Datum> {
     let _acting = crate::state::acting_owner::acting_for(view, job_table(view)?.owner);
-
-    // The caller's search path could choose an operator that then runs for the owner.
-    let before = view.shared.guc.lock().mark();
-    view.shared.guc.lock().restrict_search_path();
-    let answer = tablefunc::query(call, sql).await;
-    view.shared.guc.lock().rollback_to(&before);
-    Ok(first_value(answer?.1))
+    Ok(first_value(tablefunc::query(call, sql).await?.1))
 }
