@@ -10,8 +10,9 @@ use super::column_type::{Retyped, resolves_alike};
 use super::widening::{Conversion, has_other_keys};
 use base::layout::PRIMARY_INDEX;
 use binder::Stored;
-use catalog::{Column, Index, IndexColumn, Oid, Table};
+use catalog::{Column, ColumnId, Index, IndexColumn, Oid, Table};
 use grammar::ast::{Expr, Ident};
+use sql::common::names::fold;
 use sql::resolve::operator_class::operator_class_name;
 use sql::resolve::stored::columns_in;
 use types::SqlResult;
@@ -111,7 +112,7 @@ impl Ddl<'_> {
         let (id, element, before, after) = match &column.generated {
             Some(text) if column.is_hidden => {
                 let expr = self.reparsed(text, old)?;
-                let id = self.computed_column(new, &expr)?;
+                let id = self.key_column(new, &expr)?;
                 let before = self.derived_collation(&expr, old)?;
                 let after = self.derived_collation(&expr, new)?;
                 (id, expr, before, after)
@@ -139,6 +140,16 @@ impl Ddl<'_> {
         Ok((IndexColumn { column: id, collation, ..key }, element))
     }
 
+    /// The column that holds an expression. A cast to a column's own type is that column.
+    fn key_column(&mut self, table: &mut Table, expr: &Expr) -> SqlResult<ColumnId> {
+        let id = self.computed_column(table, expr)?;
+        let text = table.column(id).and_then(|own| own.generated.clone()).unwrap_or_default();
+        Ok(match self.reparsed(&text, table)? {
+            Expr::Identifier(name) => table.column_named(&fold(&name)).map_or(id, |own| own.id),
+            _ => id,
+        })
+    }
+
     /// True if each row would get the entries that it has.
     fn keeps_entries(
         &mut self,
@@ -153,7 +164,10 @@ impl Ddl<'_> {
         };
         let is_same_key = |(before, after): (&Column, &Column)| {
             match (before.generated.as_deref().filter(|_| before.is_hidden), &after.generated) {
-                (Some(text), Some(now)) => before.ty == after.ty && is_same_text(text, now),
+                (Some(text), Some(now)) if after.is_hidden => {
+                    before.ty == after.ty && is_same_text(text, now)
+                }
+                (Some(_), _) => false,
                 _ => retyped.iter().filter(|own| own.id == before.id).all(|own| {
                     // Constraints that entries do not enforce are checked with the build.
                     let is_plain =

@@ -32,6 +32,7 @@ use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 /// A new type for a column.
 pub(super) struct NewType<'a> {
     name: String,
+    written: &'a DataType,
     pub(super) ty: SqlType,
     /// 0 is the type's own.
     collation: Oid,
@@ -67,9 +68,14 @@ impl Ddl<'_> {
         is_only: bool,
     ) -> SqlResult<()> {
         let root = self.lock_table(oid).await?;
-        let types = self.new_types(&root, operations).await?;
+        let types = self.new_types(&root, operations)?;
         let tables = family_of(&self.view().catalog, oid);
         if let Some(new) = types.first().filter(|_| is_only && tables.len() > 1) {
+            // A type that does not fit is reported first, as in PostgreSQL.
+            self.retype_identity(&root, new).await?;
+            if let Some(column) = root.column_named(&new.name) {
+                self.new_value(&root, column, new)?;
+            }
             let message = format!(
                 "type of inherited column \"{}\" must be changed in child tables too",
                 new.name
@@ -84,6 +90,7 @@ impl Ddl<'_> {
             let old = self.lock_table(*table).await?;
             for new in &types {
                 self.check_one_line(&old, &tables, &new.name, "alter")?;
+                self.retype_identity(&old, new).await?;
             }
             plans.push(self.plan_types(old, &types)?);
         }
@@ -103,7 +110,7 @@ impl Ddl<'_> {
     }
 
     /// What the actions say, as far as the named table can judge it.
-    async fn new_types<'a>(
+    fn new_types<'a>(
         &mut self,
         table: &Table,
         operations: &[&'a AlterTableOperation],
@@ -116,26 +123,22 @@ impl Ddl<'_> {
             typed::check_change(table, operation)?;
 
             let name = fold(column_name);
-            let column =
-                table.column_named(&name).ok_or_else(|| missing_column(&name, &table.name))?;
+            table.column_named(&name).ok_or_else(|| missing_column(&name, &table.name))?;
             if types.iter().any(|new| new.name == name) {
                 let message = format!("cannot alter type of column \"{name}\" twice");
                 return Err(SqlError::not_supported(message));
             }
 
-            let (ty, collation) =
-                self.wanted_type(table, column, data_type, collation.as_ref()).await?;
-            types.push(NewType { name, ty, collation, using: using.as_ref() });
+            let (ty, collation) = self.wanted_type(table, data_type, collation.as_ref())?;
+            types.push(NewType { name, written: data_type, ty, collation, using: using.as_ref() });
         }
         Ok(types)
     }
 
-    /// The new type of a column, and its collation. The sequence of an identity column takes the
-    /// type.
-    async fn wanted_type(
+    /// The new type of a column, and its collation.
+    fn wanted_type(
         &mut self,
         before: &Table,
-        column: &Column,
         data_type: &DataType,
         collation: Option<&ObjectName>,
     ) -> SqlResult<(SqlType, Oid)> {
@@ -144,12 +147,16 @@ impl Ddl<'_> {
         // With `ALTER a TYPE t`, rows of the table `t` would hold rows of the table `t`.
         check_not_inside(&before.name, before.row_type, ty)?;
         let collation = collation.map_or(Ok(0), |collation| self.collation_of(collation, ty))?;
-        if let Some(sequence) = column.identity.and(column.sequence) {
-            // It gives values of the column's type.
-            let options = [SequenceOption::DataType(data_type.clone())];
-            self.change_sequence(sequence, &options, None).await?;
-        }
         Ok((ty, collation))
+    }
+
+    /// The sequence of an identity column gives values of the column's type.
+    async fn retype_identity(&mut self, table: &Table, new: &NewType<'_>) -> SqlResult<()> {
+        let column = table.column_named(&new.name);
+        let Some(sequence) = column.and_then(|own| own.identity.and(own.sequence)) else {
+            return Ok(());
+        };
+        self.change_sequence(sequence, &[SequenceOption::DataType(new.written.clone())], None).await
     }
 }
 

@@ -22,13 +22,13 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let is_primary = using.is_primary;
         let old = self.lock_table(oid).await?;
+        let named = fold(&using.index_name);
+        let index = self.usable_index(&old, &named)?;
         if old.is_partitioned() {
             let message =
                 "ALTER TABLE / ADD CONSTRAINT USING INDEX is not supported on partitioned tables";
             return Err(SqlError::not_supported(message));
         }
-        let named = fold(&using.index_name);
-        let index = self.usable_index(&old, &named)?;
         if is_primary && has_primary_key(&old) {
             return Err(second_key(&old));
         }

@@ -8,6 +8,7 @@
 //! A run takes about a minute. `SEED=17` replays one round, `SEEDS=500` runs 500 of them. A new function to compare is a line in [`templates`]; known differences are listed in
 //! [`known`].
 
+mod alters;
 mod choices;
 mod connection;
 mod expressions;

@@ -23,8 +23,12 @@ impl Ddl<'_> {
         let before = self.lock_table(oid).await?;
         self.check_inherited(&before, operation)?;
         self.check_new_foreign_key(&before, operation, is_only)?;
+        let has_children = has_children(&self.view().catalog, &before);
+        if has_children && is_only {
+            self.check_only(&before, operation)?;
+        }
         self.alter_operation(oid, operation, is_only).await?;
-        if !has_children(&self.view().catalog, &before) {
+        if !has_children {
             return Ok(());
         }
 
@@ -32,7 +36,6 @@ impl Ddl<'_> {
         if !is_only {
             return Box::pin(self.alter_children(&before, &after, operation)).await;
         }
-        self.check_only(&before, &after, operation)?;
         self.check_values_below(&before, &after)?;
         self.leave_columns(&before, &after).await?;
         self.leave_partitions_out(&before, oid).await

@@ -27,21 +27,27 @@ impl Ddl<'_> {
 
     /// Gives all tables below a column that their parent has got.
     pub(super) async fn pass_column(&mut self, root: Oid, name: &str) -> SqlResult<()> {
-        let (mut parents, mut is_merged) = (vec![root], false);
-        while let Some(parent) = parents.pop() {
-            let (parent, view) = (self.lock_table(parent).await?, self.view());
+        // Depth first and by OID, as in PostgreSQL: that is the order in which rows draw from a sequence.
+        let view = self.view();
+        let below = |parent: &Table| {
+            let mut edges: Vec<_> =
+                children_of(&view.catalog, parent).map(|child| (child.oid, parent.oid)).collect();
+            edges.sort_unstable_by(|a, b| b.cmp(a));
+            edges
+        };
+
+        let (mut waiting, mut is_merged) = (below(&*self.lock_table(root).await?), false);
+        while let Some((child, parent)) = waiting.pop() {
+            let (parent, child) = (self.lock_table(parent).await?, self.lock_table(child).await?);
             let Some(column) = parent.column_named(name) else { continue };
 
-            for child in children_of(&view.catalog, &parent) {
-                // A column of that name that the child has already becomes the inherited one.
-                let child = self.lock_table(child.oid).await?;
-                if let Some(known) = child.column_named(name) {
-                    self.join_existing(&child, known, column)?;
-                    is_merged |= self.is_constraint(&column.not_null);
-                } else {
-                    self.add_inherited(&parent, column, &child).await?;
-                    parents.push(child.oid);
-                }
+            // A column of that name that the child has already becomes the inherited one.
+            if let Some(known) = child.column_named(name) {
+                self.join_existing(&child, known, column)?;
+                is_merged |= self.is_constraint(&column.not_null);
+            } else {
+                self.add_inherited(&parent, column, &child).await?;
+                waiting.extend(below(&child));
             }
         }
         if is_merged { self.pass_not_null(root, name).await } else { Ok(()) }

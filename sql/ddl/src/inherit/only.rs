@@ -1,30 +1,29 @@
 //! ALTER TABLE ONLY: some changes cannot be made to a table and not to its children.
 
 use crate::Ddl;
-use crate::table_facts::{find_check_by_oid, inheritable_checks};
-use catalog::{Check, Table};
-use grammar::ast::AlterTableOperation;
+use crate::table_facts::{find_check, inheritable_checks};
+use catalog::Table;
+use grammar::ast::{AlterTableOperation, TableConstraint};
 use sql::common::names::fold;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    /// Fails unless the children can do without an action that has taken their parent from `before` to `after`.
+    /// Fails unless the children of a table can do without an action on it.
     pub(super) fn check_only(
         &self,
-        before: &Table,
-        after: &Table,
+        table: &Table,
         operation: &AlterTableOperation,
     ) -> SqlResult<()> {
         use AlterTableOperation as Op;
 
-        let had = |column| before.column_named(&fold(column)).is_some();
-        let is_new = |check: &Check| find_check_by_oid(before, check.oid).is_none();
+        let had = |column| table.column_named(&fold(column)).is_some();
+        let is_known = |name| find_check(table, &fold(name)).is_some();
         let message = match operation {
             Op::AddColumn { column_def, .. } if !had(&column_def.name) => {
                 "column must be added to child tables too".to_owned()
             }
             // A table that inherits keeps the column as its own. A partition cannot.
-            Op::DropColumn { column_name, .. } if had(column_name) && after.is_partitioned() => {
+            Op::DropColumn { column_name, .. } if had(column_name) && table.is_partitioned() => {
                 "cannot drop column from only the partitioned table when partitions exist"
                     .to_owned()
             }
@@ -32,17 +31,20 @@ impl Ddl<'_> {
                 format!("inherited column \"{}\" must be renamed in child tables too", fold(from))
             }
 
-            Op::AddConstraint { .. } if inheritable_checks(after).any(is_new) => {
+            // A check with a known name is merged with that one, or refused.
+            Op::AddConstraint { constraint: TableConstraint::Check(check), .. }
+                if !check.no_inherit && !check.name.as_ref().is_some_and(is_known) =>
+            {
                 "constraint must be added to child tables too".to_owned()
             }
-            Op::RenameConstraint { from, .. } if self.passes_constraint(before, &fold(from)) => {
+            Op::RenameConstraint { from, .. } if self.passes_constraint(table, &fold(from)) => {
                 format!(
                     "inherited constraint \"{}\" must be renamed in child tables too",
                     fold(from)
                 )
             }
             Op::ValidateConstraint(name)
-                if inheritable_checks(before)
+                if inheritable_checks(table)
                     .any(|own| own.name == fold(name) && own.is_not_valid) =>
             {
                 "constraint must be validated on child tables too".to_owned()
