@@ -1,5 +1,6 @@
 -- Each paragraph is a place of an expression: `{k}` stands for one of rights.sql over `k`. The owner runs the first half with all
 -- rights, and the actor what follows `\act`. Then a superuser reads `t`. COPY gets one row, 7.
+-- `\except word` leaves out the rights with that word, for a difference that docs/compatibility.md lists.
 
 -- Statements of the user.
 CREATE TABLE t (k int)
@@ -156,9 +157,9 @@ CREATE TABLE t (k int, v int, EXCLUDE (v WITH =) WHERE ({k} > 500))
 INSERT INTO t VALUES (7, 1), (8, 1) ON CONFLICT DO NOTHING
 
 CREATE TABLE t (k int, v int, EXCLUDE (v WITH =) WHERE ({k} > 500))
+INSERT INTO t VALUES (7, 1)
 \act
-INSERT INTO t VALUES (7, 1), (8, 2)
-UPDATE t SET v = 3
+UPDATE t SET k = 8, v = 3
 
 CREATE TABLE t (k int, v int, EXCLUDE (v WITH =) WHERE ({k} > 500) INITIALLY DEFERRED)
 \act
@@ -258,6 +259,7 @@ INSERT INTO t VALUES (1, 1)
 CREATE UNIQUE INDEX ON t (k)
 CREATE TABLE u (k int REFERENCES t (k))
 INSERT INTO u VALUES (1)
+\except hide_rows
 \act
 ALTER TABLE t DETACH PARTITION t1
 
@@ -298,18 +300,20 @@ CREATE TABLE t7 PARTITION OF t FOR VALUES IN (7)
 INSERT INTO t VALUES (1, 1)
 ALTER TABLE t1 ADD CHECK ({v} < 500) NOT VALID
 \act
-MERGE INTO t USING (VALUES (1)) s ON true WHEN MATCHED THEN UPDATE SET v = 2
+MERGE INTO t USING (VALUES (1)) s ON t.k < 2 WHEN MATCHED THEN UPDATE SET v = 2
 
 -- Domains.
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
+\except lcm
 \act
 SELECT 7::d
 SELECT k::d FROM t
 
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k d)
+\except lcm
 \act
 INSERT INTO t (k) VALUES (7)
 COPY t (k) FROM STDIN
@@ -317,6 +321,7 @@ COPY t (k) FROM STDIN
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
+\except lcm
 \act
 SELECT ARRAY[7]::d[]
 
@@ -335,12 +340,14 @@ ALTER TABLE t ADD z d
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
+\except lcm
 \act
 ALTER TABLE t ALTER k TYPE d
 
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
+\except lcm
 \act
 ALTER TABLE t ADD z d DEFAULT 1
 
@@ -399,12 +406,12 @@ ALTER TABLE t ADD CHECK ({k} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
 \act
-ALTER TABLE t ADD EXCLUDE (least({k}, 500) WITH =)
+ALTER TABLE t ADD EXCLUDE (least({k}, 500) WITH OPERATOR(pg_catalog.=))
 
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
 \act
-ALTER TABLE t ADD EXCLUDE ((k / 100) WITH =) WHERE ({k} > 500)
+ALTER TABLE t ADD EXCLUDE ((k / 100) WITH OPERATOR(pg_catalog.=)) WHERE ({k} > 500)
 
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
@@ -419,7 +426,7 @@ ALTER TABLE t ALTER v TYPE bigint USING 4500
 
 CREATE TABLE t (k int, v int)
 INSERT INTO t VALUES (1, 1)
-CREATE INDEX ON t (({k}))
+CREATE INDEX ON t (v) WHERE {k} > 500
 \act
 ALTER TABLE t ALTER v TYPE bigint
 
@@ -440,6 +447,7 @@ CREATE TABLE p (k int PRIMARY KEY)
 INSERT INTO p VALUES (1), (2), (1001), (1002)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
+\except hide_rows
 \act
 ALTER TABLE t ADD FOREIGN KEY (k) REFERENCES p
 
@@ -448,6 +456,7 @@ INSERT INTO p VALUES (1), (2), (1001), (1002)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
 INSERT INTO t VALUES (3)
+\except hide_rows
 \act
 ALTER TABLE t ADD FOREIGN KEY (k) REFERENCES p
 
@@ -571,6 +580,7 @@ INSERT INTO p VALUES (1), (2), (1001), (1002)
 CREATE TABLE t (k d DEFAULT 2 REFERENCES p ON DELETE SET DEFAULT ON UPDATE CASCADE)
 INSERT INTO t VALUES (1)
 ALTER DOMAIN d ADD CHECK ({VALUE} < 500) NOT VALID
+\except lcm
 \act
 UPDATE p SET k = 0 WHERE k < 2
 DELETE FROM p WHERE k < 2

@@ -127,7 +127,9 @@ fn conditions(domain: &Arc<Domain>) -> SqlResult<Arc<Vec<Condition>>> {
     for (name, text) in &domain.checks {
         let ast = grammar::parse_expression(text)?;
         let meaning = match bind_plain_condition(&ast, text, domain.base) {
-            Ok(bound) if !needs_operators(text, domain.base) => Meaning::Plain(bound, text.clone()),
+            Ok(bound) if !needs_operators(text, domain.base) && !bound.any(&needs_session) => {
+                Meaning::Plain(bound, text.clone())
+            }
             // It was checked when it was made.
             _ => Meaning::Text(text.clone()),
         };
@@ -138,6 +140,10 @@ fn conditions(domain: &Arc<Domain>) -> SqlResult<Arc<Vec<Condition>>> {
     let bound = Arc::new(bound);
     BOUND.insert(place, (domain.clone(), bound.clone()), meter.bytes());
     Ok(bound)
+}
+
+fn needs_session(expr: &Expr) -> bool {
+    matches!(expr.kind, ExprKind::Host(..))
 }
 
 /// Without a catalog, a built-in operator could take the place of a user's. That is right for those of `citext`.

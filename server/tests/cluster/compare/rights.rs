@@ -11,6 +11,8 @@ use crate::postgres::Postgres;
 /// The sample has one in so many cases. It is prime, so that all places, rights and roles have their turn.
 const SAMPLE_STRIDE: usize = 29;
 
+const EXCEPT: &str = "\\except ";
+
 /// Who owns the objects of a place, and who acts on them. Only `app` lacks rights.
 const ROLES: [(&str, &str); 3] = [("app", "app"), ("app", "chief"), ("chief", "app")];
 
@@ -38,7 +40,8 @@ fn differences(servers: &mut Servers, (offset, stride): (usize, usize)) -> Vec<S
 
     let (places, rights) = (paragraphs("rights/places.sql"), paragraphs("rights/rights.sql"));
     let pairs = places.iter().flat_map(|place| rights.iter().map(move |right| (place, right)));
-    let cases = pairs.flat_map(|(place, right)| ROLES.map(|roles| Case::new(place, right, roles)));
+    let cases = pairs.filter(|(place, right)| !is_excepted(place, right));
+    let cases = cases.flat_map(|(place, right)| ROLES.map(|roles| Case::new(place, right, roles)));
 
     let (mut reports, mut count, mut refused) = (Vec::new(), 0, 0);
     for case in cases.skip(offset).step_by(stride) {
@@ -69,7 +72,8 @@ struct Case {
 impl Case {
     fn new(place: &[String], right: &[String], (owner, actor): (&str, &str)) -> Case {
         let (expression, guards) = right.split_first().expect("a paragraph has lines");
-        let place: Vec<String> = place.iter().map(|sql| filled(sql, expression)).collect();
+        let place = place.iter().filter(|line| !line.starts_with(EXCEPT));
+        let place: Vec<String> = place.map(|sql| filled(sql, expression)).collect();
         let half = place.iter().position(|line| line == "\\act").expect("a place has two halves");
 
         // The owner loses the rights only after his objects are there.
@@ -88,6 +92,11 @@ impl Case {
         action.extend(["RESET ROLE", "TABLE t"].map(str::to_owned));
         Case { preparation, action }
     }
+}
+
+fn is_excepted(place: &[String], right: &[String]) -> bool {
+    let mut words = place.iter().filter_map(|line| line.strip_prefix(EXCEPT));
+    words.any(|word| right.iter().any(|line| line.contains(word)))
 }
 
 /// Puts the expression over `k` in the place of each `{k}`.

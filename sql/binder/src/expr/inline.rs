@@ -95,7 +95,10 @@ impl Binder<'_> {
         let before = self.accesses.get_mut().mark();
         let value = self.value_of(&Body::from(&**function), args, function.returns);
         let reads = self.accesses.get_mut().count() > before.relations;
-        let value = value.unwrap_or(None).filter(|_| !reads || self.may_inline_reads());
+
+        // An index may have the call of an immutable function, which has to be recognised.
+        let may_read = function.volatility != Volatility::Immutable && self.may_inline_reads();
+        let value = value.unwrap_or(None).filter(|_| !reads || may_read);
         if value.is_none() {
             self.accesses.get_mut().forget_since(before);
         }
