@@ -362,6 +362,8 @@ async fn outcome(client: &Client, sql: &str) -> Outcome {
     let messages = match client.simple_query(sql).await {
         Ok(messages) => messages,
         Err(error) => {
+            // PostgreSQL reports an error before it releases the locks.
+            client.batch_execute("").await.ok();
             let code = error.code().map(|code| code.code()).filter(|code| *code != SYNTAX_ERROR);
             return Outcome::Error(code.unwrap_or_else(|| panic!("{sql}: {error:?}")).to_owned());
         }
