@@ -1,6 +1,7 @@
 //! Scripted schedules: each leads a calm cluster through the exact steps of one race that random faults seldom find.
 
 mod abandoned;
+mod advisory;
 mod announcements;
 mod bulk_writes;
 mod cached_tables;
@@ -133,6 +134,8 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         nodes::panic_in_every_loop => None,
         nodes::late_registration => None,
         nodes::deadlock_across_nodes => None,
+        advisory::turns_go_by_arrival => None,
+        advisory::waiter_is_cut_off => None,
         bulk_writes::repeated_page => Some(Bug::RepeatedFragmentSkipsRows),
         bulk_writes::page_after_the_commit => None,
         bulk_writes::changed_rows => Some(Bug::FragmentOverwritesChange),

@@ -16,7 +16,7 @@ const COUNTER: u32 = 0;
 
 /// One operation, with its name.
 pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, SqlResult<()>) {
-    match connection.world().pick(&[0, 0, 0, 1, 2, 3]) {
+    match connection.world().pick(&[0, 0, 0, 1, 2, 3, 4]) {
         0 => ("hot increment", in_a_block(connection, WITNESSES + id).await),
         1 => {
             let row = connection.world().pick(&[0, 0, 1, 4, 7, 11]);
@@ -26,7 +26,8 @@ pub(super) async fn one(connection: &mut Connection, id: u64) -> (&'static str, 
             )
         }
         2 => ("sum", sum(connection).await.map(drop)),
-        _ => ("repeated sum", sum_twice(connection).await),
+        3 => ("repeated sum", sum_twice(connection).await),
+        _ => ("descending locks", lock_descending(connection).await),
     }
 }
 
@@ -46,6 +47,23 @@ async fn in_a_block(connection: &mut Connection, witness: u64) -> SqlResult<()> 
 
     connection.run(&format!("INSERT INTO tally VALUES ({witness}, 0)")).await?;
     commit(connection, "COMMIT").await
+}
+
+/// All lock against the order of the keys, one by one or at once. So none can deadlock.
+async fn lock_descending(connection: &mut Connection) -> SqlResult<()> {
+    let upsert = "INSERT INTO tally VALUES (11, 0), (7, 0), (4, 0) ON CONFLICT (id) DO UPDATE SET n = tally.n";
+    let statements = connection.world().pick(&[
+        "SELECT FROM tally WHERE id = 11 FOR UPDATE; SELECT FROM tally WHERE id = 4 FOR UPDATE",
+        "SELECT id FROM tally WHERE id BETWEEN 4 AND 11 ORDER BY id DESC FOR UPDATE",
+        "SELECT id FROM tally WHERE id BETWEEN 4 AND 11 ORDER BY -id FOR UPDATE",
+        upsert,
+    ]);
+    connection.run("BEGIN").await?;
+    for statement in statements.split("; ") {
+        connection.run(statement).await?;
+        connection.think().await;
+    }
+    connection.run("COMMIT").await
 }
 
 /// Runs the statement that commits an increment.

@@ -17,18 +17,23 @@ pub(super) const TABLES: &str = "
 struct Lock {
     /// Any of these keeps all others out.
     exclusive: &'static [&'static str],
-    shared: &'static str,
+    shared: &'static [&'static str],
 }
 
 /// Those of each counter.
 const LOCKS: [Lock; 4] = [
     Lock {
         exclusive: &["SELECT pg_advisory_xact_lock(0)"],
-        shared: "SELECT pg_advisory_xact_lock_shared(0)",
+        // The last two wait for each other only if an exclusive waiter stands between them.
+        shared: &[
+            "SELECT pg_advisory_xact_lock_shared(0)",
+            "SELECT pg_advisory_xact_lock_shared(0); SELECT pg_advisory_xact_lock(4)",
+            "SELECT pg_advisory_xact_lock(4); SELECT pg_advisory_xact_lock_shared(0)",
+        ],
     },
     Lock {
         exclusive: &["SELECT pg_advisory_lock(1)"],
-        shared: "SELECT pg_advisory_lock_shared(1)",
+        shared: &["SELECT pg_advisory_lock_shared(1)"],
     },
     Lock {
         // A holder of a weaker lock goes before those that wait for it.
@@ -37,7 +42,7 @@ const LOCKS: [Lock; 4] = [
             "LOCK guard",
             "SELECT FROM guard; SELECT pg_sleep(0.1); LOCK guard IN EXCLUSIVE MODE",
         ],
-        shared: "LOCK guard IN SHARE MODE",
+        shared: &["LOCK guard IN SHARE MODE"],
     },
     Lock {
         exclusive: &[
@@ -45,7 +50,7 @@ const LOCKS: [Lock; 4] = [
             "SELECT FROM mutex WHERE id = 1 FOR UPDATE",
             "UPDATE mutex SET n = n + 1 WHERE id = 1",
         ],
-        shared: "SELECT FROM mutex WHERE id = 1 FOR SHARE",
+        shared: &["SELECT FROM mutex WHERE id = 1 FOR SHARE"],
     },
 ];
 
@@ -104,7 +109,8 @@ async fn increment(connection: &mut Connection, counter: u32) -> SqlResult<()> {
 
 /// The transaction writes a row: the commit of one that writes nothing does not check its row locks.
 async fn read_twice(connection: &mut Connection, counter: u32, id: u64) -> SqlResult<()> {
-    connection.run(&format!("BEGIN; {}", LOCKS[counter as usize].shared)).await?;
+    let lock = connection.world().pick(LOCKS[counter as usize].shared);
+    connection.run(&format!("BEGIN; {lock}")).await?;
     let (first, second) = (read(connection, counter).await?, read(connection, counter).await?);
     connection.run(&format!("INSERT INTO witness VALUES ({id}); COMMIT")).await?;
     connection.expect(first == second, || {
