@@ -5,10 +5,12 @@
 
 use base::zoo::Bug;
 
-/// How a table is locked: PostgreSQL's eight modes, and one for changes of definitions.
+/// How a table is locked: PostgreSQL's eight modes, and two for changes of definitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TableLock {
     AccessShare,
+    /// ACCESS SHARE for those who need the definition to stay. Since [`base::Version::DEPENDENCY_LOCKS`].
+    Dependency,
     RowShare,
     RowExclusive,
     ShareUpdateExclusive,
@@ -22,7 +24,7 @@ pub enum TableLock {
 
 impl TableLock {
     /// All of them, by their numbers.
-    const ALL: [TableLock; 9] = [
+    const ALL: [TableLock; 10] = [
         TableLock::AccessShare,
         TableLock::RowShare,
         TableLock::RowExclusive,
@@ -32,15 +34,20 @@ impl TableLock {
         TableLock::Exclusive,
         TableLock::AccessExclusive,
         TableLock::Definition,
+        TableLock::Dependency,
     ];
 
     /// Those that statements take by themselves.
-    pub const WEAK: [TableLock; 3] =
-        [TableLock::AccessShare, TableLock::RowShare, TableLock::RowExclusive];
+    pub const WEAK: [TableLock; 4] = [
+        TableLock::AccessShare,
+        TableLock::Dependency,
+        TableLock::RowShare,
+        TableLock::RowExclusive,
+    ];
 
     /// Its number in messages and rows.
     pub fn number(self) -> u8 {
-        self as u8
+        TableLock::ALL.iter().take_while(|lock| **lock != self).count() as u8
     }
 
     /// The lock of a number.
@@ -51,14 +58,15 @@ impl TableLock {
     /// True when a transaction has to wait with this lock for another one that has `other`.
     pub fn conflicts(self, other: TableLock) -> bool {
         use TableLock::{
-            AccessExclusive, AccessShare, Definition, Exclusive, RowExclusive, RowShare, Share,
-            ShareRowExclusive, ShareUpdateExclusive,
+            AccessExclusive, AccessShare, Definition, Dependency, Exclusive, RowExclusive,
+            RowShare, Share, ShareRowExclusive, ShareUpdateExclusive,
         };
 
         let (weaker, stronger) = (self.min(other), self.max(other));
         match weaker {
             // SELECT waits only for locks such as that of TRUNCATE.
             AccessShare => stronger == AccessExclusive,
+            Dependency => stronger >= AccessExclusive,
             RowShare if stronger == Definition => !Bug::RowLocksAbandoned.is_planted(),
             RowShare => stronger >= Exclusive,
             // INSERT, UPDATE and DELETE do not wait for each other.
@@ -79,7 +87,7 @@ impl TableLock {
     /// As `pg_locks` calls it. Changes of definitions count as what PostgreSQL takes for them.
     pub fn name(self) -> &'static str {
         match self {
-            TableLock::AccessShare => "AccessShareLock",
+            TableLock::AccessShare | TableLock::Dependency => "AccessShareLock",
             TableLock::RowShare => "RowShareLock",
             TableLock::RowExclusive => "RowExclusiveLock",
             TableLock::ShareUpdateExclusive => "ShareUpdateExclusiveLock",

@@ -101,6 +101,8 @@ impl Version {
     pub const STANDBY_SETTINGS: Version = Version(9);
     /// Tables keep parameters of expiry without a column, and the time before which no row expires.
     pub const EXPIRY_GRACE: Version = Version(9);
+    /// A lock mode keeps out only changes of definitions.
+    pub const DEPENDENCY_LOCKS: Version = Version(9);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);

@@ -36,6 +36,10 @@ pub enum Bug {
     SettledBeforeDraw,
     /// A snapshot reads storage and indexes that are younger than it.
     YoungStorageRead,
+    /// A plan reads by an older definition as long as its storage is the same.
+    OutdatedDefinitionRead,
+    /// A new definition does not pin what it depends on.
+    DependencyNotPinned,
     /// DDL abandons storage in which others hold row locks.
     RowLocksAbandoned,
     /// A DELETE does not pin the tables in which it looks for referencing rows.

@@ -66,6 +66,10 @@ async fn a_repeatable_read_stays_repeatable() {
         ("ALTER TABLE item ENABLE ROW LEVEL SECURITY", false),
         ("CREATE OR REPLACE VIEW priced AS SELECT id, price / 100 AS price FROM item", true),
         ("DROP VIEW priced", true),
+        ("CREATE DOMAIN needed AS int NOT NULL; DELETE FROM item; ALTER TABLE item ADD n needed", false),
+        ("ALTER TABLE item RENAME price TO cost; CREATE OR REPLACE FUNCTION total() RETURNS bigint
+            STABLE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT sum(cost) FROM item); END'", false),
+        ("DROP SCHEMA public CASCADE", false),
         (
             "DELETE FROM whole WHERE id = 2; CREATE TABLE two PARTITION OF whole FOR VALUES IN (2); INSERT INTO whole VALUES (2, 20)",
             true,
@@ -89,7 +93,7 @@ async fn a_repeatable_read_stays_repeatable() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_old_definition_has_the_privileges_of_now() {
+async fn an_old_definition_gives_back_no_right() {
     let cluster = Cluster::start(3).await;
     let (reader, migrator) = two_sessions(&cluster).await;
     for relation in ["item", "priced"] {
@@ -101,6 +105,49 @@ async fn an_old_definition_has_the_privileges_of_now() {
         assert_eq!(error.code(), Some(&SqlState::INSUFFICIENT_PRIVILEGE), "{error:?}");
         run(&reader, "ROLLBACK").await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_right_to_the_new_definition_is_none_to_the_old_one() {
+    let cluster = Cluster::start(3).await;
+    let (reader, migrator) = two_sessions(&cluster).await;
+    let secret = "CREATE TABLE t (id int, s text); INSERT INTO t VALUES (1, 'secret'); GRANT SELECT (id) ON t TO clerk";
+    for (first, migration) in [
+        ("SELECT 1", "ALTER TABLE t DROP s, ADD s text; GRANT SELECT ON t TO clerk"),
+        ("SELECT id FROM t", "ALTER TABLE t DROP s; GRANT SELECT ON t TO clerk"),
+        (
+            "SELECT id FROM t",
+            "DROP TABLE t; CREATE TABLE t (id int, s text); GRANT SELECT ON t TO clerk",
+        ),
+        ("SELECT id FROM t", "ALTER TABLE t DROP s; ALTER TABLE t OWNER TO clerk"),
+    ] {
+        run(&migrator, &format!("{TABLES}; {secret}")).await;
+        run(&reader, &format!("BEGIN ISOLATION LEVEL REPEATABLE READ; {first}")).await;
+        run(&migrator, migration).await;
+
+        let error = reader.batch_execute("TABLE t").await.expect_err(migration);
+        let refusals = [SqlState::INSUFFICIENT_PRIVILEGE, SqlState::T_R_SERIALIZATION_FAILURE];
+        assert!(error.code().is_some_and(|code| refusals.contains(code)), "{migration}: {error:?}");
+        run(&reader, "ROLLBACK").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn writes_go_on_beside_new_columns_but_not_through_a_replaced_view() {
+    let cluster = Cluster::start(3).await;
+    let (writer, migrator) = two_sessions(&cluster).await;
+    run(&migrator, TABLES).await;
+    run(&writer, "BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE whole; TABLE priced").await;
+    run(&migrator, "ALTER TABLE whole ADD tax int DEFAULT 7; CREATE OR REPLACE VIEW priced AS SELECT id, price FROM rest").await;
+
+    run(&writer, "INSERT INTO whole VALUES (3, 30); SAVEPOINT s").await;
+    let error = writer
+        .batch_execute("INSERT INTO priced VALUES (4, 40)")
+        .await
+        .expect_err("it is replaced");
+    assert_eq!(error.code(), Some(&SqlState::T_R_SERIALIZATION_FAILURE), "{error:?}");
+    run(&writer, "ROLLBACK TO s; COMMIT").await;
+    assert_eq!(rows(&writer, "SELECT * FROM whole WHERE id > 2").await, [["3", "30", "7"]]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

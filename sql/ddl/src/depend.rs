@@ -32,7 +32,7 @@ impl Ddl<'_> {
 
         // Another session may be dropping a dependent.
         for oid in self.dropped_from(targets.iter().rev().map(|target| target.address)) {
-            self.await_fence(oid, TableLock::RowShare).await?;
+            self.await_fence(oid, TableLock::Dependency).await?;
         }
         self.report(named, &targets, &graph, cascade)?;
         if let Some(known) = &mut self.tx.named_drops {

@@ -36,7 +36,8 @@ impl Ddl<'_> {
     /// Before a change that abandons keys of a fenced table: row locks and foreign key checks on those would protect nothing.
     pub(super) async fn fence_abandoned(&mut self, old: &Table, new: &Table) -> SqlResult<()> {
         let is_kept = has_storage_of(new, old) && new.children.len() >= old.children.len();
-        match is_kept || !self.tx.fences.has(old.oid) {
+        let has_no_lockers = self.tx.fences.has_taken(old.oid, TableLock::Exclusive);
+        match is_kept || has_no_lockers || !self.tx.fences.has(old.oid) {
             true => Ok(()),
             false => self.fence_as(old.oid, TableLock::Definition).await,
         }
@@ -88,7 +89,7 @@ impl Ddl<'_> {
         match lock {
             TableLock::Exclusive | TableLock::AccessExclusive => fences.has_taken(table, lock),
             TableLock::Definition => {
-                fences.locks_on(table).any(|held| held >= TableLock::Exclusive)
+                fences.locks_on(table).any(|held| held >= TableLock::AccessExclusive)
             }
             _ => fences.has(table) || fences.has_taken(table, lock),
         }

@@ -6,9 +6,10 @@
 use super::Ddl;
 use base::BoxFuture;
 use base::layout::FIRST_USER_OID;
+use base::zoo::Bug;
 use catalog::{CatalogSnapshot, Descriptor, Fence, Oid, PUBLIC, TableLock};
 use sql::depend::{Address, STATISTICS};
-use sql::execute::pins::pin_after_ddl;
+use sql::execute::pins::{dependency_lock, pin_after_ddl};
 use sql::locks::fence_wait;
 use sql::resolve::definitions::has_same_meaning;
 use sql::state::errors::catalog_changed;
@@ -43,14 +44,13 @@ impl Ddl<'_> {
         let (first, now) = (&self.first_catalog, self.shared.engine.catalog().current());
 
         // A statement that has committed a part of its work sees its own changes, and cannot run again.
-        if !self.tx.changed_apart.is_empty() || has_same_dependents(first, &now, oid) {
+        let has_name = has_same_name(first, &now, oid);
+        if !self.tx.changed_apart.is_empty() || has_name && has_same_dependents(first, &now, oid) {
             return Ok(());
         }
 
         // The name may belong to another object by now.
-        if !has_same_identity(first.object(oid), now.object(oid))
-            && !self.tx.changes.has_changed(oid)
-        {
+        if !has_name && !self.tx.changes.has_changed(oid) {
             self.tx.fences.withdraw(&[oid]).await?;
         }
         Err(self.outdated())
@@ -60,7 +60,8 @@ impl Ddl<'_> {
     pub(super) fn check_locked(&mut self, oid: Oid) -> SqlResult<()> {
         let (first, now) = (&self.first_catalog, self.shared.engine.catalog().current());
         let is_current = self.tx.changes.has_changed(oid)
-            || has_same_identity(first.object(oid), now.object(oid))
+            || !self.tx.changed_apart.is_empty()
+            || has_same_name(first, &now, oid)
                 && (!self.tx.fences.has(oid) || has_same_version(first, &now, oid));
         if is_current { Ok(()) } else { Err(self.outdated()) }
     }
@@ -80,13 +81,9 @@ impl Ddl<'_> {
     /// True for an object that other sessions can use, change and drop.
     pub(super) fn is_shared(&mut self, oid: Oid) -> bool {
         let view = self.view();
-        let is_temporary = |object: &Descriptor| {
-            let schema = view.catalog.schema(oid).or(view.catalog.schema(object.header().schema));
-            schema.is_some_and(|schema| schema.name.starts_with("pg_temp_"))
-        };
         (oid >= FIRST_USER_OID || oid == PUBLIC)
             && !self.is_own(oid)
-            && view.catalog.object(oid).is_some_and(|object| !is_temporary(object))
+            && view.catalog.object(oid).is_some_and(|object| !is_temporary(&view.catalog, object))
     }
 
     /// Before a descriptor is written: keeps what it newly depends on from being dropped or redefined until the commit.
@@ -102,8 +99,7 @@ impl Ddl<'_> {
                 .into_iter()
                 .filter_map(|oid| view.catalog.object_with(oid).map(Descriptor::oid));
             for oid in wholes.collect::<BTreeSet<Oid>>() {
-                // Whoever drops a changed object waits for the lock of its descriptor.
-                if oid != new.oid() && self.is_shared(oid) && !self.tx.changes.has_changed(oid) {
+                if oid != new.oid() {
                     self.pin_dependency(oid).await?;
                 }
             }
@@ -111,8 +107,16 @@ impl Ddl<'_> {
         })
     }
 
-    async fn pin_dependency(&mut self, oid: Oid) -> SqlResult<()> {
-        pin_after_ddl(self.shared, self.tx, oid, TableLock::RowShare).await?;
+    /// Keeps an object as it is until the commit.
+    pub(super) async fn pin_dependency(&mut self, oid: Oid) -> SqlResult<()> {
+        // Whoever drops a changed object waits for the lock of its descriptor.
+        if !self.is_shared(oid)
+            || self.tx.changes.has_changed(oid)
+            || Bug::DependencyNotPinned.is_planted()
+        {
+            return Ok(());
+        }
+        pin_after_ddl(self.shared, self.tx, oid, dependency_lock(self.shared)).await?;
 
         let (first, now) = (&self.first_catalog, self.shared.engine.catalog().current());
         let is_current = match first.object(oid) {
@@ -121,9 +125,9 @@ impl Ddl<'_> {
             Some(Descriptor::Table(_) | Descriptor::View(_) | Descriptor::Type(_)) => {
                 has_same_version(first, &now, oid)
             }
-            known => now.object(oid).is_some() && has_same_identity(known, now.object(oid)),
+            _ => now.object(oid).is_some(),
         };
-        if is_current { Ok(()) } else { Err(self.outdated()) }
+        if is_current && has_same_name(first, &now, oid) { Ok(()) } else { Err(self.outdated()) }
     }
 
     /// Before a descriptor is replaced. Readers compare a definition with their snapshot only while it has a fence.
@@ -201,13 +205,29 @@ fn roles_of(object: &Descriptor) -> Vec<Oid> {
     roles
 }
 
-/// What a name and a check of ownership rest on. An object that is newer than the first catalog was found in a later one.
-fn has_same_identity(first: Option<&Descriptor>, now: Option<&Descriptor>) -> bool {
-    let identity = |object: &Descriptor| {
-        let header = object.header();
-        (header.schema, header.name.clone(), header.owner)
+/// True if the name that has found an object finds it still, with the same owner. One that is newer than the first catalog was
+/// found in a later one.
+fn has_same_name(first: &CatalogSnapshot, now: &CatalogSnapshot, oid: Oid) -> bool {
+    fn place(object: &Descriptor) -> (Oid, &str) {
+        (object.header().schema, object.name())
+    }
+    let Some(known) = first.object(oid).filter(|_| !first.shares_objects(now)) else { return true };
+
+    // A schema may have another name, and an object of that name may come earlier on the search path.
+    let may_take_over = |changed: &Descriptor| match first.object(changed.oid()) {
+        Some(old) if place(old) == place(changed) => false,
+        Some(Descriptor::Schema(_)) => true,
+        _ => changed.name() == known.name() && !is_temporary(now, changed),
     };
-    first.is_none() || first.map(identity) == now.map(identity)
+    now.object(oid)
+        .is_some_and(|own| place(own) == place(known) && own.header().owner == known.header().owner)
+        && !now.changed_since(first).any(may_take_over)
+}
+
+/// True for a temporary schema, and for what is in one.
+fn is_temporary(catalog: &CatalogSnapshot, object: &Descriptor) -> bool {
+    let schema = catalog.schema(object.oid()).or(catalog.schema(object.header().schema));
+    schema.is_some_and(|schema| schema.name.starts_with("pg_temp_"))
 }
 
 fn has_same_version(first: &CatalogSnapshot, now: &CatalogSnapshot, oid: Oid) -> bool {

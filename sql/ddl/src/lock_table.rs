@@ -147,9 +147,7 @@ impl Ddl<'_> {
 
         match (lock, nowait) {
             (TableLock::AccessShare | TableLock::RowShare, _) => {
-                pins::pin_to_read(self.shared, self.tx, table.oid, lock).await?;
-                pins::keep_definition(self.shared, self.tx, table.oid);
-                Ok(())
+                pins::pin_explicitly(self.shared, self.tx, table.oid, lock).await
             }
             (TableLock::RowExclusive, _) => {
                 let catalog = self.view().catalog.clone();

@@ -102,7 +102,10 @@ impl Ddl<'_> {
             self.check_concurrent(&table, materialized, with_data).await?;
         }
 
-        self.fence(table.oid).await?;
+        match is_concurrent {
+            true => self.fence_as(table.oid, catalog::TableLock::Exclusive).await?,
+            false => self.fence(table.oid).await?,
+        }
         let old = self.lock_table(table.oid).await?;
         let mut new = (*old).clone();
         self.move_storage(&mut new).await?;

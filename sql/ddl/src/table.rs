@@ -43,6 +43,9 @@ impl Ddl<'_> {
         }
 
         let likes = self.like_sources(create)?;
+        for (source, _) in &likes {
+            self.pin_dependency(source.oid).await?;
+        }
 
         // Columns of a partition or a typed table are given: definitions may only add to them.
         let fixed = fixed_by(ancestry.bound.is_some(), row_type.is_some());

@@ -3,14 +3,16 @@
 use super::storage_checks::{self, concurrent_ddl};
 use crate::locks::fence_wait;
 use crate::prepare::planning::CachedPlan;
-use crate::resolve::snapshot_catalog::{has_storage_of, is_superseded};
+use crate::resolve::snapshot_catalog::{has_storage_of, is_restored, is_superseded};
 use crate::resolve::statement_context::statement_view;
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::transaction::misplaced::read_only;
+use base::Version;
 use base::api::lock::LockStrength;
-use catalog::{CatalogSnapshot, Fence, Oid, Table, TableKind, TableLock};
+use catalog::acl::right;
+use catalog::{CatalogSnapshot, Fence, Oid, Table, TableKind, TableLock, View};
 pub(crate) use executor::transaction_too_large as too_large;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -49,6 +51,9 @@ pub(crate) async fn prepare_write(
 
     // The strongest locks first: a transaction that waits for one of them should not hold a weaker one on the table.
     let known = &planned.view.catalog;
+    for view in written_views(planned) {
+        Box::pin(pin_view(shared, transaction, view)).await?;
+    }
     for table in &planned.written {
         refuse_materialized(planned, *table)?;
         pin_table(shared, transaction, known, *table).await?;
@@ -235,7 +240,7 @@ pub async fn pin_to_read(
     match shared.engine.catalog().pin_to_read(table, wanted, &held) {
         Ok(pin) => {
             transaction.pins.push(pin);
-            if lock >= TableLock::RowShare && !held.is_empty() {
+            if lock > TableLock::AccessShare && !held.is_empty() {
                 transaction.pins.rest_on_earlier(table);
             }
             Ok(())
@@ -265,10 +270,56 @@ pub async fn pin_after_ddl(
     }
 }
 
-/// LOCK TABLE: the transaction's snapshot keeps the definition, as if it had read the table.
-pub fn keep_definition(shared: &Arc<SessionState>, transaction: &mut Transaction, table: Oid) {
-    if transaction.first_catalog.is_some() && transaction.txn.snapshot_ts().is_some() {
-        let catalog = statement_view(shared, Some(transaction)).catalog;
-        transaction.first_uses.note(table, &catalog);
+/// The mode that keeps a definition as it is. The one of older versions also keeps EXCLUSIVE out.
+pub fn dependency_lock(shared: &SessionState) -> TableLock {
+    match shared.engine.client().active_version() >= Version::DEPENDENCY_LOCKS {
+        true => TableLock::Dependency,
+        false => TableLock::RowShare,
     }
+}
+
+/// LOCK TABLE in a mode for reading. A snapshot keeps the definition by itself. Without one, DDL has to wait.
+pub async fn pin_explicitly(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    table: Oid,
+    lock: TableLock,
+) -> SqlResult<()> {
+    if transaction.first_catalog.is_none() || transaction.txn.snapshot_ts().is_none() {
+        return pin_to_read(shared, transaction, table, lock.max(dependency_lock(shared))).await;
+    }
+    pin_to_read(shared, transaction, table, lock).await?;
+    let catalog = statement_view(shared, Some(transaction)).catalog;
+    transaction.first_uses.note(table, &catalog);
+    Ok(())
+}
+
+/// The views that a plan writes through. One that was replaced may lead to a table that nobody reads any more.
+fn written_views(planned: &CachedPlan) -> impl Iterator<Item = &Arc<View>> {
+    let accesses = planned.needs.accesses().iter();
+    accesses
+        .filter(|own| own.privileges & (right::INSERT | right::UPDATE | right::DELETE) != 0)
+        .filter(|own| planned.written.first() != Some(&own.relation))
+        .filter_map(|own| planned.view.catalog.view(own.relation))
+}
+
+async fn pin_view(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    view: &View,
+) -> SqlResult<()> {
+    if is_restored(view) {
+        return Err(concurrent_ddl(&view.name));
+    }
+    pin_to_read(shared, transaction, view.oid, TableLock::RowExclusive).await?;
+
+    let is_current = transaction.changes.has_changed(view.oid)
+        || transaction.is_read_only
+        || shared
+            .engine
+            .catalog()
+            .current()
+            .view(view.oid)
+            .is_some_and(|now| now.version == view.version);
+    if is_current { Ok(()) } else { Err(catalog_changed()) }
 }

@@ -83,7 +83,9 @@ impl Savepoint {
             }
         }
 
-        transaction.pins.retain(&self.locks);
+        // A value of a sequence stays drawn.
+        let is_sequence = |oid| shared.engine.catalog().current().sequence(oid).is_some();
+        transaction.pins.retain(|oid, lock| self.locks.contains(&(oid, lock)) || is_sequence(oid));
         transaction.fences.retain(&self.locks).await
     }
 

@@ -3,9 +3,9 @@
 
 use crate::prepare::planning::CachedPlan;
 use crate::resolve::definitions::{
-    has_same_meaning, has_storage_of, is_projection_of, keeps_meaning, may_be_null_in, misreads,
+    has_same_meaning, has_storage_of, is_projection_of, may_be_null_in, misreads,
 };
-use crate::resolve::snapshot_catalog::{is_older, is_superseded};
+use crate::resolve::snapshot_catalog::{is_older, is_repeatable, is_superseded};
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
@@ -184,14 +184,16 @@ fn fits(
     }
 
     match transaction.first_uses.of(planned).and_then(|first| first.object(planned.oid())) {
-        Some(first) => keeps_meaning(first, planned, known),
+        Some(first) => is_repeatable(transaction, first, planned, known),
         None if is_older(planned, then) => is_still_right(planned, then),
         // As in PostgreSQL, a snapshot does not keep the bodies of functions.
         None if matches!(planned, Descriptor::Function(_)) => true,
         None if tables.is_some_and(|(own, _)| is_superseded(own)) => {
             tables.is_some_and(|(own, then)| !misreads(then, own) && own.children == then.children)
         }
-        None if transaction.first_catalog.is_none() => keeps_meaning(then, planned, known),
+        None if transaction.first_catalog.is_none() => {
+            is_repeatable(transaction, then, planned, known)
+        }
         None => tables.is_none_or(|(planned, then)| !misreads(then, planned)),
     }
 }
@@ -207,7 +209,7 @@ fn is_still_right(planned: &Descriptor, later: &Descriptor) -> bool {
     let (Descriptor::Table(planned), Descriptor::Table(later)) = (planned, later) else {
         return has_same_meaning(planned, later);
     };
-    is_projection_of(planned, later)
+    (is_projection_of(planned, later) || Bug::OutdatedDefinitionRead.is_planted())
         && has_rows_of(later, planned)
         && (&planned.children, &planned.bound) == (&later.children, &later.bound)
         && !planned.is_partitioned()

@@ -196,8 +196,16 @@ pub struct Statement {
     pub(crate) fields: OnceLock<Option<Arc<[Field]>>>,
     /// The types that its first plan has given the parameters. All values are read as these.
     pub(crate) inferred: OnceLock<Arc<[Oid]>>,
+    /// The values of its last Bind during DDL, and the texts that they were read from.
+    pub(crate) sent: Mutex<Option<SentValues>>,
     /// The plan of its last use, which has those columns. No other session wants this lock.
     last_plan: Mutex<Option<Arc<PlannedStatement>>>,
+}
+
+pub(crate) struct SentValues {
+    pub values: Arc<[Datum]>,
+    /// `None` for NULL and for the binary format.
+    pub texts: Vec<Option<String>>,
 }
 
 /// A prepared statement gives up its plan, unless the next one would hold another time.
@@ -244,6 +252,7 @@ impl Statement {
             parsed_under: None,
             fields: OnceLock::new(),
             inferred: OnceLock::new(),
+            sent: Mutex::new(None),
             last_plan: Mutex::new(None),
         }
     }
@@ -360,14 +369,24 @@ impl Statement {
             self.check_columns(&planned)?;
         }
 
-        let convert = |(value, (from, to)): (&Datum, (&Oid, &SqlType))| match value {
-            _ if *from == to.oid => Ok(value.clone()),
-            Datum::Null => types::null_of(*to, settings),
-            _ => text::parse(*to, &text::to_string(value, SqlType::new(*from), settings), settings),
-        };
-        let values = params.iter().zip(inferred.iter().zip(&*planned.param_types)).map(convert);
-        let values = values.collect::<SqlResult<_>>()?;
-        Ok((planned, values))
+        // Without its text, a value counts as written before the change.
+        let sent = self.sent.lock();
+        let sent = sent.as_ref().filter(|sent| Arc::ptr_eq(&sent.values, params));
+        let mut values = Vec::with_capacity(params.len());
+        for (at, ((value, from), to)) in
+            params.iter().zip(&**inferred).zip(&*planned.param_types).enumerate()
+        {
+            let printed = || text::to_string(value, SqlType::new(*from), settings);
+            values.push(match value {
+                _ if *from == to.oid => value.clone(),
+                Datum::Null => types::null_of(*to, settings)?,
+                _ => {
+                    let written = sent.and_then(|sent| sent.texts[at].clone());
+                    text::parse(*to, &written.unwrap_or_else(printed), settings)?
+                }
+            });
+        }
+        Ok((planned, values.into()))
     }
 
     /// Parameters that the client has not declared get the types that their places have now.

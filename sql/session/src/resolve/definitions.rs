@@ -1,7 +1,7 @@
 //! What a change of a definition means to a query that reads rows from before it, or from after it.
 
 use base::layout::PRIMARY_INDEX;
-use catalog::{CatalogSnapshot, Column, Descriptor, Index, Oid, Table, View};
+use catalog::{Column, Descriptor, Index, Oid, Table, View};
 use std::collections::BTreeSet;
 
 /// True if queries give the same answers under both. Privileges do not count: those of now always hold.
@@ -21,17 +21,18 @@ pub fn has_same_meaning(one: &Descriptor, other: &Descriptor) -> bool {
 }
 
 /// True if a query that has run under `old` gives the same answer under `new`, at the same snapshot. As in PostgreSQL, a table
-/// may gain children. But a default partition has lost rows to them.
-pub(crate) fn keeps_meaning(old: &Descriptor, new: &Descriptor, now: &CatalogSnapshot) -> bool {
+/// may gain children, unless `may_lose_rows` holds of an old one.
+pub(super) fn keeps_meaning(
+    old: &Descriptor,
+    new: &Descriptor,
+    may_lose_rows: impl Fn(&Oid) -> bool,
+) -> bool {
     let (Descriptor::Table(old), Descriptor::Table(new)) = (old, new) else {
         return has_same_meaning(old, new);
     };
-    let is_default = |oid: &Oid| {
-        now.table(*oid).is_some_and(|own| own.bound.as_ref().is_some_and(|bound| bound.is_default))
-    };
     has_same_shape(old, new)
         && (old.children == new.children
-            || !has_lost_child(old, new) && !old.children.iter().any(is_default))
+            || !has_lost_child(old, new) && !old.children.iter().any(may_lose_rows))
 }
 
 /// Names, columns and row security.

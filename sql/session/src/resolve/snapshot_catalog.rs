@@ -7,7 +7,10 @@ pub use super::definitions::has_storage_of;
 use super::definitions::{has_same_shape, is_missing_in, keeps_meaning, may_be_null_in, misreads};
 use crate::transaction::Transaction;
 use base::Timestamp;
-use catalog::{Catalog, CatalogSnapshot, Column, Descriptor, IndexState, Object, Oid, Table, View};
+use catalog::{
+    AclItem, Catalog, CatalogSnapshot, Column, Descriptor, Header, IndexState, Object, Oid, Table,
+    TableLock, Type, TypeBody, View,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use txn::Isolation;
@@ -24,6 +27,27 @@ type Source<'s, 'c> = &'s dyn Fn(Oid) -> Option<&'c Descriptor>;
 /// True for a table as it was before some DDL.
 pub(crate) fn is_superseded(table: &Table) -> bool {
     table.version == SUPERSEDED
+}
+
+/// The same for a view.
+pub(crate) fn is_restored(view: &View) -> bool {
+    view.version == SUPERSEDED
+}
+
+/// True if a transaction that has read by `old` gets the same answers by `new`. A default partition loses rows to new ones. But
+/// beside a writer of the table only ATTACH can add one, which in PostgreSQL waits just for the users of the default partition.
+pub(crate) fn is_repeatable(
+    transaction: &Transaction,
+    old: &Descriptor,
+    new: &Descriptor,
+    now: &CatalogSnapshot,
+) -> bool {
+    keeps_meaning(old, new, |child| {
+        now.table(*child)
+            .is_some_and(|own| own.bound.as_ref().is_some_and(|bound| bound.is_default))
+            && (transaction.first_uses.0.contains_key(child)
+                || !transaction.has_pinned(old.oid(), TableLock::RowShare))
+    })
 }
 
 /// True if a committed descriptor is known to be older than another one of its object.
@@ -68,7 +92,13 @@ pub(super) fn fit(
 ) -> Option<CatalogSnapshot> {
     let earlier = earlier_relations(catalog, now, transaction, at);
     let at_snapshot = |oid| earlier.get(&oid).or_else(|| now.object(oid));
-    let mut fitting = Fitting { now, transaction, fitted: Relations::new(), seen: BTreeSet::new() };
+    let mut fitting = Fitting {
+        now,
+        transaction,
+        fitted: Relations::new(),
+        seen: BTreeSet::new(),
+        is_behind: false,
+    };
     earlier.values().filter_map(Table::of).for_each(|then| fitting.hide_young_parts(then));
 
     // What it has used stays as it was. Outside of a block that is everything, since one statement has the snapshot.
@@ -78,6 +108,10 @@ pub(super) fn fit(
             None if transaction.first_catalog.is_none() => fitting.keep(then.oid(), &at_snapshot),
             None => {}
         }
+    }
+
+    if let Some(first) = transaction.first_catalog.as_ref().filter(|_| fitting.is_behind) {
+        fitting.restore_surroundings(first);
     }
 
     for then in earlier.values().filter_map(Table::of) {
@@ -127,6 +161,8 @@ struct Fitting<'a> {
     fitted: Relations,
     /// Tables whose families have been looked at.
     seen: BTreeSet<Oid>,
+    /// A relation that the transaction has used is kept as it was.
+    is_behind: bool,
 }
 
 impl Fitting<'_> {
@@ -162,19 +198,53 @@ impl Fitting<'_> {
             return;
         };
         let newest = self.fitted.get(&oid).or(self.now.object(oid));
-        if newest.is_some_and(|newest| keeps_meaning(known, newest, self.now)) {
+        if newest.is_some_and(|newest| is_repeatable(self.transaction, known, newest, self.now)) {
             return;
         }
+        self.is_behind = true;
+        if let Descriptor::View(view) = known {
+            return self.restore_view(view);
+        }
 
-        let both = Table::of(known).zip(newest.and_then(Table::of));
-        match (known, both.and_then(|(known, newest)| without_young_columns(newest, known))) {
-            (_, Some(table)) => drop(self.fitted.insert(oid, table.into())),
-            (Descriptor::View(view), _) => self.restore_view(view),
-            _ => {
-                let family = self.family(oid, source);
-                if !family.iter().any(|then| self.is_own(then.oid)) {
-                    family.iter().for_each(|then| self.supersede((*then).clone()));
+        let family = self.family(oid, source);
+        let narrowed = |known: &&Table| {
+            let newest = self.fitted.get(&known.oid).or(self.now.object(known.oid));
+            without_young_columns(Table::of(newest?)?, known, self.now)
+        };
+        if family.iter().any(|then| self.is_own(then.oid)) {
+            return;
+        }
+        match family.iter().map(narrowed).collect::<Option<Vec<Table>>>() {
+            Some(tables) => self.fitted.extend(tables.into_iter().map(|own| (own.oid, own.into()))),
+            None if family.iter().all(|then| self.has_same_owner(&then.header)) => {
+                family.iter().for_each(|then| self.supersede((*then).clone()))
+            }
+            None => {}
+        }
+    }
+
+    /// The migration that PostgreSQL would have kept waiting may also have replaced functions and types, or dropped a schema.
+    fn restore_surroundings(&mut self, first: &CatalogSnapshot) {
+        for then in first.changed_since(self.now) {
+            let newest = self.now.object(then.oid());
+            let is_gone = match then {
+                Descriptor::Function(_) => true,
+                Descriptor::Type(_) => newest.is_none_or(|own| own.name() != then.name()),
+                Descriptor::Schema(_) => newest.is_none(),
+                _ => false,
+            };
+            let has_owner = newest.is_none_or(|own| own.header().owner == then.header().owner);
+            if is_gone && has_owner && !self.is_own(then.oid()) {
+                // No list gives everybody the right to these.
+                let mut object = then.clone();
+                if let Some(newest) = newest.filter(|own| own.header().acl.is_some()) {
+                    let acl = &mut object.header_mut().acl;
+                    *acl = common_acl(
+                        &acl.clone().or(newest.header().acl.clone()),
+                        &newest.header().acl,
+                    );
                 }
+                self.fitted.insert(then.oid(), object);
             }
         }
     }
@@ -184,6 +254,7 @@ impl Fitting<'_> {
         let family = self.family(oid, source);
         let can_go_back = |then: &&Table| {
             !self.is_own(then.oid)
+                && self.has_same_owner(&then.header)
                 && self.now.table(then.oid).is_none_or(|now| is_as_secure(then, now))
         };
         if !family.iter().all(can_go_back) {
@@ -216,21 +287,27 @@ impl Fitting<'_> {
         found
     }
 
-    /// The object whose privileges count for an old descriptor, which must not give any back.
-    fn successor(&self, header: &catalog::Header) -> Option<&Descriptor> {
+    /// The relation that has taken the place of an old descriptor.
+    fn successor(&self, header: &Header) -> Option<&Descriptor> {
         let named = || self.now.object(self.now.relation(header.schema, &header.name)?.oid());
         self.now.object(header.oid).or_else(named)
     }
 
+    /// Otherwise no role is known to have had the rights of the owner at both moments.
+    fn has_same_owner(&self, header: &Header) -> bool {
+        self.successor(header).is_none_or(|present| present.header().owner == header.owner)
+    }
+
     fn supersede(&mut self, mut table: Table) {
         let newest = self.now.table(table.oid);
-        if let Some(present) = self.successor(&table.header).map(Descriptor::header) {
-            (table.header.owner, table.header.acl) = (present.owner, present.acl.clone());
+        if let Some(present) = self.successor(&table.header) {
+            table.header.acl = common_acl(&table.header.acl, &present.header().acl);
             for column in &mut table.columns {
-                let same = newest.and_then(|own| own.column(column.id));
-                if same.is_none_or(|same| !same.is_dropped) {
-                    column.acl = same.and_then(|same| same.acl.clone());
-                }
+                let same = match newest {
+                    Some(newest) => newest.column(column.id),
+                    None => Table::of(present).and_then(|own| own.column_named(&column.name)),
+                };
+                column.acl = common_acl(&column.acl, &same.and_then(|same| same.acl.clone()));
             }
         }
         table.header.version = SUPERSEDED;
@@ -241,15 +318,20 @@ impl Fitting<'_> {
     }
 
     fn restore_view(&mut self, then: &View) {
+        if !self.has_same_owner(&then.header) {
+            return;
+        }
+
         let mut view = then.clone();
         if let Some(present) = self.successor(&then.header) {
-            (view.header.owner, view.header.acl) =
-                (present.header().owner, present.header().acl.clone());
+            view.header.acl = common_acl(&then.header.acl, &present.header().acl);
             let columns = View::of(present).map_or(&[][..], |own| &own.columns);
             for (at, column) in view.columns.iter_mut().enumerate() {
-                column.acl = columns.get(at).and_then(|own| own.acl.clone());
+                column.acl =
+                    common_acl(&column.acl, &columns.get(at).and_then(|own| own.acl.clone()));
             }
         }
+        view.header.version = SUPERSEDED;
         self.fitted.insert(view.oid, view.into());
     }
 
@@ -262,7 +344,7 @@ impl Fitting<'_> {
                 && self.successor(&view.header).is_some()
         });
         let has_gone_back = |fitted: &Relations, oid: Oid| {
-            fitted.get(&oid).is_some_and(|own| Table::of(own).is_none_or(|own| is_superseded(own)))
+            fitted.get(&oid).is_some_and(|own| own.header().version == SUPERSEDED)
         };
         while let Some(at) = views.iter().position(|view| {
             view.sources.iter().any(|source| has_gone_back(&self.fitted, source.oid))
@@ -274,12 +356,15 @@ impl Fitting<'_> {
 
 /// A table without the columns that were added since, if that is all and rows may lack them. What is written under it counts as
 /// written before the change.
-fn without_young_columns(newest: &Table, known: &Table) -> Option<Table> {
+fn without_young_columns(newest: &Table, known: &Table, now: &CatalogSnapshot) -> Option<Table> {
+    let is_domain = |column: &Column| {
+        now.get::<Type>(column.ty.oid).is_some_and(|ty| matches!(ty.body, TypeBody::Domain(_)))
+    };
     let mut table = newest.clone();
     for column in table.columns.iter_mut().filter(|own| own.id >= known.next_column) {
         let is_needed = column.generated.is_some()
             || column.is_hidden
-            || column.refuses_nulls() && column.missing.is_none()
+            || (column.refuses_nulls() || is_domain(column)) && column.missing.is_none()
             || newest.indexes.iter().any(|index| index.has_column(column.id));
         if is_needed && !column.is_dropped {
             return None;
@@ -296,10 +381,24 @@ fn without_young_columns(newest: &Table, known: &Table) -> Option<Table> {
     let is_enough = has_same_shape(known, &table)
         && has_same_predicates
         && !is_superseded(known)
-        && [known, newest].iter().all(|own| own.parents.is_empty() && own.children.is_empty())
+        && (&known.parents, &known.children, &known.bound)
+            == (&table.parents, &table.children, &table.bound)
+        && known.storage_id == table.storage_id
         && (&known.checks, &known.foreign_keys) == (&table.checks, &table.foreign_keys)
         && (&known.triggers, &known.rules) == (&table.triggers, &table.rules);
     is_enough.then_some(table)
+}
+
+/// The privileges that both lists give. An old definition shows other things than the new one: it gets back no right that was
+/// revoked, and none that was granted for the new one. No list stands for the owner's rights alone.
+fn common_acl(then: &Option<Vec<AclItem>>, now: &Option<Vec<AclItem>>) -> Option<Vec<AclItem>> {
+    let (then, now) = then.as_ref().zip(now.as_ref())?;
+    let common = |item: &AclItem| {
+        let same = now.iter().filter(|own| own.grantee == item.grantee);
+        let held = same.fold(0, |held, own| held | own.privileges);
+        AclItem { privileges: item.privileges & held, grant_options: 0, ..item.clone() }
+    };
+    Some(then.iter().map(common).collect())
 }
 
 fn is_as_secure(then: &Table, now: &Table) -> bool {

@@ -7,7 +7,7 @@ use crate::portal::suspended::Progress;
 use crate::portal::{Portal, invalid_utf8};
 use crate::prepare::classify::Class;
 use crate::prepare::planning::PlannedStatement;
-use crate::prepare::prepared::Statement;
+use crate::prepare::prepared::{SentValues, Statement};
 use crate::state::{errors, offload};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -31,6 +31,15 @@ fn check_count(given: usize, wanted: usize, statement: &str) -> SqlResult<()> {
              requires {wanted}"
         ),
     ))
+}
+
+/// The statement may wait for DDL that gives its parameters other types.
+fn sent_values(values: &Arc<[Datum]>, bind: &BindParams) -> SentValues {
+    let text = |(at, value): (usize, &Option<Bytes>)| {
+        let bytes = value.as_ref().filter(|_| bind.param_format(at) == Format::Text)?;
+        text_of(bytes).ok().map(str::to_owned)
+    };
+    SentValues { values: values.clone(), texts: bind.params.iter().enumerate().map(text).collect() }
 }
 
 impl Session {
@@ -80,6 +89,9 @@ impl Session {
     ) -> SqlResult<Portal> {
         check_count(bind.params.len(), types.len(), statement_name)?;
         let params = self.decode_params(name, &types, bind)?;
+        if !params.is_empty() && !self.view.catalog.fences().is_empty() {
+            *statement.sent.lock() = Some(sent_values(&params, bind));
+        }
         check_result_formats(&bind.result_formats, fields.as_deref())?;
         if self.kept.formats[..] != bind.result_formats[..] {
             self.kept.formats = bind.result_formats[..].into();

@@ -76,6 +76,14 @@ impl Session {
             engine.statements().keep(key, None);
             return None;
         };
+
+        // A statement that waits for DDL may have to read its literals as other types.
+        let fences = planned.view.catalog.fences();
+        let mut tables = planned.written.iter().chain(planned.read.iter().map(|(oid, _)| oid));
+        if !fences.is_empty() && tables.any(|table| fences.get(table).is_some()) {
+            return None;
+        }
+
         let values = input.values(shape.literals, &settings)?;
         let statement = Statement::of(statement);
         statement.inferred.get_or_init(|| planned.params.clone());

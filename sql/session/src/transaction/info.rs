@@ -3,7 +3,6 @@
 
 use super::id::TransactionIdSlot;
 use crate::locks::advisory::AdvisoryLocks;
-use crate::locks::fence::HeldLocks;
 use base::meta_api::LeaseEpoch;
 use catalog::advisory::AdvisoryKey;
 use catalog::{Oid, Pin, TableLock};
@@ -85,7 +84,7 @@ pub struct Pins {
     /// In the order of their tables: a statement may use thousands of partitions.
     pins: Vec<Pin>,
     info: Arc<TransactionInfo>,
-    /// The epoch of the first pin for writes or row locks. It stays when a fence takes the place of the pin.
+    /// The epoch of the first pin for more than a read. It stays when a fence takes the place of the pin.
     write_epoch: Option<LeaseEpoch>,
 }
 
@@ -96,7 +95,7 @@ impl Pins {
 
     pub(crate) fn push(&mut self, pin: Pin) {
         self.info.tables.lock().push((pin.table(), pin.lock()));
-        if pin.lock() >= TableLock::RowShare {
+        if pin.lock() > TableLock::AccessShare {
             self.write_epoch.get_or_insert(pin.epoch());
         }
         let at = self.pins.partition_point(|other| other.table() <= pin.table());
@@ -129,10 +128,10 @@ impl Pins {
         self.pins.iter().map(Pin::table)
     }
 
-    /// Gives up all but these.
-    pub(crate) fn retain(&mut self, kept: &HeldLocks) {
-        self.pins.retain(|pin| kept.contains(&(pin.table(), pin.lock())));
-        self.info.tables.lock().retain(|own| kept.contains(own));
+    /// Gives up all that `is_kept` denies.
+    pub(crate) fn retain(&mut self, is_kept: impl Fn(Oid, TableLock) -> bool) {
+        self.pins.retain(|pin| is_kept(pin.table(), pin.lock()));
+        self.info.tables.lock().retain(|(table, lock)| is_kept(*table, *lock));
     }
 
     /// The table is the transaction's own from now on.

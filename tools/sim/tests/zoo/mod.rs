@@ -29,6 +29,8 @@ const ZOO: &[(Bug, Theme, &[Scenario], usize)] = &[
     (Bug::DeadSpanTooYoung, Theme::Plain, &[Mixed], 30),
     (Bug::LogNotSynced, Theme::Plain, &[Mixed], 30),
     (Bug::YoungStorageRead, Theme::Ddl, &[Schema], 100),
+    (Bug::OutdatedDefinitionRead, Theme::Ddl, &[Schema], 100),
+    (Bug::DependencyNotPinned, Theme::Ddl, &[Schema], 100),
     (Bug::MovedRowSkipped, Theme::Ddl, &[Schema], 100),
     (Bug::RowLocksAbandoned, Theme::Ddl, &[References], 100),
     (Bug::ReferencingNotPinned, Theme::Ddl, &[References], 100),

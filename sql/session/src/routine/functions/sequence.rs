@@ -37,7 +37,16 @@ pub(crate) async fn pin(
     let (Some(sequence), Some(transaction)) = (sequence, Transaction::behind(txn)) else {
         return Ok(());
     };
-    pin_after_ddl(&view.shared, transaction, sequence.oid, TableLock::RowExclusive).await
+    if transaction.has_pinned(sequence.oid, TableLock::RowExclusive) {
+        return Ok(());
+    }
+    pin_after_ddl(&view.shared, transaction, sequence.oid, TableLock::RowExclusive).await?;
+
+    let (catalog, oid) = (view.shared.engine.catalog(), sequence.oid);
+    let is_dropped = catalog.current_id() != view.catalog.base_id()
+        && !transaction.changes.has_changed(oid)
+        && catalog.current().sequence(oid).is_none();
+    if is_dropped { Err(no_relation(oid)) } else { Ok(()) }
 }
 
 pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datum> {
@@ -334,11 +343,12 @@ fn find(view: &StatementContext, oid: Oid) -> SqlResult<Arc<Sequence>> {
             sqlstate::WRONG_OBJECT_TYPE,
             format!("\"{}\" is not a sequence", relation.name()),
         )),
-        None => Err(SqlError::new(
-            sqlstate::UNDEFINED_TABLE,
-            format!("could not open relation with OID {oid}"),
-        )),
+        None => Err(no_relation(oid)),
     }
+}
+
+fn no_relation(oid: Oid) -> SqlError {
+    SqlError::new(sqlstate::UNDEFINED_TABLE, format!("could not open relation with OID {oid}"))
 }
 
 fn exhausted(sequence: &Sequence) -> SqlError {
