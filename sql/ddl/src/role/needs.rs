@@ -115,7 +115,7 @@ pub(super) fn database_of(view: &StatementContext, object: &Descriptor) -> Optio
     match object {
         Descriptor::Database(_) | Descriptor::Role(_) => None,
         Descriptor::Schema(schema) => Some(schema.database),
-        Descriptor::Publication(_) | Descriptor::Subscription(_) => {
+        Descriptor::Publication(_) | Descriptor::Subscription(_) | Descriptor::EventTrigger(_) => {
             view.catalog.database_of(object)
         }
         other => view.catalog.schema(other.header().schema).map(|schema| schema.database),
