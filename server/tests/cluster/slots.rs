@@ -338,7 +338,11 @@ async fn a_snapshot_and_the_stream_behind_it_have_each_row_once() {
     let (reader, holder) = (with_slot(&cluster).await, cluster.client(1).await);
     let snapshot = async || {
         let sql = "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_current_snapshot(); SELECT id FROM t; COMMIT";
-        rows(&reader, sql).await.concat()
+        let begun = std::time::Instant::now();
+        let copy = rows(&reader, sql).await.concat();
+
+        // After half a second a snapshot gives up waiting for a commit under way, and lists it.
+        (copy, begun.elapsed().as_millis() >= 500)
     };
     run(
         &holder,
@@ -373,11 +377,10 @@ async fn a_snapshot_and_the_stream_behind_it_have_each_row_once() {
             Message::Begin { xid, .. } => current = xid,
             Message::Insert { new, .. } => {
                 let Value::Text(id) = &new[0] else { panic!("{new:?}") };
-                for copy in &copies {
+                for (copy, may_list_more) in &copies {
                     let has_row = copy[1..].iter().any(|own| own.as_bytes() == &id[..]);
-                    assert_eq!(
-                        is_visible(current, &copy[0]),
-                        has_row,
+                    assert!(
+                        is_visible(current, &copy[0]) == has_row || has_row && *may_list_more,
                         "{id:?} by {current} in {}",
                         copy[0]
                     );

@@ -228,6 +228,7 @@ pub(crate) fn commit<'a>(
         let (token, clock) = (shared.cancel.clone(), shared.engine.clock().clone());
 
         let actions = events::actions(shared, &changes);
+        id.iter().for_each(TransactionId::begin_commit);
         let committed = txn.commit_unless(interruption(&token, &clock)).await;
         if let Some(shadow) = &shared.shadow {
             shadow.after_commit(&committed);

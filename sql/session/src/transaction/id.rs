@@ -18,6 +18,9 @@ const ENDED_MAX: usize = 10_000;
 /// Pauses while numbers are drawn that a snapshot has to know.
 const POLL: Duration = Duration::from_millis(1);
 
+/// A snapshot waits so long for commits under way. One may be waiting for the snapshot's own transaction.
+const COMMIT_WAIT: Duration = Duration::from_millis(500);
+
 /// The numbers that transactions of this process were given.
 #[derive(Default)]
 pub(crate) struct TransactionIds {
@@ -27,6 +30,8 @@ pub(crate) struct TransactionIds {
 #[derive(Default)]
 pub(crate) struct IdTable {
     running: BTreeSet<u64>,
+    /// Those of them whose rows a snapshot may show already.
+    committing: BTreeSet<u64>,
     /// The last ones that have ended.
     ended: BTreeMap<u64, Outcome>,
     pub(crate) highest: u64,
@@ -90,6 +95,15 @@ impl Engine {
         while ids.known.lock().draws.first().is_some_and(|first| *first < begun) {
             self.clock().sleep(POLL).await;
         }
+
+        // Commits that begin from now on are above it, too.
+        let (committing, since) = (ids.known.lock().committing.clone(), self.clock().now());
+        while !ids.known.lock().committing.is_disjoint(&committing)
+            && self.clock().now().since(since) < COMMIT_WAIT
+        {
+            self.clock().sleep(POLL).await;
+        }
+
         let next = if self.counts_ticks() { Snapshot::id_of(at.next().0) } else { at.next().0 };
         let snapshot = ids.known.lock().snapshot(at, next);
         (snapshot.next, snapshot.running)
@@ -118,6 +132,10 @@ impl TransactionId {
         Ok(TransactionId { engine: engine.clone(), number, outcome: Outcome::RolledBack })
     }
 
+    pub(crate) fn begin_commit(&self) {
+        self.engine.transaction_ids().known.lock().committing.insert(self.number);
+    }
+
     /// The transaction has ended like this.
     pub(crate) fn end(mut self, outcome: Outcome) {
         self.outcome = outcome;
@@ -134,6 +152,7 @@ impl Drop for TransactionId {
 impl IdTable {
     fn end(&mut self, number: u64, outcome: Outcome) {
         self.running.remove(&number);
+        self.committing.remove(&number);
         self.ended.insert(number, outcome);
         if self.ended.len() > ENDED_MAX
             && let Some((_, Outcome::Committed(at))) = self.ended.pop_first()
