@@ -373,12 +373,19 @@ impl Ddl<'_> {
         violation: impl Fn(&str, &str) -> SqlError,
     ) -> SqlResult<()> {
         self.check_not_nested(ty)?;
+
+        // Beside a value of the domain, a constant would become one, and have to satisfy the very condition.
+        let plain = types::plain_type(SqlType::new(ty.oid)).oid;
+        let plain = match types::type_by_oid(plain).filter(|_| plain <= types::BUILT_IN_MAX) {
+            Some(info) => format!("pg_catalog.{}", quote::identifier(&info.name)),
+            None => grammar::type_reference(plain, "type"),
+        };
         for (table, column) in self.columns_of(ty.oid) {
             // No other session may write a value under the old conditions while the rows are read,
             // nor later.
             self.fence(table.oid).await?;
             let sql = format!(
-                "SELECT 1 FROM (SELECT {} AS value FROM {}) rows WHERE {condition} LIMIT 1",
+                "SELECT 1 FROM (SELECT {}::{plain} AS value FROM {}) rows WHERE {condition} LIMIT 1",
                 quote::identifier(&column),
                 self.quoted_in_schema(&table, &table.name),
             );
