@@ -399,6 +399,7 @@ impl Ddl<'_> {
 
         // No row belongs to the condition, so a query without a table can compute it.
         if let Some(condition) = &trigger.condition {
+            view.check_trigger_condition(trigger, None)?;
             let query = format!("SELECT {}", grammar::expression_reference(condition));
             let rows =
                 internal::query(self.shared, self.tx, &view, ServerQuery::new(&query, &[])).await?;

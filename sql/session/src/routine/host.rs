@@ -223,7 +223,7 @@ impl Host for StatementContext {
         trigger: &catalog::Trigger,
         condition: &plan::expr::Expr,
     ) -> SqlResult<()> {
-        self.check_trigger_condition(trigger, condition)
+        self.check_trigger_condition(trigger, Some(condition))
     }
 
     fn trigger_role(&self) -> Option<Oid> {

@@ -57,8 +57,13 @@ impl StatementContext {
         }
     }
 
-    /// Fails if the WHEN of a trigger could do something for a role that lacks the current one's rights.
-    pub(crate) fn check_trigger_condition(&self, trigger: &Trigger, bound: &Expr) -> SqlResult<()> {
+    /// Fails if the WHEN of a trigger could do something for a role that lacks the current one's rights. One that is not
+    /// bound yet may do anything.
+    pub fn check_trigger_condition(
+        &self,
+        trigger: &Trigger,
+        bound: Option<&Expr>,
+    ) -> SqlResult<()> {
         if !self.shared.is_unattended() {
             return Ok(());
         }
@@ -82,7 +87,7 @@ impl StatementContext {
             plan::volatility::is_volatile(expr)
                 || matches!(expr.kind, ExprKind::Awaited { .. } | ExprKind::Host(..))
         };
-        match is_open && bound.any(&acts) {
+        match is_open && bound.is_none_or(|bound| bound.any(&acts)) {
             true => Err(self
                 .refusal(trigger, "another role may have written its condition, which runs code")),
             false => Ok(()),
