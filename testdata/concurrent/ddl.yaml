@@ -243,4 +243,13 @@ regressions:
   - written/referring/committed/write_child/ddl_create_child_partition/write_child_high
   - undone/plain/committed/ddl_add_column/write_update
 
-accepted: []
+accepted:
+  - manual: a write to a partition by its own name
+    findings:
+      - 'written/partitioned/\w+/write_into_part/.*: no deadlock -> 40P01'
+  - manual: a function that is replaced during a transaction
+    findings:
+      - '.*/read_function/ddl_replace_function\b.* read_function: rows -> rows, in no serial order'
+  - manual: a DROP that a dependent makes fail, beside DDL on that dependent
+    findings:
+      - 'behind/.*/ddl_drop\w* \w+ ddl_drop\w*: 2BP01 -> waits'
