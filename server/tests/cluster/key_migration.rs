@@ -13,7 +13,7 @@ const KEYS_MAX: u64 = ROWS / 20;
 #[derive(Clone, Copy, PartialEq)]
 enum Writers {
     Wait,
-    /// It passes over the rows, in a transaction.
+    /// It may pass over the rows, in a transaction.
     GoOn,
     /// It does so in transactions of its own, as `concurrent_index.rs` tests.
     GoOnBetween,
@@ -68,8 +68,7 @@ const TRAFFIC: &str = "WITH new AS (INSERT INTO orders (total) VALUES (1) RETURN
 
 /// The rows that queries have read, and the keys that the store has written.
 async fn work(cluster: &Cluster, client: &Client) -> [u64; 2] {
-    let read =
-        "SELECT sum(seq_tup_read + coalesce(idx_tup_fetch, 0))::text FROM pg_stat_user_tables";
+    let read = "SELECT (sum(seq_tup_read) + (SELECT sum(idx_tup_read) FROM pg_stat_user_indexes))::text FROM pg_stat_user_tables";
     let metrics = crate::http::ask(cluster.nodes[0].http, "GET /metrics", "").1;
     let written = ["writes", "ingested_keys"].map(|name| {
         let line =
@@ -93,7 +92,10 @@ async fn no_step_that_stops_writers_passes_over_the_rows() {
 
     // A writer that waits for the open transaction of a step would wait for ever.
     run(&application, "SET lock_timeout = '60s'").await;
+    let mut validated = 0;
     for (writers, sql) in STEPS {
+        // A dropped index takes its counts along, so each step begins at zero.
+        run(&migration, "SELECT pg_stat_reset()").await;
         let before = work(&cluster, &migration).await;
         if writers == Writers::GoOn {
             run(&migration, &format!("BEGIN; {sql}")).await;
@@ -109,13 +111,16 @@ async fn no_step_that_stops_writers_passes_over_the_rows() {
             Writers::Wait => {
                 assert!(read == 0 && written < KEYS_MAX, "{read} read, {written} written: {sql}")
             }
-            Writers::GoOn => assert!(read >= ROWS, "{read} read: {sql}"),
+            Writers::GoOn => validated += read,
             Writers::GoOnBetween => assert!(written >= ROWS, "{written} written: {sql}"),
         }
         if writers != Writers::GoOn {
             run(&application, TRAFFIC).await;
         }
     }
+
+    // An index answers the checks, but the foreign key needs every row.
+    assert!(validated >= ROWS, "only {validated} reads of validation are counted");
 
     let (count, total) = (ROWS + STEPS.len() as u64, 2 * STEPS.len());
     let joined = "SELECT count(*), sum(o.total), sum(l.total), max(id) FROM orders o JOIN lines l ON order_id = id";
