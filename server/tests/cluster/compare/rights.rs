@@ -45,15 +45,23 @@ fn differences(servers: &mut Servers, (offset, stride): (usize, usize)) -> Vec<S
 
     let (mut reports, mut count, mut refused) = (Vec::new(), 0, 0);
     for case in cases.skip(offset).step_by(stride) {
-        case.preparation.iter().for_each(|sql| prepare(servers, sql));
-        let answers: Vec<_> = case.action.iter().map(|sql| run(servers, sql)).collect();
+        let script: Vec<_> = case.preparation.iter().chain(&case.action).collect();
+        let answers: Vec<_> = script.iter().map(|sql| run(servers, sql)).collect();
+        for (sql, both) in case.preparation.iter().zip(&answers) {
+            assert_eq!(both.postgres.error, None, "{sql}");
+        }
+
         let is_refused =
             |both: &Difference| both.postgres.error.as_ref().is_some_and(|own| own.0 == "42501");
         (count, refused) = (count + 1, refused + usize::from(answers.iter().any(is_refused)));
 
-        reports.extend(answers.iter().enumerate().find_map(|(last, both)| {
-            let script = case.preparation.iter().chain(&case.action[..=last]);
-            report(&script.map(|sql| format!("{sql};")).collect::<Vec<_>>(), both)
+        // A preparation only has to succeed.
+        let mut judged = answers
+            .iter()
+            .enumerate()
+            .filter(|(at, both)| *at >= case.preparation.len() || both.sharddb.error.is_some());
+        reports.extend(judged.find_map(|(last, both)| {
+            report(&script[..=last].iter().map(|sql| format!("{sql};")).collect::<Vec<_>>(), both)
         }));
         prepare(servers, "RESET row_security; SET search_path = ''; DROP SCHEMA work CASCADE");
     }
