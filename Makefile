@@ -9,7 +9,8 @@
 # make book      the manual as a site with search, in the folder book of the build outputs; checks its links
 # make workflows checks .github with actionlint
 # make console   bundles server/console; needs Node, as the tests do
-# make check     the quick loop: format, and all tests that need neither RocksDB nor a server
+# make check     the quick loop: format, and the unit tests
+# make dev       starts one node from the binary of the tests, which is rebuilt quickly
 # make release-check  a sample of each long run, as far as this commit has not passed it; 20 to 35 minutes on two cores, plus the builds.
 #                It and the long runs resume, and take MINUTES, SCALE and more (docs/reliability.md#long-runs)
 # make simulate  the simulator's long run (docs/reliability.md)
@@ -72,14 +73,13 @@ test: deps rocksdb fmt python-lints javascript-lints runner-tests model-lints te
 # Our own crates with fewer optimisations: they compile in half the time, and the tests are quick enough.
 QUICKER := --config .ci/tests.toml $(INCREMENTAL)
 
-# All crates but `server` and `cli`. Without default features none of them needs RocksDB. All of their tests are compiled before
-# the first one runs.
-LIGHT := primitives base types wire rpc consensus meta txn schema catalog jobs backup replication grammar functions plan binder planner executor sql ddl system-views node storage shard migrate sim testkit
+check: deps rocksdb fmt
+	cargo t --lib
 
-# `base` first: cargo runs no test before it has compiled all of them, and these are there within a minute.
-check: deps fmt
-	cargo test $(QUICKER) --release --locked --package sharddb-base
-	cargo test $(QUICKER) --release --locked --no-default-features $(LIGHT:%=--package sharddb-%)
+.PHONY: dev
+dev: deps rocksdb
+	cargo t --test release --no-run
+	exec $(SHARDDB) start
 
 MODEL := --manifest-path tools/model/Cargo.toml
 
