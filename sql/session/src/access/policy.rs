@@ -7,7 +7,26 @@ use catalog::acl::EVERYBODY;
 use catalog::{Oid, Policy, Table};
 use types::SqlResult;
 
+/// What decides, besides the catalog, which policies a plan has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct PolicyReader {
+    role: Oid,
+    row_security: bool,
+    is_referential: bool,
+}
+
 impl StatementContext {
+    pub(crate) fn policy_reader(&self) -> PolicyReader {
+        let StatementContext { role, row_security, is_referential, .. } = *self;
+        PolicyReader { role, row_security, is_referential }
+    }
+
+    /// True if some table holds its owner to its policies.
+    pub(crate) fn has_forced_policies(&self) -> bool {
+        let is_any = || self.catalog.tables().any(|own| own.row_security && own.force_row_security);
+        *self.constraint_plans.has_forced_policies.get_or_init(is_any)
+    }
+
     /// The policies of a table that count for a role; `None`: it may see and write all rows.
     pub(crate) fn policies_for(&self, table: &Table, role: Oid) -> SqlResult<Option<Vec<Policy>>> {
         let acting = self.acting(role);
@@ -44,6 +63,7 @@ impl StatementContext {
             return false;
         }
         let bypasses = self.catalog.role(acting.role).is_some_and(|role| role.bypasses_policies);
-        !bypasses && (table.force_row_security || !acting.has(table.owner))
+        let is_forced = table.force_row_security && !self.is_referential;
+        !bypasses && (is_forced || !acting.has(table.owner))
     }
 }

@@ -51,7 +51,7 @@ fn plan_for_owner(
     query: ServerQuery<'_>,
     owner: Oid,
 ) -> SqlResult<Arc<CachedPlan>> {
-    let planned = plan_server_query(&view.for_owner(owner), query)?;
+    let planned = plan_server_query(&view.for_constraint(owner), query)?;
     planned.check_published()?;
     Ok(Arc::new(planned))
 }

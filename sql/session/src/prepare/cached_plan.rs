@@ -145,9 +145,6 @@ impl PlannedStatement {
 
     /// Whether a session that sees this catalog may use it.
     pub(crate) fn fits(&self, view: &StatementContext) -> bool {
-        let is_for = |(role, row_security): (Oid, bool)| {
-            role == view.role && row_security == view.row_security
-        };
         let chose_rules = |for_replica: bool| for_replica == view.is_replica();
         // The path decides what names mean. Policies decide what a role sees.
         if self.path != view.path
@@ -156,7 +153,7 @@ impl PlannedStatement {
                 .application
                 .as_ref()
                 .is_some_and(|own| *own != super::options::application(view))
-            || !self.uses.seen_by.is_none_or(is_for)
+            || !self.uses.seen_by.is_none_or(|reader| reader == view.policy_reader())
             || !self.uses.is_replica.is_none_or(chose_rules)
         {
             return false;

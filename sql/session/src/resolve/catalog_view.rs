@@ -139,7 +139,7 @@ impl CatalogView for StatementContext {
             return Ok(None);
         }
         if let Some(notes) = &self.notes {
-            notes.policies(self.role, self.row_security);
+            notes.policies(self.policy_reader());
         }
         self.policies_for(table, role.unwrap_or(self.role))
     }
@@ -271,6 +271,7 @@ impl CatalogView for StatementContext {
         if self.security.is_some() && view.role != self.role {
             view = StatementContext { lent: self.lent, ..view.for_owner(self.role) };
         }
+        view.is_referential = self.is_referential;
         view.notes.clone_from(&self.notes);
         Arc::new(view)
     }

@@ -4,6 +4,7 @@
 //! anything else than relations (schemas, types, functions) count against every plan:
 //! [`CatalogSnapshot::surroundings`].
 
+use crate::access::PolicyReader;
 use catalog::{CatalogSnapshot, Oid};
 use parking_lot::Mutex;
 use rustc_hash::FxHashSet;
@@ -31,8 +32,8 @@ enum Dependency {
 #[derive(Debug, Default)]
 pub(crate) struct PlanDependencies {
     surroundings: u64,
-    /// The role for which it chose among policies, and `row_security`.
-    pub(crate) seen_by: Option<(Oid, bool)>,
+    /// For whom it chose among policies.
+    pub(crate) seen_by: Option<PolicyReader>,
     /// Whether `session_replication_role` was `replica` when rules were chosen.
     pub(crate) is_replica: Option<bool>,
     /// It holds the time of its making, as `'now'::timestamp` does, so it serves only who has made it.
@@ -105,8 +106,8 @@ impl Notes {
     }
 
     /// Policies were chosen for a role.
-    pub(crate) fn policies(&self, role: Oid, row_security: bool) {
-        self.0.lock().seen_by = Some((role, row_security));
+    pub(crate) fn policies(&self, reader: PolicyReader) {
+        self.0.lock().seen_by = Some(reader);
     }
 
     /// Rules were chosen.

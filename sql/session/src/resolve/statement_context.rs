@@ -40,6 +40,8 @@ pub struct StatementContext {
     pub(crate) security: Option<Arc<SecurityContext>>,
     /// The parameter `row_security`.
     pub row_security: bool,
+    /// It serves a foreign key: FORCE ROW LEVEL SECURITY does not count.
+    pub(crate) is_referential: bool,
     pub(crate) planner: Option<Arc<PlannerSettings>>,
     pub(crate) is_audited: bool,
     /// The same role with all that it may act for, once that was asked.
@@ -125,6 +127,7 @@ impl StatementContext {
             lent: identity.lent,
             security: None,
             row_security: identity.row_security,
+            is_referential: identity.is_referential,
             planner,
             is_audited: identity.is_audited,
             acting,
@@ -187,6 +190,7 @@ impl StatementContext {
             lent: self.lent,
             security: self.security.clone(),
             row_security: self.row_security,
+            is_referential: self.is_referential,
             planner: self.planner.clone(),
             is_audited: self.is_audited,
             acting: self.acting.clone(),
@@ -243,6 +247,11 @@ impl StatementContext {
             view.leave_out_forbidden();
         }
         view
+    }
+
+    /// The view for a statement of a constraint, with the rules that act on it.
+    pub(crate) fn for_constraint(&self, owner: Oid) -> StatementContext {
+        StatementContext { is_referential: true, ..self.for_owner(owner) }
     }
 
     /// The same view for statements on which rules do not act.

@@ -231,7 +231,7 @@ impl Host for StatementContext {
     }
 
     fn acting_for(&self, role: Oid) -> Option<Acting> {
-        acting_owner::acting_for(self, role)
+        acting_owner::acting_for(self, role).or_else(|| acting_owner::acting_as_before(self))
     }
 
     fn may_batch_actions(&self, child: &Table) -> bool {
@@ -277,7 +277,9 @@ impl Host for StatementContext {
             crate::audit::log_referential_action(self, action);
         }
         let (sql, declared) = referential::action_text(self, action)?;
-        constraint_statement::prepare(self, (&sql, &declared), &[action.child], action.child.owner)
+        let child = action.child;
+        constraint_statement::prepare(self, (&sql, &declared), &[child], child.owner)
+            .map(|statement| acting_owner::without_forced_policies(self, statement))
     }
 
     fn plan_exclusion(&self, table: &Table, index: &Index) -> SqlResult<Arc<Plan>> {

@@ -4,9 +4,13 @@
 use super::guc::{ActingAs, GucMark};
 use super::session_state::SessionState;
 use crate::resolve::statement_context::StatementContext;
+use base::BoxFuture;
 use catalog::Oid;
-use executor::Acting;
+use executor::host::ConstraintStatement;
+use executor::{Acting, ExecResult, TxnOwner};
+use plan::Plan;
 use std::sync::Arc;
+use types::Datum;
 
 /// The role that counted before.
 struct RoleGuard {
@@ -38,4 +42,42 @@ pub(crate) fn acting_for(view: &StatementContext, role: Oid) -> Option<Acting> {
     let host = Arc::new(view.for_owner(role));
     let names = types::Names(host.clone());
     Some(Acting { host, names, before: Box::new(RoleGuard { shared, acting, confined }) })
+}
+
+/// For a session that has the role already: only what ends [`without_forced_policies`].
+pub(crate) fn acting_as_before(view: &StatementContext) -> Option<Acting> {
+    view.has_forced_policies().then(|| {
+        let (shared, host) = (view.shared.clone(), Arc::new(view.without_notes()));
+        let acting = shared.guc.lock().acting_as();
+        let names = types::Names(host.clone());
+        Acting { host, names, before: Box::new(RoleGuard { shared, acting, confined: None }) }
+    })
+}
+
+/// As in PostgreSQL, FORCE ROW LEVEL SECURITY does not count in the code that an action runs. That lasts from the opening of
+/// its statement to the end of the [`Acting`] around it, and so leaves out AFTER triggers.
+pub(crate) fn without_forced_policies(
+    view: &StatementContext,
+    statement: Arc<dyn ConstraintStatement>,
+) -> Arc<dyn ConstraintStatement> {
+    match view.has_forced_policies() {
+        true => Arc::new(ReferentialAction { shared: view.shared.clone(), statement }),
+        false => statement,
+    }
+}
+
+struct ReferentialAction {
+    shared: Arc<SessionState>,
+    statement: Arc<dyn ConstraintStatement>,
+}
+
+impl ConstraintStatement for ReferentialAction {
+    fn open<'a>(
+        self: Arc<Self>,
+        params: &'a [Datum],
+        txn: &'a mut dyn TxnOwner,
+    ) -> BoxFuture<'a, ExecResult<Arc<Plan>>> {
+        self.shared.guc.lock().begin_referential_action();
+        self.statement.clone().open(params, txn)
+    }
 }

@@ -18,7 +18,7 @@ use plan::Plan;
 use plan::partition_tree::Selection;
 use replication::publication::check_identity;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use types::{SqlError, SqlResult, sqlstate};
 
 const KEPT_PLANS_MAX: usize = 16;
@@ -34,6 +34,7 @@ pub(crate) struct ConstraintPlans {
     /// The answers of [`may_batch_actions`] and of `ordered_keys`, which look at all partitions.
     pub(crate) batched: Mutex<BTreeMap<Oid, bool>>,
     pub(crate) ordered: Mutex<BTreeMap<ConcernedKeys, BTreeSet<Oid>>>,
+    pub(crate) has_forced_policies: OnceLock<bool>,
 }
 
 /// Foreign keys, and whether an UPDATE concerns them.
@@ -199,7 +200,7 @@ pub(crate) fn plan_text(
 ) -> SqlResult<Arc<Plan>> {
     view.constraint_plans
         .plain
-        .get_or_plan(view, query, || plan_unpruned(&view.for_owner(role), query))
+        .get_or_plan(view, query, || plan_unpruned(&view.for_constraint(role), query))
 }
 
 impl<T: ?Sized> KeptPlans<T> {

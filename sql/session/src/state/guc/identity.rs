@@ -16,18 +16,21 @@ const LENT: &str = "functions run for";
 /// A key of the same kind: what runs may put nothing off until another role counts again.
 const RESTRICTED: &str = "restricted";
 
+/// A key of the same kind: the action of a foreign key runs.
+const REFERENTIAL: &str = "referential action";
+
 /// A key of the same kind, which never changes.
 const SYSTEM_USER: &str = "system user";
 
-/// The values of [`DEFINER`] and [`LENT`].
-pub(crate) type ActingAs = [Option<String>; 2];
+/// The values of [`ACTING`].
+pub(crate) type ActingAs = [Option<String>; 3];
 
-/// What [`Guc::act_for`] changes.
-pub(super) const ACTING: [&str; 2] = [DEFINER, LENT];
+/// What [`Guc::act_for`] and [`Guc::begin_referential_action`] change.
+pub(super) const ACTING: [&str; 3] = [DEFINER, LENT, REFERENTIAL];
 
 /// All that is kept here.
-pub(super) const KEYS: [&str; 6] =
-    ["role", "session_authorization", "is_superuser", DEFINER, LENT, RESTRICTED];
+pub(super) const KEYS: [&str; 7] =
+    ["role", "session_authorization", "is_superuser", DEFINER, LENT, RESTRICTED, REFERENTIAL];
 
 /// The roles of a session.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -42,6 +45,8 @@ pub struct Identity {
     pub(crate) lent: Option<Oid>,
     /// That is so here, or around the function that runs.
     pub(crate) is_restricted: bool,
+    /// The action of a foreign key runs: FORCE ROW LEVEL SECURITY does not count.
+    pub(crate) is_referential: bool,
     /// `row_security`: policies may leave rows out without an error.
     pub row_security: bool,
     /// The audit log wants some of what it does.
@@ -77,6 +82,7 @@ impl Identity {
             is_definer: definer.is_some(),
             lent: oid_of(guc.written(LENT)),
             is_restricted: guc.written(RESTRICTED).is_some(),
+            is_referential: guc.written(REFERENTIAL).is_some(),
             row_security,
             is_audited,
         }
@@ -105,6 +111,11 @@ impl Guc {
     pub fn act_for(&mut self, owner: Oid) {
         self.change(DEFINER.to_owned(), Some(role_value(owner, "")), true);
         self.change(LENT.to_owned(), None, true);
+    }
+
+    /// Owners are exempt from the policies of their tables until [`Guc::act_again`].
+    pub(crate) fn begin_referential_action(&mut self) {
+        self.change(REFERENTIAL.to_owned(), Some(on_off(true)), true);
     }
 
     /// For whom the session acts, whatever SET ROLE has said.
