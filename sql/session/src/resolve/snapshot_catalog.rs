@@ -396,7 +396,7 @@ fn common_acl(then: &Option<Vec<AclItem>>, now: &Option<Vec<AclItem>>) -> Option
     let common = |item: &AclItem| {
         let same = now.iter().filter(|own| own.grantee == item.grantee);
         let held = same.fold(0, |held, own| held | own.privileges);
-        AclItem { privileges: item.privileges & held, grant_options: 0, ..item.clone() }
+        AclItem { privileges: item.privileges & held, grant_options: 0, ..*item }
     };
     Some(then.iter().map(common).collect())
 }
