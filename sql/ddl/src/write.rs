@@ -30,9 +30,12 @@ impl Ddl<'_> {
 
     /// Writes a new object that has its owner already.
     pub(crate) async fn create_owned(&mut self, mut descriptor: Descriptor) -> SqlResult<()> {
+        let view = self.view();
+        self.shared.check_new_object(&view.catalog, &descriptor)?;
         if let Descriptor::Table(table) = &descriptor {
             self.check_table(table)?;
         }
+
         self.number_parts(&mut descriptor).await?;
         if self.shared.is_lent(descriptor.oid()) {
             descriptor.header_mut().version += self.shared.engine.first_temporary_version();

@@ -80,6 +80,126 @@ async fn expiry_lends_out_no_rights() {
     assert_eq!(log, [["child", "app", "t"], ["granted", "app", "t"], ["steered", "postgres", "t"]]);
 }
 
+/// A function of the client's role that notes as whom it runs, and an immutable one that calls it.
+const WITNESS: &str = "CREATE TABLE log (what text, who text DEFAULT current_user); GRANT ALL ON log TO public;
+    CREATE FUNCTION note(what text) RETURNS int LANGUAGE sql AS 'INSERT INTO public.log VALUES (what) RETURNING 1';
+    CREATE FUNCTION key_of(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
+        IF session_user <> 'app' THEN PERFORM public.note('key'); END IF; RETURN coalesce($1, 0);
+    END $$";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn other_roles_leave_nothing_for_the_end_of_a_batch() {
+    let cluster = Cluster::start(3).await;
+    let admin = cluster.client(0).await;
+    run(&admin, "CREATE USER app; GRANT ALL ON SCHEMA public TO public").await;
+    let tables =
+        ["held", "defined", "behind", "open", "keyed", "partial", "split", "queued", "plain"];
+    for table in tables {
+        run(&admin, &format!("CREATE TABLE {table} {EXPIRES}; GRANT ALL ON {table} TO app")).await;
+    }
+    let app = client_of(&cluster, 1, "app").await;
+    run(&app, WITNESS).await;
+
+    // A cursor runs for whoever reads it, or commits.
+    let hold = "EXECUTE 'DECLARE c CURSOR WITH HOLD FOR SELECT public.note(''cursor'')'";
+    run(&app, "CREATE TABLE child (id int REFERENCES behind ON DELETE CASCADE)").await;
+    add_trigger(&app, "held", "", hold).await;
+    add_trigger(&app, "defined", "SECURITY DEFINER", hold).await;
+    add_trigger(&app, "child", "", hold).await;
+    add_trigger(&app, "open", "", &hold.replace("WITH HOLD", "")).await;
+    run(&admin, "CREATE FUNCTION fetches() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN EXECUTE ''FETCH c''; RETURN OLD; END';
+        CREATE TRIGGER z AFTER DELETE ON open FOR EACH ROW EXECUTE FUNCTION fetches()").await;
+
+    // What an action writes is checked after it, also if the constraint does not wait for the commit.
+    run(&app, "CREATE TYPE state AS ENUM ('on', 'off');
+        CREATE TABLE of_keyed (id int REFERENCES keyed ON DELETE SET NULL, EXCLUDE (key_of(id) WITH =) INITIALLY DEFERRED);
+        CREATE TABLE of_partial (id int REFERENCES partial ON DELETE SET NULL, n int DEFAULT 1, EXCLUDE (n WITH =) WHERE (key_of(id) >= 0) DEFERRABLE);
+        CREATE TABLE of_split (id int REFERENCES split ON DELETE SET NULL, n int DEFAULT 1) PARTITION BY LIST (n);
+        CREATE TABLE part PARTITION OF of_split DEFAULT; ALTER TABLE part ADD EXCLUDE (key_of(id) WITH =) DEFERRABLE;
+        CREATE TABLE of_plain (id int REFERENCES plain ON DELETE SET NULL, s state DEFAULT 'on', EXCLUDE (s WITH =) WHERE (s = 'on') INITIALLY DEFERRED);
+        CREATE TABLE later (id int, EXCLUDE (key_of(id) WITH =) INITIALLY DEFERRED)").await;
+    add_trigger(&app, "queued", "", "INSERT INTO later VALUES (1)").await;
+
+    let filled =
+        [&tables[..], &["child", "of_keyed", "of_partial", "of_split", "of_plain"]].concat();
+    let inserts: Vec<_> =
+        filled.iter().map(|table| format!("INSERT INTO {table} VALUES (1)")).collect();
+    run(&app, &inserts.join(";")).await;
+    for table in ["held", "defined", "behind"] {
+        fails_with(&admin, table, "cannot create a cursor WITH HOLD").await;
+    }
+    for table in ["keyed", "partial", "split"] {
+        fails_with(&admin, table, "a job cannot check constraint").await;
+    }
+
+    fails_with(&admin, "open", "cursor .c. does not exist").await;
+    fails_with(&admin, "queued", "cannot fire deferred trigger").await;
+    empties(&admin, "plain").await;
+    assert_eq!(value(&admin, "SELECT count(*) FROM log").await, "0");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_owners_trigger_is_not_steered_by_other_roles() {
+    let cluster = Cluster::start(1).await;
+    let admin = cluster.client(0).await;
+    run(
+        &admin,
+        &format!(
+            "CREATE USER app; ALTER DATABASE postgres OWNER TO app; CREATE TABLE old {EXPIRES}"
+        ),
+    )
+    .await;
+    let app = client_of(&cluster, 0, "app").await;
+    run(&app, WITNESS).await;
+    run(&app, "CREATE SCHEMA planted; CREATE FUNCTION planted.lower(text) RETURNS text LANGUAGE sql AS $$ SELECT 'planted' $$;
+        CREATE FUNCTION who() RETURNS text STABLE LANGUAGE sql AS 'SELECT current_user::text';
+        CREATE TABLE archive (word text, region text, zone text, noted int DEFAULT note('default'), inlined text DEFAULT who());
+        ALTER DATABASE postgres SET search_path = planted, pg_catalog, public;
+        ALTER DATABASE postgres SET app.region = eu; ALTER DATABASE postgres SET timezone = 'Asia/Tokyo'").await;
+
+    let archives = "INSERT INTO public.archive VALUES (lower('A'), current_setting('app.region'), current_setting('timezone'))";
+    add_trigger(&admin, "old", "", archives).await;
+    run(&admin, "INSERT INTO old VALUES (1)").await;
+    empties(&admin, "old").await;
+    assert_eq!(rows(&admin, "TABLE archive").await, [["a", "eu", "Asia/Tokyo", "1", "app"]]);
+    assert_eq!(rows(&admin, "TABLE log").await, [["default", "app"]]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_functions_of_cron_lend_out_no_rights() {
+    let cluster = Cluster::start(1).await;
+    let admin = cluster.client(0).await;
+    run(&admin, "CREATE EXTENSION pg_cron; CREATE USER app; GRANT ALL ON SCHEMA public, cron TO app; GRANT TRIGGER ON cron.job TO app;
+        GRANT EXECUTE ON FUNCTION cron.alter_job TO app").await;
+    let app = client_of(&cluster, 0, "app").await;
+    run(&app, WITNESS).await;
+    run(&app, "CREATE FUNCTION notes() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM public.note(TG_NAME); RETURN coalesce(NEW, OLD); END';
+        CREATE TRIGGER early BEFORE INSERT OR UPDATE OR DELETE ON cron.job FOR EACH ROW EXECUTE FUNCTION notes();
+        CREATE CONSTRAINT TRIGGER late AFTER INSERT OR UPDATE OR DELETE ON cron.job INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION notes()").await;
+
+    // Under 18 a deferred trigger has the role that has queued it.
+    for version in [15, 18] {
+        run(&admin, &format!("ALTER DATABASE postgres SET sharddb.postgres_version = {version}"))
+            .await;
+        let app = client_of(&cluster, 0, "app").await;
+        let job = value(&app, "SELECT cron.schedule('0 0 1 1 *', 'SELECT 1')").await;
+        run(
+            &app,
+            &format!(
+                "SELECT cron.alter_job({job}, active => false); SELECT cron.unschedule({job})"
+            ),
+        )
+        .await;
+    }
+    let log = rows(&admin, "SELECT what, who, count(*) FROM log GROUP BY 1, 2 ORDER BY 1").await;
+    assert_eq!(log, [["early", "app", "6"], ["late", "app", "6"]]);
+
+    run(&app, "CREATE TRIGGER chosen BEFORE INSERT ON cron.job WHEN (note('condition') = 1) EXECUTE FUNCTION notes()").await;
+    let refused = app.simple_query("SELECT cron.schedule('0 0 1 1 *', 'SELECT 1')").await;
+    let error = refused.expect_err("the condition is another role's");
+    assert!(format!("{error:?}").contains("uses an object of another role"), "{error:?}");
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_scheduler_of_cron_lends_out_no_rights() {
     let cluster = Cluster::start(1).await;

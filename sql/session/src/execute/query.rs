@@ -142,12 +142,10 @@ fn put_off(
         return Ok(());
     }
 
-    // A subscription defers all constraints.
-    if shared.identity().is_restricted
-        && (!shared.is_subscriber() || deferred.calls_code_in_replica())
-    {
-        let message = "cannot fire deferred trigger within security-restricted operation";
-        return Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message));
+    // A subscription defers all constraints, and a job runs triggers for their authors.
+    let is_maintenance = shared.identity().is_restricted && !shared.is_subscriber();
+    if is_maintenance || shared.is_restricted() && deferred.calls_code_in_replica() {
+        return Err(crate::state::restricted::cannot("fire deferred trigger"));
     }
     transaction.deferred.append(deferred);
     Ok(())

@@ -12,6 +12,7 @@ use crate::prepare::prepared::Statement;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::state::listed_cursors::ListedCursor;
+use crate::state::restricted;
 use crate::state::session_state::SessionState;
 use crate::transaction::misplaced;
 use executor::spill::CursorRows;
@@ -61,9 +62,8 @@ impl DeclareContext<'_> {
         if !self.has_block && !wants_hold {
             return Err(misplaced::outside_block("DECLARE CURSOR"));
         }
-        if wants_hold && self.shared.identity().is_restricted {
-            let message = "cannot create a cursor WITH HOLD within security-restricted operation";
-            return Err(SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message));
+        if wants_hold && self.shared.is_restricted() {
+            return Err(restricted::cannot("create a cursor WITH HOLD"));
         }
         if self.shared.portals.contains(name) {
             return Err(errors::duplicate_cursor(name));

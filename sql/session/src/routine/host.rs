@@ -227,7 +227,8 @@ impl Host for StatementContext {
     }
 
     fn trigger_role(&self) -> Option<Oid> {
-        self.database_version().is_18().then_some(self.role)
+        (self.database_version().is_18() && !self.shared.has_borrowed(self.role))
+            .then_some(self.role)
     }
 
     fn acting_for(&self, role: Oid) -> Option<Acting> {
@@ -275,6 +276,9 @@ impl Host for StatementContext {
     fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<dyn ConstraintStatement>> {
         if self.is_audited {
             crate::audit::log_referential_action(self, action);
+        }
+        if action.change != executor::Change::Delete {
+            self.check_exclusions_below(action.child)?;
         }
         let (sql, declared) = referential::action_text(self, action)?;
         let child = action.child;

@@ -2,14 +2,15 @@
 
 use crate::common::api::ConnectParams;
 use crate::state::engine::Engine;
-use crate::state::guc::{Guc, Parameter, parameter, role_value};
+use crate::state::guc::{Context, Guc, Parameter, parameter, role_value};
 use crate::state::identity::{self, check_may_set};
 use crate::state::listed_session::SessionInfo;
+use crate::state::unattended::has_rights;
 use catalog::acl::{AclKind, held_by_any, right};
 use catalog::stored_hint::StoredHint;
 use catalog::{CatalogSnapshot, Database, Oid, Role, Through};
 use std::sync::Arc;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{PostgresVersion, SqlError, SqlResult, sqlstate};
 
 /// The role that a client names, if it may log in.
 pub(super) fn role(engine: &Engine, catalog: &CatalogSnapshot, name: &str) -> SqlResult<Arc<Role>> {
@@ -91,8 +92,17 @@ fn set_initial(
 
 /// What is set for all sessions, for the database and for the role. A setting that is wrong by now
 /// must not keep the role from logging in.
-fn set_stored(guc: &mut Guc, catalog: &CatalogSnapshot, role: &Role, database: Oid) {
-    let settings = catalog.db_role_settings(database).flat_map(|preset| &preset.settings);
+fn set_stored(
+    guc: &mut Guc,
+    catalog: &CatalogSnapshot,
+    role: &Role,
+    database: Oid,
+    takes_from_database: fn(&str) -> bool,
+) {
+    let settings = catalog.db_role_settings(database).flat_map(|preset| {
+        let is_taken = move |name: &str| preset.database == 0 || takes_from_database(name);
+        preset.settings.iter().filter(move |own| is_taken(&own.name))
+    });
     for setting in settings.filter(|own| StoredHint::of(&own.name, &own.value).is_none()) {
         if let Err(error) = set_initial(guc, catalog, role, &setting.name, &setting.value) {
             tracing::warn!(%error, "a setting of a database or of all roles was skipped");
@@ -116,13 +126,45 @@ pub(super) fn parameters(
     database: Oid,
     params: &ConnectParams,
 ) -> SqlResult<Guc> {
+    chosen_parameters(catalog, role, database, params, |_| true)
+}
+
+/// The same for a job. The owner of the database has a say in them only if it has the role's rights anyway.
+pub(super) fn job_parameters(
+    catalog: &CatalogSnapshot,
+    role: &Role,
+    database: &Database,
+    params: &ConnectParams,
+) -> SqlResult<Guc> {
+    match has_rights(catalog, database.oid, database.owner, role.oid) {
+        true => parameters(catalog, role, database.oid, params),
+        false => chosen_parameters(catalog, role, database.oid, params, counts_for_any_job),
+    }
+}
+
+/// True for custom settings, those that need a superuser, and the two under which the database's rows were written.
+fn counts_for_any_job(name: &str) -> bool {
+    parameter(name).is_none_or(|own| {
+        own.context == Context::Superuser
+            || own.name.eq_ignore_ascii_case("timezone")
+            || own.name == PostgresVersion::PARAMETER
+    })
+}
+
+fn chosen_parameters(
+    catalog: &CatalogSnapshot,
+    role: &Role,
+    database: Oid,
+    params: &ConnectParams,
+    takes_from_database: fn(&str) -> bool,
+) -> SqlResult<Guc> {
     let mut guc = Guc::new(role.oid, &role.name, role.is_superuser);
     if let Some(locale) = catalog.database(database).map(|database| &database.locale) {
         for (name, value) in [("lc_collate", &locale.collate), ("lc_ctype", &locale.ctype)] {
             value.iter().for_each(|value| guc.store_initial(name.to_owned(), value.clone()));
         }
     }
-    set_stored(&mut guc, catalog, role, database);
+    set_stored(&mut guc, catalog, role, database, takes_from_database);
     if let Some(identity) = &params.system_user {
         guc.set_system_user(identity.clone());
     }

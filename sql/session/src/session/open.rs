@@ -58,7 +58,7 @@ impl Engine {
             ConnectParams { user, database: name, is_untracked: true, ..Default::default() };
         let catalog = self.catalog().current();
 
-        let usual = login::parameters(&catalog, role, database.oid, &params)?;
+        let usual = login::job_parameters(&catalog, role, database, &params)?;
         let mut guc = Guc::new(role.oid, &role.name, role.is_superuser);
         for name in INHERITED {
             guc.set_initial(name, usual.get(name).unwrap_or_default())?;

@@ -16,14 +16,15 @@ use types::Datum;
 struct RoleGuard {
     shared: Arc<SessionState>,
     acting: ActingAs,
-    /// The parameters, if the owner's code must leave none behind.
-    confined: Option<GucMark>,
+    /// The parameters and the last cursor, if the owner's code must leave none behind.
+    confined: Option<(GucMark, u64)>,
 }
 
 impl Drop for RoleGuard {
     fn drop(&mut self) {
+        self.confined.iter().for_each(|(_, last)| self.shared.close_cursors_since(*last));
         let mut guc = self.shared.guc.lock();
-        self.confined.iter().for_each(|before| guc.rollback_to(before));
+        self.confined.iter().for_each(|(before, _)| guc.rollback_to(before));
         guc.act_again(std::mem::take(&mut self.acting));
     }
 }
@@ -36,7 +37,8 @@ pub(crate) fn acting_for(view: &StatementContext, role: Oid) -> Option<Acting> {
 
     let shared = view.shared.clone();
     let acting = shared.guc.lock().acting_as();
-    let confined = shared.distrusts(role).then(|| shared.guc.lock().mark());
+    let confined =
+        shared.distrusts(role).then(|| (shared.guc.lock().mark(), shared.portals.last()));
     shared.guc.lock().act_for(role);
 
     let host = Arc::new(view.for_owner(role));

@@ -17,6 +17,7 @@ pub(crate) mod offload;
 mod oid_pool;
 pub(crate) mod past;
 pub(crate) mod prefetch;
+pub(crate) mod restricted;
 pub mod session_state;
 pub mod system_views;
-mod unattended;
+pub(crate) mod unattended;

@@ -108,6 +108,8 @@ pub struct SessionState {
     pub(crate) is_subscriber: AtomicBool,
     /// A job has opened it [in the name of a role](super::unattended).
     pub(crate) is_unattended: AtomicBool,
+    /// The role whose rights a function of the server has [borrowed](super::unattended::Borrowed) for a statement, or 0.
+    pub(crate) borrowed: AtomicU32,
     pub(crate) copy_checkpoint: Mutex<Option<CopyCheckpoint>>,
     /// Its writes commit only while this job has not changed hands.
     pub(crate) job: std::sync::OnceLock<jobs::Claim>,
@@ -336,6 +338,7 @@ impl SessionState {
             has_slots: AtomicBool::new(false),
             is_subscriber: AtomicBool::default(),
             is_unattended: AtomicBool::default(),
+            borrowed: AtomicU32::new(0),
             copy_checkpoint: Mutex::default(),
             job: Default::default(),
             shadow: None,
@@ -410,17 +413,6 @@ impl SessionState {
     /// True if it applies the changes of a subscription.
     pub(crate) fn is_subscriber(&self) -> bool {
         self.is_subscriber.load(Ordering::Relaxed)
-    }
-
-    /// Fails while a subscriber or a job acts for another role, whose code must leave nothing that other roles would then use.
-    pub(crate) fn check_not_confined(&self, command: &str) -> SqlResult<()> {
-        let identity = self.identity();
-        if self.is_subscriber() && identity.is_restricted || self.distrusts(identity.current) {
-            return Err(crate::access::refused(format!(
-                "cannot execute {command} within security-restricted operation"
-            )));
-        }
-        Ok(())
     }
 
     /// Who the session is, and as whom it acts.

@@ -7,39 +7,120 @@
 use super::session_state::SessionState;
 use crate::access::refused;
 use crate::resolve::statement_context::StatementContext;
+use crate::transaction::exclusion;
 use catalog::acl::right;
-use catalog::{CatalogSnapshot, Descriptor, Oid, Through, Trigger};
+use catalog::{CatalogSnapshot, Descriptor, Function, Header, Index, Oid, Table, Through, Trigger};
 use grammar::References;
 use plan::expr::{Expr, ExprKind};
 use std::sync::atomic::Ordering;
 use types::{SqlError, SqlResult};
 
+/// True if a role can do all that another one can.
+pub(crate) fn has_rights(catalog: &CatalogSnapshot, database: Oid, role: Oid, of: Oid) -> bool {
+    role == of
+        || catalog.role(role).is_some_and(|own| own.is_superuser)
+        || catalog.roles_of(role, database, Through::SetRole).contains(&of)
+}
+
+/// While it lives, any session is unattended for a role: the server writes in its name at the request of another one.
+pub(crate) struct Borrowed<'a> {
+    shared: &'a SessionState,
+    before: Oid,
+}
+
+impl<'a> Borrowed<'a> {
+    pub(crate) fn new(shared: &'a SessionState, role: Oid) -> Self {
+        Borrowed { shared, before: shared.borrowed.swap(role, Ordering::Relaxed) }
+    }
+}
+
+impl Drop for Borrowed<'_> {
+    fn drop(&mut self) {
+        self.shared.borrowed.store(self.before, Ordering::Relaxed);
+    }
+}
+
 impl SessionState {
+    fn borrowed_role(&self) -> Option<Oid> {
+        Some(self.borrowed.load(Ordering::Relaxed)).filter(|role| *role != 0)
+    }
+
     pub(crate) fn is_unattended(&self) -> bool {
-        self.is_unattended.load(Ordering::Relaxed)
+        self.is_unattended.load(Ordering::Relaxed) || self.borrowed_role().is_some()
     }
 
-    /// True if it is unattended, and a role lacks the rights of the one that it was opened for.
+    /// True if it is unattended, and a role lacks the rights of the one in whose name it works.
     pub(crate) fn distrusts(&self, role: Oid) -> bool {
-        self.is_unattended() && !self.has_rights(&self.engine.catalog().current(), role, self.login)
+        let lender = || self.borrowed_role().unwrap_or(self.login);
+        self.is_unattended() && !self.has_rights(&self.engine.catalog().current(), role, lender())
     }
 
-    /// True if a role can do all that another one can.
+    /// True if a role has borrowed rights now, which nothing may take along to the commit.
+    pub(crate) fn has_borrowed(&self, role: Oid) -> bool {
+        self.borrowed_role().is_some() && !self.distrusts(role)
+    }
+
+    /// The cursors that were opened since a mark go: whoever fetches from one runs its query.
+    pub(crate) fn close_cursors_since(&self, last: u64) {
+        self.portals.retain(|portal| portal.number <= last);
+    }
+
     fn has_rights(&self, catalog: &CatalogSnapshot, role: Oid, of: Oid) -> bool {
-        let is_superuser = |oid| catalog.role(oid).is_some_and(|own| own.is_superuser);
-        role == of
-            || is_superuser(role)
-            || catalog.roles_of(role, self.database, Through::SetRole).contains(&of)
+        has_rights(catalog, self.database, role, of)
     }
 }
 
 impl StatementContext {
     /// The role that has written an object, unless that is the current role's equal.
     fn foreign_author(&self, object: &Descriptor) -> Option<Oid> {
-        let (header, current) = (object.header(), self.shared.identity().current);
-        let is_trusted = header.oid <= types::BUILT_IN_MAX
-            || self.shared.has_rights(&self.catalog, header.owner, current);
-        (!is_trusted).then_some(header.owner)
+        let header = object.header();
+        self.is_foreign(header, self.shared.identity().current).then_some(header.owner)
+    }
+
+    fn is_foreign(&self, object: &Header, role: Oid) -> bool {
+        object.oid > types::BUILT_IN_MAX
+            && !self.shared.has_rights(&self.catalog, object.owner, role)
+    }
+
+    /// The role for which a called function runs instead of the view's, which has that one's rights and more.
+    pub(crate) fn function_author(&self, function: &Function) -> Option<Oid> {
+        let is_lesser = self.shared.is_unattended()
+            && self.is_foreign(&function.header, self.role)
+            && self.shared.has_rights(&self.catalog, self.role, function.owner);
+        is_lesser.then_some(function.owner)
+    }
+
+    /// Fails if checking an EXCLUDE constraint would run code of another role for the view's.
+    pub(crate) fn check_exclusion(&self, table: &Table, index: &Index) -> SqlResult<()> {
+        if !self.shared.is_unattended() || !self.is_foreign(&table.header, self.role) {
+            return Ok(());
+        }
+        let mut used = exclusion::code_of(self, table, index).into_iter();
+        let is_foreign = |object: &Descriptor| self.is_foreign(object.header(), self.role);
+        if !used.any(|oid| self.catalog.object_with(oid).is_some_and(is_foreign)) {
+            return Ok(());
+        }
+
+        Err(refused(format!(
+            "a job cannot check constraint \"{}\" on \"{}\" as role \"{}\": it uses an object of another role",
+            index.name,
+            table.name,
+            self.role_name(self.role)
+        )))
+    }
+
+    /// The same before an action changes rows of a table. What it writes is checked after it, for the role that has caused it.
+    pub(crate) fn check_exclusions_below(&self, table: &Table) -> SqlResult<()> {
+        if !self.shared.is_unattended() {
+            return Ok(());
+        }
+        for index in table.indexes.iter().filter(|index| index.is_exclusion()) {
+            self.check_exclusion(table, index)?;
+        }
+        let partitions = table.children.iter().filter(|_| table.is_partitioned());
+        partitions
+            .filter_map(|oid| self.catalog.table(*oid))
+            .try_for_each(|partition| self.check_exclusions_below(partition))
     }
 
     /// The role for which a trigger's function runs instead of the current one, if that is not to lend its rights.

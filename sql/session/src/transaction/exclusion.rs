@@ -5,8 +5,8 @@ use crate::access::ServerQuery;
 use crate::common::quote;
 use crate::resolve::statement_context::StatementContext;
 use crate::resolve::stored::operator_schema;
-use catalog::{Column, Index, Oid, Operator, Table};
-use grammar::expression_reference;
+use catalog::{Cast, Column, Index, Oid, Operator, Table, Type, TypeBody};
+use grammar::{References, expression_reference};
 use plan::catalog_view::UserOperator;
 use plan::{CatalogView, Plan};
 use std::sync::Arc;
@@ -18,6 +18,7 @@ pub(crate) fn plan_query(
     table: &Table,
     index: &Index,
 ) -> SqlResult<Arc<Plan>> {
+    view.check_exclusion(table, index)?;
     let elements = elements(table, index);
 
     // The operators of the constraint say which rows conflict, as `&&` in EXCLUDE USING gist
@@ -52,6 +53,7 @@ pub(crate) fn plan_test(
     table: &Table,
     index: &Index,
 ) -> SqlResult<Arc<Plan>> {
+    view.check_exclusion(table, index)?;
     let types: Vec<Oid> = key_columns(table, index).map(|column| column.ty.oid).collect();
     let condition =
         |(at, operator): (usize, String)| format!("${at} {operator} ${}", types.len() + at);
@@ -67,9 +69,34 @@ pub(crate) fn plan_predicate(
     table: &Table,
     index: &Index,
 ) -> SqlResult<Arc<Plan>> {
+    view.check_exclusion(table, index)?;
     let predicate = expression_reference(index.predicate.as_deref().unwrap_or("true"));
     let sql = format!("SELECT {predicate} FROM ONLY {}", view.display_name(table.oid));
     plan_text(view, ServerQuery::new(&sql, &[table.oid]), view.role)
+}
+
+/// The functions, operators and types by which checking a constraint may run code of users.
+pub(crate) fn code_of(view: &StatementContext, table: &Table, index: &Index) -> Vec<Oid> {
+    let operators = key_columns(table, index).zip(&index.exclusion);
+    let operators = operators.filter_map(|(key, op)| user_operator(view, table, op, key.ty.oid));
+    let mut code: Vec<Oid> = operators.flat_map(|op| [op.oid, op.function]).collect();
+
+    // A type may bring checks, unless it is an enum, and casts.
+    let is_enum = |ty: &Oid| {
+        view.catalog.get::<Type>(*ty).is_some_and(|own| matches!(own.body, TypeBody::Enum(_)))
+    };
+    let computed = key_columns(table, index).filter(|key| key.is_hidden);
+    let texts = computed.filter_map(|key| key.generated.as_deref());
+    for named in texts.chain(index.predicate.as_deref()).map(References::of) {
+        let is_used =
+            |ty: Oid| named.types.contains(&ty) || table.columns.iter().any(|own| own.ty.oid == ty);
+        let casts = view.catalog.all::<Cast>();
+        let casts = casts.filter(|cast| is_used(cast.source) || is_used(cast.target));
+        code.extend(casts.map(|cast| cast.function));
+        code.extend(named.types.iter().filter(|ty| !is_enum(ty)));
+        code.extend(named.functions.iter().chain(&named.operators));
+    }
+    code
 }
 
 /// The operators of a constraint, as a [`ServerQuery`] writes them.

@@ -129,6 +129,9 @@ impl Command<'_> {
         inputs: Inputs<'_>,
         code: Code,
     ) -> SqlResult<String> {
+        if code.is_volatile {
+            shared.check_unrestricted(self.0)?;
+        }
         self.check_allowed(code)?;
         if classify(self.0) == Class::Ddl {
             shared.check_not_confined(&self.0.tag())?;

@@ -1,7 +1,7 @@
 //! Functions that users have written, as the binder and the executor know them.
 
 use crate::resolve::statement_context::StatementContext;
-use crate::routine::language::AGGREGATE;
+use crate::routine::language::{AGGREGATE, EXTENSION};
 use ::functions::Volatility;
 use catalog::{Function, FunctionKind, FunctionVolatility, Oid, Parameter, ParameterMode};
 use plan::catalog_view::{Code, HostFunction, States};
@@ -121,7 +121,8 @@ fn code_of(view: &StatementContext, function: &Function, written: Vec<usize>) ->
         sources: function.sources.clone(),
         acts_for: match function.is_security_definer {
             true => Some(function.owner),
-            false => view.lent,
+            false if function.language == EXTENSION => view.lent,
+            false => view.lent.or_else(|| view.function_author(function)),
         },
         states: function.aggregate.as_ref().map(|parts| States {
             ty: SqlType::new(parts.state),

@@ -7,7 +7,9 @@ use crate::common::quote::literal;
 use crate::common::values::first_value;
 use crate::extensions::cron_schedule::Schedule;
 use crate::resolve::statement_context::StatementContext;
+use crate::state::acting_owner::acting_for;
 use crate::state::guc::system;
+use crate::state::unattended::Borrowed;
 use catalog::Table;
 use catalog::acl::right;
 use std::sync::Arc;
@@ -163,6 +165,8 @@ fn job_table(view: &StatementContext) -> SqlResult<&Arc<Table>> {
 
 /// The first value that a statement returns.
 async fn as_owner(call: &mut Call<'_>, view: &StatementContext, sql: &str) -> SqlResult<Datum> {
-    let _acting = crate::state::acting_owner::acting_for(view, job_table(view)?.owner);
+    let owner = job_table(view)?.owner;
+    let _acting = acting_for(view, owner);
+    let _borrowed = Borrowed::new(&view.shared, owner);
     Ok(first_value(tablefunc::query(call, sql).await?.1))
 }

@@ -41,6 +41,8 @@ impl NestedReader<'_> {
         types: &[Oid],
         params: &Arc<[Datum]>,
     ) -> SqlResult<Option<Fetched>> {
+        self.shared.check_unrestricted(&parsed.ast)?;
+
         match &parsed.ast {
             ast::Statement::Session(SessionCommand::Declare(declare)) => {
                 let mut outer = Statement::new(text.into(), parsed.clone(), types.to_vec());

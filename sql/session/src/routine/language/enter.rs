@@ -35,6 +35,8 @@ pub(super) struct CallerState {
     settings: Option<(GucMark, Vec<String>)>,
     /// All that it has set ends with it.
     is_confined: bool,
+    /// So do the cursors after this one, if its caller is another role.
+    last_cursor: Option<u64>,
     /// The mode of the transaction, if the function has its own.
     was_read_only: Option<bool>,
     could_end: bool,
@@ -78,6 +80,9 @@ impl Entry<'_> {
             return Err(too_deep().into());
         }
 
+        let confined = self.owner.filter(|owner| shared.distrusts(*owner));
+        let stranger = confined.filter(|owner| *owner != shared.identity().current);
+
         // What the function sets for itself ends with it.
         let changes_settings = !self.settings.is_empty() || self.owner.is_some();
         let settings = changes_settings.then(|| shared.guc.lock().mark());
@@ -104,7 +109,8 @@ impl Entry<'_> {
         let around = CallerState {
             caller,
             settings,
-            is_confined: self.owner.is_some_and(|owner| shared.distrusts(owner)),
+            is_confined: confined.is_some(),
+            last_cursor: stranger.map(|_| shared.portals.last()),
             was_read_only,
             could_end,
             was_stable: std::mem::replace(&mut transaction.is_in_stable_function, !self.is_fresh),
@@ -137,6 +143,10 @@ impl CallerState {
         if transaction.endings == self.endings {
             transaction.txn.leave_function(self.caller);
         }
+        if let Some(last) = self.last_cursor {
+            shared.close_cursors_since(last);
+        }
+
         if let Some((before, own)) = self.settings {
             let mut guc = shared.guc.lock();
             match self.is_confined {

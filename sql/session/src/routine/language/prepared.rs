@@ -35,7 +35,7 @@ impl NestedReader<'_> {
     ) -> BoxFuture<'a, SqlResult<Option<ResultSet>>> {
         Box::pin(async move {
             self.shared.require_gateway()?;
-            self.shared.check_not_confined(&parsed.ast.tag())?;
+            self.shared.check_unrestricted(&parsed.ast)?;
 
             match &parsed.ast {
                 Session(Prepare { name, data_types, statement }) => {
