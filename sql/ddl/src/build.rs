@@ -2,7 +2,7 @@
 
 use super::Ddl;
 use super::load::fill_writer;
-use super::messages::{duplicated_key, duplicates_in_index};
+use super::messages::{DUPLICATES_EXIST, duplicated_key, duplicates_in_index};
 use super::rewrite::CHUNK_BYTES;
 use base::{Key, KvError, Version, layout as keys};
 use catalog::layout::{RowReader, read_key, row_span};
@@ -139,6 +139,9 @@ impl Ddl<'_> {
         let schema = self.view.catalog.schema(table.schema);
         let error = duplicates_in_index(&index.name)
             .with_table(schema.map_or("", |schema| &schema.name), &table.name);
+        if !self.view.shows_keys(table, index) {
+            return error.with_detail(DUPLICATES_EXIST);
+        }
 
         // The entry's key holds the values that both rows have. Without them the error has no
         // detail.

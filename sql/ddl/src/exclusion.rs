@@ -194,7 +194,11 @@ impl Ddl<'_> {
         // The query computes the keys and the predicate, which is a part of building the index.
         let before = self.lend_to(table.owner);
         let sql = conflicting_rows(&self.view(), table, index) + " LIMIT 1";
-        let violation = |row: &[Datum]| rows_in_conflict(table, index, row);
+        let shows_keys = self.view().shows_keys(table, index);
+        let violation = |row: &[Datum]| match shows_keys {
+            true => rows_in_conflict(table, index, row),
+            false => rows_in_conflict(table, index, row).with_detail("Key conflicts exist."),
+        };
         let checked = self.expect_no_rows(&[table.oid], &sql, violation).await;
         self.take_back(&before);
         checked

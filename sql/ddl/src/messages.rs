@@ -79,6 +79,9 @@ pub(super) fn duplicates_in_index(index: &str) -> SqlError {
     SqlError::new(sqlstate::UNIQUE_VIOLATION, message).with_constraint(index)
 }
 
+/// The detail of [`duplicates_in_index`] without a key.
+pub(super) const DUPLICATES_EXIST: &str = "Duplicate keys exist.";
+
 /// The detail of [`duplicates_in_index`].
 pub(super) fn duplicated_key(columns: &[String], values: &[String]) -> String {
     format!("Key ({})=({}) is duplicated.", columns.join(", "), values.join(", "))

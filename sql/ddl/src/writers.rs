@@ -4,7 +4,6 @@
 //! about to be replaced.
 
 use super::Ddl;
-use catalog::acl::right;
 use catalog::{Oid, Table, TableKind, TableLock};
 use grammar::ast::{AlterTableOperation, TableConstraint};
 use types::SqlResult;
@@ -43,8 +42,7 @@ impl Ddl<'_> {
     ) -> Option<Oid> {
         let TableConstraint::ForeignKey(key) = constraint else { return None };
         let (parent, is_self) = self.referenced_table(table, &key.foreign_table).ok()?;
-        (!is_self && self.view().need_of(parent.oid, right::REFERENCES).is_ok())
-            .then_some(parent.oid)
+        (!is_self && self.need_references(&parent, key).is_ok()).then_some(parent.oid)
     }
 
     /// [`Ddl::keep_writers_out`] for a table and all those that hold rows of it.

@@ -2,7 +2,7 @@
 
 use crate::Ddl;
 use crate::alter::shown_text;
-use crate::messages::{duplicated_key, duplicates_in_index};
+use crate::messages::{DUPLICATES_EXIST, duplicated_key, duplicates_in_index};
 use crate::rewrite::contains_nulls;
 use catalog::{Index, Table};
 use sql::execute::violations::{only_keyword, quoted_names};
@@ -65,9 +65,14 @@ impl Ddl<'_> {
             names.join(", ")
         );
 
+        let shows_keys = self.view().shows_keys(table, index);
         self.expect_no_rows(&[table.oid], &sql, |row| {
             let values: Vec<String> = row.iter().map(shown_text).collect();
-            duplicates_in_index(&index.name).with_detail(duplicated_key(names, &values))
+            let error = duplicates_in_index(&index.name);
+            match shows_keys {
+                true => error.with_detail(duplicated_key(names, &values)),
+                false => error.with_detail(DUPLICATES_EXIST),
+            }
         })
         .await
     }

@@ -36,7 +36,7 @@ impl Ddl<'_> {
 
         // A role needs no right for its own new table.
         if !is_self {
-            self.view().need_of(parent.oid, right::REFERENCES)?;
+            self.need_references(&parent, key)?;
 
             // Who deletes referenced rows has to know that there may be references to them.
             self.keep_writers_out_below(&parent, catalog::TableLock::ShareRowExclusive).await?;
@@ -79,6 +79,20 @@ impl Ddl<'_> {
 
         table.foreign_keys.push(new.clone());
         self.add_copies(table, &new, &parent).await
+    }
+
+    /// The role needs REFERENCES for the referenced table, or for each column that the key refers to.
+    pub(crate) fn need_references(
+        &mut self,
+        parent: &Table,
+        key: &ForeignKeyConstraint,
+    ) -> SqlResult<()> {
+        let columns = referenced_columns(parent, &key.referred_columns, key.has_period)?;
+        let view = self.view();
+        match view.has_for_columns(view.current(), parent, &columns, right::REFERENCES) {
+            true => Ok(()),
+            false => view.need_of(parent.oid, right::REFERENCES),
+        }
     }
 
     /// The table that a foreign key names, and whether it is the new table itself.
@@ -346,23 +360,25 @@ impl Ddl<'_> {
         }
 
         let (schema, sql) = (self.schema_name(table), orphan_rows(&view, table, key, &parent));
+        let shows_key = view.shows_values(view.current(), table, &key.columns);
         self.expect_no_rows(&[table.oid, parent.oid], &sql, |row| {
-            no_parent_row((table, schema), key, &parent, row)
+            no_parent_row((table, schema), key, &parent, shows_key.then_some(row))
         })
         .await
     }
 }
 
-/// The error for a row without its parent row. `row`: its key.
+/// The error for a row without its parent row. `row`: its key, if the role may see it.
 fn no_parent_row(
     (table, schema): (&Table, String),
     key: &ForeignKey,
     parent: &Table,
-    row: &[Datum],
+    row: Option<&[Datum]>,
 ) -> SqlError {
     // The detail of the error has the names without quotes.
-    let (columns, values) = (joined_names(table, &key.columns, ", "), shown_values(row));
-    let detail = format!("Key ({columns})=({values}) is not present in table \"{}\".", parent.name);
+    let columns = joined_names(table, &key.columns, ", ");
+    let shown = row.map_or(String::new(), |row| format!(" ({columns})=({})", shown_values(row)));
+    let detail = format!("Key{shown} is not present in table \"{}\".", parent.name);
     violation(table, key).with_detail(detail).with_table(schema, &table.name)
 }
 

@@ -10,7 +10,7 @@
 
 use crate::Ddl;
 use crate::load::fill_writer;
-use crate::messages::duplicates_in_index;
+use crate::messages::{DUPLICATES_EXIST, duplicates_in_index};
 use crate::rewrite::CHUNK_BYTES;
 use base::api::lock::{LockStrength, LockWait};
 use base::{Key, Span};
@@ -331,8 +331,7 @@ impl Ddl<'_> {
 
         // They differ only if two rows have had the same key during the build.
         if wanted != found {
-            let error =
-                duplicates_in_index(&entries.index.name).with_detail("Duplicate keys exist.");
+            let error = duplicates_in_index(&entries.index.name).with_detail(DUPLICATES_EXIST);
             return Err(error.with_table(self.schema_name(table), &table.name));
         }
         Ok(())

@@ -5,7 +5,7 @@ use super::built_in::{COLUMNS, is_system_relation};
 use crate::common::missing::missing_column;
 use crate::resolve::statement_context::StatementContext;
 use catalog::acl::right;
-use catalog::{AclItem, Descriptor, Oid};
+use catalog::{AclItem, ColumnId, Descriptor, Index, Oid, Table};
 use types::{Datum, SqlResult};
 
 impl StatementContext {
@@ -29,6 +29,42 @@ impl StatementContext {
         // Only superusers write to the system's own tables.
         let writes = if is_system_relation(object) { right::INSERT | right::UPDATE } else { 0 };
         self.column_acl(object, at).is_some_and(|acl| acting.held_in(acl, any_of & !writes) != 0)
+    }
+
+    /// True if a role has a privilege for a table, or for each of these columns.
+    pub fn has_for_columns(
+        &self,
+        acting: &EffectiveRole,
+        table: &Table,
+        columns: &[ColumnId],
+        privilege: u32,
+    ) -> bool {
+        // A table that is being created is the role's own.
+        let Some(object @ Descriptor::Table(stored)) = self.catalog.object(table.oid) else {
+            return true;
+        };
+        let has = |id: &ColumnId| {
+            let at = stored.columns.iter().position(|column| column.id == *id);
+            at.is_some_and(|at| self.has_for_column(acting, object, at, privilege))
+        };
+        acting.is_superuser || self.held(acting, object, privilege) != 0 || columns.iter().all(has)
+    }
+
+    /// Whether an error may show a role what any row holds in these columns.
+    pub fn shows_values(
+        &self,
+        acting: &EffectiveRole,
+        table: &Table,
+        columns: &[ColumnId],
+    ) -> bool {
+        !self.is_filtered(table, acting)
+            && self.has_for_columns(acting, table, columns, right::SELECT)
+    }
+
+    /// Whether the error of an index build may show keys. As in PostgreSQL the table's owner counts, whoever builds it.
+    pub fn shows_keys(&self, table: &Table, index: &Index) -> bool {
+        let columns: Vec<ColumnId> = index.columns.iter().map(|key| key.column).collect();
+        self.shows_values(&self.acting(table.owner), table, &columns)
     }
 
     /// The list of a column in this database.
