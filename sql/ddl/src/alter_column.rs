@@ -19,7 +19,7 @@ use sql::common::names::fold;
 use sql::common::place::unplaced;
 use sql::depend::Address;
 use sql::execute::internal;
-use sql::resolve::stored::{self, is_volatile, next_value_of, query_text};
+use sql::resolve::stored::{self, is_volatile, query_text};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
@@ -129,15 +129,15 @@ impl Ddl<'_> {
         let inherited = self.inherited_identity(new, column);
         let column = inherited.as_ref().unwrap_or(column);
         let view = self.view();
-        let text = match (&column.generated, &column.default, column.sequence) {
-            (Some(stored), ..) => query_text(&view, stored, old)?,
-            (None, Some(default), _) => default.clone(),
-            (None, None, Some(sequence)) => next_value_of(sequence),
+        let assigned = |text: &str| view.assigned_expression(old, text, column.ty);
+        let mut change = NewColumn(match (&column.generated, &column.default, column.sequence) {
+            (Some(stored), ..) => assigned(&query_text(&view, stored, old)?)?,
+            (None, Some(default), _) => assigned(default)?,
+            (None, None, Some(sequence)) => view.identity_expression(old, sequence, column.ty)?,
             (None, None, None) => {
-                default_of_domain(column.ty.oid).unwrap_or_else(|| "NULL".to_owned())
+                assigned(default_of_domain(column.ty.oid).as_deref().unwrap_or("NULL"))?
             }
-        };
-        let mut change = NewColumn(view.assigned_expression(old, &text, column.ty)?);
+        });
 
         // Other sessions read the old rows until the commit, so the new ones get storage of their own.
         let mut table = (**new).clone();

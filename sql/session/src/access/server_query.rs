@@ -18,6 +18,7 @@ pub struct ServerQuery<'a> {
     pub(crate) params: &'a [Oid],
     exempt: &'a [Oid],
     names: NameScope,
+    needs_execute: bool,
 }
 
 /// Where a text finds functions and operators that it names without a schema.
@@ -32,6 +33,7 @@ enum NameScope {
 pub(crate) struct SecurityContext {
     exempt: Vec<Oid>,
     names: NameScope,
+    needs_execute: bool,
     /// The view for all that users have written.
     pub(crate) plain: Arc<StatementContext>,
 }
@@ -39,12 +41,17 @@ pub(crate) struct SecurityContext {
 impl<'a> ServerQuery<'a> {
     /// `exempt`: the tables that the text names. A stored expression belongs into it as a [`grammar::expression_reference`].
     pub fn new(sql: &'a str, exempt: &'a [Oid]) -> Self {
-        ServerQuery { sql, params: &[], exempt, names: NameScope::Fixed }
+        ServerQuery { sql, params: &[], exempt, names: NameScope::Fixed, needs_execute: true }
     }
 
     /// For a text that contains an expression as the session's user has written it.
     pub fn with_session_names(self) -> Self {
         ServerQuery { names: NameScope::Session, ..self }
+    }
+
+    /// For a text that contains no expression of a user: its calls are the server's own.
+    pub(crate) fn without_execute_checks(self) -> Self {
+        ServerQuery { needs_execute: false, ..self }
     }
 
     /// Declares the types of its parameters.
@@ -59,7 +66,8 @@ impl<'a> ServerQuery<'a> {
 
         let mut own = plain.without_notes();
         let (exempt, plain) = (self.exempt.to_vec(), Arc::new(plain));
-        own.security = Some(Arc::new(SecurityContext { exempt, names: self.names, plain }));
+        let ServerQuery { names, needs_execute, .. } = *self;
+        own.security = Some(Arc::new(SecurityContext { exempt, names, needs_execute, plain }));
         own
     }
 }
@@ -81,6 +89,9 @@ impl StatementContext {
     pub(crate) fn take_needs(&self, bound: &mut BoundStatement) -> super::RequiredPrivileges {
         let mut accesses = std::mem::take(&mut bound.accesses);
         accesses.retain(|own| own.acts_for.is_some() || !self.is_exempt(own.relation));
+        if self.security.as_ref().is_some_and(|own| !own.needs_execute) {
+            bound.functions.clear();
+        }
         super::RequiredPrivileges::new(accesses, std::mem::take(&mut bound.functions))
     }
 

@@ -3,8 +3,8 @@
 use crate::access::ServerQuery;
 use crate::prepare::planning::plan_server_query;
 use crate::resolve::statement_context::StatementContext;
-use crate::resolve::stored::{computed_text, query_text};
-use catalog::{Column, Table};
+use crate::resolve::stored::{computed_text, next_value_of, query_text};
+use catalog::{Column, Oid, Table};
 use executor::{Context, RowExpr};
 use std::sync::Arc;
 use types::{Names, Settings, SqlResult, SqlType};
@@ -43,6 +43,20 @@ impl StatementContext {
         ty: SqlType,
     ) -> SqlResult<RowExpr> {
         self.row_expression(table, &grammar::assignment_reference(text, ty.oid, ty.typmod))
+    }
+
+    /// Plans the next value of an identity column. It is no call of the user's, and needs no EXECUTE.
+    pub fn identity_expression(
+        self: &Arc<Self>,
+        table: &Table,
+        sequence: Oid,
+        ty: SqlType,
+    ) -> SqlResult<RowExpr> {
+        let value = grammar::assignment_reference(&next_value_of(sequence), ty.oid, ty.typmod);
+        let sql = format!("SELECT {value} FROM ONLY {}", self.display_name(table.oid));
+        let planned =
+            plan_server_query(self, ServerQuery::new(&sql, &[table.oid]).without_execute_checks())?;
+        RowExpr::new(&planned.plan, self.execution_context(self.server_settings()))
     }
 
     /// Plans what a generated column holds, or the hidden column of an indexed expression.

@@ -9,12 +9,16 @@ use catalog::Subscription;
 use catalog::wire::Wire;
 use catalog::{Oid, PG_SIGNAL_BACKEND};
 use jobs::{JobError, JobResult, rows};
+use plan::catalog_view::HostFunction;
 use replication::subscription::Progress;
 use std::time::Duration;
-use types::{Datum, Severity, SqlError, SqlResult, sqlstate};
+use types::{Datum, Severity, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Longest sleep: a hundred years.
 const SLEEP_SECONDS_MAX: f64 = 3_155_760_000.0;
+
+/// Pause between two looks for a session that was told to end.
+const TERMINATION_POLL: Duration = Duration::from_millis(100);
 
 /// `pg_sleep(seconds)`; a cancelled statement ends it.
 pub(super) async fn sleep(view: &StatementContext, args: &[Datum]) -> SqlResult<Datum> {
@@ -27,7 +31,47 @@ pub(super) async fn sleep(view: &StatementContext, args: &[Datum]) -> SqlResult<
     Ok(void())
 }
 
-/// `pg_cancel_backend`, `pg_terminate_backend`.
+pub(super) fn terminate_declaration() -> HostFunction {
+    let args = [oid::INT4, oid::INT8];
+    HostFunction {
+        names: vec!["pid".to_owned(), "timeout".to_owned()],
+        defaults: vec!["0".to_owned()],
+        ..HostFunction::new("pg_catalog", "pg_terminate_backend", &args, SqlType::BOOL)
+    }
+}
+
+/// `pg_terminate_backend(pid, timeout)`. With a timeout, it waits so many milliseconds for the session to end.
+pub(super) async fn terminate(view: &StatementContext, args: &[Datum]) -> SqlResult<Datum> {
+    let Ok(timeout) = u64::try_from(int_arg(args, 1)?) else {
+        let message = "\"timeout\" must not be negative";
+        return Err(SqlError::new(sqlstate::NUMERIC_VALUE_OUT_OF_RANGE, message));
+    };
+    let is_told = signal(view, args, true).await?;
+    if timeout == 0 || !matches!(is_told, Datum::Bool(true)) {
+        return Ok(is_told);
+    }
+
+    let (process, clock) = (int_arg(args, 0)?, view.shared.engine.clock());
+    let begun = clock.now();
+    loop {
+        let sessions = sessions::of_cluster(&view.shared, false).await;
+        if sessions.iter().all(|session| i64::from(session.pid) != process) {
+            return Ok(Datum::Bool(true));
+        }
+        let left = Duration::from_millis(timeout).saturating_sub(clock.now().since(begun));
+        if left.is_zero() {
+            break;
+        }
+        clock.sleep(left.min(TERMINATION_POLL)).await;
+    }
+
+    let unit = if timeout == 1 { "millisecond" } else { "milliseconds" };
+    let message = format!("backend with PID {process} did not terminate within {timeout} {unit}");
+    view.shared.notice(SqlError::new(sqlstate::WARNING, message).with_severity(Severity::Warning));
+    Ok(Datum::Bool(false))
+}
+
+/// Cancels the statement of a session, or tells it to end.
 pub(super) async fn signal(
     view: &StatementContext,
     args: &[Datum],

@@ -54,7 +54,7 @@ static FUNCTIONS: LazyLock<Vec<Arc<HostFunction>>> = LazyLock::new(|| {
         pg("pg_blocking_pids", &[oid::INT4], INT4_ARRAY),
         pg("pg_isolation_test_session_is_blocked", &[oid::INT4, oid::INT4_ARRAY], SqlType::BOOL),
         pg("pg_cancel_backend", &[oid::INT4], SqlType::BOOL),
-        pg("pg_terminate_backend", &[oid::INT4], SqlType::BOOL),
+        Arc::new(activity::terminate_declaration()),
         f("sharddb", "split_table", &[oid::REGCLASS, oid::INT8], true, SqlType::INT8),
         f("sharddb", "split_table", &[oid::REGCLASS, oid::TEXT], true, SqlType::INT8),
         Arc::new(leader_of::declaration()),
@@ -154,7 +154,7 @@ async fn dispatch(
         "pg_blocking_pids" => blocking::pids(view, args).await,
         "pg_isolation_test_session_is_blocked" => blocking::is_blocked(view, args).await,
         "pg_cancel_backend" => activity::signal(view, args, false).await,
-        "pg_terminate_backend" => activity::signal(view, args, true).await,
+        "pg_terminate_backend" => Box::pin(activity::terminate(view, args)).await,
         "pg_stat_reset" | "pg_stat_reset_single_table_counters" => {
             Ok(activity::reset_counters(view, args).await)
         }
