@@ -210,3 +210,28 @@ async fn no_statement_hides_its_values_and_logins_and_refusals_are_logged() {
     }
     assert!(!log.contains("hush"), "{log}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_password_that_code_puts_together_is_not_logged() {
+    let cluster = Cluster::start(1).await;
+    let admin = cluster.client(0).await;
+    rows(&admin, "CREATE ROLE kept; SET log_statement = 'all'; SET pgaudit.log = 'all'; SET pgaudit.log_parameter = on").await;
+
+    let bodies = [
+        "BEGIN EXECUTE 'create role ' || quote_ident('a') || ' with login password ' || quote_literal('hush')",
+        "BEGIN EXECUTE 'create role \"' || 'b' || '\" with password ''' || 'hush' || ''''",
+        "DECLARE p text = 'hush'; BEGIN EXECUTE format('create role c password %L', p)",
+        "DECLARE q text := 'create role d password %L'; BEGIN EXECUTE format(q, 'hush')",
+    ];
+    for (at, body) in bodies.iter().enumerate() {
+        // The second time the role exists, and the statement is logged for its error.
+        let sql =
+            format!("DO $$ {body}; EXECUTE 'COMMENT ON ROLE kept IS NULL'; PERFORM {at}; END $$");
+        rows(&admin, &sql).await;
+        assert!(admin.batch_execute(&sql).await.is_err());
+
+        let log = cluster.nodes[0].log();
+        assert!(log.contains(&format!("ROLE kept IS NULL'; PERFORM {at}; END")), "{log}");
+        assert!(!log.contains("hush"), "{log}");
+    }
+}

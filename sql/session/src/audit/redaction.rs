@@ -3,9 +3,9 @@
 //!
 //! It works on tokens, since the text may be invalid, or code in a string. A secret is
 //!
-//! * the constant behind PASSWORD or CONNECTION in CREATE or ALTER of a role, a user mapping, a server or a subscription,
-//! * what `format` or `||` add to a string that ends such a command, and the constants that its code assigns to variables,
-//! * an argument of `sharddb.backup` or its kin, and the key in a URL.
+//! * the constant behind PASSWORD or CONNECTION, a `passphrase`, an argument of `sharddb.backup`, and the key in a URL,
+//! * what `format` or `||` add to a template: a string that lacks one of these,
+//! * every string that is not code, if the secret cannot be traced: it comes from a variable, or the template is stored.
 
 use crate::monitor::fingerprint::{Kind, token};
 use crate::monitor::statements::redaction::{FUNCTIONS, KEYWORDS};
@@ -18,6 +18,16 @@ const DEPTH_MAX: usize = 4;
 
 const OBJECTS: [&str; 5] = ["role", "user", "group", "server", "subscription"];
 const URL_KEY: &str = "secret_access_key=";
+const PASSPHRASE: &str = "passphrase";
+
+/// How many arguments come before the passphrase, for each of [`FUNCTIONS`].
+const BEFORE_PASSPHRASE: [usize; FUNCTIONS.len()] = [3, 4, 4, 1];
+
+/// A string behind one of these words is passed on to nothing.
+const SINKS: [&str; 7] = ["perform", "raise", "notice", "warning", "exception", "info", "language"];
+
+/// Behind one of these words, `password '…'` is a constant of a type with that name.
+const BEFORE_VALUE: [&str; 8] = ["select", "where", "and", "or", "when", "then", "else", "return"];
 
 /// A text without its secrets.
 #[derive(Default)]
@@ -29,6 +39,8 @@ pub(crate) struct Redacted<'a> {
     has_variable: bool,
     /// It is a command whose secret is still to be added.
     is_template: bool,
+    /// Any of its strings may be the secret.
+    is_untraced: bool,
 }
 
 impl Redacted<'_> {
@@ -46,21 +58,51 @@ impl Redacted<'_> {
 }
 
 pub(crate) fn redact(sql: &str) -> Redacted<'_> {
-    let mut redacted = search(sql, DEPTH_MAX);
+    // Few texts are worth cutting into tokens.
+    let has_command = first_suspect(sql).is_some() && names_command(sql);
+    let mut redacted = search(sql, Scope { depth: 0, has_command, hides_all: false });
     if let Cow::Owned(text) = &mut redacted.text {
         text.truncate(text.trim_end().trim_end_matches(';').len());
     }
     redacted
 }
 
-/// A token that is no blank, and its place.
+/// What the text around quoted code means for it.
+#[derive(Clone, Copy)]
+struct Scope {
+    depth: usize,
+    /// The whole text has the first words of a command with a secret, wherever that is.
+    has_command: bool,
+    /// The secret cannot be traced.
+    hides_all: bool,
+}
+
+/// The place of the first word that may belong to a secret.
+fn first_suspect(text: &str) -> Option<usize> {
+    let lower = text.to_ascii_lowercase();
+    let words = KEYWORDS.iter().chain(&FUNCTIONS).chain(&[URL_KEY, PASSPHRASE]);
+    words.filter_map(|word| lower.find(*word)).min()
+}
+
+fn names_command(sql: &str) -> bool {
+    let lower = sql.to_ascii_lowercase();
+    let words =
+        || lower.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty());
+    let is_command = |(one, next)| match one {
+        "create" | "alter" => OBJECTS.contains(&next),
+        _ => one == "sharddb" && FUNCTIONS.contains(&next),
+    };
+    lower.contains(URL_KEY) || words().zip(words().skip(1)).any(is_command)
+}
+
+/// A token that is no white space, and its place.
 struct Token<'a> {
     kind: Kind,
     text: &'a str,
     start: usize,
 }
 
-impl Token<'_> {
+impl<'a> Token<'a> {
     fn is(&self, words: &[&str]) -> bool {
         let word = self.text.trim_matches('"');
         words.iter().any(|own| own.eq_ignore_ascii_case(word))
@@ -75,175 +117,386 @@ impl Token<'_> {
             || self.kind == Kind::Other
                 && self.text.starts_with(|c: char| c.is_alphabetic() || c == '_')
     }
+
+    fn parameter(&self) -> Option<usize> {
+        self.text.strip_prefix('$')?.parse().ok()
+    }
+
+    /// What opens a string or a comment, its content, and what closes it. That is empty if the text ends before.
+    fn parts(&self) -> Option<(&'a str, &'a str, &'a str)> {
+        let (open, rest) = self.text.split_at(match self.kind {
+            Kind::Blank => 2,
+            Kind::Body => self.text[1..].find('$')? + 2,
+            _ => self.text.find('\'')? + 1,
+        });
+        let close = match self.kind {
+            Kind::Blank if open == "--" => "",
+            Kind::Blank => "*/",
+            Kind::Body => open,
+            _ => "'",
+        };
+        Some(rest.strip_suffix(close).map_or((open, rest, ""), |content| (open, content, close)))
+    }
+
+    /// The value of a string, or the text of a comment.
+    fn content(&self) -> String {
+        match (self.parts().unwrap_or_default(), &self.kind) {
+            (("'", content, _), _) => content.replace("''", "'"),
+            ((_, content, _), Kind::Constant) => content.replace("\\'", "'").replace("''", "'"),
+            ((_, content, _), _) => content.to_owned(),
+        }
+    }
+
+    /// The same string or comment with another content.
+    fn with_content(&self, new: &str) -> String {
+        let (open, _, close) = self.parts().unwrap_or_default();
+        match self.kind {
+            Kind::Constant => format!("{open}{}{close}", new.replace('\'', "''")),
+            _ => format!("{open}{new}{close}"),
+        }
+    }
+
+    /// True for a string or a sign that `format` or `||` may complete.
+    fn is_incomplete(&self) -> bool {
+        self.text.contains('%')
+            || self.is_string() && self.parts().is_none_or(|own| own.2.is_empty())
+    }
 }
 
-fn tokens(sql: &str) -> Vec<Token<'_>> {
-    let (mut out, mut start) = (Vec::new(), 0);
+/// The comments of a text, and its other tokens.
+fn tokens(sql: &str) -> (Vec<Token<'_>>, Vec<Token<'_>>) {
+    let (mut all, mut start) = (Vec::new(), 0);
     while start < sql.len() {
-        let (kind, length) = token(&sql.as_bytes()[start..]);
+        let rest = &sql[start..];
+        let is_tag = |tag: &str| tag.chars().all(|c| c.is_alphanumeric() || c == '_');
+        let (kind, length) = match token(rest.as_bytes()) {
+            // The sign in `%1$L` opens no string.
+            (Kind::Body, _) if !rest[1..].split_once('$').is_some_and(|(tag, _)| is_tag(tag)) => {
+                (Kind::Other, 1)
+            }
+            found => found,
+        };
+
         let end = sql.ceil_char_boundary(start + length);
-        if kind != Kind::Blank {
-            out.push(Token { kind, text: &sql[start..end], start });
+        if !rest.as_bytes()[0].is_ascii_whitespace() {
+            all.push(Token { kind, text: &sql[start..end], start });
         }
         start = end;
     }
-    out
+    all.into_iter().partition(|own| own.kind == Kind::Blank)
 }
 
-fn search(sql: &str, depth: usize) -> Redacted<'_> {
-    // Few texts are worth cutting into tokens.
-    let (mut out, lower) =
-        (Redacted { text: sql.into(), ..Redacted::default() }, sql.to_ascii_lowercase());
-    if !KEYWORDS.iter().chain(&FUNCTIONS).chain(&[URL_KEY]).any(|word| lower.contains(*word)) {
+/// What was found in a string or a comment.
+#[derive(Default)]
+struct Quoted {
+    /// The token without its secrets, if it has any.
+    new: Option<String>,
+    is_template: bool,
+    is_untraced: bool,
+}
+
+fn search(sql: &str, scope: Scope) -> Redacted<'_> {
+    let mut out = Redacted { text: sql.into(), ..Redacted::default() };
+    if !scope.hides_all && first_suspect(sql).is_none() {
         return out;
     }
 
-    let tokens = tokens(sql);
-    let inner = |own: &Token<'_>| (own.is_string() && depth > 0).then(|| in_string(own, depth));
-    let inner: Vec<Option<(Option<String>, bool)>> = tokens.iter().map(inner).collect();
+    let (comments, tokens) = tokens(sql);
+    let inner = search_strings(&tokens, scope);
     let mut is_secret = vec![false; tokens.len()];
-    out.is_template = mark_commands(&tokens, &mut is_secret);
-    mark_calls(&tokens, &mut is_secret);
-    for at in (0..tokens.len()).filter(|at| matches!(inner[*at], Some((_, true)))) {
-        mark_additions(&tokens, at, &mut is_secret);
+    out.is_template = mark_keywords(&tokens, scope, &mut is_secret)
+        | mark_calls(&tokens, &mut is_secret)
+        | sql.split(URL_KEY).skip(1).any(|key| key.is_empty() || key.starts_with('%'));
+    let is_untraced = mark_templates(&tokens, &inner, scope, &mut is_secret);
+    if scope.hides_all {
+        (0..tokens.len()).for_each(|at| is_secret[at] |= !is_code(&tokens, at, &inner[at]));
+    } else if is_untraced {
+        return Redacted { is_untraced, ..search(sql, Scope { hides_all: true, ..scope }) };
     }
 
-    let (mut text, mut copied) = (String::new(), 0);
+    let in_comments = Scope { hides_all: false, ..scope };
+    let mut changes: Vec<_> =
+        comments.iter().map(|own| (own, search_quoted(own, None, in_comments).new)).collect();
     for ((own, inner), is_secret) in tokens.iter().zip(inner).zip(is_secret) {
-        let number = own.text.strip_prefix('$').and_then(|digits| digits.parse::<usize>().ok());
-        out.parameters.extend(number.filter(|_| is_secret));
+        out.parameters.extend(own.parameter().filter(|_| is_secret));
         out.has_variable |= is_secret && own.is_word();
+        changes.push((own, (is_secret && own.is_string()).then(|| REDACTED.into()).or(inner.new)));
+    }
+    out.has_variable &= !tokens.iter().any(|own| own.parameter().is_some());
 
-        let new = match is_secret && own.is_string() {
-            true => Some(REDACTED.to_owned()),
-            false => inner.and_then(|(new, _)| new),
-        };
-        if let Some(new) = new {
-            text = text + &sql[copied..own.start] + &new;
-            copied = own.start + own.text.len();
-        }
-    }
-    if copied > 0 {
-        out.text = (text + &sql[copied..]).into();
-    }
-    out.has_variable &=
-        !tokens.iter().any(|own| own.kind == Kind::Constant && own.text.starts_with('$'));
+    out.text = changed(sql, changes);
     if let Some(text) = without_url_keys(&out.text) {
         out.text = text.into();
     }
     out
 }
 
-/// The string constant without its secrets, if it has any, and whether it is a template.
-fn in_string(own: &Token<'_>, depth: usize) -> (Option<String>, bool) {
-    let is_body = own.kind == Kind::Body;
-    let opening = match is_body {
-        true => own.text[1..].find('$').map(|at| at + 2),
-        false => own.text.find('\'').map(|at| at + 1),
-    };
-    let Some((open, rest)) = opening.map(|at| own.text.split_at(at)) else { return (None, false) };
-    let close = if is_body { open } else { "'" };
-    let content = rest.strip_suffix(close).unwrap_or(rest);
-
-    let code = match open {
-        "'" => content.replace("''", "'"),
-        _ if is_body => content.to_owned(),
-        _ => content.replace("\\'", "'").replace("''", "'"),
-    };
-    let found = search(&code, depth - 1);
-    let new = match found.text {
-        Cow::Borrowed(_) => None,
-        Cow::Owned(new) if is_body => Some(format!("{open}{new}{close}")),
-        Cow::Owned(new) => Some(format!("{open}{}{close}", new.replace('\'', "''"))),
-    };
-    (new, found.is_template)
+/// The text in which tokens are replaced.
+fn changed<'a>(sql: &'a str, mut changes: Vec<(&Token<'_>, Option<String>)>) -> Cow<'a, str> {
+    changes.sort_by_key(|(own, _)| own.start);
+    let (mut text, mut copied) = (String::new(), 0);
+    for (own, new) in changes.into_iter().filter_map(|(own, new)| Some((own, new?))) {
+        text = text + &sql[copied..own.start] + &new;
+        copied = own.start + own.text.len();
+    }
+    if copied > 0 { (text + &sql[copied..]).into() } else { sql.into() }
 }
 
-/// Marks what follows PASSWORD and CONNECTION in commands. True if the secret of one is missing.
-fn mark_commands(tokens: &[Token<'_>], is_secret: &mut [bool]) -> bool {
-    let (mut is_in_command, mut is_template) = (false, false);
-    for (at, own) in tokens.iter().enumerate() {
-        let rest = &tokens[at + 1..];
-        is_in_command &= own.text != ";";
-        is_in_command |=
-            own.is(&["create", "alter"]) && rest.first().is_some_and(|next| next.is(&OBJECTS));
-
-        // The string in front of `|| ' PASSWORD '` has the begin of the command.
-        let is_continued = at == 0 && tokens.len() <= 2 && own.start > 0;
-        if !(is_in_command || is_continued) || !own.is(&KEYWORDS) {
-            continue;
+/// Searches each string as code. One behind `||` may begin inside of a quote that an earlier one has opened.
+fn search_strings(tokens: &[Token<'_>], scope: Scope) -> Vec<Quoted> {
+    let mut quote = None;
+    let search = |(at, own): (usize, &Token<'_>)| {
+        if !own.is_string() {
+            return Quoted::default();
         }
 
-        // A constant may be `U&'…'`, and go on in the next line.
-        let is_part = |next: &&Token<'_>| next.is_string() || next.is(&["u", "&"]);
-        let parts = rest.iter().take_while(is_part).enumerate();
-        parts.for_each(|(place, part)| {
-            is_secret[at + 1 + place] |= part.is_string() && part.text != "'"
-        });
-        is_template |= rest
-            .first()
-            .is_none_or(|next| ["%", "'"].contains(&next.text) || next.text.starts_with("'%"));
+        let is_continued = follows(tokens, at, &["|"]);
+        let found = search_quoted(own, quote.filter(|_| is_continued), scope);
+        if is_continued || !follows(tokens, at, &["(", ","]) || precedes(tokens, at, &["|"]) {
+            quote = open_quote(&own.content(), quote.filter(|_| is_continued));
+        }
+        Quoted { is_template: found.is_template && !is_routine_body(tokens, at), ..found }
+    };
+    tokens.iter().enumerate().map(search).collect()
+}
+
+/// The quote that is open at the end of a text, given the one at its start.
+fn open_quote(text: &str, open: Option<char>) -> Option<char> {
+    let quotes = text.chars().filter(|c| ['\'', '"'].contains(c));
+    quotes.fold(open, |open, c| open.map_or(Some(c), |open| (open != c).then_some(open)))
+}
+
+fn search_quoted(own: &Token<'_>, quote: Option<char>, scope: Scope) -> Quoted {
+    if scope.depth == DEPTH_MAX {
+        let is_suspect = scope.hides_all || first_suspect(own.text).is_some();
+        return Quoted { new: is_suspect.then(|| own.with_content(REDACTED)), ..Quoted::default() };
+    }
+
+    let prefix: String = quote.into_iter().collect();
+    let code = prefix.clone() + &own.content();
+    let found = search(&code, Scope { depth: scope.depth + 1, ..scope });
+    let new = match &found.text {
+        Cow::Borrowed(_) => None,
+        Cow::Owned(new) => Some(own.with_content(new.strip_prefix(&prefix).unwrap_or(new))),
+    };
+    Quoted { new, is_template: found.is_template, is_untraced: found.is_untraced }
+}
+
+fn follows(tokens: &[Token<'_>], at: usize, words: &[&str]) -> bool {
+    at > 0 && tokens[at - 1].is(words)
+}
+
+fn precedes(tokens: &[Token<'_>], at: usize, words: &[&str]) -> bool {
+    tokens.get(at + 1).is_some_and(|next| next.is(words))
+}
+
+fn begins_command(tokens: &[Token<'_>], at: usize) -> bool {
+    tokens[at].is(&["create", "alter"]) && precedes(tokens, at, &OBJECTS)
+}
+
+fn is_routine_body(tokens: &[Token<'_>], at: usize) -> bool {
+    follows(tokens, at, &["do", "as"]) || at > 1 && follows(tokens, at - 1, &["language"])
+}
+
+/// Marks what follows PASSWORD, CONNECTION and `passphrase`. True if the secret behind one is missing.
+fn mark_keywords(tokens: &[Token<'_>], scope: Scope, is_secret: &mut [bool]) -> bool {
+    let (mut is_in_command, mut is_template) = (false, false);
+    for (at, own) in tokens.iter().enumerate() {
+        is_in_command &= own.text != ";";
+        is_in_command |=
+            begins_command(tokens, at) || own.is(&["options"]) && precedes(tokens, at, &["("]);
+
+        // A string for connections, or a setting, has the word inside.
+        if is_in_command && own.is_string() && own.text.to_ascii_lowercase().contains("password=") {
+            is_secret[at] = true;
+            is_template |= own.is_incomplete();
+        }
+
+        let is_named = own.is(&[PASSPHRASE]) && precedes(tokens, at, &["=", ":"]);
+        let is_named = is_named && precedes(tokens, at + 1, &[">", "="]);
+        let is_value = at > 0 && (!tokens[at - 1].is_word() || tokens[at - 1].is(&BEFORE_VALUE));
+        let is_value = is_value && !tokens[at - 1].is_string() && !is_in_command;
+        if is_named {
+            let end = end_of(tokens, at + 3, |place| tokens[place].text == ",");
+            is_secret[at + 3..end].fill(true);
+            is_template |= end == at + 3 || tokens[at + 3..end].iter().any(Token::is_incomplete);
+        } else if own.is(&KEYWORDS) && !is_value {
+            let is_loose = is_in_command && own.is(&["password"]);
+            let lacks_secret = mark_constant(&tokens[at + 1..], is_loose, &mut is_secret[at + 1..]);
+
+            // Without a command it may be prose, unless it is a fragment or goes on with a quote.
+            let is_fragment =
+                tokens[0].start > 0 || tokens.get(at + 1).is_some_and(Token::is_string);
+            is_template |= lacks_secret && (scope.has_command || is_fragment);
+        }
     }
     is_template
 }
 
-/// Marks the arguments of `sharddb.backup` and its kin.
-fn mark_calls(tokens: &[Token<'_>], is_secret: &mut [bool]) {
-    for (at, pair) in tokens.windows(2).enumerate() {
-        if !pair[0].is(&FUNCTIONS) || pair[1].text != "(" {
+/// Marks the constant at the start. True if it is missing or incomplete. `is_loose`: `=` or TO may come first.
+fn mark_constant(rest: &[Token<'_>], is_loose: bool, is_secret: &mut [bool]) -> bool {
+    // It may be `U&'…'`, and go on in the next line.
+    let is_part = |own: &&Token<'_>| {
+        own.is_string() || own.is(&["u", "&"]) || is_loose && own.is(&["=", ":", "(", "to", "as"])
+    };
+    let parts = &rest[..rest.iter().take_while(is_part).count()];
+    for (part, is_secret) in parts.iter().zip(is_secret) {
+        *is_secret |= part.is_string() && part.text != "'";
+    }
+
+    match parts.iter().any(Token::is_string) {
+        true => parts.iter().any(Token::is_incomplete),
+        false => rest.get(parts.len()).is_none_or(|next| !next.is_word()),
+    }
+}
+
+/// Marks the arguments of `sharddb.backup` and its kin. True if some are missing.
+fn mark_calls(tokens: &[Token<'_>], is_secret: &mut [bool]) -> bool {
+    const NAMING: [&str; 6] = ["into", "table", "copy", "references", "function", "procedure"];
+    let mut is_template = false;
+    for (at, own) in tokens.iter().enumerate() {
+        let Some(function) = FUNCTIONS.iter().position(|name| own.is(&[name])) else { continue };
+        if !precedes(tokens, at, &["("]) || follows(tokens, at, &NAMING) || is_secret[at] {
             continue;
         }
 
-        // The schema may come from the search path. A table may have the same name.
-        let is_call = match &tokens[..at] {
-            [.., schema, dot] if dot.text == "." => schema.is(&["sharddb"]),
-            [.., word] => !word.is(&["into", "table", "copy", "references"]),
-            [] => true,
+        // Without a schema it may be a user's function. Then only a URL or a passphrase in its place counts.
+        let end = end_of(tokens, at + 2, |_| false);
+        let (arguments, is_cut) = (&tokens[at + 2..end], end == tokens.len());
+        let is_ours = match follows(tokens, at, &["."]) {
+            true => follows(tokens, at - 1, &["sharddb"]),
+            false => {
+                is_cut
+                    || arguments.iter().any(|own| own.text.contains("://"))
+                    || behind_commas(tokens, at + 2, BEFORE_PASSPHRASE[function]) < end
+            }
         };
-        if is_call {
-            mark_until(tokens, at + 2, is_secret, |_| false);
+        if is_ours {
+            is_secret[at + 2..end].fill(true);
+            is_template |= is_cut || arguments.iter().any(Token::is_incomplete);
         }
     }
+    is_template
 }
 
-/// Marks what is added to the template at a place, directly or through variables.
-fn mark_additions(tokens: &[Token<'_>], at: usize, is_secret: &mut [bool]) {
-    match (&tokens[..at], &tokens[at + 1..]) {
-        ([.., name, open], _) if name.is(&["format", "concat"]) && open.text == "(" => {
-            mark_until(tokens, at + 1, is_secret, |_| false);
-        }
-        (_, [next, ..]) if next.text == "|" => mark_until(tokens, at + 1, is_secret, |place| {
-            let is_operand = ["|", ".", ":"].contains(&tokens[place - 1].text);
-            tokens[place].text == "," || tokens[place].is_word() && !is_operand
-        }),
-        _ => return,
-    }
-
-    for (place, three) in tokens[..at].windows(3).enumerate() {
-        let is_assigned = (three[0].text, three[1].text) == (":", "=") || three[1].is(&["default"]);
-        is_secret[place + 2] |= is_assigned && three[2].is_string();
-    }
-}
-
-/// Marks tokens up to the end of the statement or of the parentheses around them, or up to a place outside of further
-/// parentheses that `is_end` accepts.
-fn mark_until(
+/// Marks what is added to templates. True if the secret may be elsewhere in the text.
+fn mark_templates(
     tokens: &[Token<'_>],
-    from: usize,
+    inner: &[Quoted],
+    scope: Scope,
     is_secret: &mut [bool],
-    is_end: impl Fn(usize) -> bool,
-) {
+) -> bool {
+    let has = |tokens: &[Token<'_>], words: &[&str]| tokens.iter().any(|own| own.is(words));
+    let is_dynamic = scope.depth > 0 && has(tokens, &["execute"]);
+    let has_placeholders = has(tokens, &["replace", "regexp_replace"]);
+
+    let (mut is_untraced, mut start) = (false, 0);
+    for statement in tokens.split_inclusive(|own| own.text == ";") {
+        let places = start..start + statement.len();
+        let is_stored = is_dynamic && !has(statement, &["execute", "perform"]);
+        let mut is_open = false;
+        for at in places.clone() {
+            let is_edited = has_placeholders && inner[at].new.is_some();
+            if !is_secret[at]
+                && (inner[at].is_template || is_edited && !is_routine_body(tokens, at))
+            {
+                let is_complete = mark_additions(tokens, at, is_secret) && !is_stored && !is_edited;
+                is_open |= scope.has_command && !is_complete && !follows(tokens, at, &SINKS);
+            }
+            is_open |= inner[at].is_untraced || is_secret[at] && is_variable(tokens, at, scope);
+        }
+
+        // The values that a plain statement writes are what the audit is for.
+        is_untraced |=
+            is_open && (is_dynamic || !has(statement, &["insert", "update", "delete", "merge"]));
+        start = places.end;
+    }
+    is_untraced
+}
+
+/// Marks what `format` or `||` add to the template at a place. False if that is nothing.
+fn mark_additions(tokens: &[Token<'_>], at: usize, is_secret: &mut [bool]) -> bool {
+    let is_first_of = |name| follows(tokens, at, &["("]) && follows(tokens, at - 1, &[name]);
+    let (from, end) = if is_first_of("format") || is_first_of("concat") {
+        // The arguments for `%I` in front of the keyword are no secret.
+        let text = tokens[at].text;
+        let front = text[..first_suspect(text).unwrap_or(0)].replace("%%", "");
+        let is_in_order = is_first_of("format") && !tokens[at].content().contains('$');
+        let skipped = if is_in_order { front.matches('%').count() } else { 0 };
+        let from = if skipped > 0 { behind_commas(tokens, at, skipped + 1) } else { at + 1 };
+        (from, end_of(tokens, from, |_| false))
+    } else if precedes(tokens, at, &["|"]) {
+        let is_end = |place: usize| {
+            let is_operand = follows(tokens, place, &["|", ".", ":"]);
+            tokens[place].text == "," || tokens[place].is_word() && !is_operand
+        };
+        (at + 1, end_of(tokens, at + 1, is_end))
+    } else {
+        return false;
+    };
+    is_secret[from..end].fill(true);
+    from < end
+}
+
+/// True for a token that stands for a value from elsewhere.
+fn is_variable(tokens: &[Token<'_>], at: usize, scope: Scope) -> bool {
+    let own = &tokens[at];
+    if !own.is_word() || own.is(&["true", "false", "null"]) {
+        return scope.depth > 0 && own.parameter().is_some();
+    }
+    if precedes(tokens, at, &["("]) {
+        return own.is(&["current_setting"]) || precedes(tokens, at + 1, &[")"]);
+    }
+
+    // Types, schemas and the names of arguments are none.
+    let is_type = follows(tokens, at, &[":"]) || tokens.get(at + 1).is_some_and(Token::is_string);
+    let is_name = precedes(tokens, at, &["=", ":"]) && precedes(tokens, at + 1, &[">", "="]);
+    !is_type && !is_name && !precedes(tokens, at, &["."])
+}
+
+/// True for a string that is not the secret itself, even if that cannot be traced.
+fn is_code(tokens: &[Token<'_>], at: usize, inner: &Quoted) -> bool {
+    if !tokens[at].is_string() {
+        return false;
+    }
+    if is_routine_body(tokens, at) || follows(tokens, at, &SINKS) {
+        return true;
+    }
+
+    // One or two words may be a password as well as a statement. A name may still be added.
+    let code = tokens[at].content();
+    let (_, words) = self::tokens(&code);
+    let whole = ["%I", "%L", "%s"].iter().fold(code.clone(), |code, sign| code.replace(sign, "x"));
+    let is_statement = |text: &str| grammar::parse_statement(text).is_ok();
+    !words.is_empty() && begins_command(&words, 0)
+        || inner.is_template && code.starts_with(char::is_whitespace)
+        || code.split_whitespace().count() > 2
+            && (is_statement(&whole) || is_statement(&(whole + " x")))
+}
+
+/// The place behind so many commas outside of further parentheses, or the end of the list.
+fn behind_commas(tokens: &[Token<'_>], from: usize, count: usize) -> usize {
+    (0..count).fold(from, |from, _| {
+        let end = end_of(tokens, from, |place| tokens[place].text == ",");
+        end + usize::from(tokens.get(end).is_some_and(|own| own.text == ","))
+    })
+}
+
+/// The end of the statement or of the parentheses around a place, or the first place outside of further parentheses that
+/// `is_end` accepts.
+fn end_of(tokens: &[Token<'_>], from: usize, is_end: impl Fn(usize) -> bool) -> usize {
     let mut depth = 0_usize;
     for (at, own) in tokens.iter().enumerate().skip(from) {
         match own.text {
-            ";" => return,
-            ")" if depth == 0 => return,
-            _ if depth == 0 && is_end(at) => return,
+            ";" => return at,
+            ")" if depth == 0 => return at,
+            _ if depth == 0 && is_end(at) => return at,
             ")" => depth -= 1,
             "(" => depth += 1,
-            _ => is_secret[at] = true,
+            _ => {}
         }
     }
+    tokens.len()
 }
 
 fn without_url_keys(text: &str) -> Option<String> {
@@ -287,6 +540,71 @@ mod tests {
             "SELECT 'é$', $",
         ] {
             assert_eq!(redact(sql).text, sql);
+        }
+    }
+
+    #[test]
+    fn secrets_of_assembled_commands_go() {
+        for code in [
+            "EXECUTE 'create role ' || quote_ident('r') || ' with login password ' || quote_literal('hush')",
+            "EXECUTE 'create role ' || r || ' with password ''' || 'hush' || ''''",
+            "EXECUTE 'create role ' || r || ' login password ''hush'''",
+            "EXECUTE 'create role \"' || r || '\" password ''hush'''",
+            "EXECUTE 'create role \"' || r || '\" password ''' || 'hush' || ''''",
+            "EXECUTE 'alter role r valid until ''' || d || ''' password ''hush'''",
+            "EXECUTE 'alter role r password ''md5' || md5('hush' || 'r') || ''''",
+            "EXECUTE 'alter role r password '::text || quote_literal('hush')",
+            "EXECUTE format('alter role %I password ', 'r') || quote_literal('hush')",
+            "EXECUTE format('alter role %2$I password %1$L', 'hush', 'r')",
+            "EXECUTE format('alter role r %s %L', 'password', 'hush')",
+            "EXECUTE concat_ws(' ', 'alter role r', 'password', quote_literal('hush'))",
+            "EXECUTE replace('alter role r password ''@''', '@', 'hush')",
+            "DECLARE p text = 'hush'; BEGIN EXECUTE format('alter role r password %L', p); END",
+            "DECLARE p text = 'hush password'; BEGIN EXECUTE format('alter role r password %L', p); END",
+            "p := lower('x' || 'hush'); EXECUTE format('alter role r password %L', p)",
+            "SELECT 'hush' INTO p; EXECUTE format('alter role r password %L', p)",
+            "FOR r IN VALUES ('r', 'hush') LOOP EXECUTE format('alter role %I password %L', r.column1, r.column2); END LOOP",
+            "INSERT INTO t VALUES ('hush'); EXECUTE format('alter role r password %L', (TABLE t))",
+            "PERFORM set_config('a.b', 'hush', true); EXECUTE format('alter role r password %L', current_setting('a.b'))",
+            "q := 'alter role r password %L'; EXECUTE format(q, 'hush')",
+            "q := 'alter role r'; q := q || ' password ' || ''''; q := q || 'hush'''; EXECUTE q",
+            "EXECUTE 'create subscription s connection ''host=h password=' || 'hush' || ''' publication p'",
+            "EXECUTE format('select sharddb.backup(%L, passphrase => %L)', 'a', 'hush')",
+            "EXECUTE 'select backup(' || u || ', passphrase => ' || quote_literal('hush') || ')'",
+            "p := 'hush'; PERFORM sharddb.backup('a', passphrase => p)",
+            "u := 's3://b?secret_access_key=' || 'hush'",
+            "/* alter role r password 'hush' */ NULL",
+        ] {
+            let sql = format!("DO $$ BEGIN {code}; EXECUTE 'GRANT kept TO r'; END $$");
+            let text = redact(&sql).text;
+            assert!(!text.contains("hush") && text.contains("kept"), "{text}");
+        }
+
+        for sql in [
+            "SELECT format('alter role %I password %L', r, p) FROM (VALUES ('r', 'hush')) v (r, p)",
+            "CREATE FUNCTION f(p text = 'hush') RETURNS void AS $$ BEGIN EXECUTE 'alter role r password ' || p; END $$",
+            "ALTR ROLE r PASSWORD 'hush'",
+            "ALTER ROLE r SET PASSWORD = 'hush'",
+            "ALTER ROLE r SET a.b = 'host=h password=hush'",
+            "CREATE FOREIGN TABLE t () SERVER s OPTIONS (password 'hush')",
+            "SELECT restore('s3://a:hush@b')",
+            "SELECT follow_backup(u, 'hush')",
+        ] {
+            assert!(!redact(sql).text.contains("hush"), "{}", redact(sql).text);
+        }
+    }
+
+    #[test]
+    fn a_template_hides_no_other_value() {
+        for sql in [
+            "DO $$ DECLARE q text := 'kept'; BEGIN PERFORM ' password ' || ''; EXECUTE q; END $$",
+            "DO $$ DECLARE q text := 'kept'; BEGIN PERFORM 'alter role password ' || ''; EXECUTE q; END $$",
+            "DO $$ BEGIN EXECUTE format('ALTER ROLE %I PASSWORD %L', 'kept', 'x'); END $$",
+            "DO $$ BEGIN EXECUTE format('ALTER ROLE %I PASSWORD %L', r, 'x'); UPDATE t SET a = 'kept'; END $$",
+            "UPDATE t SET a = 'kept' WHERE 'alter user password ' || b IS NOT NULL",
+            "SELECT backup('kept'), restore(1, 'b')",
+        ] {
+            assert!(redact(sql).text.contains("kept"), "{}", redact(sql).text);
         }
     }
 
