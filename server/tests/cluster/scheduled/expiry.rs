@@ -273,6 +273,9 @@ async fn no_order_of_two_steps_deletes_rows_at_once() {
         run(&client, &table).await;
         let said = told(&cluster, &format!("ALTER TABLE t{at} {first}"));
         assert!(said.starts_with(level), "{first}: {said}");
+
+        // Another pause does not cut short the time that a warning has named.
+        told(&cluster, &format!("ALTER TABLE t{at} SET (expire_every = '1s')"));
     }
 
     // By now each job would have made a pass.

@@ -115,7 +115,10 @@ impl Expiry {
         let id = |table: &Table| Some(table.column_named(Expiry::column_name(table)?)?.id);
         let before = Expiry::of(old).ok().flatten().filter(|_| id(old) == id(new));
         if before.is_some_and(|before| before.after <= expiry.after) {
-            new.expires_from = new.expires_from.min(now + grace);
+            // Only an `expire_after` answers the warning that all past rows will go.
+            if is_explicit {
+                new.expires_from = new.expires_from.min(now + grace);
+            }
             return Ok(None);
         }
 
