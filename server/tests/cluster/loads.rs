@@ -199,3 +199,34 @@ async fn all_nodes_sort_narrow_entries_and_ingest_them() {
     let restarted = cluster.client(2).await;
     assert_eq!(value(&restarted, "SELECT count(*) FROM sharddb.check('t')").await, "0");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_condition_of_copy_needs_select_for_its_columns() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    let setup = "CREATE ROLE loader; CREATE TABLE t (k int, n int); GRANT INSERT ON t TO loader";
+    run(&client, setup).await;
+
+    for (grant, condition, expected) in [
+        ("INSERT", "true", Ok(2)),
+        ("INSERT", "k = 2", Err("42501")),
+        ("SELECT (k)", "k = 2", Ok(1)),
+        ("SELECT (k)", "n = 2", Err("42501")),
+        ("SELECT (k)", "t IS NOT NULL", Err("42501")),
+        ("SELECT (n)", "t IS NOT NULL", Ok(2)),
+    ] {
+        // The driver's connection does not outlive a refused COPY.
+        let client = cluster.client(0).await;
+        run(&client, &format!("GRANT {grant} ON t TO loader; SET ROLE loader")).await;
+        let copied = async {
+            let sink = client.copy_in(&format!("COPY t FROM STDIN WHERE {condition}")).await?;
+            let mut sink = std::pin::pin!(sink);
+            sink.send(&b"1\t1\n2\t2\n"[..]).await?;
+            sink.finish().await
+        };
+        let copied = copied.await;
+        let code = |error: &tokio_postgres::Error| error.code().map(|own| own.code().to_owned());
+        let expected = expected.map_err(|code| Some(code.to_owned()));
+        assert_eq!(copied.map_err(|error| code(&error)), expected, "{grant}: {condition}");
+    }
+}

@@ -31,10 +31,11 @@ pub(super) fn insert_plan(
 
     if let Some(condition) = condition {
         check_condition(view, table, condition)?;
+        check_readable(view, table, condition)?;
         sql += &format!(" RETURNING CASE WHEN {condition} THEN true ELSE false END");
     }
 
-    // The caller has checked the privileges for the table. WHERE needs none, unlike RETURNING.
+    // The privileges for the table are checked by now.
     let exempt = [table.oid];
     let query = ServerQuery::new(&sql, &exempt).with_session_names().with_params(&types);
     plan_server_query(view, query).map_err(unplaced)
@@ -52,6 +53,16 @@ fn check_condition(view: &Arc<StatementContext>, table: &Table, condition: &str)
     let sql = format!("SELECT FROM (SELECT {columns}) AS {name} WHERE {condition}");
     let statement = grammar::parse_statement(&sql)?;
     plan_single(view, &statement, &sql, &types, &view.shared.settings()).map_err(unplaced)?.check()
+}
+
+/// It takes SELECT for the columns that it names. Unlike a query, it takes none if it names none.
+fn check_readable(view: &Arc<StatementContext>, table: &Table, condition: &str) -> SqlResult<()> {
+    let sql = format!("SELECT FROM ONLY {} WHERE {condition}", view.display_name(table.oid));
+    let statement = grammar::parse_statement(&sql)?;
+    let planned =
+        plan_single(view, &statement, &sql, &[], &view.shared.settings()).map_err(unplaced)?;
+    let reads_columns = planned.needs.accesses().iter().any(|access| !access.read.is_empty());
+    if reads_columns { planned.check() } else { Ok(()) }
 }
 
 fn unplaced(mut error: SqlError) -> SqlError {
