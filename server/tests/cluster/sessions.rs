@@ -121,6 +121,12 @@ async fn a_session_ends_when_it_is_told_to() {
     tokio::time::sleep(Duration::from_millis(300)).await;
     assert_eq!(value(&admin, &terminate(pid)).await, "t");
     assert_eq!(statement.await.expect("ends"), "57P01");
+    // With a timeout, it is gone when the call returns.
+    let awaited = cluster.client(0).await;
+    let pid = value(&awaited, "SELECT pg_backend_pid()").await;
+    assert_eq!(value(&admin, &terminate(format!("{pid}, timeout => 60000"))).await, "t");
+    let left = format!("SELECT count(*) FROM pg_stat_activity WHERE pid = {pid}");
+    assert_eq!(value(&admin, &left).await, "0");
     // Idle for too long.
     let slow = cluster.client(0).await;
     run(&slow, "SET idle_in_transaction_session_timeout = '500ms'").await;
