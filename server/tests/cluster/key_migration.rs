@@ -2,6 +2,7 @@
 //! for any size of table** (`docs/design/catalog.md#dropped-primary-keys`).
 
 use crate::common::{Cluster, rows, value};
+use std::collections::BTreeMap;
 use tokio_postgres::Client;
 
 const ROWS: u64 = 20_000;
@@ -66,16 +67,22 @@ const STEPS: [(Writers, &str); 15] = [
 const TRAFFIC: &str = "WITH new AS (INSERT INTO orders (total) VALUES (1) RETURNING id) INSERT INTO lines (order_id, n, total) SELECT id, 1, 1 FROM new;
     UPDATE orders SET total = total + 1 WHERE id = 7; UPDATE lines SET total = total + 1 WHERE order_id = 7";
 
-/// The rows that queries have read, and the keys that the store has written.
-async fn work(cluster: &Cluster, client: &Client) -> [u64; 2] {
-    let read = "SELECT (sum(seq_tup_read) + (SELECT sum(idx_tup_read) FROM pg_stat_user_indexes))::text FROM pg_stat_user_tables";
+/// The rows that queries have read of each table and index.
+async fn rows_read(client: &Client) -> BTreeMap<u32, i64> {
+    let sql = "SELECT relid, seq_tup_read FROM pg_stat_user_tables UNION ALL SELECT indexrelid, idx_tup_read FROM pg_stat_user_indexes";
+    let rows = client.query(sql, &[]).await.expect(sql);
+    rows.iter().map(|row| (row.get(0), row.get(1))).collect()
+}
+
+/// The keys that the store has written.
+fn keys_written(cluster: &Cluster) -> u64 {
     let metrics = crate::http::ask(cluster.nodes[0].http, "GET /metrics", "").1;
     let written = ["writes", "ingested_keys"].map(|name| {
         let line =
             metrics.lines().find(|line| line.starts_with(&format!("sharddb_storage_{name}_total")));
         line.and_then(|line| line.rsplit(' ').next()?.parse::<u64>().ok()).expect("the metric")
     });
-    [value(client, read).await.parse().expect("a number"), written.iter().sum()]
+    written.iter().sum()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -94,9 +101,7 @@ async fn no_step_that_stops_writers_passes_over_the_rows() {
     run(&application, "SET lock_timeout = '60s'").await;
     let mut validated = 0;
     for (writers, sql) in STEPS {
-        // A dropped index takes its counts along, so each step begins at zero.
-        run(&migration, "SELECT pg_stat_reset()").await;
-        let before = work(&cluster, &migration).await;
+        let (read_before, written_before) = (rows_read(&migration).await, keys_written(&cluster));
         if writers == Writers::GoOn {
             run(&migration, &format!("BEGIN; {sql}")).await;
             run(&application, TRAFFIC).await;
@@ -105,8 +110,11 @@ async fn no_step_that_stops_writers_passes_over_the_rows() {
             run(&migration, sql).await;
         }
 
-        let after = work(&cluster, &migration).await;
-        let [read, written] = [0, 1].map(|at| after[at] - before[at]);
+        // A dropped index takes its count along, so the sum of all may fall.
+        let read = rows_read(&migration).await.into_iter();
+        let read = read.map(|(oid, rows)| rows - read_before.get(&oid).unwrap_or(&0));
+        let read: u64 = read.map(|rows| u64::try_from(rows).unwrap_or(0)).sum();
+        let written = keys_written(&cluster) - written_before;
         match writers {
             Writers::Wait => {
                 assert!(read == 0 && written < KEYS_MAX, "{read} read, {written} written: {sql}")

@@ -210,6 +210,7 @@ impl Ddl<'_> {
             let old = self.lock_table(table).await?;
             let mut new = (*old).clone();
             let (columns, include) = self.copy_key(&mut new, source, index)?;
+
             let index = Index {
                 columns,
                 include,

@@ -7,6 +7,7 @@ use base::{BoxFuture, KvError};
 use catalog::Table;
 use catalog::layout::{RowReader, row_span};
 use executor::{ExecError, ExecResult, RowExpr, RowOrigin, TxnOwner};
+use sql::monitor::sessions::LongCommand;
 use std::sync::Arc;
 use txn::TxnScan;
 use types::{Datum, SqlError, SqlResult};
@@ -18,6 +19,11 @@ pub(super) const CHUNK_BYTES: u64 = 2 << 20;
 pub(super) trait RowChange: Send {
     /// Makes a row of the new table from a row of the old one. Functions of users run in the transaction.
     fn change<'a>(&'a mut self, row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a>;
+
+    /// The command whose progress the rows are, if a view shows it.
+    fn command(&self) -> Option<LongCommand> {
+        None
+    }
 }
 
 /// A row on its way.
@@ -56,6 +62,10 @@ impl Ddl<'_> {
         while let Some(span) = next {
             let request = TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) };
             let page = self.read_page(&mut fresh, &reader, request).await?;
+            if let Some(command) = change.command() {
+                self.shared.advance(command, old.oid, page.rows.len() as u64, 0);
+            }
+
             for (_, value) in &page.rows {
                 let row = change.change(reader.read(value)?, &mut *self.tx).await;
                 let row = row.map_err(|error| self.failed(error))?;

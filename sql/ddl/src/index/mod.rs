@@ -34,6 +34,7 @@ use grammar::utility::IndexChange;
 use plan::TypeOrder;
 use sql::common::missing::no_object;
 use sql::common::names::{fold, simple};
+use sql::monitor::sessions::LongCommand;
 use sql::resolve::operator_class::{named_method, no_default, operator_class};
 use sql::resolve::stored::expression_text;
 use std::collections::BTreeSet;
@@ -335,24 +336,33 @@ impl Ddl<'_> {
         // Other sessions read the old rows until the commit, so the new ones get storage of their own.
         self.move_storage(&mut table).await?;
         let new = self.replace_table(old, table).await?;
-        self.rewrite(old, &new, &mut AddColumns(columns)).await
+        let index = new.indexes.last().map(|index| index.oid);
+        self.rewrite(old, &new, &mut AddColumns { columns, index }).await
     }
 }
 
 /// Puts the values of expressions behind a row.
-struct AddColumns(Vec<RowExpr>);
+struct AddColumns {
+    columns: Vec<RowExpr>,
+    /// The index that needs them.
+    index: Option<Oid>,
+}
 
 impl RowChange for AddColumns {
     fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a> {
         Box::pin(async move {
             // All expressions read the row as it was, so their values are added at the end.
-            let mut values = Vec::with_capacity(self.0.len());
-            for expr in &mut self.0 {
+            let mut values = Vec::with_capacity(self.columns.len());
+            for expr in &mut self.columns {
                 values.push(expr.value(&row, &mut *txn).await?);
             }
             row.extend(values);
             Ok(row)
         })
+    }
+
+    fn command(&self) -> Option<LongCommand> {
+        self.index.map(|index| LongCommand::CreateIndex { index, is_concurrent: false })
     }
 }
 
