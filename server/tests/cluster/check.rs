@@ -89,10 +89,7 @@ async fn indexes_of_every_kind_are_compared_and_rebuilt() {
     {
         run(&client, &format!("UPDATE shift SET amount = {old}")).await;
         let expected = kinds.map(|(method, _)| {
-            [
-                format!("{method} dangling_index_entry row (id)=({old})"),
-                format!("{method} missing_index_entry row (id)=({})", old + 1),
-            ]
+            [old, old + 1].map(|id| format!("{method} stale_expression row (id)=({id})"))
         });
         assert_eq!(problems(&client, "t").await, expected.concat());
         run(&client, &format!("REINDEX {what}")).await;
@@ -187,6 +184,47 @@ async fn only_superusers_check_and_functions_run_for_the_owner() {
         SqlState::WRONG_OBJECT_TYPE
     );
     assert_eq!(problems(&client, "t").await, NONE);
+}
+
+#[tokio::test]
+async fn a_part_that_fails_hides_no_other_problem() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    define(&client, "f", "n").await;
+    define(&client, "g", "n").await;
+    define(&client, "calls_f", "public.f(n)").await;
+    run(
+        &client,
+        "CREATE ROLE ann; CREATE DOMAIN d AS int CHECK (f(VALUE) > 0); CREATE TABLE parent (id int PRIMARY KEY);
+         CREATE TABLE t (id int PRIMARY KEY, a d, b int, c int REFERENCES parent,
+           CONSTRAINT denied CHECK (f(id) > 0), CONSTRAINT nested CHECK (calls_f(id) > 0), CONSTRAINT sound CHECK (g(id) > 0));
+         CREATE UNIQUE INDEX by_f ON t (f(id)); CREATE INDEX by_nested ON t (calls_f(id));
+         CREATE INDEX partial ON t (id) WHERE f(id) > 0; CREATE INDEX plain ON t (b); ALTER TABLE t OWNER TO ann;
+         SET session_replication_role = replica; INSERT INTO t VALUES (1, 1, NULL, 7), (2, 1, 2, NULL)",
+    )
+    .await;
+    let old_rows = export(&cluster, storage_of(&client, "t").await, PRIMARY_INDEX);
+
+    run(&client, "UPDATE t SET b = 1 WHERE id = 1; ALTER TABLE t ALTER b SET NOT NULL").await;
+    ingest(&cluster, &old_rows[0], &old_rows[0]);
+    define(&client, "g", "n - 1").await;
+    run(&client, "REVOKE EXECUTE ON FUNCTION f FROM PUBLIC").await;
+    assert_eq!(
+        problems(&client, "t").await,
+        [
+            "a check_failed permission denied for function f",
+            "b null_value row (id)=(1)",
+            "by_f check_failed permission denied for function f",
+            "by_nested check_failed permission denied for function f",
+            "denied check_failed permission denied for function f",
+            "nested check_failed permission denied for function f",
+            "partial check_failed permission denied for function f",
+            "plain dangling_index_entry row (id)=(1)",
+            "plain missing_index_entry row (id)=(1)",
+            "sound check_violation row (id)=(1)",
+            "t_c_fkey orphan_row key (c)=(7)",
+        ]
+    );
 }
 
 #[tokio::test]

@@ -1,7 +1,7 @@
 //! Checks the conditions on single rows: CHECK, the constraints of domains, and the bounds of partitions.
 
-use super::report::{Problem, row_text};
-use super::{Check, is_about_data};
+use super::report::{Problem, Report, row_text};
+use super::{Check, is_about_data, is_denied};
 use crate::deparse::partition_text::checked_condition;
 use crate::resolve::statement_context::StatementContext;
 use catalog::{Column, Descriptor, DomainBody, PG_CATALOG, Table, Type, TypeBody};
@@ -29,15 +29,17 @@ pub(super) struct Condition {
 
 impl Check {
     /// The conditions of a table that its rows were validated against.
-    pub(super) fn conditions(&self, table: &Table) -> SqlResult<Vec<Condition>> {
+    pub(super) fn conditions(&mut self, table: &Table) -> SqlResult<Vec<Condition>> {
         // An index may hold another value than an expression has now.
         let StatementContext { shared, path_names, .. } = &*self.view;
         let view =
             StatementContext::new(shared.clone(), self.unindexed.clone(), path_names.clone());
         let (view, mut out) = (Arc::new(view), Vec::new());
         let mut add = |problem, object: Option<&String>, stored: &str| -> SqlResult<()> {
-            let expr = view.row_expression(table, &expression_reference(stored))?;
-            out.push(Condition { problem, object: object.cloned(), note: String::new(), expr });
+            let planned = view.row_expression(table, &expression_reference(stored));
+            if let Some(expr) = self.report.unless_failed(object.map(String::as_str), planned)? {
+                out.push(Condition { problem, object: object.cloned(), note: String::new(), expr });
+            }
             Ok(())
         };
 
@@ -53,7 +55,7 @@ impl Check {
 
         // An outer join may give a materialised view NULLs that their domain refuses.
         for column in table.visible_columns().filter(|_| table.materialized.is_none()) {
-            out.extend(domain_conditions(&view, table, column)?);
+            out.extend(domain_conditions(&view, table, column, &mut self.report)?);
         }
         Ok(out)
     }
@@ -72,9 +74,14 @@ impl Check {
                 Ok(Datum::Bool(false)) if !is_about_nulls => String::new(),
                 Ok(_) => continue,
                 Err(error) if NEEDS_WRITER.contains(&error.code) && !error.is_raised => continue,
+                Err(error) if is_denied(&error) => {
+                    self.report.unless_failed::<()>(object.as_deref(), Err(error))?;
+                    continue;
+                }
                 Err(error) if is_about_data(&error) => format!(": {}", error.message),
                 Err(error) => return Err(error),
             };
+
             self.report.add(*problem, object.as_deref(), || row_text(table, row) + note + &reason);
         }
         Ok(())
@@ -86,6 +93,7 @@ fn domain_conditions(
     view: &StatementContext,
     table: &Table,
     column: &Column,
+    report: &mut Report,
 ) -> SqlResult<Vec<Condition>> {
     let domain = |oid| -> Option<(&Type, &DomainBody)> {
         let ty = view.catalog.get::<Type>(oid)?;
@@ -101,11 +109,13 @@ fn domain_conditions(
         let checks = checks.map(|own| (Problem::DomainViolation, &own.name, &*own.condition));
 
         for (problem, name, stored) in not_null.chain(checks) {
+            let planned = view.row_expression(&table, &expression_reference(stored));
+            let Some(expr) = report.unless_failed(Some(&column.name), planned)? else { continue };
             out.push(Condition {
                 problem,
                 object: Some(column.name.clone()),
                 note: format!(" violates {name} of domain {}", ty.name),
-                expr: view.row_expression(&table, &expression_reference(stored))?,
+                expr,
             });
         }
     }

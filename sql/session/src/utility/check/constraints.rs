@@ -94,8 +94,19 @@ impl Check {
         StatementContext::new(shared.clone(), catalog.clone(), path_names.clone())
     }
 
-    /// Reports each row of a query. It pins no table: the snapshot keeps the storage that its catalog names.
+    /// Reports each row of a query, or its failure.
     async fn violations(
+        &mut self,
+        view: &StatementContext,
+        constraint: &Constraint<'_>,
+        sql: &str,
+    ) -> SqlResult<()> {
+        let listed = self.list_violations(view, constraint, sql).await;
+        self.report.unless_failed(Some(constraint.name), listed).map(drop)
+    }
+
+    /// The query pins no table: the snapshot keeps the storage that its catalog names.
+    async fn list_violations(
         &mut self,
         view: &StatementContext,
         constraint: &Constraint<'_>,

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use catalog::layout::{
     IndexEntry, RowReader, index_entries, index_entry, index_span, read_key, row_key, row_span,
 };
-use catalog::{Index, Oid, Table, search_keys};
+use catalog::{Column, Index, Oid, Table, search_keys};
 use executor::RowExpr;
 use std::collections::BTreeSet;
 use types::{Datum, SqlResult};
@@ -29,7 +29,8 @@ struct Comparison<'a> {
     unstored: Vec<(usize, RowExpr)>,
     /// For the values of entries.
     reader: RowReader,
-    expected: Checksum,
+    /// `None` once the entries of a row could not be computed.
+    expected: Option<Checksum>,
 }
 
 impl Comparison<'_> {
@@ -61,54 +62,85 @@ impl Comparison<'_> {
 }
 
 impl Check {
-    /// Checks all rows and all valid indexes; the indexes that have a problem.
+    /// Checks all rows and all valid indexes; the indexes that have a problem, or could not be compared.
     pub(super) async fn rows_and_indexes(&mut self, table: &Table) -> SqlResult<BTreeSet<Oid>> {
-        let mut comparisons = Vec::new();
+        let (mut check, mut comparisons) = (self.row_check(table)?, Vec::new());
         for index in table.secondary_indexes().filter(|index| index.is_valid()) {
-            let computed = index.predicate.as_deref().filter(|_| index.membership == 0);
-            let predicate = self.predicate(table, computed)?;
-            let reader = RowReader::for_entries(table, index)?;
-            let mut unstored = Vec::new();
-            for (at, column) in table.columns.iter().enumerate() {
-                if column.is_unstored && index.has_column(column.id) {
-                    unstored.push((at, self.view.computed_expression(table, column)?));
-                }
-            }
-            comparisons.push(Comparison {
-                unstored,
-                table,
-                index,
-                predicate,
-                reader,
-                expected: Checksum::default(),
-            });
+            let planned = self.comparison(table, index);
+            let comparison = self.report.unless_failed(Some(&index.name), planned)?;
+            check.suspects.extend(comparison.is_none().then_some(index.oid));
+            comparisons.extend(comparison);
         }
 
-        let (mut check, mut rest) = (self.row_check(table)?, Some(row_span(table)));
+        let mut rest = Some(row_span(table));
         while let Some(page) = self.next_page(&mut rest).await? {
             for (key, value) in &page {
                 let Some(row) = self.row(table, &mut check, key, value).await? else { continue };
                 for comparison in &mut comparisons {
-                    for entry in self.entries_of(comparison, &row).await? {
-                        comparison.expected.add(&entry.key, &entry.value);
-                    }
+                    self.expect_entries(comparison, &row).await?;
                 }
             }
         }
 
         for comparison in &mut comparisons {
-            let (mut found, mut rest) =
-                (Checksum::default(), Some(index_span(table, comparison.index)));
-            while let Some(page) = self.next_page(&mut rest).await? {
-                page.iter().for_each(|(key, value)| found.add(key, value));
-            }
-            if found != comparison.expected {
+            let compared = self.compare(comparison, &check.reader).await;
+            if self.report.unless_failed(Some(&comparison.index.name), compared)? != Some(true) {
                 check.suspects.insert(comparison.index.oid);
-                self.look_up_entries(comparison, &check.reader).await?;
-                self.look_up_rows(comparison, &check.reader).await?;
             }
         }
         Ok(check.suspects)
+    }
+
+    fn comparison<'a>(&self, table: &'a Table, index: &'a Index) -> SqlResult<Comparison<'a>> {
+        let computed = index.predicate.as_deref().filter(|_| index.membership == 0);
+        let predicate = self.predicate(table, computed)?;
+        let reader = RowReader::for_entries(table, index)?;
+
+        let mut unstored = Vec::new();
+        for (at, column) in table.columns.iter().enumerate() {
+            if column.is_unstored && index.has_column(column.id) {
+                // Without the predicate, which may no longer give what the row has stored.
+                let whole = Column { is_partial: false, ..column.clone() };
+                unstored.push((at, self.view.computed_expression(table, &whole)?));
+            }
+        }
+        let expected = Some(Checksum::default());
+        Ok(Comparison { unstored, table, index, predicate, reader, expected })
+    }
+
+    /// Adds the entries of a row to the sum.
+    async fn expect_entries(
+        &mut self,
+        comparison: &mut Comparison<'_>,
+        row: &[Datum],
+    ) -> SqlResult<()> {
+        let Some(mut sum) = comparison.expected.take() else { return Ok(()) };
+        let entries = self.entries_of(comparison, row).await;
+        if let Some(entries) = self.report.unless_failed(Some(&comparison.index.name), entries)? {
+            entries.iter().for_each(|entry| sum.add(&entry.key, &entry.value));
+            comparison.expected = Some(sum);
+        }
+        Ok(())
+    }
+
+    /// True if an index has the expected entries.
+    async fn compare(
+        &mut self,
+        comparison: &mut Comparison<'_>,
+        reader: &RowReader,
+    ) -> SqlResult<bool> {
+        let Some(expected) = comparison.expected.take() else { return Ok(false) };
+        let (mut found, mut rest) =
+            (Checksum::default(), Some(index_span(comparison.table, comparison.index)));
+        while let Some(page) = self.next_page(&mut rest).await? {
+            page.iter().for_each(|(key, value)| found.add(key, value));
+        }
+
+        if found != expected {
+            self.look_up_entries(comparison, reader).await?;
+            self.look_up_rows(comparison, reader).await?;
+        }
+        Ok(found == expected)
     }
 
     async fn entries_of(

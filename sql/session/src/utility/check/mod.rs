@@ -173,19 +173,13 @@ impl Check {
             }
         }
 
-        // What cannot be checked must not hide the problems of other tables.
-        let checked = async {
-            let suspects = self.rows_and_indexes(table).await?;
-            self.chunks(table).await?;
-            self.constraints(table, &suspects).await
-        };
-        match checked.await {
-            Err(error) if is_about_data(&error) => {
-                self.report.add(Problem::CheckFailed, None, || error.message.clone());
-                Ok(())
-            }
-            other => other,
-        }
+        let compared = self.rows_and_indexes(table).await;
+        let suspects = self.report.unless_failed(None, compared)?;
+        let suspects =
+            suspects.unwrap_or_else(|| table.indexes.iter().map(|own| own.oid).collect());
+        let chunks = self.chunks(table).await;
+        self.report.unless_failed(None, chunks)?;
+        self.constraints(table, &suspects).await
     }
 
     /// Takes the next page off a span.
@@ -225,6 +219,11 @@ pub fn is_about_data(error: &SqlError) -> bool {
     error.is_raised
         || !["08", "40", "53", "57", "58", "72"].contains(&class)
             && error.code != sqlstate::LOCK_NOT_AVAILABLE
+}
+
+/// True if the table's owner may not evaluate an expression. That says nothing about the row, which another role may have written.
+fn is_denied(error: &SqlError) -> bool {
+    error.code == sqlstate::INSUFFICIENT_PRIVILEGE
 }
 
 /// While it lives, functions in a table's expressions act for the table's owner, who has chosen them.

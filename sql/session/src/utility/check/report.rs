@@ -1,10 +1,11 @@
 //! The rows that a check returns.
 
+use super::is_about_data;
 use crate::common::quote;
 use crate::resolve::statement_context::StatementContext;
 use catalog::{Column, Descriptor, Relation, Table};
-use std::collections::BTreeMap;
-use types::{Datum, Settings};
+use std::collections::{BTreeMap, BTreeSet};
+use types::{Datum, Settings, SqlResult};
 
 pub(super) const COLUMNS: [&str; 4] = ["table_name", "object_name", "problem", "detail"];
 
@@ -78,6 +79,8 @@ pub(super) struct Report {
     table: Option<String>,
     /// Its problems by object: how many are listed, and how many are not.
     counts: BTreeMap<(Option<String>, Problem), (u64, u64)>,
+    /// The errors that are listed for it, by object.
+    failures: BTreeSet<(Option<String>, String)>,
 }
 
 impl Report {
@@ -107,12 +110,30 @@ impl Report {
         }
     }
 
+    /// The result of one part of a check; `None` if it has failed, which must not hide the problems of other parts.
+    pub(super) fn unless_failed<T>(
+        &mut self,
+        object: Option<&str>,
+        result: SqlResult<T>,
+    ) -> SqlResult<Option<T>> {
+        match result {
+            Err(error) if is_about_data(&error) => {
+                if self.failures.insert((object.map(str::to_owned), error.message.clone())) {
+                    self.add(Problem::CheckFailed, object, || error.message.clone());
+                }
+                Ok(None)
+            }
+            other => other.map(Some),
+        }
+    }
+
     pub(super) fn into_rows(mut self) -> Vec<Vec<Datum>> {
         self.sum_up();
         self.rows
     }
 
     fn sum_up(&mut self) {
+        self.failures.clear();
         for ((object, problem), (_, unlisted)) in std::mem::take(&mut self.counts) {
             if unlisted > 0 {
                 self.push(problem, object.as_deref(), &format!("{unlisted} more"));

@@ -2,13 +2,13 @@
 
 use super::conditions::Condition;
 use super::report::{Problem, row_text};
-use super::{Check, is_about_data};
+use super::{Check, is_about_data, is_denied};
 use base::Key;
 use catalog::layout::{RowReader, is_stored_alike, row_key};
-use catalog::{Oid, Table};
+use catalog::{Column, Index, Oid, Table};
 use executor::RowExpr;
 use std::collections::BTreeSet;
-use types::{Datum, SqlResult};
+use types::{Datum, SqlError, SqlResult};
 
 /// What the rows of one table are checked with.
 pub(super) struct RowCheck {
@@ -20,14 +20,23 @@ pub(super) struct RowCheck {
     pub(super) suspects: BTreeSet<Oid>,
 }
 
+fn indexes_with<'t>(table: &'t Table, column: &'t Column) -> impl Iterator<Item = &'t Index> {
+    table.indexes.iter().filter(|index| index.is_valid() && index.needs(column.id))
+}
+
 impl Check {
-    pub(super) fn row_check(&self, table: &Table) -> SqlResult<RowCheck> {
-        let view = &self.view;
+    pub(super) fn row_check(&mut self, table: &Table) -> SqlResult<RowCheck> {
         let mut computed = Vec::new();
         for column in table.filled_columns().filter(|own| !own.is_unstored) {
-            let expr = view.computed_expression(table, column)?;
-            let predicate = self.predicate(table, table.predicate_of(column))?;
-            computed.extend(table.position(column.id).map(|position| (position, expr, predicate)));
+            let expr = self.view.computed_expression(table, column);
+            match (expr, self.predicate(table, table.predicate_of(column))) {
+                (Ok(expr), Ok(predicate)) => {
+                    computed.extend(table.position(column.id).map(|at| (at, expr, predicate)));
+                }
+                (Err(error), _) | (_, Err(error)) => {
+                    self.expression_failed(table, column, &error)?
+                }
+            }
         }
 
         let (reader, conditions) = (RowReader::new(table)?, self.conditions(table)?);
@@ -47,7 +56,7 @@ impl Check {
             return Ok(None);
         };
         let text = || row_text(table, &row);
-        if row_key(table, &row)? != *key {
+        if self.report.unless_failed(None, row_key(table, &row))?.is_some_and(|own| own != *key) {
             self.report.add(Problem::WrongRowKey, None, || format!("{} under key {key}", text()));
         }
 
@@ -60,23 +69,50 @@ impl Check {
 
         for (position, expr, predicate) in &mut check.computed {
             let column = &table.columns[*position];
-            let reason = match self.evaluate(expr, &row).await {
-                Ok(value) if is_stored_alike(&value, &row[*position]) => continue,
-                // Rows outside of the predicate may hold values from when a whole index shared the column.
-                Ok(Datum::Null) if !self.satisfies(predicate, &row).await? => continue,
-                Ok(_) => String::new(),
+            let reason = match self.is_current(expr, predicate, &row, *position).await {
+                Ok(true) => continue,
+                Ok(false) => String::new(),
+                Err(error) if is_denied(&error) => {
+                    self.expression_failed(table, column, &error)?;
+                    continue;
+                }
                 Err(error) if is_about_data(&error) => format!(": {}", error.message),
                 Err(error) => return Err(error),
             };
-            for index in &table.indexes {
-                if index.is_valid() && index.has_column(column.id) {
-                    check.suspects.insert(index.oid);
-                    self.report
-                        .add(Problem::StaleExpression, Some(&index.name), || text() + &reason);
-                }
+            for index in indexes_with(table, column) {
+                check.suspects.insert(index.oid);
+                self.report.add(Problem::StaleExpression, Some(&index.name), || text() + &reason);
             }
         }
         Ok(Some(row))
+    }
+
+    /// True if a row holds what an indexed expression gives now.
+    async fn is_current(
+        &mut self,
+        expr: &mut RowExpr,
+        predicate: &mut Option<RowExpr>,
+        row: &[Datum],
+        position: usize,
+    ) -> SqlResult<bool> {
+        Ok(match self.evaluate(expr, row).await? {
+            value if is_stored_alike(&value, &row[position]) => true,
+            // Rows outside of the predicate may hold values from when a whole index shared the column.
+            Datum::Null => !self.satisfies(predicate, row).await?,
+            _ => false,
+        })
+    }
+
+    /// The entries of its indexes are still compared with the values that the rows store.
+    fn expression_failed(
+        &mut self,
+        table: &Table,
+        column: &Column,
+        error: &SqlError,
+    ) -> SqlResult<()> {
+        indexes_with(table, column).try_for_each(|index| {
+            self.report.unless_failed::<()>(Some(&index.name), Err(error.clone())).map(drop)
+        })
     }
 
     /// Plans the predicate of an index, if it has one.
