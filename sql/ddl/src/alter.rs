@@ -110,6 +110,10 @@ impl Ddl<'_> {
         // Changes of types are one step: each USING reads the row as it was before all of them.
         let mut added = Vec::new();
         for step in steps(&alter.operations) {
+            if let Step::One(operation @ (Op::Source { .. } | Op::AlterConstraint { .. })) = step {
+                let known = self.lock_table(table).await?;
+                self.need_owner_below(&known, operation, alter.only)?;
+            }
             match step {
                 Step::One(operation @ Op::AddColumn { column_def, .. }) => {
                     let known = self.lock_table(table).await?;

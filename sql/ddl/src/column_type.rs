@@ -69,6 +69,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let root = self.lock_table(oid).await?;
         let types = self.new_types(&root, operations)?;
+        operations.iter().try_for_each(|own| self.need_owner_below(&root, own, is_only))?;
         let tables = family_of(&self.view().catalog, oid);
         if let Some(new) = types.first().filter(|_| is_only && tables.len() > 1) {
             // A type that does not fit is reported first, as in PostgreSQL.

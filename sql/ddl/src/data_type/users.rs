@@ -32,6 +32,7 @@ impl Ddl<'_> {
         change: &TypeChange,
     ) -> SqlResult<()> {
         for table in self.typed_tables(ty.oid) {
+            self.view().need_owner(table.oid)?;
             self.keep_writers_out(&table, catalog::TableLock::Definition).await?;
 
             // A typed table refuses changes of its own. For the moment it has no type.

@@ -7,9 +7,12 @@ use super::errors::not_with_only;
 use crate::Ddl;
 use crate::related::{children_of, family_of, has_children, parents_of};
 use crate::table_facts::{find_check, find_check_by_oid, inheritable_checks};
-use catalog::{Check, Column, Oid, Table};
-use grammar::ast::{AlterColumnOperation, AlterTableOperation, StorageChange, TableConstraint};
+use catalog::{CatalogSnapshot, Check, Column, Oid, Table};
+use grammar::ast::{
+    AlterColumnOperation, AlterTableOperation, SourceChange, StorageChange, TableConstraint,
+};
 use sql::common::names::fold;
+use std::collections::BTreeSet;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
@@ -24,6 +27,7 @@ impl Ddl<'_> {
         self.check_inherited(&before, operation)?;
         self.check_new_foreign_key(&before, operation, is_only)?;
         let has_children = has_children(&self.view().catalog, &before);
+        self.need_owner_below(&before, operation, is_only)?;
         if has_children && is_only {
             self.check_only(&before, operation)?;
         }
@@ -39,6 +43,113 @@ impl Ddl<'_> {
         self.check_values_below(&before, &after)?;
         self.leave_columns(&before, &after).await?;
         self.leave_partitions_out(&before, oid).await
+    }
+
+    /// The role has to own the tables below that an action reaches. As in PostgreSQL, that does not hold for what a
+    /// partition has as a copy (indexes, foreign keys, triggers, identity), nor for validation.
+    pub(crate) fn need_owner_below(
+        &mut self,
+        table: &Table,
+        operation: &AlterTableOperation,
+        is_only: bool,
+    ) -> SqlResult<()> {
+        let view = self.view();
+        if view.is_superuser || table.children.is_empty() {
+            return Ok(());
+        }
+
+        // PostgreSQL 15 visits the partitions in spite of ONLY, to see that they have NOT NULL already.
+        let visits_partitions = table.is_partitioned() && !view.version.is_18();
+        let mut reached = Vec::new();
+        if !is_only || visits_partitions {
+            for column in made_not_null(table, operation) {
+                reached.extend(self.reached_by_not_null(&view.catalog, table, &column));
+            }
+        }
+        if !is_only {
+            reached.extend(self.reached_by(&view.catalog, table, operation));
+        }
+        reached.into_iter().try_for_each(|oid| view.need_owner(oid))
+    }
+
+    fn reached_by_not_null(
+        &self,
+        catalog: &CatalogSnapshot,
+        table: &Table,
+        name: &str,
+    ) -> Vec<Oid> {
+        let has_it = |own: &Table| own.column_named(name).is_some_and(Column::refuses_nulls);
+        match (self.view.version.is_18(), has_it(table)) {
+            (true, true) => Vec::new(),
+            (true, false) => gaining(catalog, table, has_it),
+            (false, true) if table.is_partitioned() => Vec::new(),
+            (false, _) => gaining(catalog, table, |_| false),
+        }
+    }
+
+    /// The tables below that an action reaches, other than by a new NOT NULL.
+    fn reached_by(
+        &self,
+        catalog: &CatalogSnapshot,
+        table: &Table,
+        operation: &AlterTableOperation,
+    ) -> Vec<Oid> {
+        use AlterColumnOperation::{DropDefault, DropNotNull, SetDefault};
+        use AlterTableOperation as Op;
+        use SourceChange::{DropExpression, SetExpression};
+
+        let all = || gaining(catalog, table, |_| false);
+        match operation {
+            Op::AlterColumn { op: SetDefault(_) | DropDefault, .. }
+            | Op::Storage(StorageChange::Statistics(..) | StorageChange::Storage(..))
+            | Op::Source { change: SetExpression(_) | DropExpression { .. }, .. }
+            | Op::SetType(_)
+            | Op::RenameColumn { .. } => all(),
+            Op::RenameConstraint { from, .. } if self.passes_constraint(table, &fold(from)) => {
+                all()
+            }
+
+            Op::AddColumn { column_def, .. } => {
+                let has_it = |own: &Table| own.column_named(&fold(&column_def.name)).is_some();
+                if has_it(table) { Vec::new() } else { gaining(catalog, table, has_it) }
+            }
+            Op::AddConstraint { constraint: TableConstraint::Check(new), .. }
+                if !new.no_inherit =>
+            {
+                let name = new.name.as_ref().map(fold);
+                let has_it =
+                    |own: &Table| name.as_ref().is_some_and(|name| find_check(own, name).is_some());
+                if has_it(table) { Vec::new() } else { gaining(catalog, table, has_it) }
+            }
+            Op::AlterConstraint { name, change } if change.no_inherit == Some(false) => {
+                let column =
+                    self.find_not_null(table, &fold(name), false).map(|at| &table.columns[at]);
+                if column.is_some_and(|own| own.not_null.no_inherit) {
+                    gaining(catalog, table, |_| true)
+                } else {
+                    Vec::new()
+                }
+            }
+
+            Op::DropColumn { column_name, .. } => losing(catalog, table, |own| {
+                own.column_named(&fold(column_name)).map(|column| column.is_inherited)
+            }),
+            Op::AlterColumn { op: DropNotNull, .. } if !self.view.version.is_18() => all(),
+            Op::AlterColumn { column_name, op: DropNotNull } => {
+                losing_not_null(catalog, table, &fold(column_name))
+            }
+            Op::DropConstraint { name, if_exists, .. } => {
+                match self.find_not_null(table, &fold(name), *if_exists) {
+                    Some(at) if !self.is_constraint(&table.columns[at].not_null) => all(),
+                    Some(at) => losing_not_null(catalog, table, &table.columns[at].name),
+                    None => losing(catalog, table, |own| {
+                        let check = find_check(own, &fold(name)).filter(|check| !check.no_inherit);
+                        check.map(|check| check.is_inherited)
+                    }),
+                }
+            }
+            _ => Vec::new(),
+        }
     }
 
     /// Runs an action on the tables below the one that it has taken from `before` to `after`. Dropped columns, indexes
@@ -264,6 +375,68 @@ impl Ddl<'_> {
         let view = self.view();
         parents_of(&view.catalog, table).any(|parent| parent.column_named(column).is_some())
     }
+}
+
+/// The columns that an action gives a NOT NULL which children inherit.
+fn made_not_null(table: &Table, operation: &AlterTableOperation) -> Vec<String> {
+    let constraint = match operation {
+        AlterTableOperation::AlterColumn { column_name, op: AlterColumnOperation::SetNotNull } => {
+            return vec![fold(column_name)];
+        }
+        AlterTableOperation::AddConstraint { constraint, .. } => constraint,
+        _ => return Vec::new(),
+    };
+
+    match constraint {
+        TableConstraint::NotNull(new) if !new.no_inherit => vec![fold(&new.column)],
+        TableConstraint::PrimaryKey(key) => key.columns.iter().map(fold).collect(),
+        TableConstraint::UsingIndex(using) if using.is_primary => {
+            let index = table.indexes.iter().filter(|index| index.name == fold(&using.index_name));
+            let keys = index.flat_map(|index| &index.columns);
+            keys.filter_map(|key| table.column(key.column)).map(|own| own.name.clone()).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// The tables below that are offered something new. One that has it already does not pass it on.
+fn gaining(catalog: &CatalogSnapshot, table: &Table, has_it: impl Fn(&Table) -> bool) -> Vec<Oid> {
+    let (mut found, mut seen, mut open) = (Vec::new(), BTreeSet::new(), vec![table]);
+    while let Some(parent) = open.pop() {
+        for child in children_of(catalog, parent).filter(|child| seen.insert(child.oid)) {
+            found.push(child.oid);
+            open.extend((!has_it(child)).then_some(&**child));
+        }
+    }
+    found
+}
+
+/// The tables below that lose something with `table`. `is_inherited` is `None` for one that lacks it.
+fn losing(
+    catalog: &CatalogSnapshot,
+    table: &Table,
+    is_inherited: impl Fn(&Table) -> Option<bool>,
+) -> Vec<Oid> {
+    let (mut found, mut gone) = (Vec::new(), BTreeSet::from([table.oid]));
+    let mut open = Vec::from_iter(is_inherited(table).map(|_| table));
+    while let Some(parent) = open.pop() {
+        for child in children_of(catalog, parent) {
+            let stays = parents_of(catalog, child)
+                .any(|other| !gone.contains(&other.oid) && is_inherited(other).is_some());
+            if is_inherited(child) == Some(true) && !stays && gone.insert(child.oid) {
+                found.push(child.oid);
+                open.push(child);
+            }
+        }
+    }
+    found
+}
+
+fn losing_not_null(catalog: &CatalogSnapshot, table: &Table, name: &str) -> Vec<Oid> {
+    losing(catalog, table, |own| {
+        let column = own.column_named(name).filter(|column| column.has_inheritable_not_null());
+        column.map(Column::inherits_not_null)
+    })
 }
 
 fn passes_check(table: &Table, name: &str) -> bool {
