@@ -10,7 +10,7 @@ use sql::state::errors::catalog_changed;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use txn::TxnScan;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
     /// Rebuilds a secondary index, and keeps writers out meanwhile.
@@ -19,6 +19,18 @@ impl Ddl<'_> {
         let old = self.lock_table(table).await?;
         let mut new = (*old).clone();
         let id = self.renew_index(&mut new, index, IndexState::Public).await?;
+        self.fill_and_validate(&old, new, (id, index)).await
+    }
+
+    /// Rebuilds a partial index of a fenced table so that each row stores whether it has an entry.
+    pub(super) async fn store_predicate(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
+        let old = self.lock_table(table).await?;
+        let mut new = (*old).clone();
+        let id = self.renew_index(&mut new, index, IndexState::Public).await?;
+        let at = new.indexes.iter().position(|own| own.id == id).ok_or_else(catalog_changed)?;
+        if let Index { membership: 0, predicate: Some(predicate), .. } = new.indexes[at].clone() {
+            new.indexes[at].membership = new.add_computed("(predicate)", SqlType::BOOL, predicate);
+        }
         self.fill_and_validate(&old, new, (id, index)).await
     }
 

@@ -122,7 +122,7 @@ impl Ddl<'_> {
                 false => Vec::new(),
             };
             if tables.is_empty() {
-                return self.write_over(old, new).await;
+                return self.write_definition(old, new).await;
             }
             for (table, _) in &tables {
                 self.fence(*table).await?;
@@ -146,7 +146,7 @@ impl Ddl<'_> {
                 stored.map_err(|own| if is_about_data(&own) { error.clone() } else { own })?;
             }
             self.tell(Severity::Warning, stale_entries(new.name(), &error));
-            self.write_over(old, new).await
+            self.write_definition(old, new).await
         })
     }
 
@@ -156,7 +156,7 @@ impl Ddl<'_> {
         new: Descriptor,
         tables: &[Resting],
     ) -> SqlResult<Descriptor> {
-        let new = self.write_over(old, new).await?;
+        let new = self.write_definition(old, new).await?;
         for resting in tables {
             let table = self.lock_table(resting.0).await?;
             let is_concerned = |index: &&Index| resting.1.iter().any(|id| index.has_column(*id));
@@ -228,7 +228,7 @@ impl Ddl<'_> {
     }
 }
 
-fn stale_entries(object: &str, cause: &SqlError) -> SqlError {
+pub(super) fn stale_entries(object: &str, cause: &SqlError) -> SqlError {
     let message =
         format!("indexes keep the entries that the former definition of \"{object}\" has made");
     SqlError::new(sqlstate::WARNING, message)
