@@ -121,13 +121,13 @@ impl Binder<'_> {
 
     /// The start of the transaction as a value of this type.
     fn now_as(&mut self, ty: SqlType) -> SqlResult<Expr> {
-        let now = self.call_named("now", Vec::new(), Span::empty())?;
+        let now = self.uncalled(|binder| binder.call_named("now", Vec::new(), Span::empty()))?;
         self.explicit(now, ty)
     }
 
     /// Words that are calls without parentheses.
     pub(crate) fn bare_word(&mut self, word: &str) -> SqlResult<Option<Expr>> {
-        let called = self.called_word(word)?;
+        let called = self.uncalled(|binder| binder.called_word(word))?;
         Ok(called.map(|call| self.formed(call, || Form::Word(word.to_uppercase()))))
     }
 

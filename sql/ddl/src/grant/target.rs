@@ -67,6 +67,13 @@ impl Ddl<'_> {
                 |object: &&Descriptor| object.header().schema == schema && is_of_kind(object, kind);
             let found = view.catalog.objects().filter(is_meant);
             out.extend(found.map(|object| Target::Object(object.oid())));
+
+            if fold(name) == "pg_catalog"
+                && matches!(kind, GrantKind::Function | GrantKind::Routine)
+            {
+                let message = "built-in functions keep their privileges unless each is named";
+                self.warn(sqlstate::WARNING, message.to_owned());
+            }
         }
         Ok(out)
     }
