@@ -387,6 +387,12 @@ pub(crate) fn view_at(
         && let Some(fitted) = snapshot_catalog::fit(catalog, &view.catalog, transaction, at)
     {
         view.catalog = Arc::new(fitted);
+
+        // A schema may have come back.
+        view.path = resolved(shared, &view.catalog, view.role, &view.path_names);
+        if !view.is_superuser {
+            view.leave_out_forbidden();
+        }
     }
 
     // Values of row types find their fields by the type alone.
