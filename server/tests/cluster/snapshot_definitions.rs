@@ -7,7 +7,7 @@ use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 
 const TABLES: &str = "
-    DROP SCHEMA public CASCADE; CREATE SCHEMA public; GRANT USAGE ON SCHEMA public TO public;
+    DROP SCHEMA IF EXISTS public CASCADE; CREATE SCHEMA public; GRANT USAGE ON SCHEMA public TO public;
     CREATE TABLE item (id int PRIMARY KEY, price int NOT NULL, spare int);
     INSERT INTO item VALUES (1, 10), (2, 20);
     CREATE VIEW priced AS SELECT id, price FROM item;
