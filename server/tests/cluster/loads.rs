@@ -161,7 +161,11 @@ async fn a_copy_into_partitions_sorts_many_parents_and_shares_their_locks() {
     assert_eq!(value(&other, "SELECT count(*) FROM child WHERE id % 2 = 0 AND up = 14").await, "6");
 
     // The condition reads nothing that the role may not.
-    run(&client, "CREATE ROLE loader; GRANT INSERT ON child TO loader; SET ROLE loader").await;
+    run(
+        &client,
+        "CREATE ROLE loader; GRANT INSERT, SELECT (id) ON child TO loader; SET ROLE loader",
+    )
+    .await;
     let line = || "1\t1\tx\n".to_owned();
     assert_eq!(copy_in(&client, &format!("{copy} WHERE id = 1"), line()).await, Ok(1));
     let peeking = format!("{copy} WHERE id IN (SELECT n FROM parent)");
