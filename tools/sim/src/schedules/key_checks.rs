@@ -203,3 +203,29 @@ pub(super) async fn younger_parent_across_ranges(script: Script) -> Verdict {
     split(&script, CHILD).await;
     check_of_a_younger_parent(&script, Step::Prewrite).await
 }
+
+/// A DELETE looks for children long after it was planned. Meanwhile their table gets new storage, and a row in it.
+pub(super) async fn children_move_during_a_delete(script: Script) -> Verdict {
+    let (mut deleter, mut migrator) = join(script.connect(1), script.connect(2)).await;
+    let tables = "CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (up int REFERENCES parent, n int)";
+    deleter.run(tables).await.expect("the tables");
+
+    let rewrites = ["TRUNCATE child", "ALTER TABLE child ALTER n TYPE int USING n + 1"];
+    for (id, rewrite) in rewrites.into_iter().enumerate() {
+        deleter.run(&format!("INSERT INTO parent VALUES ({id})")).await.expect("a parent");
+        let delete = format!("BEGIN; DELETE FROM parent WHERE id = (SELECT {id} FROM pg_sleep(5))");
+        let delete = async {
+            let deleted = deleter.run(&delete).await;
+            deleter.run("COMMIT").await.and(deleted)
+        };
+        let insert = async {
+            script.sleep(500).await;
+            migrator.run(rewrite).await.expect("the rewrite");
+            migrator.run(&format!("INSERT INTO child VALUES ({id}, 0)")).await
+        };
+
+        let (deleted, inserted) = join(delete, insert).await;
+        require(deleted.is_ok() != inserted.is_ok(), format!("{deleted:?} beside {inserted:?}"))?;
+    }
+    Ok(())
+}

@@ -136,6 +136,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         nodes::deadlock_across_nodes => None,
         advisory::turns_go_by_arrival => None,
         advisory::waiter_is_cut_off => None,
+        key_checks::children_move_during_a_delete => Some(Bug::ReferencingNotPinned),
         bulk_writes::repeated_page => Some(Bug::RepeatedFragmentSkipsRows),
         bulk_writes::page_after_the_commit => None,
         bulk_writes::changed_rows => Some(Bug::FragmentOverwritesChange),

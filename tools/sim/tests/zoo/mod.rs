@@ -33,7 +33,6 @@ const ZOO: &[(Bug, Theme, &[Scenario], usize)] = &[
     (Bug::DependencyNotPinned, Theme::Ddl, &[Schema], 100),
     (Bug::MovedRowSkipped, Theme::Ddl, &[Schema], 100),
     (Bug::RowLocksAbandoned, Theme::Ddl, &[References], 100),
-    (Bug::ReferencingNotPinned, Theme::Ddl, &[References], 100),
     (Bug::AbandonedReadsPass, Theme::Ddl, &[Locks], 100),
     (Bug::LiveStorageSwept, Theme::Ddl, &[Locks], 100),
     (Bug::NewFormTooEarly, Theme::Upgrade, &Scenario::ALL, 50),
