@@ -79,7 +79,7 @@ pub use stored::{Stored, StoredPart, check_stored, parts_of};
 pub use trigger::{
     check_trigger_condition, parts_of_condition, print_trigger_condition, trigger_below,
 };
-pub use types_of::data_type;
+pub use types_of::{data_type, interval_type};
 pub use user_ordering::{ORDER_KEY, ORDER_VALUE};
 pub use uses::{BoundView, Uses, bind_view, uses_of_statement};
 pub use variables::{Variable, Variables, bind_in_code, bind_part};

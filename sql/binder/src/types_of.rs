@@ -13,7 +13,7 @@ pub fn data_type(ty: &DataType, catalog: &dyn CatalogView) -> SqlResult<SqlType>
     let element = match &ty.name {
         TypeName::Keyword(keyword) => standard_type(*keyword, &modifier_values(&ty.modifiers)?)?,
         TypeName::Interval(fields) => {
-            interval(*fields, modifier_values(&ty.modifiers)?.first().copied())
+            interval_type(*fields, modifier_values(&ty.modifiers)?.first().copied())
         }
         TypeName::Named(name) => custom(name, &ty.modifiers, catalog)?,
     };
@@ -74,7 +74,7 @@ fn float(precision: i32) -> SqlResult<SqlType> {
 }
 
 /// `interval day to second(2)`.
-fn interval(fields: Option<IntervalFields>, precision: Option<i32>) -> SqlType {
+pub fn interval_type(fields: Option<IntervalFields>, precision: Option<i32>) -> SqlType {
     /// PostgreSQL's bits for the fields in the modifier.
     const BITS: [(IntervalField, i32); 6] = [
         (IntervalField::Year, 1 << 2),

@@ -1,6 +1,6 @@
 //! Statements about transactions and sessions; EXPLAIN, COPY and LOCK.
 
-use super::{DataType, Expr, Ident, ObjectName, Query, Statement};
+use super::{DataType, Expr, Ident, IntervalFields, ObjectName, Query, Statement};
 
 /// Begins or ends a transaction, or a part of one.
 #[derive(Clone, Debug, PartialEq)]
@@ -143,8 +143,8 @@ pub enum SetValue {
     Text(String),
     /// With its sign.
     Number(String),
-    /// The string of `TIME ZONE INTERVAL '-08:00'`.
-    Interval(String),
+    /// The string of `TIME ZONE INTERVAL '-08:00' HOUR TO MINUTE`, and its fields.
+    Interval(String, Option<IntervalFields>),
     /// FROM CURRENT.
     Current,
 }

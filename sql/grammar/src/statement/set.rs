@@ -2,7 +2,8 @@
 
 use super::transaction::modes;
 use crate::ast::{
-    Discard, Expr, Ident, ObjectName, SessionCommand, SetValue, SettingChange, Statement, Value,
+    Discard, Expr, Ident, ObjectName, SessionCommand, SetValue, SettingChange, Statement, TypeName,
+    Value,
 };
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
@@ -161,11 +162,12 @@ fn value(parser: &mut Parser<'_>) -> Parsed<SetValue> {
 
 /// `INTERVAL '-08:00' HOUR TO MINUTE`
 fn interval(parser: &mut Parser<'_>) -> Parsed<SetValue> {
-    if let Expr::Interval { value, .. } = parser.parse_prefix()?
+    if let Expr::Interval { value, data_type } = parser.parse_prefix()?
+        && let TypeName::Interval(fields) = data_type.name
         && let Expr::Value(constant) = *value
         && let Value::String(text) = constant.value
     {
-        return Ok(SetValue::Interval(text));
+        return Ok(SetValue::Interval(text, fields));
     }
     parser.unexpected()
 }

@@ -10,8 +10,8 @@ use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 /// `SET TIME ZONE INTERVAL '-08:00'` as a zone's description, where the sign says how far UTC is
 /// ahead.
-fn interval_zone(text: &str) -> SqlResult<String> {
-    let value = types::text::parse(SqlType::INTERVAL, text, &types::Settings::default())?;
+fn interval_zone(ty: SqlType, text: &str) -> SqlResult<String> {
+    let value = types::text::parse(ty, text, &types::Settings::default())?;
     let Datum::Interval(span) = value else { return Err(SqlError::internal("no interval")) };
 
     // A zone is a fixed number of hours, and the length of days and months varies.
@@ -78,7 +78,9 @@ pub fn joined_values(
             SetValue::Text(text) => item(text.clone()),
             SetValue::Word(ident) => item(names::fold(ident)),
             SetValue::Number(digits) => digits.clone(),
-            SetValue::Interval(text) => interval_zone(text)?,
+            SetValue::Interval(text, fields) => {
+                interval_zone(binder::interval_type(*fields, None), text)?
+            }
             SetValue::Current => shared.guc.lock().show(name)?,
         });
     }
