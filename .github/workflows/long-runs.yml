@@ -20,14 +20,14 @@ jobs:
       image: rust:1-bookworm
       options: --init --shm-size 1g
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # The upgrade builds the last release.
           fetch-depth: 0
       - uses: ./.github/actions/setup
       - run: make --keep-going release-check model INCREMENTAL=
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs-${{ runner.arch }}
           path: target/suites
@@ -40,7 +40,7 @@ jobs:
     runs-on: ubuntu-24.04
     container: rust:1-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # Cargo cannot fetch from a shallow clone.
           fetch-depth: 0

@@ -20,11 +20,11 @@ jobs:
       image: rust:1-bookworm
       options: --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - uses: ./.github/actions/setup
       - run: make dist
       - run: make dist-check book
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages-${{ runner.arch }}
           path: |
@@ -38,12 +38,12 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: |
           docker build --build-arg SOURCE_COMMIT="$GITHUB_SHA" --tag sharddb .
           docker run --rm sharddb --version
           docker save --output sharddb-image.tar sharddb
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: image-${{ runner.arch }}
           path: sharddb-image.tar

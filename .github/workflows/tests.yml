@@ -22,6 +22,6 @@ jobs:
       image: rust:1-bookworm
       options: --init --privileged --shm-size 1g
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - uses: ./.github/actions/setup
       - run: .ci/run

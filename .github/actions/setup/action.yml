@@ -4,13 +4,13 @@ description: Prepares a Debian container for the Makefile
 runs:
   using: composite
   steps:
-    - uses: actions/setup-node@v4
+    - uses: actions/setup-node@v6
       with:
         node-version: 20
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
-    - uses: actions/cache@v4
+    - uses: actions/cache@v5
       with:
         path: /usr/local/lib/rocksdb-*
         key: rocksdb-${{ runner.arch }}-${{ hashFiles('.ci/rocksdb', '.cargo/config.toml') }}
