@@ -103,6 +103,18 @@ impl Version {
     pub const EXPIRY_GRACE: Version = Version(9);
     /// A lock mode keeps out only changes of definitions.
     pub const DEPENDENCY_LOCKS: Version = Version(9);
+    /// Stores have holes, and replicas repair and compare each other.
+    pub const REPLICA_REPAIR: Version = Version(9);
+    /// Nodes report their delays, return their leases, and relay requests.
+    pub const LASTING_FAULTS: Version = Version(9);
+    /// A commit says that it has taken a lost lock again.
+    pub const RETAKEN_LOCKS: Version = Version(9);
+    /// Manifests of backups name their timelines, which the cluster records.
+    pub const TIMELINES: Version = Version(9);
+    /// A promotion leaves a mark, at which the old primary turns read-only.
+    pub const DEMOTION: Version = Version(9);
+    /// The scheduler of pg_cron keeps the failures of runs.
+    pub const CRON_FAILURES: Version = Version(9);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);
