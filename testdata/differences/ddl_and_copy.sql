@@ -1,0 +1,227 @@
+-- | the values of a sequence that several nodes use | ascend over all sessions, unless it has a CACHE | likewise below 100 uses a second. A busier one may be [out of order by a second](configuration.md#sequences), unless `sharddb.strict_sequences` is on |
+-- Not shown: it needs several nodes.
+
+-- | ALTER COLUMN … TYPE between `integer` and `oid` | changes only the catalog | writes the rows anew, as both do for `integer` to `bigint`: a stored value carries its kind and width, by which shards read it without the catalog. Wider limits, `varchar` to `text`, `timestamp` to `timestamptz` in UTC, and domains without constraints change only the catalog |
+CREATE TABLE t (a int); INSERT INTO t VALUES (1);
+SELECT pg_relation_filenode('t') AS before \gset
+ALTER TABLE t ALTER a TYPE oid;
+SELECT pg_relation_filenode('t') = :before;
+--   PostgreSQL: t
+--   ShardDB:    f
+
+-- | ADD PRIMARY KEY USING INDEX | changes only the catalog | the same, so rows stay stored and split by their hidden row id, and a lookup by the key reads the index first. ADD PRIMARY KEY with columns stores them by the key; so does USING INDEX in a transaction that has made or rewritten the table |
+CREATE TABLE t (id int NOT NULL); INSERT INTO t VALUES (2), (1);
+SELECT pg_relation_filenode('t') AS before \gset
+ALTER TABLE t ADD PRIMARY KEY (id);
+SELECT pg_relation_filenode('t') = :before;
+--   PostgreSQL: t
+--   ShardDB:    f
+
+-- | dropping a primary key by which rows are stored | changes only the catalog | [the same](design/catalog.md#dropped-primary-keys), unless it has hash buckets, `citext` or a composite value. Until the table is next rewritten, an UPDATE of its columns still locks like one of a key, and dropping one of an enum's, an extension's or another user-defined type rewrites the table |
+CREATE EXTENSION citext; CREATE TABLE t (id citext PRIMARY KEY); INSERT INTO t VALUES ('a');
+SELECT pg_relation_filenode('t') AS before \gset
+ALTER TABLE t DROP CONSTRAINT t_pkey;
+SELECT pg_relation_filenode('t') = :before;
+--   PostgreSQL: t
+--   ShardDB:    f
+
+-- | ADD CONSTRAINT … USING INDEX … DEFERRABLE | changes only the catalog | builds the index anew, since the entries of a unique index have no room for duplicates; is refused (0A000) if a foreign key refers to these columns |
+CREATE TABLE parent (id int); CREATE UNIQUE INDEX i ON parent (id); CREATE TABLE child (id int REFERENCES parent (id));
+ALTER TABLE parent ADD UNIQUE USING INDEX i DEFERRABLE;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000
+
+-- | a rename while checks are pending, of a table with children, a partition, or a table with a deferrable key or trigger or a temporal key | is done | is refused (55006) |
+CREATE TABLE t (a int UNIQUE DEFERRABLE INITIALLY DEFERRED);
+BEGIN; INSERT INTO t VALUES (1), (1);
+ALTER TABLE t RENAME a TO b;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  55006
+ROLLBACK;
+
+-- | the sequence that LIKE … INCLUDING IDENTITY makes | is `bigint` | has the column's type, and the same limits |
+CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY); CREATE TABLE u (LIKE t INCLUDING IDENTITY);
+SELECT data_type, max_value FROM pg_sequences WHERE sequencename = 'u_id_seq';
+--   PostgreSQL: bigint|2147483647
+--   ShardDB:    integer|2147483647
+
+-- | a COMMUTATOR or NEGATOR that does not exist yet | becomes a shell | is linked only if it names this operator in turn |
+CREATE OPERATOR <<< (function = int4lt, leftarg = int, rightarg = int, commutator = >>>);
+SELECT count(*) FROM pg_operator WHERE oprname = '>>>';
+--   PostgreSQL: 1
+--   ShardDB:    0
+
+-- | CREATE UNLOGGED SEQUENCE | makes a sequence that a crash resets | makes a sequence like any other |
+CREATE UNLOGGED SEQUENCE s;
+SELECT relpersistence FROM pg_class WHERE relname = 's';
+--   PostgreSQL: u
+--   ShardDB:    p
+
+-- | CREATE OR REPLACE VIEW with a query that reads the view itself | is done; the view fails when it is read | is refused (42P17) |
+CREATE VIEW v AS SELECT 1 AS a;
+CREATE OR REPLACE VIEW v AS SELECT a FROM v;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  42P17
+
+-- | CREATE CONVERSION; CREATE OPERATOR FAMILY; ALTER OPERATOR CLASS and FAMILY … SET SCHEMA | work | are refused (0A000) |
+CREATE CONVERSION own FOR 'LATIN1' TO 'UTF8' FROM iso8859_1_to_utf8;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000
+CREATE OPERATOR FAMILY own USING btree;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000
+
+-- | an operator whose name begins with `!=`, such as `!==` | keeps its name | is stored and shown with `<>` there |
+CREATE OPERATOR !== (function = int4ne, leftarg = int, rightarg = int);
+SELECT oprname FROM pg_operator WHERE oprnamespace = 'public'::regnamespace;
+--   PostgreSQL: !==
+--   ShardDB:    <>=
+
+-- | GRANT and REVOKE ON ALL FUNCTIONS IN SCHEMA pg_catalog | include built-in functions | leave them out, with a warning; name each |
+BEGIN;
+REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA pg_catalog FROM PUBLIC;
+--   PostgreSQL: (no output)
+--   ShardDB:    WARNING:  01000
+SELECT has_function_privilege('public', 'lcm(int, int)', 'EXECUTE');
+--   PostgreSQL: f
+--   ShardDB:    t
+ROLLBACK;
+
+-- | REVOKE on a built-in function that only computes, such as `lcm`, in a domain's condition without functions of users | refuses the cast | has no effect there |
+CREATE DOMAIN small AS int CHECK (lcm(VALUE, 2) < 10); CREATE ROLE caster;
+BEGIN; REVOKE EXECUTE ON FUNCTION lcm(int, int) FROM PUBLIC; SET ROLE caster;
+SELECT 1::small;
+--   PostgreSQL: ERROR:  42501
+--   ShardDB:    1
+ROLLBACK;
+
+-- | DROP NOT NULL and DROP CONSTRAINT with ONLY, on a table with partitions; DROP EXPRESSION on a table with grandchildren | are refused in 15 | are done |
+CREATE TABLE t (a int NOT NULL) PARTITION BY LIST (a); CREATE TABLE part PARTITION OF t DEFAULT;
+ALTER TABLE ONLY t ALTER a DROP NOT NULL;
+--   PostgreSQL: ERROR:  42P16
+--   ShardDB:    (no output)
+
+-- | ALTER COLUMN … TYPE, and the indexes of partitions on that column | makes them anew, with chosen names and the parent's comment | keeps their names and comments |
+CREATE TABLE t (k int, a int) PARTITION BY LIST (k); CREATE TABLE part PARTITION OF t DEFAULT; CREATE INDEX own_name ON part (a); CREATE INDEX ON t (a);
+ALTER TABLE t ALTER a TYPE bigint;
+SELECT indexname FROM pg_indexes WHERE tablename = 'part';
+--   PostgreSQL: part_a_idx
+--   ShardDB:    own_name
+
+-- | ALTER COLUMN … TYPE to `citext` under a GiST exclusion constraint | is refused (42809) | is done |
+CREATE EXTENSION citext; CREATE EXTENSION btree_gist; CREATE TABLE t (a text, EXCLUDE USING gist (a WITH =));
+ALTER TABLE t ALTER a TYPE citext;
+--   PostgreSQL: ERROR:  42809
+--   ShardDB:    (no output)
+
+-- | ALTER COLUMN … TYPE to a `vector` without dimensions under an index | keeps the index | is refused (22023) |
+-- Not shown: it needs pgvector.
+
+-- | a partition key over the whole row of its table | works | is refused |
+CREATE TABLE t (a int) PARTITION BY LIST ((t));
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  42703
+
+-- | ALTER TABLE … DETACH PARTITION … CONCURRENTLY | takes two transactions, and leaves the bound as a CHECK of the partition | takes one, and adds no CHECK |
+CREATE TABLE t (a int) PARTITION BY LIST (a); CREATE TABLE part PARTITION OF t FOR VALUES IN (1);
+ALTER TABLE t DETACH PARTITION part CONCURRENTLY;
+SELECT count(*) FROM pg_constraint WHERE conrelid = 'part'::regclass;
+--   PostgreSQL: 1
+--   ShardDB:    0
+
+-- | SET COMPRESSION, CLUSTER ON, `n_distinct` of a column | say how rows are kept or what ANALYZE finds | are shown and dumped, and change nothing |
+CREATE TABLE t (a int); INSERT INTO t VALUES (1), (1), (1); ALTER TABLE t ALTER a SET (n_distinct = 77); ANALYZE t;
+SELECT n_distinct = 77 FROM pg_stats WHERE tablename = 't';
+--   PostgreSQL: t
+--   ShardDB:    f
+
+-- | COPY FROM with several duplicate keys | names the first one in the data, and its line | names one of them, and its line; no line if both rows with the key are more than a million keys before the end |
+CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2);
+\set VERBOSITY default
+\copy t FROM PROGRAM 'seq 2 -1 1'
+--   PostgreSQL: ERROR:  duplicate key value violates unique constraint "t_pkey"
+--   PostgreSQL: DETAIL:  Key (id)=(2) already exists.
+--   PostgreSQL: CONTEXT:  COPY t, line 1
+--   ShardDB:    ERROR:  duplicate key value violates unique constraint "t_pkey"
+--   ShardDB:    DETAIL:  Key (id)=(1) already exists.
+--   ShardDB:    CONTEXT:  COPY t, line 2
+
+-- | several actions in one ALTER INDEX | work | are refused (42601); ALTER TABLE takes lists |
+CREATE TABLE t (a int); CREATE INDEX i ON t (a);
+ALTER INDEX i SET (fillfactor = 50), RESET (deduplicate_items);
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  42601
+
+-- | CREATE DATABASE from an empty `template1` | needs the same locale, and no other session in the template | takes any locale, and does not wait |
+CREATE DATABASE german LOCALE_PROVIDER icu ICU_LOCALE 'de';
+--   PostgreSQL: ERROR:  22023
+--   ShardDB:    (no output)
+
+-- | a tablespace other than `pg_default`, a table access method other than `heap` | must exist | warns, and has no effect |
+CREATE TABLE t (a int) TABLESPACE fast;
+--   PostgreSQL: ERROR:  42704
+--   ShardDB:    WARNING:  01000
+CREATE TABLE u (a int) USING columnar;
+--   PostgreSQL: ERROR:  42704
+--   ShardDB:    WARNING:  01000
+
+-- | a reserved word as a name in ALTER TABLE, DROP and some other statements; `CALL p`, `ENUM (a, b)`, DESCRIBE | are syntax errors | are accepted |
+CREATE TABLE "order" (a int);
+DROP TABLE order;
+--   PostgreSQL: ERROR:  42601
+--   ShardDB:    (no output)
+CREATE TYPE mood AS ENUM (calm, wild);
+--   PostgreSQL: ERROR:  42601
+--   ShardDB:    (no output)
+
+-- | clauses of other dialects, such as AUTO_INCREMENT, CLONE, `CREATE TABLE a LIKE b` and PURGE | are syntax errors | most are errors too; the others warn, and have no effect |
+CREATE TABLE t (a int);
+DROP TABLE t PURGE;
+--   PostgreSQL: ERROR:  42601
+--   ShardDB:    WARNING:  01000
+
+-- | COPY FROM into a view with an INSTEAD OF trigger | works | is refused (42809) |
+CREATE VIEW v AS SELECT 1 AS a; CREATE FUNCTION take() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RETURN NEW; END $$;
+CREATE TRIGGER take INSTEAD OF INSERT ON v FOR EACH ROW EXECUTE FUNCTION take();
+\copy v FROM '/dev/null'
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  42809
+
+-- | ON CONFLICT through a view WITH CHECK OPTION | checks the row that is written | also checks the proposed row, if the condition has a subquery or the table is partitioned |
+CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 1); CREATE VIEW v AS SELECT * FROM t WHERE n IN (SELECT 1) WITH CHECK OPTION;
+INSERT INTO v VALUES (1, 2) ON CONFLICT (id) DO UPDATE SET n = 1;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  44000
+
+-- | the count of a DELETE with RETURNING that a rule turns into an UPDATE | 0 | the updated rows |
+CREATE TABLE t (id int, is_gone bool); INSERT INTO t VALUES (1, false);
+CREATE RULE soft AS ON DELETE TO t DO INSTEAD UPDATE t SET is_gone = true WHERE id = OLD.id RETURNING t.*;
+\set QUIET off
+DELETE FROM t RETURNING id;
+--   PostgreSQL: 1
+--   PostgreSQL: DELETE 0
+--   ShardDB:    1
+--   ShardDB:    DELETE 1
+\set QUIET on
+
+-- | COPY … FREEZE | takes a table that the transaction has made or emptied | is COPY |
+CREATE TABLE t (a int);
+\copy t FROM '/dev/null' (FREEZE)
+--   PostgreSQL: ERROR:  55000
+--   ShardDB:    (no output)
+
+-- | EXPLAIN ANALYZE of CREATE TABLE AS | makes the table | is refused (0A000) |
+EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF, SUMMARY OFF) CREATE TABLE t AS SELECT 1;
+--   PostgreSQL: Result (actual rows=1 loops=1)
+--   ShardDB:    ERROR:  0A000
+
+-- | what event triggers are told of CREATE EXTENSION | a command for each of its objects | one command with all of them |
+CREATE TABLE told (tag text);
+CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO public.told VALUES (TG_TAG); END $$;
+CREATE EVENT TRIGGER note ON ddl_command_end EXECUTE FUNCTION note(); CREATE EXTENSION lo; DROP EVENT TRIGGER note;
+SELECT tag FROM told ORDER BY 1;
+--   PostgreSQL: CREATE DOMAIN
+--   PostgreSQL: CREATE EXTENSION
+--   PostgreSQL: CREATE FUNCTION
+--   PostgreSQL: CREATE FUNCTION
+--   ShardDB:    CREATE EXTENSION

@@ -1,0 +1,150 @@
+-- | indexes of brin | summarise ranges of pages | have [an entry for each row](planner.md), and are as large as btrees. `brin_summarize_new_values` and `brin_summarize_range` find nothing to do and answer 0, as `gin_clean_pending_list` does |
+CREATE TABLE t (a int) WITH (autovacuum_enabled = false); CREATE INDEX i ON t USING brin (a) WITH (pages_per_range = 1); INSERT INTO t SELECT generate_series(1, 1000);
+SELECT brin_summarize_new_values('i');
+--   PostgreSQL: 4
+--   ShardDB:    0
+
+-- | indexes of gist for `cube` and other types than [those listed](#schema) | find rows | are kept as definitions; queries answer the same without them |
+CREATE EXTENSION cube; CREATE TABLE t (c cube); CREATE INDEX ON t USING gist (c); SET enable_seqscan = off;
+EXPLAIN (COSTS OFF) SELECT * FROM t WHERE c @> '(1)' \g |grep -oE '(Seq|Index|Index Only) Scan'
+--   PostgreSQL: Index Only Scan
+--   ShardDB:    Seq Scan
+
+-- | `ORDER BY` a distance, with a gist index | reads the nearest rows | the same for shapes and trigrams under LIMIT; reads all rows for `cube`, for a cursor and with FOR UPDATE |
+CREATE EXTENSION cube; CREATE TABLE t (c cube); CREATE INDEX ON t USING gist (c); SET enable_seqscan = off;
+EXPLAIN (COSTS OFF) SELECT * FROM t ORDER BY c <-> '(1)' LIMIT 1 \g |grep -oE '(Seq|Index|Index Only) Scan'
+--   PostgreSQL: Index Only Scan
+--   ShardDB:    Seq Scan
+
+-- | indexes of hnsw | are graphs, which grow with the table | are lists, as those of ivfflat, and `m` and `ef_construction` have no effect ([design](design/storage.md#gist-and-vector-indexes)). They are [built anew](configuration.md#automatic-analyze) as the table grows |
+-- Not shown: it needs pgvector.
+
+-- | ENFORCED or NOT ENFORCED behind PRIMARY KEY or UNIQUE of a column | is refused | is accepted; NOT ENFORCED warns, and the constraint is enforced |
+CREATE TABLE t (a int UNIQUE NOT ENFORCED);
+--   PostgreSQL: ERROR:  42601
+--   ShardDB:    WARNING:  01000
+INSERT INTO t VALUES (1), (1);
+--   PostgreSQL: ERROR:  42P01
+--   ShardDB:    ERROR:  23505
+
+-- | an operator class in ON CONFLICT that no index has, or one of an extension or a user | is refused, or chooses the index | warns, and has no effect |
+CREATE TABLE t (a text UNIQUE);
+INSERT INTO t VALUES ('a') ON CONFLICT (a text_pattern_ops) DO NOTHING;
+--   PostgreSQL: ERROR:  42P10
+--   ShardDB:    WARNING:  01000
+
+-- | MATCH PARTIAL | is refused | warns, and means MATCH SIMPLE |
+CREATE TABLE parent (id int PRIMARY KEY);
+CREATE TABLE child (id int REFERENCES parent MATCH PARTIAL);
+--   PostgreSQL: ERROR:  0A000
+--   ShardDB:    WARNING:  01000
+
+-- | a GiST index on `ltree[]` | has a default operator class | needs `gist__ltree_ops` |
+CREATE EXTENSION ltree; CREATE TABLE t (paths ltree[]);
+CREATE INDEX ON t USING gist (paths);
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  42704
+
+-- | indexes USING hash | hold hashes | hold the values, in their order |
+CREATE TABLE t (a text); CREATE INDEX ON t USING hash (a);
+INSERT INTO t SELECT repeat('x', 70000);
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  54000
+
+-- | an UPDATE that gives a row the unique key of another one which gets a new key as well | may be refused (23505), by the order of the rows | is done |
+CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2);
+UPDATE t SET id = id + 1;
+--   PostgreSQL: ERROR:  23505
+--   ShardDB:    (no output)
+
+-- | an INSERT of several rows that break different constraints | the first row's error | an error of NOT NULL may come before one of a unique key |
+CREATE TABLE t (id int PRIMARY KEY, a int NOT NULL); INSERT INTO t VALUES (1, 1);
+INSERT INTO t VALUES (1, 1), (2, NULL);
+--   PostgreSQL: ERROR:  23505
+--   ShardDB:    ERROR:  23502
+
+-- | unique keys of a type whose operator class has a comparison function of a user | follow that function | are refused (0A000) |
+CREATE TYPE pair AS (a int, b int);
+CREATE FUNCTION compare(pair, pair) RETURNS int IMMUTABLE RETURN btint4cmp($1.a, $2.a);
+CREATE FUNCTION less(pair, pair) RETURNS bool IMMUTABLE RETURN $1.a < $2.a; CREATE OPERATOR < (function = less, leftarg = pair, rightarg = pair);
+CREATE FUNCTION same(pair, pair) RETURNS bool IMMUTABLE RETURN $1.a = $2.a; CREATE OPERATOR = (function = same, leftarg = pair, rightarg = pair);
+CREATE OPERATOR CLASS pair_ops DEFAULT FOR TYPE pair USING btree AS OPERATOR 1 <, OPERATOR 3 =, FUNCTION 1 compare(pair, pair);
+CREATE TABLE t (p pair UNIQUE);
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000
+
+-- | a condition of a domain whose function reads tables | is checked when the value is made | is checked before the statement ends or calls a volatile routine, so it may see the statement's own rows. A violation is an error also in `pg_input_is_valid` and under ON_ERROR |
+CREATE TABLE taken (n int); CREATE FUNCTION is_free(int) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN RETURN NOT EXISTS (SELECT FROM taken WHERE n = $1); END $$;
+CREATE DOMAIN free AS int CHECK (is_free(VALUE));
+INSERT INTO taken VALUES (1::free);
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  23514
+
+-- | the detail of 23505 for a key of `citext` | the value as it was written | the value in lower case |
+CREATE EXTENSION citext; CREATE TABLE t (a citext PRIMARY KEY); INSERT INTO t VALUES ('ann');
+\set VERBOSITY default
+INSERT INTO t VALUES ('Ann');
+--   PostgreSQL: ERROR:  duplicate key value violates unique constraint "t_pkey"
+--   PostgreSQL: DETAIL:  Key (a)=(Ann) already exists.
+--   ShardDB:    ERROR:  duplicate key value violates unique constraint "t_pkey"
+--   ShardDB:    DETAIL:  Key (a)=(ann) already exists.
+
+-- | adding or dropping a field of a composite type | touches no table | rewrites the tables that have an index on values of the type |
+CREATE TYPE pair AS (a int); CREATE TABLE t (p pair); CREATE INDEX ON t (p); INSERT INTO t VALUES (ROW(1));
+SELECT pg_relation_filenode('t') AS before \gset
+ALTER TYPE pair ADD ATTRIBUTE b int;
+SELECT pg_relation_filenode('t') = :before;
+--   PostgreSQL: t
+--   ShardDB:    f
+
+-- | changing a function or dictionary that an index's expression uses | leaves the index wrong until REINDEX | [rebuilds it](design/catalog.md#expression-indexes), unless the rows store the expression. If that fails, it warns, and leaves the entries |
+CREATE FUNCTION f(a int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN a; END $$;
+CREATE TABLE t (a int); CREATE INDEX ON t (f(a)); INSERT INTO t VALUES (1); SET enable_seqscan = off;
+CREATE OR REPLACE FUNCTION f(a int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN -a; END $$;
+SELECT count(*) FROM t WHERE f(a) = -1;
+--   PostgreSQL: 0
+--   ShardDB:    1
+
+-- | DELETE after dropping or moving an extension that the body of an indexed function names | works unless the function is inlined | fails until the function is replaced or the index dropped |
+CREATE EXTENSION fuzzystrmatch; CREATE FUNCTION f(a text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN public.soundex(a); END $$;
+CREATE TABLE t (a text); CREATE INDEX ON t (f(a)); INSERT INTO t VALUES ('ann');
+DROP EXTENSION fuzzystrmatch;
+DELETE FROM t;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  42883
+
+-- | changing a function or dictionary that an index's predicate uses | leaves the index wrong until REINDEX | [rebuilds it](design/catalog.md#partial-indexes), and fails if rows then violate it. If the new definition does not run, it warns and leaves the index. 55006 if the index is another session's temporary one, or its concurrent build is unfinished |
+CREATE FUNCTION f(a int) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN a > 1; END $$;
+CREATE TABLE t (a int); CREATE UNIQUE INDEX ON t (a) WHERE f(a); INSERT INTO t VALUES (1), (1);
+CREATE OR REPLACE FUNCTION f(a int) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN a > 0; END $$;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  23505
+
+-- | REINDEX of a primary key | builds the index anew | reads the rows, which are stored by that key, and rewrites the table only if one is misplaced |
+CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1);
+SELECT pg_relation_filenode('t_pkey') AS before \gset
+REINDEX INDEX t_pkey;
+SELECT pg_relation_filenode('t_pkey') = :before;
+--   PostgreSQL: f
+--   ShardDB:    t
+
+-- | searches for nearest vectors | may return too few rows under a filter, unless `iterative_scan` is on | always go on until LIMIT is reached, in strict order, whatever `iterative_scan`, `max_scan_tuples` and `max_probes` say. `enable_indexscan = off` makes them exact |
+-- Not shown: it needs pgvector.
+
+-- | TRUNCATE or a rewrite of a table with an invalid index | makes it valid | leaves it invalid |
+CREATE TABLE t (a int); INSERT INTO t VALUES (0);
+CREATE INDEX CONCURRENTLY i ON t ((1 / a));
+--   both: ERROR:  22012
+TRUNCATE t;
+SELECT indisvalid FROM pg_index WHERE indexrelid = 'i'::regclass;
+--   PostgreSQL: t
+--   ShardDB:    f
+
+-- | CREATE OPERATOR CLASS | any access method, order and hash | for `btree` and `hash`. The default class of a type that was made with CREATE TYPE decides how its values are sorted and grouped; classes for other types have the order of the type. Their operators and families are not kept, so a dump has only their functions |
+CREATE OPERATOR CLASS own_ops FOR TYPE int USING btree AS OPERATOR 1 <, OPERATOR 3 =, FUNCTION 1 btint4cmp(int, int);
+SELECT count(*) FROM pg_opfamily WHERE opfname = 'own_ops';
+--   PostgreSQL: 1
+--   ShardDB:    0
+CREATE OPERATOR CLASS own_boxes FOR TYPE box USING gist AS OPERATOR 3 &&;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000

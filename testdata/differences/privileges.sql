@@ -1,0 +1,102 @@
+-- | privileges for system columns | by column | `ctid` and `xmin` are made of the row's values, so they need SELECT on all columns. The others need no privilege of their own. GRANT accepts their names, without effect |
+CREATE TABLE t (a int, b int); CREATE ROLE place_reader; GRANT SELECT (a, ctid) ON t TO place_reader; SET ROLE place_reader;
+SELECT count(ctid) FROM t;
+--   PostgreSQL: 0
+--   ShardDB:    ERROR:  42501
+SELECT count(tableoid) FROM t;
+--   PostgreSQL: ERROR:  42501
+--   ShardDB:    0
+
+-- | USAGE on the schema of a type in a cast, or of a name in a `regproc` constant | is needed | is not checked |
+CREATE SCHEMA closed; CREATE TYPE closed.mood AS ENUM ('calm'); CREATE ROLE outsider; SET ROLE outsider;
+SELECT 'calm'::closed.mood;
+--   PostgreSQL: ERROR:  42501
+--   ShardDB:    calm
+
+-- | USAGE on a type that only an expression of a view, default, constraint, index or policy names | is needed in 18 | is not checked |
+-- Not shown: it needs PostgreSQL 18.
+
+-- | values in the DETAIL of a broken constraint or check option | are told as far as the role may read the columns | are told to roles that may read the whole table |
+CREATE TABLE t (a int CHECK (a > 0), b int); CREATE ROLE column_reader; GRANT SELECT (a), INSERT (a) ON t TO column_reader; SET ROLE column_reader;
+\set VERBOSITY default
+INSERT INTO t (a) VALUES (0);
+--   PostgreSQL: ERROR:  new row for relation "t" violates check constraint "t_a_check"
+--   PostgreSQL: DETAIL:  Failing row contains (a) = (0).
+--   ShardDB:    ERROR:  new row for relation "t" violates check constraint "t_a_check"
+
+-- | the error of a policy in an UPDATE of a partitioned table | names that table | names the partition |
+CREATE TABLE t (a int) PARTITION BY LIST (a); CREATE TABLE part PARTITION OF t DEFAULT; INSERT INTO t VALUES (1);
+ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY positive ON t USING (a > 0); CREATE ROLE updater; GRANT ALL ON t TO updater; SET ROLE updater;
+\set VERBOSITY default
+UPDATE t SET a = 0;
+--   PostgreSQL: ERROR:  new row violates row-level security policy for table "t"
+--   ShardDB:    ERROR:  new row violates row-level security policy for table "part"
+
+-- | a new foreign key, or VALIDATE CONSTRAINT of one, by the owner under FORCE ROW LEVEL SECURITY; DETACH PARTITION likewise | checks the rows that the policies show | checks all rows |
+CREATE ROLE forced_owner; GRANT CREATE ON SCHEMA public TO forced_owner; SET ROLE forced_owner;
+CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int); INSERT INTO child VALUES (1);
+ALTER TABLE child ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+ALTER TABLE child ADD FOREIGN KEY (id) REFERENCES parent;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  23503
+
+-- | row estimates for a table with policies | count the policies; statistics serve leakproof operators only | may differ |
+CREATE TABLE t (a int, name text); INSERT INTO t SELECT g, 'ann' FROM generate_series(1, 1000) g; ANALYZE t;
+ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY half ON t USING (a > 500); CREATE ROLE estimator; GRANT SELECT ON t TO estimator;
+CREATE FUNCTION estimate(query text) RETURNS text LANGUAGE plpgsql AS $$ DECLARE plan json; BEGIN EXECUTE 'EXPLAIN (FORMAT JSON) ' || query INTO plan; RETURN plan #>> '{0,Plan,Plan Rows}'; END $$;
+SET ROLE estimator;
+SELECT estimate($$ SELECT * FROM t WHERE name LIKE '%n' $$);
+--   PostgreSQL: 100
+--   ShardDB:    50
+
+-- | installing `bloom`, `earthdistance`, `moddatetime`, `pg_stat_statements` or `pgstattuple` | needs a superuser | needs CREATE on the database, like all extensions but `pg_cron` |
+CREATE ROLE installer; GRANT CREATE ON DATABASE postgres TO installer; GRANT CREATE ON SCHEMA public TO installer; SET ROLE installer;
+CREATE EXTENSION moddatetime;
+--   PostgreSQL: ERROR:  42501
+--   ShardDB:    (no output)
+
+-- | the members of an extension that an ordinary role has installed | belong to a superuser, so SET SCHEMA is refused | follow the extension, which its owner may move |
+CREATE ROLE mover; GRANT CREATE ON DATABASE postgres TO mover; GRANT CREATE ON SCHEMA public TO mover; SET ROLE mover;
+CREATE EXTENSION fuzzystrmatch; CREATE SCHEMA moved;
+ALTER EXTENSION fuzzystrmatch SET SCHEMA moved;
+--   PostgreSQL: ERROR:  42501
+--   ShardDB:    (no output)
+DROP EXTENSION fuzzystrmatch;
+
+-- | OWNER TO on another role's relation, in a statement that has a second mistake | tells of the missing right | may tell of the mistake |
+CREATE TABLE t (a int); CREATE ROLE stranger; SET ROLE stranger;
+ALTER TABLE t OWNER TO nobody;
+--   PostgreSQL: ERROR:  42501
+--   ShardDB:    ERROR:  42704
+
+-- | predefined roles | twelve | also [`pg_read_history`](operations.md#read-the-past) |
+SELECT count(*) FROM pg_roles WHERE rolname = 'pg_read_history';
+--   PostgreSQL: 0
+--   ShardDB:    1
+
+-- | an unknown role in the text of an `aclitem` | is refused | is accepted |
+SELECT 'nobody=r/postgres'::aclitem;
+--   PostgreSQL: ERROR:  42704
+--   ShardDB:    nobody=r/postgres
+
+-- | default privileges in `pg_shdepend` | are listed | are not |
+CREATE ROLE by_default; ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT ON TABLES TO by_default;
+SELECT count(*) FROM pg_shdepend WHERE refobjid = 'by_default'::regrole;
+--   PostgreSQL: 1
+--   ShardDB:    0
+
+-- | a role that owns large objects | cannot be dropped | can be dropped |
+CREATE ROLE object_owner; SELECT lo_create(4711); ALTER LARGE OBJECT 4711 OWNER TO object_owner;
+--   both: 4711
+DROP ROLE object_owner;
+--   PostgreSQL: ERROR:  2BP01
+--   ShardDB:    (no output)
+
+-- | files and logs of the server: COPY with a file or PROGRAM, `pg_read_file`, `pg_ls_dir`, `pg_ls_waldir`, `pg_log_backend_memory_contexts` | for superusers | are refused (0A000, COPY with 42501): a table is on several nodes. psql's `\copy` works |
+SELECT pg_read_file('PG_VERSION', 0, 2);
+--   PostgreSQL: 15
+--   ShardDB:    ERROR:  0A000
+CREATE TABLE t (a int);
+COPY t FROM 'PG_VERSION';
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  42501

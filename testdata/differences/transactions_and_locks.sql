@@ -1,0 +1,202 @@
+-- | row locks when the leader of their range fails, or their node is silent for some seconds | – | lost; COMMIT fails with 40001 if another transaction has changed or locked the row and committed since, and always if the transaction removes a row that foreign keys may reference. A transaction that writes nothing is not checked |
+-- Not shown: it needs several nodes.
+
+-- | a node that is silent for 5 s while another one needs one of its table locks or advisory locks | – | its transactions that have written or locked a table fail with 40001; its sessions that hold advisory locks end with 57P01 |
+-- Not shown: it needs several nodes.
+
+-- | COMMIT of unknown outcome | the connection is lost | 40003, or the connection is lost |
+-- Not shown: it needs several nodes.
+
+-- | a cancel or a statement timeout that meets COMMIT | comes too late | ends it; 40003 if its outcome is not known within a tenth of a second |
+-- Not shown: it is a matter of time.
+
+-- | most nodes do not answer | – | statements wait for 10 s, then fail with 57P03 or 40003: see [a lost node](operations.md#a-lost-node) |
+-- Not shown: it needs several nodes.
+
+-- | FOR UPDATE of a changed row under IN or EXISTS, if its table has a policy or the subquery is joined by more than equalities | the row has to match the same row of the subquery as before | any row of the subquery will do |
+-- Not shown: it needs several sessions.
+
+-- | a write at READ COMMITTED that waited for a row behind a join, a sort, or a condition with a subquery or a user-defined function | goes on with the row as it is now, and with what its subqueries gave before | runs again as a whole, with a newer snapshot; in a function, only that statement does. Parameters and advisory locks are restored first. Sequences may get a gap |
+-- Not shown: it needs several sessions.
+
+-- | a write or FOR UPDATE by one value of a unique key, whose other conditions are false | never locks the row | holds a free row for a moment, which NOWAIT or SKIP LOCKED may meet |
+-- Not shown: it needs several sessions.
+
+-- | the number of volatile calls where it depends on the plan, as in the condition of a `min(id)` that an index can answer | follows its plan | follows its own plan |
+CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 1000); ANALYZE t; CREATE SEQUENCE calls;
+SELECT min(id) FROM t WHERE nextval('calls') > 0;
+--   both: 1
+SELECT last_value FROM calls;
+--   PostgreSQL: 1
+--   ShardDB:    1000
+
+-- | a time zone or format that a statement sets while it runs | counts at once | counts for the rows that are sent afterwards, which may be a whole batch if a user-defined function sets it. The statement's own expressions follow only a `set_config` in a select list, from the next column on |
+SET TimeZone = 'UTC';
+CREATE FUNCTION zone(name text) RETURNS text LANGUAGE plpgsql AS $$ BEGIN RETURN set_config('TimeZone', name, false); END $$;
+CREATE TABLE t (id int PRIMARY KEY, name text, at timestamptz DEFAULT '2020-01-01 00:00+00'); INSERT INTO t VALUES (1, 'Asia/Tokyo'), (2, 'Europe/Paris');
+SELECT zone(name), at, at::text FROM t;
+--   PostgreSQL: Asia/Tokyo|2020-01-01 09:00:00+09|2020-01-01 09:00:00+09
+--   PostgreSQL: Europe/Paris|2020-01-01 01:00:00+01|2020-01-01 01:00:00+01
+--   ShardDB:    Asia/Tokyo|2020-01-01 01:00:00+01|2020-01-01 00:00:00+00
+--   ShardDB:    Europe/Paris|2020-01-01 01:00:00+01|2020-01-01 00:00:00+00
+
+-- | one statement that inserts a row and deletes its parent, with ON DELETE CASCADE | may delete both | fails (23503) |
+CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int REFERENCES parent ON DELETE CASCADE); INSERT INTO parent VALUES (1);
+WITH added AS (INSERT INTO child VALUES (1)) DELETE FROM parent;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  23503
+
+-- | AFTER triggers of a row that foreign keys refer to | run before the foreign keys act for the next row | run after they have acted for all rows |
+CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int REFERENCES parent ON DELETE CASCADE); CREATE TABLE seen (id int, children bigint);
+INSERT INTO parent VALUES (1), (2); INSERT INTO child VALUES (1), (2);
+CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO seen SELECT OLD.id, count(*) FROM child; RETURN NULL; END $$;
+CREATE TRIGGER note AFTER DELETE ON parent FOR EACH ROW EXECUTE FUNCTION note();
+DELETE FROM parent;
+SELECT * FROM seen ORDER BY id;
+--   PostgreSQL: 1|1
+--   PostgreSQL: 2|0
+--   ShardDB:    1|0
+--   ShardDB:    2|0
+
+-- | a write to a table in a STABLE function | is refused (0A000) | runs |
+CREATE TABLE t (a int);
+CREATE FUNCTION f() RETURNS int STABLE LANGUAGE plpgsql AS $$ BEGIN INSERT INTO t VALUES (1); RETURN 1; END $$;
+SELECT f();
+--   PostgreSQL: ERROR:  0A000
+--   ShardDB:    1
+
+-- | volatile functions in RETURNING | run after each row is written | run as often, after all rows are written |
+CREATE TABLE t (a int);
+CREATE FUNCTION written() RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN RETURN (SELECT count(*) FROM t); END $$;
+INSERT INTO t VALUES (1), (2), (3) RETURNING written();
+--   PostgreSQL: 1
+--   PostgreSQL: 2
+--   PostgreSQL: 3
+--   ShardDB:    3
+--   ShardDB:    3
+--   ShardDB:    3
+
+-- | SERIALIZABLE | SSI | timestamp cache and read refresh at COMMIT; 40001 for the same histories or more, and at COMMIT where PostgreSQL may fail an earlier statement |
+-- Not shown: it needs several sessions.
+
+-- | SERIALIZABLE READ ONLY DEFERRABLE | waits for a snapshot that no other transaction can spoil | begins at once; a writer that would spoil its snapshot fails |
+-- Not shown: it needs several sessions.
+
+-- | ALTER and DROP of a table or view, and transactions that have read it | wait for them | wait only for those that have locked rows, checked a foreign key, or run LOCK TABLE without a snapshot. A snapshot goes on to see it as it was ([design](design/catalog.md#definitions-of-a-snapshot)), and a write to it fails with 40001 unless it has only gained columns; so does a read if it has another owner too |
+-- Not shown: it needs several sessions.
+
+-- | a table that the transaction has not read, and that was rewritten, has lost a partition or its row security, or has a new column under an old name since the snapshot | mixes the new definition with the old rows | is as it was. Writes, row locks and a SERIALIZABLE commit fail with 40001; so do reads if it has new policies too |
+-- Not shown: it needs several sessions.
+
+-- | DROP of a function or type, and an open transaction that has made something depend on it | does not wait, and leaves a dangling dependency | waits, and finds the dependent |
+-- Not shown: it needs several sessions.
+
+-- | a write to a partition by its own name | locks the parent too, the first time in a session | never does, so a later write through the parent may deadlock with DDL on it |
+-- Not shown: it needs several sessions.
+
+-- | a function that is replaced during a transaction | has its new body once the transaction takes another lock | has it from the next statement on |
+-- Not shown: it needs several sessions.
+
+-- | a DROP that a dependent makes fail, beside DDL on that dependent | may fail at once | fails after that DDL has ended |
+-- Not shown: it needs several sessions.
+
+-- | DDL that changes a statement's result columns between Parse and Execute | waits | the statement fails (0A000), as a prepared one does |
+-- Not shown: it needs several sessions.
+
+-- | a table whose first load was under way at the snapshot | is empty | reading it fails with 40001 |
+-- Not shown: it needs several sessions.
+
+-- | CREATE INDEX on a [stored expression](design/catalog.md#expression-indexes), such as a function that reads a table or a setting | lets others lock rows | rewrites the table, so it waits for row locks and keeps them out |
+-- Not shown: it needs several sessions.
+
+-- | a new advisory lock, while a node is silent that has taken one in the last two seconds | – | waits until that node answers or loses its lease; a `try` function gives up after 10 s |
+-- Not shown: it needs several nodes.
+
+-- | CREATE INDEX CONCURRENTLY on such an expression | leaves the rows alone | updates each row: a writer above READ COMMITTED may get 40001, and NOWAIT or SKIP LOCKED may meet its short locks |
+-- Not shown: it needs several sessions.
+
+-- | a transaction that deletes a row and inserts one with the same key | makes another row: an UPDATE that has waited for the old one does not change it, a MERGE finds no match, and a foreign key check fails | changes the row |
+-- Not shown: it needs several sessions.
+
+-- | an UPDATE or DELETE that waited for a row which has moved to another partition | fails | looks for its rows anew |
+-- Not shown: it needs several sessions.
+
+-- | an INSERT with the unique key of a row that another transaction is changing | waits for the other one | waits if the row loses the key, unless one statement takes more than 8,192 keys away |
+-- Not shown: it needs several sessions.
+
+-- | an UPDATE of a key at READ COMMITTED that waited for a foreign key check, whose transaction then changed the row | goes on with the row as it is now | runs again as a whole |
+-- Not shown: it needs several sessions.
+
+-- | a transaction above READ COMMITTED that inserts a key which another one has deleted since its snapshot | sees both rows, and fails with 40001 if it changes the old one | fails with 40001 when it next reads or locks that key |
+-- Not shown: it needs several sessions.
+
+-- | many rows under an exclusion constraint or a temporal key | keep only conflicting writers waiting | lock escalation: from 1,024 rows with the same leading `=` columns, or with values over 2 kB, a transaction locks that whole group |
+-- Not shown: it needs several sessions.
+
+-- | a statement that refers to so many parents that their keys spill, from 131,072 at the latest | checks them in the order of the rows | checks them in key order, so it may wait for one although an earlier row has none |
+-- Not shown: it needs several sessions.
+
+-- | a second UPDATE of a row in one transaction that keeps its foreign key | checks the key again, and may wait for the parent or deadlock | is not checked |
+-- Not shown: it needs several sessions.
+
+-- | a foreign key check above READ COMMITTED, if another unique key of the parent has changed since the snapshot | fails (40001) | passes |
+-- Not shown: it needs several sessions.
+
+-- | a foreign key check or FOR KEY SHARE above READ COMMITTED, if the row was updated under FOR UPDATE since the snapshot and keeps its keys | fails (40001) | passes |
+-- Not shown: it needs several sessions.
+
+-- | a foreign key check above READ COMMITTED, if its parent is partitioned | sees the newest rows | sees the snapshot, as for other tables; a parent that was deleted since gives 40001 |
+-- Not shown: it needs several sessions.
+
+-- | a row that violates an exclusion constraint with both a committed row and one of an open transaction | may wait or deadlock first, by the order of the index | fails at once (23P01) |
+-- Not shown: it needs several sessions.
+
+-- | ON CONFLICT DO NOTHING on an exclusion constraint above READ COMMITTED, if other columns of the row have changed since the snapshot | fails (40001) | skips the row |
+-- Not shown: it needs several sessions.
+
+-- | ON CONFLICT DO UPDATE above READ COMMITTED that waits for a locked row, whose primary key the holder then frees | fails (40001); inserts if the key was freed before the wait | inserts in both cases |
+-- Not shown: it needs several sessions.
+
+-- | a deferred unique or exclusion constraint that two open transactions violate together | the later writer waits at COMMIT, sometimes into a deadlock | the first COMMIT does not wait; the later one fails (23505, 23P01) |
+-- Not shown: it needs several sessions.
+
+-- | an UPDATE that keeps the values of a deferred unique or exclusion constraint | is checked again if it changes an indexed column, and may wait | is not checked |
+-- Not shown: it needs several sessions.
+
+-- | FOR UPDATE OF a WITH query | is refused (0A000) | locks nothing |
+CREATE TABLE t (a int); INSERT INTO t VALUES (1);
+WITH w AS (SELECT * FROM t) SELECT * FROM w FOR UPDATE OF w;
+--   PostgreSQL: ERROR:  0A000
+--   ShardDB:    1
+
+-- | FOR UPDATE of the side of an outer join that may be missing | is refused | locks the rows that are there |
+CREATE TABLE t (a int); CREATE TABLE u (a int); INSERT INTO t VALUES (1);
+SELECT * FROM t LEFT JOIN u USING (a) FOR UPDATE OF u;
+--   PostgreSQL: ERROR:  0A000
+--   ShardDB:    1
+
+-- | a lock timeout that meets COMMIT of a single statement | at once | after half a second at the latest |
+-- Not shown: it needs several sessions.
+
+-- | PREPARE TRANSACTION after `pg_advisory_xact_lock` | works | is refused (0A000) ([design](design/transactions.md#prepared-transactions)) |
+BEGIN; SELECT pg_advisory_xact_lock(1);
+PREPARE TRANSACTION 'locked';
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000
+ROLLBACK PREPARED 'locked';
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  42704
+
+-- | a SERIALIZABLE transaction that writes what a prepared one has read | fails only if it could cause an anomaly | fails (40001) at its COMMIT or PREPARE |
+CREATE TABLE t (id int PRIMARY KEY, n int); CREATE TABLE log (n int); INSERT INTO t VALUES (1, 0);
+BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO log SELECT n FROM t; PREPARE TRANSACTION 'reader';
+BEGIN ISOLATION LEVEL SERIALIZABLE; UPDATE t SET n = 1;
+COMMIT;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  40001
+COMMIT PREPARED 'reader';
+
+-- | `max_prepared_transactions` | 0 unless it is set | there is no limit |
+SELECT boot_val FROM pg_settings WHERE name = 'max_prepared_transactions';
+--   PostgreSQL: 0
+--   ShardDB:    262143
