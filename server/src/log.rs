@@ -3,10 +3,14 @@
 use crate::exit::Failure;
 use crate::settings::{LogFormat, Settings};
 use parking_lot::Mutex;
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
+use prometheus_client::metrics::counter::ConstCounter;
 use serde_json::{Value, json};
+use sql::LogLosses;
 use std::collections::VecDeque;
 use std::fmt::Debug;
-use std::io::IsTerminal;
+use std::io::{self, ErrorKind, IsTerminal, Write};
 use std::time::SystemTime;
 use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber};
@@ -21,6 +25,11 @@ const HARMLESS: [&str; 10] =
 
 static RECENT: Mutex<VecDeque<Value>> = Mutex::new(VecDeque::new());
 
+pub(crate) static LOSSES: LogLosses = LogLosses::none();
+
+/// The last line was cut short.
+static IS_TORN: Mutex<bool> = Mutex::new(false);
+
 /// Starts logging to standard error. `RUST_LOG` overrides the setting.
 pub(crate) fn start(settings: &Settings) -> Result<(), Failure> {
     let given = std::env::var("RUST_LOG").ok().filter(|filter| !filter.is_empty());
@@ -30,7 +39,7 @@ pub(crate) fn start(settings: &Settings) -> Result<(), Failure> {
 
     // Only its own parameters turn the audit log off.
     let filter = filter.add_directive("pgaudit=info".parse().expect("a valid directive"));
-    let subscriber = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
+    let subscriber = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| LineWriter);
 
     // It fails if logging was started before, as in tests.
     let _ = match settings.log_format {
@@ -47,6 +56,47 @@ pub(crate) fn start(settings: &Settings) -> Result<(), Failure> {
 /// The last warnings, errors and audit lines, redacted.
 pub(crate) fn recent() -> Vec<Value> {
     RECENT.lock().iter().cloned().collect()
+}
+
+/// Takes one whole line at a time. It counts a failure and returns none: the subscriber would report that on standard
+/// error, and panic.
+struct LineWriter;
+
+impl Write for LineWriter {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        let mut is_torn = IS_TORN.lock();
+        LOSSES.note(!write_line(&mut io::stderr().lock(), line, &mut is_torn));
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// False unless all of it was written. It never continues a line that a full disk has cut short.
+fn write_line(out: &mut impl Write, line: &[u8], is_torn: &mut bool) -> bool {
+    let start: &[u8] = if *is_torn { b"\n" } else { b"" };
+    for mut rest in [start, line] {
+        while !rest.is_empty() {
+            match out.write(rest) {
+                Ok(count @ 1..) => (rest, *is_torn) = (&rest[count..], count < rest.len()),
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                Ok(0) | Err(_) => return false,
+            }
+        }
+    }
+    true
+}
+
+#[derive(Debug)]
+pub(crate) struct LogMetrics;
+
+impl Collector for LogMetrics {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> std::fmt::Result {
+        let (lost, help) = (ConstCounter::new(LOSSES.lines()), "Lines that could not be logged.");
+        lost.encode(encoder.encode_descriptor("log_lost_lines", help, None, lost.metric_type())?)
+    }
 }
 
 struct Recorder;
@@ -87,5 +137,24 @@ impl Visit for RedactedLine {
         } else if HARMLESS.contains(&field.name()) {
             self.0[field.name()] = json!(format!("{value:?}"));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_after_a_torn_one_stands_alone() {
+        let (mut disk, mut is_torn) = ([0; 6], false);
+        let mut free = &mut disk[..];
+        let written = ["one\n", "two\n", "three\n"]
+            .map(|line| write_line(&mut free, line.as_bytes(), &mut is_torn));
+        assert_eq!(written, [true, false, false]);
+
+        let mut log = disk.to_vec();
+        assert!(write_line(&mut log, b"four\n", &mut is_torn));
+        assert!(write_line(&mut log, b"five\n", &mut is_torn));
+        assert_eq!(log, b"one\ntw\nfour\nfive\n");
     }
 }

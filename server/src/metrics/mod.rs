@@ -65,6 +65,7 @@ impl Metrics {
         role(&mut registry, "node").register_collector(Box::new(crate::memory::MemoryMetrics));
         role(&mut registry, "node")
             .register_collector(Box::new(crate::time_slices::AdmissionMetrics));
+        role(&mut registry, "node").register_collector(Box::new(crate::log::LogMetrics));
         let history = Arc::<History>::default();
         role(&mut registry, "node").register_collector(Box::new(history::ProcessorTime));
         let jobs = jobs::JobMetrics::default();

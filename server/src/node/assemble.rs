@@ -222,6 +222,7 @@ impl Foundation {
             Ok(bytes)
         }));
         _ = engine.memory_account.set(|work| Box::pin(crate::memory::statement(work)));
+        _ = engine.log_losses.set(&crate::log::LOSSES);
         engine.set_publishers(Arc::new(remote::Network));
         engine.jobs().register(
             ::replication::subscription::JOB,

@@ -2,6 +2,7 @@
 
 use crate::common::{Cluster, connect_to, eventually, rows, value};
 use crate::delegation::{self, delegated};
+use crate::http::metric;
 use crate::postgres::{Postgres, programs};
 use std::path::Path;
 use std::process::Command;
@@ -234,4 +235,48 @@ async fn a_password_that_code_puts_together_is_not_logged() {
         assert!(log.contains(&format!("ROLE kept IS NULL'; PERFORM {at}; END")), "{log}");
         assert!(!log.contains("hush"), "{log}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn while_the_log_fails_only_audited_statements_do() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let pipe = dir.path().join("log");
+    assert!(Command::new("mkfifo").arg(&pipe).status().expect("mkfifo runs").success());
+    let collect = || std::fs::File::options().read(true).write(true).open(&pipe).expect("opens");
+
+    let (collector, mut cluster) = (collect(), Cluster::plan(&[None]));
+    let redirect = format!("exec \"$0\" \"$@\" 2>'{}'", pipe.display());
+    cluster.nodes[0].wrapper = ["sh", "-c", &redirect].map(String::from).into();
+    cluster.restart(0);
+    let (plain, audited) = (cluster.client(0).await, cluster.client(0).await);
+    rows(&plain, "CREATE TABLE t (k int); SET log_min_duration_statement = 0").await;
+    rows(&audited, "SET pgaudit.log = 'all, -misc'").await;
+
+    drop(collector);
+    eventually("lines are lost", async || {
+        rows(&plain, "INSERT INTO t VALUES (1)").await;
+        metric(cluster.nodes[0].http, "sharddb_log_lost_lines_total") > 0.0
+    })
+    .await;
+    rows(&plain, "CREATE USER ann").await;
+
+    // With `log_rows`, lines follow the commit.
+    for counts_rows in ["off", "on"] {
+        rows(&audited, &format!("SET pgaudit.log_rows = {counts_rows}")).await;
+        for sql in [
+            "TABLE t",
+            "INSERT INTO t VALUES (2)",
+            "COPY t TO STDOUT",
+            "CREATE INDEX CONCURRENTLY i ON t (k)",
+            "DO 'BEGIN INSERT INTO t VALUES (2); END'",
+        ] {
+            let error = audited.batch_execute(sql).await.expect_err(sql);
+            assert_eq!(error.code().map(|code| code.code()), Some("58030"), "{sql}");
+        }
+    }
+
+    // The first of these finds out by itself that the log is back.
+    let _collector = collect();
+    assert_eq!(value(&audited, "SELECT max(k) FROM t").await, "1");
+    assert_eq!(value(&audited, "SELECT to_regclass('i') IS NULL").await, "t");
 }

@@ -38,6 +38,7 @@ pub mod state;
 pub mod transaction;
 pub mod utility;
 
+pub use audit::LogLosses;
 pub use common::api::{
     BindParams, ClientCertificate, ConnectParams, HbaRule, IdentMapping, Message,
     PortalDescription, StatementDescription, TlsInfo, TxnStatus,

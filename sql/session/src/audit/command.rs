@@ -1,9 +1,10 @@
 //! The entries of statements without a plan.
 
-use super::Entry;
+use super::{Entry, require_log};
 use crate::state::guc::AuditClass;
 use crate::state::session_state::SessionState;
 use grammar::ast::{CopySource, SessionCommand, Statement};
+use types::SqlResult;
 
 /// What DDL has made, changed or dropped, as event triggers see it.
 pub(crate) struct DdlObject {
@@ -20,13 +21,30 @@ pub(crate) fn needs_ddl_objects(shared: &SessionState) -> bool {
         .is_some_and(|own| own.logs(AuditClass::Ddl) || own.logs(AuditClass::Role))
 }
 
+/// Refuses a command whose line would be lost. That is written afterwards, and some commands cannot be rolled back.
+pub(crate) fn admit_command(
+    shared: &SessionState,
+    command: &Statement,
+    tag: &str,
+) -> SqlResult<()> {
+    let audit = shared.guc.lock().derived().audit.clone();
+    match audit.is_some_and(|own| own.logs(class_of(command, tag))) {
+        true => require_log(shared),
+        false => Ok(()),
+    }
+}
+
 /// Logs the running command, with a line for each of its objects.
-pub(crate) fn log_command(shared: &SessionState, command: &Statement, objects: &[DdlObject]) {
-    let Some(mut entry) = Entry::new(shared, None) else { return };
+pub(crate) fn log_command(
+    shared: &SessionState,
+    command: &Statement,
+    objects: &[DdlObject],
+) -> SqlResult<()> {
+    let Some(mut entry) = Entry::new(shared, None) else { return Ok(()) };
     let tag = match command {
         Statement::Query(_) => "SELECT INTO".to_owned(),
         // It has had its lines when it began.
-        Statement::Copy(copy) if matches!(copy.source, CopySource::Table { .. }) => return,
+        Statement::Copy(copy) if matches!(copy.source, CopySource::Table { .. }) => return Ok(()),
         _ => command.tag(),
     };
 
@@ -45,7 +63,7 @@ pub(crate) fn log_command(shared: &SessionState, command: &Statement, objects: &
             );
         }
     }
-    entry.log(shared);
+    entry.log(shared)
 }
 
 fn class_of(command: &Statement, tag: &str) -> AuditClass {

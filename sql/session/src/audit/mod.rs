@@ -5,12 +5,15 @@
 
 mod command;
 mod entry;
+mod losses;
 mod query;
 mod redaction;
 mod trail;
 
-pub(crate) use command::{DdlObject, log_command, needs_ddl_objects};
+pub(crate) use command::{DdlObject, admit_command, log_command, needs_ddl_objects};
 pub(crate) use entry::Entry;
+pub use losses::LogLosses;
+pub(crate) use losses::require_log;
 pub(crate) use query::{Origin, log_copy_from, log_functions, log_referential_action, query_entry};
 pub(crate) use redaction::redact;
 pub(crate) use trail::{Scope, Trail, TrailMark, log_setting};

@@ -10,6 +10,7 @@ use catalog::acl::right;
 use catalog::{AclItem, CatalogSnapshot, Descriptor, Oid, PG_CATALOG, Through};
 use executor::{Action, Change};
 use plan::Access;
+use types::SqlResult;
 
 /// What a plan was made of.
 pub(crate) enum Origin {
@@ -70,14 +71,13 @@ pub(crate) fn query_entry(
     Some(entry)
 }
 
-pub(crate) fn log_copy_from(view: &StatementContext, needs: &RequiredPrivileges) {
-    if let Some(entry) = query_entry(view, None, (AuditClass::Write, "COPY"), needs) {
-        entry.log(&view.shared);
-    }
+pub(crate) fn log_copy_from(view: &StatementContext, needs: &RequiredPrivileges) -> SqlResult<()> {
+    query_entry(view, None, (AuditClass::Write, "COPY"), needs)
+        .map_or(Ok(()), |entry| entry.log(&view.shared))
 }
 
 /// The action of a foreign key writes without any privilege.
-pub(crate) fn log_referential_action(view: &StatementContext, cause: &Action<'_>) {
+pub(crate) fn log_referential_action(view: &StatementContext, cause: &Action<'_>) -> SqlResult<()> {
     let access = Access {
         relation: cause.child.oid,
         privileges: if cause.change == Change::Delete { right::DELETE } else { right::UPDATE },
@@ -85,19 +85,22 @@ pub(crate) fn log_referential_action(view: &StatementContext, cause: &Action<'_>
         ..Access::default()
     };
     let (command, needs) = (action(&access), RequiredPrivileges::new(vec![access], Vec::new()));
-    if let Some(entry) = query_entry(view, None, command, &needs) {
-        entry.log(&view.shared);
-    }
+    query_entry(view, None, command, &needs).map_or(Ok(()), |entry| entry.log(&view.shared))
 }
 
 /// Logs the functions of users that a plan calls.
-pub(crate) fn log_functions(view: &StatementContext, text: Option<&ByteString>, functions: &[Oid]) {
+pub(crate) fn log_functions(
+    view: &StatementContext,
+    text: Option<&ByteString>,
+    functions: &[Oid],
+) -> SqlResult<()> {
     let functions = functions.iter().filter_map(|oid| view.catalog.object(*oid));
     for function in functions.filter(|own| own.oid() > types::BUILT_IN_MAX) {
-        let Some(mut entry) = Entry::new(&view.shared, text.cloned()) else { return };
+        let Some(mut entry) = Entry::new(&view.shared, text.cloned()) else { break };
         entry.add(AuditClass::Function, "EXECUTE", Some(("FUNCTION", &qualified(view, function))));
-        entry.log(&view.shared);
+        entry.log(&view.shared)?;
     }
+    Ok(())
 }
 
 fn action(access: &Access) -> (AuditClass, &'static str) {

@@ -1,6 +1,6 @@
 //! A session's audit trail: numbers its entries, and writes each once however often its statement is retried.
 
-use super::Entry;
+use super::{Entry, losses};
 use crate::state::session_state::SessionState;
 use bytestring::ByteString;
 use parking_lot::Mutex;
@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use types::{SqlError, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// A retry repeats the entries of a statement beyond so many.
 const REMEMBERED_MAX: usize = 100_000;
@@ -90,6 +90,11 @@ impl State {
         (self.statement, substatement, earlier.is_none())
     }
 
+    /// The last entry is not in the log after all, so a retry has to write it.
+    fn forget(&mut self, fingerprint: Fingerprint) {
+        self.written.pop_if(|(last, _)| *last == fingerprint);
+    }
+
     /// The held entries that are due.
     fn release(&mut self, must: bool) -> Vec<Entry> {
         if !must && !self.texts.is_empty() && self.held.len() < HELD_MAX {
@@ -121,15 +126,17 @@ impl Drop for Scope {
             state.texts.pop();
             state.release(false)
         };
-        due.iter().for_each(|entry| entry.write(&self.0));
+
+        // The statement is over, so nothing is left to refuse.
+        let _ = write_all(&due, &self.0);
     }
 }
 
 impl Entry {
     /// A shadow session writes nothing: its transaction returns to the gateway.
-    pub(crate) fn log(self, shared: &SessionState) {
+    pub(crate) fn log(self, shared: &SessionState) -> SqlResult<()> {
         if self.is_empty() || shared.require_gateway().is_err() {
-            return;
+            return Ok(());
         }
         shared.audit.is_used.store(true, Ordering::Relaxed);
 
@@ -138,21 +145,25 @@ impl Entry {
             state.held.push(self);
             state.release(is_final)
         };
-        due.iter().for_each(|entry| entry.write(shared));
+        match due.is_empty() {
+            true => losses::require_log(shared),
+            false => write_all(&due, shared),
+        }
     }
 
-    fn write(&self, shared: &SessionState) {
+    fn write(&self, shared: &SessionState) -> SqlResult<()> {
         let lines = self.render();
         let digest = lines
             .iter()
             .fold(Sha256::new(), |all, (kind, rest)| all.chain_update(kind).chain_update(rest));
-        let (statement, substatement, is_new) =
-            shared.audit.state.lock().number(digest.finalize().into());
+        let fingerprint = digest.finalize().into();
+        let (statement, substatement, is_new) = shared.audit.state.lock().number(fingerprint);
 
         for (kind, rest) in lines {
             let line = format!("AUDIT: {kind},{statement},{substatement},{rest}");
             if is_new {
-                write_line(shared, &line);
+                write_line(shared, &line)
+                    .inspect_err(|_| shared.audit.state.lock().forget(fingerprint))?;
             }
             // A retry takes back the notices of its first attempt.
             if let Some(severity) = self.settings.client {
@@ -161,17 +172,28 @@ impl Entry {
                 );
             }
         }
+        Ok(())
     }
+}
+
+/// Tries each, also after a failure.
+fn write_all(entries: &[Entry], shared: &SessionState) -> SqlResult<()> {
+    let mut outcome = Ok(());
+    for entry in entries {
+        outcome = outcome.and(entry.write(shared));
+    }
+    outcome
 }
 
 /// Superusers can change their own auditing, but that leaves a trace.
 pub(crate) fn log_setting(shared: &SessionState, name: &str, value: Option<&str>) {
     if shared.require_gateway().is_ok() {
-        write_line(shared, &format!("{name} is set to {:?}", value.unwrap_or("DEFAULT")));
+        // This is the way out if the log cannot be mended.
+        let _ = write_line(shared, &format!("{name} is set to {:?}", value.unwrap_or("DEFAULT")));
     }
 }
 
-fn write_line(shared: &SessionState, line: &str) {
+fn write_line(shared: &SessionState, line: &str) -> SqlResult<()> {
     let catalog = shared.engine.catalog().current();
     let user = catalog
         .role(shared.login)
@@ -181,5 +203,7 @@ fn write_line(shared: &SessionState, line: &str) {
 
     // As in PostgreSQL's log, a continued line begins with a tab. So no statement can pass for a record.
     let line = line.replace('\n', "\n\t").replace('\r', "\r\t");
-    tracing::info!(target: "pgaudit", pid = shared.process_id, user, system_user, database = shared.database_name, client, "{line}");
+    losses::written(shared, || {
+        tracing::info!(target: "pgaudit", pid = shared.process_id, user, system_user, database = shared.database_name, client, "{line}");
+    })
 }

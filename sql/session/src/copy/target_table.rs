@@ -223,7 +223,7 @@ fn check_allowed(
 ) -> SqlResult<()> {
     let needs = RequiredPrivileges::inserting(table.oid, positions);
     view.check_needs(&needs)?;
-    crate::audit::log_copy_from(view, &needs);
+    crate::audit::log_copy_from(view, &needs)?;
 
     if view.policies(table, None)?.is_some() {
         let message = "COPY FROM not supported with row-level security";

@@ -60,9 +60,12 @@ impl CachedPlan {
         }
 
         if let Some(entry) = query.take_if(|entry| !entry.counts_rows()) {
-            entry.log(shared);
+            entry.log(shared)?;
         }
-        audit::log_functions(view, text.as_ref(), &self.needs.functions);
+        if query.is_some() || command.is_some() {
+            audit::require_log(shared)?;
+        }
+        audit::log_functions(view, text.as_ref(), &self.needs.functions)?;
         Ok(Box::new(PendingEntries { query, command }))
     }
 
@@ -97,7 +100,8 @@ impl PendingEntries {
             };
         }
         for entry in self.query.take().into_iter().chain(self.command.take()) {
-            entry.log(&run.planned.view.shared);
+            // The run is over, so nothing is left to refuse.
+            let _ = entry.log(&run.planned.view.shared);
         }
     }
 }

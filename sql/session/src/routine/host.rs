@@ -275,7 +275,7 @@ impl Host for StatementContext {
 
     fn plan_action(&self, action: &Action<'_>) -> SqlResult<Arc<dyn ConstraintStatement>> {
         if self.is_audited {
-            crate::audit::log_referential_action(self, action);
+            crate::audit::log_referential_action(self, action)?;
         }
         if action.change != executor::Change::Delete {
             self.check_exclusions_below(action.child)?;

@@ -28,7 +28,8 @@ impl Session {
             _ => return,
         };
         if let (Some(_), Some(command)) = (&scope, &statement.ast) {
-            audit::log_command(&self.shared, command, &[]);
+            // It has taken effect, and has itself read or written no row.
+            let _ = audit::log_command(&self.shared, command, &[]);
         }
     }
 }

@@ -8,6 +8,7 @@ use super::notify::Listeners;
 use super::oid_pool::OidPool;
 use super::session_state::EPOCH_MICROS;
 use super::system_views::SystemViews;
+use crate::audit::LogLosses;
 use crate::common::api::{HbaRule, IdentMapping};
 use crate::delegation::Delegation;
 use crate::locks::advisory;
@@ -96,6 +97,7 @@ pub struct Engine {
     pub ident_mappings: OnceLock<Box<dyn Fn() -> Vec<IdentMapping> + Send + Sync>>,
     pub search_files: OnceLock<SearchFiles>,
     pub memory_account: OnceLock<MemoryAccount>,
+    pub log_losses: OnceLock<&'static LogLosses>,
 }
 
 impl Engine {
@@ -122,6 +124,7 @@ impl Engine {
             statement_statistics: StatementStatistics::default(),
             ddl_log: DdlLog::default(),
             publishers: OnceLock::new(),
+            log_losses: OnceLock::new(),
             client: env.client,
             clock: env.clock,
             node: env.node,

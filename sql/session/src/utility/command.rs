@@ -74,9 +74,10 @@ impl Command<'_> {
                 Statement::Query(_) => "SELECT INTO".to_owned(),
                 _ => self.0.tag(),
             };
+            audit::admit_command(shared, self.0, &name)?;
             if let Some((switch, values)) = standby_setting::of(shared, self.0) {
                 standby_setting::set(shared, switch, values).await?;
-                audit::log_command(shared, self.0, &[]);
+                audit::log_command(shared, self.0, &[])?;
                 return Ok(name);
             }
             if tx.refuses_writes(shared) && !self.may_read_only() {
@@ -100,7 +101,7 @@ impl Command<'_> {
             // A block is audited ahead of its statements.
             let is_block = matches!(self.0.utility(), Some(Utility::Do { .. }));
             if is_block {
-                audit::log_command(shared, self.0, &[]);
+                audit::log_command(shared, self.0, &[])?;
             }
             let watch = events::begin(shared, tx, &tag).await?;
             let done = match classify(self.0) {
@@ -114,7 +115,7 @@ impl Command<'_> {
                 None => Vec::new(),
             };
             if !is_block {
-                audit::log_command(shared, self.0, &objects);
+                audit::log_command(shared, self.0, &objects)?;
             }
             Ok(done)
         })
@@ -141,7 +142,7 @@ impl Command<'_> {
         match self.0 {
             Statement::Session(command) => {
                 set_in_function(shared, tx, command)?;
-                audit::log_command(shared, self.0, &[]);
+                audit::log_command(shared, self.0, &[])?;
                 Ok(self.0.tag())
             }
             _ => self.run(shared, tx, sql, inputs).await,
