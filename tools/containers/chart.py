@@ -94,6 +94,7 @@ def check_values() -> None:
         expect("the objects for cert-manager", render(values).count("cert-manager.io/v1"), count)
     for values, count in [("replicas=3", 1), ("settings.cores=2", 1), ("resources.limits.cpu=2", 0)]:
         expect("the settings of cores", render(values).count("SHARDDB_CORES"), count)
+    expect("ConfigMaps, which would show the rules' passwords", render("replicas=3").count("kind: ConfigMap"), 0)
 
 
 def check_extras(release: Release) -> None:

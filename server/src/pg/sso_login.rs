@@ -7,6 +7,7 @@ use super::peer::Peer;
 use super::refusal::{INVALID_AUTHORIZATION, Refusal, fatal};
 use super::sso::{Authority, Directory, Identity, SsoError, Subject};
 use super::throttle::Turn;
+use tokio::time::{Instant, timeout_at};
 use wire::ErrorFields;
 
 /// One attempt to log in, on the SQL port or in the console.
@@ -31,12 +32,17 @@ impl SsoLogin<'_> {
     }
 
     async fn bind(&self, directory: &Directory, password: &str) -> Result<Identity, Refusal> {
-        let turn = self.server.throttle.turn(self.peer, self.user).await?;
+        // The client is to hear of the outage before its login times out.
+        let deadline = Instant::now() + self.server.authentication_timeout * 9 / 10;
+        let turn = timeout_at(deadline, self.server.throttle.turn(self.peer, self.user)).await;
+        let mut turn =
+            turn.map_err(|_| self.outage("earlier binds of the role take too long"))??;
+        turn.leave_line();
 
         // A directory ignores case and blanks, so other spellings of a name would escape the throttle.
         let has_role = self.server.engine.catalog().current().role_named(self.user).is_some();
         let bound = match has_role {
-            true => directory.authenticate(self.user, password).await,
+            true => directory.authenticate(self.user, password, deadline).await,
             false => Err(SsoError::Denied("the role does not exist".into())),
         };
 

@@ -7,6 +7,8 @@
 //! The line moves faster where the role has logged in before: there, wrong passwords mostly come from an application
 //! with an old one, behind the same router or load balancer as the others. Those failures draw on a reserve that
 //! refills at the ordinary rate, so in the long run a guesser there gets twice that rate.
+//!
+//! A check that takes long, such as a bind to a directory, leaves the line while the limits have room for its failure.
 
 use super::auth::wrong_password;
 use super::peer::Peer;
@@ -41,6 +43,8 @@ pub(super) struct Throttle {
     cost: Duration,
     /// When each debt will be paid off.
     debts: Mutex<HashMap<Debtor, Instant>>,
+    /// What the checks that have left the line would add.
+    pending: Mutex<HashMap<Debtor, Duration>>,
     /// The roles that have logged in at an address, and when their reserves will be full again.
     reserves: Mutex<HashMap<Debtor, Instant>>,
     lines: Mutex<HashMap<Debtor, Weak<tokio::sync::Mutex<()>>>>,
@@ -51,10 +55,36 @@ pub(super) struct Turn<'a> {
     throttle: &'a Throttle,
     charges: Charges,
     is_over_limit: bool,
-    _first_in_line: OwnedMutexGuard<()>,
+    first_in_line: Option<OwnedMutexGuard<()>>,
+    pending: Option<PendingCheck<'a>>,
+}
+
+/// Counts as a failure until it is dropped.
+struct PendingCheck<'a>(&'a Throttle, Charges);
+
+impl Drop for PendingCheck<'_> {
+    fn drop(&mut self) {
+        let mut pending = self.0.pending.lock();
+        for (debtor, cost) in &self.1 {
+            let left = pending.remove(debtor).unwrap_or_default().saturating_sub(*cost);
+            pending.extend((!left.is_zero()).then(|| (debtor.clone(), left)));
+        }
+    }
 }
 
 impl Turn<'_> {
+    /// Lets the next password be checked meanwhile, if both may fail.
+    pub(super) fn leave_line(&mut self) {
+        let throttle = self.throttle;
+        for (debtor, cost) in self.charges.clone() {
+            *throttle.pending.lock().entry(debtor).or_default() += cost;
+        }
+        let pending = PendingCheck(throttle, self.charges.clone());
+        if throttle.delay(&self.charges, Instant::now()).is_zero() {
+            (self.pending, self.first_in_line) = (Some(pending), None);
+        }
+    }
+
     pub(super) fn succeed(self) {
         let ([(role, _), _], now) = (self.charges, Instant::now());
         self.throttle.remember(role, now);
@@ -73,6 +103,7 @@ impl Throttle {
         Throttle {
             cost,
             debts: Mutex::default(),
+            pending: Mutex::default(),
             reserves: Mutex::default(),
             lines: Mutex::default(),
         }
@@ -81,9 +112,7 @@ impl Throttle {
     /// Waits until a password may be checked.
     pub(super) async fn turn(&self, peer: Peer, user: &str) -> Result<Turn<'_>, Refusal> {
         let (charges, deadline) = (self.charges(peer, user), Instant::now() + WAIT_MAX);
-        let line = self.line(&charges[0].0).lock_owned();
-        let _first_in_line =
-            tokio::time::timeout(WAIT_MAX, line).await.map_err(|_| Refusal::Rate)?;
+        let first_in_line = Some(self.queue(&charges[0].0).await?);
 
         let is_over_limit = !self.delay(&charges, Instant::now()).is_zero();
         let charges =
@@ -93,10 +122,29 @@ impl Throttle {
         loop {
             match self.delay(&charges, Instant::now()) {
                 delay if delay.is_zero() => {
-                    return Ok(Turn { throttle: self, charges, is_over_limit, _first_in_line });
+                    return Ok(Turn {
+                        throttle: self,
+                        charges,
+                        is_over_limit,
+                        first_in_line,
+                        pending: None,
+                    });
                 }
                 delay if Instant::now() + delay > deadline => return Err(Refusal::Rate),
                 delay => tokio::time::sleep(delay).await,
+            }
+        }
+    }
+
+    /// Waits for the head of the line. Without failures it is only slow, and nobody is refused.
+    async fn queue(&self, role: &Debtor) -> Result<OwnedMutexGuard<()>, Refusal> {
+        let mut head = std::pin::pin!(self.line(role).lock_owned());
+        loop {
+            if let Ok(first) = tokio::time::timeout(WAIT_MAX, head.as_mut()).await {
+                return Ok(first);
+            }
+            if self.debts.lock().get(role).is_some_and(|paid| *paid + WAIT_MAX > Instant::now()) {
+                return Err(Refusal::Rate);
             }
         }
     }
@@ -132,9 +180,12 @@ impl Throttle {
 
     /// The time until one more failure is within the limits.
     fn delay(&self, charges: &Charges, now: Instant) -> Duration {
-        let debts = self.debts.lock();
-        let paid =
-            charges.iter().filter_map(|(debtor, cost)| Some(*debts.get(debtor)? + *cost)).max();
+        let (debts, pending) = (self.debts.lock(), self.pending.lock());
+        let paid = |(debtor, cost): &(Debtor, Duration)| {
+            let unpaid = pending.get(debtor).copied().unwrap_or_default() + *cost;
+            debts.get(debtor).map_or(now, |paid| now.max(*paid)) + unpaid
+        };
+        let paid = charges.iter().map(paid).max();
         paid.map_or(Duration::ZERO, |paid| paid.saturating_duration_since(now + MINUTE))
     }
 
@@ -179,6 +230,7 @@ fn drop_earlier_half(debts: &mut HashMap<Debtor, Instant>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use futures::FutureExt;
 
     impl Throttle {
         fn allows(&self, peer: IpAddr, user: &str, now: Instant) -> bool {
@@ -215,6 +267,31 @@ mod tests {
         assert_eq!(failures(&throttle, "10.0.0.1", ann, now + Duration::from_secs(25)), 2);
         assert_eq!(failures(&throttle, "10.0.0.1", ann, now + 60 * MINUTE), 6);
         assert_eq!(failures(&Throttle::new(0), "10.0.0.1", ann, now), 1_000);
+    }
+
+    #[tokio::test]
+    async fn slow_checks_run_together_as_far_as_all_may_fail() {
+        let (throttle, peer) = (Throttle::new(6), address("10.0.0.1"));
+        let begin_all = || {
+            let next = || throttle.turn(peer.into(), "ann").now_or_never()?.ok();
+            let begun = std::iter::from_fn(next).map(|mut turn| {
+                turn.leave_line();
+                turn
+            });
+            begun.take(100).collect::<Vec<_>>()
+        };
+
+        // Neither a success nor a check without a verdict leaves a debt.
+        assert_eq!(begin_all().len(), 6);
+        assert_eq!(begin_all().into_iter().map(Turn::succeed).count(), 6);
+        let mut turns = begin_all();
+        assert_eq!(turns.len(), 6);
+
+        turns.drain(2..).for_each(|turn| drop(turn.fail("ann")));
+        assert!(!throttle.allows(peer, "ann", Instant::now()));
+        drop(turns);
+        assert!(throttle.pending.lock().is_empty());
+        assert_eq!(failures(&throttle, "10.0.0.1", |_| "ann".into(), Instant::now()), 2);
     }
 
     #[test]

@@ -1,8 +1,9 @@
+# The rules may have ldapbindpasswd or client_secret.
 apiVersion: v1
-kind: ConfigMap
+kind: Secret
 metadata: {{- include "sharddb.metadata" (list . "-hba") | nindent 2 }}
 data:
-  pg_hba.conf: {{ quote .Values.auth.hba }}
+  pg_hba.conf: {{ b64enc .Values.auth.hba }}
 {{- if not .Values.auth.passwordSecret }}
 {{- $old := lookup "v1" "Secret" .Release.Namespace (include "sharddb.passwordSecret" .) }}
 ---

@@ -107,7 +107,7 @@ spec:
           projected:
             defaultMode: 0440
             sources:
-              - configMap:
+              - secret:
                   name: {{ $name }}-hba
               - secret:
                   name: {{ include "sharddb.passwordSecret" . }}

@@ -10,7 +10,7 @@ pub(in crate::pg) struct Options {
 }
 
 impl Options {
-    pub(super) fn parse(
+    pub(in crate::pg) fn parse(
         method: Method,
         words: impl Iterator<Item = String>,
     ) -> Result<Options, String> {

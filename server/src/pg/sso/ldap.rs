@@ -1,9 +1,15 @@
 //! The method `ldap`, with PostgreSQL's options and its two modes: simple bind and search+bind.
 
-use super::{SsoError, TIMEOUT, install_tls_provider};
+use super::failover::Failover;
+use super::{SsoError, TIMEOUT, authorities, install_tls_provider};
 use crate::pg::hba::Options;
+use futures::FutureExt;
 use ldap3::{Ldap, LdapConnAsync, LdapConnSettings, LdapError, Scope, SearchEntry, SearchOptions};
 use percent_encoding::percent_decode_str;
+use rustls::ClientConfig;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, sleep, timeout};
 use url::Url;
 
 /// Stands for the user's name in a filter.
@@ -17,9 +23,12 @@ const UNAVAILABLE: u32 = 52;
 /// Asks for entries without their attributes.
 const NO_ATTRIBUTES: &str = "1.1";
 
+/// Time between two probes of a server whose verdict is outstanding.
+const PROBE_PAUSE: Duration = Duration::from_secs(2);
+
 pub(in crate::pg) struct Directory {
-    /// Tried in order, until one gives a verdict.
-    servers: Vec<Url>,
+    failover: Failover,
+    tls: Option<Arc<ClientConfig>>,
     uses_start_tls: bool,
     mode: Mode,
 }
@@ -55,7 +64,11 @@ impl Directory {
             Some("1") => true,
             Some(other) => return Err(format!("invalid ldaptls value: \"{other}\"")),
         };
-        Ok(Directory { servers: servers(options)?, uses_start_tls, mode: mode(options, scope)? })
+
+        let failover = Failover::new(servers(options)?);
+        let is_ldaps = failover.servers().iter().any(|server| server.scheme() == "ldaps");
+        let tls = (uses_start_tls || is_ldaps).then(authorities::client_config);
+        Ok(Directory { failover, tls, uses_start_tls, mode: mode(options, scope)? })
     }
 
     /// Returns the name that the user has bound as.
@@ -63,30 +76,48 @@ impl Directory {
         &self,
         user: &str,
         password: &str,
+        deadline: Instant,
     ) -> Result<String, SsoError> {
         // A server may take it for an anonymous bind, and report success.
         if password.is_empty() {
             return Err(SsoError::Denied("the password is empty".into()));
         }
 
-        let mut faults = Vec::new();
-        for server in &self.servers {
-            match tokio::time::timeout(TIMEOUT, Box::pin(self.ask(server, user, password))).await {
-                Ok(Err(SsoError::Unavailable(fault))) => faults.push(format!("{server}: {fault}")),
-                Ok(verdict) => return verdict,
-                Err(_) => faults.push(format!("{server}: timed out")),
-            }
-        }
-        Err(SsoError::Unavailable(faults.join("; ")))
+        let ask = |server| self.ask(server, user, password).boxed();
+        self.failover.first_verdict(ask, |server| self.silence(server).boxed(), deadline).await
     }
 
-    async fn ask(&self, server: &Url, user: &str, password: &str) -> Result<String, SsoError> {
-        let settings = LdapConnSettings::new().set_starttls(self.uses_start_tls);
-        let (connection, mut ldap) =
-            LdapConnAsync::from_url_with_settings(settings, server).await?;
+    async fn connect(&self, server: &Url) -> Result<Ldap, SsoError> {
+        let mut settings =
+            LdapConnSettings::new().set_starttls(self.uses_start_tls).set_conn_timeout(TIMEOUT);
+        if let Some(tls) = &self.tls {
+            settings = settings.set_config(tls.clone());
+        }
+        let (connection, ldap) = LdapConnAsync::from_url_with_settings(settings, server).await?;
 
         // The task ends when the handle is dropped.
         tokio::spawn(connection.drive());
+        Ok(ldap)
+    }
+
+    /// Completes when the server leaves an anonymous bind unanswered. A refusal is an answer.
+    async fn silence(&self, server: &Url) {
+        loop {
+            sleep(PROBE_PAUSE).await;
+            let probe = async {
+                let mut ldap = self.connect(server).await.ok()?;
+                ldap.simple_bind("", "").await.ok()?;
+                let _ = ldap.unbind().await;
+                Some(())
+            };
+            if timeout(TIMEOUT - PROBE_PAUSE, probe).await != Ok(Some(())) {
+                return;
+            }
+        }
+    }
+
+    async fn ask(&self, server: &Url, user: &str, password: &str) -> Result<String, SsoError> {
+        let mut ldap = self.connect(server).await?;
         let verdict = self.bind(&mut ldap, user, password).await;
         let _ = ldap.unbind().await;
         verdict
@@ -213,6 +244,21 @@ fn mode(options: &mut Options, scope: Scope) -> Result<Mode, String> {
 
     let attribute = attribute.as_deref().unwrap_or("uid");
     let filter = filter.unwrap_or_else(|| format!("({attribute}={PLACEHOLDER})"));
-    ldap3::parse_filter(&filter).map_err(|()| format!("invalid LDAP filter: \"{filter}\""))?;
-    Ok(Mode::SearchBind(Search { base, scope, filter, account: name.zip(password) }))
+    let strict = without_blanks(&filter);
+    ldap3::parse_filter(&strict).map_err(|()| format!("invalid LDAP filter: \"{filter}\""))?;
+    Ok(Mode::SearchBind(Search { base, scope, filter: strict, account: name.zip(password) }))
+}
+
+/// OpenLDAP's library, which PostgreSQL uses, allows blanks around the parts of a filter. Those in a value count.
+fn without_blanks(filter: &str) -> String {
+    let mut is_in_item = false;
+    let counts = |c: &char| {
+        is_in_item = match c {
+            '(' | ')' => false,
+            '&' | '|' | '!' | ' ' | '\t' => is_in_item,
+            _ => true,
+        };
+        is_in_item || !matches!(c, ' ' | '\t')
+    };
+    filter.chars().filter(counts).collect()
 }

@@ -1,5 +1,7 @@
 //! The clients of LDAP directories and OpenID providers. They know nothing of roles or connections.
 
+mod authorities;
+mod failover;
 mod jwt;
 mod ldap;
 mod oidc;

@@ -15,12 +15,23 @@ use url::form_urlencoded;
 /// These ask for claims or refresh tokens. They permit nothing, so providers need not list them in a token.
 const IDENTITY_SCOPES: [&str; 5] = ["openid", "profile", "email", "groups", "offline_access"];
 
+/// Entra ID's scope for all that a client was granted before. No token lists it.
+const DEFAULT_SCOPE: &str = "/.default";
+
+/// Claims whose names end so tell what a person belongs to, also if they have a single value.
+const GROUP_CLAIMS: [&str; 6] = ["groups", "group", "roles", "role", "entitlements", "memberof"];
+
 pub(in crate::pg) struct RelyingParty {
     provider: Provider,
     audiences: Vec<String>,
+    /// What clients ask for.
     scope: String,
+    /// What a token must have.
+    required_scope: String,
     /// The claim that is mapped to roles.
     claim: String,
+    /// The claim that names the person.
+    identity_claim: Option<String>,
     /// The console's registration with the provider.
     client_id: Option<String>,
     client_secret: Option<String>,
@@ -53,11 +64,14 @@ pub(crate) struct Grant {
 
 impl RelyingParty {
     pub(in crate::pg) fn parse(options: &mut Options) -> Result<RelyingParty, String> {
+        let scope = options.take("scope").unwrap_or_default();
         let party = RelyingParty {
             provider: Provider::new(&options.require("issuer")?)?,
             audiences: options.require("audience")?.split_whitespace().map(str::to_owned).collect(),
-            scope: options.take("scope").unwrap_or_default(),
+            required_scope: options.take("required_scope").unwrap_or_else(|| scope.clone()),
+            scope,
             claim: options.take("claim").unwrap_or_else(|| "sub".into()),
+            identity_claim: options.take("identity_claim"),
             client_id: options.take("client_id"),
             client_secret: options.take("client_secret"),
         };
@@ -81,7 +95,8 @@ impl RelyingParty {
     /// Checks a token that a client shows.
     pub(in crate::pg) async fn verify(&self, token: &str) -> Result<Subject, SsoError> {
         let claims = self.claims(token, &self.audiences).await?;
-        self.check_scope(claims.get("scope").unwrap_or(&claims["scp"]))?;
+        let is_entra = claims.get("scope").is_none() && claims["scp"].is_string();
+        self.check_scope(claims.get("scope").unwrap_or(&claims["scp"]), is_entra)?;
         self.subject(&claims, claims["exp"].as_f64().map(|seconds| seconds as u64))
     }
 
@@ -91,32 +106,32 @@ impl RelyingParty {
             self.provider.metadata(|own| own.keys.iter().any(|key| key.fits(&header))).await?;
 
         let keys = metadata.keys.iter().filter(|key| key.fits(&header));
-        let verdicts = keys.map(|key| key.verify(token, &header, &self.provider.issuer, audiences));
+        let verdicts = keys.map(|key| key.verify(token, &header, &metadata.issuer, audiences));
         verdicts
             .reduce(Result::or)
             .unwrap_or_else(|| denied("the provider has no key for the token"))
     }
 
-    fn check_scope(&self, granted: &Value) -> Result<(), SsoError> {
+    /// `is_entra`: the scopes come in the form of Entra ID's tokens.
+    fn check_scope(&self, granted: &Value, is_entra: bool) -> Result<(), SsoError> {
         let granted = texts(granted).join(" ");
 
-        // Entra ID is asked for `api://application/name`, and grants `name`.
+        // Entra ID is asked for `api://application/name` or `https://host/name`, and grants `name`.
         let is_granted = |wanted: &str| {
-            let short = wanted.strip_prefix("api://").and_then(|rest| rest.rsplit('/').next());
-            granted
-                .split_whitespace()
-                .chain(IDENTITY_SCOPES)
-                .any(|own| own == wanted || Some(own) == short)
+            let is_prefixed =
+                wanted.starts_with("api://") || is_entra && wanted.starts_with("https://");
+            let short = wanted.rsplit('/').next().filter(|_| is_prefixed);
+            let mut all = granted.split_whitespace().chain(IDENTITY_SCOPES);
+            wanted.ends_with(DEFAULT_SCOPE) || all.any(|own| own == wanted || Some(own) == short)
         };
-        match self.scope.split_whitespace().find(|wanted| !is_granted(wanted)) {
+        match self.required_scope.split_whitespace().find(|wanted| !is_granted(wanted)) {
             Some(missing) => denied(format!("the token lacks the scope {missing}")),
             None => Ok(()),
         }
     }
 
     fn subject(&self, claims: &Value, expiry: Option<u64>) -> Result<Subject, SsoError> {
-        let value = claims.get(&self.claim).or_else(|| claims.pointer(&self.claim));
-        let Some(value) = value else {
+        let Some(value) = claim(claims, &self.claim) else {
             return denied(format!("the token lacks the claim {}", self.claim));
         };
         let verified = &claims["email_verified"];
@@ -124,9 +139,16 @@ impl RelyingParty {
             return denied("the token's email address is not verified");
         }
 
-        // A list of groups names nobody.
-        let Some(name) = value.as_str().or(claims["sub"].as_str()) else {
-            return denied("the token lacks the claim sub");
+        // Groups name nobody.
+        let is_group = GROUP_CLAIMS.iter().any(|end| self.claim.to_lowercase().ends_with(end));
+        let name = match &self.identity_claim {
+            Some(own) => claim(claims, own).and_then(Value::as_str),
+            None if is_group => claims["sub"].as_str().or(value.as_str()),
+            None => value.as_str().or(claims["sub"].as_str()),
+        };
+        let Some(name) = name else {
+            let lacking = self.identity_claim.as_deref().unwrap_or("sub");
+            return denied(format!("the token lacks the claim {lacking}"));
         };
         Ok(Subject { identity: Identity { name: name.to_owned(), expiry }, names: texts(value) })
     }
@@ -160,7 +182,8 @@ impl RelyingParty {
 
     /// Ends it: exchanges the code for an ID token.
     pub(in crate::pg) async fn redeem(&self, grant: &Grant) -> Result<Subject, SsoError> {
-        if grant.issuer.as_ref().is_some_and(|issuer| *issuer != self.provider.issuer) {
+        let metadata = self.provider.metadata(|_| true).await?;
+        if grant.issuer.as_ref().is_some_and(|issuer| *issuer != metadata.issuer) {
             return denied("the code comes from another issuer");
         }
         let response = self.request_tokens(grant).await?;
@@ -175,9 +198,18 @@ impl RelyingParty {
 
         // Without this field all was granted that was asked for.
         if let Some(granted) = response.get("scope") {
-            self.check_scope(granted)?;
+            self.check_scope(granted, false)?;
         }
-        self.subject(&claims, None)
+
+        // Keycloak and Entra ID have roles in the access token only. That is checked as if it had been pasted.
+        match response["access_token"].as_str() {
+            Some(token) if claim(&claims, &self.claim).is_none() && jwt::header(token).is_ok() => {
+                let mut subject = self.verify(token).await?;
+                subject.identity.expiry = None;
+                Ok(subject)
+            }
+            _ => self.subject(&claims, None),
+        }
     }
 
     async fn request_tokens(&self, grant: &Grant) -> Result<Value, SsoError> {
@@ -214,6 +246,11 @@ impl RelyingParty {
 
 fn denied<T>(reason: impl Into<String>) -> Result<T, SsoError> {
     Err(SsoError::Denied(reason.into()))
+}
+
+/// By its name, or by a JSON pointer.
+fn claim<'a>(claims: &'a Value, name: &str) -> Option<&'a Value> {
+    claims.get(name).or_else(|| claims.pointer(name))
 }
 
 /// A claim is one text or a list.

@@ -25,7 +25,8 @@ const OPENID_PATH: &str = "/.well-known/openid-configuration";
 const OAUTH_PATH: &str = "/.well-known/oauth-authorization-server";
 
 pub(super) struct Provider {
-    pub(super) issuer: String,
+    /// The names that it may have. The address of a discovery document does not show a final slash.
+    issuers: Vec<String>,
     pub(super) discovery: Url,
     client: OnceLock<Client>,
     cached: Mutex<Option<Arc<Metadata>>>,
@@ -34,6 +35,7 @@ pub(super) struct Provider {
 }
 
 pub(super) struct Metadata {
+    pub(super) issuer: String,
     pub(super) document: Value,
     pub(super) keys: Vec<PublicKey>,
     fetched: Instant,
@@ -47,17 +49,22 @@ struct Fetch {
 impl Provider {
     /// As in PostgreSQL, the text is an issuer or the address of its discovery document.
     pub(super) fn new(text: &str) -> Result<Provider, String> {
-        let (issuer, discovery) =
-            match [OPENID_PATH, OAUTH_PATH].into_iter().find(|path| text.contains(path)) {
-                Some(path) => (text.replacen(path, "", 1), text.to_owned()),
-                None => (text.to_owned(), format!("{}{OPENID_PATH}", text.trim_end_matches('/'))),
-            };
+        let (issuers, discovery) = match [OPENID_PATH, OAUTH_PATH]
+            .into_iter()
+            .find(|path| text.contains(path))
+        {
+            Some(path) => {
+                let issuer = text.split('?').next().unwrap_or(text).replacen(path, "", 1);
+                (vec![format!("{issuer}/"), issuer], text.to_owned())
+            }
+            None => (vec![text.to_owned()], format!("{}{OPENID_PATH}", text.trim_end_matches('/'))),
+        };
         let discovery = Url::parse(&discovery)
             .ok()
             .filter(|url| url.scheme() == "https" || url.scheme() == "http" && is_loopback(url))
             .ok_or_else(|| format!("issuer must be an https URL: \"{text}\""))?;
         Ok(Provider {
-            issuer,
+            issuers,
             discovery,
             client: OnceLock::new(),
             cached: Mutex::default(),
@@ -97,7 +104,7 @@ impl Provider {
             match self.refresh(&mut last).await {
                 Ok(fresh) => return fresh,
                 Err(error) => tracing::warn!(
-                    issuer = self.issuer,
+                    discovery = self.discovery.as_str(),
                     ?error,
                     "a provider's old keys stay in use"
                 ),
@@ -120,19 +127,19 @@ impl Provider {
 
     async fn fetch(&self) -> Result<Metadata, SsoError> {
         let document = self.get(self.discovery.clone()).await?;
-        if document["issuer"].as_str() != Some(self.issuer.as_str()) {
+        let Some(issuer) = self.issuers.iter().find(|own| document["issuer"] == **own) else {
             return Err(SsoError::Unavailable(format!(
                 "the provider calls itself {}",
                 document["issuer"]
             )));
-        }
+        };
 
         let set = self.get(self.endpoint(&document, "jwks_uri")?).await?;
         let keys = set["keys"]
             .as_array()
             .ok_or_else(|| SsoError::Unavailable("jwks_uri has no key set".into()))?;
         let keys = keys.iter().filter_map(PublicKey::from_jwk).collect();
-        Ok(Metadata { document, keys, fetched: Instant::now() })
+        Ok(Metadata { issuer: issuer.clone(), document, keys, fetched: Instant::now() })
     }
 
     async fn get(&self, url: Url) -> Result<Value, SsoError> {

@@ -1,8 +1,9 @@
 //! Logins by LDAP.
 
 use super::{Server, assert_refused_for, certified, console, psql, start};
-use crate::common::{free_ports, value};
+use crate::common::{free_ports, signal_child, value};
 use crate::tls::support::refusal;
+use rustix::process::Signal;
 use serde_json::Value;
 use std::process::Command;
 use tempfile::TempDir;
@@ -52,7 +53,7 @@ async fn the_directory_checks_passwords_in_each_mode() {
         r#"host all ann,"a,b (c)" {ldap} ldapprefix="cn=" ldapsuffix=",o=test"
            host all bob {ldap} ldaptls=1 ldapbasedn=o=test ldapbinddn="cn=kim,o=test" ldapbindpasswd=pw-kim
            host all eve all ldap ldapurl="ldaps://127.0.0.1:{tls_port}/o=test?cn?sub"
-           host all all {ldap} ldapbasedn=o=test ldapsearchfilter="(|(uid=$username)(sn=$username))""#
+           host all all {ldap} ldapbasedn=o=test ldapsearchfilter="(| (uid=$username) (sn=$username) )""#
     );
     let node =
         start(&dir, &rules, "", &[&PEOPLE[..], &["an*", "x)(uid=ann", "smith"]].concat()).await;
@@ -111,4 +112,23 @@ async fn a_server_that_is_untrusted_or_down_is_passed_over() {
     assert!(psql(&node, "ann", "pw-ann").contains("could not be asked"));
     assert_refused_for(&node, "invalid peer certificate");
     assert_eq!(node.failed_logins("provider"), Some(1));
+
+    std::fs::copy(other_dir.path().join("ca.crt"), dir.path().join("ca.crt")).expect("copies");
+    node.reload().await;
+    assert_eq!(psql(&node, "ann", "pw-ann"), "ldap:cn=ann,o=test");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_pool_gets_in_while_the_first_server_is_silent() {
+    let (dir, other_dir) = (certified(), certified());
+    let ((silent, silent_port, _), (_second, port, _)) =
+        (slapd(&dir).await, slapd(&other_dir).await);
+    signal_child(&silent.0, Signal::STOP);
+    let servers = format!("127.0.0.1:{silent_port} 127.0.0.1:{port}");
+    let rule = format!("host all all all ldap ldapserver=\"{servers}\" ldapbasedn=o=test");
+    let node = start(&dir, &rule, "", &["ann"]).await;
+
+    // More than may fail in a minute.
+    let logins = (0..30).map(|_| node.connect("user=ann password=pw-ann"));
+    futures::future::try_join_all(logins).await.expect("all get in");
 }

@@ -1,0 +1,46 @@
+//! The certificate authorities of the system, as they are now. ldap3 would read them once in the life of the process.
+
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use rustls::{ClientConfig, RootCertStore};
+use std::env;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+/// Where distributions keep them: the first of these files that exists, and all of these folders.
+const FILES: [&str; 6] = [
+    "/etc/ssl/certs/ca-certificates.crt",
+    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+    "/etc/pki/tls/certs/ca-bundle.crt",
+    "/etc/ssl/ca-bundle.pem",
+    "/etc/pki/tls/cacert.pem",
+    "/etc/ssl/cert.pem",
+];
+const FOLDERS: [&str; 2] = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
+
+/// For a client that trusts them. What cannot be read is left out.
+pub(super) fn client_config() -> Arc<ClientConfig> {
+    let mut roots = RootCertStore::empty();
+    for certificates in files().into_iter().flat_map(CertificateDer::pem_file_iter) {
+        roots.add_parsable_certificates(certificates.map_while(Result::ok));
+    }
+    let builder = ClientConfig::builder_with_provider(::cli::tls::provider())
+        .with_safe_default_protocol_versions()
+        .expect("the provider has the default versions");
+    Arc::new(builder.with_root_certificates(roots).with_no_client_auth())
+}
+
+/// OpenSSL's variables replace the system's places.
+fn files() -> Vec<PathBuf> {
+    let mut file = env::var_os("SSL_CERT_FILE").map(PathBuf::from);
+    let named = env::var_os("SSL_CERT_DIR").unwrap_or_default();
+    let mut folders: Vec<PathBuf> =
+        env::split_paths(&named).filter(|path| !path.as_os_str().is_empty()).collect();
+    if file.is_none() && folders.is_empty() {
+        file = FILES.into_iter().map(PathBuf::from).find(|path| path.exists());
+        folders = FOLDERS.map(PathBuf::from).into();
+    }
+
+    let entries = folders.into_iter().flat_map(std::fs::read_dir).flatten().flatten();
+    entries.map(|entry| entry.path()).filter(|path| path.is_file()).chain(file).collect()
+}
