@@ -136,6 +136,9 @@ impl Observed {
     /// Marks the process as stopping.
     pub(crate) fn set_stopping(&self) {
         self.is_stopping.store(true, Ordering::Release);
+        if let Some(server) = self.sql() {
+            server.set_stopping();
+        }
     }
 
     pub(crate) fn is_stopping(&self) -> bool {

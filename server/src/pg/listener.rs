@@ -19,6 +19,7 @@ use std::convert::Infallible;
 use std::future::poll_fn;
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
@@ -52,6 +53,8 @@ pub(crate) struct PgServer {
     pub(super) seed: [u8; 32],
     /// What SHOW says of the server.
     pub(super) parameters: [(&'static str, String); 7],
+    /// It still serves, but fails the [checks of pools](super::pool_check).
+    is_stopping: AtomicBool,
     slots: ConnectionSlots,
     /// Bounds all sockets, with or without a session.
     gate: Arc<Gate>,
@@ -97,6 +100,7 @@ impl PgServer {
             authentication_timeout: Duration::from_secs(settings.authentication_timeout_s.into()),
             seed: rand::random(),
             parameters,
+            is_stopping: AtomicBool::new(false),
             slots,
             gate: Gate::new(files.sessions + files.logins),
             pending: Gate::new(settings.max_pending_logins as usize),
@@ -123,6 +127,14 @@ impl PgServer {
     /// Number of connected sessions.
     pub(crate) fn sessions(&self) -> usize {
         self.slots.taken()
+    }
+
+    pub(crate) fn set_stopping(&self) {
+        self.is_stopping.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn is_stopping(&self) -> bool {
+        self.is_stopping.load(Ordering::Relaxed)
     }
 
     /// Ends all sessions, and the statements that they run, with error 57P01.

@@ -20,12 +20,15 @@ mod keepalive;
 mod listener;
 mod oauth_bearer;
 mod peer;
+mod pool_check;
 mod presence;
 mod proxy_protocol;
 mod refusal;
 mod sink;
 mod sso;
 mod sso_login;
+#[cfg(test)]
+mod sso_tests;
 mod throttle;
 mod tls;
 mod trust;

@@ -2,15 +2,16 @@
 
 use crate::common::{Cluster, connect, eventually, free_ports, http, value};
 use crate::tls::support::{create, ready, refusal, text};
+use futures::future::join_all;
 use rustix::process::Signal;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Child, Command};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpSocket;
-use tokio_postgres::{Client, Error, NoTls};
+use tokio_postgres::{Client, Error, NoTls, Statement};
 
 /// Connects from 127.0.0.9, and sends some bytes first.
 async fn connect_after(port: u16, header: &[u8]) -> Result<Client, Error> {
@@ -87,6 +88,14 @@ async fn a_stopping_node_is_not_ready_and_serves_until_a_second_signal() {
     let new = connect(cluster.nodes[0].sql).await.expect("a new client");
     new.batch_execute("CREATE TABLE t AS SELECT 7").await.expect("writes");
     assert_eq!(value(&old, "TABLE t").await, "7");
+
+    // A pool's check ends a session, but not within a transaction.
+    let pooled = connect(cluster.nodes[0].sql).await.expect("a new client");
+    eventually("the check fails", async || pooled.batch_execute("SELECT 1").await.is_err()).await;
+    for sql in ["BEGIN", "SELECT 1", "", "COMMIT", "SELECT 1 FROM t"] {
+        old.batch_execute(sql).await.expect(sql);
+    }
+    old.batch_execute("").await.expect_err("a check");
     cluster.signal(0, Signal::TERM);
     assert!(cluster.ended(0).await.success());
 }
@@ -133,14 +142,71 @@ impl Drop for HaProxy {
     }
 }
 
+/// How a pool decides whether it lends a connection out again.
+#[derive(Clone, Copy, Debug)]
+enum Pool {
+    /// By a simple query.
+    Query(&'static str),
+    /// By `SELECT 1` with Parse, or as a prepared statement.
+    Parsed,
+    Prepared,
+    Lifetime(Duration),
+}
+
+struct PooledConnection {
+    client: Client,
+    check: Statement,
+    opened: Instant,
+}
+
+impl PooledConnection {
+    async fn open(port: u16) -> PooledConnection {
+        let client = connect_after(port, b"").await.expect("a new connection");
+        let check = client.prepare("SELECT 1").await.expect("prepares");
+        PooledConnection { client, check, opened: Instant::now() }
+    }
+
+    async fn is_usable(&self, pool: Pool) -> bool {
+        match pool {
+            Pool::Query(sql) => self.client.batch_execute(sql).await.is_ok(),
+            Pool::Parsed => self.client.query_typed("SELECT 1", &[]).await.is_ok(),
+            Pool::Prepared => self.client.query(&self.check, &[]).await.is_ok(),
+            Pool::Lifetime(limit) => self.opened.elapsed() < limit,
+        }
+    }
+}
+
+/// Serves requests of several statements in autocommit, and retries none. Returns how many rows it has inserted.
+async fn serve_requests(port: u16, pool: Pool, is_over: &Cell<bool>) -> usize {
+    let (mut connection, mut count) = (PooledConnection::open(port).await, 0);
+    while !is_over.get() {
+        if !connection.is_usable(pool).await {
+            connection = PooledConnection::open(port).await;
+        }
+        for sql in ["SELECT now()", "INSERT INTO visits VALUES (inet_client_addr())", "SELECT 2"] {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+            let outcome = connection.client.batch_execute(sql).await;
+            outcome.unwrap_or_else(|error| panic!("{pool:?} has lost a request: {error:?}"));
+        }
+        count += 1;
+    }
+    count
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn behind_haproxy_a_rolling_restart_fails_no_new_connection() {
+async fn behind_haproxy_a_rolling_restart_fails_no_request() {
     let (dir, [port, ..]) = (tempfile::tempdir().expect("a directory"), free_ports());
     create(dir.path(), &["--host", "localhost"]);
     let settings = dir.path().join("sharddb.toml");
     std::fs::write(&settings, from_manual("toml").replace("10.0.0.9", "127.0.0.1"))
         .expect("writes");
-    let env = [("SHARDDB_CONFIG", text(&settings)), ("SHARDDB_TLS_DIR", text(dir.path()))];
+
+    // The wait and the lifetime of connections are shorter than the manual's, by its rule.
+    let env = [
+        ("SHARDDB_CONFIG", text(&settings)),
+        ("SHARDDB_TLS_DIR", text(dir.path())),
+        ("SHARDDB_STOP_WAIT_S", "5"),
+    ];
 
     let mut cluster = Cluster::plan(&[None; 3]);
     (0..3).for_each(|i| cluster.restart_with(i, &env));
@@ -183,7 +249,11 @@ async fn behind_haproxy_a_rolling_restart_fails_no_new_connection() {
         is_over.set(true);
     };
 
-    let (count, ()) = tokio::join!(clients, operator);
+    let lifetime = Pool::Lifetime(Duration::from_secs(1));
+    let pools = [Pool::Query("SELECT 1"), Pool::Query(";"), Pool::Parsed, Pool::Prepared, lifetime];
+    let workers = join_all(pools.map(|pool| serve_requests(port, pool, &is_over)));
+    let (count, served, ()) = tokio::join!(clients, workers, operator);
+    let count = count + served.into_iter().sum::<usize>();
     let client = connect(port).await.expect("connects");
     assert_eq!(
         value(&client, "SELECT count(*) FROM visits WHERE client = '127.0.0.9'").await,

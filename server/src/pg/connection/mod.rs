@@ -14,6 +14,7 @@ use super::client::Client;
 use super::dispatch::{Next, dispatch, status};
 use super::listener::PgServer;
 use super::peer::Peer;
+use super::pool_check;
 use super::proxy_protocol;
 use super::refusal::Refusal;
 use crate::metrics::{Metrics, Protocol};
@@ -87,11 +88,11 @@ pub(super) async fn run(
 async fn messages(
     client: &mut Client,
     session: &mut Session,
-    metrics: &Metrics,
+    server: &PgServer,
     stop: &mut watch::Receiver<bool>,
 ) -> io::Result<()> {
-    let watch = Watch::of(client, session);
-    let mut is_owed = false;
+    let (watch, metrics) = (Watch::of(client, session), &*server.metrics);
+    let (mut is_owed, begun) = (false, Instant::now());
 
     let stop_of_stream = session.is_replication().then(|| stop.clone());
 
@@ -99,6 +100,13 @@ async fn messages(
     let mut stopping = pin!(stopped_in_task(stop));
     loop {
         let handled = match client.next_event() {
+            Ok(Some(event))
+                if server.is_stopping()
+                    && begun.elapsed() >= pool_check::SESSION_AGE_MIN
+                    && pool_check::is_begun_by(&event, session, client) =>
+            {
+                return Box::pin(shut_down(client)).await;
+            }
             Ok(Some(event)) => {
                 measured(event, session, client, metrics, (&watch, stop_of_stream.as_ref())).await
             }

@@ -147,7 +147,7 @@ pub(super) async fn converse(
     greet(client, &session, CancelKey { process: session.process_id(), secret }, &notices);
     client.flush().await?;
 
-    let outcome = memory::session(messages(client, &mut session, &server.metrics, &mut stop)).await;
+    let outcome = memory::session(messages(client, &mut session, server, &mut stop)).await;
     session.close().await;
     match outcome {
         Ok(Ok(())) => Ok(()),

@@ -62,6 +62,11 @@ impl Session {
         result
     }
 
+    /// The text of a prepared statement.
+    pub fn prepared_text(&self, name: &str) -> Option<bytestring::ByteString> {
+        self.statement(name).ok().map(|statement| statement.text.clone())
+    }
+
     fn make_portal(&mut self, name: &str, statement: &str, bind: &BindParams) -> SqlResult<()> {
         let statement_name = statement;
         let statement = self.statement(statement_name)?;
