@@ -74,6 +74,32 @@ async fn cached_plans_follow_settings_and_stored_hints() {
 }
 
 #[tokio::test]
+async fn a_stored_hint_matches_lists_of_any_length() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(&client, TABLE).await;
+    run(&client, "CREATE EXTENSION pg_hint_plan").await;
+    let query = |list: &str| format!("SELECT id FROM t WHERE k IN ({list})");
+    let scan = async |list: &str| value(&client, &format!("EXPLAIN {}", query(list))).await;
+    let store = async |id: &str, hints: &str| {
+        let columns = "hint_plan.hints (query_id, application_name, hints)";
+        run(&client, &format!("INSERT INTO {columns} VALUES ({id}, '', '{hints}')")).await;
+    };
+
+    run(&client, &query("1, 2")).await;
+    let id = "SELECT query_id FROM sharddb.statements WHERE query LIKE 'SELECT id FROM t%'";
+    store(&value(&client, id).await, "SeqScan(t)").await;
+    for list in ["1", "1, 2", "1, 2, 3", "-1, 2, 3, 4"] {
+        assert!(scan(list).await.contains("Seq Scan"), "{list}");
+    }
+
+    // Release 0.3.0 shows this id for a list of three.
+    store("7772927317144863260", "BitmapScan(t)").await;
+    assert!(scan("4, 5, 6").await.contains("Bitmap Heap Scan"));
+    assert!(scan("4, 5").await.contains("Seq Scan"));
+}
+
+#[tokio::test]
 async fn only_the_plans_that_were_asked_for_are_logged() {
     let cluster = Cluster::start(1).await;
     let client = cluster.client(0).await;

@@ -1,15 +1,23 @@
-//! What statements have in common that differ only in constants, blanks, comments and the case of keywords.
+//! What statements have in common that differ only in constants, the length of their lists, blanks, comments and the case of keywords.
 
 use super::statements::redaction::has_secret;
+use rustc_hash::FxHasher;
 use std::hash::Hasher;
+use std::ops::Range;
 
 /// Most bytes of a text that are kept.
 pub(super) const TEXT_BYTES_MAX: usize = 2048;
 
+/// A list with longer elements counts with all of them.
+const ELEMENT_TOKENS_MAX: usize = 64;
+
 /// The key of `pg_stat_statements`.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Fingerprint {
+    /// A list of IN or ARRAY whose elements are alike counts as its first one.
     pub(crate) id: i64,
+    /// Here all elements count. Releases up to 0.3.0 have shown this, so stored hints may name it.
+    pub(crate) exact_id: i64,
     /// Constants and parameters are `$1`, `$2`, … in their order.
     pub(crate) text: String,
 }
@@ -27,14 +35,15 @@ pub(crate) enum Kind {
 impl Fingerprint {
     /// The text has been parsed. Of a query, bodies are constants.
     pub(crate) fn of(sql: &str, is_query: bool) -> Fingerprint {
-        let (mut hasher, mut text, mut constants, mut rest) =
-            (rustc_hash::FxHasher::default(), String::new(), 0, sql);
+        let (mut hasher, mut exact) = (FxHasher::default(), FxHasher::default());
+        let (mut text, mut constants, mut rest) = (String::new(), 0, sql);
+        let (mut previous, mut list) = ("", None::<List>);
         while !rest.is_empty() {
             let (kind, length) = token(rest.as_bytes());
             let (own, behind) = rest.split_at(rest.ceil_char_boundary(length));
             let is_constant =
                 kind == Kind::Constant || (kind == Kind::Body && (is_query || has_secret(own)));
-            match kind {
+            let hash = |hasher: &mut FxHasher| match kind {
                 Kind::Blank => {}
                 _ if is_constant => hasher.write_u16(u16::MAX),
                 Kind::Other => own
@@ -42,6 +51,26 @@ impl Fingerprint {
                     .chain([0])
                     .for_each(|byte| hasher.write_u8(byte.to_ascii_lowercase())),
                 _ => hasher.write(own.as_bytes()),
+            };
+
+            let at = sql.len() - rest.len();
+            list.take_if(|list| list.end <= at);
+            hash(&mut exact);
+            if list.as_ref().is_none_or(|list| list.first.contains(&at)) {
+                hash(&mut hasher);
+            }
+
+            let opens_list = match own {
+                "(" => previous.eq_ignore_ascii_case("in"),
+                "[" => previous.eq_ignore_ascii_case("array"),
+                _ => false,
+            };
+            if is_query && opens_list && list.is_none() {
+                // A single element may be a subquery, with lists of its own.
+                list = List::at(sql, at + 1).filter(|list| list.first != (at + 1..list.end));
+            }
+            if kind != Kind::Blank {
+                previous = own;
             }
 
             let room = TEXT_BYTES_MAX.saturating_sub(text.len());
@@ -53,8 +82,57 @@ impl Fingerprint {
             }
             rest = behind;
         }
-        Fingerprint { id: hasher.finish() as i64, text }
+        Fingerprint { id: hasher.finish() as i64, exact_id: exact.finish() as i64, text }
     }
+}
+
+/// A list whose elements differ only in their constants and signs.
+struct List {
+    /// The first element, without its sign.
+    first: Range<usize>,
+    /// Where the closing bracket is.
+    end: usize,
+}
+
+impl List {
+    /// The one that begins at this position, behind its bracket.
+    fn at(sql: &str, from: usize) -> Option<List> {
+        let (mut shape, mut other) = (Vec::new(), Vec::new());
+        let first = element(sql.as_bytes(), from, &mut shape)?;
+        let mut end = first.end;
+        while sql.as_bytes()[end] == b',' {
+            end = element(sql.as_bytes(), end + 1, &mut other)?.end;
+            if other != shape {
+                return None;
+            }
+        }
+        Some(List { first, end })
+    }
+}
+
+/// Reads up to the comma or bracket that ends an element. `shape` gets its tokens, of which constants are empty.
+fn element<'a>(sql: &'a [u8], mut at: usize, shape: &mut Vec<&'a [u8]>) -> Option<Range<usize>> {
+    let (mut start, mut depth) = (at, 0);
+    shape.clear();
+    while at < sql.len() && shape.len() < ELEMENT_TOKENS_MAX {
+        let (kind, length) = token(&sql[at..]);
+        let own = sql.get(at..at + length)?;
+        match own {
+            b"," | b")" | b"]" if depth == 0 => return Some(start..at),
+            b"(" | b"[" => depth += 1,
+            b")" | b"]" => depth -= 1,
+            _ => {}
+        }
+
+        at += length;
+        match (kind, own) {
+            (Kind::Blank, _) => {}
+            (_, b"-" | b"+") if shape.is_empty() => start = at,
+            (Kind::Constant | Kind::Body, _) => shape.push(&[]),
+            _ => shape.push(own),
+        }
+    }
+    None
 }
 
 /// The first token of a text that is not empty, and its length.
@@ -144,8 +222,27 @@ mod tests {
     }
 
     #[test]
+    fn the_length_of_a_list_does_not_count() {
+        let id = |list: &str| Fingerprint::of(&format!("SELECT WHERE k {list} AND x"), true).id;
+        let groups: [&[&str]; 8] = [
+            &["IN (1)", "in(-1, 2)", "IN ($1, $2, 'a,)', +4 /* ) */, $$]$$)"],
+            &["IN ($1::int8)", "IN ($1::int8, $2::int8)"],
+            &["IN ((1, 2))", "IN ((1, 2), (3, 4))"],
+            &["= ANY (ARRAY[1])", "= ANY (ARRAY[1, 2, 3])"],
+            &["IN (SELECT 1 WHERE j IN (1))", "IN (SELECT 1 WHERE j IN (1, 2))"],
+            &["IN (1, j)"],
+            &["= f(1)"],
+            &["= f(1, 2)"],
+        ];
+        for (at, group) in groups.iter().enumerate() {
+            assert!(group.iter().all(|list| id(list) == id(group[0])), "{group:?}");
+            assert!(groups[..at].iter().all(|other| id(other[0]) != id(group[0])), "{group:?}");
+        }
+    }
+
+    #[test]
     fn any_cut_of_a_text_is_read() {
-        let text = r#"é $a$ $ "é" /* e'\é' 1e+ .5 $1"#;
+        let text = r#"é $a$ $ "é" /* e'\é' 1e+ .5 $1 in (-é, (1], array[)"#;
         for (start, _) in text.char_indices() {
             text[start..]
                 .char_indices()

@@ -44,7 +44,7 @@ pub(super) fn options(
 ) -> (Option<Arc<PlanOptions>>, Option<String>) {
     let (defaults, database) = (PlannerSettings::default(), view.shared.database);
     let settings = view.planner.as_deref().unwrap_or(&defaults);
-    let query_id = LazyCell::new(|| Fingerprint::of(inner_query(source.text), true).id);
+    let fingerprint = LazyCell::new(|| Fingerprint::of(inner_query(source.text), true));
     let has_table = || view.catalog.extension(database, "pg_hint_plan").is_some();
 
     // Stored hints come before a comment, and those for one application before those for all.
@@ -53,7 +53,9 @@ pub(super) fn options(
         .into_iter()
         .flat_map(|own| &own.settings)
         .filter_map(|own| StoredHint::of(&own.name, &own.value));
-    let stored: Vec<_> = stored.filter(|own| own.query_id == *query_id && has_table()).collect();
+    let is_meant = |id: i64| [fingerprint.id, fingerprint.exact_id].contains(&id) && has_table();
+    let mut stored: Vec<_> = stored.filter(|own| is_meant(own.query_id)).collect();
+    stored.sort_by_key(|own| own.query_id != fingerprint.exact_id);
     let application =
         stored.iter().any(|own| !own.application.is_empty()).then(|| application(view));
     let stored_for = |name: &str| Some(stored.iter().find(|own| own.application == name)?.hints);
@@ -79,7 +81,7 @@ pub(super) fn options(
     }
     let shows_id =
         explain.is_some_and(|own| own.verbose) && (settings.shows_query_id || has_table());
-    options.query_id = (shows_id || options.auto_explain.is_some()).then(|| *query_id);
+    options.query_id = (shows_id || options.auto_explain.is_some()).then(|| fingerprint.id);
     ((options.affect_plan() || options.query_id.is_some()).then(|| Arc::new(options)), application)
 }
 

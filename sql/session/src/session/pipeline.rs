@@ -96,7 +96,7 @@ impl Session {
                     .statement(statement)
                     .ok()
                     .filter(|known| known.sql.len() <= DELEGATED_BYTES_MAX)?;
-                texts.write_i64(known.fingerprint().id);
+                texts.write_i64(known.fingerprint().exact_id);
                 known.sql.clone()
             };
             calls.push((sql, Some(params)));
