@@ -6,7 +6,7 @@ use crate::common::{
 };
 use crate::past::{failure, moment, run};
 use sha2::{Digest, Sha256};
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 use tokio_postgres::Client;
 
@@ -291,6 +291,52 @@ async fn a_refusal_of_s3_is_no_outage() {
             "SELECT sharddb.backup('s3://400/a?endpoint=http://{address}&allow_http=true&access_key_id=a&secret_access_key=b&{wrong}')"
         );
         assert_eq!(failure(&cluster.client(0).await, &call).await, "22023", "{wrong}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_write_to_s3_has_a_checksum_unless_the_url_says_none() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = listener.local_addr().expect("an address");
+    let (sender, writes) = std::sync::mpsc::channel();
+
+    // The bucket is empty, and refuses all writes.
+    std::thread::spawn(move || {
+        for stream in listener.incoming().flatten() {
+            let mut reader = BufReader::new(&stream);
+            let lines = reader.by_ref().lines().map_while(Result::ok);
+            let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
+            let field = |name: &str| head.iter().find_map(|line| line.strip_prefix(name));
+            let mut body = vec![0; field("content-length: ").map_or(0, |n| n.parse().expect(n))];
+            reader.read_exact(&mut body).expect("a body");
+
+            let (status, answer) = match (field("PUT "), field("GET ")) {
+                (Some(_), _) => {
+                    let checksum = field("x-amz-checksum-sha256: ").map(str::to_owned);
+                    sender.send((checksum, body)).expect("the test waits");
+                    (403, "")
+                }
+                (_, Some(path)) if path.contains("list-type") => (200, "<ListBucketResult/>"),
+                _ => (404, ""),
+            };
+            let length = answer.len();
+            let _ = write!(
+                &stream,
+                "HTTP/1.1 {status} X\r\nContent-Length: {length}\r\nConnection: close\r\n\r\n{answer}"
+            );
+        }
+    });
+
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    for (option, has_checksum) in [("", true), ("checksum_algorithm=none", false)] {
+        let call = format!(
+            "SELECT sharddb.backup('s3://b/a?endpoint=http://{address}&allow_http=true&access_key_id=a&secret_access_key=b&{option}')"
+        );
+        assert_eq!(failure(&client, &call).await, "58030");
+        let (checksum, body) = writes.try_recv().expect("a write");
+        let expected = client.query_one("SELECT encode(sha256($1), 'base64')", &[&body]).await;
+        assert_eq!(checksum, has_checksum.then(|| expected.expect("answers").get(0)));
     }
 }
 

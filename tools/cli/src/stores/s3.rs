@@ -11,7 +11,7 @@ use types::SqlResult;
 use url::Url;
 
 /// What a URL may say, besides `credentials`.
-const OPTIONS: [&str; 7] = [
+const OPTIONS: [&str; 8] = [
     "endpoint",
     "region",
     "access_key_id",
@@ -19,6 +19,7 @@ const OPTIONS: [&str; 7] = [
     "session_token",
     "allow_http",
     "virtual_hosted_style_request",
+    "checksum_algorithm",
 ];
 
 const CREDENTIALS: [Key; 3] = [Key::AccessKeyId, Key::SecretAccessKey, Key::Token];
@@ -66,6 +67,11 @@ fn settings(url: &Url, mut settings: Settings) -> SqlResult<Settings> {
         settings.retain(|key, _| !CREDENTIALS.contains(key));
     }
     settings.extend(given);
+
+    // Buckets with Object Lock demand a checksum, and some other servers refuse one.
+    if settings.entry(Key::Checksum).or_insert_with(|| "sha256".to_owned()) == "none" {
+        settings.remove(&Key::Checksum);
+    }
 
     // Without keys the client would ask the cloud's metadata address.
     if !asks_machine && !settings.contains_key(&Key::AccessKeyId) {
