@@ -93,6 +93,16 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations: {summary: "A standby is more than two minutes behind its primary."}
+      - alert: ShardDBDemoted
+        expr: max by (job) (sharddb_jobs{kind="demotion"}) > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations: {summary: "The cluster is read-only, because its standby was promoted."}
+      - alert: ShardDBCronJobFailed
+        expr: max by (cron_job) (sharddb_cron_failed_runs) > 0 or time() - max by (cron_job) (sharddb_cron_failure_timestamp_seconds) < 3600
+        for: 0m
+        labels: {severity: warning}
+        annotations: {summary: "Cron job {{ $labels.cron_job }} has failed; cron.job_run_details has the error."}
       - alert: ShardDBJobRetrying
         expr: max by (kind) (sharddb_jobs{state="retrying"}) > 0
         for: 5m

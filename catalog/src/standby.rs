@@ -14,6 +14,17 @@ pub fn marker(version: u64) -> Descriptor {
     DbRoleSetting { header, role: MARKER, ..DbRoleSetting::default() }.into()
 }
 
+/// The marker of a primary whose standby was promoted. Nothing is replayed there, so no catalog is ever outdated. Since
+/// [`base::Version::DEMOTION`].
+pub fn demotion_marker() -> Descriptor {
+    marker(u64::MAX)
+}
+
+/// True if the cluster is read-only because its standby was promoted.
+pub fn is_demoted(catalog: &CatalogSnapshot) -> bool {
+    catalog.object(MARKER).is_some_and(|marker| marker.header().version == u64::MAX)
+}
+
 /// The marker's version; the highest after the promotion.
 fn version(marker: Option<&Descriptor>) -> u64 {
     marker.map_or(u64::MAX, |marker| marker.header().version)

@@ -40,6 +40,8 @@ pub struct Job {
     pub restorable_from: u64,
     /// When the next run of a schedule is due. It stays in the past until that run has succeeded.
     pub due: u64,
+    /// Of the scheduler of `pg_cron`, by id. Since [`base::Version::CRON_FAILURES`].
+    pub failed_runs: Vec<FailedRuns>,
     pub unknown: UnknownFields,
 }
 record!(Job {
@@ -60,7 +62,20 @@ record!(Job {
     15: error,
     16: restorable_from,
     17: due,
+    18: failed_runs,
 });
+
+/// The failures of an active row of `cron.job`.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct FailedRuns {
+    pub id: i64,
+    /// When its last failed run has ended.
+    pub time: u64,
+    /// The runs that have failed since one succeeded.
+    pub count: u64,
+    pub unknown: UnknownFields,
+}
+record!(FailedRuns { 1: id, 2: time, 3: count });
 
 /// Where a job stands.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -21,7 +21,7 @@ pub use claim::Claim;
 pub use control::{Order, create, give, wait};
 pub use error::{JobError, JobResult};
 pub use foreground::Foreground;
-pub use job::{Job, JobState};
+pub use job::{FailedRuns, Job, JobState};
 pub use runner::{Runner, Worker};
 
 /// The kind of the jobs that build an index concurrently.

@@ -3,6 +3,7 @@
 //! ```text
 //! index 1   id | part   -> Job     those that have not ended, which every node reads each second
 //! index 2   id | 0      -> Job     those that have
+//! index 3   Note                    what outlasts all jobs; since cluster version 9
 //! ```
 
 use crate::{Job, JobResult};
@@ -17,6 +18,7 @@ use txn::{Isolation, Txn, TxnClient, TxnLocked, TxnScan};
 
 const ACTIVE: u16 = 1;
 const ENDED: u16 = 2;
+const NOTES: u16 = 3;
 
 /// Most ended jobs that are kept.
 const ENDED_MAX: usize = 1_000;
@@ -30,6 +32,29 @@ fn key(index: u16, columns: &[u64]) -> Key {
         put_present(&mut out, Direction::Asc, |out| put_i64(out, *column as i64));
     }
     out.into()
+}
+
+/// A record that belongs to no job.
+#[derive(Clone, Copy, Debug)]
+pub enum Note {
+    /// The timelines of the cluster's backups.
+    Timelines,
+    /// The promotion of a standby that no longer counts for this cluster, by its id.
+    Dismissed(u64),
+}
+
+impl Note {
+    pub fn key(self) -> Key {
+        match self {
+            Note::Timelines => key(NOTES, &[1, 0]),
+            Note::Dismissed(id) => key(NOTES, &[2, id]),
+        }
+    }
+}
+
+/// Reads it without a lock.
+pub async fn read_note<T: Wire>(client: &TxnClient, note: Note) -> JobResult<Option<T>> {
+    Ok(scan(client, Span::prefix(note.key())).await?.pop())
 }
 
 /// Begins a short transaction on rows of the system.
@@ -69,7 +94,7 @@ pub async fn active(client: &TxnClient) -> JobResult<Vec<Job>> {
 
 /// All jobs without their parts, by id.
 pub async fn all(client: &TxnClient) -> JobResult<Vec<Job>> {
-    let mut jobs: Vec<Job> = scan(client, layout::table_span(JOB_TABLE)).await?;
+    let mut jobs: Vec<Job> = scan(client, Span::new(key(ACTIVE, &[]), key(NOTES, &[]))).await?;
     jobs.retain(|job| job.part == 0);
     jobs.sort_by_key(|job| job.id);
     Ok(jobs)

@@ -53,6 +53,7 @@ impl Node {
             if let Some(engine) = &self.engine {
                 open_catalog(engine).await?;
                 self.restore_prepared(engine).await?;
+                engine.look_for_promotion().await;
                 self.start_sql_loops(engine);
                 self.shadows.set_open(true);
             }

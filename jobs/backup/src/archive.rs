@@ -7,6 +7,7 @@
 //! ```
 
 use crate::manifest::LATEST;
+use crate::standby::PROMOTED;
 use crate::{Listed, Store, Stores};
 use base::ClusterId;
 use bytes::Bytes;
@@ -112,10 +113,12 @@ impl Archive {
 
     /// Fails if a new backup would overwrite a file, or take it for its own.
     async fn check_unused(&self) -> JobResult<()> {
-        let taken = match self.store.get(LATEST).await? {
-            Some(_) => Some(LATEST.to_owned()),
-            None => self.list_data().await?.pop().map(|file| file.name),
-        };
+        let mut taken = self.list_data().await?.pop().map(|file| file.name);
+        for name in [PROMOTED, LATEST] {
+            if self.store.get(name).await?.is_some() {
+                taken = Some(name.to_owned());
+            }
+        }
 
         // A concurrent call may have begun the same backup.
         if let Some(name) = taken
@@ -143,9 +146,14 @@ impl Archive {
 
     /// Opens it on the node of a job, which may see other files under the same name.
     pub(crate) async fn at(stores: &dyn Stores, location: &Location) -> JobResult<Archive> {
-        let archive = Archive { store: stores.open(&location.url)?, key: location.key.clone() };
+        let archive = Archive::unchecked(stores, location)?;
         archive.header().await?;
         Ok(archive)
+    }
+
+    /// The same without a request.
+    pub(crate) fn unchecked(stores: &dyn Stores, location: &Location) -> JobResult<Archive> {
+        Ok(Archive { store: stores.open(&location.url)?, key: location.key.clone() })
     }
 
     /// Fails if the folder has vanished or holds another backup by now.

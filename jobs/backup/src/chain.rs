@@ -65,8 +65,8 @@ impl Archive {
     /// The chain for a time in microseconds since 1970, or for the newest moment; and that time.
     pub(crate) async fn chain(&self, time: Option<u64>) -> JobResult<(Chain, u64)> {
         // With a time, also what is left of a backup can be restored.
-        let layers =
-            if time.is_some() { self.layers().await? } else { self.layers_to_end().await? };
+        let is_newest = time.is_none();
+        let layers = if is_newest { self.layers_to_end().await? } else { self.layers().await? };
         let (Some(first), Some(last)) = (layers.first(), layers.last()) else {
             return Err(missing("LATEST"));
         };
@@ -103,7 +103,12 @@ impl Archive {
                 at.min(layer.upto)
             }
         };
-        Ok((self.chain_to(&layers, at).await?, time))
+
+        // The newest moment is in doubt if any other history reaches into its chain.
+        let chain = self.chain_to(&layers, at).await?;
+        let beside = &layers[layers.partition_point(|layer| layer.upto < horizon(&chain.layers))..];
+        self.check_one_history(if is_newest { beside } else { &chain.layers[..] }).await?;
+        Ok((chain, time))
     }
 
     /// The files that the moment of a chain needs, by layer.

@@ -5,7 +5,7 @@ use crate::export::{self, Export, LayerWriter};
 use crate::manifest::{DataFile, Manifest};
 use crate::scrub::Scrubber;
 use crate::tail::Tail;
-use crate::{Archive, EXPORT, Env, Layer, Location};
+use crate::{Archive, EXPORT, Env, Layer, Location, history};
 use base::layout::{FIRST_USER_OID, PRIMARY_INDEX, index_span, table_span};
 use base::oracle_time::wall_at;
 use base::range_listing::SpanDetail;
@@ -161,6 +161,7 @@ async fn begin(
     needs_check: bool,
 ) -> JobResult<Progress> {
     let (client, layers) = (&claim.client, archive.layers().await?);
+    history::check(client, archive, &layers).await?;
     let (pinned, wants_full) = (client.pin_now().await?, backup.wants_full(claim));
 
     // Even a full layer is preceded by an incremental one, which has the moments up to it.
@@ -201,11 +202,15 @@ async fn obstacle(
         return Ok(Some("the history since its last layer has been collected".to_owned()));
     }
 
-    let checked = match archive.chain_to(layers, last.upto).await {
-        Ok(chain) if reads_files => archive.check_layers(&chain.layers).await,
-        other => other.map(drop),
+    let checked = async {
+        let chain = archive.chain_to(layers, last.upto).await?;
+        if reads_files {
+            archive.check_one_history(&chain.layers).await?;
+            archive.check_layers(&chain.layers).await?;
+        }
+        Ok(())
     };
-    match checked {
+    match checked.await {
         Err(error) if is_damage(&error) => Ok(Some(error.to_string())),
         other => other.map(|()| None),
     }
@@ -222,7 +227,7 @@ async fn gather(
     archive.check_listed(&files).await?;
     let layer = progress.layer.unwrap_or_default();
     let (layer, manifest) = describe(claim, layer, progress.previous, files).await?;
-    publish(env, claim, archive, &layer, &manifest).await?;
+    publish(env, claim, archive, None, (&layer, manifest)).await?;
     Ok((layer, lists))
 }
 
@@ -334,7 +339,7 @@ async fn follow(
     if claim.client.active_version() >= Version::MERGED_LAYERS {
         tail.merge(&mut layer, &mut manifest);
     }
-    publish(env, claim, archive, &layer, &manifest).await?;
+    publish(env, claim, archive, Some(previous), (&layer, manifest)).await?;
     tail.delete_replaced(archive).await;
 
     claim
@@ -369,10 +374,10 @@ async fn publish(
     env: &Env,
     claim: &Claim,
     archive: &Archive,
-    layer: &Layer,
-    manifest: &Manifest,
+    previous: Option<&Layer>,
+    (layer, manifest): (&Layer, Manifest),
 ) -> JobResult<()> {
-    archive.publish(layer, manifest).await?;
+    history::publish(&claim.client, archive, env.process, previous, (layer, manifest)).await?;
 
     // A write into a folder that has vanished creates it anew.
     archive.check_header(env.stores.cluster()).await?;

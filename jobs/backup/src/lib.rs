@@ -6,6 +6,7 @@
 //! ```text
 //! HEADER                         format, cluster, and whether it is encrypted
 //! LATEST                         the name of the newest manifest
+//! PROMOTED                       if a standby has taken over: from which moment
 //! layers/UPTO-AFTER-TIME         a manifest: the files of one layer
 //! data/DIGEST                    rows, named by their content
 //! data/DIGEST-UPTO-AFTER.list    while a layer is written: a list that is too long for the row of a job
@@ -20,6 +21,8 @@ mod archive;
 mod chain;
 mod create;
 mod export;
+mod history;
+mod lineage;
 mod manifest;
 mod place;
 mod reader;
@@ -53,6 +56,8 @@ pub const BACKUP: &str = "backup";
 pub const RESTORE: &str = "restore";
 pub const SCHEDULE: &str = "backup schedule";
 pub const STANDBY: &str = "standby";
+pub const PROMOTION: &str = "promotion";
+pub const DEMOTION: &str = "demotion";
 
 /// The kinds of their parts.
 const EXPORT: &str = "backup export";
@@ -64,6 +69,8 @@ struct Env {
     stores: Arc<dyn Stores>,
     catalog: Arc<Catalog>,
     rebuilder: Arc<dyn Rebuilder>,
+    /// The id of the timeline that this process would begin.
+    process: u64,
 }
 
 /// Lets a process run backups and restores.
@@ -73,8 +80,8 @@ pub fn register(
     catalog: Arc<Catalog>,
     rebuilder: Arc<dyn Rebuilder>,
 ) {
-    let env = Arc::new(Env { stores, catalog, rebuilder });
-    [BACKUP, EXPORT, RESTORE, LOAD, SCHEDULE, STANDBY]
+    let env = Arc::new(Env { process: stores.random(), stores, catalog, rebuilder });
+    [BACKUP, EXPORT, RESTORE, LOAD, SCHEDULE, STANDBY, PROMOTION, DEMOTION]
         .into_iter()
         .for_each(|kind| runner.register(kind, env.clone()));
 }
@@ -83,11 +90,17 @@ impl Worker for Env {
     fn run(&self, claim: Claim) -> BoxFuture<'static, JobResult<()>> {
         let env = self.clone();
         match claim.job.kind.as_str() {
-            BACKUP => Box::pin(create::run(env, claim)),
+            BACKUP => Box::pin(async move {
+                standby::watching(&env, &claim.job, create::run(env.clone(), claim.clone())).await
+            }),
             EXPORT => Box::pin(export::run_part(env, claim)),
             RESTORE => Box::pin(restore::run(env, claim)),
-            SCHEDULE => Box::pin(schedule::run(env, claim)),
+            SCHEDULE => Box::pin(async move {
+                standby::watching(&env, &claim.job, schedule::run(env.clone(), claim.clone())).await
+            }),
             STANDBY => Box::pin(standby::run(env, claim)),
+            PROMOTION => Box::pin(standby::run_promotion(env, claim)),
+            DEMOTION => Box::pin(standby::run_demotion(env, claim)),
             _ => Box::pin(restore::run_part(env, claim)),
         }
     }
@@ -98,6 +111,7 @@ impl Worker for Env {
             match claim.job.kind.as_str() {
                 RESTORE => restore::revert(env, claim).await,
                 STANDBY => standby::revert(env, claim).await,
+                DEMOTION => standby::revert_demotion(env, claim).await,
                 _ => Ok(()),
             }
         })

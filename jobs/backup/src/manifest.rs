@@ -1,7 +1,8 @@
 //! Layers, and the lists of their files.
 
-use crate::Archive;
 use crate::archive::{damaged, missing};
+use crate::lineage::Timeline;
+use crate::{Archive, Listed};
 use base::oracle_time::ClockSample;
 use base::{Span, Timestamp};
 use catalog::UnknownFields;
@@ -36,9 +37,11 @@ pub(crate) struct Manifest {
     pub previous: String,
     /// Translate the times within the layer.
     pub samples: Vec<ClockSample>,
+    /// Those on which its timestamps lie. Since [`base::Version::TIMELINES`].
+    pub timelines: Vec<Timeline>,
     pub unknown: UnknownFields,
 }
-record!(Manifest { 1: files, 2: previous, 3: samples });
+record!(Manifest { 1: files, 2: previous, 3: samples, 4: timelines });
 
 /// A file of rows.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -77,6 +80,11 @@ impl Layer {
         self.after == Timestamp::ZERO
     }
 
+    /// The lowest timestamp at which it can meet another layer.
+    pub(crate) fn first(&self) -> Timestamp {
+        if self.is_full() { self.upto } else { self.after }
+    }
+
     /// The name of its manifest.
     pub fn name(&self) -> String {
         format!("layers/{:016x}-{:016x}-{:016x}", self.upto.0, self.after.0, self.time)
@@ -93,17 +101,28 @@ impl Layer {
     }
 }
 
+fn sorted_layers(listed: &[Listed]) -> Vec<Layer> {
+    let mut layers: Vec<Layer> =
+        listed.iter().filter_map(|file| Layer::named(&file.name)).collect();
+    layers.sort_by_key(|layer| (layer.upto, layer.after));
+    layers
+}
+
 impl Archive {
     /// All layers, the oldest first.
     pub async fn layers(&self) -> JobResult<Vec<Layer>> {
-        let listed = self.store.list("layers").await?;
-        let mut layers: Vec<Layer> =
-            listed.iter().filter_map(|file| Layer::named(&file.name)).collect();
-        layers.sort_by_key(|layer| (layer.upto, layer.after));
+        Ok(sorted_layers(&self.store.list("layers").await?))
+    }
+
+    /// Those that end above a timestamp.
+    pub(crate) async fn layers_after(&self, at: Timestamp) -> JobResult<Vec<Layer>> {
+        let offset = format!("layers/{:016x}", at.next().0);
+        let mut layers = sorted_layers(&self.store.list_after("layers", &offset).await?);
+        layers.retain(|layer| layer.upto > at);
         Ok(layers)
     }
 
-    /// The same, of a backup whose end is not cut off.
+    /// All layers of a backup whose end is not cut off.
     pub(crate) async fn layers_to_end(&self) -> JobResult<Vec<Layer>> {
         let latest = self.latest().await?;
 
@@ -145,9 +164,11 @@ impl Archive {
         Err(missing(&layer.name()))
     }
 
-    /// Adds a layer whose files are written.
-    pub(crate) async fn publish(&self, layer: &Layer, manifest: &Manifest) -> JobResult<()> {
-        self.write(&layer.name(), &manifest.to_bytes()).await?;
+    pub(crate) async fn write_manifest(&self, layer: &Layer, manifest: &Manifest) -> JobResult<()> {
+        self.write(&layer.name(), &manifest.to_bytes()).await.map(drop)
+    }
+
+    pub(crate) async fn write_latest(&self, layer: &Layer) -> JobResult<()> {
         self.write(LATEST, &layer.name().to_bytes()).await.map(drop)
     }
 }

@@ -44,7 +44,7 @@ impl Location {
     }
 }
 
-fn location_of(job: &Job) -> Option<Location> {
+pub(crate) fn location_of(job: &Job) -> Option<Location> {
     match job.kind.as_str() {
         BACKUP => get_field(&job.argument).ok().map(|own: Backup| own.location),
         RESTORE => get_field(&job.argument).ok().map(|own: Restore| own.location),

@@ -1,6 +1,7 @@
 //! A continuous backup slowly rereads the files that it depends on, so that it does not build on lost ones for ever.
 
 use crate::archive::{is_damage, missing};
+use crate::lineage::{Lineage, mixed};
 use crate::manifest::{DataFile, horizon};
 use crate::{Archive, Layer};
 use base::Timestamp;
@@ -20,6 +21,8 @@ pub(crate) struct Scrubber {
     /// The layer that is being read, and its remaining files.
     layer: Layer,
     files: Vec<DataFile>,
+    /// That of this layer, which the next one of the pass has to continue.
+    lineage: Option<Lineage>,
     /// Bytes that earlier steps have read beyond their share.
     debt: u64,
 }
@@ -56,6 +59,7 @@ impl Scrubber {
         self.horizon = horizon(&self.layers);
         self.layers.reverse();
         self.files.clear();
+        self.lineage = None;
         Ok(())
     }
 
@@ -65,8 +69,15 @@ impl Scrubber {
             if let Some(file) = self.files.pop() {
                 self.debt += FILE_BYTES_MIN.max(archive.check(&file.name).await?.len() as u64);
             } else if let Some(layer) = self.layers.pop() {
-                (self.layer, self.debt) = (layer, self.debt + FILE_BYTES_MIN);
-                self.files = archive.manifest(&self.layer).await?.files;
+                let before = std::mem::replace(&mut self.layer, layer);
+                self.debt += FILE_BYTES_MIN;
+                let manifest = archive.manifest(&self.layer).await?;
+
+                let lineage = Lineage::of(&manifest, self.layer.upto);
+                if self.lineage.take().is_some_and(|own| own.diverges_from(&lineage)) {
+                    return Err(mixed(&before, &self.layer));
+                }
+                (self.files, self.lineage) = (manifest.files, Some(lineage));
                 self.files.retain(|file| file.overlaps(self.horizon, Timestamp::MAX));
             } else {
                 break;

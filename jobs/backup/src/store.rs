@@ -14,6 +14,14 @@ pub trait Store: Send + Sync {
     fn put<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, SqlResult<()>>;
     /// The files directly in a folder, in any order.
     fn list<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, SqlResult<Vec<Listed>>>;
+    /// At least those of them whose names sort behind `offset`.
+    fn list_after<'a>(
+        &'a self,
+        folder: &'a str,
+        _offset: &'a str,
+    ) -> BoxFuture<'a, SqlResult<Vec<Listed>>> {
+        self.list(folder)
+    }
     /// A file that is missing is no error.
     fn delete<'a>(&'a self, name: &'a str) -> BoxFuture<'a, SqlResult<()>>;
 }
@@ -34,6 +42,8 @@ pub trait Stores: Send + Sync {
     fn open(&self, url: &str) -> SqlResult<std::sync::Arc<dyn Store>>;
     /// The cluster of the process.
     fn cluster(&self) -> ClusterId;
+    /// A number that no other process gets, not even on a copy of this one's disk.
+    fn random(&self) -> u64;
 }
 
 /// A store for the simulator.

@@ -74,7 +74,7 @@ mod tests {
             let file = DataFile { name: n.to_string(), ..DataFile::default() };
             let mut manifest = Manifest { files: vec![file; files_each], ..Manifest::default() };
             tail.merge(&mut layer, &mut manifest);
-            block_on(archive.publish(&layer, &manifest)).unwrap();
+            block_on(archive.write_manifest(&layer, &manifest)).unwrap();
             block_on(tail.delete_replaced(&archive));
             published.push((layer, manifest));
         }

@@ -43,8 +43,8 @@ impl Archive {
         Ok(files.iter().map(|files| files.iter().map(|file| file.bytes).sum()).collect())
     }
 
-    /// Reads everything, and fails with the name of the first file that is missing or damaged. `progress` is told the
-    /// bytes so far and in all.
+    /// Reads everything, and fails with the name of the first file that is missing, damaged or of another history.
+    /// `progress` is told the bytes so far and in all.
     pub async fn verify(&self, progress: impl Fn(u64, u64)) -> JobResult<Vec<Layer>> {
         self.verify_from(0, progress).await
     }
@@ -57,6 +57,7 @@ impl Archive {
     ) -> JobResult<Vec<Layer>> {
         let layers = self.layers_to_end().await?;
         let first = layers.iter().take_while(|layer| layer.time < time).count();
+        self.check_one_history(&layers[first.saturating_sub(1)..]).await?;
         for (at, layer) in layers.iter().enumerate().skip(first) {
             // Its predecessor may have been merged into a layer that ends later.
             if !layer.is_full()

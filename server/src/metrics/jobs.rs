@@ -1,6 +1,7 @@
 //! Metrics of the cluster's jobs and replication slots. Every node that serves SQL reports the same.
 
-use jobs::{Job, JobResult, JobState, rows};
+use cli::report::{JobsReport, Role};
+use jobs::{FailedRuns, Job, JobResult, JobState, rows};
 use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
@@ -8,17 +9,22 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
 use replication::{slot, subscription};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use txn::TxnClient;
 
 /// Time between two readings. A request for metrics does not wait for the cluster.
 const EVERY: Duration = Duration::from_secs(5);
 
-const KINDS: [&str; 8] = [
+/// An older reading is not reported.
+const AGE_MAX: Duration = Duration::from_secs(30);
+
+const KINDS: [&str; 10] = [
     backup::BACKUP,
     backup::SCHEDULE,
     backup::RESTORE,
     backup::STANDBY,
+    backup::PROMOTION,
+    backup::DEMOTION,
     subscription::JOB,
     jobs::INDEX_BUILD,
     jobs::CRON,
@@ -34,6 +40,7 @@ pub(crate) struct JobMetrics(Arc<Mutex<Reading>>);
 struct Reading {
     jobs: Vec<Job>,
     slots: Vec<SlotReading>,
+    report: Option<(Instant, JobsReport)>,
 }
 
 #[derive(Debug)]
@@ -50,6 +57,13 @@ impl JobMetrics {
             reporter.report(self.read(&client).await);
             client.clock().sleep(EVERY).await;
         }
+    }
+
+    /// For `sharddb status` and the console.
+    pub(crate) fn report(&self) -> Option<JobsReport> {
+        let reading = self.0.lock();
+        let (time, report) = reading.report.as_ref()?;
+        (time.elapsed() < AGE_MAX).then(|| report.clone())
     }
 
     async fn read(&self, client: &TxnClient) -> JobResult<()> {
@@ -72,9 +86,36 @@ impl JobMetrics {
                 tracing::warn!(slot = slot.name, "a replication slot has lost its history");
             }
         }
-        *last = Reading { jobs, slots };
+        let report = Some((Instant::now(), report(&jobs, client.clock().wall_micros())));
+        *last = Reading { jobs, slots, report };
         Ok(())
     }
+}
+
+fn report(jobs: &[Job], now: u64) -> JobsReport {
+    let demotion = jobs.iter().find(|job| job.kind == backup::DEMOTION && !job.state.is_final());
+    let standby = jobs.iter().find(|job| backup::standby::is_following(job));
+    let time = demotion.or(standby).map(|job| job.as_of).filter(|time| *time > 0);
+    let lag = standby.and(time).map(|time| now.saturating_sub(time));
+
+    JobsReport {
+        role: match (demotion, standby) {
+            (Some(_), _) => Role::Demoted,
+            (_, Some(_)) => Role::Standby,
+            _ => Role::Primary,
+        },
+        replay: standby.map(|job| state(job).to_owned()),
+        as_of: time.map(backup::shown),
+        lag_seconds: lag.map(|micros| (micros / 100_000) as f64 / 10.0),
+        failing_cron_jobs: failed_runs(jobs)
+            .filter(|own| own.count > 0)
+            .map(|own| own.id)
+            .collect(),
+    }
+}
+
+fn failed_runs(jobs: &[Job]) -> impl Iterator<Item = &FailedRuns> {
+    jobs.iter().filter(|job| !job.state.is_final()).flat_map(|job| &job.failed_runs)
 }
 
 /// Labels, and the value.
@@ -102,7 +143,7 @@ impl Collector for JobMetrics {
             Ok(())
         };
         let reading = self.0.lock();
-        let Reading { jobs, slots } = &*reading;
+        let Reading { jobs, slots, .. } = &*reading;
 
         let (mut counts, mut failures) = (Vec::new(), Vec::new());
         for kind in KINDS {
@@ -136,6 +177,18 @@ impl Collector for JobMetrics {
         let replayed = standby.map_or(0, |job| job.as_of) / MICROS;
         let replayed = [series(&[("position", "replayed")], replayed)];
         put("standby_timestamp_seconds", "The primary's moment that a standby shows.", &replayed)?;
+
+        let by_cron_job = |value: fn(&FailedRuns) -> u64| -> Vec<Series> {
+            let one = |own: &FailedRuns| series(&[("cron_job", &own.id.to_string())], value(own));
+            failed_runs(jobs).map(one).collect()
+        };
+        let (streaks, times) = (by_cron_job(|own| own.count), by_cron_job(|own| own.time / MICROS));
+        put(
+            "cron_failed_runs",
+            "Runs of a cron job that have failed since one succeeded.",
+            &streaks,
+        )?;
+        put("cron_failure_timestamp_seconds", "When a run of a cron job last failed.", &times)?;
 
         let counts = ["active", "inactive", "lost"].map(|name| {
             series(

@@ -1,6 +1,8 @@
 //! Backup and restore.
 
+mod demotion;
 mod guarantees;
+mod histories;
 mod object_keys;
 mod retention;
 mod standby;

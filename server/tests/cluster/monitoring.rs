@@ -289,9 +289,9 @@ async fn the_dashboard_and_the_alerts_name_metrics_that_exist() {
         .collect();
     assert!(names.len() > 20);
     for name in names {
-        // These have a series for each schedule or slot, and there is none.
-        let is_empty =
-            ["sharddb_backup_due_timestamp_seconds", "sharddb_replication_slot_lag_seconds"]
+        // These have a series for each schedule, slot or cron job, and there is none.
+        let is_empty = name.starts_with("sharddb_cron_")
+            || ["sharddb_backup_due_timestamp_seconds", "sharddb_replication_slot_lag_seconds"]
                 .contains(&name);
         let line = if is_empty { format!("\n# TYPE {name} ") } else { format!("\n{name}{{") };
         assert!(metrics.contains(&line), "{name}");

@@ -3,7 +3,7 @@
 mod expiry;
 
 use crate::backup::dump;
-use crate::common::{Cluster, connect, eventually, rows, value};
+use crate::common::{Cluster, connect, eventually, http, json_of, rows, value};
 use crate::past::{failure, run};
 use crate::postgres::{Postgres, programs};
 use sql::extensions::cron_schedule::Schedule;
@@ -76,6 +76,19 @@ async fn cron_jobs_run_as_their_owners_and_one_run_at_a_time() {
     let outcomes = "succeeded|VACUUM|succeeded|INSERT 0 1|failed|ERROR:  permission denied for table log\n|succeeded|2 rows|running|NULL";
     until(&client, first, outcomes).await;
     assert_eq!(rows(&client, "SELECT DISTINCT who FROM log").await, [["app"]]);
+    let failing = || {
+        json_of(&["status", "--join", &cluster.rpc_address(2)]).1["jobs"]["failing_cron_jobs"]
+            .to_string()
+    };
+    let has_metric = |text: &str| {
+        http(cluster.nodes[2].http, "GET /metrics", "").expect("answers").1.contains(text)
+    };
+    eventually("the failed job", async || failing() == "[3]").await;
+    assert!(has_metric("sharddb_cron_failure_timestamp_seconds{role=\"proxy\",cron_job=\"3\"} 1"));
+    run(&client, "GRANT SELECT ON log TO app").await;
+    eventually("its repair", async || failing() == "[]").await;
+    assert!(has_metric("sharddb_cron_failed_runs{role=\"proxy\",cron_job=\"3\"} 0"));
+
     let dumped = dump(&cluster.url(1));
     assert!(!dumped.iter().any(|line| line.starts_with("CREATE SCHEMA")));
     assert!(dumped.iter().any(|line| line.starts_with("1\t1 second\tVACUUM log")));

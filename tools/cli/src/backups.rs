@@ -164,9 +164,12 @@ pub(crate) async fn run(action: &BackupAction) -> Result<(), Failure> {
 
         BackupAction::List(place) => list(&place.open().await?).await?,
         BackupAction::Verify(place) => {
-            let bar = bar();
-            let layers = place.open().await?.verify(|done, total| show(&bar, done, total)).await?;
+            let (archive, bar) = (place.open().await?, bar());
+            let layers = archive.verify(|done, total| show(&bar, done, total)).await?;
             bar.finish_and_clear();
+            if let Some(time) = archive.promoted_at().await? {
+                print_line(&format!("note: a standby has taken over as of {}", shown(time)));
+            }
             let last = layers.last().ok_or_else(|| Failure::new("no backup was finished here"))?;
             print_json(&json!({ "layers": layers.len(), "as_of": shown(last.time) }));
             print_line(&format!(

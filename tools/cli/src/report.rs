@@ -18,9 +18,35 @@ pub struct NodeReport {
     pub meta_voters: Vec<u64>,
     pub peers: Vec<PeerReport>,
     pub replicas: Vec<ReplicaReport>,
+    /// `None` unless it serves SQL and has lately read the cluster's jobs.
+    pub jobs: Option<JobsReport>,
     /// Its part of a support bundle.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub diagnostics: Option<serde_json::Value>,
+}
+
+/// What the cluster's jobs say of it. It is some seconds old.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub struct JobsReport {
+    pub role: Role,
+    /// The state of a standby's job: `running`, `retrying` or `paused`.
+    pub replay: Option<String>,
+    /// The primary's moment that a standby shows, or from which a standby has taken over.
+    pub as_of: Option<String>,
+    pub lag_seconds: Option<f64>,
+    /// Those whose last run has failed.
+    pub failing_cron_jobs: Vec<i64>,
+}
+
+/// Of a cluster among two sites.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Role {
+    #[default]
+    Primary,
+    Standby,
+    Demoted,
 }
 
 /// The outcome of the last greeting of another node.

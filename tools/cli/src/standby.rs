@@ -2,10 +2,11 @@
 
 use crate::args::ServerArgs;
 use crate::backups::{Place, nullable, watch};
-use crate::exit::{Failure, print_json, print_line};
+use crate::exit::{Failure, print_error, print_json, print_line};
 use crate::remote::{Address, Connection};
 use clap::Subcommand;
 use serde_json::json;
+use types::SqlError;
 
 /// Operations on a standby cluster.
 #[derive(Clone, Debug, Subcommand)]
@@ -27,6 +28,9 @@ pub(crate) enum StandbyAction {
         /// Replay nothing more, as when the backup is out of reach.
         #[arg(long, conflicts_with = "wait_for")]
         no_catch_up: bool,
+        /// Leave the primary as it is. Otherwise it turns read-only.
+        #[arg(long)]
+        trial: bool,
         #[command(flatten)]
         server: ServerArgs,
     },
@@ -41,18 +45,30 @@ pub(crate) async fn run(action: &StandbyAction) -> Result<(), Failure> {
         }
         StandbyAction::Status(server) => status(connect(server).await?).await?,
 
-        StandbyAction::Promote { wait_for, no_catch_up, server } => {
+        StandbyAction::Promote { wait_for, no_catch_up, trial, server } => {
+            // Earlier releases lack the argument.
+            let trial = if *trial { ", trial => true" } else { "" };
             let call = format!(
-                "SELECT sharddb.promote({}, {})",
+                "SELECT sharddb.promote({}, {}{trial})",
                 !no_catch_up,
                 nullable(wait_for.as_ref())
             );
-            let time = connect(server).await?.value(&call).await?;
-            print_json(&json!({ "as_of": time }));
+            let (time, notices) = connect(server).await?.value_and_notices(&call).await?;
+            let warnings: Vec<String> = notices.iter().map(with_hint).collect();
+
+            print_json(&json!({ "as_of": time, "warnings": warnings }));
             print_line(&format!("promoted, with every commit up to {time}"));
+            warnings.iter().for_each(|text| print_error(&format!("warning: {text}")));
         }
     }
     Ok(())
+}
+
+fn with_hint(notice: &SqlError) -> String {
+    match &notice.hint {
+        Some(hint) => format!("{}. {hint}", notice.message),
+        None => notice.message.to_string(),
+    }
 }
 
 async fn connect(server: &ServerArgs) -> Result<Connection, Failure> {
@@ -61,10 +77,11 @@ async fn connect(server: &ServerArgs) -> Result<Connection, Failure> {
 }
 
 async fn status(mut connection: Connection) -> Result<(), Failure> {
-    let query = "SELECT CASE WHEN NOT pg_is_in_recovery() THEN 'promoted' WHEN state <> 'running' THEN state \
+    let query = "SELECT CASE WHEN kind = 'demotion' THEN 'demoted' WHEN NOT pg_is_in_recovery() THEN 'promoted' WHEN state <> 'running' THEN state \
         WHEN as_of IS NULL THEN 'loading' ELSE 'following' END, as_of, \
-        CASE WHEN pg_is_in_recovery() THEN round(extract(epoch FROM now() - as_of), 1) END, error \
-        FROM sharddb.jobs WHERE kind = 'standby' AND state NOT IN ('reverting', 'failed')";
+        CASE WHEN kind = 'standby' AND pg_is_in_recovery() THEN round(extract(epoch FROM now() - as_of), 1) END, error \
+        FROM sharddb.jobs WHERE kind IN ('standby', 'demotion') AND state NOT IN ('reverting', 'failed', 'cancelled') \
+        ORDER BY kind = 'demotion'";
     let row = connection.rows(query).await?.pop();
     let row: [String; 4] = row.ok_or_else(|| Failure::new("this cluster is no standby"))?;
 

@@ -161,6 +161,7 @@ impl Progress {
         // A backup may have added or merged layers. To apply all changes again gives the same rows.
         let digest = chain.digest(&files);
         if digest != self.digest {
+            archive.check_one_history(&chain.layers).await?;
             (self.digest, self.applied, self.checked) = (digest, 0, 0);
             claim.save(|job| job.checkpoint = self.to_bytes()).await?;
         }

@@ -1,5 +1,6 @@
 //! Makes a cluster a standby, and promotes it.
 
+use super::promotion::{Mark, Promoted, Promotion};
 use super::{Progress, Source, not_ready};
 use crate::restore::commit_and_publish;
 use crate::{Archive, Layer, RESTORE, STANDBY, Stores, public_url};
@@ -35,6 +36,13 @@ fn no_standby() -> JobError {
 /// Fails unless the cluster is a standby.
 pub async fn status(client: &TxnClient) -> JobResult<Status> {
     find(client).await?.ok_or_else(no_standby)
+}
+
+/// True for the job of a standby that has not been promoted.
+pub fn is_following(job: &Job) -> bool {
+    job.kind == STANDBY
+        && matches!(job.state, JobState::Running | JobState::Paused)
+        && job.checkpoint().is_ok_and(|progress: Progress| !progress.is_promoted)
 }
 
 async fn find(client: &TxnClient) -> JobResult<Option<Status>> {
@@ -129,13 +137,13 @@ pub async fn catch_up(client: &TxnClient, stores: &dyn Stores, time: u64) -> Job
     }
 }
 
-/// Lets the cluster take writes. Returns the primary's time up to which it has all commits.
-pub async fn promote(catalog: &Arc<Catalog>) -> JobResult<u64> {
+/// Lets the cluster take writes. Unless it is a trial, the old primary is told to turn read-only.
+pub async fn promote(catalog: &Arc<Catalog>, is_trial: bool) -> JobResult<Promoted> {
     let client = catalog.client();
     let id = status(client).await?.job.id;
 
     // The new epoch keeps a step under way from committing.
-    let (mut txn, mut reached) = (rows::begin(client), (0, 0));
+    let (mut txn, mut promotion, mut highest) = (rows::begin(client), Promotion::default(), 0);
     let end_replay = |job: &mut Job| {
         let progress: Progress = job.checkpoint()?;
         if progress.is_promoted {
@@ -144,20 +152,34 @@ pub async fn promote(catalog: &Arc<Catalog>) -> JobResult<u64> {
         if progress.position == Timestamp::ZERO {
             return Err(not_ready("the standby has not finished its first load"));
         }
-        reached = (job.as_of, progress.highest);
+
+        (promotion.source, highest) = (get_field(&job.argument)?, progress.highest);
+        promotion.mark = Mark {
+            cluster: promotion.source.cluster.clone(),
+            position: progress.position,
+            time: job.as_of,
+            promoted: client.clock().wall_micros(),
+            ..Mark::default()
+        };
         job.description += ", promoted";
         job.checkpoint = Progress { is_promoted: true, ..progress }.to_bytes();
         Ok(())
     };
     jobs::give(client, &mut txn, id, Order::Resume, end_replay).await?;
 
-    let ((time, highest), next) = (reached, client.next_ids(IdKind::Oid, 1).await?);
+    let mut job = None;
+    if !is_trial && client.active_version() >= Version::DEMOTION {
+        job = Some(jobs::create(client, &mut txn, promotion.job()).await?);
+    }
+
+    let next = client.next_ids(IdKind::Oid, 1).await?;
     client.next_ids(IdKind::Oid, u64::from(highest).saturating_sub(next)).await?;
     let mut changes = remove_marker(&mut txn).await?;
     super::settings::adopt(catalog, &mut txn, &mut changes).await?;
     commit_and_publish(catalog, txn, changes).await?;
-    tracing::info!(target: "audit", as_of = crate::shown(time), "the standby was promoted");
-    Ok(time)
+    let as_of = crate::shown(promotion.mark.time);
+    tracing::info!(target: "audit", as_of, is_trial, "the standby was promoted");
+    Ok(Promoted { promotion, job })
 }
 
 pub(super) async fn remove_marker(txn: &mut Txn) -> JobResult<CatalogChanges> {

@@ -2,6 +2,7 @@
 
 use super::step::Step;
 use crate::create::{spans, subtract};
+use crate::lineage::Lineage;
 use crate::reader::{FileReader, in_order};
 use crate::rows::RowReader;
 use crate::{Archive, Layer};
@@ -23,7 +24,8 @@ pub(super) async fn apply(
     full: &Layer,
     end: Key,
 ) -> JobResult<()> {
-    let mut files = archive.manifest(full).await?.files;
+    let manifest = archive.manifest(full).await?;
+    let (lineage, mut files) = (Lineage::of(&manifest, full.upto), manifest.files);
     files.retain(|file| file.span.start < end);
     let (files, client) = (in_order(std::slice::from_ref(&files)), step.client().clone());
     let mut local = LocalRows::open(&client, &end).await?;
@@ -49,7 +51,7 @@ pub(super) async fn apply(
     while let Some((own, _)) = local.next_upto(&end).await? {
         step.write(&own, None).await?;
     }
-    step.commit(full.upto, full.time).await
+    step.commit(lineage, full.time).await
 }
 
 /// The rows that the cluster has from its primary, in order.

@@ -4,15 +4,22 @@
 //! and a promotion has nothing to undo.
 
 mod control;
+mod demotion;
 mod difference;
 mod leftovers;
+mod promotion;
 mod replay;
 mod settings;
 mod step;
 
-pub use control::{Status, catch_up, follow, promote, status};
+pub use control::{Status, catch_up, follow, is_following, promote, status};
+pub use demotion::look_for_promotion;
+pub(crate) use demotion::{revert_demotion, run_demotion, watching};
+pub use promotion::Promoted;
+pub(crate) use promotion::{PROMOTED, run_promotion};
 pub use settings::set;
 
+use crate::lineage::Lineage;
 use crate::restore::{commit_and_publish, verbatim_parts};
 use crate::{Archive, Env, LOAD, Layer, Location};
 use base::Timestamp;
@@ -55,9 +62,11 @@ struct Progress {
     /// No descriptor or key has a higher OID.
     highest: Oid,
     is_promoted: bool,
+    /// That of `position`. Stored since [`base::Version::TIMELINES`].
+    lineage: Option<Lineage>,
     unknown: UnknownFields,
 }
-record!(Progress { 1: base, 2: is_loading, 3: position, 4: highest, 5: is_promoted });
+record!(Progress { 1: base, 2: is_loading, 3: position, 4: highest, 5: is_promoted, 6: lineage });
 
 fn not_ready(message: impl Into<String>) -> JobError {
     JobError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
@@ -159,5 +168,9 @@ mod tests {
             ..Progress::default()
         };
         assert_kept_bytes(&promoted, &[3, 1, 8, 4, 1, 9, 5, 1, 1, 0]);
+
+        let lineage = Some(Lineage { upto: Timestamp(8), ..Lineage::default() });
+        let following = Progress { lineage, ..Progress::default() };
+        assert_kept_bytes(&following, &[6, 5, 1, 1, 1, 8, 0, 0]);
     }
 }

@@ -3,6 +3,7 @@
 use super::step::{Replica, Step};
 use super::{Progress, Source, difference};
 use crate::archive::{is_damage, missing};
+use crate::lineage::Lineage;
 use crate::manifest::Manifest;
 use crate::reader::{FileReader, in_order};
 use crate::rows::RowReader;
@@ -11,9 +12,10 @@ use base::layout::{FIRST_USER_OID, table_span};
 use base::oracle_time::wall_at;
 use base::{Key, Timestamp};
 use catalog::Catalog;
-use jobs::{Claim, JobResult};
+use jobs::{Claim, JobError, JobResult};
 use std::sync::Arc;
 use std::time::Duration;
+use types::sqlstate;
 
 /// Pause between two looks at `LATEST`.
 const POLL: Duration = Duration::from_millis(250);
@@ -76,7 +78,7 @@ fn continues(layer: &Layer, position: Timestamp) -> bool {
     !layer.is_full() && layer.after <= position && position < layer.upto
 }
 
-/// Takes one step: by the next changes, or to a full layer if those are pruned or damaged.
+/// Takes one step: by the next changes, or to a full layer if those are pruned, damaged or of another history.
 async fn advance(replica: &mut Replica, archive: &Archive, layers: &[Layer]) -> JobResult<()> {
     let position = replica.position();
     let gap = match layers.iter().rfind(|layer| continues(layer, position)) {
@@ -96,6 +98,14 @@ async fn advance(replica: &mut Replica, archive: &Archive, layers: &[Layer]) -> 
 
 async fn replay(replica: &mut Replica, archive: &Archive, layer: &Layer) -> JobResult<()> {
     let (position, mut manifest) = (replica.position(), archive.manifest(layer).await?);
+    if replica.diverges_from(&Lineage::of(&manifest, layer.upto)) {
+        let message = format!(
+            "backup file \"{}\" belongs to another history than the standby: a copy of the primary's disks has written here",
+            layer.name()
+        );
+        return Err(JobError::new(sqlstate::DATA_CORRUPTED, message));
+    }
+
     manifest.files.retain(|file| file.overlaps(position, layer.upto));
     let (upto, time) = early_end(&manifest, layer).unwrap_or((layer.upto, layer.time));
     manifest.files.retain(|file| file.overlaps(position, upto));
@@ -111,7 +121,7 @@ async fn replay(replica: &mut Replica, archive: &Archive, layer: &Layer) -> JobR
         }
         step.bytes += file.bytes;
     }
-    step.commit(upto, time).await
+    step.commit(Lineage::of(&manifest, upto), time).await
 }
 
 /// The timestamp and time at which a step through a large merged layer ends.

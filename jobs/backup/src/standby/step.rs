@@ -1,9 +1,10 @@
 //! One transaction that takes a standby from a moment of its primary to a later one.
 
 use super::{Progress, leftovers};
+use crate::lineage::Lineage;
 use crate::restore::{commit_and_publish, detach, drawn_oid};
 use base::layout::{FIRST_USER_OID, FORWARDING_INDEX, PRIMARY_INDEX, split_key, table_span};
-use base::{Key, Timestamp, yield_if_due};
+use base::{Key, Timestamp, Version, yield_if_due};
 use bytes::Bytes;
 use catalog::layout::{
     DESCRIPTOR_TABLE, GARBAGE_TABLE, LARGE_OBJECT_TABLE, STATISTICS_TABLE, counter_id,
@@ -49,6 +50,11 @@ impl Replica {
 
     pub(super) fn position(&self) -> Timestamp {
         self.progress.position
+    }
+
+    /// True if a layer does not lead through the moment that the cluster shows.
+    pub(super) fn diverges_from(&self, layer: &Lineage) -> bool {
+        self.progress.lineage.as_ref().is_some_and(|own| own.diverges_from(layer))
     }
 }
 
@@ -137,8 +143,8 @@ impl<'a> Step<'a> {
         Ok(())
     }
 
-    /// The cluster shows the primary's timestamp `position` from now on.
-    pub(super) async fn commit(self, position: Timestamp, time: u64) -> JobResult<()> {
+    /// The cluster shows the end of this lineage from now on.
+    pub(super) async fn commit(self, lineage: Lineage, time: u64) -> JobResult<()> {
         let Step { replica, mut txn, mut objects, withdrawn, mut highest, bytes, .. } = self;
         for object in objects.values().flatten() {
             object.clone().renumber(&mut |oid| {
@@ -150,9 +156,12 @@ impl<'a> Step<'a> {
 
         // A promotion locks the job first, too. Many rows go before that, so that it need not wait for them.
         txn.settle_spilled().await?;
-        let progress = Progress { position, highest, ..replica.progress.clone() };
+        let (position, lineage) = (lineage.upto, Some(lineage.end()));
+        let progress = Progress { position, highest, lineage, ..replica.progress.clone() };
+        let mut stored = progress.clone();
+        stored.lineage.take_if(|_| replica.claim.client.active_version() < Version::TIMELINES);
         let advance = |job: &mut Job| {
-            (job.checkpoint, job.as_of) = (progress.to_bytes(), time);
+            (job.checkpoint, job.as_of) = (stored.to_bytes(), time);
             job.done += bytes;
         };
         replica.claim.save_in(&mut txn, advance).await?;

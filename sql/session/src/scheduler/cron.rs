@@ -9,14 +9,15 @@ use crate::extensions::cron_schedule::Schedule;
 use crate::session::Session;
 use crate::state::engine::Engine;
 use crate::state::guc::system;
+use base::Version;
 use catalog::record::record;
 use catalog::wire::Wire;
 use catalog::{CatalogSnapshot, Extension, Oid, UnknownFields};
-use jobs::{Claim, Job, JobError, JobResult};
+use jobs::{Claim, FailedRuns, Job, JobError, JobResult};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use types::TimeZone;
+use types::{Datum, TimeZone};
 
 const MICROS: u64 = 1_000_000;
 
@@ -28,7 +29,7 @@ const CLOCK_STEP_MAX: i64 = 3 * 3600;
 
 /// Their scheduler is gone, and they can commit nothing more. Users may hold locks on their own rows.
 const FAIL_ORPHANS: &str = "UPDATE cron.job_run_details SET status = 'failed', return_message = 'server restarted' WHERE runid IN \
-    (SELECT runid FROM cron.job_run_details WHERE status IN ('starting', 'running') FOR UPDATE SKIP LOCKED)";
+    (SELECT runid FROM cron.job_run_details WHERE status IN ('starting', 'running') FOR UPDATE SKIP LOCKED) RETURNING jobid";
 
 /// Where a job stands in its schedule. The checkpoint is a list of these, by id.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -57,6 +58,19 @@ struct Scheduler {
     /// The checkpoint that is being committed, and the runs that wait for that.
     pending: Option<(Vec<Cursor>, Vec<Run>)>,
     has_orphans: bool,
+    /// By id; and as the job's row has them.
+    failed_runs: Vec<FailedRuns>,
+    saved_runs: Vec<FailedRuns>,
+}
+
+/// Counts the outcome of a run that has ended at this time.
+fn note_outcome(all: &mut Vec<FailedRuns>, id: i64, has_succeeded: bool, time: u64) {
+    match all.binary_search_by_key(&id, |own| own.id) {
+        Ok(at) if has_succeeded => all[at].count = 0,
+        Ok(at) => (all[at].time, all[at].count) = (time, all[at].count + 1),
+        Err(_) if has_succeeded => {}
+        Err(at) => all.insert(at, FailedRuns { id, time, count: 1, ..FailedRuns::default() }),
+    }
 }
 
 /// Runs go on through the errors of their scheduler, and end with it.
@@ -64,9 +78,17 @@ pub(super) async fn run(engine: Arc<Engine>, claim: Claim, oid: Oid) -> JobResul
     let started = (engine.clock().wall_micros() / MICROS) as i64;
     let mut cursors: Vec<Cursor> = claim.job.checkpoint()?;
     cursors.iter_mut().for_each(|cursor| cursor.since = cursor.since.max(started - CATCH_UP));
-    let running = BTreeMap::new();
-    let mut scheduler =
-        Scheduler { engine, claim, started, cursors, running, pending: None, has_orphans: true };
+    let mut scheduler = Scheduler {
+        failed_runs: claim.job.failed_runs.clone(),
+        saved_runs: claim.job.failed_runs.clone(),
+        engine,
+        claim,
+        started,
+        cursors,
+        running: BTreeMap::new(),
+        pending: None,
+        has_orphans: true,
+    };
 
     let mut failure = scheduler.claim.job.error.as_ref().map(|_| scheduler.claim.job.failure());
     while let Some(database) = scheduler.database(oid) {
@@ -87,7 +109,8 @@ impl Scheduler {
     /// `None` once the extension no longer counts.
     fn database(&self, oid: Oid) -> Option<Oid> {
         let catalog = self.engine.catalog().current();
-        extension(&catalog).filter(|own| own.oid == oid).map(|own| own.database)
+        let counts = |own: &&Arc<Extension>| own.oid == oid && super::is_primary(&catalog);
+        extension(&catalog).filter(counts).map(|own| own.database)
     }
 
     async fn attempt(
@@ -100,7 +123,12 @@ impl Scheduler {
             self.settle(error).await?;
         }
         if self.has_orphans {
-            session.rows_of_text(FAIL_ORPHANS).await?;
+            let now = self.engine.clock().wall_micros();
+            for value in session.rows_of_text(FAIL_ORPHANS).await?.iter().flatten() {
+                if let Datum::Int8(id) = value {
+                    note_outcome(&mut self.failed_runs, *id, false, now);
+                }
+            }
             self.has_orphans = false;
         }
 
@@ -136,12 +164,7 @@ impl Scheduler {
 
         let (mut jobs, catalog) =
             (CronJob::active(session).await?, self.engine.catalog().current());
-        self.running.retain(|id, run| {
-            if jobs.binary_search_by_key(id, |job| job.id).is_err() {
-                run.cancel();
-            }
-            !run.has_ended()
-        });
+        self.reap(&jobs).await?;
         if !system::is_on(&catalog, "cron.launch_active_jobs") {
             jobs.clear();
         }
@@ -167,6 +190,29 @@ impl Scheduler {
         self.pending = Some((cursors, runs));
         session.rows_of_text("COMMIT").await?;
         self.start_pending();
+        Ok(())
+    }
+
+    /// Cancels the runs of jobs that are no longer active, and saves which of the others have failed.
+    async fn reap(&mut self, active: &[CronJob]) -> JobResult<()> {
+        let is_active = |id: i64| active.binary_search_by_key(&id, |job| job.id).is_ok();
+        let now = self.engine.clock().wall_micros();
+        self.running.retain(|id, run| {
+            if !is_active(*id) {
+                run.cancel();
+            }
+            let Some(has_succeeded) = run.take_outcome() else { return true };
+            note_outcome(&mut self.failed_runs, *id, has_succeeded, now);
+            false
+        });
+
+        self.failed_runs.retain(|own| is_active(own.id));
+        if self.failed_runs != self.saved_runs
+            && self.engine.client().active_version() >= Version::CRON_FAILURES
+        {
+            self.claim.save(|job| job.failed_runs.clone_from(&self.failed_runs)).await?;
+            self.saved_runs.clone_from(&self.failed_runs);
+        }
         Ok(())
     }
 
@@ -229,5 +275,10 @@ mod tests {
     fn kept_bytes_are_read() {
         let cursor = Cursor { job: 4, schedule: "@daily".into(), since: 9, ..Cursor::default() };
         assert_kept_bytes(&vec![cursor], b"\x01\x01\x01\x08\x02\x07\x06@daily\x03\x01\x12\0");
+
+        let mut job = Job::default();
+        note_outcome(&mut job.failed_runs, 4, false, 9);
+        assert!(job.to_bytes().ends_with(&[18, 11, 1, 1, 1, 8, 2, 1, 9, 3, 1, 1, 0, 0]));
+        assert_kept_bytes(&job.failed_runs, &[1, 1, 1, 8, 2, 1, 9, 3, 1, 1, 0]);
     }
 }

@@ -87,7 +87,8 @@ pub(super) struct Run {
 /// Dropping it cancels the run.
 pub(super) struct RunHandle {
     token: Option<Arc<CancelToken>>,
-    ended: oneshot::Sender<()>,
+    /// Tells whether it has succeeded.
+    outcome: oneshot::Receiver<bool>,
 }
 
 impl RunHandle {
@@ -95,8 +96,9 @@ impl RunHandle {
         self.token.iter().for_each(|token| token.terminate());
     }
 
-    pub(super) fn has_ended(&self) -> bool {
-        self.ended.is_canceled()
+    /// Once it has ended, whether it has succeeded. It answers only once.
+    pub(super) fn take_outcome(&mut self) -> Option<bool> {
+        self.outcome.try_recv().unwrap_or(Some(false))
     }
 }
 
@@ -135,17 +137,17 @@ impl Run {
 
     /// Also answers the id of its job.
     pub(super) fn start(mut self, claim: &Claim) -> (i64, RunHandle) {
-        let ((ended, alive), id) = (oneshot::channel(), self.job.id);
+        let ((sender, outcome), id) = (oneshot::channel(), self.job.id);
         let token = self.session.as_ref().ok().map(Session::cancel_token);
         self.session.iter_mut().for_each(|session| session.work_for(claim));
         claim.client.clock().spawn_long(Box::pin(async move {
-            self.complete().await;
-            drop(alive);
+            let _ = sender.send(self.complete().await);
         }));
-        (id, RunHandle { token, ended })
+        (id, RunHandle { token, outcome })
     }
 
-    async fn complete(self) {
+    /// True if it has succeeded.
+    async fn complete(self) -> bool {
         let Run { engine, job: CronJob { id: job, command, user, database, .. }, session, details } =
             self;
         if system::is_on(&engine.catalog().current(), "cron.log_statement") {
@@ -163,8 +165,9 @@ impl Run {
             tracing::warn!(job, error = error.lines().next(), "a cron job has failed");
         }
 
-        let Some((database, id)) = details else { return };
-        let status = if outcome.is_ok() { "succeeded" } else { "failed" };
+        let has_succeeded = outcome.is_ok();
+        let Some((database, id)) = details else { return has_succeeded };
+        let status = if has_succeeded { "succeeded" } else { "failed" };
         let update = format!(
             "UPDATE cron.job_run_details SET status = '{status}', return_message = {}, end_time = now() WHERE runid = {id}",
             literal(&outcome.unwrap_or_else(|error| error))
@@ -174,6 +177,7 @@ impl Run {
         {
             engine.clock().sleep(RETRY).await;
         }
+        has_succeeded
     }
 }
 

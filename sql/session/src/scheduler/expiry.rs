@@ -62,7 +62,7 @@ struct Target {
 
 impl Target {
     fn of(catalog: &CatalogSnapshot, oid: Oid) -> Option<Target> {
-        let table = catalog.table(oid)?;
+        let table = catalog.table(oid).filter(|_| super::is_primary(catalog))?;
         let schema = catalog.schema(table.schema)?;
         let database = catalog.database(schema.database)?.clone();
         Some(Target {

@@ -85,8 +85,13 @@ impl Launcher {
     }
 }
 
+/// False on a standby, and on a primary whose standby was promoted.
+fn is_primary(catalog: &CatalogSnapshot) -> bool {
+    catalog.object(catalog::standby::MARKER).is_none()
+}
+
 fn subjects(catalog: &CatalogSnapshot) -> Vec<Subject> {
-    if catalog.object(catalog::standby::MARKER).is_some() {
+    if !is_primary(catalog) {
         return Vec::new();
     }
     let tables = catalog.tables().filter(|table| Expiry::column_name(table).is_some());

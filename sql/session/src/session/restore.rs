@@ -18,6 +18,16 @@ impl Engine {
         let rebuilder = Arc::new(SessionRebuilder(Arc::downgrade(self)));
         backup::register(self.jobs(), stores, self.catalog().clone(), rebuilder);
     }
+
+    /// Turns the cluster read-only if its standby has been promoted. A process does this before it serves.
+    #[inline(never)]
+    pub fn look_for_promotion(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if let Ok(stores) = self.stores() {
+                backup::standby::look_for_promotion(self.catalog(), &**stores).await;
+            }
+        })
+    }
 }
 
 /// The engine owns its jobs, so they must not own it.

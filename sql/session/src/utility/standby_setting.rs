@@ -17,8 +17,9 @@ pub(super) fn of<'s>(
     statement: &'s Statement,
 ) -> Option<(&'static str, &'s [SetValue])> {
     let Utility::Preset { of, change, .. } = statement.utility()? else { return None };
-    let name =
-        change.name.as_ref().filter(|_| of.is_system && shared.engine.catalog().is_standby())?;
+    let catalog = shared.engine.catalog();
+    let is_standby = catalog.is_standby() && !catalog::standby::is_demoted(&catalog.current());
+    let name = change.name.as_ref().filter(|_| of.is_system && is_standby)?;
     let switch = SWITCHES.into_iter().find(|own| own.eq_ignore_ascii_case(name))?;
     Some((switch, &change.values))
 }

@@ -6,7 +6,7 @@ use super::{Cluster, show};
 use crate::Daemon;
 use crate::args::TargetArgs;
 use crate::exit::{Failure, print_result};
-use crate::report::NodeReport;
+use crate::report::{JobsReport, NodeReport, Role};
 use base::Key;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +22,13 @@ pub(crate) async fn status(args: &TargetArgs, daemon: &dyn Daemon) -> Result<(),
     let cluster = &*daemon.connect(args).await?;
     let own = cluster.inspect(false).await.unwrap_or_default();
     match read_overview(cluster, &own).await {
-        Ok(overview) => show_cluster(cluster, &overview, &own).await,
+        Ok(overview) => {
+            let jobs = match own.jobs.clone() {
+                None => jobs_of_others(args, daemon, &overview, own.node).await,
+                jobs => jobs,
+            };
+            show_cluster(cluster, &overview, &NodeReport { jobs, ..own }).await
+        }
         Err(failure) => Err(show_outage(&Survey::take(args, daemon, false).await, &failure)),
     }
 }
@@ -38,6 +44,47 @@ pub(super) async fn read_overview(
             .map_err(|_| Failure::new(reason))?,
         None => Overview::read(cluster).await,
     }
+}
+
+/// Only nodes that serve SQL read the jobs.
+async fn jobs_of_others(
+    args: &TargetArgs,
+    daemon: &dyn Daemon,
+    overview: &Overview,
+    asked: u64,
+) -> Option<JobsReport> {
+    let nodes = overview.roster.members.iter().map(|member| &member.status);
+    let mut proxies = nodes.filter(|node| node.is_live && node.descriptor.is_proxy);
+    let proxy = proxies.find(|node| node.descriptor.node.0 != asked)?;
+
+    let target = TargetArgs { join: vec![proxy.descriptor.rpc_addr.clone()], ..args.clone() };
+    let ask = async { daemon.connect(&target).await.ok()?.inspect(false).await.ok()?.jobs };
+    tokio::time::timeout(ELECTION, ask).await.ok()?
+}
+
+/// Nothing for a primary whose cron jobs succeed.
+fn job_remarks(jobs: &JobsReport) -> Vec<String> {
+    let time = jobs.as_of.as_deref().unwrap_or_default();
+    let role = match (jobs.role, jobs.lag_seconds) {
+        (Role::Primary, _) => None,
+        (Role::Standby, None) => Some("this cluster is a standby, in its first load".to_owned()),
+        (Role::Standby, Some(lag)) => {
+            Some(format!("this cluster is a standby, {lag} s behind its primary, as of {time}"))
+        }
+        (Role::Demoted, _) => Some(format!(
+            "warning: this cluster is demoted and read-only: a standby has taken over as of {time}"
+        )),
+    };
+
+    let replay = jobs.replay.as_deref().filter(|state| *state != "running");
+    let replay =
+        replay.map(|state| format!("warning: the replay is {state}; see `sharddb standby status`"));
+    let ids: Vec<String> = jobs.failing_cron_jobs.iter().map(i64::to_string).collect();
+    let cron = (!ids.is_empty()).then(|| {
+        let ids = ids.join(", ");
+        format!("warning: cron jobs whose last run has failed: {ids}; see cron.job_run_details")
+    });
+    [role, replay, cron].into_iter().flatten().collect()
 }
 
 /// Fails if a range has no majority.
@@ -62,6 +109,7 @@ async fn show_cluster(
             peer.error.as_ref()?
         ))
     }));
+    remarks.extend(own.jobs.iter().flat_map(job_remarks));
     let lost = overview.ranges.iter().filter(|range| overview.state(range) == NO_MAJORITY).count();
     let outage = (lost > 0).then(|| format!("ranges without a majority: {lost}"));
     remarks.extend(outage.iter().map(|outage| format!("warning: {outage}; {WAY_OUT}")));
@@ -72,6 +120,7 @@ async fn show_cluster(
     ];
     let mut json = overview.json(&key);
     json["remarks"] = json!(remarks);
+    json["jobs"] = json!(own.jobs);
     parts.extend(remarks);
     print_result(&parts.join("\n\n"), &json);
     outage.map_or(Ok(()), |outage| Err(Failure::new(outage)))

@@ -58,6 +58,17 @@ impl Connection {
         self.finish().await
     }
 
+    /// The first value of a statement, and its notices and warnings.
+    pub(crate) async fn value_and_notices(
+        &mut self,
+        sql: &str,
+    ) -> SqlResult<(String, Vec<SqlError>)> {
+        self.send(|out| frontend::query(sql, out)).await?;
+        let mut notices = Vec::new();
+        let rows = self.finish_with(|notice| notices.push(error(notice))).await?;
+        Ok((rows.into_iter().flatten().flatten().next().unwrap_or_default(), notices))
+    }
+
     /// The first column of each row.
     pub async fn column(&mut self, sql: &str) -> SqlResult<Vec<String>> {
         Ok(self.query(sql).await?.into_iter().filter_map(|row| row.into_iter().next()?).collect())
@@ -138,6 +149,10 @@ impl Connection {
 
     /// Reads until the server is ready, also behind an error.
     pub async fn finish(&mut self) -> SqlResult<Rows> {
+        self.finish_with(|_| {}).await
+    }
+
+    async fn finish_with(&mut self, mut notice: impl FnMut(&[u8])) -> SqlResult<Rows> {
         let mut outcome = Ok(Rows::new());
         loop {
             match (self.frame().await, &mut outcome) {
@@ -147,6 +162,7 @@ impl Connection {
                     rows.push(row(body).ok_or_else(|| unexpected(b'D'))?)
                 }
                 (Ok((b'E', body)), Ok(_)) => outcome = Err(error(&body)),
+                (Ok((b'N', body)), _) => notice(&body),
                 _ => {}
             }
         }

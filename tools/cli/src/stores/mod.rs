@@ -5,6 +5,7 @@ mod s3;
 use backup::{Listed, Store, Stores};
 use base::{BoxFuture, ClusterId};
 use bytes::Bytes;
+use futures::TryStreamExt;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
@@ -24,6 +25,10 @@ impl Stores for NodeStores {
 
     fn cluster(&self) -> ClusterId {
         self.0
+    }
+
+    fn random(&self) -> u64 {
+        rand::random()
     }
 }
 
@@ -82,15 +87,22 @@ impl Store for Folder {
     }
 
     fn list<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, SqlResult<Vec<Listed>>> {
-        let listed = |file: ObjectMeta| Listed {
-            name: file.location.to_string(),
-            bytes: file.size,
-            modified: file.last_modified.timestamp_micros().max(0) as u64,
-        };
         Box::pin(async move {
             let found = self.0.list_with_delimiter(Some(&folder.into())).await;
             let found = found.map_err(|error| failed("list", folder, &error))?;
             Ok(found.objects.into_iter().map(listed).collect())
+        })
+    }
+
+    fn list_after<'a>(
+        &'a self,
+        folder: &'a str,
+        offset: &'a str,
+    ) -> BoxFuture<'a, SqlResult<Vec<Listed>>> {
+        Box::pin(async move {
+            let found = self.0.list_with_offset(Some(&folder.into()), &offset.into());
+            let found = found.map_ok(listed).try_collect().await;
+            found.map_err(|error| failed("list", folder, &error))
         })
     }
 
@@ -101,6 +113,14 @@ impl Store for Folder {
                 other => other.map_err(|error| failed("remove", name, &error)),
             }
         })
+    }
+}
+
+fn listed(file: ObjectMeta) -> Listed {
+    Listed {
+        name: file.location.to_string(),
+        bytes: file.size,
+        modified: file.last_modified.timestamp_micros().max(0) as u64,
     }
 }
 

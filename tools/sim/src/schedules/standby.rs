@@ -36,9 +36,24 @@ fn history() -> Vec<Files> {
     history
 }
 
+/// What a world of its own leaves in its place.
+fn files_after<F>(work: impl FnOnce(Script) -> F) -> Files
+where
+    F: Future<Output = ()> + Send + 'static,
+{
+    let world = Script::start(1, Scenario::Schema);
+    let (script, work) = (world.clone(), work(world.clone()));
+    let left = world.block_on(async move {
+        work.await;
+        files(&script).await
+    });
+    world.cluster.end();
+    left
+}
+
 async fn files(script: &Script) -> Files {
     let (store, mut files) = (script.cluster.backup_store(), Files::new());
-    for prefix in ["HEADER", "data", "layers", "LATEST"] {
+    for prefix in ["HEADER", "data", "layers", "LATEST", "PROMOTED"] {
         for file in store.list(prefix).await.expect("a list") {
             let content = store.get(&file.name).await.expect("a read");
             files.extend(content.map(|content| (file.name, content)));
@@ -100,5 +115,74 @@ pub(super) fn promotion_beside_a_paused_step(script: Script) -> impl Future<Outp
         script.sleep(10_000).await;
         let state = session.rows(STATE).await.expect("a read").concat();
         require(state == [0, -1], format!("the replay went on after the promotion: {state:?}"))
+    }
+}
+
+const CONTINUOUS: &str = "SELECT sharddb.backup('', continuous => true)";
+
+async fn until(script: &Script, session: &mut Connection, query: &str) {
+    while !session.rows(query).await.is_ok_and(|rows| !rows.is_empty()) {
+        script.sleep(500).await;
+    }
+}
+
+/// A copy of the cluster has written a manifest, but not yet `LATEST`. Then it withdraws too.
+pub(super) fn two_histories_publish_at_once(script: Script) -> impl Future<Output = Verdict> {
+    let mut theirs = files_after(async |copy: Script| {
+        copy.sleep(60_000).await;
+        copy.connect(1).await.run("SELECT sharddb.backup('')").await.expect("a backup");
+    });
+    theirs.retain(|(name, _)| name.starts_with("layers"));
+
+    async move {
+        let (mut session, store) = (script.connect(1).await, script.cluster.backup_store());
+        session.run(CONTINUOUS).await.expect("a backup");
+        let layers = || async { store.list("layers").await.expect("a list").len() };
+        let before = layers().await;
+
+        deliver(&script, &theirs).await;
+        until(&script, &mut session, "SELECT 1 FROM sharddb.jobs WHERE error ~ 'history'").await;
+        require(layers().await == before + 1, "a layer stays beside that of another history")?;
+
+        store.delete(&theirs[0].0).await.expect("a removal");
+        script.sleep(10_000).await;
+        require(layers().await > before, "the backup has not gone on")
+    }
+}
+
+/// The node of the primary's backup dies when the mark appears, and then that of the demotion.
+pub(super) fn demotion_beside_crashes(script: Script) -> impl Future<Output = Verdict> {
+    let backup = files_after(async |primary: Script| {
+        primary.connect(1).await.run("SELECT sharddb.backup('')").await.expect("a backup");
+    });
+    let mut mark = files_after(async move |standby: Script| {
+        let promote = "SELECT count(sharddb.promote())";
+        follow(&standby, &backup).await.run(promote).await.expect("a promotion");
+    });
+    mark.retain(|(name, _)| name == "PROMOTED");
+
+    async move {
+        let mut session = script.connect(PROXY).await;
+        session.run("CREATE TABLE t (n int)").await.expect("a table");
+        session.run(CONTINUOUS).await.expect("a backup");
+        deliver(&script, &mark).await;
+        script.cluster.crash(NodeId(PROXY));
+
+        let mut session = script.connect(1).await;
+        until(&script, &mut session, "SELECT 1 WHERE pg_is_in_recovery()").await;
+        let owner = "SELECT node_id FROM sharddb.jobs WHERE kind = 'demotion'";
+        let owners = session.rows(owner).await.expect("a read").concat();
+        require(owners.len() == 1, format!("the jobs of the demotion are on {owners:?}"))?;
+        script.cluster.crash(NodeId(owners[0] as u64));
+        script.cluster.restart(NodeId(owners[0] as u64));
+        script.cluster.restart(NodeId(PROXY));
+
+        script.sleep(10_000).await;
+        for node in 1..=PROXY {
+            let written = script.connect(node).await.run("INSERT INTO t VALUES (1)").await;
+            let is_refused = written.is_err_and(|error| error.code.0 == "25006");
+            require(is_refused, format!("node {node} takes a write after the demotion"))?;
+        }
+        Ok(())
     }
 }

@@ -7,7 +7,7 @@ use crate::resolve::statement_context::StatementContext;
 use crate::state::engine::Engine;
 use crate::state::errors::from_job;
 use crate::transaction::misplaced::warning;
-use backup::standby::{self, Status};
+use backup::standby::{self, Promoted, Status};
 use base::BoxFuture;
 use futures::channel::oneshot;
 use futures::future::{Either, select};
@@ -35,10 +35,10 @@ pub(super) fn has(name: &str) -> bool {
 }
 
 pub(super) fn promote_declaration() -> HostFunction {
-    let args = [oid::BOOL, oid::TIMESTAMPTZ];
+    let args = [oid::BOOL, oid::TIMESTAMPTZ, oid::BOOL];
     HostFunction {
-        names: vec!["catch_up".to_owned(), "wait_for".to_owned()],
-        defaults: vec!["true".to_owned(), "NULL".to_owned()],
+        names: ["catch_up", "wait_for", "trial"].map(str::to_owned).into(),
+        defaults: ["true", "NULL", "false"].map(str::to_owned).into(),
         strict: false,
         ..HostFunction::new("sharddb", "promote", &args, SqlType::TIMESTAMPTZ)
     }
@@ -64,8 +64,12 @@ pub(super) fn call<'a>(
         if name == "follow_backup" {
             return follow(engine, args).await;
         }
-        if is_position && !engine.catalog().is_standby() {
+        let is_demoted = catalog::standby::is_demoted(&engine.catalog().current());
+        if is_position && (is_demoted || !engine.catalog().is_standby()) {
             return Ok(Datum::Null);
+        }
+        if is_demoted {
+            return of_demoted(name);
         }
 
         let Status { job, position } = standby::status(engine.client()).await?;
@@ -81,11 +85,7 @@ pub(super) fn call<'a>(
 
         let (id, is_paused) = ([Datum::Int8(job.id as i64)], job.state == JobState::Paused);
         Ok(match name {
-            "promote" => match (&args[0], time_arg(&args[1])) {
-                (Datum::Bool(true), time) => moment(promote(engine, time.or(Some(0))).await?),
-                (Datum::Bool(false), None) => moment(promote(engine, None).await?),
-                _ => return Err(invalid("catch_up must be true, or false without wait_for")),
-            },
+            "promote" => moment(promote_and_warn(view, args).await?),
             "pg_promote" => Datum::Bool(promote_within(view, args).await?),
             "pg_wal_replay_pause" => order(view, &id, Order::Pause).await?,
             "pg_wal_replay_resume" => order(view, &id, Order::Resume).await?,
@@ -99,6 +99,20 @@ pub(super) fn call<'a>(
             _ => lsn(Lsn(position.0)),
         })
     })
+}
+
+/// Monitors take it for a standby, and ask these.
+fn of_demoted(name: &str) -> JobResult<Datum> {
+    match name {
+        "pg_is_wal_replay_paused" => Ok(Datum::Bool(false)),
+        "pg_get_wal_replay_pause_state" => Ok(Datum::Text("not paused".into())),
+        _ => {
+            let message = "this cluster is read-only because its standby was promoted";
+            let hint = "To make it a primary again, cancel its job of the kind \"demotion\".";
+            let error = SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
+            Err(error.with_hint(hint).into())
+        }
+    }
 }
 
 fn moment(micros: u64) -> Datum {
@@ -119,8 +133,33 @@ async fn follow(engine: &Engine, args: &[Datum]) -> JobResult<Datum> {
     Ok(Datum::Int8(id as i64))
 }
 
+/// `sharddb.promote(catch_up, wait_for, trial)`
+async fn promote_and_warn(view: &StatementContext, args: &[Datum]) -> JobResult<u64> {
+    let time = match (&args[0], time_arg(&args[1])) {
+        (Datum::Bool(true), time) => time.or(Some(0)),
+        (Datum::Bool(false), None) => None,
+        _ => return Err(invalid("catch_up must be true, or false without wait_for")),
+    };
+    let Datum::Bool(is_trial) = args[2] else { return Err(invalid("trial must not be null")) };
+
+    let promoted = promote(&view.shared.engine, time, is_trial).await?;
+    if !is_trial {
+        warn(view, &promoted).await?;
+    }
+    Ok(promoted.time())
+}
+
+async fn warn(view: &StatementContext, promoted: &Promoted) -> JobResult<()> {
+    let engine = &view.shared.engine;
+    engine.jobs().round().await;
+    for warning in promoted.warnings(engine.client(), &**engine.stores()?).await {
+        view.shared.notice(warning);
+    }
+    Ok(())
+}
+
 /// With a time, it first replays up to that, and all that the place holds.
-async fn promote(engine: &Engine, time: Option<u64>) -> JobResult<u64> {
+async fn promote(engine: &Engine, time: Option<u64>, is_trial: bool) -> JobResult<Promoted> {
     if let Some(time) = time
         && let Err(error) = standby::catch_up(engine.client(), &**engine.stores()?, time).await
     {
@@ -130,7 +169,7 @@ async fn promote(engine: &Engine, time: Option<u64>) -> JobResult<u64> {
             "To promote it with the data that it has, use catch_up => false (--no-catch-up).";
         return Err(error.with_hint(hint).into());
     }
-    standby::promote(engine.catalog()).await
+    standby::promote(engine.catalog(), is_trial).await
 }
 
 /// `pg_promote(wait, wait_seconds)`: the promotion goes on without its caller.
@@ -143,7 +182,7 @@ async fn promote_within(view: &StatementContext, args: &[Datum]) -> JobResult<bo
 
     let ((sender, outcome), clock) = (oneshot::channel(), view.shared.engine.clock());
     clock.spawn(Box::pin(async move {
-        if let Err(Err(error)) = sender.send(promote(&engine, Some(0)).await) {
+        if let Err(Err(error)) = sender.send(promote(&engine, Some(0), false).await) {
             tracing::warn!(%error, "the standby was not promoted");
         }
     }));
@@ -153,7 +192,7 @@ async fn promote_within(view: &StatementContext, args: &[Datum]) -> JobResult<bo
 
     let timeout = clock.sleep(Duration::from_secs(seconds as u64));
     if let Either::Left((promoted, _)) = select(outcome, timeout).await {
-        return promoted.unwrap_or(Err(JobError::Lost)).map(|_| true);
+        return warn(view, &promoted.unwrap_or(Err(JobError::Lost))?).await.map(|()| true);
     }
     let message = format!("server did not promote within {seconds} seconds");
     view.shared.notice(warning(sqlstate::WARNING, &message));

@@ -11,6 +11,7 @@ use backup::{MemoryStore, Store, Stores};
 use base::ClusterId;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use types::SqlResult;
 
@@ -19,15 +20,22 @@ const RESTORES_MAX: Duration = Duration::from_secs(200);
 
 /// One place for all nodes, whatever the URL.
 #[derive(Default)]
-pub(crate) struct Place(Arc<MemoryStore>);
+pub(crate) struct Place {
+    store: Arc<MemoryStore>,
+    draws: AtomicU64,
+}
 
 impl Stores for Place {
     fn open(&self, _: &str) -> SqlResult<Arc<dyn Store>> {
-        Ok(self.0.clone())
+        Ok(self.store.clone())
     }
 
     fn cluster(&self) -> ClusterId {
         ClusterId(1)
+    }
+
+    fn random(&self) -> u64 {
+        self.draws.fetch_add(1, Ordering::Relaxed)
     }
 }
 
