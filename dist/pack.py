@@ -6,16 +6,44 @@ import io
 import json
 import os
 import platform
+import re
 import stat
+import subprocess
 import sys
 import tarfile
 import zipfile
+from functools import partial
 from pathlib import Path
 
 DIST = Path(__file__).resolve().parent
 LEVEL = int(os.environ.get("COMPRESSION", "6"))
 
 Files = dict[str, bytes]
+
+
+# The tags from manylinux_2_N on promise these versions of GCC's libraries, as in auditwheel's policies.
+PROMISED = {
+    28: {"GLIBCXX": (3, 4, 24), "CXXABI": (1, 3, 11), "GCC": (7, 0, 0)},
+    31: {"GLIBCXX": (3, 4, 28), "CXXABI": (1, 3, 12), "GCC": (7, 0, 0)},
+    34: {"GLIBCXX": (3, 4, 29), "CXXABI": (1, 3, 13), "GCC": (7, 0, 0)},
+    35: {"GLIBCXX": (3, 4, 30), "CXXABI": (1, 3, 13), "GCC": (12, 0, 0)},
+}
+
+
+def least_glibc(binary: str) -> int:
+    """The N of the oldest manylinux_2_N that has all symbols of a binary; the builder's if they are newer than all known."""
+    headers = subprocess.check_output(["objdump", "--private-headers", binary], text=True)
+    found = re.findall(r" ([A-Z]+)_(\S+)$", headers.partition("required from")[2], re.MULTILINE)
+    builder = int(platform.libc_ver()[1].split(".")[1])
+    if not found or not all(re.fullmatch(r"[\d.]+", version) for _, version in found):
+        return builder
+
+    needs = [(library, tuple(map(int, version.split(".")))) for library, version in found]
+    glibc = max(version[1] for library, version in needs if library == "GLIBC")
+    for minor, promised in PROMISED.items():
+        if all(version <= promised.get(library, ()) for library, version in needs if library != "GLIBC"):
+            return max(glibc, minor)
+    return builder
 
 
 def mode(name: str) -> int:
@@ -27,10 +55,9 @@ def record(name: str, content: bytes) -> str:
     return f"{name},sha256={digest},{len(content)}\n"
 
 
-def wheel(programs: Files, notices: bytes, version: str, folder: Path) -> None:
-    # With this tag, pip refuses a machine whose C library is older than the builder's.
-    major, minor = platform.libc_ver()[1].split(".")[:2]
-    tag = f"py3-none-manylinux_{major}_{minor}_{platform.machine()}"
+def wheel(glibc: int, programs: Files, notices: bytes, version: str, folder: Path) -> None:
+    # With this tag, pip refuses a machine on which the binary would not start.
+    tag = f"py3-none-manylinux_2_{glibc}_{platform.machine()}"
     info = f"sharddb-{version}.dist-info"
 
     modules = {path.name: path.read_bytes() for path in sorted(DIST.glob("python/sharddb/*")) if path.is_file()}
@@ -64,7 +91,7 @@ def npm(programs: Files, notices: bytes, version: str, folder: Path) -> None:
 
 def main(binary: str, notices: str, version: str, folder: str) -> None:
     programs = {"bin/sharddb": Path(binary).read_bytes(), "bin/temporary-node": (DIST / "temporary-node").read_bytes()}
-    for pack in (wheel, npm):
+    for pack in (partial(wheel, least_glibc(binary)), npm):
         pack(programs, Path(notices).read_bytes(), version, Path(folder))
 
 

@@ -8,7 +8,7 @@ mod line;
 mod path;
 mod point;
 mod polygon;
-mod real;
+pub(crate) mod real;
 mod rectangle;
 mod segment;
 mod text;

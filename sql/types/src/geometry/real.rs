@@ -52,7 +52,7 @@ pub(super) fn div(a: f64, b: f64) -> SqlResult<f64> {
 
 /// The length of a diagonal. PostgreSQL has a formula of its own, whose last digit may differ from
 /// that of `f64::hypot`.
-pub(super) fn hypot(x: f64, y: f64) -> SqlResult<f64> {
+pub(crate) fn hypot(x: f64, y: f64) -> SqlResult<f64> {
     // Infinity counts more than NaN, as in C.
     if x.is_infinite() || y.is_infinite() {
         return Ok(f64::INFINITY);

@@ -219,7 +219,9 @@ impl Origin {
             (low - coordinate(to)).max(coordinate(from) - high).max(0.0)
         };
 
-        gap(self.0[0], 1).hypot(gap(self.0[1], 0)) * (1.0 - 1e-12)
+        // `f64::hypot` would make the binary need glibc 2.35.
+        let (x, y) = (gap(self.0[0], 1), gap(self.0[1], 0));
+        crate::geometry::real::hypot(x, y).unwrap_or(x.max(y)) * (1.0 - 1e-12)
     }
 }
 
