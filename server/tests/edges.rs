@@ -107,8 +107,9 @@ const EDGES: &[(&str, &[&str])] = &[
             "base",
         ],
     ),
+    ("server", &["daemon"]),
     (
-        "server",
+        "daemon",
         &[
             "node",
             "base",
@@ -160,7 +161,7 @@ const EDGES: &[(&str, &[&str])] = &[
 ];
 
 /// Sockets, threads and timers: only these crates may.
-const RUNTIME_CRATES: &[&str] = &["rpc", "cli", "server"];
+const RUNTIME_CRATES: &[&str] = &["rpc", "cli", "daemon"];
 /// The dependencies that bring them.
 const RUNTIMES: &[&str] = &["tokio", "tokio-util", "async-std", "smol", "mio", "socket2", "axum"];
 

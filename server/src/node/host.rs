@@ -109,7 +109,7 @@ impl Host for ProcessHost {
 
     fn process(&self) -> ProcessReport {
         ProcessReport {
-            version: crate::VERSION.to_owned(),
+            version: crate::version().to_owned(),
             started: self.metrics.history.started,
             free_bytes: self.disk.disk().free_bytes,
         }

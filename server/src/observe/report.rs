@@ -13,10 +13,11 @@ impl Observed {
     pub(super) fn own_view(&self) -> NodeReport {
         let mut report = NodeReport {
             address: self.settings.advertise_rpc.clone(),
-            version: crate::VERSION.to_owned(),
+            version: crate::version().to_owned(),
             uptime_s: self.started.elapsed().as_secs(),
             not_ready: self.ready().err(),
             peers: self.metrics.peers.get(),
+            jobs: self.metrics.jobs.report(),
             ..NodeReport::default()
         };
 
