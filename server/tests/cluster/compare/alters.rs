@@ -3,10 +3,8 @@
 //! `testdata/alter` lists them. PostgreSQL judges the action, then the rows, the catalog, reads and later writes. At last
 //! `sharddb.check()` has to find nothing. `CASES` keeps the cases whose description contains a text.
 
-use super::pairs::{paragraphs, report};
-use super::servers::{Difference, Servers};
-use crate::common::Cluster;
-use crate::postgres::Postgres;
+use super::generated::{Part, compare, paragraphs, prepare, report, run};
+use super::servers::Servers;
 use std::collections::BTreeSet;
 
 /// The sample has one in so many cases.
@@ -20,21 +18,13 @@ const CLEAN_UP: &str =
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_sample_on_one_node() {
-    compare(1, (0, SAMPLE_STRIDE)).await;
+    compare(1, (0, SAMPLE_STRIDE), differences).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "takes an hour: make alterations"]
 async fn all_on_three_nodes() {
-    compare(3, testkit::part()).await;
-}
-
-async fn compare(nodes: usize, part: (usize, usize)) {
-    let postgres = Postgres::start().expect("PostgreSQL 15 is installed (see .ci/install)");
-    let cluster = Cluster::start(nodes).await;
-    let ports = [postgres.port, cluster.nodes[0].sql];
-    let reports = tokio::task::block_in_place(|| differences(&mut Servers::connect(ports), part));
-    assert!(reports.is_empty(), "{} differences\n{}", reports.len(), reports.join("\n"));
+    compare(3, testkit::part(), differences).await;
 }
 
 /// A kind of table.
@@ -72,11 +62,8 @@ struct Tally {
     refused: usize,
 }
 
-fn differences(servers: &mut Servers, (offset, stride): (usize, usize)) -> Vec<String> {
-    for sql in paragraphs("alter/schema.sql").concat() {
-        let both = run(servers, &sql);
-        assert_eq!((both.postgres.error, both.sharddb.error), (None, None), "{sql}");
-    }
+fn differences(servers: &mut Servers, (offset, stride): Part) -> Vec<String> {
+    paragraphs("alter/schema.sql").concat().iter().for_each(|sql| prepare(servers, sql));
     let dependents = paragraphs("alter/dependents.sql").concat();
     let actions = paragraphs("alter/actions.sql").concat();
     let probes: Vec<_> =
@@ -126,8 +113,7 @@ fn play(
     let (tables, dependent) = (format!("{CLEAN_UP} {}", kind.script), kind.fill(dependent));
     for action in actions {
         if !is_fresh {
-            let both = run(servers, &tables);
-            assert_eq!((both.postgres.error, both.sharddb.error), (None, None), "{tables}");
+            prepare(servers, &tables);
             let both = run(servers, &dependent);
             if both.postgres.error.is_some() {
                 break;
@@ -168,11 +154,4 @@ fn judge(
     let found = servers.sharddb.run("SELECT * FROM sharddb.check()").expect("ShardDB answers");
     let is_sound = found.error.is_none() && found.rows.is_empty();
     first.or_else(|| (!is_sound).then(|| format!("{case} sharddb.check(): {found:?}")))
-}
-
-fn run(servers: &mut Servers, sql: &str) -> Difference {
-    Difference {
-        postgres: servers.postgres.run(sql).expect("PostgreSQL answers"),
-        sharddb: servers.sharddb.run(sql).expect("ShardDB answers"),
-    }
 }

@@ -3,10 +3,8 @@
 //!
 //! `testdata/rights` has the schema, the rights and the places.
 
-use super::pairs::{paragraphs, report};
+use super::generated::{Part, compare, paragraphs, prepare, report, run};
 use super::servers::{Difference, Servers};
-use crate::common::Cluster;
-use crate::postgres::Postgres;
 
 /// The sample has one in so many cases. It is prime, so that all places, rights and roles have their turn.
 const SAMPLE_STRIDE: usize = 29;
@@ -18,24 +16,16 @@ const ROLES: [(&str, &str); 3] = [("app", "app"), ("app", "chief"), ("chief", "a
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_sample_on_one_node() {
-    compare(1, (0, SAMPLE_STRIDE)).await;
+    compare(1, (0, SAMPLE_STRIDE), differences).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "takes minutes: make rights"]
 async fn all_on_three_nodes() {
-    compare(3, testkit::part()).await;
+    compare(3, testkit::part(), differences).await;
 }
 
-async fn compare(nodes: usize, part: (usize, usize)) {
-    let postgres = Postgres::start().expect("PostgreSQL 15 is installed (see .ci/install)");
-    let cluster = Cluster::start(nodes).await;
-    let ports = [postgres.port, cluster.nodes[0].sql];
-    let reports = tokio::task::block_in_place(|| differences(&mut Servers::connect(ports), part));
-    assert!(reports.is_empty(), "{} differences\n{}", reports.len(), reports.join("\n"));
-}
-
-fn differences(servers: &mut Servers, (offset, stride): (usize, usize)) -> Vec<String> {
+fn differences(servers: &mut Servers, (offset, stride): Part) -> Vec<String> {
     paragraphs("rights/schema.sql").concat().iter().for_each(|sql| prepare(servers, sql));
 
     let (places, rights) = (paragraphs("rights/places.sql"), paragraphs("rights/rights.sql"));
@@ -114,14 +104,4 @@ fn filled(sql: &str, expression: &str) -> String {
         _ => expression.replace("$K", text),
     };
     sql.split(['{', '}']).enumerate().map(part).collect()
-}
-
-fn prepare(servers: &mut Servers, sql: &str) {
-    let both = run(servers, sql);
-    assert_eq!((both.postgres.error, both.sharddb.error), (None, None), "{sql}");
-}
-
-fn run(servers: &mut Servers, sql: &str) -> Difference {
-    let postgres = servers.postgres.run(sql).expect("PostgreSQL answers");
-    Difference { postgres, sharddb: servers.sharddb.run(sql).expect("ShardDB answers") }
 }
