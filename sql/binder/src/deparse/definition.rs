@@ -17,14 +17,7 @@ pub fn print_expression(
     context: &BindContext<'_>,
     style: &Style<'_>,
 ) -> SqlResult<String> {
-    let ast = grammar::parse_expression(context.sql)?;
-    let mut binder = Binder::recording(context);
-    binder.is_stored = true;
-
-    // The text was checked when it was kept. A select list allows whatever may be in it.
-    binder.push_level(Clause::Select);
-    let scope = binder.table_scope(table)?;
-    let bound = binder.expr(&ast, &scope)?;
+    let (mut binder, scope, bound) = bind_stored(table, context)?;
     let bound = binder.decided(bound)?;
     let bound = binder.with_target_fields(bound)?;
     let written = binder.recorded();
@@ -39,14 +32,23 @@ pub fn default_node_tag(
     ty: types::SqlType,
     context: &BindContext<'_>,
 ) -> SqlResult<&'static str> {
+    let (mut binder, _, bound) = bind_stored(table, context)?;
+    Ok(super::node_tag::assigned(&bound, ty, &binder.recorded()))
+}
+
+fn bind_stored<'a>(
+    table: Option<&Table>,
+    context: &'a BindContext<'a>,
+) -> SqlResult<(Binder<'a>, Scope<'static>, plan::expr::Expr)> {
     let ast = grammar::parse_expression(context.sql)?;
     let mut binder = Binder::recording(context);
     binder.is_stored = true;
-    binder.push_level(Clause::Select);
 
+    // The text was checked when it was kept. A select list allows whatever may be in it.
+    binder.push_level(Clause::Select);
     let scope = binder.table_scope(table)?;
     let bound = binder.expr(&ast, &scope)?;
-    Ok(super::node_tag::assigned(&bound, ty, &binder.recorded()))
+    Ok((binder, scope, bound))
 }
 
 /// The query of a view as a statement. The view need not be in the catalog.

@@ -3,10 +3,10 @@
 
 use super::function_purity::{Body, is_of_extension};
 use super::redefinition::{definitions_in, has_other_meaning, stale_entries};
+use super::trial::Trial;
 use crate::Ddl;
 use base::{BoxFuture, Version};
 use catalog::{CatalogSnapshot, Descriptor, Oid, TableKind};
-use sql::execute::attempt::Attempt;
 use sql::execute::pins::is_own_temporary;
 use sql::utility::check::is_about_data;
 use std::collections::{BTreeMap, BTreeSet};
@@ -103,16 +103,12 @@ impl Ddl<'_> {
                 return self.write_over(old, new).await;
             }
 
-            let (attempt, locked) = (Attempt::begin(self.shared, self.tx), self.locked.len());
-            let error = match self.write_over(old, new.clone()).await {
-                Err(error) if does_not_run(&error) => error,
-                done => {
-                    attempt.keep(self.tx);
-                    return done;
-                }
+            let trial = Trial::begin(self);
+            let written = self.write_over(old, new.clone()).await;
+            let error = match trial.end(self, written, does_not_run).await? {
+                Ok(written) => return Ok(written),
+                Err(error) => error,
             };
-            attempt.undo(self.shared, self.tx).await?;
-            self.locked.truncate(locked);
 
             for (table, index) in unstored {
                 let stored = self.store_predicate(table, index).await;
@@ -177,18 +173,9 @@ impl Ddl<'_> {
 
     /// Rebuilds an index whose rows say which of them have entries; the error for which it keeps those instead.
     async fn try_rebuild(&mut self, table: Oid, index: Oid) -> SqlResult<Option<SqlError>> {
-        let (attempt, locked) = (Attempt::begin(self.shared, self.tx), self.locked.len());
-        match self.rebuild_index(table, index).await {
-            Err(error) if does_not_run(&error) => {
-                attempt.undo(self.shared, self.tx).await?;
-                self.locked.truncate(locked);
-                Ok(Some(error))
-            }
-            done => {
-                attempt.keep(self.tx);
-                done.map(|()| None)
-            }
-        }
+        let trial = Trial::begin(self);
+        let rebuilt = self.rebuild_index(table, index).await;
+        Ok(trial.end(self, rebuilt, does_not_run).await?.err())
     }
 
     /// The error for which the index keeps its entries, if it does.

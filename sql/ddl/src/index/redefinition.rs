@@ -2,10 +2,10 @@
 //! Afterwards no writer could compute their old entries.
 
 use super::function_purity::{is_of_extension, is_plain};
+use super::trial::Trial;
 use crate::Ddl;
 use base::BoxFuture;
 use catalog::{CatalogSnapshot, Column, ColumnId, Descriptor, Function, Index, Oid};
-use sql::execute::attempt::Attempt;
 use sql::utility::check::is_about_data;
 use std::collections::BTreeSet;
 use types::{Severity, SqlError, SqlResult, sqlstate};
@@ -129,16 +129,12 @@ impl Ddl<'_> {
                 self.lock_table(*table).await?;
             }
 
-            let (attempt, locked) = (Attempt::begin(self.shared, self.tx), self.locked.len());
-            let error = match self.redefine_and_rebuild(old, new.clone(), &tables).await {
-                Err(error) if is_about_data(&error) => error,
-                done => {
-                    attempt.keep(self.tx);
-                    return done;
-                }
+            let trial = Trial::begin(self);
+            let written = self.redefine_and_rebuild(old, new.clone(), &tables).await;
+            let error = match trial.end(self, written, is_about_data).await? {
+                Ok(written) => return Ok(written),
+                Err(error) => error,
             };
-            attempt.undo(self.shared, self.tx).await?;
-            self.locked.truncate(locked);
 
             // PostgreSQL takes any definition, and leaves the entries. So here the rows store what the old one gives.
             for resting in &tables {
