@@ -189,10 +189,10 @@ impl Ddl<'_> {
                     == view.effective_collation(wanted.collation, wanted.ty.oid);
 
             check_using(column, wanted.using)?;
+            let value = self.new_value(&old, column, wanted)?;
             if column.ty.oid != wanted.ty.oid || wanted.using.is_some() || !keeps_meaning {
                 self.check_rows_not_stored(&old)?;
             }
-            let value = self.new_value(&old, column, wanted)?;
             self.check_readers(&old, column)?;
 
             let active = self.shared.engine.client().active_version();

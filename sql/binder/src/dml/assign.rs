@@ -101,7 +101,7 @@ impl Binder<'_> {
 
         // A part of a column: `SET a[1] = 5` or `SET c.x = 5`.
         if !steps.is_empty() {
-            check_updatable(&self.written_column(&written.table, position))?;
+            self.check_updatable(written, position)?;
             let value = self.expr(value, scope).map_err(|e| self.place(e, value.span()))?;
             return self.assign_part(out, (position, ident), steps, value, scope);
         }
@@ -111,12 +111,30 @@ impl Binder<'_> {
         let assigned = if is_default(value) {
             self.assigned_default(written, position)?
         } else {
-            check_updatable(&self.written_column(&written.table, position))?;
+            self.check_updatable(written, position)?;
             let expr = self.expr(value, scope)?;
             self.assign(expr, column.ty, &column.name).map_err(|e| self.place(e, value.span()))?
         };
         out.push((position, assigned));
         Ok(())
+    }
+
+    /// Generated columns take no values but their own.
+    fn check_updatable(&self, written: &ResultRelation, position: usize) -> SqlResult<()> {
+        let column = self.written_column(&written.table, position);
+        if column.generated.is_some() {
+            return Err(generated_only(&column, "updated"));
+        }
+
+        // INSERT can overrule this with OVERRIDING SYSTEM VALUE, but UPDATE cannot. Only the named table's identity counts.
+        let named = written.root.as_ref().and_then(|root| {
+            let position = root.position(root.column_named(&column.name)?.id)?;
+            Some(self.written_column(root, position))
+        });
+        match named.as_ref().unwrap_or(&column).identity {
+            Some(Identity::Always) => Err(identity_only(&column, "updated")),
+            _ => Ok(()),
+        }
     }
 
     /// `SET column = DEFAULT`.
@@ -154,7 +172,7 @@ impl Binder<'_> {
             // The statement needs the UPDATE privilege for each column that gets a value.
             self.note_written(written, &[position], false);
             let column = &written.table.columns[position];
-            check_updatable(&self.written_column(&written.table, position))?;
+            self.check_updatable(written, position)?;
             if !steps.is_empty() {
                 self.assign_part(out, (position, ident), steps, value, scope)?;
                 continue;
@@ -206,17 +224,4 @@ fn check_value_count(columns: usize, values: usize) -> SqlResult<()> {
 
 pub(super) fn assigned_twice(column: &Column) -> SqlError {
     syntax_error(format!("multiple assignments to same column \"{}\"", column.name))
-}
-
-/// Generated columns take no values but their own.
-fn check_updatable(column: &Column) -> SqlResult<()> {
-    if column.generated.is_some() {
-        return Err(generated_only(column, "updated"));
-    }
-
-    // INSERT can overrule this with OVERRIDING SYSTEM VALUE, but UPDATE cannot.
-    if column.identity == Some(Identity::Always) {
-        return Err(identity_only(column, "updated"));
-    }
-    Ok(())
 }
