@@ -1,5 +1,6 @@
 //! How transactions begin and end: for clients, and for procedures that end them in the middle.
 
+use super::commit_duty::CommitDuty;
 use super::publish::publish;
 use super::storage_checks::secure_reads;
 use crate::locks::advisory;
@@ -22,7 +23,6 @@ use base::{BoxFuture, KvError, Timestamp};
 use catalog::{CatalogChanges, CatalogSnapshot, changes};
 use executor::{Frame, FrameFuture};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -86,7 +86,7 @@ async fn finish(
     run_deferred(shared, transaction).await?;
 
     // Functions may have declared cursors WITH HOLD, which read their rows while the transaction is open.
-    if !cursors::to_hold(shared).is_empty() {
+    if CommitDuty::HeldCursors.is_due(shared) {
         let mut reader = NestedReader { shared, transaction: &mut *transaction };
         Box::pin(cursors::finish_held(&mut reader, shared)).await?;
         run_deferred(shared, transaction).await?;
@@ -107,7 +107,7 @@ async fn finish(
 
     // What ON COMMIT says of temporary tables is done by this transaction, so it comes before the
     // commit.
-    if shared.has_commit_actions.load(Ordering::Relaxed) {
+    if CommitDuty::TemporaryTables.is_due(shared) {
         shared.engine.ddl.end_temporary(shared, transaction).await?;
     }
     if !transaction.changes.is_empty() || !transaction.drawn_oids.is_empty() {
@@ -171,7 +171,7 @@ pub(super) async fn run_deferred(
         let deferred = std::mem::take(&mut transaction.deferred);
         Box::pin(referential::check(shared, transaction, deferred)).await?;
     }
-    if shared.domain_checks.has_any() {
+    if CommitDuty::DomainChecks.is_due(shared) {
         super::domain_condition::settle(shared, transaction).await?;
     }
     Ok(())
@@ -179,12 +179,8 @@ pub(super) async fn run_deferred(
 
 /// [`commit`] if neither the transaction nor its session has anything to do at its end.
 pub(crate) fn try_commit(shared: &SessionState, transaction: &mut Transaction) -> bool {
-    let has_ended = shared.shadow.is_none()
-        && !shared.has_commit_actions.load(Ordering::Relaxed)
-        && shared.pending.lock().is_empty()
-        && shared.transaction.advisory.lock().is_empty()
-        && !shared.portals.any(|portal| portal.wants_hold && !portal.is_held)
-        && transaction.try_end_reading();
+    let has_ended =
+        !CommitDuty::ALL.iter().any(|duty| duty.is_due(shared)) && transaction.try_end_reading();
     if has_ended {
         shared.count_in_database(Counter::Commits);
         shared.commit_settings();
@@ -271,7 +267,9 @@ pub(crate) fn commit<'a>(
         };
 
         // The transaction's advisory locks go with its end, even if the commit has failed.
-        advisory::end_transaction(shared).await;
+        if CommitDuty::AdvisoryLocks.is_due(shared) {
+            advisory::end_transaction(shared).await;
+        }
         sweep(shared, has_garbage);
         result
     })
@@ -313,7 +311,7 @@ async fn tell_others(
     changed_at: Option<(Option<Timestamp>, Timestamp)>,
     is_read_only: bool,
 ) {
-    if !shared.pending.lock().is_empty() {
+    if CommitDuty::Notifications.is_due(shared) {
         Box::pin(notify::after_commit(shared, is_read_only)).await;
     }
 
@@ -366,7 +364,7 @@ async fn prepare(
         false => (Vec::new(), None),
     };
     // Others that notify wait from here on.
-    if !shared.pending.lock().is_empty() {
+    if CommitDuty::Notifications.is_due(shared) {
         Box::pin(notify::before_commit(shared, transaction)).await?;
         draw = None;
     }

@@ -2,6 +2,7 @@
 
 pub mod attempt;
 pub mod chain;
+mod commit_duty;
 pub(crate) mod constraint_statement;
 pub(crate) mod domain_condition;
 pub(crate) mod ending;
