@@ -4,6 +4,7 @@
 //! transaction. They may spill under a savepoint too, since the header can disown them.
 
 use crate::meta_client::mismatch;
+use crate::reply::Reply;
 use crate::txn::Txn;
 use base::api::{Write, WriteCondition, WriteOp};
 use base::change_log::{BLOCK_POSITIONS, LogEntry, LogHeader, chunk_key, put_frame};
@@ -170,17 +171,17 @@ impl Txn {
     }
 
     /// True if the log should leave memory.
-    pub fn is_log_full(&self) -> bool {
+    fn is_log_full(&self) -> bool {
         let most = if self.log.spilled > 0 { PORTION_BYTES } else { usize::MAX };
         self.log.bytes > 0 && self.log.bytes >= self.spill_bytes.min(most)
     }
 
     /// Begins to turn the log into intents, if it is full. An error may come from earlier writes.
-    pub async fn spill_log(&mut self) -> KvResult<()> {
-        if !self.is_log_full() {
-            return Ok(());
-        }
+    pub fn spill_log(&mut self) -> Reply<'_, ()> {
+        if self.is_log_full() { Reply::later(self.spill_entries()) } else { Reply::ready(Ok(())) }
+    }
 
+    async fn spill_entries(&mut self) -> KvResult<()> {
         let txn = self.ensure_id().await?;
         self.begin_spilling(&chunk_key(self.log.database, txn, self.log.chunks + 1)).await?;
         let condition = WriteCondition::NotNewerThan(Timestamp::MAX);

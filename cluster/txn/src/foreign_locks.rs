@@ -12,7 +12,7 @@ use base::{BoxFuture, Key, KvResult, Span, Version};
 use std::collections::BTreeSet;
 
 impl Txn {
-    pub fn can_list_locks(&self) -> bool {
+    pub(crate) fn can_list_locks(&self) -> bool {
         self.core.env.transport.active_version() >= Version::LISTED_LOCKS
     }
 
@@ -56,7 +56,7 @@ impl Txn {
 
     /// Waits for the exclusive holder of a key, but not for its queue: a range serves this mode first.
     #[inline(never)]
-    pub fn await_unlock(&mut self, key: Key) -> BoxFuture<'_, KvResult<()>> {
+    pub(crate) fn await_unlock(&mut self, key: Key) -> BoxFuture<'_, KvResult<()>> {
         Box::pin(async move {
             let mark = self.locks.mark();
             let mode = LockMode { is_lock_only: true, ..LockMode::keys(LockStrength::Shared) };

@@ -16,12 +16,10 @@ pub(crate) enum OnDuplicate {
 }
 
 impl Txn {
-    /// Locks keys for rows that the statement inserts where nothing is, and returns what they hold.
-    /// `taken` says how strongly keys stay locked that hold something; `None`: not at all, as nothing
-    /// is going to be written there, or another lock guards it.
-    pub async fn lock_free(
+    /// See [`crate::RowLockRequest::insertion`].
+    pub(crate) async fn lock_free(
         &mut self,
-        keys: Vec<Key>,
+        keys: &[Key],
         taken: Option<LockStrength>,
         wait: LockWait,
     ) -> KvResult<Vec<TxnLocked>> {
@@ -46,7 +44,7 @@ impl Txn {
         }
 
         let mut answers = Vec::with_capacity(keys.len());
-        for key in &keys {
+        for key in keys {
             let (value, changed) = match (self.buffer.get(key), locked.get(key)) {
                 (Some(slot), _) => (slot.change.value().cloned(), false),
                 (None, Some(LockedValue::Held { value: Some(value), observed })) => {

@@ -2,6 +2,7 @@
 //!
 //! A row may come from the snapshot, a lock or the buffer. Its reader need not say which: a chunk is either absent or right.
 
+use crate::reply::Reply;
 use crate::txn::Txn;
 use crate::view::View;
 use crate::view_scope::ViewScope;
@@ -34,6 +35,16 @@ pub struct PreviousRow {
     pub is_committed: bool,
 }
 
+impl PreviousRow {
+    /// For a caller that has kept what the lock has returned.
+    pub fn new(txn: &Txn, key: &Key, value: Option<Bytes>) -> PreviousRow {
+        let is_spilled =
+            txn.spilled.as_ref().is_some_and(|own| own.may_be_in(&Span::point(key.clone())));
+        let value = value.filter(|row| has_references(row)).unwrap_or_default();
+        PreviousRow { value, is_committed: !is_spilled && !txn.buffer.contains(key) }
+    }
+}
+
 impl LargeValues {
     pub(crate) fn note_write(&mut self, key: &Key) {
         if let Some((storage, CHUNK_INDEX, _)) = split_key(key)
@@ -56,18 +67,20 @@ impl LargeValues {
 }
 
 impl Txn {
-    /// False if no row that it has locked or written has references.
-    pub fn has_met_references(&self) -> bool {
-        !self.large.storages.is_empty()
-    }
-
-    /// The newest versions of locked rows. Tables in which none has references are left out.
-    #[inline(never)]
+    /// The newest versions of locked rows. Tables in which none has references are left out, so mostly no key is asked for.
     pub fn previous_rows(
         &mut self,
-        mut keys: Vec<Key>,
-    ) -> BoxFuture<'_, KvResult<BTreeMap<Key, PreviousRow>>> {
-        Box::pin(async move {
+        keys: impl FnOnce() -> Vec<Key>,
+    ) -> Reply<'_, BTreeMap<Key, PreviousRow>> {
+        match self.large.storages.is_empty() {
+            true => Reply::ready(Ok(BTreeMap::new())),
+            false => self.read_previous_rows(keys()),
+        }
+    }
+
+    #[inline(never)]
+    fn read_previous_rows(&mut self, mut keys: Vec<Key>) -> Reply<'_, BTreeMap<Key, PreviousRow>> {
+        Reply::later(async move {
             keys.retain(|key| table_of(key).is_some_and(|own| self.large.storages.contains(&own)));
             let values =
                 match keys.iter().map(|key| self.known_row(key)).collect::<Option<Vec<_>>>() {
@@ -75,16 +88,8 @@ impl Txn {
                     None => ViewScope::latest(&mut *self).await?.get(&keys).await?,
                 };
             let rows = keys.iter().zip(values);
-            Ok(rows.map(|(key, value)| (key.clone(), self.previous_row(key, value))).collect())
+            Ok(rows.map(|(key, value)| (key.clone(), PreviousRow::new(self, key, value))).collect())
         })
-    }
-
-    /// The same for a caller that has kept what the lock has returned.
-    pub fn previous_row(&self, key: &Key, value: Option<Bytes>) -> PreviousRow {
-        let is_spilled =
-            self.spilled.as_ref().is_some_and(|own| own.may_be_in(&Span::point(key.clone())));
-        let value = value.filter(|row| has_references(row)).unwrap_or_default();
-        PreviousRow { value, is_committed: !is_spilled && !self.buffer.contains(key) }
     }
 
     fn known_row(&self, key: &Key) -> Option<Option<Bytes>> {

@@ -324,8 +324,12 @@ impl Txn {
         Ok(())
     }
 
-    /// Gives back what was locked on some keys since a mark ([`Txn::lock_mark`]). Nothing may rest on these locks.
-    pub async fn unlock_since(&mut self, mark: usize, is_meant: &(dyn Fn(&Key) -> bool + Sync)) {
+    /// Gives back what was locked on some keys since a mark.
+    pub(crate) async fn unlock_since(
+        &mut self,
+        mark: usize,
+        is_meant: &(dyn Fn(&Key) -> bool + Sync),
+    ) {
         let undone = self.locks.undo_where(mark, is_meant);
         self.give_back(undone).await;
     }

@@ -10,7 +10,7 @@ use crate::txn::{Isolation, Txn};
 use crate::view::View;
 use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
-use base::{BoxFuture, Key, KvResult};
+use base::{Key, KvResult};
 use bytes::Bytes;
 use std::slice::from_ref;
 
@@ -20,11 +20,21 @@ pub struct LockCandidate {
     /// The row is locked, and this is its newest version.
     pub is_locked: bool,
     /// The place among the transaction's locks, if one was taken for it.
-    pub mark: Option<usize>,
+    mark: Option<usize>,
+}
+
+impl LockCandidate {
+    /// The row is not wanted: gives back its lock, if one was taken for it.
+    pub fn reject<'t>(&self, txn: &'t mut Txn) -> Reply<'t, ()> {
+        match self.mark {
+            Some(mark) => txn.reject_candidate(mark),
+            None => Reply::ready(Ok(())),
+        }
+    }
 }
 
 impl Txn {
-    /// Reads a row without waiting for its lock. If it is not wanted, [`Txn::reject_candidate`] has to follow.
+    /// Reads a row without waiting for its lock. If it is not wanted, [`LockCandidate::reject`] has to follow.
     #[inline(never)]
     pub fn read_candidate(&mut self, key: Key, mode: LockMode) -> Reply<'_, LockCandidate> {
         // FOR KEY SHARE lets others change the row, so it cannot stand in for a read.
@@ -119,10 +129,9 @@ impl Txn {
         value
     }
 
-    /// Gives back the lock of a candidate.
     #[inline(never)]
-    pub fn reject_candidate(&mut self, mark: usize) -> BoxFuture<'_, KvResult<()>> {
-        Box::pin(async move {
+    fn reject_candidate(&mut self, mark: usize) -> Reply<'_, ()> {
+        Reply::later(async move {
             let undone = self.locks.undo_to(mark);
 
             // A read takes over from the lock: it keeps writers above the snapshot, and counts for SERIALIZABLE.

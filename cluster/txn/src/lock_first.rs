@@ -15,10 +15,8 @@ use base::zoo::Bug;
 use base::{BoxFuture, Key, KvError, KvResult, Version};
 
 impl Txn {
-    /// Like [`Txn::lock_rows`] with [`LockWait::Skip`], for rows of the snapshot, and at most `limit` locks. It answers for
-    /// the first candidates, and for none if they have to be locked by that function.
     #[inline(never)]
-    pub fn lock_first_rows(
+    pub(crate) fn lock_first_rows(
         &mut self,
         mut keys: Vec<Key>,
         mode: LockMode,

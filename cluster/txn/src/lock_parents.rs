@@ -5,12 +5,13 @@
 
 use crate::local::LOCAL_KEYS_MAX;
 use crate::reply::Reply;
+use crate::row_locks::LockAnswers;
 use crate::sender::{Attempt, SendOptions};
-use crate::txn::{Isolation, Txn, TxnLocked};
+use crate::txn::{Isolation, Txn};
 use base::api::RangeOp;
 use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
-use base::{BoxFuture, FingerMap, Key, KvError, KvResult};
+use base::{FingerMap, Key, KvError, KvResult};
 use futures::future::join;
 
 /// Beside more inserted keys a round trip does not count, and an attempt in vain would.
@@ -27,27 +28,14 @@ impl Txn {
         held.is_some_and(|held| held.is_live && snapshot.is_none_or(|ts| held.observed <= ts))
     }
 
-    /// Like [`Txn::lock_rows_into`] FOR KEY SHARE. It may also do the work of [`Txn::check_inserts`], and fail like that.
     /// `wait` applies to the parents alone.
-    #[inline(never)]
-    pub fn lock_parents_into<'a>(
-        &'a mut self,
-        keys: &'a [Key],
-        wait: LockWait,
-        answers: &'a mut Vec<TxnLocked>,
-    ) -> Reply<'a, ()> {
-        answers.clear();
+    pub(crate) fn lock_parents(&mut self, keys: &[Key], wait: LockWait) -> Reply<'_, LockAnswers> {
         if (self.is_alone || self.try_check_inserts())
             && let Some(found) = self.try_lock_rows(keys, LockMode::rows(LockStrength::KeyShared))
         {
-            answers.extend(found);
-            return Reply::ready(Ok(()));
+            return Reply::ready(Ok(found));
         }
-
-        Reply::later(async move {
-            *answers = self.request_parents(keys.to_vec(), wait).await?;
-            Ok(())
-        })
+        self.request_parents(keys.to_vec(), wait)
     }
 
     /// [`Txn::check_inserts`]; false if it would wait or fail.
@@ -60,12 +48,8 @@ impl Txn {
     }
 
     #[inline(never)]
-    fn request_parents(
-        &mut self,
-        keys: Vec<Key>,
-        wait: LockWait,
-    ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
-        Box::pin(async move {
+    fn request_parents(&mut self, keys: Vec<Key>, wait: LockWait) -> Reply<'_, LockAnswers> {
+        Reply::later(async move {
             // The commit of a lone statement follows at once, and checks the inserted keys itself.
             if !self.is_alone
                 && !self.has_spilled()
@@ -80,7 +64,7 @@ impl Txn {
                 }
                 self.check_inserts().await?;
             }
-            self.lock_rows(keys, LockStrength::KeyShared, wait).await
+            self.lock_newest_rows(&keys, LockMode::rows(LockStrength::KeyShared), wait).await
         })
     }
 
@@ -89,7 +73,7 @@ impl Txn {
         &mut self,
         inserts: Vec<Key>,
         parents: Vec<Key>,
-    ) -> KvResult<Option<Vec<TxnLocked>>> {
+    ) -> KvResult<Option<LockAnswers>> {
         self.confirm().await?;
         let id = self.ensure_id().await?;
         self.count_as_running(id);
@@ -103,8 +87,9 @@ impl Txn {
         };
         let sending = SendOptions::new(Some(id), self.lock_wait());
         let inserting = core.scatter(inserts.clone(), sending, make);
-        let (scattered, parents) =
-            join(inserting, self.lock_rows(parents, LockStrength::KeyShared, wait)).await;
+        let mode = LockMode::rows(LockStrength::KeyShared);
+        let locking = async { self.lock_newest_rows(&parents, mode, wait).await };
+        let (scattered, parents) = join(inserting, locking).await;
 
         let mut locked = FingerMap::default();
         let noted = self.note_answers(id, scattered.parts, strength, &mut locked);

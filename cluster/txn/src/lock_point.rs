@@ -6,43 +6,43 @@
 
 use crate::lock_rows::newest;
 use crate::reply::Reply;
+use crate::row_locks::LockAnswers;
 use crate::txn::{Txn, TxnLocked};
 use base::api::local::LockMode;
-use base::api::lock::{LockRequest, LockStrength, LockWait};
+use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::zoo::Bug;
 use base::{Key, KvError, Timestamp};
 use bytes::Bytes;
-use std::slice::from_ref;
+use smallvec::smallvec;
 
 impl Txn {
-    /// Like [`Txn::lock_rows`] for one row. `is_blind`: its value goes nowhere but into its next version, or the
-    /// caller confirms first.
-    #[inline(never)]
-    pub fn lock_point(
-        &mut self,
-        key: Key,
-        strength: LockStrength,
-        is_blind: bool,
-    ) -> Reply<'_, Option<Bytes>> {
-        let mode = LockMode::rows(strength);
-        if !self.takes_newest() || !self.is_untouched(&key) || self.is_read_only {
-            return match self.try_lock_rows(from_ref(&key), mode) {
-                Some(mut answers) => Reply::ready(Ok(held_value(answers.pop()))),
-                None => Reply::later(async move {
-                    Ok(held_value(self.request_rows(vec![key], mode, LockWait::Block).await?.pop()))
-                }),
-            };
-        }
+    pub(crate) fn lock_point<'a>(
+        &'a mut self,
+        keys: &'a [Key],
+        mode: LockMode,
+        wait: LockWait,
+    ) -> Reply<'a, LockAnswers> {
+        let key = match keys {
+            [key] if self.takes_newest() && self.is_untouched(key) && !self.is_read_only => key,
+            _ => {
+                return self.lock_newest_rows(
+                    keys,
+                    LockMode { accepts_proposed: false, ..mode },
+                    wait,
+                );
+            }
+        };
 
-        let mode = LockMode { accepts_proposed: is_blind, ..mode };
-        if let Some(values) = self.try_lock(from_ref(&key), mode) {
-            return Reply::ready(Ok(newest(&values[0]).and_then(|(value, _)| value)));
+        let answer = |found: Option<&LockedValue>| match found.and_then(newest) {
+            Some((value, _)) => smallvec![TxnLocked::Held { value, changed: false }],
+            None => smallvec![TxnLocked::Skipped],
+        };
+        if let Some(values) = self.try_lock(keys, mode) {
+            return Reply::ready(Ok(answer(values.first())));
         }
-
         Reply::later(async move {
-            let request = LockRequest::new(vec![key.clone()], mode, LockWait::Block);
-            let locked = self.send_lock(request).await?;
-            Ok(locked.get(&key).and_then(newest).and_then(|(value, _)| value))
+            let locked = self.send_lock(LockRequest::new(keys.to_vec(), mode, wait)).await?;
+            Ok(answer(locked.get(key)))
         })
     }
 

@@ -6,6 +6,7 @@
 
 use crate::local::{Few, LOCAL_KEYS_MAX};
 use crate::reply::Reply;
+use crate::row_locks::{LockAnswers, LockMark, SameKeys, answers};
 use crate::txn::{Isolation, Txn, TxnLocked};
 use crate::view::View;
 use base::api::local::LockMode;
@@ -23,43 +24,17 @@ struct NewerRow {
 }
 
 impl Txn {
-    /// Locks the rows under keys and returns their newest committed values, or the transaction's own
-    /// writes, in the order of the keys. Empty keys stay unlocked. REPEATABLE READ and SERIALIZABLE
-    /// fail with `WriteConflict` if a row of the snapshot was changed since.
-    #[inline(never)]
-    pub fn lock_rows(
+    /// Empty keys stay unlocked.
+    pub(crate) fn lock_newest_rows(
         &mut self,
-        keys: Vec<Key>,
-        strength: LockStrength,
-        wait: LockWait,
-    ) -> BoxFuture<'_, KvResult<Vec<TxnLocked>>> {
-        Box::pin(async move {
-            let mode = LockMode::rows(strength);
-            match self.try_lock_rows(&keys, mode) {
-                Some(answers) => Ok(answers.into_vec()),
-                None => self.request_rows(keys, mode, wait).await,
-            }
-        })
-    }
-
-    /// The same in place of what the list holds.
-    pub fn lock_rows_into<'a>(
-        &'a mut self,
-        keys: &'a [Key],
+        keys: &[Key],
         mode: LockMode,
         wait: LockWait,
-        answers: &'a mut Vec<TxnLocked>,
-    ) -> Reply<'a, ()> {
-        answers.clear();
-        if let Some(found) = self.try_lock_rows(keys, mode) {
-            answers.extend(found);
-            return Reply::ready(Ok(()));
+    ) -> Reply<'_, LockAnswers> {
+        match self.try_lock_rows(keys, mode) {
+            Some(found) => Reply::ready(Ok(found)),
+            None => answers(self.request_rows(keys.to_vec(), mode, wait)),
         }
-
-        Reply::later(async move {
-            *answers = self.request_rows(keys.to_vec(), mode, wait).await?;
-            Ok(())
-        })
     }
 
     /// The same if it neither waits nor has to read the snapshot. Otherwise it may have taken the locks.
@@ -155,11 +130,11 @@ impl Txn {
     /// SELECT … FOR KEY SHARE. That lock lets others update a row, so the rows are read like those of any query. One
     /// counts as changed if it is gone, if `same_keys` denies it for its two versions, or if it was waited for.
     #[inline(never)]
-    pub fn read_key_shared<'a>(
+    pub(crate) fn read_key_shared<'a>(
         &'a mut self,
         keys: &'a [Key],
         wait: LockWait,
-        same_keys: &'a (dyn Fn(&Key, [&[u8]; 2]) -> bool + Sync),
+        same_keys: SameKeys<'a>,
     ) -> BoxFuture<'a, KvResult<Vec<TxnLocked>>> {
         Box::pin(async move {
             self.prepare_view().await?;
@@ -204,12 +179,14 @@ impl Txn {
     pub fn upgrade_rows(
         &mut self,
         keys: Vec<Key>,
-        mark: Option<usize>,
+        mark: Option<LockMark>,
     ) -> BoxFuture<'_, KvResult<bool>> {
         Box::pin(async move {
             self.confirm().await?;
-            let (mode, mark) =
-                (LockMode::rows(LockStrength::Exclusive), mark.unwrap_or(self.locks.mark()));
+            let (mode, mark) = (
+                LockMode::rows(LockStrength::Exclusive),
+                mark.map_or(self.locks.mark(), |own| own.0),
+            );
             let mut keys: Vec<Key> = self.to_lock(&keys, mode.strength);
             keys.retain(|key| self.locks.get(key).is_none_or(|held| held.strength < mode.strength));
             let observed = |key: &Key| Some((key.clone(), self.locks.get(key)?.observed));

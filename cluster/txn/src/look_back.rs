@@ -19,12 +19,6 @@ pub struct CursorView {
     _reader: Option<Arc<()>>,
 }
 
-/// What a statement saw before it looked back.
-pub struct SavedView {
-    view: View,
-    caller: Caller,
-}
-
 impl Txn {
     /// Keeps what the statement sees now. A query that reads no tables does not mind spills.
     pub async fn cursor_view(&mut self, reads_tables: bool) -> KvResult<CursorView> {
@@ -43,19 +37,14 @@ impl Txn {
         Ok(())
     }
 
-    /// The query resumes. To a statement around it, it is like a function that may write.
-    pub fn look_back(&mut self, cursor: &CursorView) -> SavedView {
-        let caller = self.enter_function(false);
+    /// See [`crate::ViewScope::cursor`].
+    pub(crate) fn look_back(&mut self, cursor: &CursorView) -> Caller {
+        let mut caller = self.enter_function(false);
         self.buffer.resume(*cursor.horizon);
         self.keeps_hidden = true;
 
         let earlier = View::Drawn(self.core.snapshots.pin(cursor.snapshot.ts));
-        SavedView { view: std::mem::replace(&mut self.view, earlier), caller }
-    }
-
-    /// The query pauses, and statements see again what they saw before.
-    pub fn look_ahead(&mut self, present: SavedView) {
-        self.leave_function(present.caller);
-        self.view = present.view;
+        caller.view = Some(std::mem::replace(&mut self.view, earlier));
+        caller
     }
 }

@@ -7,17 +7,16 @@ use crate::view::View;
 use crate::view_scope::SuspendedView;
 
 /// What the calling statement sees, kept until its function returns.
-pub struct Caller {
-    view: Option<View>,
+pub(crate) struct Caller {
+    pub(crate) view: Option<View>,
     suspended: Option<SuspendedView>,
     /// Changes were hidden from it.
     was_hiding: bool,
 }
 
 impl Txn {
-    /// A function begins to run statements. `fresh`: it sees what others have committed meanwhile,
-    /// as far as the isolation level shows it.
-    pub fn enter_function(&mut self, fresh: bool) -> Caller {
+    /// See [`crate::ViewScope::function`].
+    pub(crate) fn enter_function(&mut self, fresh: bool) -> Caller {
         self.is_alone = false;
         let is_fresh = fresh && self.isolation == Isolation::ReadCommitted;
 
@@ -50,7 +49,7 @@ impl Txn {
     }
 
     /// The function has returned.
-    pub fn leave_function(&mut self, caller: Caller) {
+    pub(crate) fn leave_function(&mut self, caller: Caller) {
         if let Some(view) = caller.view {
             self.view = view;
         }

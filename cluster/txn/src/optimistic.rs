@@ -6,6 +6,7 @@
 use crate::client::Core;
 use crate::read_set::ReadSet;
 use crate::refresh;
+use crate::shortcuts::Shortcut;
 use crate::txn::{Isolation, Txn};
 use crate::view::View;
 use base::api::ReadAt;
@@ -84,7 +85,7 @@ impl Txn {
     pub fn begin_optimistic(&mut self) -> bool {
         let is_allowed = matches!(self.view, View::Open)
             && (self.isolation == Isolation::ReadCommitted || self.is_alone)
-            && !self.follower_reads
+            && (!self.follower_reads || self.allows(Shortcut::ReadLease))
             && self.core.env.transport.active_version() >= Version::INTEGRITY;
         if is_allowed {
             let ts = Timestamp(self.core.observed.load(Ordering::Relaxed));
@@ -106,8 +107,8 @@ impl Txn {
         is_allowed
     }
 
-    /// The search is complete, and locks compare their rows with its snapshot. That may be stale for any other key.
-    pub fn pin_search(&mut self) {
+    /// See [`crate::ViewScope::pin_search`].
+    pub(crate) fn pin_search(&mut self) {
         if let View::Optimistic(snapshot) = &self.view {
             self.view = match snapshot.is_unread() || Bug::StaleIndexEntryTrusted.is_planted() {
                 true => View::Open,
@@ -141,15 +142,6 @@ impl Txn {
     /// The timestamp at which its reads so far hold.
     pub(crate) fn optimistic_ts(&self) -> Option<Timestamp> {
         if let View::Optimistic(snapshot) = &self.view { Some(snapshot.ts) } else { None }
-    }
-
-    /// Gives up an optimistic snapshot, if there is one. The next read draws another.
-    pub fn end_optimistic(&mut self) -> bool {
-        let was_optimistic = self.is_optimistic();
-        if was_optimistic {
-            self.view = View::Open;
-        }
-        was_optimistic
     }
 
     /// Records what was read, after [`Txn::accept`].

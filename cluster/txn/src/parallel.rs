@@ -34,31 +34,37 @@ pub struct Division {
     pub rows_min: u64,
 }
 
-impl Txn {
+/// A statement's snapshot, for its tasks.
+pub struct SharedSnapshot(PinnedSnapshot);
+
+impl SharedSnapshot {
     /// True if a task sees in this span what the transaction does.
-    pub fn may_share(&self, span: &Span) -> bool {
-        let is_untouched = self.reads_for.is_none() && !self.has_touched(span);
+    pub fn covers(txn: &Txn, span: &Span) -> bool {
+        let is_untouched = txn.reads_for.is_none() && !txn.has_touched(span);
         is_untouched || Bug::TaskMissesOwnWrites.is_planted()
     }
 
-    /// The snapshot for its tasks.
     #[inline(never)]
-    pub fn share_snapshot(&mut self) -> BoxFuture<'_, KvResult<PinnedSnapshot>> {
+    pub fn of(txn: &mut Txn) -> BoxFuture<'_, KvResult<SharedSnapshot>> {
         Box::pin(async move {
-            self.confirm().await?;
-            self.used.is_bulk = true;
-            let ts = self.snapshot().await?;
-            Ok(self.core.snapshots.pin(ts))
+            txn.confirm().await?;
+            txn.used.is_bulk = true;
+            let ts = txn.snapshot().await?;
+            Ok(SharedSnapshot(txn.core.snapshots.pin(ts)))
         })
     }
 
-    /// Its tasks read a span.
-    pub async fn note_shared(&mut self, span: &Span) -> KvResult<()> {
+    pub fn ts(&self) -> Timestamp {
+        self.0.ts
+    }
+
+    /// What tasks read counts as read by the transaction.
+    pub async fn note_read(txn: &mut Txn, span: &Span) -> KvResult<()> {
         if !Bug::TaskReadsNotNoted.is_planted() {
-            self.note_read(span);
+            txn.note_read(span);
         }
-        for route in self.core.router.ranges(span).await? {
-            self.count_read(route.descriptor.range, route.leader.unwrap_or(NodeId(0)));
+        for route in txn.core.router.ranges(span).await? {
+            txn.count_read(route.descriptor.range, route.leader.unwrap_or(NodeId(0)));
         }
         Ok(())
     }

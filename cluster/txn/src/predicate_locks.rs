@@ -42,45 +42,56 @@ pub struct PredicateRequest {
 
 /// A predicate lock of another transaction.
 pub struct ForeignPredicate {
-    /// For [`Txn::await_unlock`].
+    /// For [`PredicateRequest::take`].
     pub key: Key,
     pub group: Key,
     /// Begins with its value. `None` if it conflicts in any case, because one side has the whole group.
     pub value: Option<Bytes>,
 }
 
-impl Txn {
-    /// Takes the locks that the transaction lacks. `is_repeated`: an earlier request for them was withdrawn.
+impl PredicateRequest {
+    /// False while nodes of an older cluster version lock only whole groups.
+    pub fn is_supported(txn: &Txn) -> bool {
+        txn.can_list_locks()
+    }
+
+    /// Takes the locks that the transaction lacks. `conflict`: the foreign lock for which an earlier request was
+    /// withdrawn, and which it waits for first.
     #[inline(never)]
-    pub fn request_predicates<'a>(
-        &'a mut self,
+    pub fn take<'a>(
+        txn: &'a mut Txn,
         wanted: &'a Predicates,
-        is_repeated: bool,
+        conflict: Option<Key>,
     ) -> BoxFuture<'a, KvResult<PredicateRequest>> {
         Box::pin(async move {
-            let (own, mark) = (to_message(&self.ensure_id().await?), self.locks.mark());
+            let is_repeated = conflict.is_some();
+            if let Some(key) = conflict {
+                txn.await_unlock(key).await?;
+            }
+
+            let (own, mark) = (to_message(&txn.ensure_id().await?), txn.locks.mark());
             let (mut keys, mut groups) = (BTreeSet::new(), Vec::new());
             for (group, values) in wanted {
-                if self.is_granted(group) {
+                if txn.is_granted(group) {
                     continue;
                 }
                 let key_of = |value: &Vec<u8>| {
                     Key::from([&group[..], &VALUE, &value[..], &own[..]].concat())
                 };
                 let new: Vec<Key> =
-                    values.iter().map(key_of).filter(|key| !self.is_granted(key)).collect();
-                let held = self.locks.count_in(&span_of(group));
+                    values.iter().map(key_of).filter(|key| !txn.is_granted(key)).collect();
+                let held = txn.locks.count_in(&span_of(group));
                 let total = held + new.len();
 
                 // Without a lock in the group, the wait for all of it holds nobody up.
                 let is_step = total / ESCALATION_STEP > held / ESCALATION_STEP;
-                let takes_all = !self.can_list_locks()
+                let takes_all = !txn.can_list_locks()
                     || total > VALUES_MAX
                     || values.iter().any(|value| value.len() > VALUE_BYTES_MAX)
                     || is_step
                         && (held == 0
                             || !is_repeated
-                                && self.list_locks(vec![span_of(group)]).await?.is_empty());
+                                && txn.list_locks(vec![span_of(group)]).await?.is_empty());
                 if !new.is_empty() {
                     keys.extend(if takes_all { vec![group.clone()] } else { new });
                     groups.push(group);
@@ -89,34 +100,34 @@ impl Txn {
 
             let turns: BTreeSet<Key> =
                 groups.iter().filter(|_| is_repeated).map(|group| span_of(group).end).collect();
-            self.lock_newest(
+            txn.lock_newest(
                 keys.union(&turns).cloned().collect(),
                 LockStrength::Exclusive,
                 LockWait::Block,
             )
             .await?;
-            let foreign = self.foreign_predicates(&groups, &keys).await?;
+            let foreign = txn.foreign_predicates(&groups, &keys).await?;
             Ok(PredicateRequest { keys, turns, mark, foreign })
         })
     }
 
     /// None of the foreign locks conflicts. From here on the commit rests on the request's.
-    pub async fn grant_predicates(&mut self, request: &PredicateRequest) {
+    pub async fn grant(&self, txn: &mut Txn) {
         if !Bug::PredicateLockNotChecked.is_planted() {
-            request.keys.iter().for_each(|key| self.locks.need(key));
+            self.keys.iter().for_each(|key| txn.locks.need(key));
         }
-        if !request.turns.is_empty() {
-            self.unlock_since(request.mark, &|key| request.turns.contains(key)).await;
+        if !self.turns.is_empty() {
+            txn.unlock_since(self.mark, &|key| self.turns.contains(key)).await;
         }
     }
 
-    pub async fn withdraw_predicates(&mut self, request: &PredicateRequest) {
-        self.unlock_since(request.mark, &|key| {
-            request.keys.contains(key) || request.turns.contains(key)
-        })
-        .await;
+    pub async fn withdraw(&self, txn: &mut Txn) {
+        let is_own = |key: &Key| self.keys.contains(key) || self.turns.contains(key);
+        txn.unlock_since(self.mark, &is_own).await;
     }
+}
 
+impl Txn {
     fn is_granted(&self, key: &Key) -> bool {
         self.locks.get(key).is_some_and(|held| held.is_needed)
     }

@@ -161,7 +161,9 @@ impl Txn {
             snapshot.ignore_closed();
         }
 
+        // A follower without a lease serves only drawn snapshots.
         if let View::Optimistic(snapshot) = &mut self.view
+            && (!self.follower_reads || self.core.reads_locally(&span.start))
             && let Some(at) = snapshot.next_read(count, is_in_one_range)
         {
             return Ok(ReadPlan { at });

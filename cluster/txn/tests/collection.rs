@@ -128,7 +128,7 @@ fn a_table_is_collected_without_its_neighbours() {
 fn a_lost_sample_is_not_ambiguous() {
     let mut runner = Runner::new(TestClock::default());
     let txn = slow_range(&runner, None).1.begin(Isolation::ReadCommitted, true);
-    let mut sampler = txn.block_sampler(&[], 1).expect("the latest version");
+    let mut sampler = txn::BlockSampler::new(&txn, &[], 1).expect("the latest version");
     let sampling = runner.start(async move { sampler.bytes(Span::all()).await });
     let lost = runner.finish(&sampling).expect("it ends");
     assert!(matches!(lost, Err(KvError::Unavailable(_))), "{lost:?}");

@@ -290,9 +290,7 @@ impl Execution {
                 None => {
                     // Foreign keys and triggers look at the result of the whole statement.
                     write::check_references(&mut cx).await?;
-                    if cx.txn.is_log_full() {
-                        Box::pin(cx.txn.spill_log()).await?;
-                    }
+                    cx.txn.spill_log().await?;
                     self.phase = Phase::Done;
                     return Ok(None);
                 }

@@ -21,14 +21,6 @@ pub trait InsertObserver: Send {
     fn note(&mut self, key: &Key);
 }
 
-impl dyn TxnOwner + '_ {
-    /// True if the transaction's writes and locks are worth a spill in the midst of a statement.
-    pub(crate) fn is_buffer_full(&self) -> bool {
-        (self.wants_spill(self.unspilled_bytes()) || self.has_many_locks())
-            && self.can_undo_spills()
-    }
-}
-
 impl Deref for dyn TxnOwner + '_ {
     type Target = Txn;
 

@@ -7,7 +7,7 @@ use crate::errors::{ExecError, ExecResult};
 use base::KvError;
 use base::api::lock::LockWait;
 use std::ops::Range;
-use txn::Txn;
+use txn::{LockMark, Txn};
 
 /// How far the rows of a batch are locked.
 pub(crate) struct Portions {
@@ -23,8 +23,8 @@ pub(crate) struct Portion {
     pub(crate) rows: Range<usize>,
     /// In place of [`LockWait::Block`].
     pub(crate) wait: LockWait,
-    /// The transaction's [`Txn::lock_mark`] before it.
-    pub(crate) mark: usize,
+    /// Where its locks begin.
+    pub(crate) mark: LockMark,
 }
 
 impl Portions {
@@ -40,7 +40,7 @@ impl Portions {
     pub(crate) fn next(&self, txn: &Txn) -> Option<Portion> {
         let rows = self.rest.start..self.rest.end.min(self.rest.start + self.size);
         let wait = if self.may_wait || rows.len() == 1 { LockWait::Block } else { LockWait::Error };
-        (!rows.is_empty()).then(|| Portion { rows, wait, mark: txn.lock_mark() })
+        (!rows.is_empty()).then(|| Portion { rows, wait, mark: LockMark::of(txn) })
     }
 
     /// Takes the result of locking a portion. `None` if its rows come again.
@@ -54,7 +54,7 @@ impl Portions {
             Err(ExecError::Kv(KvError::LockNotAvailable { .. }))
                 if portion.wait == LockWait::Error =>
             {
-                Box::pin(txn.unlock_since(portion.mark, &|_| true)).await;
+                Box::pin(portion.mark.unlock(txn, &|_| true)).await;
                 self.halve(&portion);
                 Ok(None)
             }

@@ -14,18 +14,16 @@ pub struct BlockSampler {
     state: u64,
 }
 
-impl Txn {
+impl BlockSampler {
     /// `None` if the ranges cannot sample these spans: they are of an older version, or lack buffered rows.
-    pub fn block_sampler(&self, spans: &[Span], seed: u64) -> Option<BlockSampler> {
-        let client = TxnClient { core: self.core.clone() };
-        let is_buffered = |span: &Span| self.buffer.range(span, self.visibility()).next().is_some();
+    pub fn new(txn: &Txn, spans: &[Span], seed: u64) -> Option<BlockSampler> {
+        let client = TxnClient { core: txn.core.clone() };
+        let is_buffered = |span: &Span| txn.buffer.range(span, txn.visibility()).next().is_some();
         (client.active_version() >= Version::INCREMENTAL_MAINTENANCE
             && !spans.iter().any(is_buffered))
         .then_some(BlockSampler { client, state: seed })
     }
-}
 
-impl BlockSampler {
     /// The estimated size of a span.
     pub async fn bytes(&mut self, mut span: Span) -> KvResult<u64> {
         let mut bytes = 0;

@@ -149,8 +149,13 @@ impl Txn {
         }
     }
 
-    /// The number of Raft groups that a commit would write to now. `None` without writes, and after a spill.
-    pub async fn commit_groups(&mut self) -> Option<usize> {
+    /// For EXPLAIN: what the statement has touched, and to how many Raft groups a commit would write now.
+    pub async fn explain(&mut self) -> (crate::TouchLog, Option<usize>) {
+        (self.touched.clone(), self.commit_groups().await)
+    }
+
+    /// `None` without writes, and after a spill.
+    async fn commit_groups(&mut self) -> Option<usize> {
         if self.has_spilled() || !self.buffer.has_effect() {
             return None;
         }

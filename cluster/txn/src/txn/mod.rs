@@ -7,6 +7,7 @@ mod snapshot;
 mod write;
 
 pub use savepoint::SavepointId;
+pub use write::WriteGuard;
 
 use crate::buffer::{Visibility, WriteBuffer};
 use crate::cache::CacheUse;
@@ -58,6 +59,17 @@ pub enum TxnLocked {
     Skipped,
     /// Locked, but inserted after the statement's snapshot, which does not show it.
     Younger,
+}
+
+/// See [`Txn::memory`].
+#[derive(Clone, Copy, Debug)]
+pub struct TxnMemory {
+    /// Rough size of the write buffer.
+    pub buffered_bytes: usize,
+    /// Its row locks are worth a spill.
+    pub has_many_locks: bool,
+    /// Those or its writes are, even in the midst of a statement.
+    pub is_full: bool,
 }
 
 /// Ranges and nodes that a statement has sent requests to.
@@ -265,11 +277,6 @@ impl Txn {
     /// Rough size of the write buffer in memory.
     pub fn buffered_bytes(&self) -> usize {
         self.buffer.bytes()
-    }
-
-    /// Ranges and nodes that the statement has touched so far.
-    pub fn touched(&self) -> &TouchLog {
-        &self.touched
     }
 
     /// The id, drawn now if there is none yet.

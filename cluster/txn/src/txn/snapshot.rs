@@ -85,7 +85,7 @@ impl Txn {
             txn: self.id.or(self.reads_for),
             wait: self.core.env.config.outage,
             // A follower may not have the intents yet.
-            any_replica: self.follower_reads && !self.has_spilled(),
+            any_replica: self.follower_reads && !self.has_spilled() && !self.is_optimistic(),
             may_use_lease: !self.has_spilled() && self.allows(crate::Shortcut::ReadLease),
             is_spawned: false,
             in_each_range: false,

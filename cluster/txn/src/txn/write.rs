@@ -8,7 +8,33 @@ use base::api::WriteCondition;
 use base::{Key, Span, Timestamp};
 use bytes::Bytes;
 
+/// What keeps a write from replacing that of another transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WriteGuard {
+    /// See [`Txn::put`].
+    Seen,
+    /// See [`Txn::insert`].
+    Absent,
+    /// The key has a number that was drawn for it. No other transaction knows it, so nothing locks it before COMMIT.
+    Numbered,
+    /// See [`Txn::put_unconditional`].
+    Row,
+}
+
 impl Txn {
+    /// Writes a value, or deletes.
+    #[inline]
+    pub fn write(&mut self, key: Key, value: Option<Bytes>, guard: WriteGuard) {
+        match (value, guard) {
+            (None, WriteGuard::Row) => self.delete_unconditional(key),
+            (None, _) => self.delete(key),
+            (Some(value), WriteGuard::Seen) => self.put(key, value),
+            (Some(value), WriteGuard::Absent) => self.insert(key, value),
+            (Some(value), WriteGuard::Numbered) => self.buffer.insert_as(key, value, true),
+            (Some(value), WriteGuard::Row) => self.put_unconditional(key, value),
+        }
+    }
+
     /// Writes a value. The key must have been locked by the transaction or read by the current
     /// statement: COMMIT fails with `WriteConflict` if a newer version than that has appeared.
     pub fn put(&mut self, key: Key, value: Bytes) {
@@ -32,12 +58,6 @@ impl Txn {
     /// from COMMIT otherwise.
     pub fn insert(&mut self, key: Key, value: Bytes) {
         self.buffer.insert(key, value);
-    }
-
-    /// Inserts under a key with a number that was drawn for it. No other transaction knows the key,
-    /// so nothing locks it before COMMIT.
-    pub fn insert_numbered(&mut self, key: Key, value: Bytes) {
-        self.buffer.insert_as(key, value, true);
     }
 
     /// Says that only this transaction writes in a span and that nothing is committed there, so that

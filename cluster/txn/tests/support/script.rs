@@ -293,9 +293,11 @@ async fn statement(
             let strength =
                 if has("share") { LockStrength::Shared } else { LockStrength::Exclusive };
             let wait = if has("skip") { LockWait::Skip } else { LockWait::Block };
-            let keys = keys.map(|arg| key(arg)).collect();
+            let keys: Vec<Key> = keys.map(|arg| key(arg)).collect();
             let held = match has("rows") {
-                true => txn.lock_rows(keys, strength, wait).await?,
+                true => {
+                    txn.lock_rows(txn::RowLockRequest::new(&keys, strength, wait)).await?.into_vec()
+                }
                 false => txn.lock(keys, strength, wait).await?,
             };
             let one = |locked: &TxnLocked| match locked {

@@ -56,8 +56,8 @@ pub fn run<'a>(
                 }
             }
             micros = execution.state().host.functions().clock_timestamp() - before;
-            requests.touched = txn.touched().touched.to_vec();
-            requests.commit_groups = txn.commit_groups().await;
+            let (log, groups) = txn.explain().await;
+            (requests.touched, requests.commit_groups) = (log.touched.to_vec(), groups);
         }
 
         requests.footer = footer(&plan, options.verbose);

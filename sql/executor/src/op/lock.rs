@@ -21,7 +21,7 @@ use schema::Table;
 use schema::large_values::with_placeholders;
 use schema::layout::RowReader;
 use std::collections::BTreeMap;
-use txn::{RowFate, TxnLocked};
+use txn::{LockAnswers, LockMethod, RowFate, RowLockRequest, TxnLocked};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// A running lock.
@@ -166,8 +166,7 @@ async fn lock_portion(
         // A hidden row was changed by the statement itself, or by the transaction since the cursor was declared.
         // As in PostgreSQL such a row is passed over.
         let sorted = lock_order(keys.iter().flatten().filter(|key| !cx.txn.is_hidden(key)));
-        let mut locked = Vec::new();
-        lock_rows(&sorted, within(portion, *lock), &mut locked, cx).await?;
+        let locked = lock_rows(&sorted, within(portion, *lock), cx).await?;
         let mut rows = LockedRows::new();
         for (key, found) in sorted.into_iter().zip(locked) {
             let (value, is_changed) = match found {
@@ -200,39 +199,35 @@ fn within(portion: &Portion, lock: RowLock) -> RowLock {
 pub(super) async fn lock_rows_in_order(
     keys: &[Key],
     lock: RowLock,
-    answers: &mut Vec<TxnLocked>,
     cx: &mut Cx<'_>,
-) -> ExecResult<()> {
-    let (mut portions, mut found) = (Portions::new(keys.len(), false), Vec::new());
-    answers.clear();
+) -> ExecResult<LockAnswers> {
+    let (mut portions, mut answers) = (Portions::new(keys.len(), false), LockAnswers::new());
     while let Some(portion) = portions.next(cx.txn) {
-        let result =
-            lock_rows(&keys[portion.rows.clone()], within(&portion, lock), &mut found, cx).await;
-        if portions.end(portion, result, cx.txn).await?.is_some() {
-            answers.append(&mut found);
-        }
+        let result = lock_rows(&keys[portion.rows.clone()], within(&portion, lock), cx).await;
+        answers.extend(portions.end(portion, result, cx.txn).await?.into_iter().flatten());
     }
-    Ok(())
+    Ok(answers)
 }
 
-/// Locks rows of the snapshot in key order, and puts what it finds in place of what the list holds.
+/// Locks rows of the snapshot in key order.
 pub(super) async fn lock_rows(
     keys: &[Key],
     lock: RowLock,
-    answers: &mut Vec<TxnLocked>,
     cx: &mut Cx<'_>,
-) -> ExecResult<()> {
-    if lock.strength == LockStrength::KeyShared {
-        let host = &cx.state.host;
-        let same_keys = |key: &Key, versions: [&[u8]; 2]| {
-            host.table_of_key(key)
-                .is_some_and(|table| have_same_keys(&table, versions).unwrap_or(false))
-        };
-        *answers = cx.txn.read_key_shared(keys, lock.wait, &same_keys).await?;
-        return Ok(());
-    }
-
-    Ok(cx.txn.lock_rows_into(keys, lock.mode(), lock.wait, answers).await?)
+) -> ExecResult<LockAnswers> {
+    let host = &cx.state.host;
+    let same_keys = |key: &Key, versions: [&[u8]; 2]| {
+        host.table_of_key(key)
+            .is_some_and(|table| have_same_keys(&table, versions).unwrap_or(false))
+    };
+    let method = match lock.strength {
+        LockStrength::KeyShared => LockMethod::Snapshot(&same_keys),
+        _ => LockMethod::Newest,
+    };
+    Ok(cx
+        .txn
+        .lock_rows(RowLockRequest { keys, mode: lock.mode(), wait: lock.wait, method })
+        .await?)
 }
 
 fn have_same_keys(table: &Table, [old, new]: [&[u8]; 2]) -> SqlResult<bool> {

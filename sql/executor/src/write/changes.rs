@@ -24,7 +24,7 @@ use schema::layout::{self, IndexEntry};
 use schema::{RowEncoder, Table, stored_columns};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use txn::RowMove;
+use txn::{LockMark, RowLockRequest, RowMove, WriteGuard};
 use types::Oid;
 use types::{Datum, SqlResult};
 
@@ -44,7 +44,7 @@ pub(super) struct Changes {
     /// Rows that lose a key, and may be locked only FOR NO KEY UPDATE.
     upgrades: Vec<Key>,
     /// The locks since this mark may be given up while an upgrade waits.
-    lock_mark: Option<usize>,
+    lock_mark: Option<LockMark>,
     /// What the rows among them will take in the write buffer.
     bytes: usize,
     /// Rows inserted, updated and deleted, in the order of the tables, each with whether it is published.
@@ -85,7 +85,7 @@ impl NewEntry {
 impl Changes {
     /// Before a statement locks the rows that it updates. Those that a trigger has seen stay locked.
     pub(super) fn begin(&mut self, target: &WriteTarget, cx: &Cx<'_>) {
-        self.lock_mark = (!has_triggers_before_rows(target)).then(|| cx.txn.lock_mark());
+        self.lock_mark = (!has_triggers_before_rows(target)).then(|| LockMark::of(cx.txn));
     }
 
     /// A row needs an exclusive lock.
@@ -518,7 +518,8 @@ impl Changes {
         }
 
         for keys in self.keys_from_elsewhere().chunks(BATCH_ROWS) {
-            let found = Box::pin(cx.txn.lock_free(keys.to_vec(), None, LockWait::Block)).await?;
+            let found =
+                cx.txn.lock_rows(RowLockRequest::insertion(keys, None, LockWait::Block)).await?;
             if found.iter().any(|own| matches!(own, txn::TxnLocked::Held { value: Some(_), .. })) {
                 return Ok(false);
             }
@@ -574,9 +575,9 @@ impl Changes {
             match gone {
                 RemovedEntry::Row(key) => {
                     check_unwritten(&key, TriggerEvent::Delete, cx)?;
-                    cx.txn.delete(key);
+                    cx.txn.write(key, None, WriteGuard::Seen);
                 }
-                RemovedEntry::Entry(key) => cx.txn.delete_unconditional(key),
+                RemovedEntry::Entry(key) => cx.txn.write(key, None, WriteGuard::Row),
             }
         }
 
@@ -585,16 +586,18 @@ impl Changes {
             match new {
                 NewEntry::Put(key, value) => {
                     check_unwritten(&key, TriggerEvent::Update, cx)?;
-                    cx.txn.put(key, value);
+                    cx.txn.write(key, Some(value), WriteGuard::Seen);
                 }
                 NewEntry::Insert(key, value) => {
                     if let Some(observer) = cx.txn.insert_observer() {
                         observer.note(&key);
                     }
-                    cx.txn.insert(key, value);
+                    cx.txn.write(key, Some(value), WriteGuard::Absent);
                 }
-                NewEntry::Numbered(key, value) => cx.txn.insert_numbered(key, value),
-                NewEntry::Entry(key, value) => cx.txn.put_unconditional(key, value),
+                NewEntry::Numbered(key, value) => {
+                    cx.txn.write(key, Some(value), WriteGuard::Numbered)
+                }
+                NewEntry::Entry(key, value) => cx.txn.write(key, Some(value), WriteGuard::Row),
             }
         }
         check_size(0, cx)

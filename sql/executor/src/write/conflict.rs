@@ -30,7 +30,7 @@ use schema::RowEncoder;
 use schema::layout::RowReader;
 use std::mem::take;
 use std::ops::Range;
-use txn::TxnLocked;
+use txn::{PreviousRow, RowLockRequest, TxnLocked};
 use types::{Datum, SqlError, SqlResult};
 
 /// Decides for each row between insert, update and nothing.
@@ -494,7 +494,7 @@ impl Arbitration<'_> {
         keys.sort_unstable();
         keys.dedup();
         for chunk in keys.chunks(BATCH_ROWS) {
-            let locked = Box::pin(cx.txn.lock_free(chunk.to_vec(), taken, wait)).await?;
+            let locked = cx.txn.lock_rows(RowLockRequest::insertion(chunk, taken, wait)).await?;
             for (key, found) in chunk.iter().zip(locked) {
                 let held = match found {
                     // A row that this statement has written must not be changed by it again.
@@ -535,8 +535,8 @@ impl Arbitration<'_> {
         both.push(Datum::Null);
         let mut previous = None;
         if let Some(Held::Taken(stored)) = self.held.get(&row_key) {
-            previous =
-                has_references(stored).then(|| cx.txn.previous_row(&row_key, Some(stored.clone())));
+            previous = has_references(stored)
+                .then(|| PreviousRow::new(cx.txn, &row_key, Some(stored.clone())));
             let last = both.len() - 1;
             types::tuple::read_into(stored, &[(schema::layout::STAMP, last)], &mut both)
                 .map_err(|error| SqlError::internal(error.to_string()))?;

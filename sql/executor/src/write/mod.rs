@@ -57,6 +57,7 @@ use plan::batch::{BATCH_ROWS, Batch};
 use plan::physical::{TargetTriggers, WriteTarget};
 use schema::descriptor::TriggerTiming;
 use triggers::TriggerRow;
+use txn::RowLockRequest;
 use types::{Datum, SqlError, SqlState, sqlstate};
 
 /// Locks rows that were found without locking. If one has changed since the statement's snapshot, the
@@ -73,7 +74,8 @@ async fn lock_found(keys: &[Key], strength: LockStrength, cx: &mut Cx<'_>) -> Ex
 async fn lock_all(keys: &[Key], strength: LockStrength, cx: &mut Cx<'_>) -> ExecResult<bool> {
     let mut has_changed = false;
     for chunk in lock_order(keys).chunks(BATCH_ROWS) {
-        let locked = cx.txn.lock_rows(chunk.to_vec(), strength, LockWait::Block).await?;
+        let locked =
+            cx.txn.lock_rows(RowLockRequest::new(chunk, strength, LockWait::Block)).await?;
         has_changed |= locked.iter().any(is_changed);
     }
     Ok(has_changed)
@@ -164,7 +166,7 @@ const SMALL_BYTES: usize = 64 << 10;
 /// Fails if the transaction is too large, or will be once `gathered` bytes are written. They may replace what it has
 /// written before, so the two are not added.
 fn check_size(gathered: usize, cx: &mut Cx<'_>) -> ExecResult<()> {
-    let bytes = gathered.max(cx.txn.buffered_bytes());
+    let bytes = gathered.max(cx.txn.memory().buffered_bytes);
     if bytes < SMALL_BYTES || bytes <= cx.state.limits().transaction_bytes_max {
         return Ok(());
     }

@@ -8,6 +8,7 @@ use plan::Plan;
 use plan::batch::Batch;
 use plan::physical::{Awaited, Op, PhysicalPlan, WriteTarget};
 use std::collections::BTreeSet;
+use txn::TxnMemory;
 use types::Oid;
 
 /// What a row counts towards a spill while its statement keeps it in a set or list.
@@ -34,13 +35,13 @@ pub(super) fn is_large(bytes: usize, cx: &mut Cx<'_>) -> bool {
 
 /// The same of what the statement has put into the buffer, together with changes that it still has itself.
 pub(super) fn is_due(pending: usize, cx: &mut Cx<'_>) -> bool {
-    let buffered = cx.txn.buffered_bytes();
+    let TxnMemory { buffered_bytes: buffered, is_full, .. } = cx.txn.memory();
     let base = cx.state.spilling.base.get_or_insert(buffered);
 
     // A function may have spilled meanwhile.
     *base = buffered.min(*base);
     let own = pending + buffered - *base;
-    is_large(own, cx) || own > 0 && cx.txn.is_buffer_full()
+    is_large(own, cx) || own > 0 && is_full
 }
 
 /// True if so many rows are too many to keep a list of.
@@ -78,13 +79,13 @@ pub(super) async fn recall_all(batch: &Batch, column: usize, cx: &mut Cx<'_>) ->
 
 /// Before more rows are locked.
 pub(crate) async fn bound_locks(cx: &mut Cx<'_>) -> ExecResult<()> {
-    if cx.txn.has_many_locks() { spill(cx).await } else { Ok(()) }
+    if cx.txn.memory().has_many_locks { spill(cx).await } else { Ok(()) }
 }
 
 pub(super) async fn spill(cx: &mut Cx<'_>) -> ExecResult<()> {
     cx.state.spilling.has_begun = true;
     cx.txn.spill_user_rows().await?;
-    cx.state.spilling.base = Some(cx.txn.buffered_bytes());
+    cx.state.spilling.base = Some(cx.txn.memory().buffered_bytes);
     Ok(())
 }
 

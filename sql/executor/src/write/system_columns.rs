@@ -95,7 +95,8 @@ async fn xmin(key: &Key, mut values: Vec<Datum>, cx: &mut Cx<'_>) -> ExecResult<
     }
 
     // The statement may have waited for a version that its snapshot does not show.
-    let stored = ViewScope::latest(cx).await?.txn.get_one(key).await?;
+    let stored =
+        ViewScope::latest(cx).await?.txn.get(std::slice::from_ref(key)).await?.pop().flatten();
     let mut stamp = [Datum::Null];
     if let Some(stored) = stored {
         types::tuple::read_into(&stored, &[(STAMP, 0)], &mut stamp)?;

@@ -20,7 +20,7 @@ use schema::Table;
 use schema::layout::is_stored_alike;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::slice::from_ref;
-use txn::PreviousRow;
+use txn::{LockMark, PreviousRow};
 use types::Datum;
 
 /// What a row takes besides its values until it is written: its lock, here and in its range.
@@ -79,7 +79,7 @@ impl<'a> TargetRows<'a> {
             Op::Merge(merge) => (locks.strength.is_some(), Some(&**merge)),
             _ => (true, None),
         };
-        let (is_merge, mark) = (merge.is_some(), cx.txn.lock_mark());
+        let (is_merge, mark) = (merge.is_some(), LockMark::of(cx.txn));
         let mut rows = TargetRows {
             known,
             rest: Rest::Pulled,
@@ -142,10 +142,8 @@ impl<'a> TargetRows<'a> {
         let batch = self.next_locked(cx).await?;
         if let Some(batch) = batch.as_ref().filter(|_| self.has_keys) {
             spilling::recall_all(batch, self.locks.row_key, cx).await?;
-            if cx.txn.has_met_references() {
-                self.previous =
-                    cx.txn.previous_rows(keys_in(from_ref(batch), self.locks.row_key)).await?;
-            }
+            let row_key = self.locks.row_key;
+            self.previous = cx.txn.previous_rows(|| keys_in(from_ref(batch), row_key)).await?;
         }
         Ok(batch)
     }
@@ -190,7 +188,7 @@ impl<'a> TargetRows<'a> {
     async fn store_in_order(
         &mut self,
         write: &PhysicalPlan,
-        mark: usize,
+        mark: LockMark,
         cx: &mut Cx<'_>,
     ) -> ExecResult<Store> {
         let (mut store, mut held, mut has_changed) =
@@ -211,7 +209,7 @@ impl<'a> TargetRows<'a> {
     async fn store(
         &mut self,
         write: &PhysicalPlan,
-        mark: usize,
+        mark: LockMark,
         cx: &mut Cx<'_>,
     ) -> ExecResult<Store> {
         let (Locks { strength, row_key }, types) = (self.locks, &self.node.types);
@@ -256,7 +254,7 @@ impl<'a> TargetRows<'a> {
 async fn upgrade_ahead(
     write: &PhysicalPlan,
     batch: &Batch,
-    mark: usize,
+    mark: LockMark,
     cx: &mut Cx<'_>,
 ) -> ExecResult<bool> {
     let keys = match &write.op {
@@ -328,16 +326,16 @@ fn may_differ(value: &Expr, old: Option<usize>, row: &[Datum], env: &Env<'_>) ->
 struct HeldLocks {
     count: usize,
     /// The transaction's locks from here on are the later ones.
-    mark: Option<usize>,
+    mark: Option<LockMark>,
 }
 
 impl HeldLocks {
     async fn note(&mut self, keys: Vec<Key>, cx: &mut Cx<'_>) -> ExecResult<()> {
         self.count += keys.len();
         match self.mark {
-            Some(mark) => Box::pin(cx.txn.spill_locks(keys, mark)).await?,
+            Some(mark) => Box::pin(mark.spill(cx.txn, keys)).await?,
             None if cx.txn.wants_spill(self.count * SPILLED_LOCK_BYTES) => {
-                self.mark = Some(cx.txn.lock_mark())
+                self.mark = Some(LockMark::of(cx.txn))
             }
             None => {}
         }

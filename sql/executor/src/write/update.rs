@@ -216,7 +216,7 @@ impl Work<'_> {
             cx.state.pool.recycle(batch);
 
             // Locks that have become intents cannot be given up while their upgrade waits.
-            if cx.txn.has_many_locks() {
+            if cx.txn.memory().has_many_locks {
                 self.buffers.changes.upgrade_locks(cx).await?;
             }
         }

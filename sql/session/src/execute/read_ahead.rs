@@ -11,7 +11,7 @@ use crate::transaction::Transaction;
 use base::zoo::Bug;
 use executor::ExecError;
 use std::sync::Arc;
-use txn::Isolation;
+use txn::{Isolation, ViewScope};
 use types::SqlResult;
 
 /// A query with a larger result draws a snapshot, and streams the rest.
@@ -42,18 +42,25 @@ pub(super) async fn read_ahead(
         }
         false => plan.is_read_only && plan.pace.is_empty() && !run.planned.read.is_empty(),
     };
-    if !is_suited || shared.engine.catalog().is_standby() || !transaction.txn.begin_optimistic() {
+    if !is_suited || shared.engine.catalog().is_standby() {
         return Ok(());
     }
+    let Some(mut scope) = ViewScope::optimistic(&mut *transaction) else { return Ok(()) };
 
     // An error comes behind the rows before it.
-    let error = fill(transaction, run).await.err().map(|error| exec_error(error, &run.planned));
+    let error = fill(&mut scope, run).await.err().map(|error| exec_error(error, &run.planned));
     let has_conflict = error.as_ref().is_some_and(errors::is_retryable);
     if let Some(error) = error {
         run.ahead.push_back(Err(error));
     }
+
+    let has_drawn = Bug::OptimisticRowsStreamed.is_planted() || !scope.txn.is_optimistic();
+    if Bug::OptimisticRowsStreamed.is_planted() {
+        scope.dismiss();
+    }
+    drop(scope);
     let nested = std::mem::take(&mut transaction.functions.optimistic_plans);
-    if Bug::OptimisticRowsStreamed.is_planted() || !transaction.txn.end_optimistic() {
+    if has_drawn {
         for planned in nested.iter().chain([&run.planned]) {
             after_first_read(shared, transaction, planned).await?;
         }

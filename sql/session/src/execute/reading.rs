@@ -12,7 +12,7 @@ use base::{BoxFuture, Version};
 use plan::Batch;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use txn::{CursorView, Isolation, MoveWatch, Txn};
+use txn::{CursorView, Isolation, MoveWatch, Txn, ViewScope};
 use types::{Datum, SqlResult};
 
 /// A plan between two batches. It sees the snapshot of its first statement and the writes up to then, whatever its
@@ -117,9 +117,8 @@ async fn resume(
     wanted: u64,
 ) -> SqlResult<Option<Batch>> {
     run.execution.ask_for(wanted);
-    let present = transaction.txn.look_back(view);
-    let batch = run.execution.next_batch(transaction).await;
-    transaction.txn.look_ahead(present);
+    let mut resumed = ViewScope::cursor(transaction, view);
+    let batch = run.execution.next_batch(&mut *resumed).await;
     batch.map_err(|error| exec_error(error, &run.planned))
 }
 
@@ -142,10 +141,9 @@ async fn first_locked(
         }
 
         // The statement that fetches goes on to see what it saw.
-        let caller = transaction.txn.enter_function(true);
-        let restored = before.restore(&shared, transaction, savepoint, error).await;
-        transaction.txn.leave_function(caller);
-        has_kept = restored?;
+        let mut nested = ViewScope::function(&mut *transaction, true);
+        has_kept = before.restore(&shared, &mut nested, savepoint, error).await?;
+        drop(nested);
 
         let renewed = transaction.txn.renew_view(view).await;
         renewed.map_err(|e| errors::from_kv(e, &run.planned.view.catalog))?;

@@ -12,7 +12,7 @@ use catalog::acl::{AclKind, held, right};
 use catalog::large_objects::{Address, LargeObject, SIZE_MAX};
 use catalog::{CatalogError, Oid, large_objects as store};
 use executor::{ExecError, TxnOwner};
-use txn::Isolation;
+use txn::{Isolation, ViewScope};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// What `lo_open` is asked for.
@@ -42,12 +42,15 @@ pub(super) async fn call(
     };
 
     // Like any volatile function, these see the writes that are hidden from their query.
-    let caller = transaction.txn.hides_some().then(|| transaction.txn.enter_function(true));
-    let done = Objects { view, transaction: &mut *transaction }.call(name, args).await;
-    if let Some(caller) = caller {
-        transaction.txn.leave_function(caller);
-    }
-    Ok(done?)
+    let mut nested;
+    let transaction = match transaction.txn.hides_some() {
+        true => {
+            nested = ViewScope::function(transaction, true);
+            &mut *nested
+        }
+        false => transaction,
+    };
+    Ok(Objects { view, transaction }.call(name, args).await?)
 }
 
 struct Objects<'a> {

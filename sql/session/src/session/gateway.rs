@@ -162,8 +162,12 @@ impl Session {
         let engine = self.engine();
         let key = route.key(calls, &self.shared.guc.lock());
 
-        let is_read_here =
-            |key: &_| engine.client().is_cached(key) || engine.client().reads_under_lease(key);
+        let follower_reads = self.shared.guc.lock().derived().follower_reads;
+        let is_read_here = |key: &_| {
+            engine.client().is_cached(key)
+                || engine.client().reads_under_lease(key)
+                || follower_reads
+        };
         let key = key.filter(|key| route.writes || !is_read_here(key));
         let range = key.as_ref().and_then(|key| engine.client().router().cached(key));
         let node =

@@ -9,7 +9,7 @@ use base::api::lock::{LockStrength, LockWait};
 use base::{NodeId, RowBuffer, Span};
 use futures::FutureExt;
 use storage::{Engine, Snapshot, mvcc};
-use txn::TxnScan;
+use txn::{LockMethod, RowLockRequest, TxnLocked, TxnScan};
 
 fn disk(script: &Script) -> Engine {
     script.cluster.life(NodeId(1)).expect("a running node").node.disk.clone()
@@ -103,21 +103,16 @@ pub(super) async fn local_calls(script: Script) -> Verdict {
 
     let (mut holder, mut loser, strength) =
         (script.begin(1), script.begin(1), LockStrength::Exclusive);
-    holder.lock_point(key(2), strength, false).await.expect("a lock");
-    require(
-        loser
-            .lock_rows_into(
-                &keys,
-                base::api::local::LockMode::rows(strength),
-                LockWait::Error,
-                &mut Vec::new(),
-            )
-            .await
-            .is_err(),
-        "two hold a lock",
-    )?;
-    let locked = holder.lock_point(key(1), strength, false).now_or_never();
-    require(matches!(locked, Some(Ok(Some(_)))), "a failed request has left a lock")?;
+    let rows = [[key(1)], [key(2)]];
+    let [first, second] = rows
+        .each_ref()
+        .map(|row| RowLockRequest::new(row, strength, LockWait::Block).by(LockMethod::Point));
+    holder.lock_rows(second).await.expect("a lock");
+    let both = loser.lock_rows(RowLockRequest::new(&keys, strength, LockWait::Error)).await;
+    require(both.is_err(), "two hold a lock")?;
+    let locked = holder.lock_rows(first).now_or_never().and_then(Result::ok);
+    let is_held = matches!(locked.as_deref(), Some([TxnLocked::Held { value: Some(_), .. }]));
+    require(is_held, "a failed request has left a lock")?;
 
     script.cut(1, &[2, 3, PROXY]);
     script.write(1, 7).await;

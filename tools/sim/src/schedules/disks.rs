@@ -28,8 +28,10 @@ pub(super) async fn leader_fills_up(script: Script) -> Verdict {
     script.sleep(3_000).await;
     require(meta_leader(&script).await != node, "it still leads meta")?;
     require(script.transfer(1, node.0).await.is_err(), "it takes a leader back")?;
-    let taken =
-        script.begin(PROXY).lock_rows(vec![key(2)], LockStrength::Exclusive, LockWait::Error).await;
+    let taken = script
+        .begin(PROXY)
+        .lock_rows(txn::RowLockRequest::new(&[key(2)], LockStrength::Exclusive, LockWait::Error))
+        .await;
     require(taken.is_err(), "a row lock is lost")?;
     holder.rollback().await;
 
@@ -108,8 +110,10 @@ pub(super) async fn follower_lags_in_applying(script: Script) -> Verdict {
     lock(&mut holder, &[3], LockStrength::Exclusive).await.expect("a lock");
     script.sleep(3_000).await;
     require(script.transfer(3, lagging).await.is_err(), "it takes a leader")?;
-    let taken =
-        script.begin(PROXY).lock_rows(vec![key(3)], LockStrength::Exclusive, LockWait::Error).await;
+    let taken = script
+        .begin(PROXY)
+        .lock_rows(txn::RowLockRequest::new(&[key(3)], LockStrength::Exclusive, LockWait::Error))
+        .await;
     require(taken.is_err(), "a row lock is lost")?;
     holder.rollback().await;
 

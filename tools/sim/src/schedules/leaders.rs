@@ -58,7 +58,13 @@ pub(super) async fn removal_of_the_leader_beside_a_split(script: Script) -> Verd
         join(script.split(20 - round), removal).await;
 
         let mut other = script.begin(3);
-        let taken = other.lock_rows(vec![key(1)], LockStrength::Exclusive, LockWait::Error).await;
+        let taken = other
+            .lock_rows(txn::RowLockRequest::new(
+                &[key(1)],
+                LockStrength::Exclusive,
+                LockWait::Error,
+            ))
+            .await;
         require(matches!(taken, Err(KvError::LockNotAvailable { .. })), "a row lock is lost")?;
 
         (leader, spare) = (spare, leader);
@@ -131,7 +137,11 @@ pub(super) async fn hot_row_beside_merges(script: Script) -> Verdict {
 async fn keep_overwriting(script: Script) -> KvResult<()> {
     loop {
         let mut txn = script.begin(1);
-        txn.lock_point(key(1), LockStrength::NoKeyExclusive, true).await?;
+        let keys = [key(1)];
+        let mut request =
+            txn::RowLockRequest::new(&keys, LockStrength::NoKeyExclusive, LockWait::Block);
+        request.mode.accepts_proposed = true;
+        txn.lock_rows(request.by(txn::LockMethod::Point)).await?;
         txn.put(key(1), number(1));
         txn.commit().await?;
     }

@@ -89,7 +89,8 @@ pub(super) async fn readers_keep_their_view(script: Script) -> Verdict {
 
 async fn is_free(script: &Script, row: u32, strength: LockStrength) -> bool {
     let mut other = script.begin(2);
-    let locked = other.lock_rows(vec![key(row)], strength, LockWait::Error).await;
+    let locked =
+        other.lock_rows(txn::RowLockRequest::new(&[key(row)], strength, LockWait::Error)).await;
     other.rollback().await;
     locked.is_ok()
 }

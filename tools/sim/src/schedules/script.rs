@@ -44,9 +44,8 @@ pub(super) async fn get(txn: &mut Txn, row: u32) -> KvResult<Option<i64>> {
 }
 
 pub(super) async fn lock(txn: &mut Txn, rows: &[u32], strength: LockStrength) -> KvResult<()> {
-    txn.lock_rows(rows.iter().copied().map(key).collect(), strength, LockWait::Block)
-        .await
-        .map(drop)
+    let keys: Vec<Key> = rows.iter().copied().map(key).collect();
+    txn.lock_rows(txn::RowLockRequest::new(&keys, strength, LockWait::Block)).await.map(drop)
 }
 
 /// Four nodes. At the start, node 1 leads the only range, whose rows 1 and 2 hold 0.

@@ -3,11 +3,10 @@
 use super::script::{PROXY, Script, Verdict, get, key, lock, require};
 use crate::trap::{Moment, Step};
 use base::Key;
-use base::api::local::LockMode;
 use base::api::lock::LockStrength::Exclusive;
 use base::api::lock::LockWait;
 use futures::future::join;
-use txn::{Txn, TxnLocked};
+use txn::{LockMethod, RowLockRequest, Txn, TxnLocked};
 
 fn candidates() -> Vec<Key> {
     (1..5).map(key).collect()
@@ -29,14 +28,19 @@ fn rows_where(answers: &[TxnLocked], is_skipped: bool) -> Vec<usize> {
 
 /// The rows that the worker is told it has.
 async fn take_one(worker: &mut Txn) -> Vec<usize> {
-    let answers = worker.lock_first_rows(candidates(), LockMode::rows(Exclusive), 1).await;
+    let keys = candidates();
+    let request = RowLockRequest::new(&keys, Exclusive, LockWait::Skip);
+    let answers = worker.lock_rows(request.by(LockMethod::FirstFree(1))).await;
     rows_where(&answers.expect("an answer"), false)
 }
 
 /// The rows that another worker has to skip.
 async fn locked_rows(script: &Script) -> Vec<usize> {
     script.sleep(100).await;
-    let answers = script.begin(1).lock_rows(candidates(), Exclusive, LockWait::Skip).await;
+    let answers = script
+        .begin(1)
+        .lock_rows(RowLockRequest::new(&candidates(), Exclusive, LockWait::Skip))
+        .await;
     rows_where(&answers.expect("an answer"), true)
 }
 

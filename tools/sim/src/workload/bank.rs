@@ -104,7 +104,7 @@ async fn locked(
 
 /// Leaves intents that later writes have to replace for good, or an audit finds a wrong sum.
 async fn scribble_and_spill(txn: &mut Txn, world: &Executor, keys: &[Key; 2]) -> KvResult<()> {
-    txn.spill_locks(vec![keys[1].clone()], 0).await?;
+    txn::LockMark::default().spill(txn, vec![keys[1].clone()]).await?;
     let scribble = world.chance(0.7).then(|| number(-1_000_000));
     match &scribble {
         Some(value) => txn.put(keys[0].clone(), value.clone()),

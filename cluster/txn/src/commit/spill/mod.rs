@@ -25,7 +25,7 @@ use crate::meta_client::mismatch;
 use crate::sender::SendOptions;
 use crate::snapshots::PinnedSnapshot;
 use crate::spawned::Spawned;
-use crate::txn::Txn;
+use crate::txn::{Txn, TxnMemory};
 use crate::watch::TxnWatch;
 use base::api::lock::LockStrength;
 use base::api::push::{PushRequest, PushResponse};
@@ -111,6 +111,15 @@ impl Txn {
     pub fn spill_user_rows(&mut self) -> BoxFuture<'_, KvResult<()>> {
         let from = base::layout::table_span(base::layout::FIRST_USER_OID).start;
         Box::pin(async move { self.spill_buffer(&from).await })
+    }
+
+    /// What it keeps in memory, and whether that is too much.
+    #[inline]
+    pub fn memory(&self) -> TxnMemory {
+        let has_many_locks = self.has_many_locks();
+        let is_full =
+            has_many_locks || self.is_spill_due(self.unspilled_bytes()) && self.can_undo_spills();
+        TxnMemory { buffered_bytes: self.buffer.bytes(), has_many_locks, is_full }
     }
 
     /// What the buffer has gained since the last spill.
@@ -221,14 +230,8 @@ impl Txn {
         self.enqueue(entries, locks, boundaries);
     }
 
-    /// The place among the transaction's locks, for [`Txn::spill_locks`].
-    pub fn lock_mark(&self) -> usize {
-        self.locks.mark()
-    }
-
-    /// Begins to turn the locks on these keys into intents, as far as they were taken since the mark. They must be for
-    /// rows that the statement goes on to write, or refers to.
-    pub async fn spill_locks(&mut self, keys: Vec<Key>, mark: usize) -> KvResult<()> {
+    /// See [`crate::LockMark::spill`].
+    pub(crate) async fn spill_locks(&mut self, keys: Vec<Key>, mark: usize) -> KvResult<()> {
         if !self.can_spill() {
             return Ok(());
         }
@@ -286,7 +289,7 @@ impl Txn {
 
     /// Lets ranges write intents in these spans, each of which lies in one index. All writes and locks from the key `from`
     /// on become intents first. `None` if that is not possible.
-    pub async fn begin_direct_writes(
+    async fn begin_direct_writes(
         &mut self,
         from: &Key,
         spans: &[Span],

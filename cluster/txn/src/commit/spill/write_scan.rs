@@ -54,7 +54,7 @@ pub struct WriteScan {
 /// What a [`WriteScan`] has come to.
 pub enum WriteProgress {
     Page(Box<WriteScanResponse>),
-    /// It would have to wait for a lock: see [`Txn::undo_write_scan`].
+    /// It would have to wait for a lock: see [`WriteScan::undo`].
     Blocked,
     Done,
 }
@@ -76,28 +76,28 @@ struct Lane {
     blocked: Option<MonoTime>,
 }
 
-impl Txn {
+impl WriteScan {
     /// Lets the ranges write the rows in sorted spans of one table. `None` if the transaction cannot do that.
     #[inline(never)]
-    pub fn begin_write_scan(
-        &mut self,
+    pub fn begin(
+        txn: &mut Txn,
         spans: Vec<Span>,
         fragment: Blob,
         strength: LockStrength,
     ) -> BoxFuture<'_, KvResult<Option<WriteScan>>> {
         Box::pin(async move {
             let from = table_span(FIRST_USER_OID).start;
-            if self.reads_newest() || spans.first().is_none_or(|first| first.start < from) {
+            if txn.reads_newest() || spans.first().is_none_or(|first| first.start < from) {
                 return Ok(None);
             }
-            self.confirm().await?;
-            let Some(writes) = self.begin_direct_writes(&from, &spans).await? else {
+            txn.confirm().await?;
+            let Some(writes) = txn.begin_direct_writes(&from, &spans).await? else {
                 return Ok(None);
             };
 
-            let (core, mut nodes) = (self.core.clone(), BTreeMap::<_, NodeLanes>::new());
+            let (core, mut nodes) = (txn.core.clone(), BTreeMap::<_, NodeLanes>::new());
             for span in &spans {
-                self.note_read(span);
+                txn.note_read(span);
                 for (span, route) in core.router.pieces(span).await? {
                     let (leader, page_rows) = (route.leader, PAGE_ROWS_MIN);
                     let lane = Lane { span, leader, page_rows, may_part: true, blocked: None };
@@ -105,7 +105,7 @@ impl Txn {
                 }
             }
 
-            self.used.is_bulk = true;
+            txn.used.is_bulk = true;
             let (begun, running) = (core.env.clock.now(), FuturesUnordered::new());
             let has_fanned_out = false;
             Ok(Some(WriteScan {
@@ -124,26 +124,22 @@ impl Txn {
 
     /// Waits for the next page of any lane.
     #[inline(never)]
-    pub fn next_written<'a>(
-        &'a mut self,
-        scan: &'a mut WriteScan,
-    ) -> BoxFuture<'a, KvResult<WriteProgress>> {
+    pub fn next_page<'a>(&'a mut self, txn: &'a mut Txn) -> BoxFuture<'a, KvResult<WriteProgress>> {
         Box::pin(async move {
-            scan.start_lanes();
-            let Some(answer) = scan.running.next().await else { return Ok(WriteProgress::Done) };
+            self.start_lanes();
+            let Some(answer) = self.running.next().await else { return Ok(WriteProgress::Done) };
             let (mut lane, Sent { response, range, node, .. }) = answer?;
             let RangeResponse::WriteScan(mut page, _) = response else {
                 return Err(mismatch("a writing fragment"));
             };
-            self.touched.add(range, node);
+            txn.touched.add(range, node);
 
-            let now = self.core.env.clock.now();
+            let now = txn.core.env.clock.now();
             let is_stuck = page.resume.as_ref().is_some_and(|rest| rest.start == lane.span.start);
             lane.blocked =
                 page.is_blocked.then(|| lane.blocked.filter(|_| is_stuck).unwrap_or(now));
-            let patience = (now.since(scan.begun) / 4).clamp(PATIENCE_MIN, PATIENCE_MAX);
-            if lane.blocked.is_some_and(|since| now.since(since) >= patience.min(self.lock_wait()))
-            {
+            let patience = (now.since(self.begun) / 4).clamp(PATIENCE_MIN, PATIENCE_MAX);
+            if lane.blocked.is_some_and(|since| now.since(since) >= patience.min(txn.lock_wait())) {
                 return Ok(WriteProgress::Blocked);
             }
 
@@ -151,29 +147,27 @@ impl Txn {
             if page.is_blocked {
                 lane.page_rows = lane.page_rows.min(page.rows_read.max(PAGE_ROWS_MIN));
             }
-            scan.has_fanned_out |= !page.is_blocked;
-            scan.go_on(lane, &mut page);
+            self.has_fanned_out |= !page.is_blocked;
+            self.go_on(lane, &mut page);
             Ok(WriteProgress::Page(page))
         })
     }
 
-    /// Takes back all writes and locks of a scan.
+    /// Takes back all its writes and locks.
     #[inline(never)]
-    pub fn undo_write_scan(&mut self, scan: WriteScan) -> BoxFuture<'_, KvResult<()>> {
-        let (sequence, mut cover) = (scan.writes.sequencing.stamp.sequence, Cover::default());
-        scan.spans.iter().for_each(|span| cover.add_span(span));
-        drop(scan);
+    pub fn undo(self, txn: &mut Txn) -> BoxFuture<'_, KvResult<()>> {
+        let (sequence, mut cover) = (self.writes.sequencing.stamp.sequence, Cover::default());
+        self.spans.iter().for_each(|span| cover.add_span(span));
+        drop(self);
 
-        let undone = sequence..self.buffer.advance();
-        if let Some(spilled) = &mut self.spilled {
+        let undone = sequence..txn.buffer.advance();
+        if let Some(spilled) = &mut txn.spilled {
             spilled.note_undoable(sequence, &cover);
             spilled.roll_back(undone, false);
         }
-        Box::pin(self.settle_spilled())
+        Box::pin(txn.settle_spilled())
     }
-}
 
-impl WriteScan {
     pub fn clock(&self) -> Arc<dyn Clock> {
         self.core.env.clock.clone()
     }

@@ -157,7 +157,7 @@ impl GatherOp {
         if !strategy.is_distributed(distributed) {
             return Ok(None);
         }
-        let snapshot = cx.txn.share_snapshot().await?;
+        let snapshot = txn::SharedSnapshot::of(cx.txn).await?;
 
         // A runtime filter from above lets other rows pass in each run.
         let is_filtered =

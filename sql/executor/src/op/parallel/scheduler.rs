@@ -17,7 +17,7 @@ use futures::{FutureExt, StreamExt};
 use plan::Batch;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::atomic::Ordering;
-use txn::{Costs, PinnedSnapshot, Spawned};
+use txn::{Costs, SharedSnapshot, Spawned};
 
 /// Tasks whose rows may wait at the gateway, for each one that can run.
 const WINDOW: usize = 4;
@@ -25,7 +25,7 @@ const WINDOW: usize = 4;
 /// The stages of one join.
 pub(super) struct Scheduler {
     pub(super) join: OpenJoin,
-    pub(super) snapshot: PinnedSnapshot,
+    pub(super) snapshot: SharedSnapshot,
     nodes: Vec<NodeId>,
     failed: BTreeSet<NodeId>,
     stages: Vec<Stage>,
@@ -100,7 +100,7 @@ impl StageRun {
 impl Scheduler {
     pub(super) fn new(
         join: OpenJoin,
-        snapshot: PinnedSnapshot,
+        snapshot: SharedSnapshot,
         nodes: Vec<NodeId>,
         top: usize,
     ) -> Scheduler {

@@ -21,7 +21,7 @@ use plan::Batch;
 use plan::eval::values::is_integer;
 use plan::expr::Expr;
 use plan::physical::{AggregateNode, HashJoin, Op, PhysicalPlan};
-use txn::Division;
+use txn::{Division, SharedSnapshot};
 use types::SqlType;
 
 /// Each processor gets up to so many tasks of at least `TASK_ROWS_MIN`, which evens out their sizes.
@@ -518,7 +518,7 @@ impl StageBuilder {
 
 async fn note_reads(spans: &[Span], cx: &mut Cx<'_>) -> ExecResult<()> {
     for span in spans {
-        cx.txn.note_shared(span).await?;
+        SharedSnapshot::note_read(cx.txn, span).await?;
     }
     Ok(())
 }

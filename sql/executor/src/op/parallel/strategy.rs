@@ -284,7 +284,7 @@ fn is_portable(node: &PhysicalPlan, cx: &mut Cx<'_>) -> bool {
 fn is_shared(scan: &Scan, cx: &mut Cx<'_>) -> bool {
     use plan::physical::ScanFeature::{Aggregate, Filter, Pruning};
     scan.has_only(&[Filter, Aggregate, Pruning])
-        && cx.txn.may_share(&table_span(scan.table.storage_id))
+        && txn::SharedSnapshot::covers(cx.txn, &table_span(scan.table.storage_id))
 }
 
 fn spans_of(scan: &Scan, env: &Env<'_>) -> SqlResult<Option<Vec<Span>>> {

@@ -19,7 +19,7 @@ use plan::batch::{BATCH_ROWS, Batch};
 use plan::logical::RowLock;
 use plan::physical::Scan;
 use std::collections::VecDeque;
-use txn::{RowFate, TxnLocked};
+use txn::{LockAnswers, LockMethod, RowFate, RowLockRequest, TxnLocked};
 
 /// Most rows among which one request looks for free ones.
 const CANDIDATES_MAX: usize = 64;
@@ -34,8 +34,6 @@ pub(super) struct LockQueue {
     /// The row of a unique key, as it has satisfied the conditions.
     tested: Option<Bytes>,
     has_unread_keys: bool,
-    /// Room for the answer to one request.
-    locked: Vec<TxnLocked>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -52,11 +50,10 @@ pub(super) enum LockPhase {
 
 impl LockQueue {
     pub(super) fn reset(&mut self) {
-        let LockQueue { phase, unlocked, moved, tested, has_unread_keys, locked } = self;
+        let LockQueue { phase, unlocked, moved, tested, has_unread_keys } = self;
         (*phase, *tested, *has_unread_keys) = (LockPhase::Undecided, None, false);
         clear_queue(unlocked);
         clear(moved);
-        clear(locked);
     }
 }
 
@@ -103,8 +100,8 @@ impl ScanOp {
         lock: RowLock,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        let candidate = cx.txn.read_candidate(key.clone(), lock.mode()).await?;
-        let value = candidate.value.filter(|_| !cx.txn.is_hidden(key));
+        let mut candidate = cx.txn.read_candidate(key.clone(), lock.mode()).await?;
+        let value = candidate.value.take().filter(|_| !cx.txn.is_hidden(key));
         let rows = Vec::from_iter(value.clone().map(|value| (key.clone(), value)));
         self.gather(scan, rows, true, cx).await?;
 
@@ -114,8 +111,8 @@ impl ScanOp {
             return Ok(());
         }
         cx.state.count_read(self.id, scan, 1);
-        if let Some(mark) = candidate.mark.filter(|_| self.ready.is_empty()) {
-            cx.txn.reject_candidate(mark).await?;
+        if self.ready.is_empty() {
+            candidate.reject(cx.txn).await?;
         }
         Ok(())
     }
@@ -149,52 +146,58 @@ impl ScanOp {
         crate::write::bound_locks(cx).await?;
 
         // The first rows of a queue are mostly taken. Keys that were given, and not read, may be absent from the snapshot.
-        self.locks.locked.clear();
+        let mut locked = LockAnswers::new();
         if lock.wait == LockWait::Skip
             && count < self.locks.unlocked.len().min(CANDIDATES_MAX)
             && !self.locks.has_unread_keys
         {
-            let candidates = self.locks.unlocked.iter().take(CANDIDATES_MAX).cloned().collect();
-            self.locks.locked = cx.txn.lock_first_rows(candidates, lock.mode(), count).await?;
+            let keys: Vec<Key> = self.locks.unlocked.iter().take(CANDIDATES_MAX).cloned().collect();
+            let (mode, method) = (lock.mode(), LockMethod::FirstFree(count));
+            locked = cx
+                .txn
+                .lock_rows(RowLockRequest { keys: &keys, mode, wait: lock.wait, method })
+                .await?;
         }
-        let tried = self.locks.locked.len();
+        let tried = locked.len();
         self.keys.extend(self.locks.unlocked.drain(..count.max(tried)));
         cx.state.count_read(self.id, scan, count.max(tried) as u64);
         if tried == 0 && scan.ordered && lock.wait == LockWait::Block && !self.keys.is_sorted() {
-            Box::pin(lock_rows_in_order(&self.keys, lock, &mut self.locks.locked, cx)).await?;
+            locked = Box::pin(lock_rows_in_order(&self.keys, lock, cx)).await?;
         } else if tried == 0 {
-            lock_rows(&self.keys, lock, &mut self.locks.locked, cx).await?;
+            locked = lock_rows(&self.keys, lock, cx).await?;
         }
 
         // Mostly there is nothing to check again. The lock of a unique key may be the first read of its statement.
         let is_certain =
             !scan.keys.is_point() || scan.index == PRIMARY_INDEX && filters(scan).next().is_none();
-        if !is_certain || self.locks.locked.iter().any(crate::kv::is_changed) {
-            return Box::pin(self.recheck(scan, lock, cx)).await;
+        if !is_certain || locked.iter().any(crate::kv::is_changed) {
+            return Box::pin(self.recheck(scan, lock, locked, cx)).await;
         }
-        resolve_scanned(scan, self.locks.locked.iter_mut().filter_map(held_row), cx.txn).await?;
-        let rows =
-            self.keys.drain(..).zip(self.locks.locked.drain(..)).filter_map(|(key, found)| {
-                match found {
-                    TxnLocked::Held { value, .. } if !cx.txn.is_hidden(&key) => Some((key, value?)),
-                    _ => None,
-                }
-            });
+        resolve_scanned(scan, locked.iter_mut().filter_map(held_row), cx.txn).await?;
+        let rows = self.keys.drain(..).zip(locked).filter_map(|(key, found)| match found {
+            TxnLocked::Held { value, .. } if !cx.txn.is_hidden(&key) => Some((key, value?)),
+            _ => None,
+        });
         let batch = self.decoder.decode(rows, &mut cx.state.pool)?;
         self.ready.extend((batch.rows > 0).then(|| cx.state.pool.project(batch, &scan.emit)));
         Ok(())
     }
 
     /// Takes locked rows that may differ from those that have satisfied the conditions.
-    async fn recheck(&mut self, scan: &Scan, lock: RowLock, cx: &mut Cx<'_>) -> ExecResult<()> {
+    async fn recheck(
+        &mut self,
+        scan: &Scan,
+        lock: RowLock,
+        locked: LockAnswers,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
         let held = |(key, found)| match found {
             TxnLocked::Held { value, changed } => {
                 Some(LockedRow { key, value, is_changed: changed })
             }
             TxnLocked::Skipped | TxnLocked::Younger => None,
         };
-        let mut rows: Vec<LockedRow> =
-            self.keys.drain(..).zip(self.locks.locked.drain(..)).filter_map(held).collect();
+        let mut rows: Vec<LockedRow> = self.keys.drain(..).zip(locked).filter_map(held).collect();
 
         if rows.iter().any(|row| row.is_changed) && follows_rows(scan, lock) {
             // While a row has the unique key, no other one can. So a hot row costs no further request.

@@ -43,8 +43,8 @@ impl ScanOp {
         let most = if cx.state.is_paced(self.id) { 1 } else { BATCH_ROWS };
         match found {
             Ok(()) if self.spans.is_empty() && self.locks.unlocked.len() <= most => {
-                cx.txn.pin_search();
-                self.lock_next(scan, lock, cx).await
+                search.pin_search();
+                self.lock_next(scan, lock, &mut search).await
             }
             Ok(()) | Err(ExecError::Kv(KvError::WriteConflict { .. })) => {
                 self.locks.reset();

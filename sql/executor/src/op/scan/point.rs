@@ -7,9 +7,12 @@ use crate::large_values::resolve_scanned;
 use crate::rows::filters;
 use crate::state::Cx;
 use base::Key;
+use base::api::lock::LockWait;
 use plan::Batch;
 use plan::logical::RowLock;
 use plan::physical::{Locking, Scan};
+use std::slice::from_ref;
+use txn::{LockMethod, RowLockRequest, TxnLocked};
 
 impl ScanOp {
     /// Locks the row, and gives it if it satisfies the conditions.
@@ -30,18 +33,19 @@ impl ScanOp {
             let candidate = cx.txn.read_candidate(key.clone(), lock.mode()).await?;
             let mut value = candidate.value.clone();
             resolve_scanned(scan, value.as_mut(), cx.txn).await?;
-            match (self.matching(scan, key.clone(), value.as_deref(), cx)?, candidate.mark) {
-                (Some(row), _) if candidate.is_locked => return Ok(Some(row)),
-                (Some(row), _) => tested = Some((candidate.value, row)),
-                (None, Some(mark)) => {
-                    return Ok(cx.txn.reject_candidate(mark).await.map(|()| None)?);
-                }
-                (None, None) => return Ok(None),
+            match self.matching(scan, key.clone(), value.as_deref(), cx)? {
+                Some(row) if candidate.is_locked => return Ok(Some(row)),
+                Some(row) => tested = Some((candidate.value, row)),
+                None => return Ok(candidate.reject(cx.txn).await.map(|()| None)?),
             }
         }
 
-        let is_blind = self.method.locking == Locking::Blind;
-        let mut value = cx.txn.lock_point(key.clone(), lock.strength, is_blind).await?;
+        let mut request = RowLockRequest::new(from_ref(&key), lock.strength, LockWait::Block);
+        request.mode.accepts_proposed = self.method.locking == Locking::Blind;
+        let mut value = match cx.txn.lock_rows(request.by(LockMethod::Point)).await?.pop() {
+            Some(TxnLocked::Held { value, .. }) => value,
+            _ => None,
+        };
         match tested {
             Some((seen, row)) if seen == value => Ok(Some(row)),
             _ => {

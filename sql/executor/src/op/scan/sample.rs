@@ -54,7 +54,7 @@ impl ScanOp {
         let draw =
             |env: &Env<'_>| eval_scalar(size, env).map(|size| (size, env.functions.random_u64()));
         let (size, seed) = cx.evaluate(draw).await?;
-        let sampler = cx.txn.block_sampler(self.spans.make_contiguous(), seed);
+        let sampler = BlockSampler::new(cx.txn, self.spans.make_contiguous(), seed);
 
         let parts = scan.local_filter.iter().flat_map(Expr::and_parts);
         let others: Vec<Expr> =

@@ -22,7 +22,7 @@ use schema::RowEncoder;
 use schema::descriptor::{Index, Table};
 use schema::layout::{self, RowReader};
 use std::sync::Arc;
-use txn::{Isolation, ViewScope};
+use txn::{Isolation, RowLockRequest, ViewScope};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Notes rows that were written, unless they have the same key as the one that they replace. `are_checked`:
@@ -121,7 +121,9 @@ impl ExclusionCheck {
         // As for a unique key, the row in the way is read, and a transaction with one snapshot has to see it.
         let Some(conflict) = found else { return Ok(false) };
         if cx.txn.isolation() != Isolation::ReadCommitted {
-            Box::pin(cx.txn.lock_free(vec![conflict.key], None, LockWait::Block)).await?;
+            cx.txn
+                .lock_rows(RowLockRequest::insertion(&[conflict.key], None, LockWait::Block))
+                .await?;
         }
         Ok(true)
     }
@@ -261,7 +263,7 @@ impl QueueRun<'_> {
             };
 
             if let ValueLocks::Granted(request) = &locks {
-                latest.txn.withdraw_predicates(request).await;
+                request.withdraw(latest.txn).await;
             }
             locks = ValueLocks::None;
             if !latest.await_writer(conflict.key.clone(), &mut awaited).await? {

@@ -41,18 +41,15 @@ impl QueueRun<'_> {
             groups.entry(group).or_default().push(values);
         }
 
-        let is_repeated = matches!(last, ValueLocks::Blocked(_));
-        if let ValueLocks::Blocked(key) = last {
-            self.txn.await_unlock(key).await?;
-        }
-        let request = self.txn.request_predicates(&wanted, is_repeated).await?;
+        let awaited = if let ValueLocks::Blocked(key) = last { Some(key) } else { None };
+        let request = PredicateRequest::take(self.txn, &wanted, awaited).await?;
         let conflict = self.first_conflict(table, index, &groups, &request.foreign).await?;
 
         if let Some(key) = conflict {
-            self.txn.withdraw_predicates(&request).await;
+            request.withdraw(self.txn).await;
             return Ok(ValueLocks::Blocked(key));
         }
-        self.txn.grant_predicates(&request).await;
+        request.grant(self.txn).await;
         Ok(ValueLocks::Granted(request))
     }
 

@@ -530,7 +530,7 @@ impl<'a> QueueRun<'a> {
 
     /// Spills what many small actions and checks add up to. True if the events have moved to a file.
     async fn bound(&mut self, noted: &mut References) -> ExecResult<bool> {
-        if self.txn.is_buffer_full() {
+        if self.txn.memory().is_full {
             self.txn.spill_user_rows().await?;
             Box::pin(self.txn.settle_spilled()).await?;
         }

@@ -13,7 +13,7 @@ use crate::kv::is_changed;
 use crate::op::RowKeys;
 use crate::rows::RowDecoder;
 use crate::state::Cx;
-use base::api::lock::LockWait;
+use base::api::lock::{LockStrength, LockWait};
 use base::{Key, Span, layout};
 use bytes::Bytes;
 use plan::eval::hash_key;
@@ -26,7 +26,7 @@ use schema::descriptor::{ColumnId, ForeignKeyAction, IndexColumn, Table};
 use schema::key_comparison::Referencing;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use txn::{Txn, TxnScan, ViewScope};
+use txn::{LockMethod, RowLockRequest, Txn, TxnScan, ViewScope};
 use types::collation::Rules;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
@@ -313,7 +313,9 @@ impl QueueRun<'_> {
 
         // As in PostgreSQL, a referencing row is locked: another transaction may be deleting it.
         while let Some((at, row)) = self.first_referenced(target, child, &holders, gone).await? {
-            let locked = self.txn.read_key_shared(&[row], LockWait::Block, &|_, _| true).await?;
+            let keys = [row];
+            let request = RowLockRequest::new(&keys, LockStrength::KeyShared, LockWait::Block);
+            let locked = self.txn.lock_rows(request.by(LockMethod::Snapshot(&|_, _| true))).await?;
             if !locked.iter().any(is_changed) {
                 return Err(self.still_referenced(target, child, &gone[at]).into());
             }

@@ -20,7 +20,7 @@ use schema::descriptor::{ForeignKey, Index, Table};
 use schema::layout::{RowReader, row_key};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use txn::{ForeignPredicate, Predicates, TxnLocked, ViewScope};
+use txn::{ForeignPredicate, PredicateRequest, Predicates, RowLockRequest, TxnLocked, ViewScope};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// No index: its keys are only locked.
@@ -94,7 +94,7 @@ impl QueueRun<'_> {
         references: &[Vec<Datum>],
     ) -> ExecResult<Option<usize>> {
         // Nodes of an older cluster version remove periods without predicate locks.
-        let has_predicates = self.txn.can_list_locks();
+        let has_predicates = PredicateRequest::is_supported(self.txn);
         let strength = if has_predicates { LockStrength::KeyShared } else { LockStrength::Shared };
         let mut locked = BTreeSet::new();
         loop {
@@ -116,7 +116,8 @@ impl QueueRun<'_> {
             if keys.is_empty() {
                 return Ok(None);
             }
-            let found = self.txn.lock_rows(keys.clone(), strength, LockWait::Block).await?;
+            let found =
+                self.txn.lock_rows(RowLockRequest::new(&keys, strength, LockWait::Block)).await?;
             let is_gone = |own: &TxnLocked| matches!(own, TxnLocked::Held { value: None, .. });
             let held: Vec<Key> = keys
                 .into_iter()
@@ -148,15 +149,14 @@ impl QueueRun<'_> {
                 .filter_map(period_group)
                 .map(|group| (group, vec![vec![value]]))
                 .collect();
-            let mut request = self.txn.request_predicates(&wanted, false).await?;
+            let mut request = PredicateRequest::take(self.txn, &wanted, None).await?;
             while let Some(key) =
                 request.foreign.iter().find(conflicts).map(|lock| lock.key.clone())
             {
-                self.txn.withdraw_predicates(&request).await;
-                self.txn.await_unlock(key).await?;
-                request = self.txn.request_predicates(&wanted, true).await?;
+                request.withdraw(self.txn).await;
+                request = PredicateRequest::take(self.txn, &wanted, Some(key)).await?;
             }
-            self.txn.grant_predicates(&request).await;
+            request.grant(self.txn).await;
         }
         Ok(())
     }

@@ -12,7 +12,6 @@ use crate::reuse;
 use crate::spill::Sorter;
 use crate::spill::shared_file::{put_row, row_memory, take_row};
 use crate::state::{Cx, State};
-use base::api::local::LockMode;
 use base::api::lock::{LockStrength, LockWait};
 use base::layout::{PRIMARY_INDEX, split_key, table_of};
 use base::{Key, KvError};
@@ -24,7 +23,7 @@ use rustc_hash::FxHashSet;
 use schema::{ForeignKey, Index, RowEncoder, Table};
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::sync::Arc;
-use txn::TxnLocked;
+use txn::{LockMark, LockMethod, RowLockRequest, TxnLocked};
 use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType, oid, tuple};
 
 /// Keys beyond which they are sorted externally, and what each counts for where a transaction spills sooner.
@@ -64,9 +63,8 @@ pub(crate) struct ParentChecks {
     /// The values at hand: with the types of the referenced columns, and in the order of their index.
     converted: Vec<Datum>,
     ordered: Vec<Datum>,
-    /// One request and its answer.
+    /// The keys of one request.
     asked: Vec<Key>,
-    locked: Vec<TxnLocked>,
     /// The rows that the last check has locked behind index entries.
     rows: Vec<Key>,
 }
@@ -183,12 +181,12 @@ impl ParentChecks {
             let newer = self.pin_partitions(cx.txn, &*cx.state.host, &cx.state.settings).await?;
             let host = newer.unwrap_or_else(|| cx.state.host.clone());
             let mut keys: Vec<Key> = self.wanted.keys.iter().map(|own| own.key.clone()).collect();
-            let mark = cx.txn.lock_mark();
+            let mark = LockMark::of(cx.txn);
             self.lock(cx.txn, &*host, &cx.state.settings).await?;
             keys.append(&mut self.rows);
             count += keys.len();
             if cx.txn.wants_spill(count * KEY_BYTES) {
-                Box::pin(cx.txn.spill_locks(keys, mark)).await?;
+                Box::pin(mark.spill(cx.txn, keys)).await?;
             }
             cx.state.pause().await?;
         }
@@ -277,20 +275,21 @@ impl ParentChecks {
             self.asked.clear();
             self.asked.extend(chunk.iter().map(|wanted| wanted.key.clone()));
             let Portion { mark, wait, .. } = portion;
-            let result = if txn.insert_observer().is_some() {
-                let mode = LockMode::rows(LockStrength::KeyShared);
-                txn.lock_rows_into(&self.asked, mode, wait, &mut self.locked).await
+            let method = if txn.insert_observer().is_some() {
+                LockMethod::Newest
             } else {
-                txn.lock_parents_into(&self.asked, wait, &mut self.locked).await
+                LockMethod::Parents
             };
+            let request = RowLockRequest::new(&self.asked, LockStrength::KeyShared, wait);
+            let result = txn.lock_rows(request.by(method)).await;
 
             if wait == LockWait::Error && matches!(result, Err(KvError::LockNotAvailable { .. })) {
                 Box::pin(unlock(lock_order(self.asked.iter()), mark, txn)).await;
             } else {
-                result?;
-                self.wanted.refuse_missing(chunk, &self.locked, settings)?;
+                let locked = result?;
+                self.wanted.refuse_missing(chunk, &locked, settings)?;
 
-                let rows = rows_behind(&self.asked, &self.locked, host)?;
+                let rows = rows_behind(&self.asked, &locked, host)?;
                 if rows.is_empty()
                     || Box::pin(lock_behind(&self.asked, &rows, &portion, txn)).await?
                 {
@@ -325,7 +324,6 @@ impl ParentChecks {
         reuse::clear(&mut self.wanted.keys);
         reuse::clear(&mut self.wanted.values);
         reuse::clear(&mut self.asked);
-        reuse::clear(&mut self.locked);
         reuse::clear(&mut self.rows);
 
         self.seen.clear();
@@ -383,21 +381,22 @@ async fn lock_behind(
     txn: &mut dyn TxnOwner,
 ) -> ExecResult<bool> {
     let wanted = lock_order(rows.iter().filter(|row| !txn.holds_row(row)));
-    let found = txn.lock_rows(wanted.clone(), LockStrength::KeyShared, LockWait::Skip).await?;
+    let request = RowLockRequest::new(&wanted, LockStrength::KeyShared, LockWait::Skip);
+    let found = txn.lock_rows(request).await?;
     if !found.contains(&TxnLocked::Skipped) {
         return Ok(true);
     }
 
     unlock(lock_order(entries.iter().chain(&wanted)), portion.mark, txn).await;
     if portion.wait == LockWait::Block {
-        txn.lock_rows(wanted, LockStrength::KeyShared, LockWait::Block).await?;
+        txn.lock_rows(RowLockRequest { wait: LockWait::Block, ..request }).await?;
     }
     Ok(false)
 }
 
 /// Gives up what was locked on some sorted keys since a mark.
-async fn unlock(keys: Vec<Key>, mark: usize, txn: &mut dyn TxnOwner) {
-    txn.unlock_since(mark, &|key| keys.binary_search(key).is_ok()).await;
+async fn unlock(keys: Vec<Key>, mark: LockMark, txn: &mut dyn TxnOwner) {
+    mark.unlock(txn, &|key| keys.binary_search(key).is_ok()).await;
 }
 
 impl WantedKeys {

@@ -15,7 +15,7 @@ use ::spill::{SortedRecords, Sorter};
 use base::api::{Write, WriteCondition, WriteOp};
 use base::{Key, Span, Timestamp};
 use plan::physical::Scan;
-use txn::{Txn, WriteProgress};
+use txn::{Txn, WriteProgress, WriteScan};
 use types::tuple::take_sized;
 use types::{SqlError, SqlResult};
 
@@ -46,7 +46,8 @@ pub(crate) async fn run(
 ) -> ExecResult<Option<Vec<Key>>> {
     let Some(lock) = scan.lock else { return Ok(None) };
     let txn: &mut Txn = cx.txn;
-    let Some(mut pages) = txn.begin_write_scan(spans, fragment.into(), lock.strength).await? else {
+    let Some(mut pages) = WriteScan::begin(txn, spans, fragment.into(), lock.strength).await?
+    else {
         return Ok(None);
     };
 
@@ -55,11 +56,11 @@ pub(crate) async fn run(
     loop {
         let is_useful =
             left_bytes <= LEFT_BYTES_MAX && left.len() as u64 <= LEFT_ROWS_MANY.max(written);
-        let page = match txn.next_written(&mut pages).await? {
+        let page = match pages.next_page(txn).await? {
             WriteProgress::Done => break,
             WriteProgress::Page(page) if is_useful => *page,
             WriteProgress::Page(_) | WriteProgress::Blocked => {
-                txn.undo_write_scan(pages).await?;
+                pages.undo(txn).await?;
                 return Ok(None);
             }
         };

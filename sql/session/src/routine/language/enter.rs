@@ -8,8 +8,9 @@ use crate::transaction::Transaction;
 use crate::transaction::modes::NamedMode;
 use catalog::{CatalogSnapshot, Oid};
 use executor::{ExecError, TxnOwner};
-use std::sync::Arc;
+use std::ops::{Deref, DerefMut};
 use std::sync::atomic::Ordering;
+use txn::ViewScope;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// How deep functions may call each other: about as deep as PostgreSQL's stack lets them.
@@ -28,9 +29,10 @@ pub(super) struct Entry<'a> {
     pub(super) is_fresh: bool,
 }
 
-/// What holds around it.
-pub(super) struct CallerState {
-    caller: txn::Caller,
+/// The transaction of a function that runs. What has held around the call is back when this is dropped.
+pub(super) struct CallScope<'t> {
+    transaction: ViewScope<'t, Transaction>,
+    shared: &'t SessionState,
     /// Parameters as they were, and the names of those that the function has for itself.
     settings: Option<(GucMark, Vec<String>)>,
     /// All that it has set ends with it.
@@ -43,33 +45,15 @@ pub(super) struct CallerState {
     was_stable: bool,
     functions_running: u32,
     endings: u32,
-    /// Counted for as long as this lives.
-    _running: DepthGuard,
-}
-
-/// A function that runs, also one that is left in the middle.
-struct DepthGuard(Arc<SessionState>);
-
-impl DepthGuard {
-    fn new(shared: &Arc<SessionState>) -> DepthGuard {
-        shared.code_depth.fetch_add(1, Ordering::Relaxed);
-        DepthGuard(shared.clone())
-    }
-}
-
-impl Drop for DepthGuard {
-    fn drop(&mut self) {
-        self.0.code_depth.fetch_sub(1, Ordering::Relaxed);
-    }
 }
 
 impl Entry<'_> {
     /// Code begins to run inside of the statement that calls it.
     pub(super) fn enter<'t>(
         self,
-        shared: &Arc<SessionState>,
+        shared: &'t SessionState,
         txn: &'t mut dyn TxnOwner,
-    ) -> Result<(&'t mut Transaction, CallerState), ExecError> {
+    ) -> Result<CallScope<'t>, ExecError> {
         // Only the transaction of a session can run statements.
         let Some(transaction) = Transaction::behind(txn) else {
             return Err(errors::not_callable(&format!("function {}", self.name)).into());
@@ -102,12 +86,11 @@ impl Entry<'_> {
         let names = self.settings.into_iter().map(|(name, _)| name);
         let settings = settings.map(|before| (before, names.collect()));
 
-        let caller = transaction.txn.enter_function(self.is_fresh);
         let functions_running = transaction.functions_running;
         transaction.functions_running += u32::from(!self.is_procedure);
-        let running = DepthGuard::new(shared);
-        let around = CallerState {
-            caller,
+        shared.code_depth.fetch_add(1, Ordering::Relaxed);
+        Ok(CallScope {
+            shared,
             settings,
             is_confined: confined.is_some(),
             last_cursor: stranger.map(|_| shared.portals.last()),
@@ -116,9 +99,8 @@ impl Entry<'_> {
             was_stable: std::mem::replace(&mut transaction.is_in_stable_function, !self.is_fresh),
             functions_running,
             endings,
-            _running: running,
-        };
-        Ok((transaction, around))
+            transaction: ViewScope::function(transaction, self.is_fresh),
+        })
     }
 
     /// The role comes first: it decides which parameters the function may set.
@@ -134,20 +116,35 @@ impl Entry<'_> {
     }
 }
 
-impl CallerState {
-    /// The code has returned.
-    pub(super) fn restore(self, shared: &SessionState, transaction: &mut Transaction) {
+impl Deref for CallScope<'_> {
+    type Target = Transaction;
+
+    fn deref(&self) -> &Transaction {
+        &self.transaction
+    }
+}
+
+impl DerefMut for CallScope<'_> {
+    fn deref_mut(&mut self) -> &mut Transaction {
+        &mut self.transaction
+    }
+}
+
+impl Drop for CallScope<'_> {
+    fn drop(&mut self) {
+        let (shared, transaction) = (self.shared, &mut self.transaction);
+        shared.code_depth.fetch_sub(1, Ordering::Relaxed);
         transaction.can_end = self.could_end;
         transaction.is_in_stable_function = self.was_stable;
         transaction.functions_running = self.functions_running;
-        if transaction.endings == self.endings {
-            transaction.txn.leave_function(self.caller);
+        if transaction.endings != self.endings {
+            transaction.dismiss();
         }
         if let Some(last) = self.last_cursor {
             shared.close_cursors_since(last);
         }
 
-        if let Some((before, own)) = self.settings {
+        if let Some((before, own)) = self.settings.take() {
             let mut guc = shared.guc.lock();
             match self.is_confined {
                 true => guc.rollback_to(&before),

@@ -168,12 +168,10 @@ pub(crate) async fn call_lazily(
 ) -> Result<Vec<Vec<Datum>>, ExecError> {
     let shared = &view.shared;
     before_call(shared, function, txn).await?;
-    let (transaction, around) = entry_of(view, function).enter(shared, txn)?;
-    let call = Call { shared, transaction: &mut *transaction, function, args: args.into() };
+    let mut transaction = entry_of(view, function).enter(shared, txn)?;
+    let call = Call { shared, transaction: &mut transaction, function, args: args.into() };
     let rows: BoxFuture<'_, SqlResult<Vec<Vec<Datum>>>> = Box::pin(sql::run_lazily(call, paused));
-    let result = Deep::new(rows).await;
-    around.restore(shared, transaction);
-    Ok(by_columns(function, result?))
+    Ok(by_columns(function, Deep::new(rows).await?))
 }
 
 fn by_columns(function: &HostFunction, mut rows: Vec<Vec<Datum>>) -> Vec<Vec<Datum>> {
@@ -214,13 +212,11 @@ async fn run(
 
     let shared = &view.shared;
     before_call(shared, function, txn).await?;
-    let (transaction, around) = entry_of(view, function).enter(shared, txn)?;
-    let call = Call { shared, transaction: &mut *transaction, function, args: args.into() };
+    let mut transaction = entry_of(view, function).enter(shared, txn)?;
+    let call = Call { shared, transaction: &mut transaction, function, args: args.into() };
 
     // Functions that call each other need much stack.
-    let result = Deep::new(run(call)).await;
-    around.restore(shared, transaction);
-    Ok(result?)
+    Ok(Deep::new(run(call)).await?)
 }
 
 /// A volatile function never runs at an optimistic snapshot, nor with an argument that its domain may still refuse: it could
@@ -238,10 +234,8 @@ async fn before_call(
     }
 
     // The check is a query within the caller's, which goes on afterwards.
-    let caller = transaction.txn.enter_function(false);
-    let checked = crate::execute::domain_condition::settle(shared, transaction).await;
-    transaction.txn.leave_function(caller);
-    checked
+    let mut nested = txn::ViewScope::function(transaction, false);
+    crate::execute::domain_condition::settle(shared, &mut nested).await
 }
 
 fn entry_of<'a>(view: &'a StatementContext, function: &'a HostFunction) -> Entry<'a> {

@@ -116,7 +116,7 @@ pub async fn fire(
         is_fresh,
     };
 
-    let (transaction, around) = entry.enter(shared, txn)?;
+    let mut transaction = entry.enter(shared, txn)?;
 
     // A trigger may cause others: the tables of this one come back after them.
     let outer = std::mem::replace(&mut transaction.transition, Transition::new(firing));
@@ -127,14 +127,13 @@ pub async fn fire(
     // ALTER TABLE and DROP TABLE fail for this table while its trigger runs.
     transaction.firing.push(firing.relation);
 
-    let run = plpgsql::run_trigger(shared, &mut *transaction, &function, firing);
+    let run = plpgsql::run_trigger(shared, &mut transaction, &function, firing);
     let result = Deep::new(Box::pin(run)).await;
 
     // This is done after an error, too: a handler may let the statement go on.
     transaction.firing.pop();
     shared.trigger_depth.store(depth, Ordering::Relaxed);
     transaction.transition = outer;
-    around.restore(shared, transaction);
     Ok(result?)
 }
 
@@ -169,11 +168,9 @@ pub(crate) async fn fire_event(
         other => SqlError::internal(other.to_string()),
     });
 
-    let (transaction, around) = entered?;
-    let run = plpgsql::run_event(shared, &mut *transaction, &function, event, tag);
-    let result = Deep::new(Box::pin(run)).await;
-    around.restore(shared, transaction);
-    result
+    let mut transaction = entered?;
+    let run = plpgsql::run_event(shared, &mut transaction, &function, event, tag);
+    Deep::new(Box::pin(run)).await
 }
 
 /// Leaves a row alone that an update would not change.

@@ -202,7 +202,6 @@ impl Derived {
     /// A row that the client's character set lacks must fail before the commit, and a log of statements is kept in one place.
     pub(crate) fn allows_delegation(&self) -> bool {
         self.delegation != Mode::Off
-            && !self.follower_reads
             && !self.types.uses_tid_aliases
             && self.read_at.is_none()
             && self.charset.is_none()

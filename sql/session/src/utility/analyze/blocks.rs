@@ -39,7 +39,7 @@ impl BlockSample {
         spans: &[Span],
         seed: u64,
     ) -> KvResult<Option<BlockSample>> {
-        let Some(mut sampler) = txn.block_sampler(spans, seed) else { return Ok(None) };
+        let Some(mut sampler) = BlockSampler::new(txn, spans, seed) else { return Ok(None) };
         let mut bytes = 0;
         for span in spans {
             bytes += sampler.bytes(span.clone()).await?;
