@@ -29,10 +29,20 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "Meta has no leader, so no transaction can begin."}
       - alert: ShardDBStorageDamaged
-        expr: sharddb_storage_damage_errors_total > 0
+        expr: sharddb_storage_damaged > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} has damage in its files that is not repaired."}
+      - alert: ShardDBDamageFound
+        expr: increase(sharddb_storage_damage_errors_total[1h]) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has found damage in its files."}
+      - alert: ShardDBReplicasDiffer
+        expr: increase(sharddb_replica_mismatches_total[1h]) > 0
         for: 0m
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} has found damage in its files."}
+        annotations: {summary: "{{ $labels.instance }} has found replicas with different rows."}
       - alert: ShardDBDiskNearlyFull
         expr: sharddb_storage_bytes > 0 and sharddb_storage_free_bytes < clamp_min(sharddb_storage_bytes / 5, 2 ^ 30)
         for: 5m
@@ -58,6 +68,11 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} refuses statements for lack of memory."}
+      - alert: ShardDBLogLinesLost
+        expr: increase(sharddb_log_lost_lines_total[10m]) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot write its log, and refuses audited statements."}
       - alert: ShardDBCommitContradicted
         expr: sharddb_txn_contradicted_commits_total > 0
         for: 0m

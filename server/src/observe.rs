@@ -175,9 +175,11 @@ impl Running {
         });
 
         let meta = self.node.meta.as_ref().map(|meta| meta.counts());
-        let storage_damage_errors = self.node.disk.damage().map_or(0, |damage| damage.errors);
+        let storage_damage_errors = self.node.disk.damage_errors();
         let node = NodeSample {
             disk: self.node.store.disks().own(),
+            is_damaged: self.node.disk.is_damaged(),
+            replica_mismatches: self.node.raft.mismatches(),
             scrubbed_seconds: self.node.scrubbed_millis.load(Ordering::Relaxed) / 1_000,
             is_exposed: self.access.is_exposed(),
             cluster_version: self.node.client.active_version().0.into(),

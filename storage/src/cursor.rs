@@ -4,7 +4,8 @@ use crate::counts::Event;
 use crate::memory::MemIter;
 use crate::rocks::RocksIter;
 use crate::snapshot::Source;
-use crate::{KeyBuf, Keyspace, Snapshot, StorageResult};
+use crate::{KeyBuf, Keyspace, Snapshot, StorageResult, mvcc};
+use base::{Key, Span};
 
 /// An iterator passes so many deleted entries in about the time of a single read.
 pub(crate) const TOMBSTONES_PER_READ: u64 = 8;
@@ -18,6 +19,8 @@ pub(crate) enum Reach {
     Key,
     /// Like `Span`, but a step may fail rather than pass more than so many deleted entries.
     Near(u64),
+    /// Like `Span`, but it leaves the block cache as it is.
+    Once,
     /// Those in the write buffers.
     #[cfg(feature = "rocksdb")]
     Buffered,
@@ -68,23 +71,37 @@ impl Cursor {
 
     pub(crate) fn seek(&mut self, key: &[u8]) -> StorageResult<bool> {
         self.snapshot.count(self.keyspace, Event::Seek);
-        step!(self, seek(key))
+        let found = step!(self, seek(key));
+        self.check_holes(key).and(found)
     }
 
     pub(crate) fn seek_for_prev(&mut self, key: &[u8]) -> StorageResult<bool> {
         self.snapshot.count(self.keyspace, Event::Seek);
-        step!(self, seek_for_prev(key))
+        let found = step!(self, seek_for_prev(key));
+        self.check_holes(key).and(found)
     }
 
     /// Goes to the last entry before the key.
     pub(crate) fn seek_before(&mut self, key: &[u8]) -> StorageResult<bool> {
         self.snapshot.count(self.keyspace, Event::Seek);
-        step!(self, seek_before(key))
+        let found = step!(self, seek_before(key));
+        self.check_holes(key).and(found)
     }
 
     pub(crate) fn seek_to_last(&mut self) -> StorageResult<bool> {
         self.snapshot.count(self.keyspace, Event::Seek);
-        step!(self, seek_to_last())
+        let found = step!(self, seek_to_last());
+        self.check_holes(&[]).and(found)
+    }
+
+    /// After a seek. The steps that follow it show the same state, and may go anywhere within its reach.
+    #[inline]
+    fn check_holes(&self, sought: &[u8]) -> StorageResult<()> {
+        self.snapshot.check_holes(self.keyspace, || match self.reach {
+            Reach::Key => Span::prefix(Key::copy_from(mvcc::row_in(sought))),
+            _ if self.upper.is_empty() => Span::new(Key::copy_from(&self.lower), Key::max()),
+            _ => Span::new(Key::copy_from(&self.lower), Key::copy_from(&self.upper)),
+        })
     }
 
     #[inline]

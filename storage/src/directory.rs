@@ -5,7 +5,9 @@
 //! DIR/store/   RocksDB
 //! DIR/log/     the write-ahead log, from format 6 on
 //! DIR/SYNCED   how far the log was synced
-//! DIR/DAMAGED  the first damage that was found, if any
+//! DIR/MANIFEST_SYNCED  how far RocksDB's manifest was synced, with a checksum
+//! DIR/DAMAGED  the damage that was found and is not repaired, if any
+//! DIR/REPLICATED  exists while other nodes have copies of all ranges
 //! DIR/temp/    temporary files of statements, which the server makes
 //! ```
 //!
@@ -33,7 +35,7 @@ pub(crate) fn prepare(path: &Path) -> StorageResult<PathBuf> {
         Ok(marker) => drop(check(path, &marker)?),
         // A new directory, or a foreign one, which `mark` refuses.
         Err(error) if error.kind() == io::ErrorKind::NotFound => mark(path)?,
-        Err(error) => return Err(unusable(path, &error)),
+        Err(error) => return Err(unusable(&path.join(MARKER), &error)),
     }
 
     // The root of a volume may belong to another user. Then the mode of the store protects the data.
@@ -106,7 +108,7 @@ fn mark(path: &Path) -> StorageResult<()> {
         // File systems put lost+found into the root of a volume.
         if name != MARKER_DRAFT && name != "lost+found" {
             return Err(StorageError::ForeignDirectory(format!(
-                "{} is not empty and not a data directory of sharddb",
+                "{} is not empty and not a data directory of sharddb: it has no file {MARKER}",
                 path.display()
             )));
         }

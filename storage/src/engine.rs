@@ -3,7 +3,8 @@
 use crate::cache::Caches;
 use crate::cache::pages::Loads;
 use crate::counts::{Event, ReadCounts};
-use crate::damage::{Damage, DamageLog};
+use crate::damage::DamageLog;
+use crate::holes;
 use crate::memory::{MemDisk, MemEngine};
 use crate::rocks::RocksEngine;
 use crate::snapshot::Source;
@@ -14,6 +15,7 @@ use crate::{StorageError, StorageResult, WriteBatch};
 use base::meta_api::DiskState;
 use base::{Span, SpanSet};
 use bytes::Bytes;
+use parking_lot::RwLock;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,13 +24,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 /// closes when its last clone, snapshot and iterator is dropped.
 #[derive(Clone)]
 pub struct Engine {
-    inner: Inner,
-    caches: Arc<Caches>,
+    pub(crate) inner: Inner,
+    pub(crate) caches: Arc<Caches>,
     allows_spools: Arc<AtomicBool>,
+    pub(crate) is_replicated: Arc<AtomicBool>,
+    /// Writers share it, and [`Engine::rewrite`] has it alone.
+    pub(crate) gate: Arc<RwLock<()>>,
 }
 
 #[derive(Clone)]
-enum Inner {
+pub(crate) enum Inner {
     Rocks(Arc<RocksEngine>),
     Memory(Arc<MemEngine>),
 }
@@ -36,16 +41,23 @@ enum Inner {
 impl Engine {
     /// Opens the store in a directory. Creates both if they do not exist.
     pub fn open(path: &Path, options: &EngineOptions) -> StorageResult<Engine> {
-        let inner = Inner::Rocks(Arc::new(RocksEngine::open(path, options)?));
+        let engine = Arc::new(RocksEngine::open(path, options)?);
+        let is_replicated = engine.is_replicated();
         let caches = base::memory::reclaimable(Arc::new(Caches::on_disk(options)));
-        Ok(Engine { inner, caches, allows_spools: Arc::default() })
+        Engine::new(Inner::Rocks(engine), caches, is_replicated)
     }
 
     /// Opens a simulated disk. An engine that was open on it can write no more, like a process that
     /// has died.
     pub fn in_memory(disk: MemDisk) -> Engine {
         let inner = Inner::Memory(Arc::new(MemEngine::open(disk)));
-        Engine { inner, caches: Arc::new(Caches::simulated()), allows_spools: Arc::default() }
+        Engine::new(inner, Arc::new(Caches::simulated()), false).expect("memory is readable")
+    }
+
+    fn new(inner: Inner, caches: Arc<Caches>, is_replicated: bool) -> StorageResult<Engine> {
+        let (is_replicated, gate) = (Arc::new(is_replicated.into()), Arc::default());
+        let engine = Engine { inner, caches, allows_spools: Arc::default(), is_replicated, gate };
+        engine.load_holes().map(|()| engine)
     }
 
     /// From now on, and after every start, the store writes a log of its own. Programs before format 6 do not read
@@ -83,7 +95,7 @@ impl Engine {
     }
 
     pub(crate) fn ingest_spooled(&self, names: &[String], spans: &[Span]) -> StorageResult<()> {
-        let _writing = self.caches.begin_spans(spans);
+        let (_gate, _writing) = (self.gate.read(), self.caches.begin_spans(spans));
         self.spool_files().ingest_tables(names)
     }
 
@@ -107,10 +119,12 @@ impl Engine {
 
     /// Reads the present value of a key.
     pub fn get(&self, keyspace: Keyspace, key: &[u8]) -> StorageResult<Option<Bytes>> {
-        match &self.inner {
+        let before = self.caches.holes.current();
+        let value = match &self.inner {
             Inner::Rocks(engine) => engine.get(keyspace, key),
             Inner::Memory(engine) => engine.get(keyspace, key),
-        }
+        };
+        self.caches.holes.check(before.as_deref(), keyspace, || holes::entry(key)).and(value)
     }
 
     /// Iterates over the present state of `[lower, upper)`. An empty `upper` is no bound.
@@ -124,6 +138,15 @@ impl Engine {
     }
 
     fn write_batch(&self, batch: &WriteBatch, durability: Durability) -> StorageResult<()> {
+        let _gate = self.gate.read();
+        self.write_ungated(batch, durability)
+    }
+
+    pub(crate) fn write_ungated(
+        &self,
+        batch: &WriteBatch,
+        durability: Durability,
+    ) -> StorageResult<()> {
         self.caches.counters.add(Event::KeyWritten, batch.len());
         let Some(writing) = self.caches.begin(batch) else {
             return self.write_through(batch, durability);
@@ -170,7 +193,7 @@ impl Engine {
     /// the store still remembers deleted entries: then they have to be written as batches.
     pub fn ingest(&self, files: SortedFiles) -> StorageResult<()> {
         let SortedFiles { spans, entries, .. } = files;
-        let _writing = self.caches.begin_spans(&spans);
+        let (_gate, _writing) = (self.gate.read(), self.caches.begin_spans(&spans));
 
         match (entries, &self.inner) {
             (Entries::Rocks(files), Inner::Rocks(engine)) => engine.ingest(files),
@@ -203,22 +226,7 @@ impl Engine {
         matches!(&self.inner, Inner::Rocks(engine) if engine.has_compaction_backlog())
     }
 
-    /// True once the store has found damage in its files. The check is cheap.
-    pub fn is_damaged(&self) -> bool {
-        !self.damage_log().is_empty()
-    }
-
-    /// The damage that reads and compactions have found, also before the store was opened.
-    pub fn damage(&self) -> Option<Damage> {
-        self.damage_log().summary()
-    }
-
-    /// Logs and counts damage that only the caller can see, such as a Raft log that has lost entries.
-    pub fn report_damage(&self, error: &str) {
-        self.damage_log().report(error);
-    }
-
-    fn damage_log(&self) -> &DamageLog {
+    pub(crate) fn damage_log(&self) -> &DamageLog {
         match &self.inner {
             Inner::Rocks(engine) => engine.damage_log(),
             Inner::Memory(engine) => &engine.damage_log,

@@ -1,7 +1,9 @@
 //! The four keyspaces of a process's store.
 
 /// A keyspace: one column family of the engine. One write batch may touch all of them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, bincode::Encode, bincode::Decode,
+)]
 #[repr(u8)]
 pub enum Keyspace {
     /// MVCC versions of all ranges.

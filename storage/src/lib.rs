@@ -15,7 +15,7 @@
 //! * **An error of an iterator is never taken for the end of the data**: every step returns a
 //!   `Result`.
 //! * **A damaged file fails the reads that need it, and nothing else.** [`Engine::damage`] tells
-//!   of it. A hole among the synced batches of the log keeps the store from opening.
+//!   of it, and a [`Patch`] repairs it. A store whose log or manifest lacks a synced change does not open.
 //! * **Storage knows neither Raft nor transactions nor a clock.** It stores logs, versions, intents
 //!   and records for the crates that do.
 //! * After [`StorageError::SyncFailed`] the process must end. It is unknown what the disk holds, and
@@ -24,6 +24,7 @@
 mod batch;
 pub mod blocks;
 mod cache;
+pub mod checksum;
 pub mod chunks;
 mod counts;
 mod cursor;
@@ -33,6 +34,7 @@ mod dead_spans;
 mod directory;
 mod engine;
 mod error;
+mod holes;
 mod identity;
 mod iter;
 mod keyspace;
@@ -40,6 +42,7 @@ mod memory;
 pub mod mvcc;
 mod options;
 pub mod raft_log;
+mod repair;
 #[cfg_attr(not(feature = "rocksdb"), path = "no_rocks.rs")]
 mod rocks;
 mod snapshot;
@@ -48,7 +51,7 @@ pub mod spool;
 
 pub use batch::{BatchOp, WriteBatch};
 pub use counts::ReadCounts;
-pub use damage::Damage;
+pub use damage::{Damage, table_file_in};
 #[cfg(feature = "rocksdb")]
 pub use directory::{format_of, raise_format};
 pub use engine::Engine;
@@ -58,6 +61,7 @@ pub use iter::Iter;
 pub use keyspace::Keyspace;
 pub use memory::MemDisk;
 pub use options::{DiskUsage, Durability, EngineOptions, Room};
+pub use repair::{DamagedFile, Patch};
 pub use snapshot::Snapshot;
 pub use sorted_files::SortedFiles;
 

@@ -38,6 +38,12 @@ uninhabited!(RocksEngine {
     fn ingest(self: &Self, TableFiles) -> StorageResult<()>;
     fn sync(self: &Self) -> StorageResult<()>;
     fn damage_log(self: &Self) -> &DamageLog;
+    fn is_replicated(self: &Self) -> bool;
+    fn set_replicated(self: &Self, bool) -> StorageResult<()>;
+    fn begin_repairs(self: &Self, &mut Vec<crate::DamagedFile>) -> StorageResult<()>;
+    fn drop_file(self: &Self, &mut crate::DamagedFile) -> StorageResult<bool>;
+    fn end_repairs(self: &Self, bool) -> StorageResult<()>;
+    fn needs_reopening(self: &Self) -> bool;
     fn is_behind(self: &Self) -> bool;
     fn has_compaction_backlog(self: &Self) -> bool;
     fn spool_files(self: &Self) -> &dyn crate::spool::SpoolFiles;

@@ -23,6 +23,8 @@ pub struct EngineOptions {
     pub reserve_bytes: u64,
     /// [`crate::Engine::begin_own_log`] may be called. All keyspaces are flushed together then.
     pub may_begin_own_log: bool,
+    /// The opening may give up table files that are missing or cut, if other nodes have their entries.
+    pub may_lose_files: bool,
     /// Size at which the store's own log goes on in another file.
     pub log_segment_bytes: u64,
 }
@@ -39,6 +41,7 @@ impl Default for EngineOptions {
             open_files_max: 512,
             reserve_bytes: 64 << 20,
             may_begin_own_log: false,
+            may_lose_files: false,
             log_segment_bytes: 16 << 20,
         }
     }

@@ -11,7 +11,7 @@
 //! known by index and term, because Raft compares them with the first entry that follows.
 
 use crate::{Engine, Iter, Keyspace, StorageError, StorageResult, WriteBatch};
-use base::RangeId;
+use base::{Key, RangeId, Span};
 use bytes::Bytes;
 use std::ops::Range;
 
@@ -103,6 +103,28 @@ pub fn reset(batch: &mut WriteBatch, range: RangeId, index: u64, term: u64) {
     // The snapshot replaces these entries, and they may contradict it.
     batch.delete_range(Keyspace::Raft, &group_key(range, ENTRY), &group_key(range, END));
     set_truncated(batch, range, index, term);
+}
+
+/// Writes all of a group anew, except its entries up to `last`, which follow the `truncated` index and term.
+/// Returns the keys of those.
+pub fn rewrite_around_entries(
+    batch: &mut WriteBatch,
+    range: RangeId,
+    hard_state: &[u8],
+    truncated: (u64, u64),
+    last: u64,
+) -> Span {
+    let (all, kept) = (span_of(range), [truncated.0 + 1, last + 1].map(|at| entry_key(range, at)));
+    batch.delete_range(Keyspace::Raft, &all.start, &kept[0]);
+    batch.delete_range(Keyspace::Raft, &kept[1], &all.end);
+    set_hard_state(batch, range, hard_state);
+    set_truncated(batch, range, truncated.0, truncated.1);
+    Span::new(Key::copy_from(&kept[0]), Key::copy_from(&kept[1]))
+}
+
+/// The keys of a group.
+pub fn span_of(range: RangeId) -> Span {
+    Span::prefix(Key::copy_from(&range.0.to_be_bytes()))
 }
 
 /// Removes everything that is stored for a group.

@@ -4,6 +4,7 @@ use crate::cache::pages::Purpose;
 use crate::cache::{Caches, Tick};
 use crate::counts::Event;
 use crate::cursor::{Cursor, Reach};
+use crate::holes::{self, HoleSet};
 use crate::memory::{MemEngine, MemSnapshot};
 use crate::rocks::RocksView;
 use crate::{Iter, Keyspace, StorageResult};
@@ -21,6 +22,8 @@ pub struct Snapshot {
     pub(crate) caches: Arc<Caches>,
     /// It shows all writes that had ended by then.
     pub(crate) begun: Tick,
+    /// Those at its beginning. It does not show what has filled them since.
+    pub(crate) holes: Option<Arc<HoleSet>>,
 }
 
 /// One of the engines.
@@ -33,8 +36,18 @@ pub(crate) enum Source {
 
 impl Snapshot {
     pub(crate) fn new(caches: &Arc<Caches>, pin: impl FnOnce() -> Source) -> Snapshot {
-        let begun = caches.now();
-        Snapshot { source: pin(), caches: caches.clone(), begun }
+        let (begun, holes) = (caches.now(), caches.holes.current());
+        Snapshot { source: pin(), caches: caches.clone(), begun, holes }
+    }
+
+    /// Must follow a read of the keys that `bounds` gives. Fails if they meet a hole.
+    #[inline]
+    pub(crate) fn check_holes(
+        &self,
+        keyspace: Keyspace,
+        bounds: impl Fn() -> Span,
+    ) -> StorageResult<()> {
+        self.caches.holes.check(self.holes.as_deref(), keyspace, bounds)
     }
 
     pub(crate) fn count(&self, keyspace: Keyspace, event: Event) {
@@ -92,11 +105,12 @@ impl Snapshot {
     /// Reads one key.
     pub fn get(&self, keyspace: Keyspace, key: &[u8]) -> StorageResult<Option<Bytes>> {
         self.count(keyspace, Event::Seek);
-        match &self.source {
+        let value = match &self.source {
             Source::Rocks(view) => view.get(keyspace, key),
             Source::Memory(pinned) => Ok(pinned.get(keyspace, key)),
             Source::LiveMemory(engine) => engine.get(keyspace, key),
-        }
+        };
+        self.check_holes(keyspace, || holes::entry(key)).and(value)
     }
 
     /// Reads several keys of one keyspace. The values have the order of the keys.
@@ -111,6 +125,11 @@ impl Snapshot {
     /// Iterates over `[lower, upper)`. An empty `upper` is no bound.
     pub fn iter(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> Iter {
         Iter::plain(Cursor::new(self, keyspace, Reach::Span, lower, upper).open())
+    }
+
+    /// Iterates over entries that nobody is going to read again, so it caches none.
+    pub(crate) fn iter_once(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) -> Iter {
+        Iter::plain(Cursor::new(self, keyspace, Reach::Once, lower, upper).open())
     }
 
     /// Iterates over `[lower, upper)` of [`Keyspace::Data`], for reads of many rows: entries that such

@@ -150,7 +150,9 @@ impl Spool {
             if self.engine.spool_files().has_file(&name)? {
                 names.push(name);
                 filled.push(span);
-            } else if self.engine.get(Keyspace::Data, &first)?.is_none() {
+            } else if !self.engine.is_in_hole(Keyspace::Data, &first)
+                && self.engine.get(Keyspace::Data, &first)?.is_none()
+            {
                 return Err(lost(name));
             }
         }

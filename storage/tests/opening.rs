@@ -513,10 +513,10 @@ fn with_damaged_table() -> tempfile::TempDir {
         let engine = open(directory.path()).unwrap();
         for i in 0..20_000u32 {
             let mut batch = WriteBatch::new();
-            batch.put(Keyspace::Local, &i.to_be_bytes(), &i.to_le_bytes().repeat(8));
+            batch.put(Keyspace::Locks, &i.to_be_bytes(), &i.to_le_bytes().repeat(8));
             engine.write(batch, Durability::Buffered).unwrap();
         }
-        engine.compact(Keyspace::Local, &[], &[]);
+        engine.compact(Keyspace::Locks, &[], &[]);
     }
     let table = largest(directory.path(), "sst");
     let mut bytes = fs::read(&table).unwrap();
@@ -532,7 +532,7 @@ fn a_damaged_file_is_an_error_and_not_the_end_of_the_data() {
     let engine = open(directory.path()).unwrap();
     assert_eq!(engine.damage(), None);
     for backward in [false, true] {
-        let mut iter = engine.iter(Keyspace::Local, &[], &[]);
+        let mut iter = engine.iter(Keyspace::Locks, &[], &[]);
         let mut step = if backward { iter.seek_to_last() } else { iter.seek_to_first() };
         let mut seen = 0;
         while step == Ok(true) {
@@ -553,8 +553,8 @@ fn every_failed_read_of_a_key_is_counted() {
     let snapshot = engine.snapshot();
     let mut failed = 0;
     for key in (0..20_000u32).map(u32::to_be_bytes) {
-        failed += u64::from(engine.get(Keyspace::Local, &key).is_err());
-        failed += u64::from(snapshot.get(Keyspace::Local, &key).is_err());
+        failed += u64::from(engine.get(Keyspace::Locks, &key).is_err());
+        failed += u64::from(snapshot.get(Keyspace::Locks, &key).is_err());
     }
     assert!((1..1_000).contains(&failed), "only the rows of one block are lost: {failed}");
     assert_eq!(engine.damage().unwrap().errors, failed);
@@ -566,18 +566,19 @@ fn a_compaction_that_meets_damage_leaves_the_store_writable() {
     let small = EngineOptions { write_buffer_bytes: 1 << 20, ..EngineOptions::default() };
     let engine = Engine::open(directory.path(), &small).unwrap();
     let key = 10_000u32.to_be_bytes();
-    engine.write(put(&key), Durability::Synced).unwrap();
-    engine.compact(Keyspace::Local, &[], &[]);
+    let mut batch = WriteBatch::new();
+    batch.put(Keyspace::Locks, &key, b"value");
+    engine.write(batch.clone(), Durability::Synced).unwrap();
+    engine.compact(Keyspace::Locks, &[], &[]);
     assert!(engine.is_damaged());
 
     // More files than RocksDB lets wait for a compaction before it stops all writes.
-    let mut batch = put(&key);
-    batch.put(Keyspace::Local, b"large", &vec![7; 1 << 20]);
+    batch.put(Keyspace::Locks, b"large", &vec![7; 1 << 20]);
     for _ in 0..120 {
         engine.write(batch.clone(), Durability::Buffered).unwrap();
     }
     engine.sync().unwrap();
-    assert!(engine.get(Keyspace::Local, &0u32.to_be_bytes()).unwrap().is_some());
+    assert!(engine.get(Keyspace::Locks, &0u32.to_be_bytes()).unwrap().is_some());
     drop(engine);
 
     // After a start they wait until the first compaction has failed.

@@ -28,6 +28,12 @@ pub struct ScrubPace {
     pub bytes_per_second: u64,
 }
 
+impl ScrubPace {
+    pub(crate) fn start_delay(&self) -> Duration {
+        self.pause.min(START_DELAY)
+    }
+}
+
 /// How far the scrub has come. It is stored, or a node that restarts often would never reach its last keys.
 #[derive(Clone, Debug, Default, Encode, Decode)]
 pub(crate) struct Position {
@@ -71,7 +77,7 @@ impl Position {
 
 pub(crate) async fn run(node: Arc<Node>, pace: ScrubPace, reporter: Reporter) {
     let (clock, mut position, mut steps) = (&node.clock, Position::load(&node.disk), 0_u64);
-    let begin = clock.now() + pace.pause.min(START_DELAY);
+    let begin = clock.now() + pace.start_delay();
     let step_time = Duration::from_secs_f64(STEP_BYTES as f64 / pace.bytes_per_second as f64);
     loop {
         node.scrubbed_millis.store(position.ended_millis, Relaxed);

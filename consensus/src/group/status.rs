@@ -66,6 +66,11 @@ impl Group {
         self.node.raft.term
     }
 
+    /// The last one that was given out to be persisted, or that of the start.
+    pub fn hard_state(&self) -> HardState {
+        self.promised
+    }
+
     /// The own replica.
     pub fn replica(&self) -> u64 {
         self.config.replica

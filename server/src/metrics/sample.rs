@@ -33,6 +33,9 @@ pub(crate) struct NodeSample {
     /// The highest version that it knows.
     pub(crate) version_max: u64,
     pub(crate) disk: DiskState,
+    /// Its store has damage that is not repaired.
+    pub(crate) is_damaged: bool,
+    pub(crate) replica_mismatches: u64,
     /// When the scrub has last ended a pass.
     pub(crate) scrubbed_seconds: u64,
     /// The gateway of a join takes part in it, also without replicas.
@@ -133,6 +136,8 @@ struct NodeMetrics {
     version_max: Gauge,
     disk_full: Gauge,
     disk_stalled: Gauge,
+    damaged: Gauge,
+    replica_mismatches: Counter,
     scrubbed: Gauge,
 }
 
@@ -145,6 +150,8 @@ impl NodeMetrics {
             version_max: gauge(to, "version_max", "The highest version that this node knows"),
             disk_full: gauge(to, "disk_full", "1 if less than the reserve is free"),
             disk_stalled: gauge(to, "disk_stalled", "1 if a write or a sync hangs, or just did"),
+            damaged: gauge(to, "storage_damaged", "1 while the store waits for its repair"),
+            replica_mismatches: counter(to, "replica_mismatches", "Replicas found to differ"),
             scrubbed: gauge(to, "scrub_timestamp_seconds", "When the scrub has last ended a pass"),
         }
     }
@@ -155,6 +162,8 @@ impl NodeMetrics {
         set(&self.version_max, sample.version_max);
         set(&self.disk_full, (sample.disk == DiskState::Full).into());
         set(&self.disk_stalled, (sample.disk == DiskState::Stalled).into());
+        set(&self.damaged, sample.is_damaged.into());
+        count(&self.replica_mismatches, sample.replica_mismatches);
         set(&self.scrubbed, sample.scrubbed_seconds);
     }
 }

@@ -42,6 +42,10 @@ impl NodeHandler {
         }
     }
 
+    pub(super) fn node(&self) -> Option<Arc<Node>> {
+        self.node.get().cloned()
+    }
+
     /// Sets the node: from now on all requests are answered.
     pub(crate) fn open(&self, node: Arc<Node>) {
         // Called once, while the process is put together.

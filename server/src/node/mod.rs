@@ -22,6 +22,7 @@ mod peer_watch;
 mod peers;
 mod reclaim;
 pub(crate) mod recovery;
+mod reopening;
 mod replication;
 mod sizing;
 mod statistics;
@@ -106,6 +107,8 @@ impl Process {
             Foundation::open(settings, files, address, credentials, observed, supervisor)?;
         foundation.handler.sessions.get_or_init(|| sessions);
         foundation.supervisor.spawn("reclaim", foundation.disk.clone(), reclaim::run);
+        let input = (foundation.handler.clone(), std::env::current_exe().unwrap_or_default());
+        foundation.supervisor.spawn("reopening", input, reopening::run);
         let recovery = RecoveryService::of(&foundation)?;
         foundation.handler.recovery.get_or_init(|| recovery);
 
@@ -157,6 +160,7 @@ impl Foundation {
             row_cache_bytes: caches.row_bytes,
             reserve_bytes: settings.reserve_bytes,
             may_begin_own_log: true,
+            may_lose_files: true,
             ..defaults
         };
         let disk = Engine::open(&settings.data_dir, &options).map_err(failure)?;

@@ -19,6 +19,7 @@ pub(crate) mod writing;
 
 use crate::counts::Counters;
 use crate::dead_spans::Limits;
+use crate::holes::Holes;
 use crate::{EngineOptions, Keyspace};
 use base::ColumnBlock;
 use base::Timestamp;
@@ -65,6 +66,8 @@ pub(crate) struct Caches {
     page_steps: usize,
     pub(crate) dead_span_limits: Limits,
     pub(crate) counters: Counters,
+    /// No cache, but every reader asks it too.
+    pub(crate) holes: Holes,
 }
 
 impl Caches {
@@ -103,6 +106,7 @@ impl Caches {
             page_steps: options.scan_page_bytes / PAGE_BYTES_PER_STEP,
             dead_span_limits: limits,
             counters: Counters::default(),
+            holes: Holes::default(),
         }
     }
 

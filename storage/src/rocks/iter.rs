@@ -74,6 +74,7 @@ impl Handle {
             ffi::rocksdb_readoptions_set_total_order_seek(options, u8::from(kind.1 != Reach::Key));
             match kind.1 {
                 Reach::Span => {}
+                Reach::Once => ffi::rocksdb_readoptions_set_fill_cache(options, 0),
                 Reach::Key => ffi::rocksdb_readoptions_set_prefix_same_as_start(options, 1),
                 Reach::Near(steps) => {
                     ffi::rocksdb_readoptions_set_max_skippable_internal_keys(options, steps)

@@ -12,7 +12,9 @@
 
 use super::errors::{NO_SPACE, is_damage};
 use super::iter::IterPool;
+use super::manifest::ManifestMark;
 use crate::damage::DamageLog;
+use crate::{StorageError, StorageResult};
 use librocksdb_sys as ffi;
 use parking_lot::Mutex;
 use rocksdb::{AsRawPtr, DB, Options};
@@ -36,6 +38,8 @@ pub(super) struct Listener {
     /// The column families whose last compaction has found the disk full.
     paused: Mutex<BTreeSet<String>>,
     space_failures: AtomicU64,
+    /// Empty while the store is being opened.
+    pub(super) manifest_mark: Mutex<Option<ManifestMark>>,
 }
 
 impl Listener {
@@ -66,6 +70,22 @@ impl Listener {
             );
             ffi::rocksdb_options_add_eventlistener(options.as_raw_ptr(), listener);
         }
+    }
+
+    /// Must follow each change of the store's files.
+    pub(super) fn mark_manifest(&self) -> StorageResult<()> {
+        let marked = self.manifest_mark.lock().as_mut().map_or(Ok(()), ManifestMark::advance);
+        marked.map_err(|error| match error.kind() {
+            std::io::ErrorKind::StorageFull => StorageError::DiskFull,
+            _ => StorageError::SyncFailed(format!("the mark of the manifest: {error}")),
+        })
+    }
+
+    /// After a flush or a compaction.
+    fn on_new_files(&self) {
+        self.iterators.clear();
+        // An older mark is true as well, and the log or the missing inputs show what is lost behind it.
+        let _ = self.mark_manifest();
     }
 
     /// How many compactions have found the disk full.
@@ -104,13 +124,15 @@ impl Listener {
         if let Some(db) = &*db
             && disable_compactions(db, column_name, true)
         {
-            tracing::error!("keyspace {column_name} is damaged and is compacted no more");
+            tracing::error!(
+                "keyspace {column_name} is damaged and is not compacted until its repair"
+            );
         }
     }
 }
 
 /// False if the option could not be recorded, as on a full disk. It takes effect all the same.
-fn disable_compactions(db: &DB, column_name: &str, are_disabled: bool) -> bool {
+pub(super) fn disable_compactions(db: &DB, column_name: &str, are_disabled: bool) -> bool {
     let option = [("disable_auto_compactions", if are_disabled { "true" } else { "false" })];
     db.cf_handle(column_name).is_some_and(|column| db.set_options_cf(column, &option).is_ok())
 }
@@ -136,7 +158,7 @@ unsafe extern "C" fn on_flush_completed(
     _info: *const ffi::rocksdb_flushjobinfo_t,
 ) {
     // SAFETY: `state` is that of `register`.
-    unsafe { (*state.cast::<Listener>()).iterators.clear() };
+    unsafe { (*state.cast::<Listener>()).on_new_files() };
 }
 
 unsafe extern "C" fn on_compaction_completed(
@@ -146,7 +168,7 @@ unsafe extern "C" fn on_compaction_completed(
 ) {
     // SAFETY: `state` is that of `register`, and `info` with its name lives until this returns.
     unsafe {
-        (*state.cast::<Listener>()).iterators.clear();
+        (*state.cast::<Listener>()).on_new_files();
         let error = error_of(|error| ffi::rocksdb_compactionjobinfo_status(info, error));
         if let Some(error) = error {
             let mut len = 0;

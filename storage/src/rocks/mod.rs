@@ -5,12 +5,15 @@
 //! step. So buffered writes of other threads need not wait for the disk.
 
 mod block_cache;
+mod damaged_files;
 mod database;
 mod errors;
 mod guideposts;
+mod inspection;
 mod iter;
 mod listener;
 mod log;
+mod manifest;
 mod recovery;
 mod setup;
 mod sizes;
@@ -27,14 +30,17 @@ use crate::{BatchOp, DiskUsage, Durability, EngineOptions, Keyspace};
 use crate::{StorageError, StorageResult, WriteBatch, directory};
 use block_cache::BlockCache;
 use bytes::Bytes;
+use damaged_files::{Repairs, hidden_files, name_of};
 use database::Database;
 use errors::{read_error, sync_error, write_error};
 pub(crate) use iter::RocksIter;
 use log::Log;
+use manifest::ManifestMark;
 use parking_lot::Mutex;
 use recovery::Recovery;
 use rocksdb::properties::NUM_IMMUTABLE_MEM_TABLE;
 use rocksdb::{ColumnFamily, DB};
+use setup::BadTable;
 use space::{Deletions, Reclaimer, Shape};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -76,23 +82,56 @@ pub(crate) struct RocksEngine {
     unchecked_bytes: AtomicU64,
     /// Numbers the folders of table files.
     last_incoming: AtomicU64,
+    repairs: Repairs,
 }
 
 impl RocksEngine {
     pub(crate) fn open(path: &Path, options: &EngineOptions) -> StorageResult<RocksEngine> {
-        let store = directory::prepare(path)?;
-        let (synced, listener) = (Synced::read(path)?, Arc::default());
-        let has_log = synced.logged > 0 || path.join(log::FOLDER).exists();
-        let options = &EngineOptions {
-            may_begin_own_log: has_log || options.may_begin_own_log,
-            ..options.clone()
-        };
-        let block_cache = BlockCache::new(options.cache_bytes);
-        let cache = &block_cache.blocks;
-        let db =
-            Recovery { path, store: &store, options, listener: &listener, cache, synced }.run()?;
-        let db = Arc::new(Database::new(db, listener));
-        db.damage_log().keep_in(path.join(DAMAGED));
+        let (store, block_cache) =
+            (&directory::prepare(path)?, BlockCache::new(options.cache_bytes));
+        loop {
+            let (synced, listener) = (Synced::read(path)?, &Arc::default());
+            let has_log = synced.logged > 0 || path.join(log::FOLDER).exists();
+            let options = &EngineOptions {
+                may_begin_own_log: has_log || options.may_begin_own_log,
+                ..options.clone()
+            };
+            let (cache, bad_table) = (&block_cache.blocks, BadTable::Refuse);
+            let mut recovery =
+                Recovery { path, store, options, listener, cache, synced, bad_table };
+
+            let lost = recovery.inspect()?;
+            if !lost.is_empty() {
+                recovery.bad_table = BadTable::Ignore;
+            }
+            let engine = RocksEngine::recover(&recovery, has_log, block_cache.clone())?;
+            if !lost.is_empty() {
+                engine.give_up(&lost)?;
+            } else if hidden_files(&engine.db)?.is_empty() {
+                return Ok(engine);
+            }
+
+            drop(engine);
+            recovery.remove_hidden_files()?;
+        }
+    }
+
+    fn recover(
+        recovery: &Recovery<'_>,
+        has_log: bool,
+        block_cache: Arc<BlockCache>,
+    ) -> StorageResult<RocksEngine> {
+        let Recovery { path, store, options, listener, synced, .. } = *recovery;
+        let db = Arc::new(Database::new(recovery.run()?, listener.clone()));
+        let mark = ManifestMark::open(path, store).map_err(|error| match error.kind() {
+            std::io::ErrorKind::StorageFull => StorageError::DiskFull,
+            _ => directory::unusable(path, &error),
+        })?;
+        *listener.manifest_mark.lock() = Some(mark);
+
+        let files = db.live_files()?;
+        let is_gone = |name: &str| files.iter().all(|file| name_of(file) != name);
+        db.damage_log().keep_in(path.join(DAMAGED), is_gone);
 
         let segment_bytes =
             options.log_segment_bytes.min(Shape::of_store(&db, path).buffer_bytes());
@@ -118,6 +157,7 @@ impl RocksEngine {
             has_small_files: AtomicBool::new(true),
             unchecked_bytes: AtomicU64::new(0),
             last_incoming: AtomicU64::new(0),
+            repairs: Repairs::default(),
         };
         engine.fit_shape();
         engine.update_guideposts();
@@ -196,7 +236,7 @@ impl RocksEngine {
         self.unchecked_bytes.store(0, Ordering::Relaxed);
         files.ingest(&self.db, column(&self.db, Keyspace::Data))?;
         self.has_small_files.store(true, Ordering::Relaxed);
-        Ok(())
+        self.db.listener().mark_manifest()
     }
 
     pub(crate) fn sync(&self) -> StorageResult<()> {
@@ -292,7 +332,8 @@ impl RocksEngine {
     }
 
     pub(crate) fn compact(&self, keyspace: Keyspace, lower: &[u8], upper: &[u8]) {
-        let upper = (!upper.is_empty()).then_some(upper);
+        let (_shared, upper) =
+            (self.repairs.compacting.read(), (!upper.is_empty()).then_some(upper));
         self.db.compact_range_cf(column(&self.db, keyspace), Some(lower), upper);
     }
 

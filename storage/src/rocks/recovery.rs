@@ -10,7 +10,7 @@
 
 use super::errors::open_error;
 use super::listener::Listener;
-use super::setup::{self, BadRecord};
+use super::setup::{self, BadRecord, BadTable};
 use super::sync_mark::Synced;
 use super::wal::{self, Prefix, Seal};
 use crate::directory::unusable;
@@ -33,11 +33,11 @@ pub(super) struct Recovery<'a> {
     pub(super) listener: &'a Arc<Listener>,
     pub(super) cache: &'a Cache,
     pub(super) synced: Synced,
+    pub(super) bad_table: BadTable,
 }
 
 impl Recovery<'_> {
     pub(super) fn run(&self) -> StorageResult<DB> {
-        self.check_current()?;
         if self.synced.change > 0 && self.synced.batches == 0 {
             self.check_untracked()?;
         }
@@ -47,7 +47,7 @@ impl Recovery<'_> {
             match setup::open(
                 self.store,
                 self.options,
-                BadRecord::Refuse,
+                (BadRecord::Refuse, self.bad_table),
                 self.listener,
                 self.cache,
             ) {
@@ -75,8 +75,13 @@ impl Recovery<'_> {
             return Err(refusal);
         }
 
-        let db =
-            setup::open(self.store, self.options, BadRecord::CutThere, self.listener, self.cache);
+        let db = setup::open(
+            self.store,
+            self.options,
+            (BadRecord::CutThere, self.bad_table),
+            self.listener,
+            self.cache,
+        );
         let db = db.map_err(|error| self.failed(error))?;
         let last = db.latest_sequence_number();
         tracing::warn!("the log was torn behind its last sync: it ends at change {last}");
@@ -99,7 +104,7 @@ impl Recovery<'_> {
     /// the number from which files are needed.
     fn scan_needed_files(&self) -> StorageResult<(u64, Prefix)> {
         // The files of a running store change while they are read, which may look like damage.
-        self.check_unlocked()?;
+        self.lock()?;
 
         let first = self.open_read_only()?.property_int_value(MIN_LOG_NUMBER_TO_KEEP)?.unwrap_or(0);
         let prefix = wal::scan(self.store, first).map_err(|error| unusable(self.path, &error))?;
@@ -111,40 +116,45 @@ impl Recovery<'_> {
     }
 
     /// Without the file `CURRENT`, RocksDB would begin a new store over the old one.
-    fn check_current(&self) -> StorageResult<()> {
+    pub(super) fn check_current(&self) -> StorageResult<()> {
         let current = self.store.join("CURRENT");
         if current.try_exists().map_err(|error| unusable(self.path, &error))? {
             return Ok(());
         }
 
         // A new store gets that file before any that holds data.
-        let files = fs::read_dir(self.store).map_err(|error| unusable(self.path, &error))?;
-        let has_data = files.flatten().any(|file| {
-            file.path().extension().is_some_and(|ending| ending == "log" || ending == "sst")
-        });
-        if has_data || self.synced != Synced::default() {
+        if self.has_files(&["log", "sst"]) || self.synced != Synced::default() {
             return Err(StorageError::Corrupt(format!("{} is missing", current.display())));
         }
         Ok(())
     }
 
-    fn check_unlocked(&self) -> StorageResult<()> {
+    /// True if the store has a file with one of these endings, or cannot be listed.
+    pub(super) fn has_files(&self, endings: &[&str]) -> bool {
+        let Ok(files) = fs::read_dir(self.store) else { return true };
+        let mut paths = files.flatten().map(|file| file.path());
+        paths.any(|path| path.extension().is_some_and(|own| endings.iter().any(|one| own == *one)))
+    }
+
+    /// Fails if another process has the store open. None can open it until the result is dropped.
+    pub(super) fn lock(&self) -> StorageResult<Option<File>> {
         let Ok(file) = File::options().write(true).open(self.store.join("LOCK")) else {
-            return Ok(());
+            return Ok(None);
         };
         match fcntl_lock(&file, FlockOperation::NonBlockingLockExclusive) {
             Err(Errno::AGAIN | Errno::ACCESS) => {
                 Err(StorageError::Locked(self.path.display().to_string()))
             }
-            _ => Ok(()),
+            _ => Ok(Some(file)),
         }
     }
 
     fn open_read_only(&self) -> StorageResult<DB> {
-        setup::open_read_only(self.store, self.options).map_err(|error| self.failed(error))
+        setup::open_read_only(self.store, self.options, self.bad_table)
+            .map_err(|error| self.failed(error))
     }
 
-    fn failed(&self, error: rocksdb::Error) -> StorageError {
+    pub(super) fn failed(&self, error: rocksdb::Error) -> StorageError {
         open_error(self.path, error.into_string())
     }
 }

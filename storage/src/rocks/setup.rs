@@ -56,22 +56,34 @@ pub(crate) enum BadRecord {
     CutThere,
 }
 
+/// What an opening makes of a table file that it cannot read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum BadTable {
+    Refuse,
+    /// RocksDB then ignores other errors too, so such a store must not serve.
+    Ignore,
+}
+
 /// Opens all keyspaces, and creates them when absent.
 pub(super) fn open(
     path: &Path,
     options: &EngineOptions,
-    bad_record: BadRecord,
+    (bad_record, bad_table): (BadRecord, BadTable),
     listener: &Arc<Listener>,
     cache: &Cache,
 ) -> Result<DB, rocksdb::Error> {
-    let mut process = process_options(options, bad_record);
+    let mut process = process_options(options, bad_record, bad_table);
     listener.register(&mut process);
     DB::open_cf_descriptors(&process, path, columns(options, cache))
 }
 
 /// The state before the first damaged record. Leaves the files as they are.
-pub(crate) fn open_read_only(path: &Path, options: &EngineOptions) -> Result<DB, rocksdb::Error> {
-    let process = process_options(options, BadRecord::CutThere);
+pub(crate) fn open_read_only(
+    path: &Path,
+    options: &EngineOptions,
+    bad_table: BadTable,
+) -> Result<DB, rocksdb::Error> {
+    let process = process_options(options, BadRecord::CutThere, bad_table);
     DB::open_cf_descriptors_read_only(
         &process,
         path,
@@ -91,10 +103,11 @@ fn columns(options: &EngineOptions, cache: &Cache) -> Vec<ColumnFamilyDescriptor
     keyspaces.into_iter().chain([counts]).collect()
 }
 
-fn process_options(options: &EngineOptions, bad_record: BadRecord) -> Options {
+fn process_options(options: &EngineOptions, bad_record: BadRecord, bad_table: BadTable) -> Options {
     let mut db = Options::default();
     db.create_if_missing(true);
     db.create_missing_column_families(true);
+    db.set_paranoid_checks(bad_table == BadTable::Refuse);
 
     db.set_max_background_jobs(options.background_jobs as i32);
     db.set_max_subcompactions((options.background_jobs / 4).max(1));

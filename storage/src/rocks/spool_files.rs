@@ -87,6 +87,7 @@ impl SpoolFiles for RocksEngine {
         let data = column(&self.db, Keyspace::Data);
         self.db.ingest_external_file_cf_opts(data, &options, paths).map_err(write_error)?;
         self.has_small_files.store(true, Ordering::Relaxed);
+        self.db.listener().mark_manifest()?;
 
         // RocksDB copies a file that it cannot link.
         names.iter().try_for_each(|name| self.remove_file(name))

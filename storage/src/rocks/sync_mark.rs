@@ -53,13 +53,19 @@ impl Synced {
 
     /// Fails if changes behind `recovered` had been synced: then acknowledged writes are lost.
     pub(super) fn check_change(&self, directory: &Path, recovered: u64) -> StorageResult<()> {
-        check(directory, "change", recovered, self.change)
+        check(directory, &directory.join("store"), "change", recovered, self.change)
     }
 
     /// Fails if a recovered store lacks acknowledged writes.
     pub(super) fn check_store(&self, directory: &Path, db: &DB) -> StorageResult<()> {
         self.check_change(directory, db.latest_sequence_number())?;
-        check(directory, "synced batch", stored_batches(db)?, self.batches)
+        check(
+            directory,
+            &directory.join("store"),
+            "synced batch",
+            stored_batches(db)?,
+            self.batches,
+        )
     }
 
     fn write(&self, file: &File) -> io::Result<()> {
@@ -123,8 +129,10 @@ fn stored_batches(db: &DB) -> StorageResult<u64> {
     Ok(value.and_then(|value| value.first_chunk().copied()).map_or(0, u64::from_le_bytes))
 }
 
+/// `log` is the file in which the log ends, or its folder.
 pub(super) fn check(
     directory: &Path,
+    log: &Path,
     unit: &str,
     recovered: u64,
     synced: u64,
@@ -133,8 +141,9 @@ pub(super) fn check(
         return Ok(());
     }
     Err(StorageError::Corrupt(format!(
-        "the log breaks off after {unit} {recovered}, but {synced} had been acknowledged. To go on \
+        "the log breaks off in {} after {unit} {recovered}, but {synced} had been acknowledged. To go on \
          without the writes behind the damage, remove {}",
+        log.display(),
         directory.join(NAME).display()
     )))
 }

@@ -3,7 +3,7 @@
 //! **All earlier entries of the log must be in the store first.** Then every replica finds what the leader has found
 //! under its latches.
 
-use base::{Key, Span, Timestamp};
+use base::{Key, Span, SpanSet, Timestamp};
 use bincode::{Decode, Encode};
 use std::ops::ControlFlow;
 use storage::mvcc::{self, Entry, RawOp, ScanMode};
@@ -49,6 +49,19 @@ impl Resolution {
                 }
                 mvcc::remove_intents(batch, span);
                 Ok(())
+            }
+        }
+    }
+
+    /// For a replica that cannot read the intents. Returns the keys whose versions it lacks then.
+    pub(crate) fn apply_without_versions(&self, batch: &mut WriteBatch) -> SpanSet {
+        match self {
+            Resolution::Keys(commits) => {
+                commits.iter().map(|(key, _)| Span::point(key.clone())).collect()
+            }
+            Resolution::Span { span, .. } => {
+                mvcc::remove_intents(batch, span);
+                span.clone().into()
             }
         }
     }

@@ -1,7 +1,7 @@
 //! A node whose store has found damage leads no group that another node can lead.
 //!
-//! This holds for all its replicas: a file holds many ranges, and a damaged keyspace is no longer
-//! compacted. They still vote and store the log, so the groups tolerate as many failures as before.
+//! This holds for all its replicas until [`super::repair`] has ended: a file holds many ranges, and a damaged keyspace
+//! is not compacted. They still vote and store the log, so the groups tolerate as many failures as before.
 //! Where no other replica takes over, the damaged one goes on and serves what it can read:
 //! checksums keep it from giving a wrong answer.
 //!

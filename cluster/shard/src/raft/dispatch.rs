@@ -48,6 +48,8 @@ impl RaftLoop {
             LoopInput::ConfirmVacancy { range, epoch, reply } => {
                 self.tasks.push(ApplyTask::ConfirmVacancy { range, epoch, reply })
             }
+            LoopInput::Hold(range, step) => self.pass_hold_step(range, step),
+            LoopInput::RewriteLog(range, reply) => drop(reply.send(self.rewrite_log(range)?)),
             LoopInput::PeersChanged => self.peers.is_stale = true,
             LoopInput::Done(event) => self.on_applied(event, now)?,
         }

@@ -6,6 +6,7 @@ use crate::raft::group::committed::Committed;
 use crate::raft::group::shared::ReplicaShared;
 use crate::raft::group::waiter::{ProposalWaiter, Reply};
 use crate::raft::local::{AppliedState, KnownState, Tombstone};
+use crate::raft::repair::hold::HoldStep;
 use crate::raft::snapshot::content::Content;
 use crate::raft::snapshot::pinned::PinnedState;
 use base::api::admin::ChangeReplicasRequest;
@@ -71,6 +72,10 @@ pub(crate) enum LoopInput {
         epoch: u64,
         reply: Reply<bool>,
     },
+    /// For the applier.
+    Hold(RangeId, HoldStep),
+    /// See [`crate::raft::RaftHandle::rewrite_log`].
+    RewriteLog(RangeId, Reply<base::Span>),
     /// Another partition shares its groups with other nodes than before.
     PeersChanged,
     /// An event of the applier.
@@ -104,6 +109,8 @@ pub(crate) enum ApplyTask {
     Create { range: RangeId, replica: ReplicaId },
     /// See [`crate::replication::Replication::confirm_vacancy`].
     ConfirmVacancy { range: RangeId, epoch: u64, reply: Reply<bool> },
+    /// Stop the replica at an entry, or use its state there.
+    Hold { range: RangeId, step: HoldStep },
     /// Remove a replica.
     Destroy { range: RangeId, tombstone: Tombstone },
 }
@@ -123,6 +130,7 @@ impl ApplyTask {
             | ApplyTask::Pin { range, .. }
             | ApplyTask::ConfirmVacancy { range, .. }
             | ApplyTask::Create { range, .. }
+            | ApplyTask::Hold { range, .. }
             | ApplyTask::Destroy { range, .. } => *range,
         }
     }
@@ -142,6 +150,7 @@ impl ApplyTask {
             | ApplyTask::Open(_)
             | ApplyTask::Bootstrapped(_)
             | ApplyTask::Read { .. }
+            | ApplyTask::Hold { .. }
             // These only add to the batch, or are answered after it is written.
             | ApplyTask::Destroy { .. } => false,
         }

@@ -25,6 +25,8 @@ pub(crate) struct HandleCore {
     /// First replicas that no applier knows yet. Meanwhile no snapshot may take their keys.
     pub(crate) bootstraps: AtomicUsize,
     pub(crate) stats: Arc<StatsBoard>,
+    /// See [`RaftHandle::note_mismatch`].
+    pub(crate) mismatches: AtomicU64,
     /// See [`RaftHandle::shed_to`].
     pub(crate) successors: Mutex<Vec<NodeId>>,
     pub(crate) log_retention: Mutex<LogRetention>,
@@ -97,6 +99,7 @@ impl HandleCore {
             directory: Directory::default(),
             bootstraps: AtomicUsize::new(0),
             stats: Arc::default(),
+            mismatches: AtomicU64::new(0),
             successors: Mutex::default(),
             log_retention: Mutex::default(),
             command_bytes_max: config.command_bytes_max,

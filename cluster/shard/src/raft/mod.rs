@@ -50,6 +50,7 @@ mod peer;
 mod raft_loop;
 mod ready;
 pub mod recover;
+pub mod repair;
 mod snapshot;
 mod split;
 mod start;

@@ -104,7 +104,13 @@ impl RaftLoop {
 
         match slot.group.step(from.0, message, now) {
             Ok(()) => self.groups.touch(range),
-            Err(ConsensusError::Corrupt(why)) => self.quarantine(range, &why),
+            // Only applied entries are read from the disk. A follower that lacks them gets a snapshot instead.
+            Err(ConsensusError::Corrupt(why)) => {
+                match storage::table_file_in(&why).is_some() && self.rewrite_log(range)?.is_ok() {
+                    true => self.groups.touch(range),
+                    false => self.quarantine(range, &why),
+                }
+            }
             Err(ConsensusError::Log(why)) => return Err(RaftError::Corrupt(why)),
             Err(refused) => tracing::debug!(%range, %refused, "message refused"),
         }

@@ -81,6 +81,12 @@ struct Appended {
 }
 
 impl Log {
+    /// Fails if the log lacks a batch that RocksDB has lost, up to the one with the number `synced`. It changes nothing.
+    pub(super) fn check(directory: &Path, db: &DB, synced: u64) -> StorageResult<()> {
+        let flushed = StoredNumbers::read(db, ReadTier::All)?;
+        replay::read(directory, &flushed, synced, |_, _| Ok(())).map(drop)
+    }
+
     /// Opens the log or begins it, and writes the batches again that RocksDB has lost. Fails if it ends before
     /// the one with the number `synced`.
     pub(super) fn open(
@@ -92,8 +98,7 @@ impl Log {
         let folder = directory.join(FOLDER);
         let mut firsts = segment::list(&folder).map_err(failure)?;
         let flushed = StoredNumbers::read(db, ReadTier::All)?;
-        let last = replay::run(&folder, &firsts, db, &flushed)?;
-        super::sync_mark::check(directory, "batch", last, synced)?;
+        let last = replay::run(directory, db, &flushed, synced)?;
 
         // What a process has left behind may still be in the system's cache only.
         if let Some(first) = firsts.back() {

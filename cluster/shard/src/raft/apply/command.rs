@@ -1,7 +1,7 @@
 //! Applies one log entry. The result depends only on the entry and the state, so that all replicas
 //! stay equal.
 
-use crate::command::{Command, Effect, Trigger};
+use crate::command::{Command, Effect, Resolution, Trigger};
 use crate::raft::apply::Applier;
 use crate::raft::apply::flush::{AfterWrite, Notification};
 use crate::raft::apply::state::{ApplyState, Service};
@@ -13,7 +13,7 @@ use base::{KvError, KvResult, RangeDescriptor, RangeId, Span};
 use bytes::Bytes;
 use consensus::{Entry, EntryKind};
 use std::sync::Arc;
-use storage::{Keyspace, WriteBatch};
+use storage::{Engine, Keyspace, StorageError, StorageResult, WriteBatch};
 
 /// To find a smaller entry in the store costs more than to log its bytes again.
 const REFERRED_BYTES_MIN: usize = 16 << 10;
@@ -101,7 +101,8 @@ impl Applier {
 
         state.applied.max_ts = state.applied.max_ts.max(command.max_ts);
         if let Some(Trigger::Resolve { intents, .. }) = &command.trigger {
-            intents.apply(&self.engine.snapshot(), &mut self.batch)?;
+            let has_copies = state.known.descriptor.voters().count() > 1;
+            resolve(&self.engine, intents, has_copies, &mut self.batch)?;
         }
         if !command.effects.is_empty() {
             if entry.data.len() >= REFERRED_BYTES_MIN {
@@ -185,6 +186,25 @@ impl Applier {
             ReplicaState { replica: state.shared.replica, known: Some(state.known.clone()) };
         local::put_replica(&mut self.batch, range, &record);
         self.after_write.push(AfterWrite::Descriptor { range, descriptor: Arc::new(descriptor) });
+    }
+}
+
+/// The versions of intents that cannot be read become holes, so the replica goes on.
+fn resolve(
+    engine: &Engine,
+    intents: &Resolution,
+    has_copies: bool,
+    batch: &mut WriteBatch,
+) -> StorageResult<()> {
+    let may_skip = || {
+        let is_expected = engine.is_replicated() && engine.is_damaged();
+        has_copies && (is_expected || !engine.holes(Keyspace::Locks).is_empty())
+    };
+    match intents.apply(&engine.snapshot(), batch) {
+        Err(StorageError::Corrupt(why)) if may_skip() => {
+            engine.add_holes(Keyspace::Data, &intents.apply_without_versions(batch), &why)
+        }
+        applied => applied,
     }
 }
 

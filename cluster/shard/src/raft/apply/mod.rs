@@ -24,6 +24,7 @@ use crate::raft::group::committed::Committed;
 use crate::raft::group::replica::RangeReplica;
 use crate::raft::handle::HandleCore;
 use crate::raft::inbox::Inbox;
+use crate::raft::repair::hold::Holds;
 use crate::raft::snapshot::exchange::Exchange;
 use crate::raft::snapshot::pace::InstallPace;
 use crate::raft::stats::StatsBoard;
@@ -61,6 +62,7 @@ pub(crate) struct Applier {
     pub(crate) exchanges: BTreeMap<RangeId, Exchange>,
     /// When their next batch may be written.
     pub(crate) pace: InstallPace,
+    pub(crate) holds: Holds,
     /// Meta's state machine, while this node has no replica of that group.
     pub(crate) idle_machine: Option<Machine>,
     host: Arc<dyn ReplicaHost>,
@@ -98,6 +100,7 @@ impl Applier {
             pace: InstallPace::new(config.install_pace),
 
             states: BTreeMap::new(),
+            holds: Holds::default(),
             idle_machine: None,
             batch: WriteBatch::new(),
             after_write: Vec::new(),
@@ -138,6 +141,9 @@ impl Applier {
         self.scratch = tasks;
         self.flush_last()?;
 
+        if self.stalled.is_none() && self.exclusion.task.is_none() {
+            did_work |= self.settle_holds(now)?;
+        }
         if self.stalled.is_none() {
             did_work |= self.go_on_exchanging(now)?;
         }
@@ -191,6 +197,7 @@ impl Applier {
                 exchange.waiting.push(task);
                 continue;
             }
+            let Some(task) = self.holds.admit(task) else { continue };
 
             if task.follows_writes() {
                 self.flush()?;
@@ -214,7 +221,8 @@ impl Applier {
     /// The time at which the caller should poll again, even without a new task.
     fn next_wake(&self) -> Option<MonoTime> {
         // Without space on the disk, the ticks of the Raft loop wake the applier.
-        (!self.exchanges.is_empty() && self.stalled.is_none()).then(|| self.pace.due())
+        let step = (!self.exchanges.is_empty()).then(|| self.pace.due());
+        step.into_iter().chain(self.holds.next_end()).min().filter(|_| self.stalled.is_none())
     }
 
     /// Carries out one task.
@@ -241,6 +249,7 @@ impl Applier {
                 self.confirm_vacancy(range, epoch, reply)
             }
             ApplyTask::Create { range, replica } => self.create(range, replica)?,
+            ApplyTask::Hold { range, step } => self.take_hold_step(range, step),
             ApplyTask::Destroy { range, tombstone } => self.destroy(range, tombstone)?,
         }
         if self.batch.bytes() >= BATCH_BYTES_MAX { self.flush() } else { Ok(()) }
@@ -263,10 +272,14 @@ impl Applier {
     }
 
     /// The replica leads: evaluation of requests may begin.
-    fn on_lead(&mut self, range: RangeId, term: u64) {
+    pub(crate) fn on_lead(&mut self, range: RangeId, term: u64) {
         let Some(state) = self.states.get_mut(&range) else { return };
         match &mut state.service {
             Service::Range(observer) => observer.on_lead(term),
+            Service::Machine(Machine { blank: Some(blank), .. }) => {
+                blank.lead = Some(term);
+                return;
+            }
             Service::Machine(machine) => machine.on_lead(term),
         }
         state.shared.set_ready_term(term);

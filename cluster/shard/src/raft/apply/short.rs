@@ -20,7 +20,7 @@ impl Applier {
     /// True if the next poll is short, and leaves no work for a later one. The answer holds until the
     /// Raft loop is polled again, because only the loop adds tasks.
     pub(super) fn has_only_short_work(&self) -> bool {
-        if self.stalled.is_some() || !self.exchanges.is_empty() {
+        if self.stalled.is_some() || !self.exchanges.is_empty() || !self.holds.is_empty() {
             return false;
         }
 

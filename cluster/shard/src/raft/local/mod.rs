@@ -10,7 +10,7 @@
 //! ```
 
 use base::codec::{from_message, to_message};
-use base::{NodeId, RangeDescriptor, RangeId, ReplicaId, Timestamp};
+use base::{NodeId, RangeDescriptor, RangeId, ReplicaId, Span, Timestamp};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use consensus::Membership;
@@ -179,6 +179,11 @@ pub(crate) fn put_pair(batch: &mut WriteBatch, range: RangeId, name: &[u8], valu
 /// All pairs of a state machine, in order.
 pub(crate) fn pairs(engine: &Engine, range: RangeId) -> StorageResult<Vec<(Bytes, Bytes)>> {
     scan(engine, PAIR, range)
+}
+
+/// The keys of a state machine's pairs.
+pub(crate) fn span_of_pairs(range: RangeId) -> Span {
+    Span::prefix(key(PAIR, range, &[]).into())
 }
 
 pub(crate) fn clear_pairs(batch: &mut WriteBatch, range: RangeId) {

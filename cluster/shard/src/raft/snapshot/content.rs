@@ -49,7 +49,7 @@ impl Content {
 }
 
 /// The snapshots that were replacing data when the process ended.
-pub(super) fn interrupted(engine: &Engine) -> StorageResult<Vec<(InstallSnapshot, Content)>> {
+pub(crate) fn interrupted(engine: &Engine) -> StorageResult<Vec<(InstallSnapshot, Content)>> {
     let mut out = Vec::new();
     let mut iter = engine.iter(Keyspace::Local, &[INSTALLING_STAGED], &[INSTALLING_SPOOL + 1]);
     let mut is_valid = iter.seek_to_first()?;

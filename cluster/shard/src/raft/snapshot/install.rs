@@ -40,6 +40,7 @@ impl Applier {
         let Some(state) = self.states.get(&range) else { return Ok(()) };
         let data = match &state.service {
             Service::Range(_) => PinnedData::Range(self.engine.snapshot()),
+            Service::Machine(machine) if machine.blank.is_some() => return Ok(()),
             Service::Machine(machine) => PinnedData::Pairs(machine.pairs()),
         };
 
