@@ -155,7 +155,9 @@ mod tests {
         // It has backed up to another place meanwhile.
         extend(&mut copy.timelines, 2, Timestamp(50));
         assert_eq!(foreign(&copy), [false, false, true]);
-        assert!(is_foreign(&Lineage { upto: Timestamp(99), ..Lineage::default() }, &copy.end()));
+
+        // It is from before the first timeline.
+        assert_eq!(foreign(&Lineage { upto: Timestamp(99), ..Lineage::default() }), [true; 3]);
     }
 
     #[test]
