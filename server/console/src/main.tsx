@@ -3,6 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import "uplot/dist/uPlot.min.css";
 import { type Login, Unauthorized, logIn, logOut, savedLogin } from "./api";
 import { Failure } from "./live";
+import { Cron } from "./pages/cron";
 import { Data } from "./pages/data";
 import { Events } from "./pages/events";
 import { Jobs } from "./pages/jobs";
@@ -17,7 +18,7 @@ import { Peers, useOwnView } from "./peers";
 import { finishSignOn, isBackFromProvider } from "./sso";
 import "./style.css";
 
-const PAGES = { Overview, Ranges, Statements, Sessions, Data, Jobs, Events, SQL: Sql };
+const PAGES = { Overview, Ranges, Statements, Sessions, Data, Jobs, Cron, Events, SQL: Sql };
 
 function link(title: string): string {
   return `#${title.toLowerCase()}`;

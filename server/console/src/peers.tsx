@@ -5,6 +5,7 @@ import { ownView } from "./api";
 import { duration } from "./format";
 import { type Live, useLive } from "./live";
 import { Badge, Card, type Column, NodeName, Table, figure } from "./parts";
+import type { JobsReport } from "./role";
 
 interface Peer {
   node: number;
@@ -20,6 +21,7 @@ interface NodeReport {
   reaches_meta: boolean;
   meta_voters: number[];
   peers: Peer[];
+  jobs: JobsReport | null;
 }
 
 export function useOwnView<Sample>(): Live<{ report: NodeReport; samples: Sample[] }> {

@@ -37,12 +37,9 @@ async function eventually(what, holds) {
   }
 }
 
-function start(at) {
+function start(at, founders = nodes.slice(0, 3)) {
   const listen = Object.entries(nodes[at].ports).flatMap(([name, port]) => [`--${name}-listen`, `127.0.0.1:${port}`]);
-  const join = nodes
-    .slice(0, 3)
-    .map(({ ports }) => `127.0.0.1:${ports.rpc}`)
-    .join();
+  const join = founders.map(({ ports }) => `127.0.0.1:${ports.rpc}`).join();
   const env = { ...process.env, SHARDDB_HBA_FILE: `${dir}/hba`, SHARDDB_LOG: "error" };
   nodes[at].process = spawn(
     process.env.SHARDDB,
@@ -142,7 +139,7 @@ before(async () => {
   );
   while (nodes.length < 4)
     nodes.push({ ports: { sql: await freePort(), rpc: await freePort(), http: await freePort() } });
-  [0, 1, 2].forEach(start);
+  [0, 1, 2].forEach((at) => start(at));
   for (const at of [0, 1, 2]) await eventually("a cluster", () => sql(at, "SELECT 1"));
   sql(
     0,
@@ -490,6 +487,34 @@ test("a backup shows what it can restore, and a schedule when it is due", async 
   sql(1, `SELECT sharddb.schedule_backup('file://${dir}/daily')`);
   await see(/^due /);
   await shoot("jobs");
+});
+
+test("a failed cron run is shown with its error", async () => {
+  await open("Cron");
+  await see("CREATE EXTENSION pg_cron");
+  sql(1, "CREATE EXTENSION pg_cron; SELECT cron.schedule('divide', '1 second', 'SELECT 1 / 0')");
+  await open("Overview");
+  await see("The last run of 1 cron job has failed");
+  await open("Show the errors");
+  await card("The latest failed runs").getByText("division by zero").first().waitFor();
+  await card("Jobs of pg_cron").getByText("1 divide").waitFor();
+  await shoot("cron");
+  sql(1, "DROP EXTENSION pg_cron");
+});
+
+test("a standby shows its role and lag", async (t) => {
+  const [at, own] = [nodes.length, await browser.newPage()];
+  t.after(() => own.close());
+  own.setDefaultTimeout(PATIENCE);
+  nodes.push({ ports: { sql: await freePort(), rpc: await freePort(), http: await freePort() } });
+  start(at, [nodes[at]]);
+  t.after(() => nodes.pop().process.kill("SIGKILL"));
+  await eventually("a second cluster", () => sql(at, "SELECT 1"));
+
+  sql(1, `SELECT sharddb.backup('file://${dir}/standby')`);
+  sql(at, `SELECT sharddb.follow_backup('file://${dir}/standby')`);
+  await own.goto(`http://${address(at)}/`);
+  await own.getByText(/read-only standby, .* behind its primary/).waitFor();
 });
 
 test("requests of other origins are refused", async () => {

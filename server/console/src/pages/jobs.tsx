@@ -51,8 +51,8 @@ const COMMAND_COLUMNS: Column<Command>[] = [
 function progress(job: Job): JSX.Element | string {
   if (job.next_run !== null && job.state === "running") return `due ${moment(job.next_run)}`;
 
-  // A backup that goes on after its first layer is continuous, and has no end to come near.
-  if (job.kind === "backup" && job.as_of !== null && job.state !== "succeeded")
+  // A standby, and a backup that goes on after its first layer, have no end to come near.
+  if (["backup", "standby"].includes(job.kind) && job.as_of !== null && job.state !== "succeeded")
     return ["running", "paused"].includes(job.state) ? `${duration(job.lag)} behind` : "–";
   return job.progress === null ? "–" : <Bar share={job.progress} label={`${Math.round(100 * job.progress)} %`} />;
 }
@@ -93,7 +93,8 @@ export function Jobs(): JSX.Element {
 
   const order = (job: Job, word: "Pause" | "Resume" | "Cancel"): JSX.Element => {
     const give = (): void => {
-      if (word === "Cancel" && !confirm(`Cancel this ${job.kind}?`)) return;
+      const risk = job.kind === "demotion" ? " This cluster will take writes beside the promoted standby." : "";
+      if (word === "Cancel" && !confirm(`Cancel this ${job.kind}?${risk}`)) return;
       setError(undefined);
       query(`SELECT sharddb.${word}_job($1)`, { params: [job.id] }).then(jobs.refresh, (error: Error) =>
         setError(error.message),

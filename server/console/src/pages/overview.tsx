@@ -9,6 +9,7 @@ import { Loaded, useLive } from "../live";
 import { Nodes } from "../nodes";
 import { Card, Choice } from "../parts";
 import { Peers, useOwnView } from "../peers";
+import { Role } from "../role";
 
 interface Sample {
   node: number;
@@ -105,6 +106,7 @@ export function Overview(): JSX.Element {
 
   return (
     <>
+      {own?.report.jobs && <Role jobs={own.report.jobs} />}
       <Loaded live={cluster}>
         {([nodes, placements]) => {
           const { tone, text } =
