@@ -28,6 +28,7 @@ pub fn of_spans(
     for (keyspace, lower, upper) in spans.iter().flat_map(range_parts) {
         let mut iter = view.iter_once(keyspace, &lower, &upper);
         let (mut is_valid, mut settled) = (iter.seek_to_first()?, Vec::new());
+
         while is_valid {
             let (key, value) = (iter.key(), iter.value());
             if keyspace != Keyspace::Data || is_visible(key, value, safe_point, &mut settled)? {

@@ -172,6 +172,7 @@ impl Repair {
                     _ => Err(unavailable(format!("a damaged entry of {range} is not applied yet"))),
                 }
             }
+            // Files may hold what a replica has left here.
             Owner::Nobody(_) => clear(node, keyspace, rest.clone()).await,
             Owner::Node => Err(unavailable("no other node has a copy of this node's own records")),
         }

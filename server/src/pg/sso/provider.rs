@@ -59,6 +59,7 @@ impl Provider {
             }
             None => (vec![text.to_owned()], format!("{}{OPENID_PATH}", text.trim_end_matches('/'))),
         };
+
         let discovery = Url::parse(&discovery)
             .ok()
             .filter(|url| url.scheme() == "https" || url.scheme() == "http" && is_loopback(url))
