@@ -1,5 +1,7 @@
 //! The references of the manual list what the program has, and nothing else.
 
+mod differences;
+
 use crate::common::{Cluster, sharddb};
 use std::path::{Path, PathBuf};
 

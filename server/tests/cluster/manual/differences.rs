@@ -1,0 +1,165 @@
+//! The tables under "What differs" in `docs/compatibility.md` come from the scripts in
+//! `testdata/differences`, one for each table.
+//!
+//! A paragraph of a script is a row of its table, then input for psql that shows the difference,
+//! a statement a line. The answers of both servers follow each line; `UPDATE=1` records them, and
+//! writes the tables. A row that one session cannot show says so instead.
+
+use super::{in_repository, read};
+use crate::common::Cluster;
+use crate::postgres::Postgres;
+use std::process::Command;
+
+const PAGE: &str = "docs/compatibility.md";
+const TABLE_HEAD: &str = "| what | PostgreSQL | ShardDB |\n|---|---|---|\n";
+const NOT_SHOWN: &str = "-- Not shown: ";
+const POSTGRES: &str = "--   PostgreSQL: ";
+const SHARDDB: &str = "--   ShardDB:    ";
+const BOTH: &str = "--   both: ";
+
+/// psql prints it after the answer to each line.
+const END_OF_ANSWER: &str = "<end of answer>";
+
+/// Each example has a new session and an empty schema. Roles and databases stay.
+const FRESH_START: &str = r"\connect postgres
+\set VERBOSITY sqlstate
+SET client_min_messages = warning;
+DROP SCHEMA public CASCADE;
+CREATE SCHEMA public;
+GRANT USAGE ON SCHEMA public TO PUBLIC;
+RESET client_min_messages;
+";
+
+/// A paragraph of a script, without the recorded answers.
+struct Difference<'a> {
+    row: &'a str,
+    /// The example, or one line that says why there is none.
+    lines: Vec<&'a str>,
+}
+
+impl<'a> Difference<'a> {
+    fn parse(paragraph: &'a str) -> Difference<'a> {
+        let is_answer = |line: &str| [POSTGRES, SHARDDB, BOTH].iter().any(|a| line.starts_with(a));
+        let mut lines = paragraph.lines().filter(|line| !is_answer(line));
+        let row = lines.next().and_then(|line| line.strip_prefix("-- "));
+        let row = row.unwrap_or_else(|| panic!("no row begins {paragraph}"));
+        Difference { row, lines: lines.collect() }
+    }
+
+    fn has_example(&self) -> bool {
+        !matches!(self.lines[..], [reason] if reason.starts_with(NOT_SHOWN))
+    }
+
+    /// The paragraph with these answers to its lines.
+    fn print(&self, theirs: &[String], ours: &[String]) -> String {
+        let mut text = format!("-- {}\n", self.row);
+        if !self.has_example() {
+            return text + self.lines[0] + "\n";
+        }
+
+        for ((line, theirs), ours) in self.lines.iter().zip(theirs).zip(ours) {
+            text += &format!("{line}\n");
+            if theirs != ours {
+                text += &(quoted(POSTGRES, theirs) + &quoted(SHARDDB, ours));
+            } else if !ours.is_empty() {
+                text += &quoted(BOTH, ours);
+            }
+        }
+        text
+    }
+}
+
+fn quoted(speaker: &str, answer: &str) -> String {
+    let answer = if answer.is_empty() { "(no output)" } else { answer };
+    answer.lines().map(|line| format!("{speaker}{line}\n")).collect()
+}
+
+/// What psql prints for each line of each example, without empty lines.
+fn answers(url: &str, differences: &[Difference]) -> Vec<Vec<String>> {
+    let mut input = String::new();
+    for difference in differences.iter().filter(|difference| difference.has_example()) {
+        for line in [&FRESH_START].into_iter().chain(&difference.lines) {
+            input += &format!("{line}\n\\echo {END_OF_ANSWER}\n");
+        }
+    }
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    std::fs::write(&file, input).expect("room for the script");
+
+    let shell = Command::new("sh")
+        .args(["-c", "exec psql -XqAt -P null=NULL \"$0\" 2>&1", url])
+        .env("PGCLIENTENCODING", "UTF8")
+        .env("LC_ALL", "C")
+        .stdin(file.reopen().expect("the script"))
+        .output()
+        .expect("psql runs");
+    let shown = String::from_utf8(shell.stdout).expect("UTF-8");
+    assert!(shell.status.success(), "{shown}");
+
+    let mut answers = shown.split(END_OF_ANSWER).map(|answer| {
+        let lines = answer.lines().map(str::trim_end).filter(|line| !line.is_empty());
+        lines.collect::<Vec<_>>().join("\n")
+    });
+    let of_one = |difference: &Difference| {
+        if !difference.has_example() {
+            return Vec::new();
+        }
+        assert_eq!(answers.next().as_deref(), Some(""), "no fresh start for {}", difference.row);
+        answers.by_ref().take(difference.lines.len()).collect()
+    };
+    differences.iter().map(of_one).collect()
+}
+
+/// The script of each table, and the table's rows as the page has them.
+fn tables(page: &str) -> Vec<(String, String)> {
+    let chapter = page.split("\n## ").find(|text| text.starts_with("What differs"));
+    let sections = chapter.expect("the chapter").split("\n### ");
+    let tables = sections.filter_map(|section| {
+        let name = section.lines().next()?.to_lowercase().replace(' ', "_");
+        let rows = section.split_once(TABLE_HEAD)?.1.lines();
+        let rows = rows.take_while(|line| line.starts_with('|')).map(|row| format!("{row}\n"));
+        Some((format!("testdata/differences/{name}.sql"), rows.collect()))
+    });
+    tables.collect()
+}
+
+/// Fails with the first of these parts of a file that is outdated.
+fn assert_current(file: &str, written: &str, current: &str, separator: &str) {
+    for (written, current) in written.split(separator).zip(current.split(separator)) {
+        assert!(written == current, "{file} has\n{written}\nbut UPDATE=1 would write\n{current}");
+    }
+    assert!(written == current, "{file} is outdated at its end");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_manual_lists_what_both_servers_answer() {
+    let postgres = Postgres::start().expect("PostgreSQL 15 is installed (see .ci/install)");
+    let cluster = Cluster::start(1).await;
+    let mut page = read(PAGE);
+    let tables = tables(&page);
+    let scripts = std::fs::read_dir(in_repository("testdata/differences")).expect("the scripts");
+    assert_eq!(tables.len(), scripts.count(), "each script has a table");
+
+    for (file, listed) in tables {
+        let script = read(&file);
+        let differences: Vec<_> = script.split("\n\n").map(Difference::parse).collect();
+        let theirs = answers(&postgres.url(), &differences);
+        let ours = answers(&cluster.url(0), &differences);
+
+        let mut paragraphs = Vec::new();
+        for ((difference, theirs), ours) in differences.iter().zip(&theirs).zip(&ours) {
+            let paragraph = difference.print(theirs, ours);
+            assert!(!difference.has_example() || theirs != ours, "nothing differs in\n{paragraph}");
+            paragraphs.push(paragraph);
+        }
+
+        let rows: String = differences.iter().map(|one| format!("{}\n", one.row)).collect();
+        if testkit::is_update() {
+            page = page.replace(&format!("{TABLE_HEAD}{listed}"), &format!("{TABLE_HEAD}{rows}"));
+            std::fs::write(in_repository(&file), paragraphs.join("\n")).expect("the script");
+            std::fs::write(in_repository(PAGE), &page).expect("the page");
+        } else {
+            assert_current(&file, &script, &paragraphs.join("\n"), "\n\n");
+            assert_current(PAGE, &listed, &rows, "\n");
+        }
+    }
+}
