@@ -136,7 +136,7 @@ fn directory(is_replicated: bool) -> (Files, Entries) {
     flush(&engine);
 
     let mut spool = Spool::new(&engine, RangeId(2), 1).writer(table(1), Vec::new(), LIMITS);
-    chunks::export(&engine.snapshot(), &table(1), 1 << 20)
+    chunks::export(&engine.live(), &table(1), 1 << 20)
         .for_each(|chunk| spool.add(&chunk.unwrap()).unwrap());
     spool.checkpoint().unwrap();
     let mut load = engine.sorted_files(&table(2)).unwrap().unwrap();
@@ -162,9 +162,14 @@ fn with_fault(whole: &Files, name: &Path, fault: fn(&[u8]) -> Option<Vec<u8>>) -
 }
 
 fn assert_names(error: &StorageError, files: &Files, name: &Path, case: &str) {
-    // Nothing knows the name of a missing segment.
-    let is_unknown = name.starts_with("log") && !files.contains_key(name);
-    let expected = if is_unknown { "/log" } else { name.file_name().unwrap().to_str().unwrap() };
+    let expected = match name.extension().and_then(|ending| ending.to_str()) {
+        // Nothing knows the name of a missing segment, and RocksDB tells that of no blob file.
+        Some("wal") if !files.contains_key(name) => "/log",
+        Some("blob") => ".blob",
+        // It may have got another name in the store.
+        Some("sst") if name.starts_with("raft-snapshots") => ".sst",
+        _ => name.file_name().unwrap().to_str().unwrap(),
+    };
     assert!(error.to_string().contains(expected), "{case}: {error}");
 }
 
@@ -245,7 +250,7 @@ fn files_of_rows(files: &Files) -> Vec<&PathBuf> {
     let is_of_rows = |(name, bytes): &(&PathBuf, &Vec<u8>)| {
         name.starts_with("store")
             && name.extension() == Some("sst".as_ref())
-            && (has(bytes, b"without_timestamp") || has(bytes, b"locks"))
+            && (has(bytes, b"without_timestamp") || has(bytes, b"namelocks"))
     };
     files.iter().filter(is_of_rows).map(|(name, _)| name).collect()
 }

@@ -9,11 +9,19 @@ pub(super) const NO_SPACE: &str = "No space left on device";
 
 /// The error of a read.
 pub(crate) fn read_error(error: impl Into<String>) -> StorageError {
-    let text = error.into();
+    let mut text: String = error.into();
     if text.starts_with("Result incomplete: Too many internal keys") {
         return StorageError::TooFar;
     }
-    if is_damage(&text) { StorageError::Corrupt(text) } else { StorageError::Io(text) }
+    if !is_damage(&text) {
+        return StorageError::Io(text);
+    }
+
+    // RocksDB does not say which blob file it means.
+    if text.to_lowercase().contains("blob ") && !text.contains(".blob") {
+        text.push_str(" (in one of the files store/*.blob)");
+    }
+    StorageError::Corrupt(text)
 }
 
 /// True if a file has wrong contents, has a sector that cannot be read, or is gone.
