@@ -1,9 +1,11 @@
 //! A wrong bit in a table file is reported, ends no node, and fails a statement only if there is no
-//! other copy.
+//! other copy. The other copies repair it.
 
-use crate::common::{Cluster, answered_by, eventually, http, value};
+use crate::common::{Cluster, answered_by, eventually, fails, http, one_line, succeeds, value};
 use crate::http::{ask, metric};
+use rustix::process::Signal;
 use std::fs;
+use std::path::{Path, PathBuf};
 
 const ERRORS: &str = "sharddb_storage_damage_errors_total";
 const SUM: &str = "SELECT sum(length(v)) FROM t";
@@ -13,8 +15,11 @@ const RIGHT_SUM: &str = "640064";
 const DAMAGED: usize = 0;
 const LEAD: &str = "SELECT sharddb.transfer_leader(1, 1)";
 
+/// A cluster below version 9 repairs nothing, so its damage can be watched.
+const UNREPAIRED: [(&str, &str); 1] = [("SHARDDB_VERSION_MAX", "8")];
+
 /// Inserts rows into `t`, and starts the node anew: that moves them from its log into a table file.
-async fn insert_and_flush(cluster: &mut Cluster, series: &[String]) {
+async fn insert_and_flush(cluster: &mut Cluster, series: &[String], env: &[(&str, &str)]) {
     let client = cluster.client(DAMAGED).await;
     for bounds in series {
         let insert =
@@ -28,24 +33,32 @@ async fn insert_and_flush(cluster: &mut Cluster, series: &[String]) {
         .await
         .expect("reads");
     cluster.kill(DAMAGED);
-    cluster.restart(DAMAGED);
+    cluster.restart_with(DAMAGED, env);
     cluster.client(DAMAGED).await;
 }
 
 /// Fills the table `t`, and flips a bit among its rows on one node, which is left stopped.
-async fn fill_and_damage(cluster: &mut Cluster) {
+async fn fill_and_damage(cluster: &mut Cluster, env: &[(&str, &str)]) {
     let client = cluster.client(DAMAGED).await;
     client.batch_execute("CREATE TABLE t (id int PRIMARY KEY, v text)").await.expect("creates");
 
     // RocksDB soon rewrites a file that has no older one below it. So the large file gets one.
-    insert_and_flush(cluster, &["0, 20001, 20001".to_owned()]).await;
+    insert_and_flush(cluster, &["0, 20001, 20001".to_owned()], env).await;
     let batches = (0..20).map(|n| format!("{}, {}", n * 1_000 + 1, (n + 1) * 1_000));
-    insert_and_flush(cluster, &batches.collect::<Vec<_>>()).await;
+    insert_and_flush(cluster, &batches.collect::<Vec<_>>(), env).await;
     cluster.kill(DAMAGED);
+    change_rows(&cluster.nodes[DAMAGED].dir, |bytes| flip(bytes, 50));
+}
 
+fn flip(bytes: &mut [u8], percent: usize) {
+    bytes[(bytes.len() - 1) * percent / 100] ^= 0x40;
+}
+
+/// Changes the largest table files of rows, and returns them.
+fn change_rows(dir: &Path, change: impl Fn(&mut Vec<u8>)) -> Vec<PathBuf> {
     // Only the files of rows name this prefix extractor.
     let name = b"sharddb.without_timestamp";
-    let files = fs::read_dir(cluster.nodes[DAMAGED].dir.join("store")).expect("a store");
+    let files = fs::read_dir(dir.join("store")).expect("a store");
     let files: Vec<_> = files
         .map(|file| file.expect("a file").path())
         .filter(|path| path.extension().is_some_and(|ending| ending == "sst"))
@@ -55,19 +68,22 @@ async fn fill_and_damage(cluster: &mut Cluster) {
 
     // The kill may have left both the input and the output of a compaction.
     let largest = files.iter().map(|(bytes, _)| bytes.len()).max().expect("a table file");
+    let mut changed = Vec::new();
     for (mut bytes, path) in files.into_iter().filter(|(bytes, _)| 2 * bytes.len() > largest) {
-        let middle = bytes.len() / 2;
-        bytes[middle] ^= 0x40;
-        fs::write(path, bytes).expect("writes");
+        change(&mut bytes);
+        fs::write(&path, bytes).expect("writes");
+        changed.push(path);
     }
+    changed
 }
 
 /// Three nodes, of which the leader has damage that it has not found yet. It may lose the lead
 /// before it does: the others hold an election when they notice its restart.
 async fn with_damaged_leader() -> Cluster {
-    let mut cluster = Cluster::start(3).await;
-    fill_and_damage(&mut cluster).await;
-    cluster.restart(DAMAGED);
+    let mut cluster = Cluster::plan(&[None; 3]);
+    (0..3).for_each(|node| cluster.restart_with(node, &UNREPAIRED));
+    fill_and_damage(&mut cluster, &UNREPAIRED).await;
+    cluster.restart_with(DAMAGED, &UNREPAIRED);
     let client = cluster.client(DAMAGED).await;
     eventually("it leads", async || client.batch_execute(LEAD).await.is_ok()).await;
     assert_eq!(ask(cluster.nodes[DAMAGED].http, "GET /health", "").0, 200);
@@ -139,7 +155,7 @@ async fn a_new_replica_gets_its_snapshot_from_a_good_copy() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_single_copy_serves_what_is_not_damaged() {
     let mut cluster = Cluster::start(1).await;
-    fill_and_damage(&mut cluster).await;
+    fill_and_damage(&mut cluster, &[]).await;
 
     // Each start adds a table file, until a compaction has to read them all.
     for _ in 0..5 {
@@ -164,7 +180,7 @@ async fn a_single_copy_serves_what_is_not_damaged() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_scrub_finds_damage_and_a_restart_remembers_it() {
     let mut cluster = Cluster::start(1).await;
-    fill_and_damage(&mut cluster).await;
+    fill_and_damage(&mut cluster, &[]).await;
     cluster.restart_with(0, &[("SHARDDB_SCRUB_EVERY_S", "1")]);
     cluster.client(0).await;
     let port = cluster.nodes[0].http;
@@ -176,4 +192,126 @@ async fn the_scrub_finds_damage_and_a_restart_remembers_it() {
     assert!(cluster.nodes[0].log().contains("remembered in"));
     eventually("the pass is known", async || metric(port, "sharddb_scrub_timestamp_seconds") > 0.0)
         .await;
+}
+
+const HASH: &str = "SELECT sum(hashtext(v)) FROM t";
+const SCRUBBING: [(&str, &str); 1] = [("SHARDDB_SCRUB_EVERY_S", "1")];
+
+async fn stop_all(cluster: &mut Cluster) {
+    (0..3).for_each(|node| cluster.signal(node, Signal::TERM));
+    for node in 0..3 {
+        assert!(cluster.ended(node).await.success());
+    }
+}
+
+/// Waits until the nodes are rid of these files. Then each has to have all rows.
+async fn assert_repaired(cluster: &Cluster, damaged: &[PathBuf], right: &str) {
+    for path in damaged {
+        let is_gone = async || !path.exists() && !path.with_extension("lost").exists();
+        eventually("the file is gone", is_gone).await;
+    }
+    for (at, node) in cluster.nodes.iter().enumerate() {
+        cluster.client(at).await;
+        let is_healthy =
+            async || http(node.http, "GET /health", "").is_ok_and(|(status, _)| status == 200);
+        eventually("it is healthy", is_healthy).await;
+    }
+
+    for node in 0..3 {
+        let client = cluster.client(node).await;
+        client.batch_execute("SET sharddb.follower_reads = on").await.expect("sets");
+        assert_eq!(value(&client, HASH).await, right);
+        let log = cluster.nodes[node].log();
+        assert!(log.contains("storage is damaged") && !log.contains("from the majority"), "{log}");
+    }
+    succeeds(&["check", "--url", &cluster.url(0)]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn three_nodes_repair_each_other() {
+    let mut cluster = Cluster::start(3).await;
+    let client = cluster.client(0).await;
+    let fill = "CREATE TABLE t (id int PRIMARY KEY, v text) WITH (cached = off);
+        INSERT INTO t SELECT i, md5(i::text) || md5(i || 'x') FROM generate_series(1, 20000) i";
+    client.batch_execute(fill).await.expect("fills");
+    let right = value(&client, HASH).await;
+    succeeds(&["check", "--url", &cluster.url(0)]);
+    for node in &cluster.nodes {
+        eventually("it knows of its peers", async || node.dir.join("REPLICATED").exists()).await;
+    }
+
+    // A start moves the rows from the log into a table file.
+    for node in 0..3 {
+        cluster.roll(node, &[]).await;
+    }
+
+    // All at once, so no node has a whole replica.
+    stop_all(&mut cluster).await;
+    let mut damaged = Vec::new();
+    for (node, percent) in [25, 50, 75].into_iter().enumerate() {
+        damaged.extend(change_rows(&cluster.nodes[node].dir, |bytes| flip(bytes, percent)));
+        cluster.restart_with(node, &SCRUBBING);
+    }
+    assert_repaired(&cluster, &damaged, &right).await;
+
+    cluster.roll(2, &[]).await;
+    cluster.kill(2);
+    let cut = change_rows(&cluster.nodes[2].dir, |bytes| bytes.truncate(bytes.len() / 2));
+    cluster.restart_with(2, &SCRUBBING);
+    assert_repaired(&cluster, &cut, &right).await;
+}
+
+fn files(dir: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(dir).expect("a folder").map(|entry| entry.expect("an entry").path());
+    paths.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_with_any_file_changed_is_restored_right_or_names_it() {
+    let (cluster, dir) = (Cluster::start(1).await, tempfile::tempdir().expect("a folder"));
+    let (client, place) = (cluster.client(0).await, format!("file://{}", dir.path().display()));
+    for change in [
+        "CREATE TABLE t AS SELECT md5(i::text) v FROM generate_series(1, 1000) i",
+        "DELETE FROM t WHERE v < '1'",
+    ] {
+        client.batch_execute(change).await.expect("changes");
+        value(&client, &format!("SELECT sharddb.backup('{place}')")).await;
+    }
+    let right = value(&client, HASH).await;
+
+    let restore =
+        format!("SELECT sharddb.restore('{place}', database => 'postgres', new_name => 'copy')");
+    for file in files(dir.path()) {
+        let (whole, name) =
+            (fs::read(&file).expect("reads"), file.strip_prefix(dir.path()).expect("inside"));
+        let flipped = [0, 50, 100].map(|percent| {
+            let mut bytes = whole.clone();
+            flip(&mut bytes, percent);
+            Some(bytes)
+        });
+
+        for changed in flipped.into_iter().chain([
+            Some(whole[..whole.len() / 2].to_vec()),
+            Some(Vec::new()),
+            None,
+        ]) {
+            changed
+                .as_ref()
+                .map_or_else(|| fs::remove_file(&file), |bytes| fs::write(&file, bytes))
+                .expect("damages");
+            if let Err(error) = client.batch_execute(&restore).await {
+                let (name, message) =
+                    (name.to_string_lossy(), error.as_db_error().expect("a refusal").message());
+                assert!(message.contains(&*name), "{name}: {message}");
+                one_line(&fails(&["backup", "verify", &place]).1, &name);
+                continue;
+            }
+
+            let url = crate::backup::in_database(&cluster.url(0), "copy");
+            let copy = crate::common::connect_to(&url).await.expect("connects");
+            assert_eq!(value(&copy, HASH).await, right, "{}: {changed:?}", name.display());
+            client.batch_execute("DROP DATABASE copy WITH (FORCE)").await.expect("drops");
+        }
+        fs::write(&file, whole).expect("mends");
+    }
 }
