@@ -7,8 +7,14 @@ use std::time::Duration;
 const QUORUM_FACTOR: u32 = 3;
 const SLACK: Duration = Duration::from_millis(5);
 
-/// What it takes beyond that adds up, and quicker answers subtract. Above this sum it is suspended.
+/// What it takes beyond that adds up. Above this sum it is suspended.
 const DELAY_MAX: Duration = Duration::from_millis(250);
+
+/// The sum falls by this part of the time that passes. Quick answers do not lower it: a busy range has any number of them.
+const FORGIVEN_DIVISOR: u32 = 20;
+
+/// The sum with which a suspension ends, so that a lasting fault is soon found again.
+const DELAY_AFTERWARDS: Duration = Duration::from_millis(200);
 
 /// Suspensions double, unless the last one has ended longer ago than the maximum.
 const SUSPENSION_MIN: Duration = Duration::from_secs(1);
@@ -19,6 +25,7 @@ const SUSPENSION_MAX: Duration = Duration::from_secs(60);
 pub(super) struct Penalty {
     sample: Option<Sample>,
     delay: Duration,
+    forgiven_until: MonoTime,
     suspension: Duration,
     suspended_until: MonoTime,
 }
@@ -53,12 +60,14 @@ impl Penalty {
         if self.is_suspended(now) {
             return;
         }
+        self.delay = self.delay.saturating_sub(now.since(self.forgiven_until) / FORGIVEN_DIVISOR);
+        self.forgiven_until = now;
 
         if let Some(sample) = self.sample.as_mut().filter(|sample| sample.index <= progress.quorum)
         {
             let took = now.since(sample.sent);
             let allowed = *sample.quorum_time.get_or_insert(took) * QUORUM_FACTOR + SLACK;
-            let delay = (self.delay + took).saturating_sub(allowed);
+            let delay = self.delay + took.saturating_sub(allowed);
             if delay > DELAY_MAX {
                 return self.suspend(now);
             }
@@ -77,7 +86,9 @@ impl Penalty {
             true => (2 * self.suspension).clamp(SUSPENSION_MIN, SUSPENSION_MAX),
             false => SUSPENSION_MIN,
         };
-        *self = Penalty { suspension, suspended_until: now + suspension, ..Penalty::default() };
+        let (delay, end) = (DELAY_AFTERWARDS, now + suspension);
+        *self =
+            Penalty { sample: None, delay, forgiven_until: end, suspension, suspended_until: end };
     }
 }
 
@@ -103,5 +114,26 @@ mod tests {
         assert_eq!(share_held(4, 1), 1.0);
         assert_eq!(share_held(60, 40), 1.0);
         assert!(share_held(60, 1) < 0.02);
+    }
+
+    /// How many of a holder's 75 stops of 100 ms hold up a range that commits each millisecond.
+    fn stops_awaited(period_ms: u64) -> u32 {
+        let (mut penalty, mut awaited) = (Penalty::default(), 0);
+        for last in (1..=75 * period_ms).filter(|ms| !(1..100).contains(&(ms % period_ms))) {
+            let (sent, is_stop) =
+                (MonoTime(0) + Duration::from_millis(last), last % period_ms == 0);
+            awaited += u32::from(is_stop && !penalty.is_suspended(sent));
+            penalty.observe(Progress { last, quorum: last - 1, holder: last - 1 }, sent);
+            penalty.observe(Progress { last, quorum: last, holder: last - 1 }, sent);
+            let answered = sent + Duration::from_millis(if is_stop { 100 } else { 0 });
+            penalty.observe(Progress { last, quorum: last, holder: last }, answered);
+        }
+        awaited
+    }
+
+    #[test]
+    fn quick_answers_do_not_make_up_for_frequent_stops() {
+        assert!(stops_awaited(400) <= 10, "{}", stops_awaited(400));
+        assert_eq!(stops_awaited(4_000), 75);
     }
 }
