@@ -20,8 +20,7 @@ impl RaftLoop {
 
         let mut commands = Vec::with_capacity(slot.inbound.len());
         let mut waiters = Vec::with_capacity(slot.inbound.len());
-        let count = slot.quota.map_or(slot.inbound.len(), |quota| quota.min(slot.inbound.len()));
-        slot.quota = slot.quota.map(|quota| quota - count);
+        let count = admit(slot);
         for (expected, command, waiter) in slot.inbound.drain(..count) {
             // A command from an earlier term was evaluated on a state that may be outdated.
             if is_leader && expected == term {
@@ -41,6 +40,20 @@ impl RaftLoop {
         slot.idle_ticks = 0;
         self.groups.touch(range);
     }
+}
+
+/// How many of the collected proposals the quota lets in. They are charged to it.
+fn admit(slot: &mut Slot) -> usize {
+    let mut count = 0;
+    for (_, command, _) in &slot.inbound {
+        if slot.quota.is_some_and(|quota| quota <= 0) {
+            break;
+        }
+        slot.quota = slot.quota.map(|quota| quota - command.len() as i64);
+        slot.catch_ups.values_mut().for_each(|own| own.appended_bytes += command.len() as u64);
+        count += 1;
+    }
+    count
 }
 
 /// Appends commands to the log of a group, and registers the waiting requests.

@@ -153,6 +153,10 @@ impl RaftLoop {
 
             // The node of a new replica may still be unknown. The `raft` crate repeats its messages.
             let Some(node) = slot.node_of(message.to) else { continue };
+            if let Some(lagging) = slot.catch_ups.get_mut(&message.to) {
+                lagging.sent_bytes += message.bytes.len() as u64;
+            }
+
             let from = (self.config.node, slot.shared.replica);
             StatsBoard::add(&self.core.stats.messages_sent, 1);
             self.mail.push_raft(range, from, (node, ReplicaId(message.to)), message.bytes);

@@ -55,8 +55,8 @@ pub(crate) struct Slot {
     pub(crate) catch_ups: BTreeMap<u64, catch_up::CatchUp>,
     /// A leader's commit index at its last two samples, the older one first.
     pub(crate) commit_samples: [u64; 2],
-    /// Commands that it may still take in this tick, if a follower sets a limit.
-    pub(crate) quota: Option<usize>,
+    /// Bytes of commands that it may still take in this tick, if a learner sets a limit.
+    pub(crate) quota: Option<i64>,
     /// The nodes of replicas. This includes some that the descriptor does not name, known from
     /// their messages.
     pub(crate) addresses: BTreeMap<u64, NodeId>,
