@@ -2,12 +2,12 @@
 //! has one for each transaction, and reads never meet them.
 
 use super::layout::{CHECK, check_key, lock_bounds};
-use super::locks::{Intent, split_record_key};
+use super::locks::{COUNT_STEPS_MAX, Intent, split_record_key};
 use super::version::Entry;
 use crate::{Keyspace, Snapshot, StorageError, StorageResult};
 use base::api::TxnAnchor;
 use base::codec::from_message;
-use base::{Key, Span, TxnId};
+use base::{Key, Span, SpanSet, TxnId};
 
 /// A transaction's check intent on a row.
 pub fn check_intent(snapshot: &Snapshot, key: &Key, txn: TxnId) -> StorageResult<Option<Intent>> {
@@ -31,6 +31,31 @@ pub fn check_intents(snapshot: &Snapshot, span: &Span) -> StorageResult<Vec<(Key
         is_valid = iter.next()?;
     }
     Ok(found)
+}
+
+/// The same for some spans. `None` if there are more than `limit`, or if too many removed ones lie between them.
+pub fn few_check_intents(
+    snapshot: &Snapshot,
+    spans: &SpanSet,
+    limit: usize,
+) -> StorageResult<Option<Vec<(Key, TxnId)>>> {
+    let (mut found, mut steps_left) = (Vec::new(), COUNT_STEPS_MAX);
+    for span in spans {
+        let (lower, upper) = lock_bounds(CHECK, span);
+        let mut iter = snapshot.near_iter(Keyspace::Locks, &lower, &upper, steps_left);
+        let mut moved = iter.seek_to_first();
+        while moved == Ok(true) && found.len() < limit && iter.steps() < steps_left {
+            let TxnAnchor { txn, anchor: row } = split_record_key(iter.key())?;
+            found.push((row, txn));
+            moved = iter.next();
+        }
+
+        steps_left = steps_left.saturating_sub(iter.steps());
+        if moved == Err(StorageError::TooFar) || moved? || steps_left == 0 {
+            return Ok(None);
+        }
+    }
+    Ok(Some(found))
 }
 
 impl Entry {
@@ -67,6 +92,9 @@ mod tests {
         assert_eq!(entry.key, [&b"\x03b"[..], &1_u128.to_be_bytes()].concat());
         source.write(batch, Durability::Buffered).expect("writes");
         assert_eq!(mvcc::intents(&source.snapshot(), &Span::all(), 0), Ok(Vec::new()));
+
+        let few = |limit| few_check_intents(&source.snapshot(), &Span::all().into(), limit);
+        assert_eq!([few(2), few(3)], [Ok(None), Ok(Some(checks.to_vec()))]);
 
         let (span, mut batch) = (Span::point(checks[0].0.clone()), WriteBatch::new());
         let spans = span.clone().into();

@@ -17,7 +17,7 @@ use bytes::Bytes;
 use std::ops::ControlFlow;
 
 /// A range serves nothing while it counts, and the tombstones of resolved intents may be millions.
-const COUNT_STEPS_MAX: u64 = 200_000;
+pub(super) const COUNT_STEPS_MAX: u64 = 200_000;
 
 /// A write of a transaction whose fate is not known under its key yet.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]

@@ -43,7 +43,7 @@ pub use crate::dead_spans::{
 };
 pub(crate) use alike::Alike;
 pub use alike::IntentRun;
-pub use check_intents::{check_intent, check_intents};
+pub use check_intents::{check_intent, check_intents, few_check_intents};
 pub use count::count;
 pub use cuts::cuts;
 pub use history::History;

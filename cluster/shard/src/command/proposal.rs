@@ -121,8 +121,10 @@ pub(crate) async fn replicate<L: Send + 'static>(
     }
     let (mut checks_added, checks_removed) = (plan.checks_added, plan.checks_removed);
     // If the command fails, those that were stored before it have to stay in the list.
+    let knows_stored = replica.checks.is_complete();
     checks_added.retain(|(key, txn)| !replica.checks.contains(key, *txn));
     replica.checks.add(term, &checks_added);
+    checks_added.retain(|_| knows_stored);
 
     let mut proposal = replica.replication.propose(command);
     let (removed, unlock, max_ts) = (plan.intents_removed, plan.unlock, plan.max_ts);

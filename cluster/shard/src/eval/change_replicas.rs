@@ -1,6 +1,7 @@
 //! Changes the replicas of a range. The range's Raft group carries it out. Waits for the writes that are running.
 //!
-//! A leader that is to go hands over first: if the group chose the moment, the row locks would be lost.
+//! A leader that is to go hands over first: if the group chose the moment, the row locks would be lost. Without a
+//! successor it stays.
 
 use super::transfer_leader::hand_over;
 use crate::call::Call;
@@ -23,26 +24,38 @@ pub(super) async fn run(call: &Call, request: ChangeReplicasRequest) -> KvResult
     if are_non_voters.0 {
         return call.replica.replication.change_non_voters(add, remove).await;
     }
-    if remove.contains(&call.replica.env.node) {
-        match descriptor.voters().find(|voter| !remove.contains(voter)) {
-            // The sender asks the new leader. If there is none, the change goes on without the locks.
-            Some(staying)
-                if hand_over(call, (remove.len() > 1).then_some(staying)).await.is_ok() =>
-            {
-                return Err(call.replica.not_leader());
-            }
-            None if !add.is_empty() => return replace_all(call, add, remove).await,
-            _ => {}
+    let staying: Vec<NodeId> =
+        descriptor.voters().filter(|voter| !remove.contains(voter)).collect();
+    if !remove.contains(&call.replica.env.node) || staying.is_empty() && add.is_empty() {
+        return call.replica.replication.change_replicas(add, remove).await;
+    }
+
+    // Any follower will do if all of them stay.
+    let successors = match remove.len() == 1 && !staying.is_empty() {
+        true => vec![None],
+        false => staying.into_iter().map(Some).collect(),
+    };
+    for successor in successors {
+        // The sender asks the new leader.
+        if hand_over(call, successor).await.is_ok() {
+            return Err(call.replica.not_leader());
         }
 
-        // A split or a merge may have refused the handover. Then the sender tries again, and the locks survive.
+        // A split or a merge may have refused the handover. Then the sender tries again.
+        call.leading().await?;
         call.descriptor()?;
     }
-    call.replica.replication.change_replicas(add, remove).await
+
+    let new: Vec<NodeId> =
+        add.into_iter().filter(|node| descriptor.voters().all(|voter| voter != *node)).collect();
+    if new.is_empty() {
+        return Err(KvError::Unavailable(format!("no voter takes over {}", descriptor.range)));
+    }
+    add_before_removal(call, new, remove).await
 }
 
-/// No voter stays, so the new ones come first, and one of them removes the old ones.
-async fn replace_all(
+/// No voter that stays can take over, so the new ones come first, and one of them removes the old ones.
+async fn add_before_removal(
     call: &Call,
     add: Vec<NodeId>,
     remove: Vec<NodeId>,

@@ -125,8 +125,9 @@ async fn settle_intents(call: &Call) -> KvResult<()> {
 /// The same for check intents.
 async fn settle_checks(call: &Call) -> KvResult<()> {
     let term = call.leading().await?;
+    let listed = key_checks::within(call, &Span::all()).await?;
     let view = call.pin(term).await?;
-    let checks = key_checks::read(&view.snapshot, call.replica.checks.within(&Span::all()))?;
+    let checks = key_checks::read(&view.snapshot, listed)?;
     drop(view);
     Conflicts::default().ask(call, checks, Purpose::Write).await.map(drop)
 }

@@ -12,10 +12,14 @@ use crate::replica::check_index::CheckId;
 use crate::replica::intent_slot;
 use base::api::{Write, WriteCondition, WriteOp};
 use base::zoo::Bug;
-use base::{Key, KvResult, Timestamp, TxnId};
+use base::{Key, KvResult, Span, Timestamp, TxnId};
 use std::collections::BTreeSet;
+use std::time::Duration;
 use storage::Snapshot;
 use storage::mvcc::{self, Intent};
+
+/// Pause between looks at a list of check intents that is not complete.
+const LIST_POLL: Duration = Duration::from_millis(20);
 
 pub(super) fn is_key_check(write: &Write) -> bool {
     matches!((&write.op, write.condition), (WriteOp::Check, WriteCondition::Present))
@@ -55,7 +59,14 @@ pub(super) fn foreign<'a>(
     snapshot: &Snapshot,
     keys: impl IntoIterator<Item = &'a Key>,
 ) -> KvResult<Vec<(Key, Intent)>> {
-    let mut listed = call.replica.checks.of_rows(keys);
+    let mut listed = Vec::new();
+    if call.replica.checks.is_complete() || Bug::UnlistedChecksIgnored.is_planted() {
+        listed = call.replica.checks.of_rows(keys);
+    } else {
+        for key in keys {
+            listed.extend(mvcc::check_intents(snapshot, &Span::point(key.clone()))?);
+        }
+    }
     listed.retain(|(_, txn)| call.txn != Some(*txn));
 
     // A committed check is no obstacle, but the row must not be deleted below its commit.
@@ -82,10 +93,26 @@ pub(super) fn own(
     key: &Key,
     txn: TxnId,
 ) -> KvResult<Option<Intent>> {
-    match call.replica.checks.contains(key, txn) {
+    match !call.replica.checks.is_complete() || call.replica.checks.contains(key, txn) {
         true => Ok(mvcc::check_intent(snapshot, key, txn)?),
         false => Ok(None),
     }
+}
+
+/// True if a transaction has a check intent on a row, or a command with one is under way.
+pub(super) fn exists(call: &Call, snapshot: &Snapshot, key: &Key, txn: TxnId) -> KvResult<bool> {
+    let is_complete = call.replica.checks.is_complete();
+    Ok(call.replica.checks.contains(key, txn)
+        || !is_complete && mvcc::check_intent(snapshot, key, txn)?.is_some())
+}
+
+/// The check intents in a span, sorted. Waits until the leader has read them.
+pub(super) async fn within(call: &Call, span: &Span) -> KvResult<Vec<CheckId>> {
+    while !call.replica.checks.is_complete() {
+        call.replica.env.clock.sleep(LIST_POLL).await;
+        call.leading().await?;
+    }
+    Ok(call.replica.checks.within(span))
 }
 
 /// Latches what a command needs to resolve the intents of some transactions under their sorted keys, and to change
@@ -131,9 +158,12 @@ fn only_checked(
     if call.replica.checks.is_empty() {
         return Ok(found);
     }
+
     for &(txn, keys) in resolved {
-        for key in keys.iter().filter(|key| call.replica.checks.contains(key, txn)) {
-            if mvcc::intent(snapshot, key)?.is_none_or(|intent| intent.part_of(txn).is_none()) {
+        for key in keys {
+            if exists(call, snapshot, key, txn)?
+                && mvcc::intent(snapshot, key)?.is_none_or(|intent| intent.part_of(txn).is_none())
+            {
                 found.insert((key.clone(), txn));
             }
         }

@@ -129,7 +129,7 @@ impl<'a> Locking<'a> {
         if !self.mode.accepts_proposed
             || self.claims[0] != Claim::Held
             || self.mode.strength == LockStrength::Exclusive
-                && !replica.checks.of_rows(self.keys).is_empty()
+                && !(replica.checks.is_complete() && replica.checks.of_rows(self.keys).is_empty())
         {
             return None;
         }

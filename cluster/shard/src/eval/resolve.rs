@@ -1,7 +1,7 @@
 //! Resolve: turns the intents of a finished transaction into versions, or removes them. Touches the
 //! keys. Reads need not wait: they find either the intent or the version.
 
-use super::key_checks::latch_to_resolve;
+use super::key_checks::{self, latch_to_resolve};
 use crate::admission::admit;
 use crate::call::{Call, View, near_part, own_parts};
 use crate::command::effects::Effects;
@@ -62,7 +62,7 @@ async fn first_inside(
     span: &Span,
 ) -> KvResult<Option<Key>> {
     let (term, begun) = (call.leading().await?, call.now());
-    let checks = call.replica.checks.within(span).into_iter();
+    let checks = key_checks::within(call, span).await?.into_iter();
     let checked = checks.filter_map(|(key, checker)| (checker == txn).then_some(key)).collect();
     under(call, txn, status, checked).await?;
 
@@ -274,7 +274,7 @@ pub(super) fn add(
         if bytes >= call.config().command_bytes_max {
             return Ok(done);
         }
-        if call.replica.checks.contains(key, txn) {
+        if key_checks::exists(call, &view.snapshot, key, txn)? {
             bytes += key.len();
             plan.remove_check(key, txn);
             // The row must not be deleted below the commit.

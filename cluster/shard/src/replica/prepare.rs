@@ -14,6 +14,9 @@ const ORACLE_PAUSE: Duration = Duration::from_millis(50);
 /// Pause before it reads the store again.
 const STORE_PAUSE: Duration = Duration::from_secs(1);
 
+/// Pause before it reads many check intents.
+const CHECKS_PAUSE: Duration = Duration::from_millis(200);
+
 /// A longer read of the intents is logged.
 const SLOW: Duration = Duration::from_secs(1);
 
@@ -37,19 +40,16 @@ impl Replica {
 
         let drawn = self.env.clock.now();
 
-        // Without the check intents it would let referenced rows be deleted.
-        let checks = loop {
-            let stored = self.stored_checks(&self.replication.descriptor().spans);
-            match stored {
-                Ok(_) if Bug::NewLeaderForgetsChecks.is_planted() => break Vec::new(),
-                Ok(checks) => break checks,
-                Err(error) => tracing::error!(range = %self.range, %error, "cannot read intents"),
-            }
-            self.env.clock.sleep(STORE_PAUSE).await;
-            if !self.leadership.is_leading(term) {
-                return;
+        // Without the check intents it would let referenced rows be deleted. After an error they are read again too.
+        let (spans, limit) =
+            (&self.replication.descriptor().spans, self.env.config.intents_counted_max);
+        let checks = match Bug::NewLeaderForgetsChecks.is_planted() {
+            true => Some(Vec::new()),
+            false => {
+                mvcc::few_check_intents(&self.env.engine.snapshot(), spans, limit).ok().flatten()
             }
         };
+        let has_all_checks = checks.is_some();
 
         // Only leaders know the number of intents, in memory, so a new one must count.
         let intents = self.count_intents(&self.replication.descriptor().spans);
@@ -76,6 +76,23 @@ impl Replica {
                 self.journal.raise_floor(low_water);
             }
         });
+        if !has_all_checks {
+            self.complete_checks(term).await;
+        }
+    }
+
+    /// Reads all check intents while the leader serves.
+    async fn complete_checks(self: &Arc<Self>, term: u64) {
+        // The requests that have waited for the leader go first.
+        self.env.clock.sleep(CHECKS_PAUSE).await;
+        while self.leadership.is_leading(term) {
+            let (own, spans) = (self.clone(), self.replication.descriptor().spans.clone());
+            match self.env.read_blocking(move |_| Ok(own.stored_checks(&spans)?)).await {
+                Ok(stored) => return self.checks.complete(term, stored),
+                Err(error) => tracing::error!(range = %self.range, %error, "cannot read intents"),
+            }
+            self.env.clock.sleep(STORE_PAUSE).await;
+        }
     }
 
     /// The check intents in these spans.
