@@ -297,7 +297,7 @@ async fn leave(process: Process, serving: Option<Serving>) {
     tokio::join!(delegated, process.drain(), sessions);
     let cleanup = tokio::time::timeout(CLEANUP, process.node.client.drain_cleanup());
     // What is left then, other nodes recover.
-    let _ = tokio::join!(cleanup, tokio::time::sleep(REDIRECT_TIME));
+    let _ = tokio::join!(cleanup, process.node.return_lease(), tokio::time::sleep(REDIRECT_TIME));
     process.stop();
 }
 

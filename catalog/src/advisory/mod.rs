@@ -9,6 +9,7 @@
 //! * A process enters requests only while it is *open*: the roster says that it may have any lock. It reads the roster
 //!   when it opens, so it knows all that were there before. They learn of it by its first question, before they answer.
 //! * An idle process *parks*: it lists the locks that it still has, and is asked only for those.
+//! * A slow process does not open. It lists each lock before it enters the request, and so delays only those who want the same.
 //! * A silent process leaves the roster by the revocation of its lease. Its locks carry the epoch in which it has
 //!   opened, so it commits nothing more under them.
 //!
@@ -22,14 +23,15 @@ mod table;
 
 use crate::{Catalog, CatalogError};
 use base::codec::{Needs, Since};
-use base::meta_api::LeaseEpoch;
-use base::{BoxFuture, NodeId, Timestamp, Version};
+use base::meta_api::{LEASE_DURATION, LeaseEpoch};
+use base::{BoxFuture, KvError, NodeId, Timestamp, Version};
 use bincode::{Decode, Encode};
 use futures::future::{join_all, select};
 use roster::{Scope, Update};
 use schema::FenceOwner;
 use schema::descriptor::Oid;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 pub use table::Place;
 pub(crate) use table::Tables;
@@ -63,6 +65,8 @@ pub struct Question {
     behind: Since<{ Version::ADVISORY_QUEUES.0 }, Timestamp>,
     /// The answer is put off while it would be this.
     unless: Since<{ Version::ADVISORY_QUEUES.0 }, Option<Obstacle>>,
+    /// The roster lists this lock for the asker, which is not open.
+    is_listed: Since<{ Version::LASTING_FAULTS.0 }, bool>,
 }
 
 /// What a process answers to a [`Question`].
@@ -150,9 +154,16 @@ pub async fn take(
     behind: Timestamp,
 ) -> Result<Attempt, CatalogError> {
     let (table, clock) = (catalog.advisory().of(key.database), catalog.client().clock());
-    let question =
-        Question { from: owner.node, key, is_shared, behind: Since(behind), unless: Since(None) };
     loop {
+        // Each question would make the others wait for this process again.
+        if !catalog.has_lease() && !Box::pin(catalog.wait_for_lease(2 * LEASE_DURATION)).await {
+            return Err(KvError::Unavailable("this node has no lease".into()).into());
+        }
+
+        let is_listed =
+            Since(catalog.advisory().is_slow.load(Ordering::Relaxed) && table.is_short());
+        let (behind, unless) = (Since(behind), Since(None));
+        let question = Question { from: owner.node, key, is_shared, behind, unless, is_listed };
         let epoch = catalog.lease_epoch();
         let (ticket, others) = match table.enter(owner.session, question, epoch) {
             Entered::Requested { ticket, others } => (ticket, others),
@@ -167,7 +178,7 @@ pub async fn take(
                 continue;
             }
             Entered::Closed => {
-                Box::pin(roster::update(catalog, &table, Update::Open)).await?;
+                Box::pin(roster::update(catalog, &table, Update::Open(question))).await?;
                 continue;
             }
         };
@@ -308,6 +319,11 @@ pub async fn answer(catalog: &Catalog, question: Question) -> Result<Answer, Cat
         select(changed, catalog.client().clock().sleep(WATCH)).await;
     }
     Ok(table.answer(question))
+}
+
+/// Says whether this node is slow. That needs [`Version::LASTING_FAULTS`].
+pub fn set_slow(catalog: &Catalog, is_slow: bool) {
+    catalog.advisory().is_slow.store(is_slow, Ordering::Relaxed);
 }
 
 /// Takes what an earlier life of this process has left off the rosters, in the background.

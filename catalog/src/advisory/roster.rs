@@ -2,8 +2,8 @@
 //!
 //! Every update writes the row, also if it stays as it is. So an earlier one of unknown outcome cannot arrive behind it.
 
-use super::AdvisoryKey;
 use super::table::Table;
+use super::{AdvisoryKey, Question};
 use crate::fence::damaged;
 use crate::{Catalog, CatalogError};
 use base::codec::{
@@ -61,7 +61,8 @@ pub(super) struct Listing {
 /// A change of the roster.
 #[derive(Clone, Copy)]
 pub(super) enum Update {
-    Open,
+    /// Opens, or lists the lock, so that this request can be entered.
+    Open(Question),
     /// Parks, and removes a silent process if its lease can be revoked.
     Expel(NodeId),
 }
@@ -73,16 +74,17 @@ pub(super) async fn update(
     update: Update,
 ) -> Result<(), CatalogError> {
     let mut listing = table.listing.lock().await;
-    let (scope, silent) = match update {
-        Update::Open if table.is_ready(catalog.lease_epoch()) => return Ok(()),
-        Update::Open => (Scope::Any, None),
+    let scope = match update {
+        Update::Open(question) if table.is_ready(catalog.lease_epoch(), question) => return Ok(()),
+        Update::Open(question) if question.is_listed.0 => table.park_with(question.key),
+        Update::Open(_) => Scope::Any,
         Update::Expel(node) if table.scope_of(node).is_none() => return Ok(()),
-        Update::Expel(node) => (table.park(), Some(node)),
+        Update::Expel(_) => table.park(),
     };
 
     // The write may succeed although this session never hears of it.
     start_keeper(catalog, table, &mut listing);
-    write(catalog, table, &mut listing, scope, silent).await
+    write(catalog, table, &mut listing, scope, Some(update)).await
 }
 
 /// Writes the scope of this process, and tells its table of the others.
@@ -91,7 +93,7 @@ async fn write(
     table: &Table,
     listing: &mut Listing,
     scope: Scope,
-    silent: Option<NodeId>,
+    update: Option<Update>,
 ) -> Result<(), CatalogError> {
     // A revocation that removes this process from the roster ends this epoch, or a later one.
     let (client, epoch) = (catalog.client(), catalog.lease_epoch());
@@ -106,7 +108,8 @@ async fn write(
     }
 
     // The row is locked: if the process opens again in its next epoch, this commit fails or comes first.
-    if let Some(node) = silent.filter(|node| roster.contains_key(node))
+    if let Some(Update::Expel(node)) = update
+        && roster.contains_key(&node)
         && client.revoke_lease(node).await?
     {
         roster.remove(&node);
@@ -117,7 +120,8 @@ async fn write(
     txn.put(key(table.database), to_message(&roster).into());
     txn.commit().await?;
 
-    table.end_update(others, (scope == Scope::Any).then_some(epoch));
+    let is_ready = scope == Scope::Any || matches!(update, Some(Update::Open(_)));
+    table.end_update(others, is_ready.then(|| (epoch, scope.clone())));
     listing.scope = Some(scope);
     Ok(())
 }

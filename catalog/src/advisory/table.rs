@@ -11,18 +11,25 @@ use parking_lot::Mutex;
 use schema::descriptor::Oid;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 /// A process with more locks stays open: their list would be too long for the roster.
 const LISTED_MAX: usize = 1_000;
 
+/// A slow process keeps up to so many locks listed that it has released, and takes those again without a commit.
+const RECENT_MAX: usize = 32;
+
 /// Those of all databases.
 #[derive(Default)]
-pub(crate) struct Tables(Mutex<BTreeMap<Oid, Arc<Table>>>);
+pub(crate) struct Tables {
+    all: Mutex<BTreeMap<Oid, Arc<Table>>>,
+    pub(super) is_slow: AtomicBool,
+}
 
 impl Tables {
     pub(super) fn of(&self, database: Oid) -> Arc<Table> {
         let new = || Arc::new(Table { database, ..Table::default() });
-        self.0.lock().entry(database).or_insert_with(new).clone()
+        self.all.lock().entry(database).or_insert_with(new).clone()
     }
 }
 
@@ -38,12 +45,12 @@ pub(super) struct Table {
 struct State {
     locks: BTreeMap<AdvisoryKey, Lock>,
     next_entry: u64,
-    /// The epoch in which the process has opened; `None` while it is parked.
-    open: Option<LeaseEpoch>,
+    /// The epoch in which the process has opened, and the locks that it may request; `None` while it is parked.
+    open: Option<(LeaseEpoch, Scope)>,
     /// What the other processes may have.
     others: Roster,
     /// Those that have asked since the last update of the roster began, which may have missed them.
-    askers: BTreeSet<NodeId>,
+    askers: Roster,
     /// One of the others has parked since the roster was read.
     is_outdated: bool,
     /// A request was entered since [`Table::take_is_used`].
@@ -92,8 +99,27 @@ impl Lock {
 }
 
 impl State {
-    fn is_ready(&self, epoch: LeaseEpoch) -> bool {
-        self.open == Some(epoch) && !self.is_outdated
+    fn is_ready(&self, epoch: LeaseEpoch, question: Question) -> bool {
+        let fits = |(opened, scope): &(LeaseEpoch, Scope)| {
+            *opened == epoch
+                && scope.includes(question.key)
+                && question.is_listed.0 != (*scope == Scope::Any)
+        };
+        self.open.as_ref().is_some_and(fits) && !self.is_outdated
+    }
+}
+
+/// Adds to what a process may have. True if its list is too long now.
+fn widen(roster: &mut Roster, node: NodeId, more: Scope) -> bool {
+    match (roster.entry(node).or_insert(Scope::Only(BTreeSet::new())), more) {
+        (Scope::Only(keys), Scope::Only(more)) => {
+            keys.extend(more);
+            keys.len() > 2 * LISTED_MAX
+        }
+        (scope, _) => {
+            *scope = Scope::Any;
+            false
+        }
     }
 }
 
@@ -135,7 +161,7 @@ impl Table {
             let changed = lock.waiters.get_or_insert_default().wait();
             return Entered::Refused { session, is_holder, changed };
         }
-        if !state.is_ready(epoch) {
+        if !state.is_ready(epoch, question) {
             return Entered::Closed;
         }
 
@@ -173,10 +199,17 @@ impl Table {
     /// From now on this process asks the other one, too.
     pub(super) fn answer(&self, question: Question) -> Answer {
         let (Question { from, key, .. }, mut state) = (question, self.state.lock());
-        state.askers.insert(from);
-        state.others.insert(from, Scope::Any);
+        let scope = if question.is_listed.0 { Scope::Only([key].into()) } else { Scope::Any };
+        let is_long =
+            widen(&mut state.askers, from, scope.clone()) | widen(&mut state.others, from, scope);
+        if is_long {
+            // An idle process reads no roster, which would shorten the lists.
+            state.askers.insert(from, Scope::Any);
+            state.others.insert(from, Scope::Any);
+        }
+
         let obstacle = state.locks.get(&key).and_then(|lock| lock.obstacle(None, question));
-        Answer { obstacle, is_open: state.open.is_some() }
+        Answer { obstacle, is_open: matches!(state.open, Some((_, Scope::Any))) }
     }
 
     /// Which locks another process may have.
@@ -203,9 +236,14 @@ impl Table {
 // The table's side of an update of the roster.
 
 impl Table {
-    /// True if requests can be entered.
-    pub(super) fn is_ready(&self, epoch: LeaseEpoch) -> bool {
-        self.state.lock().is_ready(epoch)
+    /// True if the request can be entered.
+    pub(super) fn is_ready(&self, epoch: LeaseEpoch, question: Question) -> bool {
+        self.state.lock().is_ready(epoch, question)
+    }
+
+    /// True if the roster can list all its locks.
+    pub(super) fn is_short(&self) -> bool {
+        self.state.lock().locks.len() < LISTED_MAX
     }
 
     /// True if a request was entered since the last call.
@@ -223,15 +261,28 @@ impl Table {
         Scope::Only(state.locks.keys().copied().collect())
     }
 
+    /// The same with one more lock, and those that were listed last: their sessions may not have entered yet.
+    pub(super) fn park_with(&self, key: AdvisoryKey) -> Scope {
+        let mut state = self.state.lock();
+        let mut keys = match state.open.take() {
+            Some((_, Scope::Only(keys))) if keys.len() < state.locks.len() + RECENT_MAX => keys,
+            _ => BTreeSet::new(),
+        };
+        keys.extend(state.locks.keys().copied().chain([key]));
+        Scope::Only(keys)
+    }
+
     /// The roster is about to be read. It has all that have asked so far.
     pub(super) fn begin_update(&self) {
         self.state.lock().askers.clear();
     }
 
-    /// The roster was written, and has these other processes. `open`: the epoch, if this one may have any lock.
-    pub(super) fn end_update(&self, mut others: Roster, open: Option<LeaseEpoch>) {
+    /// The roster was written, and has these other processes. `open`: the epoch, and what this one may request.
+    pub(super) fn end_update(&self, mut others: Roster, open: Option<(LeaseEpoch, Scope)>) {
         let mut state = self.state.lock();
-        others.extend(state.askers.iter().map(|node| (*node, Scope::Any)));
+        for (node, scope) in &state.askers {
+            widen(&mut others, *node, scope.clone());
+        }
         (state.others, state.open) = (others, open);
         (state.is_outdated, state.is_settled) = (false, true);
     }
@@ -300,11 +351,12 @@ mod tests {
         is_shared: false,
         behind: Since(Timestamp::MAX),
         unless: Since(None),
+        is_listed: Since(false),
     };
 
     fn open(others: Roster) -> Arc<Table> {
         let table = Arc::new(Table::default());
-        table.end_update(others, Some(EPOCH));
+        table.end_update(others, Some((EPOCH, Scope::Any)));
         table
     }
 
@@ -322,7 +374,7 @@ mod tests {
 
         table.begin_update();
         assert_eq!(table.answer(QUESTION).obstacle, None);
-        table.end_update(Roster::new(), Some(EPOCH));
+        table.end_update(Roster::new(), Some((EPOCH, Scope::Any)));
         assert_eq!(request(&table, KEY).1, [OTHER]);
     }
 
@@ -331,6 +383,24 @@ mod tests {
         let table = open(Roster::from([(OTHER, Scope::Only([KEY].into()))]));
         assert_eq!(request(&table, KEY).1, [OTHER]);
         assert_eq!(request(&table, AdvisoryKey { number: 8, ..KEY }).1, []);
+    }
+
+    #[test]
+    fn a_slow_process_enters_and_is_asked_only_what_it_has_listed() {
+        let (listed, other_key) =
+            (Question { is_listed: Since(true), ..QUESTION }, AdvisoryKey { number: 8, ..KEY });
+        let (slow, healthy) = (open(Roster::new()), open(Roster::new()));
+        assert!(!slow.is_ready(EPOCH, listed));
+        slow.end_update(Roster::new(), Some((EPOCH, slow.park_with(KEY))));
+        let questions = [listed, Question { key: other_key, ..listed }, QUESTION];
+        assert_eq!(questions.map(|own| slow.is_ready(EPOCH, own)), [true, false, false]);
+        assert!(!slow.answer(QUESTION).is_open);
+
+        healthy.begin_update();
+        healthy.answer(listed);
+        healthy.end_update(Roster::new(), Some((EPOCH, Scope::Any)));
+        assert_eq!(request(&healthy, KEY).1, [OTHER]);
+        assert_eq!(request(&healthy, other_key).1, []);
     }
 
     #[test]

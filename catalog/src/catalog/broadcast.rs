@@ -21,9 +21,10 @@ use crate::{CatalogError, changes};
 use base::meta_api::{CATALOG_VERSION, LEASE_DURATION, MetaRequest, NodeStatus};
 use base::session_wait::SessionWait;
 use base::{BoxFuture, Key, KvResult, MonoTime, NodeId, Timestamp};
-use futures::future::{join, try_join_all};
+use futures::future::{Either, join, select, try_join_all};
 use schema::FenceOwner;
 use schema::descriptor::Oid;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -31,8 +32,8 @@ use std::time::Duration;
 /// Pause before a change that could not be made known is announced again.
 const PUBLISH_AGAIN: Duration = Duration::from_millis(500);
 
-/// Pause before a process that has not answered a drain is asked again.
-const DRAIN_AGAIN: Duration = Duration::from_millis(250);
+/// Pause before a process that has not answered is asked again, and between looks at its lease.
+const ASK_AGAIN: Duration = Duration::from_millis(250);
 
 /// Reaches the other processes. `node` implements it.
 pub trait CatalogBroadcast: Send + Sync {
@@ -110,10 +111,7 @@ impl Catalog {
     }
 
     async fn tell_others(&self, at: Timestamp, drains: &[Drain]) -> KvResult<()> {
-        let value = Some(at.0.to_le_bytes().to_vec().into());
-        self.client.meta(MetaRequest::SetSetting { name: CATALOG_VERSION.into(), value }).await?;
-
-        // Every lease that begins from now on includes the change.
+        self.raise_version(at).await?;
         let noted = self.clock.now();
         let others = self.other_proxies().await?;
 
@@ -125,6 +123,15 @@ impl Catalog {
             calls.extend(drains.iter().map(|drain| self.tell(node, at, Some(*drain), noted)));
         }
         try_join_all(calls).await.map(|_| ())
+    }
+
+    /// Every lease that begins afterwards includes the change.
+    async fn raise_version(&self, at: Timestamp) -> KvResult<()> {
+        let value = Some(at.0.to_le_bytes().to_vec().into());
+        self.client
+            .meta(MetaRequest::SetSetting { name: CATALOG_VERSION.into(), value })
+            .await
+            .map(drop)
     }
 
     /// The other nodes that serve SQL, also the dead ones.
@@ -142,23 +149,52 @@ impl Catalog {
         drain: Option<Drain>,
         noted: MonoTime,
     ) -> KvResult<()> {
+        // A dead process is not asked first: that would take a timeout.
         let node = status.descriptor.node;
-        if drain.is_none() {
-            if status.is_live && !self.broadcast.adopt(node, at, None).await {
-                self.clock
-                    .sleep(LEASE_DURATION.saturating_sub(self.clock.now().since(noted)))
-                    .await;
-            }
+        if !status.is_live && (drain.is_none() || self.client.revoke_lease(node).await?) {
             return Ok(());
         }
 
-        // A dead process is not asked first: that would take a timeout.
-        let mut is_drained = status.is_live && self.broadcast.adopt(node, at, drain).await;
-        while !is_drained && !self.client.revoke_lease(node).await? {
-            self.clock.sleep(DRAIN_AGAIN).await;
-            is_drained = self.broadcast.adopt(node, at, drain).await;
+        let answer = async {
+            while !self.broadcast.adopt(node, at, drain).await {
+                self.clock.sleep(ASK_AGAIN).await;
+            }
+        };
+        let lapse = async {
+            match drain {
+                Some(_) => self.await_revocation(node).await?,
+                None => self.await_lease_end(node, noted).await,
+            }
+            Ok(())
+        };
+        match select(pin!(answer), pin!(lapse)).await {
+            Either::Left(_) => Ok(()),
+            Either::Right((lapsed, _)) => lapsed,
         }
-        Ok(())
+    }
+
+    async fn await_revocation(&self, node: NodeId) -> KvResult<()> {
+        loop {
+            self.clock.sleep(ASK_AGAIN).await;
+            if self.client.revoke_lease(node).await? {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Returns when a process has no lease that began before this time.
+    async fn await_lease_end(&self, node: NodeId, noted: MonoTime) {
+        let death = async {
+            loop {
+                self.clock.sleep(ASK_AGAIN).await;
+                let is_other = |own: &NodeStatus| own.descriptor.node != node || !own.is_live;
+                if self.client.nodes().await.is_ok_and(|all| all.iter().all(is_other)) {
+                    return;
+                }
+            }
+        };
+        let left = LEASE_DURATION.saturating_sub(self.clock.now().since(noted));
+        select(pin!(death), self.clock.sleep(left)).await;
     }
 
     /// The same for a change that was noted under this draw ([`changes::note`]) and committed at `at`. If it

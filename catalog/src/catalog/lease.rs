@@ -7,7 +7,7 @@ use super::Catalog;
 use crate::CatalogError;
 use base::Timestamp;
 use base::meta_api::{LEASE_DURATION, LeaseEpoch};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 /// Time between two renewals.
@@ -22,6 +22,7 @@ pub(super) struct Lease {
     /// Monotonic time up to which statements may begin.
     until: AtomicU64,
     epoch: AtomicU64,
+    is_returned: AtomicBool,
 }
 
 impl Catalog {
@@ -35,6 +36,10 @@ impl Catalog {
     ) {
         loop {
             let begun = self.clock.now();
+            if self.lease.is_returned.load(Ordering::SeqCst) {
+                return std::future::pending().await;
+            }
+
             let outcome = self.renew_lease(&on_revoked).await;
             let pause = match outcome {
                 Ok(()) => RENEW_EVERY.saturating_sub(self.clock.now().since(begun)),
@@ -67,6 +72,12 @@ impl Catalog {
         Ok(())
     }
 
+    /// Ends the lease for good, so that no other process waits for this one. `life`: the number of this start.
+    pub async fn return_lease(&self, life: u64) -> Result<(), CatalogError> {
+        self.lease.is_returned.store(true, Ordering::SeqCst);
+        Ok(self.client.return_lease(life).await?)
+    }
+
     /// The epoch in which pins and claims are made now.
     pub fn lease_epoch(&self) -> LeaseEpoch {
         LeaseEpoch(Timestamp(self.lease.epoch.load(Ordering::SeqCst)))
@@ -77,6 +88,7 @@ impl Catalog {
         // The process itself may not know what it has changed. Others are kept out by the fence of the change, but not
         // the session that has made it: its next rows would be missing in a new index.
         self.unpublished.load(Ordering::Acquire) == 0
+            && !self.lease.is_returned.load(Ordering::SeqCst)
             && self.clock.now().0 < self.lease.until.load(Ordering::Acquire)
     }
 

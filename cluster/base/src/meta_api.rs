@@ -107,6 +107,9 @@ pub enum MetaRequest {
     SpanPage { within: Span, is_one_per_table: bool, needs: Needs<{ Version::PAGED_RANGES.0 }> },
     /// Adds an index to its colocation group. Answers [`MetaResponse::Slices`].
     PlaceIndex(NewIndex, Needs<{ Version::SPAN_TRANSFERS.0 }>),
+    /// This start of a node begins no statement any more, and none of its commits can still arrive. Answers
+    /// [`MetaResponse::Done`].
+    ReturnLease { node: NodeId, life: u64, needs: Needs<{ Version::LASTING_FAULTS.0 }> },
 }
 
 /// The answers to [`MetaRequest`]. Each request names its own.
@@ -307,6 +310,26 @@ pub struct NodeCondition {
     pub disk: Since<{ Version::INTEGRITY.0 }, DiskState>,
     /// It has the role reader: it holds only non-voting replicas.
     pub is_reader: Since<{ Version::NON_VOTERS.0 }, bool>,
+    /// What pauses, its disk or its network have lately added to a request, in milliseconds.
+    pub delay_ms: Since<{ Version::LASTING_FAULTS.0 }, u32>,
+}
+
+impl NodeCondition {
+    /// A node is slow if its delay exceeds so many times the usual one, plus the slack.
+    const DELAY_FACTOR: u32 = 4;
+    const DELAY_SLACK_MS: u32 = 40;
+
+    /// True if its delay is far above that of most live nodes with replicas, which are the `others`.
+    pub fn is_slow<'a>(&self, others: impl Iterator<Item = &'a NodeCondition>) -> bool {
+        if self.delay_ms.0 <= Self::DELAY_SLACK_MS {
+            return false;
+        }
+        let mut delays: Vec<u32> = others.map(|other| other.delay_ms.0).collect();
+        delays.sort_unstable();
+        delays.get(delays.len() / 2).is_some_and(|usual| {
+            self.delay_ms.0 - Self::DELAY_SLACK_MS > usual.saturating_mul(Self::DELAY_FACTOR)
+        })
+    }
 }
 
 /// How a node's disk is doing (`docs/design/replication.md#unhealthy-disks`).
@@ -404,7 +427,7 @@ impl RangeStatus {
 pub struct NodeStatus {
     /// The node's addresses and roles.
     pub descriptor: NodeDescriptor,
-    /// True while its heartbeats arrive.
+    /// True while its heartbeats arrive, unless it has returned its lease or lost it as unreachable.
     pub is_live: bool,
     /// Number of replicas that it holds.
     pub replicas: u64,
@@ -421,6 +444,14 @@ pub struct NodeStatus {
 }
 
 impl NodeStatus {
+    /// See [`NodeCondition::is_slow`].
+    pub fn is_slow(&self, all: &[NodeStatus]) -> bool {
+        let counts = |other: &&NodeStatus| {
+            other.is_live && other.replicas > 0 && other.descriptor.node != self.descriptor.node
+        };
+        self.condition.0.is_slow(all.iter().filter(counts).map(|other| &other.condition.0))
+    }
+
     /// The names of its roles.
     pub fn roles(&self) -> Vec<&'static str> {
         let mut roles = self.descriptor.roles();

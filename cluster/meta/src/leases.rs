@@ -3,7 +3,7 @@
 //!
 //! **An epoch ends only after the oracle has passed every deadline that was granted in it.** Grants are not
 //! replicated. Each rests on a draw, so those of earlier leaders end at most [`LEASE_HORIZON`] behind
-//! the first timestamp of this term. Revocations are replicated.
+//! the first timestamp of this term. Revocations are replicated. Only a node that returns its lease ends it earlier.
 
 use base::meta_api::{LEASE_DURATION, LEASE_HORIZON, LeaseEpoch};
 use base::zoo::Bug;
@@ -28,6 +28,8 @@ pub(crate) struct Lease {
     renewed: MonoTime,
     /// Nothing was granted since the last revocation.
     is_revoked: bool,
+    /// The node has given the last grant back.
+    is_returned: bool,
 }
 
 impl Leases {
@@ -43,8 +45,20 @@ impl Leases {
         let lease = self.nodes.entry(node).or_insert(self.inherited);
         let before = *lease;
         lease.deadline = lease.deadline.max(deadline);
-        (lease.renewed, lease.is_revoked) = (now, false);
+        (lease.renewed, lease.is_revoked, lease.is_returned) = (now, false, false);
         before
+    }
+
+    /// The node begins no statement any more, and none of its commits can still arrive.
+    pub(crate) fn take_back(&mut self, node: NodeId) {
+        let lease = self.nodes.entry(node).or_insert(self.inherited);
+        (lease.deadline, lease.is_returned) = (Timestamp::ZERO, true);
+    }
+
+    /// True while the node may begin statements.
+    pub(crate) fn is_running(&self, node: NodeId, now: MonoTime) -> bool {
+        let lease = self.nodes.get(&node).unwrap_or(&self.inherited);
+        !lease.is_returned && now.since(lease.renewed) < LEASE_DURATION
     }
 
     /// Ends the epoch of a lease that has run out, and returns the next one. `drawn` is a fresh draw. It
@@ -55,9 +69,10 @@ impl Leases {
         drawn: Timestamp,
         now: MonoTime,
     ) -> Option<LeaseEpoch> {
+        let is_running = self.is_running(node, now);
         let lease = self.nodes.entry(node).or_insert(self.inherited);
         if !lease.is_revoked {
-            let is_over = drawn > lease.deadline && now.since(lease.renewed) >= LEASE_DURATION;
+            let is_over = drawn > lease.deadline && !is_running;
             if !is_over && !Bug::EarlyRevocation.is_planted() {
                 return None;
             }
@@ -93,6 +108,17 @@ mod tests {
         let mut leases = Leases::start(at(100).0, at(0).1);
         assert_eq!(leases.revoke(NODE, at(103).0, at(9).1), None);
         assert_eq!(leases.renew(NODE, at(104).0, at(9).1).deadline, at(103).0);
+    }
+
+    #[test]
+    fn a_returned_lease_is_revoked_at_once_and_the_next_one_is_not() {
+        let mut leases = Leases::start(at(0).0, at(0).1);
+        leases.renew(NODE, at(4).0, at(1).1);
+        leases.take_back(NODE);
+        assert_eq!(leases.revoke(NODE, at(2).0, at(2).1), Some(LeaseEpoch(at(2).0)));
+
+        leases.renew(NODE, at(6).0, at(3).1);
+        assert_eq!(leases.revoke(NODE, at(7).0, at(7).1), None);
     }
 
     #[test]

@@ -5,11 +5,14 @@
 
 use base::meta_api::{DiskState, NodeHeartbeat};
 use base::{MonoTime, NodeId, RangeId, Timestamp};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// A gap of this length between two heartbeats is a silence, though not yet a death.
 const SILENCE: Duration = Duration::from_secs(3);
+
+/// A node is unreachable once it has been heard for so long without answering.
+const UNANSWERED_MAX: Duration = Duration::from_secs(2);
 
 /// A disk is nearly full when no more is free than this, or than a tenth of what the store takes.
 const FREE_BYTES_MIN: u64 = 1 << 30;
@@ -25,6 +28,10 @@ pub(crate) struct Liveness {
     returned: BTreeMap<NodeId, MonoTime>,
     /// Since when these nodes have told that their disks stall.
     stalled: BTreeMap<NodeId, MonoTime>,
+    /// When the first probe was sent of those that a node has missed in a row.
+    unanswered: BTreeMap<NodeId, MonoTime>,
+    /// The nodes that have announced their stop.
+    stopped: BTreeSet<NodeId>,
     /// The last reported size of each range and its spans. Sizes change all the time, so they are not replicated.
     bytes: BTreeMap<RangeId, (u64, Vec<u64>)>,
     /// The highest safe point announced; it never goes back.
@@ -81,6 +88,40 @@ impl Liveness {
     /// The node has started anew.
     pub(crate) fn hear_start(&mut self, node: NodeId, now: MonoTime) {
         self.returned.insert(node, now);
+        self.stopped.remove(&node);
+    }
+
+    pub(crate) fn hear_stop(&mut self, node: NodeId) {
+        self.stopped.insert(node);
+    }
+
+    pub(crate) fn has_stopped(&self, node: NodeId) -> bool {
+        self.stopped.contains(&node)
+    }
+
+    /// Records the outcome of a probe that was sent at this time.
+    pub(crate) fn note_probe(&mut self, node: NodeId, sent: MonoTime, is_answered: bool) {
+        if is_answered {
+            self.unanswered.remove(&node);
+        } else {
+            self.unanswered.entry(node).or_insert(sent);
+        }
+    }
+
+    /// For how long the node has been heard without answering, if that makes it unreachable. Probes that it has missed
+    /// while it was down or paused do not count.
+    pub(crate) fn unreachable_for(&self, node: NodeId) -> Option<Duration> {
+        let since = *self.unanswered.get(&node)?.max(self.returned.get(&node)?);
+        Some(self.heard.get(&node)?.since(since)).filter(|time| *time >= UNANSWERED_MAX)
+    }
+
+    /// See [`base::meta_api::NodeCondition::is_slow`].
+    pub(crate) fn is_slow(&self, node: NodeId, now: MonoTime, timeout: Duration) -> bool {
+        let others = self.heartbeats.values().filter(|other| {
+            other.node != node && other.replicas > 0 && self.is_live(other.node, now, timeout)
+        });
+        let own = self.last(node).and_then(|last| last.condition.0.as_ref());
+        own.is_some_and(|own| own.is_slow(others.filter_map(|other| other.condition.0.as_ref())))
     }
 
     /// A range's size as last reported in this term.
@@ -158,5 +199,33 @@ impl Liveness {
 
         self.safe_point = self.safe_point.max(lowest);
         self.safe_point
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NODE: NodeId = NodeId(2);
+
+    fn at(seconds: u64) -> MonoTime {
+        MonoTime::default() + Duration::from_secs(seconds)
+    }
+
+    #[test]
+    fn only_a_node_that_is_heard_while_it_misses_probes_is_unreachable() {
+        let mut liveness = Liveness::start(at(0));
+        liveness.hear_of(NODE, at(0));
+        liveness.note_probe(NODE, at(1), false);
+
+        // It returns from a pause.
+        let found = [10, 11, 12].map(|second| {
+            liveness.hear_of(NODE, at(second));
+            liveness.unreachable_for(NODE).is_some()
+        });
+        assert_eq!(found, [false, false, true]);
+
+        liveness.note_probe(NODE, at(12), true);
+        assert_eq!(liveness.unreachable_for(NODE), None);
     }
 }

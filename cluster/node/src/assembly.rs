@@ -21,7 +21,7 @@ use parking_lot::Mutex;
 use shard::raft::{RaftError, RaftHandle, RaftNotify, RaftWorkers};
 use shard::{Store, StoreEnv};
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU32, AtomicU64};
 use txn::{TxnClient, TxnEnv};
 
 /// What a node is made of, besides its host.
@@ -70,6 +70,10 @@ pub struct Node {
     pub(crate) intervals: Intervals,
     pub(crate) watermark: GcWatermark,
     pub(crate) meta_contact: MetaContact,
+    /// The number of this start.
+    pub(crate) life: AtomicU64,
+    /// See [`base::meta_api::NodeCondition::delay_ms`].
+    pub(crate) delay_ms: AtomicU32,
     /// The other live nodes when a view last asked meta. Sessions can thus be seen and ended without a majority.
     pub(crate) others: Mutex<Vec<NodeId>>,
     pub(crate) sample_copies: Mutex<crate::sample_copies::SampleCopies>,
@@ -171,6 +175,8 @@ fn connect(
         intervals: config.intervals,
         watermark: GcWatermark::default(),
         meta_contact: MetaContact::default(),
+        life: AtomicU64::new(0),
+        delay_ms: AtomicU32::new(0),
         others: Mutex::default(),
         sample_copies: Mutex::default(),
         scrubbed_millis: AtomicU64::new(0),
@@ -213,7 +219,7 @@ fn sql_engine(
         client: client.clone(),
         clock: client.clock().clone(),
         node: client.node(),
-        broadcast: Arc::new(Broadcast { host: host.clone(), client: client.clone() }),
+        broadcast: Arc::new(Broadcast::new(host.clone(), client.clone())),
         temp,
         joins,
     })

@@ -2,6 +2,7 @@
 
 use crate::Host;
 use crate::control::{ControlRequest, ControlResponse};
+use crate::reach::Courier;
 use base::meta_api::LEASE_DURATION;
 use base::session_wait::SessionWait;
 use base::{BoxFuture, Key, KvError, KvResult, NodeId, Timestamp};
@@ -15,10 +16,19 @@ use txn::TxnClient;
 /// How long a process may take to tell of its sessions, or to fetch new notifications.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
+/// Pause before a silent process is asked again.
+const ASK_AGAIN: Duration = Duration::from_millis(250);
+
+/// By then a silent process has lost its lease, unless it is silent to this one alone.
+const SILENCE_MAX: Duration = LEASE_DURATION.saturating_mul(2);
+
+type Answers = Vec<(NodeId, Option<ControlResponse>)>;
+
 /// Sends them as control requests.
+#[derive(Clone)]
 pub(crate) struct Broadcast {
-    pub(crate) host: Arc<dyn Host>,
-    pub(crate) client: TxnClient,
+    courier: Courier,
+    client: TxnClient,
 }
 
 /// The other live nodes that serve SQL.
@@ -29,18 +39,39 @@ pub(crate) async fn other_proxies(client: &TxnClient) -> KvResult<Vec<NodeId>> {
 }
 
 impl Broadcast {
+    pub(crate) fn new(host: Arc<dyn Host>, client: TxnClient) -> Broadcast {
+        Broadcast { courier: Courier::new(host, client.clone()), client }
+    }
+
     /// Asks all other proxies at once; `None` for one that is silent.
-    fn ask_all(
-        &self,
-        request: ControlRequest,
-    ) -> BoxFuture<'static, KvResult<Vec<(NodeId, Option<ControlResponse>)>>> {
-        let (host, client) = (self.host.clone(), self.client.clone());
+    fn ask_all(&self, request: ControlRequest) -> BoxFuture<'static, KvResult<Answers>> {
+        let own = self.clone();
         Box::pin(async move {
-            let others = other_proxies(&client).await?;
-            let calls: Vec<_> =
-                others.iter().map(|node| host.call_control(*node, &request, TIMEOUT)).collect();
+            let others = other_proxies(&own.client).await?;
+            let calls: Vec<_> = others
+                .iter()
+                .map(|node| own.courier.call(*node, request.clone(), TIMEOUT))
+                .collect();
             let answers = join_all(calls).await;
             Ok(others.into_iter().zip(answers.into_iter().map(Result::ok)).collect())
+        })
+    }
+
+    /// The same until each has answered or is dead.
+    fn insist(&self, request: ControlRequest) -> BoxFuture<'static, KvResult<Answers>> {
+        let own = self.clone();
+        Box::pin(async move {
+            let (clock, begun) = (own.client.clock(), own.client.clock().now());
+            loop {
+                let answers = own.ask_all(request.clone()).await?;
+                let is_whole = answers
+                    .iter()
+                    .all(|(_, answer)| !matches!(answer, None | Some(ControlResponse::Failed(_))));
+                if is_whole || clock.now().since(begun) >= SILENCE_MAX {
+                    return Ok(answers);
+                }
+                clock.sleep(ASK_AGAIN).await;
+            }
         })
     }
 }
@@ -50,7 +81,7 @@ impl CatalogBroadcast for Broadcast {
         // When this time is over, a silent process has lost its lease.
         let timeout = if drain.is_some() { DRAIN_TIMEOUT } else { LEASE_DURATION };
         let drain = drain.map(|drain| (drain.table, drain.lock.number()));
-        let call = self.host.call_control(node, &ControlRequest::Catalog { at, drain }, timeout);
+        let call = self.courier.call(node, ControlRequest::Catalog { at, drain }, timeout);
 
         Box::pin(async move {
             let answer = call.await;
@@ -64,7 +95,7 @@ impl CatalogBroadcast for Broadcast {
     fn is_claimed(&self, owner: FenceOwner, lock: Key) -> BoxFuture<'static, Option<bool>> {
         let FenceOwner { node, session, process_started } = owner;
         let request = ControlRequest::Claimed { session, process_started, lock };
-        let call = self.host.call_control(node, &request, TIMEOUT);
+        let call = self.courier.call(node, request, TIMEOUT);
         Box::pin(async move {
             match call.await {
                 Ok(ControlResponse::IsClaimed(is_claimed)) => Some(is_claimed),
@@ -79,7 +110,7 @@ impl CatalogBroadcast for Broadcast {
         request: FenceRequest,
     ) -> BoxFuture<'static, Option<Vec<UnloggedFence>>> {
         let request = ControlRequest::UnloggedFences(base::codec::Needs, request);
-        let call = self.host.call_control(node, &request, TIMEOUT);
+        let call = self.courier.call(node, request, TIMEOUT);
         Box::pin(async move {
             match call.await {
                 Ok(ControlResponse::UnloggedFences(_, fences)) => Some(fences),
@@ -93,7 +124,7 @@ impl CatalogBroadcast for Broadcast {
         node: NodeId,
         question: Question,
     ) -> BoxFuture<'static, Option<Answer>> {
-        let call = self.host.call_control(node, &ControlRequest::Advisory(question), TIMEOUT);
+        let call = self.courier.call(node, ControlRequest::Advisory(question), TIMEOUT);
         Box::pin(async move {
             match call.await {
                 Ok(ControlResponse::Advisory(answer)) => Some(answer),
@@ -135,7 +166,7 @@ impl CatalogBroadcast for Broadcast {
 
     /// A process that is gone has lost its lease, and can commit none any more.
     fn transactions(&self, at: Timestamp) -> BoxFuture<'static, KvResult<Vec<(u64, Vec<u64>)>>> {
-        let answers = self.ask_all(ControlRequest::Transactions { at });
+        let answers = self.insist(ControlRequest::Transactions { at });
         Box::pin(async move {
             let all = answers.await?.into_iter().map(|(node, answer)| match answer {
                 Some(ControlResponse::Transactions(next, running)) => Ok((next, running)),

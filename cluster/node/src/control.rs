@@ -104,6 +104,14 @@ pub enum ControlRequest {
     DescribeKeys(Needs<{ Version::INTEGRITY.0 }>, Vec<base::Key>),
     Recovery(Needs<{ Version::INTEGRITY.0 }>, crate::recovery::Request),
     UnloggedFences(Needs<{ Version::UNLOGGED_FENCES.0 }>, catalog::FenceRequest),
+    /// Passes an encoded request on to a node that the caller cannot reach, and its answer back.
+    Relay {
+        to: NodeId,
+        request: base::codec::Blob,
+        timeout_ms: u64,
+        needs: Needs<{ Version::LASTING_FAULTS.0 }>,
+    },
+    Repair(Needs<{ Version::REPLICA_REPAIR.0 }>, crate::repair::Request),
 }
 
 impl ControlRequest {
@@ -168,6 +176,7 @@ pub enum ControlResponse {
     DescribedKeys(Needs<{ Version::INTEGRITY.0 }>, Vec<Option<String>>),
     Recovery(Needs<{ Version::INTEGRITY.0 }>, crate::recovery::Response),
     UnloggedFences(Needs<{ Version::UNLOGGED_FENCES.0 }>, Vec<catalog::UnloggedFence>),
+    Repair(Needs<{ Version::REPLICA_REPAIR.0 }>, crate::repair::Response),
 }
 
 /// One of the nodes with which a cluster began.

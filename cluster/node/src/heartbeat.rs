@@ -105,6 +105,7 @@ impl Node {
                 self.see_delegates(&nodes);
                 self.store.disks().see_nodes(self.id, &nodes);
                 self.see_join_workers(&nodes);
+                self.see_own_pace(&nodes);
 
                 // Sizes are in the memory of meta's leader alone.
                 let leader =
@@ -120,6 +121,16 @@ impl Node {
                 memory.survey.forget_reports();
                 Err(error)
             }
+        }
+    }
+
+    fn see_own_pace(&self, nodes: &[NodeStatus]) {
+        if let Some(engine) = &self.engine {
+            let own = nodes.iter().find(|own| own.descriptor.node == self.id);
+            catalog::advisory::set_slow(
+                engine.catalog(),
+                own.is_some_and(|own| own.is_slow(nodes)),
+            );
         }
     }
 
@@ -153,6 +164,9 @@ impl Node {
             (traffic.reads.0, traffic.writes.0) = (reads, found.writes);
             condition.is_reader.0 = self.is_reader;
             processor_percent.0 = self.host.processor_percent();
+        }
+        if self.client.active_version() >= Version::LASTING_FAULTS {
+            condition.delay_ms.0 = self.delay_ms.load(Ordering::Relaxed);
         }
 
         let reports_lag = self.client.active_version() >= Version::REPLICA_PROGRESS;

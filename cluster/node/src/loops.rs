@@ -1,12 +1,13 @@
 //! The background loops of a node, by the names under which `sharddb.background_loops` shows them.
 
 use crate::{
-    Node, Reporter, colocation, delegation, disk_watch, gc, heartbeat, log_retention, roster,
-    scrub, table_cache,
+    Node, Reporter, colocation, delay_watch, delegation, disk_watch, gc, heartbeat, log_retention,
+    reach, roster, scrub, table_cache,
 };
 use jobs::Runner;
 use sql::Engine;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// Time between two rounds of the job runner while there are jobs.
@@ -21,19 +22,27 @@ const NOTIFICATIONS: Duration = Duration::from_secs(1);
 impl Node {
     /// Those that need no catalog.
     pub(crate) fn start_cluster_loops(self: &Arc<Self>, life: u64) {
+        self.life.store(life, Ordering::Relaxed);
         let loops = &self.supervisor;
         loops.spawn("roster", self.clone(), move |node, reporter| {
             roster::follow(node, life, reporter)
         });
         loops.spawn("heartbeat", self.clone(), heartbeat::run);
+        loops.spawn("repair", self.clone(), crate::repair::run);
         loops.spawn("gc", self.clone(), gc::run);
         loops.spawn("disk_watch", self.clone(), disk_watch::run);
+        if self.intervals.has_probes {
+            loops.spawn("delay_watch", self.clone(), delay_watch::run);
+        }
         if let Some(every) = self.intervals.log_retention {
             loops.spawn("log_retention", self.clone(), move |node, reporter| {
                 log_retention::run(node, every, reporter)
             });
         }
         if let Some(pace) = self.intervals.scrub {
+            loops.spawn("comparison", self.clone(), move |node, reporter| {
+                crate::repair::comparison::run(node, pace, reporter)
+            });
             loops.spawn("scrub", self.clone(), move |node, reporter| {
                 scrub::run(node, pace, reporter)
             });
@@ -45,6 +54,9 @@ impl Node {
         }
 
         let Some(meta) = &self.meta else { return };
+        if self.intervals.has_probes {
+            loops.spawn("reach", self.clone(), reach::run);
+        }
         loops.spawn("clock_samples", meta.clone(), |meta, reporter| {
             meta.keep_clock_samples(move |outcome| reporter.report(outcome))
         });

@@ -1,8 +1,9 @@
-//! Delays the stop of a node while a majority depends on it, if waiting can end that.
+//! Delays the stop of a node while a majority depends on it, if waiting can end that, and returns its lease.
 
 use crate::Node;
 use crate::timeout::timeout;
-use base::{BoxFuture, NodeId};
+use base::{BoxFuture, NodeId, Version};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 const PAUSE: Duration = Duration::from_millis(200);
@@ -13,7 +14,22 @@ const SILENCE: Duration = Duration::from_secs(1);
 /// Meta has no majority when the last nodes of a cluster stop.
 const META_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// How long the return of the lease may take. Otherwise it runs out.
+const RETURN_TIMEOUT: Duration = Duration::from_millis(500);
+
 impl Node {
+    /// After the last session: spares other nodes the wait for this one's lease.
+    #[inline(never)]
+    pub fn return_lease(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let is_possible = self.client.active_version() >= Version::LASTING_FAULTS;
+            if let Some(engine) = self.engine.as_ref().filter(|_| is_possible) {
+                let returned = engine.catalog().return_lease(self.life.load(Ordering::Relaxed));
+                timeout(&*self.clock, RETURN_TIMEOUT, returned).await;
+            }
+        })
+    }
+
     /// Returns when the node may stop, or when no running node is catching up to take its place.
     #[inline(never)]
     pub fn await_safe_stop(&self) -> BoxFuture<'_, ()> {

@@ -67,6 +67,9 @@ impl Node {
                 self.is_claimed(owner, lock).await
             }
             ControlRequest::UnloggedFences(_, request) => self.unlogged_fences(request).await,
+            ControlRequest::Repair(needs, request) => {
+                self.serve_repair(request).await.map(|own| ControlResponse::Repair(needs, own))
+            }
             ControlRequest::Advisory(question) => self.advisory(question).await,
             ControlRequest::AgreeToReadLease { table, quiet_ms, is_binding, .. } => {
                 let quiet = Duration::from_millis(quiet_ms);
@@ -104,6 +107,9 @@ impl Node {
             ControlRequest::SplitTable { table, at } => self.split_table(table, at).await,
             ControlRequest::DescribeKeys(needs, keys) => {
                 Ok(ControlResponse::DescribedKeys(needs, self.describe_keys(&keys)))
+            }
+            ControlRequest::Relay { to, request, timeout_ms, .. } => {
+                self.relay(to, &request.0, Duration::from_millis(timeout_ms)).await
             }
             ControlRequest::Hello
             | ControlRequest::Claim { .. }

@@ -8,10 +8,12 @@
 
 use crate::client::{Core, TxnClient};
 use crate::meta_client::mismatch;
+use base::codec::Needs;
 use base::meta_api::{LEASE_DURATION, LeaseEpoch, LeaseGrant, MetaRequest, MetaResponse};
 use base::zoo::Bug;
 use base::{KvError, KvResult, MonoTime, NodeId, Timestamp};
 use parking_lot::RwLock;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Pause between two looks whether the oracle has passed a deadline.
@@ -32,6 +34,16 @@ struct State {
     until: MonoTime,
     /// Commits that no caller waits for may still arrive up to here.
     unsettled: Option<Timestamp>,
+    /// Each commit with a deadline has a clone, until its outcome is known or noted as unsettled.
+    commits: Arc<()>,
+    /// The process stops, and nothing may rest on the lease any more.
+    is_closed: bool,
+}
+
+impl State {
+    fn open_grant(&self) -> Option<LeaseGrant> {
+        self.grant.filter(|_| !self.is_closed)
+    }
 }
 
 impl Lease {
@@ -42,12 +54,12 @@ impl Lease {
     /// True if an epoch has certainly not been revoked by now.
     pub(crate) fn lasts(&self, epoch: LeaseEpoch, now: MonoTime) -> bool {
         let state = self.0.read();
-        state.grant.is_some_and(|grant| grant.epoch == epoch) && now < state.until
+        state.open_grant().is_some_and(|grant| grant.epoch == epoch) && now < state.until
     }
 
     /// True if every draw after the revocation of an epoch lies above this timestamp.
     pub(crate) fn reaches(&self, epoch: LeaseEpoch, ts: Timestamp) -> bool {
-        self.0.read().grant.is_some_and(|grant| grant.epoch == epoch && ts <= grant.deadline)
+        self.0.read().open_grant().is_some_and(|grant| grant.epoch == epoch && ts <= grant.deadline)
     }
 
     /// The latest deadline, which tells the oracle's time within a few seconds.
@@ -89,13 +101,20 @@ impl Core {
     }
 
     /// A deadline at or above `needed` that was granted in this epoch. `needed` is at most a little
-    /// ahead of a draw.
+    /// ahead of a draw. The lease is not returned before the second value is dropped.
     pub(crate) async fn lease_deadline(
         &self,
         epoch: LeaseEpoch,
         needed: Timestamp,
-    ) -> KvResult<Timestamp> {
-        let known = self.lease.0.read().grant;
+    ) -> KvResult<(Timestamp, Arc<()>)> {
+        let (known, commit) = {
+            let state = self.lease.0.read();
+            if state.is_closed {
+                return Err(KvError::LeaseRevoked);
+            }
+            (state.grant, state.commits.clone())
+        };
+
         let grant = match known.filter(|known| known.deadline >= needed) {
             Some(known) => known,
             // After a pause or an election of meta. The epoch goes on unless another node has ended it.
@@ -109,7 +128,7 @@ impl Core {
             "a new lease ends at {}, before {needed}",
             grant.deadline
         );
-        Ok(grant.deadline)
+        Ok((grant.deadline, commit))
     }
 }
 
@@ -117,6 +136,22 @@ impl TxnClient {
     /// Renews the lease of this node.
     pub async fn renew_lease(&self) -> KvResult<LeaseGrant> {
         self.core.renew_lease().await
+    }
+
+    /// Gives the lease back for good, once no commit that rests on it can arrive. `life`: the number of this start.
+    pub async fn return_lease(&self, life: u64) -> KvResult<()> {
+        let lease = &self.core.lease.0;
+        lease.write().is_closed = true;
+        while Arc::get_mut(&mut lease.write().commits).is_none()
+            && !Bug::LeaseReturnedEarly.is_planted()
+        {
+            self.clock().sleep(SETTLE_POLL).await;
+        }
+
+        self.settle_commits().await?;
+        self.meta(MetaRequest::ReturnLease { node: self.node(), life, needs: Needs })
+            .await
+            .map(drop)
     }
 
     /// Revokes the lease of another node, if it has run out: see [`MetaResponse::Revoked`].

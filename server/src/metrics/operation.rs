@@ -87,6 +87,7 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         MetaRequest::SetSetting { .. } => "set_setting",
         MetaRequest::SafePoint => "safe_point",
         MetaRequest::RenewLease { .. } => "renew_lease",
+        MetaRequest::ReturnLease { .. } => "return_lease",
         MetaRequest::RevokeLease { .. } => "revoke_lease",
         MetaRequest::RemoveNode { .. } => "remove_node",
         MetaRequest::DrainNode { .. } => "drain_node",

@@ -57,5 +57,7 @@ pub use network::{Network, Weather};
 pub use node::{Life, Node};
 pub use run::{Outcome, run};
 pub use scenario::Scenario;
-pub use schedules::{CostScript, SCHEDULES, Schedule, place_leaders};
+pub use schedules::{
+    CostScript, LastingFault, Role, SCHEDULES, Schedule, place_leaders, run_lasting_fault,
+};
 pub use theme::{Theme, Themes};

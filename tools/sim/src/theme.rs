@@ -49,6 +49,8 @@ pub enum Theme {
     Garbage,
     /// Ranges split, merge and move, but nothing fails and no client cancels. So each error needs another cause.
     Faultless,
+    /// One node stays sick. The last one is a reader, and the loops that deal with such faults run as in the server.
+    LastingFault,
 }
 
 impl Theme {

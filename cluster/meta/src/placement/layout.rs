@@ -54,9 +54,11 @@ pub struct NodeView {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Health {
     Live,
+    /// Far slower than the others. It keeps its replicas, and leads none.
+    Slow,
     /// Heard for a few seconds only. It may be catching up, in the midst of a rolling restart.
     Starting,
-    /// Not heard, or its disk stalls, but expected back.
+    /// Not heard, not reached, or its disk stalls, but expected back.
     Silent,
     /// Away for too long, or another node has taken its address.
     Dead,
@@ -64,7 +66,7 @@ pub enum Health {
 
 impl NodeView {
     pub(crate) fn is_up(&self) -> bool {
-        matches!(self.health, Health::Live | Health::Starting)
+        matches!(self.health, Health::Live | Health::Slow | Health::Starting)
     }
 
     /// Why its voters have to go, if they have to.
@@ -214,6 +216,7 @@ pub enum Reason {
     Damaged(NodeId),
     Full(NodeId),
     Draining(NodeId),
+    Slow(NodeId),
     Role(NodeId),
     LowDisk(NodeId),
     LeasesOff,
@@ -257,6 +260,7 @@ impl fmt::Display for Reason {
             Reason::Damaged(node) => write!(f, "node {} is damaged", node.0),
             Reason::Full(node) => write!(f, "the disk of node {} is full", node.0),
             Reason::Draining(node) => write!(f, "node {} is draining", node.0),
+            Reason::Slow(node) => write!(f, "node {} is slow", node.0),
             Reason::Role(node) => write!(f, "node {} lacks the role for it", node.0),
             Reason::LowDisk(node) => write!(f, "node {} is short of space", node.0),
             Reason::LeasesOff => f.write_str("range.read_leases is off"),

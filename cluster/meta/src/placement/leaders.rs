@@ -3,7 +3,7 @@
 
 use super::Round;
 use super::balance::{TOLERANCE, TRANSFERS_MAX, is_uneven};
-use super::layout::{Layout, RangeView, Reason};
+use super::layout::{Health, Layout, RangeView, Reason};
 use super::tally::Holder;
 use base::placement::Action;
 use base::{NodeId, RangeId};
@@ -42,6 +42,35 @@ fn busiest_leader(layout: &Layout, pinned: &Pinned) -> Option<NodeId> {
 }
 
 impl<'a> Round<'a> {
+    /// Moves leaders from slow nodes to other voters. Meta goes last: its next leader knows of no running step.
+    pub(super) fn relieve_slow_nodes(&mut self, layout: &Layout) {
+        if layout.nodes.iter().all(|node| node.health != Health::Slow) {
+            return;
+        }
+
+        let meta = layout.ranges.first().filter(|first| first.range == RangeId::META);
+        for range in data_ranges(layout).chain(meta) {
+            let transfers_max = if range.range == RangeId::META { 1 } else { TRANSFERS_MAX };
+            if self.tally.transfers >= transfers_max
+                || !self.is_ready(range)
+                || self.tally.node(range.leader).view.health != Health::Slow
+            {
+                continue;
+            }
+
+            let voters = range.voters.iter().map(|node| self.tally.node(*node));
+            let fit = voters.filter(|node| {
+                matches!(node.view.health, Health::Live | Health::Starting)
+                    && node.view.may_hold(range.range)
+            });
+            let best =
+                fit.min_by_key(|node| (!self.may_lead(range, node), node.load, node.leaders));
+            if let Some(node) = best.map(|node| node.view.id) {
+                self.take(range, Action::Transfer(node), Reason::Slow(range.leader));
+            }
+        }
+    }
+
     /// Brings leaders to their dominant gateways, and the main range to the oracle, as far as those have room.
     pub(super) fn follow_callers(&mut self, layout: &Layout) -> Pinned {
         let shards = || self.tally.takers().filter(|node| node.view.holds_ranges);
@@ -244,7 +273,8 @@ impl<'a> Round<'a> {
 
     /// Takes the next step towards a leader on this node. If that has to wait, the range gets no other.
     fn lead_on(&mut self, range: &RangeView, node: NodeId, reason: Reason) {
-        if range.leader == node || !self.is_sound(range) {
+        let is_slow = self.tally.node(node).view.health == Health::Slow;
+        if range.leader == node || is_slow || !self.is_sound(range) {
             return;
         }
         self.busy.insert(range.range);
@@ -274,9 +304,14 @@ impl<'a> Round<'a> {
     /// A preferred zone counts only while it has a node.
     fn may_lead(&self, range: &RangeView, node: &Holder<'_>) -> bool {
         let is_there = |zone: &String| {
-            self.tally.takers().any(|other| other.view.holds_ranges && other.view.zone == *zone)
+            self.tally.takers().any(|other| {
+                other.view.holds_ranges
+                    && other.view.health != Health::Slow
+                    && other.view.zone == *zone
+            })
         };
         node.view.may_hold(range.range)
+            && node.view.health != Health::Slow
             && range
                 .leader_zone
                 .as_ref()

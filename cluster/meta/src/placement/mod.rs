@@ -1,6 +1,6 @@
 //! Decides what the cluster does to its ranges next. [`plan`] is a pure function of a [`Layout`].
 //!
-//! In the order of urgency: repair, add non-voters, regroup, split, merge, remove non-voters, keep zones apart, spread replicas, spread leaders.
+//! In the order of urgency: repair, relieve slow nodes, add non-voters, regroup, split, merge, remove non-voters, keep zones apart, spread replicas, spread leaders.
 //!
 //! * **One step a range at a time**, and only for a range whose majority is alive.
 //! * **No step leaves a range with fewer voters than it should have**: a replacement adds and removes in
@@ -72,6 +72,7 @@ pub fn plan(layout: &Layout, goal: &Goal, pending: &Pending) -> Vec<(Step, Reaso
     if goal.mode >= PlacementMode::Repair {
         round.repair(layout);
         round.evict_non_voters(layout);
+        round.relieve_slow_nodes(layout);
     }
 
     // Repairs do not wait for a long series of transfers.

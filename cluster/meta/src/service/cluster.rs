@@ -129,14 +129,13 @@ impl MetaService {
         let descriptors = self.descriptors();
 
         let leading = self.leading.lock();
-        let timeout = self.config.heartbeat_timeout;
         let status = |descriptor: NodeDescriptor| {
             let id = descriptor.node;
 
             // A node that this leader has not heard from shows zeros.
             let last = leading.liveness.last(id);
             NodeStatus {
-                is_live: leading.liveness.is_live(id, now, timeout),
+                is_live: self.is_live(&leading, id, now),
                 replicas: last.map_or(0, |heartbeat| heartbeat.replicas),
                 leaders: last.map_or(0, |heartbeat| heartbeat.leaders),
                 bytes: last.map_or(0, |heartbeat| heartbeat.bytes),

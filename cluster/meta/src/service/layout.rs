@@ -110,9 +110,12 @@ impl MetaService {
         // A node that has not told its zone must get no replicas.
         let is_known = condition.is_some();
         let disk = condition.map(|own| own.disk.0).unwrap_or_default();
+        let unreachable = liveness.unreachable_for(id);
         let health = match liveness.up_for(id, now, timeout).filter(|_| is_known) {
             Some(_) if liveness.stalled_for(id, now) > patience => Health::Dead,
-            Some(_) if disk == DiskState::Stalled => Health::Silent,
+            Some(_) if unreachable > Some(patience) => Health::Dead,
+            Some(_) if disk == DiskState::Stalled || unreachable.is_some() => Health::Silent,
+            Some(_) if liveness.is_slow(id, now, timeout) => Health::Slow,
             Some(time) if time < SETTLING => Health::Starting,
             Some(_) => Health::Live,
             None if liveness.is_live(id, now, timeout) => Health::Silent,

@@ -15,6 +15,10 @@ impl MetaService {
             self.check_not_removed(node)?;
             let now = self.clock.now();
             leading.liveness.hear_of(node, now);
+            if leading.liveness.unreachable_for(node).is_some() {
+                let reason = format!("the leader of meta cannot connect to node {}", node.0);
+                return Err(KvError::Unavailable(reason));
+            }
             Ok(leading.leases.renew(node, deadline, now))
         })??;
 
@@ -26,6 +30,23 @@ impl MetaService {
             earlier_deadline: if state.nodes.len() > 1 { before.deadline } else { Timestamp::ZERO },
             catalog_version: Timestamp(state.catalog_version()),
         })))
+    }
+
+    /// Takes back the lease of a node that stops.
+    pub(super) fn return_lease(
+        &self,
+        term: u64,
+        node: NodeId,
+        life: u64,
+    ) -> KvResult<MetaResponse> {
+        self.in_term(term, |leading| {
+            // Under the lock that a grant takes. A later start registers before it asks for one.
+            if self.view.read(|state| state.nodes.get(&node).is_some_and(|own| own.life == life)) {
+                leading.leases.take_back(node);
+                leading.liveness.hear_stop(node);
+            }
+            MetaResponse::Done
+        })
     }
 
     /// Revokes a node's lease if it has run out.

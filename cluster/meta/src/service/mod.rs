@@ -14,6 +14,7 @@ mod layout;
 mod leases;
 mod listing;
 mod quorums;
+mod reach;
 mod removal;
 mod retention;
 mod term;
@@ -166,6 +167,7 @@ impl MetaService {
             }
             MetaRequest::RenewLease { node } => self.renew_lease(term, node).await,
             MetaRequest::RevokeLease { node } => self.revoke_lease(term, node).await,
+            MetaRequest::ReturnLease { node, life, .. } => self.return_lease(term, node, life),
             MetaRequest::RemoveNode { node, .. } => self.remove(node).await,
             MetaRequest::DrainNode { node, is_draining, .. } => self.drain(node, is_draining).await,
             MetaRequest::ReportColocation(report) => Ok(self.hear_colocation(term, report)),

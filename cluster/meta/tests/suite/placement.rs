@@ -86,7 +86,10 @@ impl Model {
     fn round(&mut self) -> Vec<String> {
         let nodes = &self.layout.nodes;
         let is_up = |node: &NodeId| {
-            matches!(nodes[node.0 as usize - 1].health, Health::Live | Health::Starting)
+            matches!(
+                nodes[node.0 as usize - 1].health,
+                Health::Live | Health::Slow | Health::Starting
+            )
         };
         for range in self.layout.ranges.iter_mut().filter(|range| !is_up(&range.leader)) {
             range.leader = range.voters.iter().copied().find(is_up).unwrap_or(range.leader);
@@ -215,6 +218,7 @@ fn run(model: &mut Model, words: &[&str]) -> String {
             let node = model.node(number(id));
             match *state {
                 "live" => node.health = Health::Live,
+                "slow" => node.health = Health::Slow,
                 "starting" => node.health = Health::Starting,
                 "silent" => node.health = Health::Silent,
                 "dead" => node.health = Health::Dead,

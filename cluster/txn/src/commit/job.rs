@@ -212,8 +212,8 @@ impl CommitJob {
         };
 
         if self.deadline < needed {
-            let deadline = self.core.lease_deadline(epoch, needed).await?;
-            if !self.stage.extend(deadline) {
+            let (deadline, commit) = self.core.lease_deadline(epoch, needed).await?;
+            if !self.stage.extend(deadline, commit) {
                 return Err(KvError::Cancelled);
             }
             self.deadline = deadline;

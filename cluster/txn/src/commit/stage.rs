@@ -27,6 +27,8 @@ struct Deadline {
     at: Option<Timestamp>,
     /// The caller has left, and gives up its rights when the oracle has passed `at`.
     is_final: bool,
+    /// Keeps the process from returning its lease.
+    _commit: Option<Arc<()>>,
 }
 
 /// Held by a caller until it knows the outcome. If it is dropped before, the process remembers until when
@@ -62,10 +64,10 @@ impl Stage {
     }
 
     /// Called before the commit uses a later deadline. Returns false if the caller has left: then it must not.
-    pub(super) fn extend(&self, at: Timestamp) -> bool {
+    pub(super) fn extend(&self, at: Timestamp, commit: Arc<()>) -> bool {
         let mut deadline = self.deadline.lock();
         if !deadline.is_final {
-            deadline.at = Some(at);
+            *deadline = Deadline { at: Some(at), is_final: false, _commit: Some(commit) };
         }
         !deadline.is_final
     }

@@ -152,7 +152,7 @@ impl Network {
     {
         let (weather, way) = (self.state.lock().weather.clone(), sent.way);
         if !self.executor.chance(weather.loss) {
-            return self.deliver(sent, self.next(way, self.delay()));
+            return self.deliver(sent, self.next(way, self.delay(way)));
         }
         self.lose(sent.call);
         // What its caller believes to be lost may still arrive.
@@ -241,7 +241,7 @@ impl Network {
     fn cancel_until(&self, call: u64, way: (NodeId, NodeId), end: u64) {
         let network = self.clone();
         let is_blocked = self.is_blocked(way.0, way.1);
-        let delay = self.next(way, if is_blocked { RESEND } else { self.delay() });
+        let delay = self.next(way, if is_blocked { RESEND } else { self.delay(way) });
 
         self.executor.after(delay, move || {
             // Like a request, this is sent again as long as the connection may last.
@@ -268,13 +268,13 @@ impl Network {
         }
 
         let network = self.clone();
-        self.executor.after(self.delay(), move || {
+        self.executor.after(self.delay(way), move || {
             // The caller has given up, or has learnt that the connection is lost.
             if !network.state.lock().calls.waiting.contains_key(&call) {
                 return;
             }
             // The answer waits for the end of the partition.
-            if network.is_blocked(way.1, way.0) {
+            if network.state.lock().blocked.contains_key(&(way.1, way.0)) {
                 let again = network.clone();
                 return network.executor.after(RESEND, move || again.answer(call, way, bytes));
             }

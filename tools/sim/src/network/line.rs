@@ -76,7 +76,7 @@ impl Network {
     async fn open(&self, from: NodeId, to: NodeId) {
         let begun = self.executor.now();
         let found = loop {
-            self.executor.sleep(self.delay()).await;
+            self.executor.sleep(self.delay((from, to))).await;
             let found = self.look_for(from, to);
             let waited = Duration::from_nanos(self.executor.now() - begun);
             if found != Found::Silence || waited >= limits::CONNECT_TIMEOUT {
@@ -113,7 +113,11 @@ impl Network {
         let is_blocked = |way| state.blocked.contains_key(&way);
 
         // A handshake needs both directions, and a process that answers.
-        if is_blocked((from, to)) || is_blocked((to, from)) || state.paused.contains_key(&to) {
+        if is_blocked((from, to))
+            || is_blocked((to, from))
+            || state.barred.contains(&(from, to))
+            || state.paused.contains_key(&to)
+        {
             return Found::Silence;
         }
         if state.endpoints.contains_key(&to) { Found::Host } else { Found::Refusal }

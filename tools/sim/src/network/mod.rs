@@ -52,6 +52,12 @@ struct State {
     endpoints: BTreeMap<NodeId, Endpoint>,
     /// Since when nothing gets from one node to another.
     blocked: BTreeMap<(NodeId, NodeId), u64>,
+    /// Ways on which no connection is made, as behind a firewall. Answers to the other side's requests pass.
+    barred: BTreeSet<(NodeId, NodeId)>,
+    /// What all messages from and to a node take in addition.
+    latencies: BTreeMap<NodeId, Duration>,
+    /// The bytes a second of Raft traffic that reach a node from each other one.
+    bandwidths: BTreeMap<NodeId, u64>,
     /// Ways on which only Raft traffic is lost.
     misaddressed: BTreeSet<(NodeId, NodeId)>,
     /// Since when a node that is up does nothing.
@@ -86,6 +92,9 @@ impl Network {
         let state = State {
             endpoints: BTreeMap::new(),
             blocked: BTreeMap::new(),
+            barred: BTreeSet::new(),
+            latencies: BTreeMap::new(),
+            bandwidths: BTreeMap::new(),
             misaddressed: BTreeSet::new(),
             paused: BTreeMap::new(),
             weather: Weather::CALM,
@@ -156,9 +165,25 @@ impl Network {
         self.state.lock().misaddressed.insert((from, to));
     }
 
+    /// One node cannot connect to the other any more, and its connection ends in silence.
+    pub(crate) fn bar(&self, from: NodeId, to: NodeId) {
+        self.state.lock().barred.insert((from, to));
+        let network = self.clone();
+        self.executor.after(limits::SILENCE_MAX, move || network.hang_up(|way| way == (from, to)));
+    }
+
+    pub(crate) fn set_latency(&self, node: NodeId, time: Duration) {
+        self.state.lock().latencies.insert(node, time);
+    }
+
+    pub(crate) fn set_bandwidth(&self, node: NodeId, bytes_per_second: u64) {
+        self.state.lock().bandwidths.insert(node, bytes_per_second);
+    }
+
     /// All partitions end.
     pub fn heal(&self) {
         self.state.lock().blocked.clear();
+        self.state.lock().barred.clear();
         self.state.lock().misaddressed.clear();
     }
 
@@ -242,7 +267,7 @@ impl Network {
 
     fn deliver_peer(&self, from: NodeId, to: NodeId, messages: Vec<PeerMessage>) {
         let latency = self.state.lock().raft_latency;
-        let delay = self.delay() + latency;
+        let delay = self.delay((from, to)) + latency + self.queueing_time((from, to), &messages);
         let delay =
             self.in_order(delay, self.state.lock().last_arrival.entry((from, to)).or_default());
         let network = self.clone();
@@ -260,8 +285,18 @@ impl Network {
         });
     }
 
+    /// How long Raft traffic needs for a line with little bandwidth, behind what is on it.
+    fn queueing_time(&self, way: (NodeId, NodeId), messages: &[PeerMessage]) -> Duration {
+        let (now, state) = (self.executor.now(), self.state.lock());
+        let Some(bandwidth) = state.bandwidths.get(&way.1) else { return Duration::ZERO };
+        let ahead = state.last_arrival.get(&way).map_or(0, |last| last.saturating_sub(now));
+        Duration::from_nanos(ahead + to_message(&messages).len() as u64 * 1_000_000_000 / bandwidth)
+    }
+
+    /// For all but answers.
     fn is_blocked(&self, from: NodeId, to: NodeId) -> bool {
-        self.state.lock().blocked.contains_key(&(from, to))
+        let state = self.state.lock();
+        state.blocked.contains_key(&(from, to)) || state.barred.contains(&(from, to))
     }
 
     /// The delay with which something arrives behind what was sent before it.
@@ -273,14 +308,15 @@ impl Network {
         Duration::from_nanos(*last - now)
     }
 
-    fn delay(&self) -> Duration {
+    fn delay(&self, way: (NodeId, NodeId)) -> Duration {
         let slow = self.state.lock().weather.slow;
         let longest = if self.executor.chance(slow) {
             Duration::from_millis(200)
         } else {
             Duration::from_micros(800)
         };
-        self.executor.between(Duration::from_micros(50), longest)
+        let latency = |node| self.state.lock().latencies.get(&node).copied().unwrap_or_default();
+        self.executor.between(Duration::from_micros(50), longest) + latency(way.0) + latency(way.1)
     }
 
     /// Later, ends the connections over which nothing has come since now.

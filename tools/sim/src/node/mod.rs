@@ -205,7 +205,7 @@ impl Node {
         NodeConfig {
             descriptor,
             founders: if self.cluster == FIRST_CLUSTER { site.members.clone() } else { Vec::new() },
-            is_reader: false,
+            is_reader: site.themes.has(Theme::LastingFault) && !site.members.contains(&id),
             zone: if site.themes.has(Theme::Colocation) {
                 id.to_string()
             } else {
@@ -245,6 +245,10 @@ impl Node {
 /// Loops that a theme is not about run seldom, which keeps seeds cheap.
 fn intervals(themes: Themes) -> Intervals {
     let (usual, seldom) = (Intervals::default(), Duration::from_secs(10));
+    if themes.has(Theme::LastingFault) {
+        return Intervals { placement: Some(Duration::from_secs(1)), ..usual };
+    }
+
     Intervals {
         first_heartbeats: Duration::from_millis(500),
         roster: if themes.has(Theme::Upgrade) || themes.places() { usual.roster } else { seldom },
@@ -254,6 +258,7 @@ fn intervals(themes: Themes) -> Intervals {
         colocation: usual.colocation.filter(|_| themes.places()),
         node_events: usual.node_events,
         upgrade_delay: None,
+        has_probes: false,
         scrub: None,
         // Where replicas do not move, only short logs lead to snapshots.
         log_retention: usual.log_retention.filter(|_| themes.places()),

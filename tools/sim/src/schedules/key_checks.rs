@@ -119,6 +119,33 @@ pub(super) async fn delete_at_a_new_leader(script: Script) -> Verdict {
     delete_after(&script, script.lead(PARENT, 2)).await
 }
 
+/// The new leader serves before it has read the check intents, of which there are more than its limit.
+pub(super) async fn delete_before_many_checks_are_read(script: Script) -> Verdict {
+    split(&script, CHILD).await;
+    script.write(0, 0).await;
+    let mut child = new_child(&script, CHILD).await;
+    lock(&mut child, &[0, 1], KeyShared).await.expect("locks");
+
+    let staging = script.trap(Step::Staging, Moment::Sending);
+    let others = async {
+        let staging = staging.await;
+        script.sleep(200).await;
+        assert_eq!(stored_checks(&script), 3);
+        lose_locks(&script);
+        script.transfer(PARENT, 2).await.expect("a transfer");
+
+        let release = async {
+            script.sleep(1_000).await;
+            drop(staging);
+        };
+        join(delete_parent(&script), release).await.0
+    };
+
+    let (committed, deleted) = join(child.commit(), others).await;
+    committed.and(deleted).expect("both commit");
+    require_both(&script).await
+}
+
 pub(super) async fn delete_after_a_split(script: Script) -> Verdict {
     delete_after(&script, script.split(PARENT)).await
 }

@@ -1,9 +1,14 @@
 //! Schedules in which a node acts on a lease that has ended.
 
-use super::script::{PROXY, Script, Verdict, get, require};
+use super::script::{PROXY, Script, Verdict, get, lock, require};
+use crate::network::within;
 use crate::trap::{Catch, Moment, Step};
 use base::NodeId;
+use base::api::RangeOp;
+use base::api::admin::ChangeReplicasRequest;
+use base::api::lock::LockStrength;
 use futures::future::join;
+use std::time::Duration;
 use txn::Txn;
 
 /// A write of row 1 that rests on the proxy's lease, as one under an advisory lock does.
@@ -33,6 +38,74 @@ pub(super) async fn commit_after_revocation(script: Script) -> Verdict {
         take_over(&script, commit).await
     };
     join(txn.commit(), revoke).await.1
+}
+
+pub(super) async fn commit_beside_the_return_of_its_lease(script: Script) -> Verdict {
+    let txn = leased_writer(&script).await;
+    let trap = script.trap(Step::OnePhase, Moment::Delayed);
+    let stop = async {
+        let (commit, client) = (trap.await.expect("the commit"), script.client(PROXY));
+        let nodes = client.nodes().await.expect("the nodes");
+        let own = nodes.iter().find(|own| own.descriptor.node == client.node()).expect("the proxy");
+        let returning = client.return_lease(own.descriptor.life);
+        within(&script.cluster.executor, Duration::from_millis(300), returning).await;
+
+        while !script.client(2).revoke_lease(NodeId(PROXY)).await.expect("an answer") {
+            script.sleep(50).await;
+        }
+        take_over(&script, commit).await
+    };
+    join(txn.commit(), stop).await.1
+}
+
+pub(super) async fn stopped_node_is_not_awaited(script: Script) -> Verdict {
+    let (mut session, mut leaving) = (script.connect(2).await, script.connect(PROXY).await);
+    leaving.run("CREATE TABLE t (v int)").await.expect("a table");
+    leaving.run("INSERT INTO t VALUES (1); SELECT pg_advisory_xact_lock(1)").await.expect("a row");
+    script.cluster.life(NodeId(PROXY)).expect("a running node").node.return_lease().await;
+    script.cluster.crash(NodeId(PROXY));
+
+    let needs_all =
+        "ALTER TABLE t ADD w int; SELECT pg_advisory_lock(1), length(pg_current_snapshot()::text)";
+    let done =
+        within(&script.cluster.executor, Duration::from_secs(1), session.run(needs_all)).await;
+    require(matches!(done, Some(Ok(()))), format!("beside a stopped node: {done:?}"))?;
+
+    // The next start has a lease again, whose end a snapshot awaits.
+    script.cluster.restart(NodeId(PROXY));
+    script.connect(PROXY).await.run("INSERT INTO t VALUES (1, 2)").await.expect("a new lease");
+    script.cluster.pause(NodeId(PROXY));
+    let snapshot = session.run("SELECT length(pg_current_snapshot()::text)").await;
+    require(snapshot.is_ok(), format!("beside a paused node: {snapshot:?}"))
+}
+
+/// The followers log entries and apply none, so they decline to lead.
+pub(super) async fn leader_without_a_successor_stays(script: Script) -> Verdict {
+    let mut holder = script.begin(PROXY);
+    lock(&mut holder, &[1], LockStrength::Exclusive).await.expect("a lock");
+    let stop_followers = |are_stopped| {
+        for node in [2, 3] {
+            let brakes = script.cluster.life(NodeId(node)).expect("a running node").brakes;
+            brakes
+                .stopped_appliers
+                .store(u64::from(are_stopped) << 1, std::sync::atomic::Ordering::Relaxed);
+        }
+    };
+    stop_followers(true);
+    script.write(2, 1).await;
+    script.sleep(3_000).await;
+
+    let change = ChangeReplicasRequest::voters(Vec::new(), vec![NodeId(1)]);
+    let removed = script.admin(1, RangeOp::ChangeReplicas(change)).await;
+    stop_followers(false);
+    script.sleep(3_000).await;
+    let mut other = script.begin(PROXY);
+    let taking = lock(&mut other, &[1], LockStrength::Exclusive);
+    let taken = within(&script.cluster.executor, Duration::from_secs(1), taking).await;
+    require(
+        taken.is_none() && removed.is_err(),
+        format!("the removal gives {removed:?}, and a lock {taken:?}"),
+    )
 }
 
 pub(super) async fn commit_after_its_caller_left(script: Script) -> Verdict {
@@ -126,7 +199,7 @@ pub(super) async fn rewrite_during_a_draw(script: Script) -> Verdict {
 pub(super) async fn read_with_a_distant_quorum(script: Script) -> Verdict {
     script.split(2).await;
     script.sleep(5_000).await;
-    script.cluster.network.set_raft_latency(std::time::Duration::from_millis(150));
+    script.cluster.network.set_raft_latency(Duration::from_millis(150));
     let read =
         futures::future::select(Box::pin(script.read(2)), Box::pin(script.sleep(3_000))).await;
     require(

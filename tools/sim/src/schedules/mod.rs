@@ -17,6 +17,7 @@ mod index_builds;
 mod joins;
 mod key_checks;
 mod large_values;
+mod lasting_faults;
 mod leader_draws;
 mod leaders;
 mod leadership;
@@ -28,6 +29,7 @@ mod periods;
 mod read_leases;
 mod reads;
 mod recoveries;
+mod repairs;
 mod restarts;
 mod savepoints;
 mod script;
@@ -44,6 +46,7 @@ mod temporary_tables;
 mod tickets;
 
 pub use costs::CostScript;
+pub use lasting_faults::{LastingFault, Role, run_lasting_fault};
 pub use leadership::place_leaders;
 
 use crate::scenario::Scenario;
@@ -124,6 +127,8 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         index_builds::orders_for_a_build => None,
         standby::readers_beside_replayed_ddl => Some(Bug::ReplayedDdlMissed),
         standby::promotion_beside_a_paused_step => None,
+        standby::two_histories_publish_at_once => None,
+        standby::demotion_beside_crashes => None,
         large_values::value_is_kept => Some(Bug::KeptChunksRemoved),
         large_values::key_is_used_again => Some(Bug::MovedRowSharesChunks),
         large_values::stored_row_is_deleted => Some(Bug::LockedReferencesMissed),
@@ -164,7 +169,11 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leases::rewrite_during_a_draw => Some(Bug::StalePlanReads),
         leases::unlogged_fence_during_a_pause => Some(Bug::UnloggedFencesLost),
         leases::ddl_after_losing_its_anchor => None,
+        leases::stopped_node_is_not_awaited => None,
         leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
+    ]
+    Mixed, Spills: [
+        key_checks::delete_before_many_checks_are_read => Some(Bug::UnlistedChecksIgnored),
     ]
     Mixed, Garbage: [
         garbage::snapshot_between_two_writes => Some(Bug::CollectorPassesSafePoint),
@@ -219,6 +228,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         nodes::start_through_an_outage => None,
         leases::commit_after_revocation => Some(Bug::DeadlineIgnored),
         leases::commit_after_revocation => Some(Bug::EarlyRevocation),
+        leases::commit_beside_the_return_of_its_lease => Some(Bug::LeaseReturnedEarly),
         leases::commit_after_its_caller_left => Some(Bug::UnknownOutcomeNotAwaited),
         leases::read_with_a_distant_quorum => None,
         nodes::election_after_a_missed_split => None,
@@ -230,6 +240,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         abandoned::commit_during_a_collection => None,
         leaders::commit_across_a_transfer => Some(Bug::NewLeaderForgetsReads),
         leaders::step_that_removes_the_leader => None,
+        leases::leader_without_a_successor_stays => None,
         leaders::removal_of_the_leader_beside_a_split => None,
         leaders::commit_across_a_merge => Some(Bug::MergeForgetsReads),
         leaders::transfer_after_a_failed_one => Some(Bug::StaleLocksInherited),
@@ -272,6 +283,13 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         stalls::transfers => None,
         stalls::splits => None,
         stalls::rolling_restart => None,
+        repairs::each_node_loses_other_rows => None,
+        repairs::power_fails_during_repairs => None,
+        repairs::logs_are_written_anew => None,
+        repairs::the_last_copy_stays => None,
+        repairs::meta_loses_its_state => None,
+        repairs::replica_differs_from_the_majority => None,
+        repairs::all_replicas_differ => None,
         restarts::log_outlives_its_leader => Some(Bug::FollowerDropsRetainedLog),
         restarts::log_is_given_up_after_the_repair_delay => None,
         restarts::log_is_given_up_beyond_its_budget => None,

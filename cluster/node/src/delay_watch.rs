@@ -1,0 +1,120 @@
+//! Measures what this node adds to a request: by pauses of its process, by its disk, or by a network that has become
+//! slow. Meta compares the nodes (`docs/design/replication.md#lasting-faults`).
+
+use crate::reach::probe;
+use crate::{Node, Reporter};
+use base::NodeId;
+use futures::future::{join, join_all};
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+/// A sample has so many looks at the clock and the disk.
+const LOOKS: u32 = 20;
+const LOOK_EVERY: Duration = Duration::from_millis(50);
+
+/// A timer that is less late is no sign of a pause.
+const PAUSE_MIN: Duration = Duration::from_millis(30);
+
+/// The delay is the median of so many samples.
+const SAMPLES: usize = 5;
+
+/// It outlasts its cause by so many, so that leaders do not go back and forth.
+const SAMPLES_AFTERWARDS: usize = 60;
+
+/// The latest samples.
+#[derive(Default)]
+struct DelayWatch {
+    samples: [Duration; SAMPLES],
+    medians: VecDeque<Duration>,
+    /// The shortest round trip to each node. Distance is no fault.
+    distances: BTreeMap<NodeId, Duration>,
+}
+
+impl DelayWatch {
+    /// What all round trips have taken beyond their shortest. A single long one is the other node's fault.
+    fn network_delay(&mut self, round_trips: impl Iterator<Item = (NodeId, Duration)>) -> Duration {
+        let excess = |(node, took): (NodeId, Duration)| {
+            let distance = self.distances.entry(node).or_insert(took);
+            *distance = took.min(*distance);
+            took - *distance
+        };
+        round_trips.map(excess).min().unwrap_or_default()
+    }
+
+    /// Answers the delay to report.
+    fn add(&mut self, sample: Duration) -> Duration {
+        self.samples.rotate_left(1);
+        self.samples[SAMPLES - 1] = sample;
+        let mut sorted = self.samples;
+        sorted.sort_unstable();
+
+        self.medians.push_front(sorted[SAMPLES / 2]);
+        self.medians.truncate(SAMPLES_AFTERWARDS);
+        self.medians.iter().copied().max().unwrap_or_default()
+    }
+}
+
+pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
+    let mut watch = DelayWatch::default();
+    loop {
+        let mut probes = Vec::new();
+        for other in node.host.meta_nodes().into_iter().filter(|other| *other != node.id) {
+            probes.push(round_trip(&node, other));
+        }
+        let (local, round_trips) = join(local_delay(&node), join_all(probes)).await;
+
+        let network = watch.network_delay(round_trips.into_iter().flatten());
+        let delay = watch.add(local.max(network));
+        node.delay_ms.store(delay.as_millis() as u32, Ordering::Relaxed);
+        reporter.succeed();
+    }
+}
+
+async fn round_trip(node: &Node, other: NodeId) -> Option<(NodeId, Duration)> {
+    let sent = node.clock.now();
+    let is_answered = probe(&*node.host, other, LOOKS * LOOK_EVERY).await;
+    is_answered.then(|| (other, node.clock.now().since(sent)))
+}
+
+/// A share of the time in which the process has stood still, or has waited for one write or sync.
+async fn local_delay(node: &Node) -> Duration {
+    let (mut paused, mut waited) = (Duration::ZERO, Duration::ZERO);
+    for _ in 0..LOOKS {
+        let (begun, before) = (node.clock.now(), node.raft.disk_waits());
+        node.clock.sleep(LOOK_EVERY).await;
+
+        let late = node.clock.now().since(begun).saturating_sub(LOOK_EVERY);
+        let after = node.raft.disk_waits();
+        if late >= PAUSE_MIN {
+            paused += late;
+        } else if before.into_iter().zip(after).any(|(one, other)| one.is_some() && one == other) {
+            waited += LOOK_EVERY;
+        }
+    }
+    paused / 2 + waited / 4
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_lasting_delay_counts_and_it_is_remembered() {
+        let mut watch = DelayWatch::default();
+        let mut add = |millis| watch.add(Duration::from_millis(millis)).as_millis();
+        assert_eq!([9_000, 0, 0, 0, 0, 80, 80, 80].map(&mut add), [0, 0, 0, 0, 0, 0, 0, 80]);
+        assert_eq!((0..100).find(|_| add(0) == 0), Some(SAMPLES_AFTERWARDS + 1));
+    }
+
+    #[test]
+    fn neither_distance_nor_one_slow_peer_is_a_delay() {
+        let mut watch = DelayWatch::default();
+        let delay = |millis: [u64; 2]| {
+            let round_trips = (1..).map(NodeId).zip(millis.map(Duration::from_millis));
+            watch.network_delay(round_trips).as_millis()
+        };
+        assert_eq!([[80, 90], [80, 500], [130, 150]].map(delay), [0, 0, 50]);
+    }
+}
