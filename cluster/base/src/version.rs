@@ -107,8 +107,6 @@ impl Version {
     pub const REPLICA_REPAIR: Version = Version(9);
     /// Nodes report their delays, return their leases, and relay requests.
     pub const LASTING_FAULTS: Version = Version(9);
-    /// A commit says that it has taken a lost lock again.
-    pub const RETAKEN_LOCKS: Version = Version(9);
     /// Manifests of backups name their timelines, which the cluster records.
     pub const TIMELINES: Version = Version(9);
     /// A promotion leaves a mark, at which the old primary turns read-only.

@@ -206,8 +206,6 @@ pub enum Bug {
     NewLeaderForgetsChecks,
     /// A leader that has not read all check intents yet goes by those that it has listed.
     UnlistedChecksIgnored,
-    /// COMMIT takes lost locks again without repeating the checks that rest on them.
-    ChecksNotRepeated,
     /// A node returns its lease while a commit that rests on it is under way.
     LeaseReturnedEarly,
     /// A merged range does not know the check intents of its right half.
