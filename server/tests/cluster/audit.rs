@@ -266,7 +266,7 @@ async fn while_the_log_fails_only_audited_statements_do() {
         for sql in [
             "TABLE t",
             "INSERT INTO t VALUES (2)",
-            "COPY t TO STDOUT",
+            "COPY t FROM STDIN",
             "CREATE INDEX CONCURRENTLY i ON t (k)",
             "DO 'BEGIN INSERT INTO t VALUES (2); END'",
         ] {
