@@ -138,6 +138,12 @@ def alterations(plan: Plan) -> list[Unit]:
     return [cluster_test("compare::alters::all_on_three_nodes", {"PART": f"{part}/{parts}"}) for part in chosen]
 
 
+def torture(plan: Plan) -> list[Unit]:
+    """A single run has a lasting fault only with `ARGS=--lasting`."""
+    lasting = [] if plan.given("SEED", "TIME") else list(plan.fault_runs("--lasting", 60, sample=1, whole=15))
+    return [*plan.fault_runs("", 150, sample=2, whole=12), *lasting]
+
+
 def replica_reads(plan: Plan) -> list[Unit]:
     return list(
         plan.fault_runs("--workloads registers --faults isolate,pause,partition --gap 7 --pace 2", 90, sample=2, whole=10)
@@ -163,7 +169,7 @@ RELEASE_SUITES: dict[str, Callable[[Plan], list[Unit]]] = {
     "replica-reads": replica_reads,
     "crossed": crossed,
     "concurrent": concurrent,
-    "torture": lambda plan: list(plan.fault_runs("", 150, sample=2, whole=12)),
+    "torture": torture,
     "differential": differential,
     "as-owner": as_owner,
     "expression-pairs": expression_pairs,

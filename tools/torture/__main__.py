@@ -9,6 +9,7 @@ from collections import Counter
 from functools import partial
 
 from torture.client import Client
+from torture.lasting import LastingFault
 from torture.log import log
 from torture.nemesis import Nemesis
 from torture.options import parse_options
@@ -55,7 +56,7 @@ def verify(run: Run, workloads: list[Workload]) -> None:
 
 
 def torture(run: Run) -> int:
-    placement, nemesis = Placement(run), Nemesis(run)
+    placement, nemesis = Placement(run), LastingFault(run) if run.options.lasting else Nemesis(run)
     workloads = [*(WORKLOADS[name](run) for name in run.options.workloads), placement]
     log(f"folder {run.folder}")
     for node in run.nodes:

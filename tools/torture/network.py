@@ -1,7 +1,9 @@
 """Partitions without privileges: each node advertises a relay on loopback, which can hold back what others send."""
 
+import math
 import socket
 import threading
+import time
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cache
@@ -19,6 +21,10 @@ class Network:
     def __init__(self, nodes: list[Node]) -> None:
         self.nodes = nodes
         self.cut_links: set[Link] = set()
+        self.barred: set[Link] = set()
+        # Seconds for each piece, and bytes a second.
+        self.latencies: dict[Link, float] = {}
+        self.bandwidths: dict[Link, int] = {}
         self.changed = threading.Condition()
         self.stalls = 0
         self.callers: dict[bytes, Node] = {}
@@ -34,6 +40,12 @@ class Network:
             self.cut_links = links
             self.changed.notify_all()
 
+    def bar(self, links: set[Link]) -> None:
+        """Silences the connections that the first node of a link makes to its second, as a firewall does, and no others."""
+        with self.changed:
+            self.barred = links
+            self.changed.notify_all()
+
     def accept(self, listener: socket.socket, node: Node) -> None:
         while True:
             inbound, _ = listener.accept()
@@ -44,9 +56,11 @@ class Network:
             greeting, ends = inbound.recv(256, socket.MSG_PEEK), (inbound.getpeername(), inbound.getsockname())
             # The command line is no node, and is never cut off.
             caller = cache(lambda: self.caller_of(greeting, ends) or node)
-            answers = threading.Thread(target=self.pump, args=(outbound, inbound, lambda: (node, caller())), daemon=True)
+            # Ahead of any fault: once connections time out, their owners are no longer found.
+            threading.Thread(target=caller, daemon=True).start()
+            answers = threading.Thread(target=self.pump, args=(outbound, inbound, lambda: (node, caller()), False), daemon=True)
             answers.start()
-            self.pump(inbound, outbound, lambda: (caller(), node))
+            self.pump(inbound, outbound, lambda: (caller(), node), True)
             answers.join()
 
     def caller_of(self, greeting: bytes, ends: object) -> Node | None:
@@ -66,22 +80,24 @@ class Network:
                     return node
         return None
 
-    def pump(self, source: socket.socket, sink: socket.socket, link: Callable[[], Link]) -> None:
+    def pump(self, source: socket.socket, sink: socket.socket, link: Callable[[], Link], is_caller: bool) -> None:
         with suppress(OSError):
             sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while data := source.recv(1 << 16):
-                self.await_link(link)
+                self.await_link(link, is_caller)
+                if self.latencies or self.bandwidths:
+                    time.sleep(self.latencies.get(link(), 0) + len(data) / self.bandwidths.get(link(), math.inf))
                 sink.sendall(data)
 
         # The end of a connection does not cross a partition either.
-        self.await_link(link)
+        self.await_link(link, is_caller)
         with suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)
 
-    def await_link(self, find_link: Callable[[], Link]) -> None:
-        if not self.cut_links:
+    def await_link(self, find_link: Callable[[], Link], is_caller: bool) -> None:
+        if not self.cut_links and not self.barred:
             return
         link = find_link()
         with self.changed:
             self.stalls += link in self.cut_links
-            self.changed.wait_for(lambda: link not in self.cut_links)
+            self.changed.wait_for(lambda: link not in self.cut_links and not (is_caller and link in self.barred))

@@ -16,6 +16,7 @@ class Node:
         self.binary, self.folder, self.founders = binary, folder, founders
         self.port, self.rpc_port, self.advertised = port, port + 1, advertised
         self.version_max = 0
+        self.is_reader = False
         self.log = folder.with_suffix(".log")
         self.process: subprocess.Popen[bytes] | None = None
 
@@ -25,6 +26,7 @@ class Node:
             command += [f"--{kind}-listen", f"127.0.0.1:{self.port + offset}"]
         command += ["--join", ",".join(f"127.0.0.1:{port}" for port in self.founders)]
         command += ["--advertise-rpc", f"127.0.0.1:{self.advertised}"]
+        command += ["--roles", "reader"] if self.is_reader else []
         settings = {
             "MEMORY_BYTES": 768 << 20,
             "COLUMN_BLOCK_ROWS": 64,

@@ -8,6 +8,8 @@ from pathlib import Path
 
 # With their weights.
 FAULTS = {"kill": 3, "power": 3, "pause": 4, "restart": 2, "kill-all": 1, "power-all": 1, "wipe": 1, "partition": 6, "isolate": 4}
+LASTING_FAULTS = ["slow", "stuttering", "no-way-in", "no-way-out", "catching-up"]
+ROLES = ["leader", "follower", "reader"]
 
 DESCRIPTION = """Runs checked workloads on a cluster of its own, whose tiny ranges split, merge and move while faults overlap.
 The seed fixes the faults and what each client chooses, but not the timing. The exit status is 1 after a violation,
@@ -24,6 +26,7 @@ class Options:
     nodes: int
     port: int
     faults: list[str]
+    lasting: list[str]
     workloads: list[str]
     gap: float
     pace: float
@@ -58,6 +61,8 @@ def parse_options(workloads: list[str]) -> Options:
     parser.add_argument("--nodes", type=int, default=4, choices=[3, 4, 5])
     parser.add_argument("--port", type=int, default=25400, help="the first of ten ports for each node")
     parser.add_argument("--faults", type=some_of(list(FAULTS)), default=list(FAULTS), help=",".join(FAULTS))
+    lasting = f"instead one node keeps one of these for the whole run: {','.join(LASTING_FAULTS)}"
+    parser.add_argument("--lasting", type=some_of(LASTING_FAULTS), nargs="?", const=LASTING_FAULTS, default=[], help=lasting)
     parser.add_argument("--workloads", type=some_of(workloads), default=workloads, help=",".join(workloads))
     parser.add_argument("--gap", type=float, default=10, help="mean seconds between two faults")
     parser.add_argument("--pace", type=float, default=1, help="divides the clients' pauses")
@@ -68,4 +73,6 @@ def parse_options(workloads: list[str]) -> Options:
     options = Options(**vars(parser.parse_args()))
     if "indexes" in options.workloads and not {"bank", "ledger", "cold"} & set(options.workloads):
         parser.error("indexes needs the table of bank, ledger or cold")
+    if options.lasting and options.nodes < 4:
+        parser.error("--lasting needs a fourth node, which may be a reader")
     return options

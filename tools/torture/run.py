@@ -24,7 +24,8 @@ class Run:
         self.options = options
         self.folder = Path(tempfile.mkdtemp(prefix="torture-"))
         ports = [options.port + 10 * place for place in range(options.nodes)]
-        advertised = [port + (3 if {"partition", "isolate"} & set(options.faults) else 1) for port in ports]
+        has_relays = options.lasting or {"partition", "isolate"} & set(options.faults)
+        advertised = [port + (3 if has_relays else 1) for port in ports]
         binary = options.upgrade_from or options.binary
         self.nodes = [
             Node(binary, self.folder / f"n{place + 1}", port, advertised[place], advertised[:3])
