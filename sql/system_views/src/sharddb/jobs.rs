@@ -30,10 +30,18 @@ source! {
 
 fn all<'a>(view: &'a StatementContext, _: &ScanRequest<'_>) -> BoxFuture<'a, SqlResult<Vec<Job>>> {
     Box::pin(async move {
-        match view.current().has(PG_READ_ALL_STATS) {
-            true => jobs::rows::all(view.shared.engine.client()).await.map_err(from_job),
-            false => Ok(Vec::new()),
+        if !view.current().has(PG_READ_ALL_STATS) {
+            return Ok(Vec::new());
         }
+        let (engine, catalog) = (&view.shared.engine, view.shared.engine.catalog());
+        let jobs = jobs::rows::all(engine.client()).await.map_err(from_job)?;
+
+        // A job ends in the commit of its last DDL, which may not be announced yet. Who sees its end must see that too.
+        if !catalog.is_standby() {
+            let loaded = catalog.catch_up().await;
+            loaded.map_err(|error| sql::state::errors::from_catalog(error, &catalog.current()))?;
+        }
+        Ok(jobs)
     })
 }
 
