@@ -259,6 +259,30 @@ async fn three_nodes_repair_each_other() {
     let cut = change_rows(&cluster.nodes[2].dir, |bytes| bytes.truncate(bytes.len() / 2));
     cluster.restart_with(2, &SCRUBBING);
     assert_repaired(&cluster, &cut, &right).await;
+
+    // Nobody could repair these, so they have to stay repairable by hand.
+    stop_all(&mut cluster).await;
+    let mut taken = Vec::new();
+    for node in 0..3 {
+        let files = change_rows(&cluster.nodes[node].dir, |_| {});
+        taken.extend(files.iter().map(|path| (path.clone(), fs::read(path).expect("reads"))));
+        files.iter().for_each(|path| fs::remove_file(path).expect("removes"));
+        cluster.restart(node);
+    }
+    for node in 0..3 {
+        assert!(!cluster.ended(node).await.success());
+        assert!(cluster.nodes[node].log().contains(".sst is missing, and too few other nodes"));
+    }
+    let (first, others): (Vec<_>, Vec<_>) =
+        taken.into_iter().partition(|(path, _)| path.starts_with(&cluster.nodes[0].dir));
+    first.iter().for_each(|(path, bytes)| fs::write(path, bytes).expect("writes"));
+    (0..3).for_each(|node| cluster.restart(node));
+    assert_repaired(
+        &cluster,
+        &others.into_iter().map(|(path, _)| path).collect::<Vec<_>>(),
+        &right,
+    )
+    .await;
 }
 
 fn files(dir: &Path) -> Vec<PathBuf> {

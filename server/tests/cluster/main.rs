@@ -56,6 +56,7 @@ mod large_transactions;
 mod ledger;
 mod letters;
 mod life;
+mod links;
 mod loads;
 mod local_reads;
 mod lock_waits;

@@ -1,7 +1,7 @@
 //! The scenarios of `testdata/wire` against a real node: malformed messages, and every message in
 //! every state, answered as PostgreSQL answered them.
 
-#[path = "../../../wire/tests/support/scenario.rs"]
+#[path = "../../../wire/tests/suite/support/scenario.rs"]
 mod scenario;
 
 use crate::common::{Cluster, PATIENCE, eventually};

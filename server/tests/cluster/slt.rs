@@ -22,6 +22,9 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
 
+/// One in so many scripts runs on three nodes and with spills, unless `FILES` names some.
+const SAMPLE_STRIDE: usize = 6;
+
 /// An SQL error as the files show it: SQLSTATE and message.
 #[derive(Debug)]
 struct SqlFailure(String);
@@ -223,10 +226,16 @@ async fn on_one_node() {
     run_all(&cluster.url(0), files()).await;
 }
 
+/// Every script runs on one node. `make crossed` has all of them in the other modes.
+fn sample() -> Vec<PathBuf> {
+    let stride = if std::env::var_os("FILES").is_some() { 1 } else { SAMPLE_STRIDE };
+    files().into_iter().step_by(stride).collect()
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_three_nodes() {
     let cluster = Cluster::start(3).await;
-    run_all(&cluster.url(1), files()).await;
+    run_all(&cluster.url(1), sample()).await;
 }
 
 /// Each transaction runs on another node if it may, and no answer may differ.
@@ -250,7 +259,7 @@ async fn with_spills() {
     let reads_only = |file: &PathBuf| {
         file.iter().any(|part| part == "query" || part == "functions" || part == "types")
     };
-    run_all(&cluster.url(0), files().into_iter().filter(|file| !reads_only(file)).collect()).await;
+    run_all(&cluster.url(0), sample().into_iter().filter(|file| !reads_only(file)).collect()).await;
 }
 
 /// Rewrites the expected results with PostgreSQL's (`UPDATE=1`); otherwise nothing.

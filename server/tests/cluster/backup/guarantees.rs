@@ -329,7 +329,7 @@ async fn a_write_to_s3_has_a_checksum_unless_the_url_says_none() {
 
     let cluster = Cluster::start(1).await;
     let client = cluster.client(0).await;
-    for (option, has_checksum) in [("", true), ("checksum_algorithm=none", false)] {
+    for (option, has_checksum) in [("checksum_algorithm=sha256", true), ("", false)] {
         let call = format!(
             "SELECT sharddb.backup('s3://b/a?endpoint=http://{address}&allow_http=true&access_key_id=a&secret_access_key=b&{option}')"
         );

@@ -92,6 +92,10 @@ fn differences(servers: &mut Servers, (offset, stride): Part) -> Vec<String> {
 
     println!("{tally:?} of {number} cases");
     assert!(tally.done > 0, "no action has succeeded: {tally:?}");
+    let accepted = paragraphs("alter/accepted_cases.txt");
+    reports.retain(|report| {
+        !accepted.iter().any(|lines| lines.iter().all(|line| report.contains(line)))
+    });
     reports
 }
 

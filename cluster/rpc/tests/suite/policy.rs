@@ -1,7 +1,6 @@
 //! Who is let in: certificates, the changeover to them, versions and removed nodes.
 
-mod support;
-
+use crate::support::{CLUSTER, SERVER, Server, command, eventually};
 use base::codec::Needs;
 use base::meta_api::MetaRequest;
 use base::{NodeId, RemovedNode, Version, Versions};
@@ -12,7 +11,6 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use std::sync::Arc;
 use std::time::Duration;
-use support::{CLUSTER, SERVER, Server, command, eventually};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const CLIENT: NodeId = NodeId(9);

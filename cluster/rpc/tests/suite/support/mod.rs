@@ -1,8 +1,5 @@
 //! A server whose handler obeys commands, and clients for it.
 
-// Each test file uses a part.
-#![allow(dead_code, reason = "shared by several test binaries")]
-
 use base::api::stats::StatsRequest;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::meta_api::{MetaRequest, MetaResponse};

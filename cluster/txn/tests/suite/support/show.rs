@@ -125,7 +125,9 @@ fn writes(writes: &[Write]) -> String {
                 format!("<={}", ts.0)
             }
             WriteCondition::Locked { observed: ts, .. } => format!("@{}", ts.0),
-            WriteCondition::Held(ts) => format!("@{}+lock", ts.0),
+            WriteCondition::Held(ts) | WriteCondition::Retaken { observed: ts, .. } => {
+                format!("@{}+lock", ts.0)
+            }
             WriteCondition::Absent => "!".into(),
             WriteCondition::Present => "&".into(),
         };

@@ -468,9 +468,7 @@ impl State {
 
     fn check(&self, txn: Option<TxnId>, write: &Write) -> KvResult<()> {
         let key = write.key.clone();
-        if matches!(write.condition, WriteCondition::Held(_))
-            && self.locks.get(&key) != txn.as_ref()
-        {
+        if write.condition.held().is_some() && self.locks.get(&key) != txn.as_ref() {
             return Err(KvError::WriteConflict { key, newer: Timestamp::ZERO });
         }
         if self.locks.get(&key).is_some_and(|holder| Some(*holder) != txn) {

@@ -10,7 +10,7 @@ fn numbers(version: &str) -> Vec<u32> {
 
 #[test]
 fn the_version_is_above_the_last_release() {
-    let mut lines = include_str!("../../Makefile").lines();
+    let mut lines = include_str!("../../../Makefile").lines();
     let released = lines.find_map(|line| line.strip_prefix("RELEASED_VERSION := "));
     let released = released.expect("the Makefile names the last release");
     assert!(numbers(VERSION) > numbers(released), "{released} is released: raise it in Cargo.toml");

@@ -1,7 +1,6 @@
 //! Calls between two ends in one process: order, numbers, deadlines, limits, lost connections.
 
-mod support;
-
+use crate::support::{CLUSTER, SERVER, Server, client, command, eventually};
 use base::api::RangeResponse;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::peer_api::{NodeAlive, PeerMessage};
@@ -11,7 +10,6 @@ use rpc::{LocalIdentity, Peer, Pool, RpcConfig, RpcError};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use support::{CLUSTER, SERVER, Server, client, command, eventually};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpListener;
 
@@ -50,7 +48,8 @@ async fn short_requests_of_sessions_are_answered_beside_one_that_hangs() {
     // Range 404 is missing, and 666 panics in the task of the connection.
     let get = |range| {
         let (peer, get) = (peer.clone(), GetRequest { keys: Vec::new(), at: ReadAt::Leader });
-        let request = RangeRequest { body: RangeOp::Get(get), ..support::stats(range, 60_000) };
+        let request =
+            RangeRequest { body: RangeOp::Get(get), ..crate::support::stats(range, 60_000) };
         (range, tokio::spawn(async move { peer.call_range(&request).await }))
     };
     for (range, answer) in (0..2_000).map(get).collect::<Vec<_>>() {
@@ -128,9 +127,9 @@ async fn an_answer_does_not_wait_for_earlier_requests() {
 async fn requests_reach_ranges_and_meta() {
     let server = Server::start().await;
     let peer = client(&server, RpcConfig::default());
-    let answer = peer.call_range(&support::stats(7, 1_000)).await;
+    let answer = peer.call_range(&crate::support::stats(7, 1_000)).await;
     assert!(matches!(answer, Ok(RangeResponse::Done)));
-    let error = peer.call_range(&support::stats(404, 1_000)).await;
+    let error = peer.call_range(&crate::support::stats(404, 1_000)).await;
     assert!(matches!(error, Err(KvError::RangeNotFound(range)) if range.0 == 404));
     let answer = peer.call_meta(&MetaRequest::Leader, LONG).await;
     assert_eq!(answer, Ok(MetaResponse::Leader { leader: Some(SERVER) }));
@@ -198,13 +197,13 @@ async fn a_connection_that_ends_ends_its_work() {
     let mut frame = Vec::new();
     frame::encode(&mut frame, Kind::Control, 1, 60_000, &command(b'h', 0));
 
-    let mut client = support::raw_client(&server).await;
+    let mut client = crate::support::raw_client(&server).await;
     client.write_all(&frame).await.expect("sent");
     eventually(|| server.commands.waiting() == 1).await;
     drop(client);
     eventually(|| server.commands.dropped() == 1).await;
 
-    let mut client = support::raw_client(&server).await;
+    let mut client = crate::support::raw_client(&server).await;
     client.write_all(&frame).await.expect("sent");
     eventually(|| server.commands.waiting() == 2).await;
     server.stop().await;
@@ -230,9 +229,9 @@ async fn a_deadline_frees_the_place_of_the_request() {
 async fn a_panic_ends_one_request() {
     let server = Server::start().await;
     let peer = client(&server, RpcConfig::default());
-    let error = peer.call_range(&support::stats(666, 60_000)).await;
+    let error = peer.call_range(&crate::support::stats(666, 60_000)).await;
     assert!(matches!(error, Err(KvError::Ambiguous(_))));
-    assert!(peer.call_range(&support::stats(1, 60_000)).await.is_ok());
+    assert!(peer.call_range(&crate::support::stats(1, 60_000)).await.is_ok());
 }
 
 #[tokio::test]
@@ -274,12 +273,12 @@ async fn a_process_without_a_cluster_has_control_requests_only() {
     let pool = Pool::new(local.clone(), RpcConfig::default());
     pool.set_address(SERVER, &server.address);
     pool.call_control(SERVER, &command(b'e', 0), LONG).await.expect("control is open");
-    let refused = pool.call_range(SERVER, support::stats(1, 1_000)).await;
+    let refused = pool.call_range(SERVER, crate::support::stats(1, 1_000)).await;
     assert!(matches!(refused, Err(KvError::Unavailable(_))));
     local.set(CLUSTER, NodeId(9));
-    let answer = pool.call_range(SERVER, support::stats(1, 1_000)).await;
+    let answer = pool.call_range(SERVER, crate::support::stats(1, 1_000)).await;
     assert!(answer.is_ok(), "a new handshake says who we are now");
-    let unknown = pool.call_range(NodeId(5), support::stats(1, 1_000)).await;
+    let unknown = pool.call_range(NodeId(5), crate::support::stats(1, 1_000)).await;
     assert_eq!(unknown.err(), Some(KvError::Unreachable { node: NodeId(5), maybe_sent: false }));
 }
 
@@ -328,7 +327,7 @@ async fn a_process_that_is_gone_is_missed_without_being_called() {
 async fn a_peer_that_does_not_read_fills_the_queue_and_no_more() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
-    tokio::spawn(support::welcome_and_stop_reading(listener));
+    tokio::spawn(crate::support::welcome_and_stop_reading(listener));
     let config = RpcConfig {
         queue_bytes_max: 1 << 20,
         silence_max: LONG,

@@ -1,12 +1,9 @@
 //! Concurrent draws share requests, but never one that was sent before they asked.
 
-#[path = "support/clock.rs"]
-mod clock;
-
+use crate::support::clock::{Runner, TestClock};
 use base::api::{RangeRequest, RangeResponse};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, FragmentRun, KvError, KvResult, NodeId, Pushdown, Timestamp, Transport};
-use clock::{Runner, TestClock};
 use futures::channel::oneshot;
 use parking_lot::Mutex;
 use std::cell::RefCell;

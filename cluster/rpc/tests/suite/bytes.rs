@@ -1,12 +1,10 @@
 //! A server against raw bytes. Bytes that are no frame end the connection. From a client that does
 //! not read its answers the server reads nothing more.
 
-mod support;
-
+use crate::support::{Server, command, raw_client};
 use bytes::BytesMut;
 use rpc::RpcConfig;
 use rpc::frame::{self, Kind};
-use support::{Server, command, raw_client};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 

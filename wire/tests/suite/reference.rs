@@ -1,11 +1,9 @@
 //! Replays the scenarios of `testdata/wire` and compares with what PostgreSQL answered to the same
 //! bytes (`record.py` wrote that down). A stub that knows five statements stands in for SQL.
 
-mod support;
-
+use crate::support::scenario;
+use crate::support::stub::Stub;
 use std::fmt::Write;
-use support::scenario;
-use support::stub::Stub;
 
 fn check(file: &str) {
     let mut wrong = String::new();

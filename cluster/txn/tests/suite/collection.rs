@@ -1,15 +1,11 @@
 //! A round of garbage collection may take longer than any single request: each page is a request.
 
-#[path = "support/clock.rs"]
-#[expect(dead_code, reason = "other tests need more of it")]
-mod clock;
-
+use crate::support::clock::{Runner, TestClock};
 use base::api::gc::GcResponse;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::{BoxFuture, Clock, FragmentRun, Key, KvError, KvResult, NodeId, Pushdown};
 use base::{RangeDescriptor, Span, Timestamp, Transport};
-use clock::{Runner, TestClock};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,0 +1,6 @@
+//! The internal protocol over real sockets.
+
+mod bytes;
+mod calls;
+mod policy;
+mod support;

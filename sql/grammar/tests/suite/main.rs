@@ -1,0 +1,4 @@
+//! The parser and its printer.
+
+mod released;
+mod round_trip;

@@ -1,0 +1,6 @@
+//! The protocol, message by message.
+
+mod defects;
+mod reference;
+mod roundtrip;
+mod support;
