@@ -29,7 +29,7 @@
 # make concurrent  pairs and triples of concurrent statements, judged by PostgreSQL; takes HISTORY and HISTORIES (docs/reliability.md)
 # make torture   real processes under faults, for TIME seconds (docs/reliability.md)
 # make replica-reads  readers on every node while nodes are paused and cut off
-# make upgrade   a rolling upgrade under load from the last release, which it builds unless OLD names its binary
+# make upgrade   a rolling upgrade under load from the last two releases, which it builds unless OLD names their binaries
 # make fuzz      a long run of the fuzzer of our parsers (docs/reliability.md)
 # make postgres-18  psql, dumps and an import against PostgreSQL 18, which micromamba installs unless PG18_BIN names its programs
 # make s3        backup, restore and a standby against a real server of S3, which micromamba installs
@@ -51,8 +51,10 @@ SHARDDB := $(TARGET)/release/sharddb
 run: build
 	exec $(SHARDDB) start
 
+MANY_CORES := $(shell [ "$$(getconf _NPROCESSORS_ONLN)" -lt 8 ] || echo --config .ci/many-cores.toml)
+
 build: deps rocksdb
-	cargo build --release --locked
+	cargo build $(MANY_CORES) --release --locked
 
 INCREMENTAL := --config .ci/incremental.toml
 
@@ -71,14 +73,14 @@ rocksdb: deps
 test: deps rocksdb fmt python-lints javascript-lints runner-tests model-lints tests console-tests
 
 # Our own crates with fewer optimisations: they compile in half the time, and the tests are quick enough.
-QUICKER := --config .ci/tests.toml $(INCREMENTAL)
+QUICKER := --config .ci/tests.toml $(or $(INCREMENTAL),$(MANY_CORES))
 
 check: deps rocksdb fmt
 	cargo t --lib
 
 .PHONY: dev
 dev: deps rocksdb
-	cargo t --test release --no-run
+	cargo t --test repository --no-run
 	exec $(SHARDDB) start
 
 MODEL := --manifest-path tools/model/Cargo.toml
@@ -100,7 +102,7 @@ model-lints:
 
 # With `--package` the dependencies would get other features than in `tests`, and all crates would be compiled twice.
 edges:
-	cargo test $(QUICKER) --release --locked --workspace --test edges
+	cargo test $(QUICKER) --release --locked --workspace --test repository -- edges::
 
 # Licences, sources, banned crates and advisories (deny.toml).
 deny:
@@ -116,7 +118,7 @@ workflows:
 	.ci/with-tool actionlint actionlint
 
 compose: deps rocksdb
-	.ci/with-tool docker-compose cargo test $(QUICKER) --release --locked --workspace --test compose -- --ignored
+	.ci/with-tool docker-compose cargo test $(QUICKER) --release --locked --workspace --test repository -- --ignored compose::
 
 tests:
 	@.ci/install sso
@@ -168,16 +170,17 @@ perf-soak: override ARGS += $(call option,MEGABYTES,megabytes) $(call option,MIN
 $(PERF): perf-%: $(if $(filter file,$(origin SHARDDB)),build) $(VENV)/perf-installed
 	@PYTHONPATH=tools/perf $(VENV)/bin/python -m compare $* $(SHARDDB) $(ARGS)
 
-# The last release. server/tests/release.rs demands a higher version of Cargo.toml.
+# The last release. server/tests/repository/release.rs demands a higher version of Cargo.toml.
 RELEASED := 8a1099b9
 RELEASED_VERSION := 0.3.0
-OLD ?= $(TARGET)/$(RELEASED)/sharddb
+# Newest first.
+OLD ?= $(foreach commit,$(RELEASED) 53c2bf01,$(TARGET)/released/$(commit)/sharddb)
 
 # Built as for a test, and among our own outputs, it shares their dependencies.
-$(TARGET)/$(RELEASED)/sharddb: | deps rocksdb
+$(TARGET)/released/%/sharddb: | deps rocksdb
 	mkdir -p $(@D)/source
-	git archive $(RELEASED) | tar -x -C $(@D)/source
-	cd $(@D)/source && cargo test $(QUICKER) --release --locked --workspace --test release --no-run --target-dir $(abspath $(TARGET))
+	git archive $* | tar -x -C $(@D)/source
+	cd $(@D)/source && cargo test --config .ci/tests.toml --release --locked --workspace --test cluster --no-run --target-dir $(abspath $(TARGET))
 	mv $(TARGET)/release/sharddb $@
 
 LONG_RUNS := simulate crossed delegated concurrent differential as-owner expression-pairs rights alterations torture replica-reads upgrade fuzz joins rolling-restart
@@ -186,7 +189,7 @@ LONG_RUNS := simulate crossed delegated concurrent differential as-owner express
 BUILD_PROGRAMS := cargo test $(QUICKER) --release --locked --workspace --test cluster --test seeds --test fuzz --no-run \
   --message-format json-render-diagnostics
 option = $(if $($1),--$2 '$($1)')
-RUNNER = PYTHONPATH=tools $(WITH_TOOLS) $(VENV)/bin/python -m suites --results $(TARGET)/suites --old $(OLD) \
+RUNNER = PYTHONPATH=tools $(WITH_TOOLS) $(VENV)/bin/python -m suites --results $(TARGET)/suites $(addprefix --old ,$(OLD)) \
   $(or $(call option,PROGRAMS,programs),--build '$(BUILD_PROGRAMS)') $(if $(AGAIN),--again) \
   $(call option,MINUTES,minutes) $(call option,SCALE,scale) $(call option,JOBS,jobs) $(call option,PORTS,ports)
 

@@ -31,7 +31,7 @@ def parse_options() -> argparse.Namespace:
     source = parser.add_mutually_exclusive_group(required=True)
     source.add_argument("--build", help="a cargo command that builds the programs, with JSON messages")
     source.add_argument("--programs", type=Path, help=f"a file of such messages, or a folder with {', '.join(PROGRAMS)}")
-    parser.add_argument("--old", type=Path, help="the binary of the last release")
+    parser.add_argument("--old", type=Path, action="append", default=[], help="the binary of a release; the newest first")
     parser.add_argument("--sample", action="store_true", help="only the part of each suite that a release needs")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the number of units")
     parser.add_argument("--minutes", type=float, default=math.inf, help="no unit starts later; 0 lists what is left")
@@ -83,12 +83,16 @@ def main() -> int:
     if options.minutes == 0:
         print("\n".join(unit.name for unit in due))
 
-    runner = Runner(snapshot.copies, results, time.monotonic() + 60 * options.minutes)
+    def remember(unit: Unit) -> None:
+        """At once, since the run may be killed. A planted bug is meant to fail."""
+        for name, units in suites.items():
+            if unit in units and "BUG" not in unit.env:
+                failures.update(name, unit, results)
+
+    runner = Runner(snapshot.copies, results, time.monotonic() + 60 * options.minutes, remember)
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: runner.interrupted.set())
     runner.run(due, options.jobs, options.ports)
-    for name, units in suites.items():
-        failures.update(name, [unit for unit in units if unit in due], results)
     return report(suites, results)
 
 

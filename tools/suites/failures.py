@@ -18,14 +18,13 @@ class Failures:
     def of(self, suite: str) -> list[Unit]:
         return [Unit(**json.loads(path.read_text())) for path in sorted((self.folder / suite).glob("*.json"))]
 
-    def update(self, suite: str, units: list[Unit], results: Results) -> None:
+    def update(self, suite: str, unit: Unit, results: Results) -> None:
         """Only a revision on which a unit has never failed clears it."""
-        for unit in units:
-            path, state = self.folder / suite / f"{digest(unit.name.encode())}.json", results.state(unit.name)
-            if state == "passed":
-                path.unlink(missing_ok=True)
-            elif state != "not run":
-                path.parent.mkdir(parents=True, exist_ok=True)
-                draft = path.with_suffix(".draft")
-                draft.write_text(json.dumps(asdict(unit)))
-                draft.rename(path)
+        path = self.folder / suite / f"{digest(unit.name.encode())}.json"
+        if results.state(unit.name) == "passed":
+            path.unlink(missing_ok=True)
+        else:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            draft = path.with_suffix(".draft")
+            draft.write_text(json.dumps(asdict(unit)))
+            draft.rename(path)

@@ -38,7 +38,7 @@ class Plan:
     variables: dict[str, str]
     is_sample: bool
     scale: float
-    old: Path | None
+    old: list[Path]
 
     @property
     def seed(self) -> int:
@@ -97,7 +97,7 @@ def fuzz(plan: Plan) -> list[Unit]:
 
 
 def crossed(plan: Plan) -> list[Unit]:
-    modes = plan.snapshot.tests("cluster", "--ignored", "slt::crossed")
+    modes = [*plan.snapshot.tests("cluster", "--ignored", "slt::crossed"), "slt::on_three_nodes", "slt::with_spills"]
     sessions = [] if plan.given("FILES") else plan.snapshot.tests("cluster", "--ignored", "interleaved::")
     scripts = interleave([list(plan.scripts(test, 8, sample=96)) for test in modes])
     return scripts + [cluster_test(test, {}) for test in sessions]
@@ -151,10 +151,14 @@ def replica_reads(plan: Plan) -> list[Unit]:
 
 
 def upgrade(plan: Plan) -> list[Unit]:
-    old = plan.snapshot.add(plan.old or sys.exit("upgrade needs --old"))
-    arguments = f"--upgrade-from ./{old} --nodes 3 --faults kill,power"
-    versions = ("", "--old-version 7", "--old-version 6")
-    return [unit for held in versions for unit in plan.fault_runs(f"{arguments} {held}", 30, sample=1, whole=1)]
+    """Each release runs at its own cluster version, and is held at each earlier one."""
+    earlier = ["--old-version 7", "--old-version 6"]
+    units: list[Unit] = []
+    for age, binary in enumerate(plan.old or sys.exit("upgrade needs --old")):
+        arguments = f"--upgrade-from ./{plan.snapshot.add(binary)} --nodes 3 --faults kill,power"
+        for held in ["", *earlier[age:]]:
+            units += plan.fault_runs(f"{arguments} {held}", 30, sample=1, whole=1)
+    return units
 
 
 def large_tests(module: str) -> Callable[[Plan], list[Unit]]:

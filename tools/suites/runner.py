@@ -7,7 +7,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 from pathlib import Path
@@ -25,8 +25,8 @@ SUCCESS = re.compile(r"^test result: ok\. [1-9]|^torture seed \d+: held", re.MUL
 
 
 class Runner:
-    def __init__(self, copies: Path, results: Results, deadline: float) -> None:
-        self.copies, self.results, self.deadline = copies, results, deadline
+    def __init__(self, copies: Path, results: Results, deadline: float, on_result: Callable[[Unit], None]) -> None:
+        self.copies, self.results, self.deadline, self.on_result = copies, results, deadline, on_result
         self.interrupted = threading.Event()
 
     def run(self, units: list[Unit], jobs: int, ports: range) -> None:
@@ -57,6 +57,7 @@ class Runner:
         text, seconds = log.read_text(errors="replace"), time.monotonic() - begun
         passed = status == 0 and SUCCESS.search(text) is not None
         self.results.record(Attempt(unit.name, passed, round(seconds), round(cpu_seconds), str(log)))
+        self.on_result(unit)
         lines = [f"{'ok' if passed else 'TIMEOUT' if seconds > unit.timeout else 'FAILED'} {seconds:4.0f} s  {unit.name}"]
         if not passed:
             lines += [f"    {line[:300]}" for line in [*text.splitlines()[-20:], str(log)] if line]

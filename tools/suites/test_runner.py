@@ -51,6 +51,11 @@ class RunnerTest(unittest.TestCase):
         self.assertEqual(self.fuzz("--scale=0.1", commit="0000012c"), (0, [110, 300]))
         self.assertEqual(self.fuzz("--scale=0.1", commit="00000190"), (0, [400]))
 
+    def test_a_failure_outlives_a_killed_run(self) -> None:
+        self.install("fuzz", f"[ $SEED = 120 ] && kill -9 $PPID; [ $SEED != 110 ] && {PASS}")
+        self.assertEqual(self.fuzz(), (-9, [100, 110]))
+        self.assertEqual(self.fuzz("--scale=0.1", commit="000000c8"), (1, [110, 200]))
+
     def test_a_commit_of_docs_has_the_revision_of_its_parent(self) -> None:
         def commit(name: str) -> str:
             (self.folder / name).write_text(name)
