@@ -98,6 +98,16 @@ impl CatalogChanges {
         changed
     }
 
+    /// True if all of it is about temporary objects.
+    pub fn are_temporary(&self, committed: &Arc<CatalogSnapshot>) -> bool {
+        let changed = self.over(committed);
+        self.changed().into_iter().chain(self.analysed()).all(|oid| {
+            [committed, &changed]
+                .iter()
+                .all(|catalog| catalog.object(oid).is_none_or(|own| catalog.is_temporary(own)))
+        })
+    }
+
     /// New statistics.
     pub fn statistics(&self) -> PendingStatistics {
         self.analysed.clone()

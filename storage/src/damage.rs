@@ -9,6 +9,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 /// Most different errors that are kept. A failing disk could produce them without end.
 const KEPT_MAX: usize = 100;
 
+/// An error about a blob file has this text.
+pub(crate) const BLOB: &str = ".blob";
+
 /// A summary of the damage in a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Damage {
@@ -76,9 +79,17 @@ impl DamageLog {
     /// Forgets the errors of the table files for which `is_gone` is true.
     #[cfg(feature = "rocksdb")]
     pub(crate) fn forget(&self, is_gone: impl Fn(&str) -> bool) {
+        self.retain(|error| !table_file_in(error).is_some_and(&is_gone));
+    }
+
+    pub(crate) fn has_blobs(&self) -> bool {
+        self.unrepaired.lock().iter().any(|error| error.contains(BLOB))
+    }
+
+    pub(crate) fn retain(&self, stays: impl Fn(&str) -> bool) {
         let mut unrepaired = self.unrepaired.lock();
         let before = unrepaired.len();
-        unrepaired.retain(|error| !table_file_in(error).is_some_and(&is_gone));
+        unrepaired.retain(|error| stays(error));
         if unrepaired.len() < before {
             self.publish(&unrepaired);
         }

@@ -47,6 +47,13 @@ impl Engine {
         Engine::new(Inner::Rocks(engine), caches, is_replicated)
     }
 
+    /// A copy in memory of what a process keeps about itself, as of the last flush. It changes no file.
+    pub fn own_records(path: &Path, options: &EngineOptions) -> StorageResult<Engine> {
+        let copy = Engine::in_memory(MemDisk::new());
+        copy.write(RocksEngine::own_records(path, options)?, Durability::Synced)?;
+        Ok(copy)
+    }
+
     /// Opens a simulated disk. An engine that was open on it can write no more, like a process that
     /// has died.
     pub fn in_memory(disk: MemDisk) -> Engine {

@@ -12,6 +12,9 @@ pub enum StorageError {
     /// Data on disk is damaged: serve nothing that rests on it.
     #[error("storage is damaged: {0}")]
     Corrupt(String),
+    /// A table file is missing or cut whose entries other nodes should have. See [`crate::EngineOptions::may_lose_files`].
+    #[error("storage is damaged: {0}")]
+    LostFile(String),
     /// Another process works in this directory.
     #[error("data directory {0} is in use by another process")]
     Locked(String),

@@ -27,6 +27,10 @@ impl RocksEngine {
     pub(crate) fn open(_: &Path, _: &EngineOptions) -> StorageResult<RocksEngine> {
         Err(StorageError::Io("built without the feature `rocksdb`".to_owned()))
     }
+
+    pub(crate) fn own_records(path: &Path, options: &EngineOptions) -> StorageResult<WriteBatch> {
+        RocksEngine::open(path, options).map(|_| WriteBatch::new())
+    }
 }
 
 uninhabited!(RocksEngine {

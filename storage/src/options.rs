@@ -23,7 +23,7 @@ pub struct EngineOptions {
     pub reserve_bytes: u64,
     /// [`crate::Engine::begin_own_log`] may be called. All keyspaces are flushed together then.
     pub may_begin_own_log: bool,
-    /// The opening may give up table files that are missing or cut, if other nodes have their entries.
+    /// The opening may give up table files that are missing or cut, if other nodes have their entries. That is final.
     pub may_lose_files: bool,
     /// Size at which the store's own log goes on in another file.
     pub log_segment_bytes: u64,

@@ -3,6 +3,7 @@
 //! **An entry is removed only by the batch that writes its replacement, and a damaged file only when newer entries
 //! hide all of its keys.** So a crash at any point leaves a store that is no worse.
 
+use crate::damage::BLOB;
 use crate::engine::Inner;
 use crate::holes::{self, HoleSet};
 use crate::{Damage, Durability, Engine, Keyspace, Room, Snapshot};
@@ -209,6 +210,19 @@ impl Engine {
             Inner::Rocks(engine) => engine.end_repairs(self.caches.holes.is_any()),
             Inner::Memory(_) => Ok(()),
         }
+    }
+
+    pub fn has_damaged_blobs(&self) -> bool {
+        self.damage_log().has_blobs()
+    }
+
+    /// Forgets the damage of blob files if no entry needs a damaged part any more.
+    pub fn verify_blobs(&self) -> StorageResult<()> {
+        for keyspace in [Keyspace::Raft, Keyspace::Local] {
+            self.verify(keyspace, &[], usize::MAX)?;
+        }
+        self.damage_log().retain(|error| !error.contains(BLOB));
+        Ok(())
     }
 
     /// True if a repaired file waits for the next opening, which drops it.

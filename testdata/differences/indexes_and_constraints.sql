@@ -148,3 +148,9 @@ SELECT count(*) FROM pg_opfamily WHERE opfname = 'own_ops';
 CREATE OPERATOR CLASS own_boxes FOR TYPE box USING gist AS OPERATOR 3 &&;
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
+
+-- | a statement with two faults, such as a row that breaks an exclusion constraint and a younger unique one, or an ALTER TABLE with two impossible parts | reports the one that it meets first | may report the other |
+CREATE TABLE t (id int PRIMARY KEY, r int4range, n int, EXCLUDE USING gist (r WITH &&)); ALTER TABLE t ADD UNIQUE (n); INSERT INTO t VALUES (1, '[1,5)', 1);
+INSERT INTO t VALUES (2, '[2,3)', 1);
+--   PostgreSQL: ERROR:  23P01
+--   ShardDB:    ERROR:  23505

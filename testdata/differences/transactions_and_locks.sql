@@ -1,4 +1,4 @@
--- | row locks when the leader of their range fails, or their node is silent for some seconds | – | lost; COMMIT fails with 40001 if another transaction has changed or locked the row and committed since, and always if the transaction removes a row that foreign keys may reference, or writes under an exclusion or deferrable unique constraint. A transaction that writes nothing is not checked |
+-- | row locks when the leader of their range fails, or their node is silent for some seconds | – | lost; COMMIT fails with 40001 if another transaction has changed or locked the row and committed since, or has written a row that a constraint forbids now. After a spill or DDL, and at PREPARE TRANSACTION, the loss alone fails a transaction that removes a row that foreign keys may reference, or writes under an exclusion or deferrable unique constraint. A transaction that writes nothing is not checked |
 -- Not shown: it needs several nodes.
 
 -- | a node that is silent for 5 s while another one needs one of its table locks or advisory locks | – | its transactions that have written or locked a table fail with 40001; its sessions that hold advisory locks end with 57P01 |

@@ -15,13 +15,14 @@
 
 use super::Catalog;
 use super::drain::Drain;
+use super::pin::Pin;
 use super::unlogged::{FenceRequest, UnloggedFence};
 use crate::advisory::{Answer, Question};
 use crate::{CatalogError, changes};
 use base::meta_api::{CATALOG_VERSION, LEASE_DURATION, MetaRequest, NodeStatus};
 use base::session_wait::SessionWait;
 use base::{BoxFuture, Key, KvResult, MonoTime, NodeId, Timestamp};
-use futures::future::{Either, join, select, try_join_all};
+use futures::future::{Either, join, join_all, select, try_join_all};
 use schema::FenceOwner;
 use schema::descriptor::Oid;
 use std::pin::pin;
@@ -101,9 +102,7 @@ impl Catalog {
     }
 
     async fn adopt_here(&self, at: Timestamp, drains: &[Drain]) -> Result<(), CatalogError> {
-        if self.current.read().at < at {
-            self.load_recent(at).await?;
-        }
+        self.load_recent(at).await?;
         for drain in drains {
             self.adopt(at, Some(*drain)).await?;
         }
@@ -137,8 +136,12 @@ impl Catalog {
     /// The other nodes that serve SQL, also the dead ones.
     pub(super) async fn other_proxies(&self) -> KvResult<Vec<NodeStatus>> {
         let mut nodes = self.client.nodes().await?;
-        nodes.retain(|node| node.descriptor.is_proxy && node.descriptor.node != self.client.node());
+        nodes.retain(|node| self.is_other_proxy(node));
         Ok(nodes)
+    }
+
+    fn is_other_proxy(&self, node: &NodeStatus) -> bool {
+        node.descriptor.is_proxy && node.descriptor.node != self.client.node()
     }
 
     /// Returns when another process has adopted a change, or can do nothing more without it.
@@ -210,6 +213,43 @@ impl Catalog {
             self.publish_later(draw);
         }
         published
+    }
+
+    /// The same for a change of temporary objects alone, which no other session can use. So it does not wait for slow
+    /// nodes. Their DDL has to find these objects as dependents, and the `pins` hold it up until then.
+    pub async fn publish_temporary(
+        self: &Arc<Self>,
+        draw: Timestamp,
+        at: Timestamp,
+        pins: Vec<Pin>,
+    ) -> Result<(), CatalogError> {
+        let publishing = async {
+            let at = self.settle(draw, at).await?;
+            let (here, elsewhere) =
+                join(self.adopt_here(at, &[]), self.tell_slow_ones_later(at, pins)).await;
+            here?;
+            Ok(elsewhere?)
+        };
+        publishing.await.inspect_err(|_| self.publish_later(draw))
+    }
+
+    async fn tell_slow_ones_later(self: &Arc<Self>, at: Timestamp, pins: Vec<Pin>) -> KvResult<()> {
+        self.raise_version(at).await?;
+        let noted = self.clock.now();
+        let all = self.client.nodes().await?;
+        let others = all.iter().filter(|node| self.is_other_proxy(node));
+        let (slow, quick): (Vec<_>, Vec<_>) = others.cloned().partition(|node| node.is_slow(&all));
+
+        let told = try_join_all(quick.iter().map(|node| self.tell(node, at, None, noted))).await;
+        if !slow.is_empty() {
+            let catalog = self.clone();
+            self.clock.spawn(Box::pin(async move {
+                // Without a drain, the end of the lease stands for an answer, so none of them fails.
+                join_all(slow.iter().map(|node| catalog.tell(node, at, None, noted))).await;
+                drop(pins);
+            }));
+        }
+        told.map(drop)
     }
 
     async fn try_to_publish(&self, draw: Timestamp, at: Timestamp) -> Result<(), CatalogError> {

@@ -28,7 +28,7 @@ pub(super) struct LoadedCatalog {
 /// What a load reads.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Extent {
-    /// The changes up to the given timestamp, which saves a draw.
+    /// The changes up to the highest timestamp that a caller waits for, which saves a draw.
     Exact,
     /// The changes up to now.
     Latest,
@@ -47,9 +47,11 @@ impl Catalog {
 
     /// Loads the catalog as of a timestamp that was drawn a moment ago, or later.
     pub async fn load_recent(&self, at: Timestamp) -> Result<(), CatalogError> {
-        // A caller that has to queue up draws, so that its load serves those behind it.
-        let is_alone = self.log.try_lock().is_some();
-        self.load_as_of(at, if is_alone { Extent::Exact } else { Extent::Latest }).await
+        if self.current.read().at >= at {
+            return Ok(());
+        }
+        self.wanted.fetch_max(at.0, Ordering::AcqRel);
+        self.load_as_of(at, Extent::Exact).await
     }
 
     pub(super) fn load(&self, at_least: Timestamp) -> BoxFuture<'_, Result<(), CatalogError>> {
@@ -78,7 +80,7 @@ impl Catalog {
             // All reads are at one snapshot.
             let mut txn = self.client.begin(Isolation::RepeatableRead, true);
             if extent == Extent::Exact {
-                txn.set_snapshot(at_least);
+                txn.set_snapshot(Timestamp(self.wanted.load(Ordering::Acquire)));
             }
             let at = txn.snapshot().await?;
             let page = log.read(&mut txn, known.at).await?;

@@ -60,6 +60,8 @@ pub struct Catalog {
     current_id: AtomicU64,
     /// The time of the load that has brought it.
     changed_at: AtomicU64,
+    /// The highest timestamp that [`Catalog::load_recent`] was asked for.
+    wanted: AtomicU64,
     is_standby: AtomicBool,
     history: Mutex<History>,
     /// [`History::last_change`], to be compared without a lock.
@@ -109,6 +111,7 @@ impl Catalog {
                 fences: unlogged::KnownFences::default(),
             }),
             changed_at: AtomicU64::new(0),
+            wanted: AtomicU64::new(0),
             is_standby: AtomicBool::new(false),
             history: Mutex::default(),
             last_change: AtomicU64::new(0),

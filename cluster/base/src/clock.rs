@@ -86,3 +86,17 @@ pub async fn yield_if_due(is_time_slice_over: impl Fn() -> bool) {
     })
     .await
 }
+
+/// `None` if the time is over first.
+pub async fn timeout<T>(
+    clock: &dyn Clock,
+    limit: Duration,
+    work: impl Future<Output = T>,
+) -> Option<T> {
+    let (mut work, mut end) = (std::pin::pin!(work), clock.sleep(limit));
+    poll_fn(|cx| match work.as_mut().poll(cx) {
+        Poll::Ready(value) => Poll::Ready(Some(value)),
+        Poll::Pending => end.as_mut().poll(cx).map(|()| None),
+    })
+    .await
+}

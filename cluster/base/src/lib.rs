@@ -35,7 +35,7 @@ pub mod units;
 mod version;
 pub mod zoo;
 
-pub use clock::{Clock, MonoTime, yield_if_due};
+pub use clock::{Clock, MonoTime, timeout, yield_if_due};
 pub use descriptor::{
     Fingerprint, MergePhase, Merging, NodeDescriptor, RangeDescriptor, RemovedNode,
     ReplicaDescriptor, ReplicaKind,

@@ -113,6 +113,8 @@ impl Version {
     pub const DEMOTION: Version = Version(9);
     /// The scheduler of pg_cron keeps the failures of runs.
     pub const CRON_FAILURES: Version = Version(9);
+    /// A commit takes lost locks again, and repeats the checks that rested on them.
+    pub const RETAKEN_LOCKS: Version = Version(9);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);

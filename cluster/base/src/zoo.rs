@@ -198,6 +198,10 @@ pub enum Bug {
     PeriodOnlyKeyShared,
     /// A commit does not check that it still has its predicate locks.
     PredicateLockNotChecked,
+    /// A commit that has taken lost locks again does not repeat the checks of its constraints.
+    RecheckSkipped,
+    /// A lock that was taken again hides that another transaction has held it meanwhile.
+    RetakenLockIgnoresMarks,
     /// The list of locks lacks those that have become intents.
     IntentsNotListed,
     /// An exclusive lock does not wait for a foreign key check that is being replicated.
@@ -292,6 +296,8 @@ pub enum Bug {
     OwnReferencesMissed,
     /// The large values of a row that has changed before its lock are read at the statement's snapshot.
     ChunksOnlyAtSnapshot,
+    /// A patch is applied at a later entry than that at which it was read.
+    PatchAppliedLate,
     /// A write does not reach the hot span of its key.
     HotSpanMissesWrite,
     /// A hot span serves a snapshot below its newest version.

@@ -6,6 +6,7 @@ use crate::gc::GcWatermark;
 use crate::heartbeat::MetaContact;
 use crate::index_builds::SortingNodes;
 use crate::joins::JoinPeers;
+use crate::links::Links;
 use crate::monitor::AllNodes;
 use crate::plugs::FromTxn;
 use crate::table_cache::ControlPeers;
@@ -67,6 +68,7 @@ pub struct Node {
     pub(crate) descriptor: NodeDescriptor,
     pub(crate) zone: String,
     pub(crate) is_reader: bool,
+    pub(crate) links: Arc<Links>,
     pub(crate) intervals: Intervals,
     pub(crate) watermark: GcWatermark,
     pub(crate) meta_contact: MetaContact,
@@ -87,13 +89,15 @@ impl Node {
         env: NodeEnv,
     ) -> Result<(Arc<Node>, RaftWorkers), RaftError> {
         let (node, local) = (env.config.descriptor.node, Arc::new(Local::new()));
+        let links = Arc::new(Links::new(host.clone()));
         let transport = Arc::new(NodeTransport {
             node,
             host: host.clone(),
             local: local.clone(),
             batcher: Arc::default(),
+            links: links.clone(),
         });
-        connect(host, transport, local, env)
+        connect(host, transport, local, links, env)
     }
 }
 
@@ -101,6 +105,7 @@ fn connect(
     host: Arc<dyn Host>,
     transport: Arc<dyn Transport>,
     local: Arc<Local>,
+    links: Arc<Links>,
     env: NodeEnv,
 ) -> Result<(Arc<Node>, RaftWorkers), RaftError> {
     let NodeEnv { config, clock, disk, temp, serves_sql, notify, supervisor } = env;
@@ -157,7 +162,7 @@ fn connect(
         id,
         sorts: ddl::SortService::new(client.clone(), temp.clone()),
         meta: local.meta.get().cloned(),
-        engine: serves_sql.then(|| sql_engine(&host, &client, temp, joins.clone())),
+        engine: serves_sql.then(|| sql_engine(&links, &client, temp, joins.clone())),
         joins,
         clock,
         disk,
@@ -166,6 +171,7 @@ fn connect(
         raft,
         supervisor,
         host,
+        links,
         transport,
         local,
         cluster,
@@ -183,7 +189,9 @@ fn connect(
         shadows: sql::Shadows::default(),
     });
     if let Some(engine) = &node.engine {
-        engine.delegation.set_delegates(Arc::new(OtherNodes(node.host.clone())));
+        engine
+            .delegation
+            .set_delegates(Arc::new(OtherNodes(node.host.clone(), node.links.clone())));
         engine.sort_peers.get_or_init(|| Arc::new(SortingNodes(node.host.clone())));
         ddl::register_jobs(engine);
         engine.set_nodes(Arc::new(AllNodes(Arc::downgrade(&node))));
@@ -208,7 +216,7 @@ fn meta_service(
 }
 
 fn sql_engine(
-    host: &Arc<dyn Host>,
+    links: &Arc<Links>,
     client: &TxnClient,
     temp: Arc<dyn TempSpace>,
     joins: Arc<Worker>,
@@ -219,7 +227,7 @@ fn sql_engine(
         client: client.clone(),
         clock: client.clock().clone(),
         node: client.node(),
-        broadcast: Arc::new(Broadcast::new(host.clone(), client.clone())),
+        broadcast: Arc::new(Broadcast::new(links.clone(), client.clone())),
         temp,
         joins,
     })

@@ -1,8 +1,7 @@
 //! Carries the catalog's messages to the other processes that serve SQL ([`CatalogBroadcast`]).
 
-use crate::Host;
 use crate::control::{ControlRequest, ControlResponse};
-use crate::reach::Courier;
+use crate::links::Links;
 use base::meta_api::LEASE_DURATION;
 use base::session_wait::SessionWait;
 use base::{BoxFuture, Key, KvError, KvResult, NodeId, Timestamp};
@@ -27,7 +26,7 @@ type Answers = Vec<(NodeId, Option<ControlResponse>)>;
 /// Sends them as control requests.
 #[derive(Clone)]
 pub(crate) struct Broadcast {
-    courier: Courier,
+    links: Arc<Links>,
     client: TxnClient,
 }
 
@@ -39,8 +38,8 @@ pub(crate) async fn other_proxies(client: &TxnClient) -> KvResult<Vec<NodeId>> {
 }
 
 impl Broadcast {
-    pub(crate) fn new(host: Arc<dyn Host>, client: TxnClient) -> Broadcast {
-        Broadcast { courier: Courier::new(host, client.clone()), client }
+    pub(crate) fn new(links: Arc<Links>, client: TxnClient) -> Broadcast {
+        Broadcast { links, client }
     }
 
     /// Asks all other proxies at once; `None` for one that is silent.
@@ -50,7 +49,7 @@ impl Broadcast {
             let others = other_proxies(&own.client).await?;
             let calls: Vec<_> = others
                 .iter()
-                .map(|node| own.courier.call(*node, request.clone(), TIMEOUT))
+                .map(|node| own.links.call_control(*node, &request, TIMEOUT))
                 .collect();
             let answers = join_all(calls).await;
             Ok(others.into_iter().zip(answers.into_iter().map(Result::ok)).collect())
@@ -81,7 +80,7 @@ impl CatalogBroadcast for Broadcast {
         // When this time is over, a silent process has lost its lease.
         let timeout = if drain.is_some() { DRAIN_TIMEOUT } else { LEASE_DURATION };
         let drain = drain.map(|drain| (drain.table, drain.lock.number()));
-        let call = self.courier.call(node, ControlRequest::Catalog { at, drain }, timeout);
+        let call = self.links.call_control(node, &ControlRequest::Catalog { at, drain }, timeout);
 
         Box::pin(async move {
             let answer = call.await;
@@ -95,7 +94,7 @@ impl CatalogBroadcast for Broadcast {
     fn is_claimed(&self, owner: FenceOwner, lock: Key) -> BoxFuture<'static, Option<bool>> {
         let FenceOwner { node, session, process_started } = owner;
         let request = ControlRequest::Claimed { session, process_started, lock };
-        let call = self.courier.call(node, request, TIMEOUT);
+        let call = self.links.call_control(node, &request, TIMEOUT);
         Box::pin(async move {
             match call.await {
                 Ok(ControlResponse::IsClaimed(is_claimed)) => Some(is_claimed),
@@ -110,7 +109,7 @@ impl CatalogBroadcast for Broadcast {
         request: FenceRequest,
     ) -> BoxFuture<'static, Option<Vec<UnloggedFence>>> {
         let request = ControlRequest::UnloggedFences(base::codec::Needs, request);
-        let call = self.courier.call(node, request, TIMEOUT);
+        let call = self.links.call_control(node, &request, TIMEOUT);
         Box::pin(async move {
             match call.await {
                 Ok(ControlResponse::UnloggedFences(_, fences)) => Some(fences),
@@ -124,7 +123,7 @@ impl CatalogBroadcast for Broadcast {
         node: NodeId,
         question: Question,
     ) -> BoxFuture<'static, Option<Answer>> {
-        let call = self.courier.call(node, ControlRequest::Advisory(question), TIMEOUT);
+        let call = self.links.call_control(node, &ControlRequest::Advisory(question), TIMEOUT);
         Box::pin(async move {
             match call.await {
                 Ok(ControlResponse::Advisory(answer)) => Some(answer),

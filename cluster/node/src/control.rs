@@ -112,6 +112,9 @@ pub enum ControlRequest {
         needs: Needs<{ Version::LASTING_FAULTS.0 }>,
     },
     Repair(Needs<{ Version::REPLICA_REPAIR.0 }>, crate::repair::Request),
+    /// Like `Relay`, for a range or for meta on that node.
+    RelayRange(Needs<{ Version::LASTING_FAULTS.0 }>, NodeId, Box<base::api::RangeRequest>),
+    RelayMeta(Needs<{ Version::LASTING_FAULTS.0 }>, NodeId, base::meta_api::MetaRequest),
 }
 
 impl ControlRequest {
@@ -177,6 +180,14 @@ pub enum ControlResponse {
     Recovery(Needs<{ Version::INTEGRITY.0 }>, crate::recovery::Response),
     UnloggedFences(Needs<{ Version::UNLOGGED_FENCES.0 }>, Vec<catalog::UnloggedFence>),
     Repair(Needs<{ Version::REPLICA_REPAIR.0 }>, crate::repair::Response),
+    RelayedRange(
+        Needs<{ Version::LASTING_FAULTS.0 }>,
+        Box<base::KvResult<base::api::RangeResponse>>,
+    ),
+    RelayedMeta(
+        Needs<{ Version::LASTING_FAULTS.0 }>,
+        Box<base::KvResult<base::meta_api::MetaResponse>>,
+    ),
 }
 
 /// One of the nodes with which a cluster began.

@@ -20,10 +20,18 @@ const TRIM_EVERY: Duration = Duration::from_secs(10);
 const DRAIN_POLL: Duration = Duration::from_millis(10);
 
 /// Sends them as control requests.
-pub(crate) struct OtherNodes(pub(crate) Arc<dyn Host>);
+pub(crate) struct OtherNodes(pub(crate) Arc<dyn Host>, pub(crate) Arc<crate::links::Links>);
 
 impl Delegates for OtherNodes {
     fn run(&self, node: NodeId, request: Request) -> BoxFuture<'static, KvResult<Response>> {
+        // The gateway runs it then, without first waiting for a connection.
+        if self.1.relay_for(node).is_some() {
+            return Box::pin(std::future::ready(Err(KvError::Unreachable {
+                node,
+                maybe_sent: false,
+            })));
+        }
+
         let call = self.0.call_control(
             node,
             &ControlRequest::Delegate(Needs, Box::new(request)),

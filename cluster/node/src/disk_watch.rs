@@ -1,9 +1,8 @@
 //! Finds out that the node's disk is full or stalls, and sheds its leaders meanwhile.
 
-use crate::timeout::timeout;
 use crate::{Node, Reporter};
-use base::Version;
 use base::meta_api::DiskState;
+use base::{Version, timeout};
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -37,6 +37,9 @@ pub trait Host: Outbox + Send + Sync + 'static {
         timeout: Duration,
     ) -> BoxFuture<'static, KvResult<ControlResponse>>;
 
+    /// The nodes to which the last attempt to connect has failed.
+    fn unreached(&self) -> Vec<NodeId>;
+
     /// Nodes that may hold meta replicas, best guess first.
     fn meta_nodes(&self) -> Vec<NodeId>;
 

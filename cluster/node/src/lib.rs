@@ -25,6 +25,7 @@ mod heartbeat;
 mod host;
 mod index_builds;
 mod joins;
+mod links;
 mod log_retention;
 mod loops;
 mod monitor;
@@ -42,7 +43,6 @@ mod service;
 mod startup;
 mod supervisor;
 mod table_cache;
-mod timeout;
 mod transport;
 
 pub use assembly::{Node, NodeEnv};

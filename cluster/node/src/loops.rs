@@ -2,7 +2,7 @@
 
 use crate::{
     Node, Reporter, colocation, delay_watch, delegation, disk_watch, gc, heartbeat, log_retention,
-    reach, roster, scrub, table_cache,
+    roster, scrub, table_cache,
 };
 use jobs::Runner;
 use sql::Engine;
@@ -28,7 +28,6 @@ impl Node {
             roster::follow(node, life, reporter)
         });
         loops.spawn("heartbeat", self.clone(), heartbeat::run);
-        loops.spawn("repair", self.clone(), crate::repair::run);
         loops.spawn("gc", self.clone(), gc::run);
         loops.spawn("disk_watch", self.clone(), disk_watch::run);
         if self.intervals.has_probes {
@@ -54,9 +53,6 @@ impl Node {
         }
 
         let Some(meta) = &self.meta else { return };
-        if self.intervals.has_probes {
-            loops.spawn("reach", self.clone(), reach::run);
-        }
         loops.spawn("clock_samples", meta.clone(), |meta, reporter| {
             meta.keep_clock_samples(move |outcome| reporter.report(outcome))
         });

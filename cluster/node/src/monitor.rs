@@ -2,9 +2,8 @@
 
 use crate::Node;
 use crate::control::{ControlRequest, ControlResponse};
-use crate::timeout::timeout;
 use base::codec::Needs;
-use base::{BoxFuture, KvResult, NodeId, Version, layout};
+use base::{BoxFuture, KvResult, NodeId, Version, layout, timeout};
 use futures::future::join_all;
 use sql::monitor::{Answer, Nodes, Question, Sample};
 use std::sync::{Arc, Weak};

@@ -1,44 +1,52 @@
 //! Nodes that run and cannot be reached (`docs/design/replication.md#lasting-faults`).
 //!
-//! The leader of meta probes all nodes, and refuses the lease of one that does not answer. So whoever has a lease is reached
-//! at least from there, and other nodes make a detour.
+//! Each node looks for a voter of meta that reaches those which it does not, and makes that one its relay. The leader of meta
+//! probes all nodes, and refuses the lease of one that no voter reaches. So whoever has a lease can be reached by some way.
 
 use crate::control::{ControlRequest, ControlResponse};
-use crate::timeout::timeout;
 use crate::{Host, Node, Reporter};
-use base::codec::{Needs, from_message, to_message};
-use base::{BoxFuture, KvError, KvResult, NodeId, Timestamp, Version, limits};
-use catalog::DRAIN_TIMEOUT;
+use base::{NodeId, Timestamp, Version, limits};
+use futures::StreamExt;
 use futures::future::join_all;
-use parking_lot::Mutex;
+use futures::stream::FuturesUnordered;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use txn::TxnClient;
 
 /// Pause between two probes of a node.
 const PROBE_EVERY: Duration = Duration::from_millis(500);
 
-/// True if a node answers in time. Every release does so, without any work.
+/// The voters of meta are the first that the host names.
+const RELAYS_MAX: usize = 5;
+
+/// Every release answers it, without any work.
+const PROBE: ControlRequest = ControlRequest::Catalog { at: Timestamp::ZERO, drain: None };
+
+/// True if a node answers in time.
 pub(crate) async fn probe(host: &dyn Host, node: NodeId, limit: Duration) -> bool {
-    let request = ControlRequest::Catalog { at: Timestamp::ZERO, drain: None };
-    host.call_control(node, &request, limit).await.is_ok()
+    host.call_control(node, &PROBE, limit).await.is_ok()
 }
 
-/// Probes the other nodes whenever this one leads meta.
 pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
-    let Some(meta) = &node.meta else { return };
     let mut unreachable = Vec::new();
     loop {
-        let (own, sent, mut probes) = (&*node, node.clock.now(), Vec::new());
-        for other in meta.heard_nodes().into_iter().filter(|other| *other != own.id) {
-            probes.push(async move {
-                let is_answered = probe(&*own.host, other, limits::CONNECT_TIMEOUT).await;
-                meta.note_probe(other, sent, is_answered).then_some(other)
-            });
-        }
+        // Only the leader of meta has heard any.
+        let heard = &node.meta.as_ref().map(|meta| meta.heard_nodes()).unwrap_or_default();
+        let doubtful = node.host.unreached().into_iter().chain(node.links.detoured());
+        let mut others: BTreeSet<NodeId> = doubtful.chain(heard.iter().copied()).collect();
+        others.remove(&node.id);
 
-        let found: Vec<NodeId> = join_all(probes).await.into_iter().flatten().collect();
+        let (own, sent) = (&*node, node.clock.now());
+        let probes = others.into_iter().map(|other| async move {
+            let is_reached = find_way(own, other).await;
+            own.meta
+                .as_ref()
+                .filter(|_| heard.contains(&other))?
+                .note_probe(other, sent, is_reached)
+                .then_some(other)
+        });
+        let found: Vec<NodeId> =
+            join_all(probes.collect::<Vec<_>>()).await.into_iter().flatten().collect();
         for other in found.iter().filter(|other| !unreachable.contains(*other)) {
             tracing::warn!("node {} is heard but cannot be reached: it serves no SQL", other.0);
         }
@@ -49,99 +57,43 @@ pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
     }
 }
 
-/// Sends the catalog's requests, by way of meta's leader where this node has no connection.
-#[derive(Clone)]
-pub(crate) struct Courier {
-    host: Arc<dyn Host>,
-    client: TxnClient,
-    detours: Arc<Mutex<BTreeSet<NodeId>>>,
+/// Begins or ends a detour. False if neither way leads to the other node.
+async fn find_way(node: &Node, other: NodeId) -> bool {
+    if probe(&*node.host, other, limits::CONNECT_TIMEOUT).await {
+        node.links.set_relay(other, None);
+        return true;
+    }
+
+    let relay = find_relay(node, other).await;
+    if let (None, Some(relay)) = (node.links.set_relay(other, relay), relay) {
+        tracing::warn!(
+            "node {} cannot be reached from here: requests go through node {}",
+            other.0,
+            relay.0
+        );
+    }
+    relay.is_some()
 }
 
-impl Courier {
-    pub(crate) fn new(host: Arc<dyn Host>, client: TxnClient) -> Courier {
-        Courier { host, client, detours: Arc::default() }
+/// The first to bring an answer.
+async fn find_relay(node: &Node, other: NodeId) -> Option<NodeId> {
+    if node.client.active_version() < Version::LASTING_FAULTS {
+        return None;
     }
 
-    /// The first request that finds no connection fails. Callers repeat theirs.
-    pub(crate) fn call(
-        &self,
-        node: NodeId,
-        request: ControlRequest,
-        limit: Duration,
-    ) -> BoxFuture<'static, KvResult<ControlResponse>> {
-        let own = self.clone();
-        Box::pin(async move {
-            if own.detours.lock().contains(&node) {
-                let relayed =
-                    timeout(&**own.client.clock(), limit, own.relay(node, request, limit));
-                return relayed
-                    .await
-                    .unwrap_or(Err(KvError::Unreachable { node, maybe_sent: true }));
-            }
-
-            let answer = own.host.call_control(node, &request, limit).await;
-            if matches!(answer, Err(KvError::Unreachable { .. }))
-                && own.client.active_version() >= Version::LASTING_FAULTS
-                && own.detours.lock().insert(node)
-            {
-                own.client.clock().spawn(Box::pin(own.clone().keep_detour(node)));
-            }
-            answer
-        })
-    }
-
-    async fn relay(
-        &self,
-        to: NodeId,
-        request: ControlRequest,
-        limit: Duration,
-    ) -> KvResult<ControlResponse> {
-        let nodes = self.client.nodes().await?;
-        let leader = nodes.iter().find(|own| own.leads_meta).map(|own| own.descriptor.node);
-        let Some(leader) = leader.filter(|leader| ![to, self.client.node()].contains(leader))
-        else {
-            return self.host.call_control(to, &request, limit).await;
-        };
-
-        let (request, timeout_ms) = (to_message(&request).into(), limit.as_millis() as u64);
-        let relayed = ControlRequest::Relay { to, request, timeout_ms, needs: Needs };
-        self.host.call_control(leader, &relayed, limit).await
-    }
-
-    /// Ends the detour when the node answers or is dead.
-    async fn keep_detour(self, node: NodeId) {
-        while !probe(&*self.host, node, limits::CONNECT_TIMEOUT).await {
-            let nodes = self.client.nodes().await.unwrap_or_default();
-            if !nodes.iter().any(|own| own.descriptor.node == node && own.is_live) {
-                break;
-            }
-            self.client.clock().sleep(PROBE_EVERY).await;
-        }
-        self.detours.lock().remove(&node);
-    }
-}
-
-impl Node {
-    /// Answers [`ControlRequest::Relay`].
-    pub(crate) async fn relay(
-        &self,
-        to: NodeId,
-        request: &[u8],
-        limit: Duration,
-    ) -> KvResult<ControlResponse> {
-        // Others are answered by the host, which looks at their caller.
-        match from_message(request) {
-            Ok(
-                request @ (ControlRequest::Catalog { .. }
-                | ControlRequest::Claimed { .. }
-                | ControlRequest::UnloggedFences(..)
-                | ControlRequest::Advisory(_)
-                | ControlRequest::Notifications
-                | ControlRequest::Waits
-                | ControlRequest::Sessions { .. }
-                | ControlRequest::Transactions { .. }),
-            ) => self.host.call_control(to, &request, limit.min(DRAIN_TIMEOUT)).await,
-            _ => Err(KvError::Fatal("only the catalog's requests are relayed".into())),
+    let mut probes = FuturesUnordered::new();
+    for relay in node.host.meta_nodes().into_iter().take(RELAYS_MAX) {
+        if relay != node.id && relay != other {
+            let answer = node.links.relay_control(relay, other, &PROBE, limits::CONNECT_TIMEOUT);
+            probes.push(async move {
+                matches!(answer.await, Ok(ControlResponse::Done)).then_some(relay)
+            });
         }
     }
+    while let Some(answered) = probes.next().await {
+        if answered.is_some() {
+            return answered;
+        }
+    }
+    None
 }

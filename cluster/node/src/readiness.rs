@@ -5,13 +5,12 @@
 //! a cluster that starts in part comes up. Older programs answer the requests for this, so it holds during an upgrade too.
 
 use crate::Node;
-use crate::timeout::timeout;
 use base::api::stats::{StatsRequest, StatsResponse};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::meta_api::NodeStatus;
 use base::range_listing::SpanDetail;
 use base::zoo::Bug;
-use base::{BoxFuture, KvError, NodeId, RangeDescriptor, RangeId};
+use base::{BoxFuture, KvError, NodeId, RangeDescriptor, RangeId, timeout};
 use futures::future::join_all;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

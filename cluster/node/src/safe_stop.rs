@@ -1,8 +1,7 @@
 //! Delays the stop of a node while a majority depends on it, if waiting can end that, and returns its lease.
 
 use crate::Node;
-use crate::timeout::timeout;
-use base::{BoxFuture, NodeId, Version};
+use base::{BoxFuture, NodeId, Version, timeout};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 

@@ -55,6 +55,8 @@ impl Position {
     fn advance(mut self, node: &Node, saves: bool) -> StorageResult<Position> {
         match node.disk.verify(Keyspace::ALL[self.keyspace], &self.key, STEP_BYTES) {
             Ok(Some(key)) => self.key = key,
+            // It goes on here after the repair.
+            Err(StorageError::Corrupt(_)) if node.disk.is_replicated() => {}
             // The store has reported the damage, and no iterator gets past it.
             Ok(None) | Err(StorageError::Corrupt(_)) => {
                 (self.keyspace, self.key) = (self.keyspace + 1, Vec::new())
@@ -82,7 +84,8 @@ pub(crate) async fn run(node: Arc<Node>, pace: ScrubPace, reporter: Reporter) {
     loop {
         node.scrubbed_millis.store(position.ended_millis, Relaxed);
         let age = Duration::from_millis(clock.wall_millis().abs_diff(position.ended_millis));
-        if clock.now() < begin || age < pace.pause || node.disk.is_behind() {
+        let is_in_repair = node.disk.is_replicated() && node.disk.is_damaged();
+        if clock.now() < begin || age < pace.pause || node.disk.is_behind() || is_in_repair {
             clock.sleep(IDLE).await;
             reporter.succeed();
             continue;

@@ -3,10 +3,9 @@
 use crate::Node;
 use crate::broadcast::other_proxies;
 use crate::control::{ControlRequest, ControlResponse};
-use crate::timeout::timeout;
 use base::api::{RangeRequest, RangeResponse};
 use base::meta_api::{MetaRequest, MetaResponse};
-use base::{BoxFuture, Key, KvError, KvResult, NodeDescriptor, NodeId, RangeId};
+use base::{BoxFuture, Key, KvError, KvResult, NodeDescriptor, NodeId, RangeId, timeout};
 use catalog::advisory::{self, Question};
 use catalog::{DRAIN_TIMEOUT, Drain, FenceOwner, FenceRequest, TableLock};
 use futures::channel::oneshot;
@@ -109,8 +108,10 @@ impl Node {
                 Ok(ControlResponse::DescribedKeys(needs, self.describe_keys(&keys)))
             }
             ControlRequest::Relay { to, request, timeout_ms, .. } => {
-                self.relay(to, &request.0, Duration::from_millis(timeout_ms)).await
+                self.relay_control(to, &request.0, Duration::from_millis(timeout_ms)).await
             }
+            ControlRequest::RelayRange(_, to, request) => Ok(self.relay_range(to, *request).await),
+            ControlRequest::RelayMeta(_, to, request) => Ok(self.relay_meta(to, request).await),
             ControlRequest::Hello
             | ControlRequest::Claim { .. }
             | ControlRequest::Recovery(..)
@@ -196,7 +197,11 @@ impl Node {
 
         if let Some(engine) = &self.engine {
             // The caller waits as long as this and then asks again.
-            let adopting = engine.catalog().adopt(at, drain);
+            let adopting = async {
+                // If the message has been long on its way, its snapshot may be gone. Then the next load draws one.
+                engine.catalog().load_recent(at).await.ok();
+                engine.catalog().adopt(at, drain).await
+            };
             let adopted = timeout(&*self.clock, DRAIN_TIMEOUT, adopting).await;
             let adopted = adopted
                 .ok_or_else(|| KvError::Unavailable("transactions hold up the change".into()))?;

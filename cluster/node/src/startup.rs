@@ -13,8 +13,14 @@ impl Node {
     /// Tells meta the node's addresses and that it has restarted. That can take long: a majority of the meta group must
     /// be up. Returns the number of this start.
     #[inline(never)]
-    pub fn register(&self) -> BoxFuture<'_, Result<u64, String>> {
+    pub fn register<'a>(self: &'a Arc<Self>) -> BoxFuture<'a, Result<u64, String>> {
         Box::pin(async move {
+            // Meta may not answer without these.
+            self.supervisor.spawn("repair", self.clone(), crate::repair::run);
+            if self.intervals.has_probes {
+                self.supervisor.spawn("reach", self.clone(), crate::reach::run);
+            }
+
             let mut own = self.descriptor.clone();
             loop {
                 match self.try_register(&mut own).await {

@@ -2,6 +2,7 @@
 
 use crate::Host;
 use crate::batcher::Batcher;
+use crate::links::Links;
 use base::api::batch::PartResponse;
 use base::api::local::LocalCall;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
@@ -20,6 +21,7 @@ pub(crate) struct NodeTransport<H> {
     pub(crate) host: Arc<H>,
     pub(crate) local: Arc<Local>,
     pub(crate) batcher: Arc<Batcher>,
+    pub(crate) links: Arc<Links>,
 }
 
 /// What the transport learns after it was created: the local services need it themselves.
@@ -55,6 +57,9 @@ impl<H: Host> Transport for NodeTransport<H> {
         request: RangeRequest,
     ) -> BoxFuture<'static, KvResult<RangeResponse>> {
         if node != self.node {
+            if let Some(relay) = self.links.relay_for(node) {
+                return self.links.relay_range(relay, node, request);
+            }
             let active = self.active_version();
             return match active >= Version::INTEGRITY {
                 true => self.batcher.send(&self.host, node, request, active),
@@ -86,7 +91,10 @@ impl<H: Host> Transport for NodeTransport<H> {
         request: MetaRequest,
     ) -> BoxFuture<'static, KvResult<MetaResponse>> {
         if node != self.node {
-            return self.host.call_meta(node, request);
+            return match self.links.relay_for(node) {
+                Some(relay) => self.links.relay_meta(relay, node, request),
+                None => self.host.call_meta(node, request),
+            };
         }
         match self.local.meta.get() {
             Some(meta) => self.host.execute_meta(meta.clone(), request),

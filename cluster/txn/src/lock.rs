@@ -438,7 +438,14 @@ impl Txn {
             self.locks.settle(key);
             if let LockedValue::Held { value, observed } = value {
                 let (observed, is_live) = (*observed, value.is_some());
-                let lock = HeldLock { observed, since, is_live, strength, is_needed: false };
+                let lock = HeldLock {
+                    observed,
+                    since,
+                    is_live,
+                    strength,
+                    is_needed: false,
+                    is_retaken: false,
+                };
                 self.locks.grant(key.clone(), lock);
                 match value {
                     Some(row) => self.large.note_lock(key, observed, &row.0),

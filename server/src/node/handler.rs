@@ -22,7 +22,7 @@ use tokio::runtime::Handle;
 /// the questions of `discovery`.
 pub(crate) struct NodeHandler {
     pub(crate) admission: Arc<Admission>,
-    observed: Arc<Observed>,
+    pub(super) observed: Arc<Observed>,
     node: OnceLock<Arc<Node>>,
     long_scans: Arc<LongScans>,
     /// The threads of SQL sessions.

@@ -74,6 +74,11 @@ impl Host for ProcessHost {
         })
     }
 
+    fn unreached(&self) -> Vec<NodeId> {
+        let failed = self.metrics.peers.get().into_iter().filter(|peer| peer.error.is_some());
+        failed.map(|peer| NodeId(peer.node)).collect()
+    }
+
     fn meta_nodes(&self) -> Vec<NodeId> {
         self.peers.meta_nodes()
     }

@@ -11,6 +11,7 @@ mod admit;
 mod assemble;
 mod clock;
 mod discovery;
+mod donors;
 pub(crate) mod failpoint;
 mod found;
 mod handler;
@@ -41,12 +42,12 @@ use admit::Admission;
 use base::{Clock, NodeDescriptor};
 pub(crate) use clock::RealClock;
 use handler::NodeHandler;
-use local_state::{LocalState, failure};
+use local_state::LocalState;
 use node::recovery::{Record, Stage};
 use node::{Node, Supervisor};
 pub(crate) use peers::Peers;
 use recovery::survivor::RecoveryService;
-use rpc::{Credentials, LocalIdentity, RpcConfig};
+use rpc::{Credentials, LocalIdentity, Policy, RpcConfig};
 use sizing::Sizing;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -104,7 +105,7 @@ impl Process {
     ) -> Result<Process, Failure> {
         let address = rpc.local_addr().map_err(|e| Failure::new(format!("cannot listen: {e}")))?;
         let foundation =
-            Foundation::open(settings, files, address, credentials, observed, supervisor)?;
+            Foundation::open(settings, files, address, credentials, observed, supervisor).await?;
         foundation.handler.sessions.get_or_init(|| sessions);
         foundation.supervisor.spawn("reclaim", foundation.disk.clone(), reclaim::run);
         let input = (foundation.handler.clone(), std::env::current_exe().unwrap_or_default());
@@ -141,7 +142,7 @@ impl Process {
 
 impl Foundation {
     /// Opens the data directory and creates the parts that need no identity.
-    fn open(
+    async fn open(
         settings: Settings,
         files: OpenFiles,
         rpc_address: SocketAddr,
@@ -160,10 +161,11 @@ impl Foundation {
             row_cache_bytes: caches.row_bytes,
             reserve_bytes: settings.reserve_bytes,
             may_begin_own_log: true,
-            may_lose_files: true,
             ..defaults
         };
-        let disk = Engine::open(&settings.data_dir, &options).map_err(failure)?;
+        let disk =
+            donors::open_store(&settings, options, Arc::new(Policy::new(credentials.clone())))
+                .await?;
         let local = LocalState::new(disk.clone());
         let access = Arc::new(Access::open(&settings, local.clone(), credentials, rpc_address)?);
 

@@ -27,6 +27,11 @@ pub(super) async fn run((handler, program): (Arc<NodeHandler>, PathBuf), reporte
 
     let _ = tokio::time::timeout(SAFE_STOP_PATIENCE, node.await_safe_stop()).await;
     let _ = tokio::time::timeout(DRAIN_PATIENCE, node.raft.drain()).await;
+
+    // The next start drops the file just as well.
+    if handler.observed.is_stopping() {
+        return std::future::pending().await;
+    }
     tracing::warn!(target: "audit", "the node restarts to drop a damaged file");
     let error = Command::new(program).args(std::env::args_os().skip(1)).exec();
     die(&format!("cannot restart ({error}): start the node again"));

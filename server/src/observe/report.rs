@@ -23,6 +23,8 @@ impl Observed {
 
         if let Some((node, peers)) = self.assembled.get() {
             (report.node, report.reaches_meta) = (node.id.0, node.reaches_meta());
+            let keyspaces = [storage::Keyspace::Data, storage::Keyspace::Locks];
+            report.has_all_files = keyspaces.iter().all(|own| node.disk.holes(*own).is_empty());
             report.meta_voters = peers.meta_voters().iter().map(|voter| voter.0).collect();
         }
         report

@@ -83,7 +83,7 @@ impl Ddl<'_> {
         let view = self.view();
         (oid >= FIRST_USER_OID || oid == PUBLIC)
             && !self.is_own(oid)
-            && view.catalog.object(oid).is_some_and(|object| !is_temporary(&view.catalog, object))
+            && view.catalog.object(oid).is_some_and(|object| !view.catalog.is_temporary(object))
     }
 
     /// Before a descriptor is written: keeps what it newly depends on from being dropped or redefined until the commit.
@@ -217,17 +217,11 @@ fn has_same_name(first: &CatalogSnapshot, now: &CatalogSnapshot, oid: Oid) -> bo
     let may_take_over = |changed: &Descriptor| match first.object(changed.oid()) {
         Some(old) if place(old) == place(changed) => false,
         Some(Descriptor::Schema(_)) => true,
-        _ => changed.name() == known.name() && !is_temporary(now, changed),
+        _ => changed.name() == known.name() && !now.is_temporary(changed),
     };
     now.object(oid)
         .is_some_and(|own| place(own) == place(known) && own.header().owner == known.header().owner)
         && !now.changed_since(first).any(may_take_over)
-}
-
-/// True for a temporary schema, and for what is in one.
-fn is_temporary(catalog: &CatalogSnapshot, object: &Descriptor) -> bool {
-    let schema = catalog.schema(object.oid()).or(catalog.schema(object.header().schema));
-    schema.is_some_and(|schema| schema.name.starts_with("pg_temp_"))
 }
 
 fn has_same_version(first: &CatalogSnapshot, now: &CatalogSnapshot, oid: Oid) -> bool {

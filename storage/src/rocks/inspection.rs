@@ -6,10 +6,11 @@ use super::errors::open_error;
 use super::log::{self, Log};
 use super::recovery::Recovery;
 use super::setup::{self, BadTable};
-use super::{column, manifest};
-use crate::{Keyspace, StorageError, StorageResult, table_file_in};
+use super::{RocksEngine, column, manifest};
+use crate::{EngineOptions, Keyspace, StorageError, StorageResult, WriteBatch, table_file_in};
 use rocksdb::{DB, LiveFile, ReadOptions};
 use std::fs;
+use std::path::Path;
 
 /// The bounds of meta's pairs in [`Keyspace::Local`]. Nothing else there has a copy on another node.
 const PAIRS: [&[u8]; 2] = [&[0x12], &[0x13]];
@@ -59,10 +60,6 @@ impl Recovery<'_> {
         self.synced == Default::default() && !self.has_files(&["sst"])
     }
 
-    fn may_lose_entries(&self) -> bool {
-        self.options.may_lose_files && damaged_files::is_replicated(self.path)
-    }
-
     /// RocksDB opens only some files at the start. `failure` is its error for one of those.
     fn lost_files(&self, db: &DB, mut failure: Option<String>) -> StorageResult<Vec<LostFile>> {
         let mut lost = Vec::new();
@@ -88,10 +85,13 @@ impl Recovery<'_> {
             // Only this node knows its votes, and how far it has applied its logs.
             let error = format!("{} {problem}", path.display());
             let keyspace = damaged_files::keyspace_of(&file);
-            if !self.may_lose_entries()
+            if !damaged_files::is_replicated(self.path)
                 || !matches!(keyspace, Some(Keyspace::Data | Keyspace::Locks))
             {
                 return Err(StorageError::Corrupt(error));
+            }
+            if !self.options.may_lose_files {
+                return Err(StorageError::LostFile(error));
             }
             lost.push((file, error));
         }
@@ -100,7 +100,7 @@ impl Recovery<'_> {
 
     /// A node reads nearly all of [`Keyspace::Local`] when it starts.
     fn read_records(&self, db: &DB) -> StorageResult<()> {
-        let parts: &[(&[u8], Option<&[u8]>)] = match self.may_lose_entries() {
+        let parts: &[(&[u8], Option<&[u8]>)] = match damaged_files::is_replicated(self.path) {
             true => &[(&[], Some(PAIRS[0])), (PAIRS[1], None)],
             false => &[(&[], None)],
         };
@@ -115,6 +115,25 @@ impl Recovery<'_> {
             iter.status()?;
         }
         Ok(())
+    }
+}
+
+impl RocksEngine {
+    /// See [`crate::Engine::own_records`].
+    pub(crate) fn own_records(path: &Path, options: &EngineOptions) -> StorageResult<WriteBatch> {
+        let db = setup::open_read_only(&path.join("store"), options, BadTable::Ignore)?;
+        let mut read = ReadOptions::default();
+        read.set_total_order_seek(true);
+        read.set_iterate_upper_bound([1]);
+
+        let (mut iter, mut records) =
+            (db.raw_iterator_cf_opt(column(&db, Keyspace::Local), read), WriteBatch::new());
+        iter.seek_to_first();
+        while let Some((key, value)) = iter.item() {
+            records.put(Keyspace::Local, key, value);
+            iter.next();
+        }
+        Ok(iter.status().map(|()| records)?)
     }
 }
 

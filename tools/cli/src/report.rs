@@ -14,6 +14,8 @@ pub struct NodeReport {
     /// Why `/ready` fails, if it does.
     pub not_ready: Option<String>,
     pub reaches_meta: bool,
+    /// Its store is open, and waits for no rows of a lost file.
+    pub has_all_files: bool,
     /// As it has last heard of them.
     pub meta_voters: Vec<u64>,
     pub peers: Vec<PeerReport>,

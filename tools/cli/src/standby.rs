@@ -46,10 +46,9 @@ pub(crate) async fn run(action: &StandbyAction) -> Result<(), Failure> {
         StandbyAction::Status(server) => status(connect(server).await?).await?,
 
         StandbyAction::Promote { wait_for, no_catch_up, trial, server } => {
-            // Earlier releases lack the argument.
-            let trial = if *trial { ", trial => true" } else { "" };
+            let function = if *trial { "promote_for_trial" } else { "promote" };
             let call = format!(
-                "SELECT sharddb.promote({}, {}{trial})",
+                "SELECT sharddb.{function}({}, {})",
                 !no_catch_up,
                 nullable(wait_for.as_ref())
             );

@@ -22,6 +22,7 @@ mod clients;
 mod clock;
 mod cluster;
 mod colocation;
+mod damage;
 mod executor;
 mod garbage;
 mod history;

@@ -176,6 +176,9 @@ fn start_faults(
     if themes.has(Theme::NonVoters) {
         executor.spawn(Owner::OUTSIDE, Box::pin(crate::non_voters::run(clients.clone(), end)));
     }
+    if themes.has(Theme::Damage) {
+        executor.spawn(Owner::OUTSIDE, Box::pin(crate::damage::run(clients.clone(), end)));
+    }
     if themes.has_jobs() {
         executor
             .spawn(Owner::OUTSIDE, Box::pin(disturb_jobs(clients.clone(), mirror, end, copies)));
@@ -290,6 +293,11 @@ impl Climate {
                 .extend([Fault::FullDisk, Fault::StalledDisk, Fault::ApplyLag].repeat(2));
         }
 
+        if themes.has(Theme::Damage) {
+            // It may leave a range with a single copy.
+            self.trouble.kinds.retain(|kind| *kind != Fault::Move);
+        }
+
         if themes.has(Theme::Recovery) {
             let mut kinds = [Fault::Split, Fault::Merge, Fault::Move].repeat(3);
             kinds.extend([Fault::Transfer, Fault::Isolation, Fault::Crash]);
@@ -398,6 +406,9 @@ fn finish(clients: &Clients, themes: Themes, mirror: Option<u64>) {
         step(clients, "the look at the groups", colocation::check_at_rest(clients.clone()));
     }
 
+    if themes.has(Theme::Damage) {
+        until_done(clients, CHECKS_MAX, crate::damage::await_repairs(clients.clone()));
+    }
     if !until_done(clients, CHECKS_MAX, checks::run(clients.clone(), mirror)) {
         clients.model.violation("the final checks hang".into());
     }

@@ -39,6 +39,10 @@ pub enum Theme {
     NonVoters,
     /// Disks fill and stall.
     SickDisks,
+    /// Nodes probe each other, relay requests, and refuse the leases of those that nobody reaches.
+    Detours,
+    /// Stores lose spans of entries, and are repaired.
+    Damage,
     /// Nodes are lost beside splits, merges and moves, and the cluster is recovered.
     Recovery,
     /// Sessions insert a child and update its parent, or a parent that others refer to.
@@ -70,8 +74,9 @@ impl Theme {
     ];
 }
 
-/// A mix has one theme of each list: the workload, what the cluster goes through, and how transactions write and commit.
-const DIMENSIONS: [&[Theme]; 4] = [
+/// A mix has one theme of each list: the workload, what the cluster goes through, how transactions write and commit,
+/// and what else there is. Only [`Theme::LastingFault`] is missing, whose clients and checks are its own.
+const DIMENSIONS: [&[Theme]; 5] = [
     &[
         Theme::Plain,
         Theme::ForeignKeys,
@@ -83,6 +88,9 @@ const DIMENSIONS: [&[Theme]; 4] = [
         Theme::HotRows,
         Theme::Ddl,
         Theme::Jobs,
+        Theme::LargeValues,
+        Theme::Garbage,
+        Theme::Colocation,
     ],
     &[
         Theme::Plain,
@@ -91,9 +99,12 @@ const DIMENSIONS: [&[Theme]; 4] = [
         Theme::Placement,
         Theme::SickDisks,
         Theme::Recovery,
+        Theme::Upgrade,
+        Theme::Damage,
     ],
     &[Theme::Plain, Theme::Spills],
     &[Theme::Plain, Theme::Prepared],
+    &[Theme::Plain, Theme::Plain, Theme::NonVoters, Theme::TemporaryTables, Theme::Detours],
 ];
 
 /// The themes of one run. Unused places hold [`Theme::Plain`].
@@ -107,7 +118,7 @@ impl From<Theme> for Themes {
 }
 
 impl Themes {
-    /// Up to four.
+    /// Up to five.
     pub fn of(themes: &[Theme]) -> Themes {
         let mut all = [Theme::Plain; DIMENSIONS.len()];
         all[..themes.len()].copy_from_slice(themes);
@@ -128,12 +139,13 @@ impl Themes {
 
     fn can_be_checked(self, scenario: Scenario) -> bool {
         // The checks of jobs, and the transaction manager of the workloads on keys, allow for no loss.
-        let needs_all_commits =
-            self.has(Theme::Jobs) || self.has(Theme::Prepared) && !scenario.has_sql();
+        let needs_all_commits = self.has_jobs() || self.has(Theme::Prepared) && !scenario.has_sql();
         // Restored copies are compared by the tables of the scenario's own workload.
         let lacks_tables =
             self.has(Theme::Jobs) && self.has(Theme::Prepared) && scenario == Scenario::References;
-        !(lacks_tables || needs_all_commits && self.has(Theme::Recovery))
+        // Tenants are tables.
+        let lacks_sql = self.has(Theme::Colocation) && !scenario.has_sql();
+        !(lacks_sql || lacks_tables || needs_all_commits && self.has(Theme::Recovery))
     }
 
     pub(crate) fn has(self, theme: Theme) -> bool {
@@ -158,5 +170,26 @@ impl Themes {
     /// True if sessions commit in two steps.
     pub(crate) fn prepares(self) -> bool {
         self.has(Theme::Prepared) || self.has(Theme::CachedTables)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_theme_is_in_some_mix() {
+        let variants =
+            include_str!("theme.rs").lines().skip_while(|line| *line != "pub enum Theme {");
+        let names = variants
+            .take_while(|line| *line != "}")
+            .filter_map(|line| line.trim().strip_suffix(','));
+        let mixed: Vec<String> = (0..500)
+            .flat_map(|seed| Themes::mix(seed).0)
+            .map(|theme| format!("{theme:?}"))
+            .collect();
+        let missing: Vec<&str> =
+            names.filter(|name| !mixed.iter().any(|own| own == name)).collect();
+        assert_eq!(missing, ["LastingFault"]);
     }
 }

@@ -275,6 +275,12 @@ impl CatalogSnapshot {
         self.get(oid)
     }
 
+    /// True for a temporary schema, and for what is in one.
+    pub fn is_temporary(&self, object: &Descriptor) -> bool {
+        let schema = self.schema(object.oid()).or(self.schema(object.header().schema));
+        schema.is_some_and(|schema| schema.name.starts_with("pg_temp_"))
+    }
+
     /// A database.
     pub fn database(&self, oid: Oid) -> Option<&Arc<Database>> {
         self.get(oid)

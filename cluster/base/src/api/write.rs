@@ -57,9 +57,22 @@ pub enum WriteCondition {
     /// Nothing was written above this timestamp. Unlike `NotNewerThan`, an empty key is a conflict once the safe
     /// point has passed the timestamp: a later row may have been deleted, and its tombstone collected.
     UnchangedSince(Timestamp, Needs<{ Version::INTEGRITY.0 }>),
+    /// `Held`, for a lock that was lost and taken again. As for `Locked`, nobody has locked the row and committed
+    /// after `since`.
+    Retaken { observed: Timestamp, since: Timestamp, needs: Needs<{ Version::RETAKEN_LOCKS.0 }> },
 }
 
 impl WriteCondition {
+    /// The version that must be the newest, if the writer must also hold its lock.
+    pub fn held(self) -> Option<Timestamp> {
+        match self {
+            WriteCondition::Held(observed) | WriteCondition::Retaken { observed, .. } => {
+                Some(observed)
+            }
+            _ => None,
+        }
+    }
+
     /// The strictest condition for "nothing was written above `ts`" that a cluster of this version knows.
     pub fn unchanged_since(ts: Timestamp, active: Version) -> WriteCondition {
         match active >= Version::INTEGRITY {

@@ -78,6 +78,9 @@ impl Repair {
         }
         if node.disk.is_replicated() {
             outcome = outcome.and(self.replace_files(node).await);
+            if node.disk.has_damaged_blobs() {
+                outcome = outcome.and(drop_blobs(node).await);
+            }
         }
 
         node.on_disk(|disk| Ok(disk.end_repairs()?)).await?;
@@ -89,21 +92,22 @@ impl Repair {
 
     /// What no replica can send holds up no other range.
     async fn fill_holes(&mut self, node: &Arc<Node>, keyspace: Keyspace) -> KvResult<()> {
-        let mut failures = Vec::new();
-        for hole in &node.disk.holes(keyspace) {
-            let mut rest = hole.clone();
-            while !rest.is_empty() && failures.len() < FAILURES_MAX {
-                rest.start = match self.replace(node, keyspace, &rest).await {
-                    Ok(end) => end,
-                    Err(error) => {
-                        failures.push(error);
-                        match owner(node, keyspace, &rest.start).await? {
-                            Owner::Replica(_, span) => span.end,
-                            _ => rest.end.clone(),
-                        }
+        let (mut holes, mut failures) = (node.disk.holes(keyspace), Vec::new());
+        while !holes.is_empty() && failures.len() < FAILURES_MAX {
+            // One patch ends all small holes that it reaches.
+            let rest = holes.hull();
+            let end = match self.replace(node, keyspace, &rest).await {
+                Ok(end) => end,
+                Err(error) => {
+                    failures.push(error);
+                    let first = holes.first().map_or(rest.end.clone(), |hole| hole.end.clone());
+                    match owner(node, keyspace, &rest.start).await? {
+                        Owner::Replica(_, span) => span.end.min(first),
+                        _ => first,
                     }
-                };
-            }
+                }
+            };
+            holes = holes.subtract(&Span::new(rest.start, end).into());
         }
         failures.into_iter().next().map_or(Ok(()), Err)
     }
@@ -213,6 +217,14 @@ impl Repair {
         self.donor = None;
         Err(error)
     }
+}
+
+/// Blob files hold large entries of Raft logs, and no error tells whose.
+async fn drop_blobs(node: &Node) -> KvResult<()> {
+    for group in node.raft.descriptors() {
+        node.within(PATIENCE, node.raft.rewrite_log(group.range)).await?;
+    }
+    node.on_disk(|disk| Ok(disk.verify_blobs()?)).await
 }
 
 async fn owner(node: &Node, keyspace: Keyspace, key: &Key) -> KvResult<Owner> {

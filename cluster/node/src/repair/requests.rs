@@ -2,9 +2,8 @@
 
 use crate::Node;
 use crate::control::{ControlRequest, ControlResponse};
-use crate::timeout::timeout;
 use base::codec::Needs;
-use base::{KvError, KvResult, NodeId, RangeId, Span, SpanSet, Timestamp};
+use base::{KvError, KvResult, NodeId, RangeId, Span, SpanSet, Timestamp, timeout};
 use bincode::{Decode, Encode};
 use futures::channel::oneshot;
 use std::sync::Arc;

@@ -198,9 +198,9 @@ fn earlier_commit(
     // All versions are written at once, so one unchanged key rules the commit out.
     let is_unchanged = |(write, newest): (&Write, &Option<Newest>)| {
         let before_commit = match write.condition {
-            WriteCondition::Locked { observed, .. } | WriteCondition::Held(observed) => {
-                observed.max(id)
-            }
+            WriteCondition::Locked { observed, .. }
+            | WriteCondition::Held(observed)
+            | WriteCondition::Retaken { observed, .. } => observed.max(id),
             _ => id,
         };
         write::leaves_version(write) && newest.is_none_or(|newest| newest.ts <= before_commit)

@@ -54,7 +54,7 @@ pub(super) fn leave<'a>(
         let is_shared = match write.condition {
             _ if Bug::NoLockMark.is_planted() => continue,
             WriteCondition::Locked { is_shared, .. } => is_shared,
-            WriteCondition::Held(_) => false,
+            WriteCondition::Held(_) | WriteCondition::Retaken { .. } => false,
             // A foreign key check: whoever deletes the row must still hold its lock.
             _ => continue,
         };
@@ -79,7 +79,13 @@ pub(super) fn check<'a>(
 ) -> KvResult<()> {
     let newest = call.replica.newest_lock_mark();
     for write in writes {
-        let WriteCondition::Locked { since, is_shared, .. } = write.condition else { continue };
+        let (since, is_shared) = match write.condition {
+            WriteCondition::Locked { since, is_shared, .. } => (since, is_shared),
+            WriteCondition::Retaken { since, .. } if !Bug::RetakenLockIgnoresMarks.is_planted() => {
+                (since, false)
+            }
+            _ => continue,
+        };
 
         // Most ranges have no marks at all.
         if newest <= since {

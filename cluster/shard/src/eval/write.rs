@@ -143,9 +143,8 @@ pub(super) fn conflicting<'a>(
 /// The weakest lock that the intent of a write can stand for.
 pub(super) fn strength(write: &Write) -> LockStrength {
     match (&write.op, write.condition) {
-        (WriteOp::Delete, _) | (_, WriteCondition::Held(_) | WriteCondition::Absent) => {
-            LockStrength::Exclusive
-        }
+        (WriteOp::Delete, _) | (_, WriteCondition::Absent) => LockStrength::Exclusive,
+        (_, condition) if condition.held().is_some() => LockStrength::Exclusive,
         (WriteOp::Check, WriteCondition::Present) => LockStrength::KeyShared,
         (WriteOp::Check, WriteCondition::Locked { is_shared: true, .. }) => LockStrength::Shared,
         _ => LockStrength::NoKeyExclusive,
@@ -161,9 +160,9 @@ pub(super) fn check(call: &Call, write: &Write, newest: Option<&Newest>) -> KvRe
             newest_ts <= ts && (newest.is_some() || ts >= call.replica.safe_point())
         }
         WriteCondition::Locked { .. } if Bug::LockedRowsNotChecked.is_planted() => true,
-        WriteCondition::Locked { observed, .. } | WriteCondition::Held(observed) => {
-            newest_ts == observed
-        }
+        WriteCondition::Locked { observed, .. }
+        | WriteCondition::Held(observed)
+        | WriteCondition::Retaken { observed, .. } => newest_ts == observed,
         // A deleted row has left a tombstone, which counts as absent.
         WriteCondition::Absent if newest.is_some_and(|newest| newest.is_row) => {
             return Err(KvError::KeyExists { key: write.key.clone() });
@@ -181,7 +180,7 @@ pub(super) fn check_held<'a>(
     writes: impl IntoIterator<Item = &'a Write>,
 ) -> KvResult<()> {
     for write in writes {
-        if let WriteCondition::Held(observed) = write.condition
+        if let Some(observed) = write.condition.held()
             && !Bug::HeldLockNotChecked.is_planted()
             && !call.txn.is_some_and(|txn| call.replica.locks().holds_alone(&write.key, txn))
         {

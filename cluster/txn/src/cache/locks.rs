@@ -76,8 +76,14 @@ impl Txn {
             }
             state.locks.entry(id).or_default().insert(key.clone());
             let strength = LockStrength::KeyShared;
-            let lock =
-                HeldLock { observed: ts, since: ts, is_live: true, strength, is_needed: false };
+            let lock = HeldLock {
+                observed: ts,
+                since: ts,
+                is_live: true,
+                strength,
+                is_needed: false,
+                is_retaken: false,
+            };
             self.locks.grant(key.clone(), lock);
         }
 

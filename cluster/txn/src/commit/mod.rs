@@ -36,7 +36,7 @@ use crate::run_to_end::RunToEnd;
 use crate::txn::{Isolation, Txn};
 use base::api::lock::{LockStrength, LockWait, UNLOCKED_COMMIT_WAIT};
 use base::zoo::Bug;
-use base::{BoxFuture, Key, KvError, KvResult, Timestamp, TxnId};
+use base::{BoxFuture, Key, KvError, KvResult, Timestamp, TxnId, Version};
 pub(crate) use batches::Batches;
 pub(crate) use commit_ids::CommitIds;
 use futures::future::{Either, join, select};
@@ -59,6 +59,15 @@ const COMMIT_LOCK_WAIT: Duration = Duration::from_millis(500);
 /// within this time, and then the outcome is known.
 const OUTCOME_WAIT: Duration = Duration::from_millis(100);
 
+/// How [`Txn::try_commit`] has ended, unless it has failed.
+pub enum Commit {
+    /// At this timestamp, or without one if nothing was written.
+    Done(Option<Timestamp>),
+    /// Locks were lost under which constraints had been checked, and the transaction holds them again. Its caller repeats
+    /// all those checks and commits anew, or else fails with this error.
+    LocksRetaken(KvError),
+}
+
 impl Txn {
     /// Commits the transaction and returns its timestamp, or `None` if it wrote nothing. Once
     /// polled, the commit runs to its end even if the future is dropped.
@@ -73,12 +82,25 @@ impl Txn {
         mut self,
         interrupt: impl Future<Output = ()>,
     ) -> KvResult<Option<Timestamp>> {
-        tracing::trace!(target: "statement", "Txn::commit_unless");
+        match self.try_commit(interrupt, false).await? {
+            Commit::Done(at) => Ok(at),
+            Commit::LocksRetaken(conflict) => Err(conflict),
+        }
+    }
+
+    /// The same. `may_retake`: the caller can repeat the checks for which it has called [`Txn::hold`] or taken predicate
+    /// locks. After any answer but [`Commit::LocksRetaken`] the transaction has ended, and is only to be dropped.
+    pub async fn try_commit(
+        &mut self,
+        interrupt: impl Future<Output = ()>,
+        may_retake: bool,
+    ) -> KvResult<Commit> {
+        tracing::trace!(target: "statement", "Txn::try_commit");
         let mut interrupt = pin!(interrupt);
 
         // The transaction has inserted the same key twice, so no range needs to be asked.
         if let Some(key) = self.buffer.duplicate().cloned() {
-            self.rollback().await;
+            self.release_all().await;
             return Err(KvError::KeyExists { key });
         }
 
@@ -95,9 +117,9 @@ impl Txn {
         if !has_spilled && !self.buffer.has_effect() {
             // Without an id it has no locks to wait for, and its drop does the rest.
             if self.id.is_some() {
-                self.rollback().await;
+                self.release_all().await;
             }
-            return Ok(None);
+            return Ok(Commit::Done(None));
         }
 
         let leased = self.enter_buffered_tables();
@@ -114,6 +136,15 @@ impl Txn {
         let begun = self.core.env.clock.now();
         loop {
             let done = self.run_commit(txn, interrupt.as_mut()).await?;
+            if let Some(conflict) = done.lost_lock().filter(|_| may_retake && !has_spilled)
+                && self.core.env.transport.active_version() >= Version::RETAKEN_LOCKS
+            {
+                return match select(self.retake(done.next.into_lost()), interrupt).await {
+                    Either::Left((taken, _)) => taken.map(|()| Commit::LocksRetaken(conflict)),
+                    Either::Right(_) => Err(KvError::Cancelled),
+                };
+            }
+
             let key = match done.result {
                 // Another run has claimed the ticket and takes long. The gateway finds out how it ends.
                 Err(KvError::LockNotAvailable { key })
@@ -132,7 +163,7 @@ impl Txn {
                 // A range says so of a transaction that has ended there: others took it for dead,
                 // and have aborted it.
                 Err(KvError::Cancelled) => return Err(KvError::TxnAborted { txn }),
-                result => return result.map(Some),
+                result => return result.map(|at| Commit::Done(Some(at))),
             };
 
             // `lock_timeout` limits all waits of this commit together.
@@ -263,12 +294,13 @@ impl Txn {
                         return Err(KvError::WriteConflict { key, newer: Timestamp::ZERO });
                     }
                 }
-                Next::BeginAnew(lost) => {
-                    // The intents of the last run are abandoned. The next run uses a new id, for which
-                    // nothing was sent.
-                    (self.id, self.kept) = (None, None);
-                    self.take_again(&key, lost).await?;
+                // Such a lock guards against readers too, for example against a foreign key check. One may come while
+                // the lock is lost, so the statement must run again.
+                Next::BeginAnew(lost) if lost.has_needed() => {
+                    return Err(KvError::WriteConflict { key, newer: Timestamp::ZERO });
                 }
+                // The intents of the last run are abandoned with its id.
+                Next::BeginAnew(lost) => self.retake(lost).await?,
             }
 
             // A stronger lock than the transaction has had would wait for more.
@@ -307,26 +339,22 @@ impl Txn {
         self.lock_newest(parents, LockStrength::KeyShared, LockWait::Block).await.map(drop)
     }
 
-    /// Takes the locks again that were lost with the old id. Keeps what was read under the old
-    /// locks: the commit will find out whether another transaction has changed it in between.
-    async fn take_again(&mut self, wanted: &Key, lost: LockSet) -> KvResult<()> {
-        if lost.has_needed() {
-            // Such a lock guards against readers too, for example against a foreign key check. One
-            // may have come while the lock was lost, so the statement must run again.
-            let (key, newer) = (wanted.clone(), Timestamp::ZERO);
-            return Err(KvError::WriteConflict { key, newer });
-        }
-        for strength in [
-            LockStrength::KeyShared,
-            LockStrength::Shared,
-            LockStrength::NoKeyExclusive,
-            LockStrength::Exclusive,
-        ] {
-            self.lock_newest(lost.keys_of(strength), strength, LockWait::Block).await?;
-        }
-
-        // COMMIT compares with what was seen under the old locks.
-        self.locks.remember(lost);
-        Ok(())
+    /// Takes the locks again, under a new id: a late copy of the last run must find none of them. Keeps what was read
+    /// under the old locks, so the commit will find out whether another transaction has changed it in between.
+    #[inline(never)]
+    fn retake(&mut self, lost: LockSet) -> BoxFuture<'_, KvResult<()>> {
+        Box::pin(async move {
+            (self.id, self.kept) = (None, None);
+            for strength in [
+                LockStrength::KeyShared,
+                LockStrength::Shared,
+                LockStrength::NoKeyExclusive,
+                LockStrength::Exclusive,
+            ] {
+                self.lock_newest(lost.keys_of(strength), strength, LockWait::Block).await?;
+            }
+            self.locks.remember(lost);
+            Ok(())
+        })
     }
 }

@@ -138,7 +138,7 @@ impl CommitJob {
     /// Sends all prewrites, and heartbeats while they run. The error says whether a prewrite
     /// without an answer may have taken effect.
     async fn prewrite(
-        &self,
+        &mut self,
         record: &Record,
         ts: Timestamp,
         staging: Option<Staging>,
@@ -151,26 +151,28 @@ impl CommitJob {
         // Without a STAGING record, the intents decide nothing, and may take any timestamp.
         let deadline = if staging.is_some() { self.deadline } else { Timestamp::MAX };
         let is_repeated = AtomicBool::new(false);
+        let ticket_key = self.ticket_key().cloned();
+        let (is_exact, receipt) = (self.is_exact, &self.receipt);
         let make = |writes: &[&Write], attempt: Attempt| {
             is_repeated.fetch_or(attempt == Attempt::Retry, Ordering::Relaxed);
 
             // Only the range of the anchor writes the record.
             let has_anchor = writes.iter().any(|write| write.key == record.anchor.anchor);
-            let rows = writes.iter().filter(|write| Some(&write.key) != self.ticket_key());
+            let rows = writes.iter().filter(|write| Some(&write.key) != ticket_key.as_ref());
             RangeOp::Prewrite(PrewriteRequest {
                 anchor: record.anchor.clone(),
                 begun: record.begun,
                 writes: rows.map(|write| (*write).clone()).collect(),
                 ts,
-                exact: self.is_exact && staging.is_some(),
+                exact: is_exact && staging.is_some(),
                 deadline,
                 staging: staging.clone().filter(|_| has_anchor),
-                receipt: Since(self.receipt.as_deref().filter(|_| has_anchor).cloned()),
+                receipt: Since(receipt.as_deref().filter(|_| has_anchor).cloned()),
             })
         };
 
         // A placeholder leads a prewrite to the range of the ticket, even if nothing is written there.
-        let placeholder = self.ticket_key().map(|key| Write {
+        let placeholder = ticket_key.as_ref().map(|key| Write {
             key: key.clone(),
             op: WriteOp::Check,
             condition: WriteCondition::Absent,
@@ -179,7 +181,6 @@ impl CommitJob {
         if let Some(ticket) = &placeholder {
             routed.insert(routed.partition_point(|write| write.key < ticket.key), ticket);
         }
-        let prewrites = pin!(self.core.scatter(routed, sending, make));
 
         // Many prewrites keep this task busy for so long that others could take the transaction for dead.
         let heartbeats: BoxFuture<'_, _> = match self.writes.len() > WRITES_BESIDE_HEARTBEATS {
@@ -188,13 +189,21 @@ impl CommitJob {
         };
 
         // Heartbeats end first only if the transaction has ended. Then the prewrites are in vain.
-        let mut scattered = match select(prewrites, heartbeats).await {
-            Either::Left((scattered, _)) => scattered,
-            Either::Right((aborted, _)) => return Err(aborted),
-        };
+        let mut scattered =
+            match select(pin!(self.core.scatter(routed, sending, make)), heartbeats).await {
+                Either::Left((scattered, _)) => scattered,
+                Either::Right((aborted, _)) => return Err(aborted),
+            };
 
         match scattered.error.take() {
-            Some(error) => Err((error, scattered.maybe_done)),
+            Some(error) => {
+                for (writes, sent) in &scattered.parts {
+                    if let RangeResponse::Prewrite(PrewriteResponse::Written(at)) = sent.response {
+                        self.locks.pass_own_marks(writes.iter().map(|write| &write.key), at);
+                    }
+                }
+                Err((error, scattered.maybe_done))
+            }
             None => {
                 let has_lost_answer = scattered.maybe_done || is_repeated.load(Ordering::Relaxed);
                 match highest(&scattered, ts).map_err(|error| (error, true))? {

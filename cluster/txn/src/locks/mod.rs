@@ -6,6 +6,7 @@
 
 use base::api::lock::LockStrength;
 use base::api::{Write, WriteCondition, WriteOp};
+use base::codec::Needs;
 use base::{FingerMap, Key, Span, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,6 +25,8 @@ pub(crate) struct HeldLock {
     /// The commit depends on the lock itself: it must never have been lost, even if the key is
     /// unchanged.
     pub(crate) is_needed: bool,
+    /// It was needed and lost, and has been taken again ([`crate::commit::Commit::LocksRetaken`]).
+    pub(crate) is_retaken: bool,
 }
 
 impl HeldLock {
@@ -36,6 +39,9 @@ impl HeldLock {
     /// The condition that the key must fulfil at COMMIT.
     pub(crate) fn condition(&self) -> WriteCondition {
         match (self.is_needed, self.is_live) {
+            (true, _) if self.is_retaken => {
+                WriteCondition::Retaken { observed: self.observed, since: self.since, needs: Needs }
+            }
             (true, _) => WriteCondition::Held(self.observed),
             // Others may have changed the row, but not its key.
             (false, true) if self.strength == LockStrength::KeyShared => WriteCondition::Present,
@@ -280,6 +286,25 @@ impl LockSet {
         self.held.values().any(|held| held.is_needed)
     }
 
+    /// True if a range has refused a commit only because the lock that it needs on this key is gone.
+    pub(crate) fn explains(&self, key: &Key, newer: Timestamp) -> bool {
+        self.held.get(key).is_some_and(|held| held.is_needed && held.observed == newer)
+    }
+
+    /// A range has found these locks valid, and has left lock marks at this timestamp. They must not fail the next run of
+    /// the commit.
+    pub(crate) fn pass_own_marks<'a>(
+        &mut self,
+        keys: impl Iterator<Item = &'a Key>,
+        at: Timestamp,
+    ) {
+        for key in keys {
+            if let Some(held) = self.held.get_mut(key) {
+                held.since = held.since.max(at);
+            }
+        }
+    }
+
     /// The keys locked with this strength, sorted.
     pub(crate) fn keys_of(&self, strength: LockStrength) -> Vec<Key> {
         let found = self.held.iter().filter(|(_, held)| held.strength == strength);
@@ -287,9 +312,11 @@ impl LockSet {
     }
 
     /// Puts back what was seen under earlier locks on the same keys. The new ones cannot stand in for that: a row
-    /// that was deleted and collected in between seems never to have been there.
+    /// that was deleted and collected in between seems never to have been there. A lock is needed again once its
+    /// check has been repeated.
     pub(crate) fn remember(&mut self, earlier: LockSet) {
-        for (key, lock) in earlier.held {
+        for (key, mut lock) in earlier.held {
+            lock.is_retaken |= std::mem::take(&mut lock.is_needed);
             self.grant(key.clone(), lock);
             self.held.insert(key, lock);
         }

@@ -11,6 +11,7 @@ fn lock(observed: u64) -> HeldLock {
         is_live: true,
         strength: LockStrength::Exclusive,
         is_needed: false,
+        is_retaken: false,
     }
 }
 

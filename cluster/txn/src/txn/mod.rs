@@ -66,10 +66,10 @@ pub enum TxnLocked {
 pub struct TxnMemory {
     /// Rough size of the write buffer.
     pub buffered_bytes: usize,
+    /// What that has gained since the last spill.
+    pub unspilled_bytes: usize,
     /// Its row locks are worth a spill.
     pub has_many_locks: bool,
-    /// Those or its writes are, even in the midst of a statement.
-    pub is_full: bool,
 }
 
 /// Ranges and nodes that a statement has sent requests to.

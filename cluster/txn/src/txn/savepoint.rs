@@ -167,7 +167,15 @@ impl Txn {
             return clock.compute(Box::new(move || drop(self)));
         }
 
-        if let Some(release) = self.take_locks() {
+        self.release_all().await;
+    }
+
+    /// Ends a transaction that commits nothing.
+    pub(crate) async fn release_all(&mut self) {
+        self.abandon_spilled();
+        if self.locks.len() <= LARGE_LOCKS
+            && let Some(release) = self.take_locks()
+        {
             release::run(&self.core, release).await;
         }
     }

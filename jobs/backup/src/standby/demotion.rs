@@ -3,12 +3,12 @@
 //! **The marker and the job of a demotion come and go in one commit.** The job keeps the history since the moment of the
 //! promotion. To cancel it makes the cluster a primary again.
 
-use super::promotion::{Mark, within};
+use super::promotion::Mark;
 use super::{control, not_ready, retried};
 use crate::place::location_of;
 use crate::restore::commit_and_publish;
 use crate::{Archive, DEMOTION, Env, Location, RESTORE, Stores, public_url, shown};
-use base::Version;
+use base::{Version, timeout};
 use catalog::record::get_field;
 use catalog::standby::{MARKER, demotion_marker};
 use catalog::wire::Wire;
@@ -37,14 +37,14 @@ pub async fn look_for_promotion(catalog: &Arc<Catalog>, stores: &dyn Stores) {
     }
 
     let clock = &**client.clock();
-    let active = within(clock, LOOK_MAX, rows::active(client)).await;
+    let active = timeout(clock, LOOK_MAX, rows::active(client)).await;
     let mut active = active.and_then(Result::ok).unwrap_or_default();
     active.retain(|job| job.kind != RESTORE);
 
     let look = |location: Location| async move {
-        if let Some(Ok(Some(mark))) = within(clock, LOOK_MAX, own_mark(stores, &location)).await {
+        if let Some(Ok(Some(mark))) = timeout(clock, LOOK_MAX, own_mark(stores, &location)).await {
             // After a failure the jobs of that place try again.
-            within(clock, DEMOTE_MAX, demote(catalog, &location, &mark)).await;
+            timeout(clock, DEMOTE_MAX, demote(catalog, &location, &mark)).await;
         }
     };
     join_all(active.iter().filter_map(location_of).map(look)).await;

@@ -5,14 +5,12 @@
 use super::{Source, retried};
 use crate::archive::damaged;
 use crate::{Archive, Env, PROMOTION, Stores, public_url, shown};
-use base::{Clock, Timestamp};
+use base::{Clock, Timestamp, timeout};
 use bytes::Bytes;
 use catalog::UnknownFields;
 use catalog::record::{get_field, record};
 use catalog::wire::Wire;
-use futures::future::{Either, select};
 use jobs::{Claim, Job, JobResult, JobState};
-use std::pin::pin;
 use std::time::Duration;
 use txn::TxnClient;
 use types::{Severity, SqlError, sqlstate};
@@ -103,8 +101,8 @@ impl Promoted {
     pub async fn warnings(&self, client: &TxnClient, stores: &dyn Stores) -> Vec<SqlError> {
         let clock = &**client.clock();
         let (unmarked, still_writes) = futures::join!(
-            within(clock, PATIENCE, self.why_unmarked(client)),
-            within(clock, PATIENCE, self.sees_later_layer(clock, stores)),
+            timeout(clock, PATIENCE, self.why_unmarked(client)),
+            timeout(clock, PATIENCE, self.sees_later_layer(clock, stores)),
         );
         let unmarked = unmarked.unwrap_or_else(|| Some("its place does not answer".to_owned()));
         let warning =
@@ -152,18 +150,6 @@ impl Promoted {
             }
             clock.sleep(POLL).await;
         }
-    }
-}
-
-/// `None` if the time is over first.
-pub(super) async fn within<T>(
-    clock: &dyn Clock,
-    limit: Duration,
-    work: impl Future<Output = T>,
-) -> Option<T> {
-    match select(pin!(work), clock.sleep(limit)).await {
-        Either::Left((value, _)) => Some(value),
-        Either::Right(_) => None,
     }
 }
 

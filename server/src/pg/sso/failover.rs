@@ -13,15 +13,20 @@ use url::Url;
 /// For so long logins begin with a server that has answered in place of another. Then the rule's order counts again.
 const PREFERENCE: Duration = Duration::from_secs(300);
 
+/// A verdict within this time has not waited for a second factor.
+const PROMPT: Duration = Duration::from_secs(5);
+
 pub(super) struct Failover {
     servers: Vec<Url>,
     /// The place of that server, and since when.
     preferred: Mutex<Option<(usize, Instant)>>,
+    /// For those that have given verdicts: whether one has been slow.
+    is_slow: Mutex<BTreeMap<usize, bool>>,
 }
 
 impl Failover {
     pub(super) fn new(servers: Vec<Url>) -> Failover {
-        Failover { servers, preferred: Mutex::default() }
+        Failover { servers, preferred: Mutex::default(), is_slow: Mutex::default() }
     }
 
     pub(super) fn servers(&self) -> &[Url] {
@@ -48,12 +53,12 @@ impl Failover {
             let newest = untried.pop();
             if let Some(at) = newest {
                 let answer = ask(&self.servers[at]);
-                asked.push(async move { (at, answer.await) });
+                asked.push(self.timed(at, answer));
                 faults.insert(at, "timed out".to_owned());
             }
 
             // One that is alive may be waiting for a second factor, which the next would ask for again.
-            let patience = deadline.saturating_duration_since(Instant::now()) / 2;
+            let patience = self.patience(deadline.saturating_duration_since(Instant::now()) / 2);
             let watched = newest.filter(|_| !untried.is_empty()).map(|at| &self.servers[at]);
             let mut overdue = Box::pin(match watched {
                 Some(server) => Either::Left(timeout(patience, silence(server))),
@@ -82,6 +87,28 @@ impl Failover {
                     None => return Err(self.outage(&faults)),
                 }
             }
+        }
+    }
+
+    async fn timed<T>(
+        &self,
+        at: usize,
+        answer: impl Future<Output = Result<T, SsoError>>,
+    ) -> (usize, Result<T, SsoError>) {
+        let (begun, answer) = (Instant::now(), answer.await);
+        if answer.is_ok() {
+            *self.is_slow.lock().entry(at).or_default() |= begun.elapsed() > PROMPT;
+        }
+        (at, answer)
+    }
+
+    /// A directory that has only let people in promptly has no second factor, so its server is stuck.
+    fn patience(&self, most: Duration) -> Duration {
+        let is_slow = self.is_slow.lock();
+        if is_slow.is_empty() || is_slow.values().any(|is_slow| *is_slow) {
+            most
+        } else {
+            most.min(PROMPT)
         }
     }
 
@@ -140,6 +167,11 @@ mod tests {
             assert_eq!(log_in(&failover, Duration::from_secs(600)).await, first);
             assert_eq!(log_in(&failover, Duration::from_secs(600)).await, second);
         }
+
+        let (failover, long) = (servers("good"), Duration::from_secs(27));
+        assert_eq!(failover.patience(long), long);
+        log_in(&failover, long).await;
+        assert_eq!(failover.patience(long), PROMPT);
 
         let outage = "stuck: Err(Unavailable(\"ldap://stuck: timed out\"))";
         assert_eq!(log_in(&servers("stuck"), Duration::ZERO).await, outage);

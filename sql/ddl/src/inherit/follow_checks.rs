@@ -68,6 +68,8 @@ impl Ddl<'_> {
             return Ok(false);
         }
 
+        self.check_constraint_is_new(&old, &check.name, false)?;
+
         // Rows that are written during the check would escape it.
         self.fence(child).await?;
         let old = self.lock_table(child).await?;

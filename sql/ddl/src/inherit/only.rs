@@ -1,7 +1,8 @@
 //! ALTER TABLE ONLY: some changes cannot be made to a table and not to its children.
 
 use crate::Ddl;
-use crate::table_facts::{find_check, inheritable_checks};
+use crate::columns::has_constraint;
+use crate::table_facts::inheritable_checks;
 use catalog::Table;
 use grammar::ast::{AlterTableOperation, TableConstraint};
 use sql::common::names::fold;
@@ -17,7 +18,7 @@ impl Ddl<'_> {
         use AlterTableOperation as Op;
 
         let had = |column| table.column_named(&fold(column)).is_some();
-        let is_known = |name| find_check(table, &fold(name)).is_some();
+        let is_known = |name| has_constraint(table, &fold(name));
         let message = match operation {
             Op::AddColumn { column_def, .. } if !had(&column_def.name) => {
                 "column must be added to child tables too".to_owned()

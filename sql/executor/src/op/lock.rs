@@ -131,7 +131,7 @@ async fn lock_batch(
     targets: &[LockTarget],
     cx: &mut Cx<'_>,
 ) -> ExecResult<(Batch, Vec<LockedRows>)> {
-    crate::write::bound_locks(cx).await?;
+    crate::write::make_room(cx).await?;
     let may_wait = match targets {
         _ if targets.iter().all(|target| target.lock.wait != LockWait::Block) => true,
         [only] => (0..batch.rows).filter_map(|row| batch.key_at(only.key, row)).is_sorted(),

@@ -17,8 +17,6 @@ const LISTED_ROW_BYTES: usize = 256;
 /// What a run knows about that.
 #[derive(Default)]
 pub(crate) struct Spilling {
-    /// The size of the transaction's buffer before the first write, or after the last spill.
-    base: Option<usize>,
     is_allowed: Option<bool>,
     has_begun: bool,
     /// Writes are hidden although the plan does not ask for that.
@@ -33,15 +31,11 @@ pub(super) fn is_large(bytes: usize, cx: &mut Cx<'_>) -> bool {
             || *state.spilling.is_allowed.get_or_insert_with(|| is_allowed(&state.plan)))
 }
 
-/// The same of what the statement has put into the buffer, together with changes that it still has itself.
+/// The same of the transaction's buffer, together with changes that the statement still has itself.
 pub(super) fn is_due(pending: usize, cx: &mut Cx<'_>) -> bool {
-    let TxnMemory { buffered_bytes: buffered, is_full, .. } = cx.txn.memory();
-    let base = cx.state.spilling.base.get_or_insert(buffered);
-
-    // A function may have spilled meanwhile.
-    *base = buffered.min(*base);
-    let own = pending + buffered - *base;
-    is_large(own, cx) || own > 0 && is_full
+    let TxnMemory { unspilled_bytes, has_many_locks, .. } = cx.txn.memory();
+    let bytes = pending + unspilled_bytes;
+    is_large(bytes, cx) || bytes > 0 && has_many_locks
 }
 
 /// True if so many rows are too many to keep a list of.
@@ -77,16 +71,16 @@ pub(super) async fn recall_all(batch: &Batch, column: usize, cx: &mut Cx<'_>) ->
     Ok(answer.await?)
 }
 
-/// Before more rows are locked.
-pub(crate) async fn bound_locks(cx: &mut Cx<'_>) -> ExecResult<()> {
-    if cx.txn.memory().has_many_locks { spill(cx).await } else { Ok(()) }
+/// At a point where the transaction may spill, if it wants to.
+pub(crate) async fn make_room(cx: &mut Cx<'_>) -> ExecResult<()> {
+    cx.state.spilling.has_begun |= cx.txn.make_room().await?;
+    Ok(())
 }
 
+/// After [`is_due`], once the statement has handed its changes over.
 pub(super) async fn spill(cx: &mut Cx<'_>) -> ExecResult<()> {
     cx.state.spilling.has_begun = true;
-    cx.txn.spill_user_rows().await?;
-    cx.state.spilling.base = Some(cx.txn.memory().buffered_bytes);
-    Ok(())
+    Ok(cx.txn.spill_user_rows().await?)
 }
 
 /// Waits for what the statement has spilled: a duplicate key comes before all that follows the writes.

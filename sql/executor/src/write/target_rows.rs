@@ -156,7 +156,7 @@ impl<'a> TargetRows<'a> {
         match &mut self.rest {
             Rest::Nothing => Ok(None),
             Rest::Pulled | Rest::Scanned => {
-                spilling::bound_locks(cx).await?;
+                spilling::make_room(cx).await?;
                 let batch = self.input.next(self.node, cx).await?;
                 if let Some(batch) = &batch {
                     lock(from_ref(batch), self.locks, cx).await?;
@@ -164,7 +164,7 @@ impl<'a> TargetRows<'a> {
                 Ok(batch)
             }
             Rest::Stored(store, next) => {
-                spilling::bound_locks(cx).await?;
+                spilling::make_room(cx).await?;
                 let batch = Box::pin(store.get(std::mem::replace(next, *next + 1))).await?;
                 if batch.is_none() {
                     store.clear(cx.state);

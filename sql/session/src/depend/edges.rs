@@ -441,7 +441,13 @@ impl Edges<'_> {
 
         let key = index.columns.iter().map(|column| column.column);
         let columns: Vec<ColumnId> = key.chain(index.include.iter().copied()).collect();
-        self.own_columns(dependent, table, &columns);
+        let is_plain = |id: &ColumnId| table.column(*id).is_some_and(|column| !column.is_hidden);
+        for id in &columns {
+            // Expressions belong to the index, so dropping one of their columns needs CASCADE for the constraint.
+            let is_computed =
+                table.column(*id).is_some_and(|own| own.is_hidden && own.generated.is_some());
+            self.own_columns(if is_computed { own } else { dependent }, table, &[*id]);
+        }
         index.columns.iter().for_each(|key| self.uses(own, super::COLLATION, key.collation));
 
         // The operator classes of an extension are no objects of the catalog, so the extension stands for them.
@@ -457,7 +463,6 @@ impl Edges<'_> {
         }
 
         // One that holds expressions alone goes with the table, as in PostgreSQL.
-        let is_plain = |id: &ColumnId| table.column(*id).is_some_and(|column| !column.is_hidden);
         if !columns.iter().any(is_plain) {
             self.add(dependent, Auto, Address::relation(table.oid));
         }

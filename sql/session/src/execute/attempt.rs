@@ -12,7 +12,7 @@ pub struct Attempt(Savepoint);
 impl Attempt {
     pub fn begin(shared: &SessionState, transaction: &mut Transaction) -> Attempt {
         transaction.guards += 1;
-        Attempt(Savepoint::set(shared, transaction, String::new(), 0))
+        Attempt(Savepoint::set(shared, transaction, String::new()))
     }
 
     /// What it has done stays.

@@ -1,7 +1,7 @@
 //! How transactions begin and end: for clients, and for procedures that end them in the middle.
 
 use super::commit_duty::CommitDuty;
-use super::publish::publish;
+use super::publish::CommittedChange;
 use super::storage_checks::secure_reads;
 use crate::locks::advisory;
 use crate::locks::fence::Fences;
@@ -19,12 +19,16 @@ use crate::transaction::id::{Outcome, TransactionId};
 use crate::transaction::misplaced::warning;
 use crate::transaction::referential::{self, ConstraintModes};
 use crate::transaction::{Transaction, begin, prepared, prepared_reads};
-use base::{BoxFuture, KvError, Timestamp};
+use base::zoo::Bug;
+use base::{BoxFuture, KvError, KvResult, Timestamp};
 use catalog::{CatalogChanges, CatalogSnapshot, changes};
 use executor::{Frame, FrameFuture};
 use std::sync::Arc;
-use txn::Isolation;
+use txn::{Commit, Isolation};
 use types::{SqlError, SqlResult, sqlstate};
+
+/// The leaders of several ranges may fail in turn.
+const RECHECKS_MAX: u32 = 3;
 
 /// A transaction under the session's defaults. `started` is what `now()` gives in it.
 pub(crate) fn begin_transaction(shared: &Arc<SessionState>, started: i64) -> Box<Transaction> {
@@ -205,27 +209,30 @@ pub(crate) fn commit<'a>(
         };
 
         let copied_keys = transaction.copied_keys.take();
+        let id = transaction.id.lock().take();
+        if has_ddl {
+            // Fences go only once the tables certainly are as they were.
+            transaction.txn.require_outcome();
+        }
+
+        let actions = events::actions(shared, &transaction.changes);
+        let is_temporary = draw.is_some()
+            && transaction.fences.is_empty()
+            && transaction.changes.are_temporary(&shared.engine.catalog().current());
+        id.iter().for_each(TransactionId::begin_commit);
+        let committed = commit_rows(shared, &mut transaction).await;
         let Transaction {
-            mut txn,
+            txn,
             changes,
             pins,
             mut fences,
             has_garbage,
             is_read_only,
-            id,
             freed_oids,
             ..
         } = *transaction;
-        let id = id.lock().take();
-        if has_ddl {
-            // Fences go only once the tables certainly are as they were.
-            txn.require_outcome();
-        }
-        let (token, clock) = (shared.cancel.clone(), shared.engine.clock().clone());
+        drop(txn);
 
-        let actions = events::actions(shared, &changes);
-        id.iter().for_each(TransactionId::begin_commit);
-        let committed = txn.commit_unless(interruption(&token, &clock)).await;
         if let Some(shadow) = &shared.shadow {
             shadow.after_commit(&committed);
         }
@@ -240,10 +247,9 @@ pub(crate) fn commit<'a>(
 
                 // No fence has to wait for its rows any more. Who drops what its definitions need has to find those first.
                 let pins = has_ddl.then_some(pins);
-
-                let changed_at = at.filter(|_| has_ddl).map(|at| (draw, at));
-                tell_others(shared, changed_at, is_read_only).await;
-                drop(pins);
+                let change =
+                    at.zip(pins).map(|(at, pins)| CommittedChange { draw, at, pins, is_temporary });
+                tell_others(shared, change, is_read_only).await;
                 release_fences(fences).await;
                 shared.release_oids(freed_oids);
                 if !actions.is_empty() {
@@ -275,6 +281,36 @@ pub(crate) fn commit<'a>(
     })
 }
 
+/// The commit in the store. If locks were lost, the constraints that they have guarded are checked again.
+async fn commit_rows(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+) -> KvResult<Option<Timestamp>> {
+    let (token, clock) = (shared.cancel.clone(), shared.engine.clock().clone());
+    let mut rechecks_left = RECHECKS_MAX;
+    loop {
+        // After DDL the checks might read by definitions that no longer hold.
+        let may_retake = rechecks_left > 0
+            && transaction.rechecks.can_repeat()
+            && transaction.changes.is_empty();
+        let conflict =
+            match transaction.txn.try_commit(interruption(&token, &clock), may_retake).await? {
+                Commit::Done(at) => return Ok(at),
+                Commit::LocksRetaken(conflict) => conflict,
+            };
+
+        rechecks_left -= 1;
+        transaction.txn.begin_statement(false);
+        let checks = transaction.rechecks.all();
+        if !Bug::RecheckSkipped.is_planted()
+            && Box::pin(referential::check(shared, transaction, checks)).await.is_err()
+        {
+            // In PostgreSQL the rival would have failed. A violation would blame this transaction.
+            return Err(if shared.interrupted().is_some() { KvError::Cancelled } else { conflict });
+        }
+    }
+}
+
 /// Undoes what the session keeps beside a transaction whose commit has failed; the error for the
 /// client.
 async fn after_failure(
@@ -304,19 +340,18 @@ async fn after_failure(
     commit_error(shared, error, catalog)
 }
 
-/// Others learn of NOTIFY and of changed definitions only after the commit. `changed_at`: its time, if there
-/// are any such definitions, and the draw under which they were noted.
+/// Others learn of NOTIFY and of changed definitions only after the commit.
 async fn tell_others(
     shared: &Arc<SessionState>,
-    changed_at: Option<(Option<Timestamp>, Timestamp)>,
+    change: Option<CommittedChange>,
     is_read_only: bool,
 ) {
     if CommitDuty::Notifications.is_due(shared) {
         Box::pin(notify::after_commit(shared, is_read_only)).await;
     }
 
-    let Some((draw, at)) = changed_at else { return };
-    if let Err(error) = Box::pin(publish(shared, draw, at)).await {
+    let Some(change) = change else { return };
+    if let Err(error) = Box::pin(change.publish(shared)).await {
         tracing::warn!(%error, "a committed change of the catalog could not be announced");
         warn_of_unannounced(shared);
     }

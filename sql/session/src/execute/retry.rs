@@ -27,6 +27,7 @@ pub(crate) struct RetryPoint {
     advisory: u64,
     sequences: usize,
     statements: usize,
+    portal: u64,
     is_read_only: bool,
 }
 
@@ -48,6 +49,7 @@ impl RetryPoint {
             advisory,
             sequences,
             statements,
+            portal: shared.portals.last(),
             is_read_only: shared.modes.lock().is_read_only,
         }
     }
@@ -61,6 +63,7 @@ impl RetryPoint {
         savepoint: SavepointId,
         error: &SqlError,
     ) -> SqlResult<bool> {
+        shared.close_cursors_since(self.portal);
         let undone = undo_attempt(&mut transaction.txn, savepoint, error).await;
         let keeps_locks =
             undone.map_err(|e| errors::from_kv(e, &shared.engine.catalog().current()))?;

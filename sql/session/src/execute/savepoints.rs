@@ -9,12 +9,11 @@ use std::sync::Arc;
 use types::SqlResult;
 
 impl Savepoint {
-    /// Marks the place where a transaction is. `portal`: the session's newest one.
+    /// Marks the place where a transaction is.
     pub(crate) fn set(
         shared: &SessionState,
         transaction: &mut Transaction,
         name: String,
-        portal: u64,
     ) -> Savepoint {
         // The store returns to `id` by itself. All other state is kept here.
         Savepoint {
@@ -35,7 +34,7 @@ impl Savepoint {
             advisory: shared.transaction.advisory.lock().of_transaction(),
             pending: shared.pending.lock().mark(),
             modes: *shared.modes.lock(),
-            portal,
+            portal: shared.portals.last(),
         }
     }
 
@@ -45,6 +44,7 @@ impl Savepoint {
         shared: &Arc<SessionState>,
         transaction: &mut Transaction,
     ) -> SqlResult<()> {
+        shared.close_cursors_since(self.portal);
         let undone = transaction.txn.rollback_to(self.id).await;
         undone.map_err(|e| errors::from_kv(e, &shared.engine.catalog().current()))?;
         transaction.changes = self.changes.clone();

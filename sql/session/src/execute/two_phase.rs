@@ -184,6 +184,11 @@ pub(crate) async fn finish(
             format!("prepared transaction with identifier \"{identifier}\" {state}"),
         )
     };
+
+    // The promoted site has rolled it back.
+    if commits {
+        shared.engine.check_primary("COMMIT PREPARED")?;
+    }
     let missing = || fail(sqlstate::UNDEFINED_OBJECT, "does not exist");
     let entry = prepared::find(&shared.engine, identifier).await?.ok_or_else(missing)?;
 

@@ -138,6 +138,10 @@ impl Portals {
         drop(gone);
     }
 
+    pub(crate) fn close(&self, names: &[String]) {
+        names.iter().for_each(|name| drop(self.take(name)));
+    }
+
     /// The names of some of them.
     pub(crate) fn names(&self, is_meant: impl Fn(&Portal) -> bool) -> Vec<String> {
         let named = self.0.lock();

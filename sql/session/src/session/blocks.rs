@@ -175,9 +175,10 @@ impl Session {
         let modes = self.chained_modes();
 
         // Cursors WITH HOLD read their remaining rows while the transaction is open.
-        if matches!(self.state, State::Block(_)) {
-            self.finish_held_cursors().await?;
-        }
+        let held = match self.state {
+            State::Block(_) => self.finish_held_cursors().await?,
+            _ => Vec::new(),
+        };
 
         let outcome = match std::mem::take(&mut self.state) {
             State::Idle => {
@@ -196,7 +197,8 @@ impl Session {
             }
             State::Block(transaction) => {
                 self.end_portals();
-                self.commit_transaction(transaction).await.map(|()| "COMMIT")
+                let committed = self.commit_transaction(transaction).await;
+                committed.inspect_err(|_| self.shared.portals.close(&held)).map(|()| "COMMIT")
             }
             // COMMIT of a failed block rolls it back, and its tag says so.
             State::Failed(failed) => {
@@ -407,10 +409,9 @@ impl Session {
 
 impl Session {
     fn set_savepoint(&mut self, name: String) -> SqlResult<()> {
-        let portal = self.shared.portals.last();
         match &mut self.state {
             State::Block(open) => {
-                let savepoint = Savepoint::set(&self.shared, open, name, portal);
+                let savepoint = Savepoint::set(&self.shared, open, name);
                 open.savepoints.push(savepoint);
                 Ok(())
             }
@@ -467,7 +468,6 @@ impl Session {
         // Later savepoints are gone, but this one stays: the block can return to it again.
         open.savepoints.truncate(at + 1);
         let Some(savepoint) = open.savepoints.pop() else { return Err(no_savepoint(name)) };
-        let newest = savepoint.portal;
 
         let restored = savepoint.restore(&self.shared, &mut open).await;
         open.savepoints.push(savepoint);
@@ -476,8 +476,6 @@ impl Session {
             return Err(error);
         }
 
-        // Cursors that were opened after the savepoint are gone.
-        self.shared.portals.retain(|portal| portal.is_held || portal.number <= newest);
         self.state = State::Block(open);
         Ok(())
     }

@@ -299,8 +299,12 @@ impl Session {
         Ok(())
     }
 
-    pub(super) async fn finish_held_cursors(&mut self) -> SqlResult<()> {
-        let shared = self.shared.clone();
-        finish_held(self, &shared).await
+    /// Answers their names: they go if the commit fails.
+    pub(super) async fn finish_held_cursors(&mut self) -> SqlResult<Vec<String>> {
+        let (shared, names) = (self.shared.clone(), crate::portal::cursors::to_hold(&self.shared));
+        if !names.is_empty() {
+            finish_held(self, &shared).await.inspect_err(|_| shared.portals.close(&names))?;
+        }
+        Ok(names)
     }
 }

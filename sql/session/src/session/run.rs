@@ -107,7 +107,7 @@ impl Session {
         // Another attempt begins with the output and the notices as they are now.
         let (mark, notices) = (sink.mark(), self.shared.notices.lock().len());
         let locks = self.shared.transaction.advisory.lock().mark();
-        let audited = self.shared.audit.mark();
+        let (audited, portal) = (self.shared.audit.mark(), self.shared.portals.last());
         let mut backoff = BACKOFF_MIN;
         let mut attempt = 1;
         loop {
@@ -143,6 +143,9 @@ impl Session {
                     error
                 }
             };
+
+            // Of its cursors only those stay that a procedure has committed.
+            self.shared.portals.retain(|own| own.number <= portal || is_continued && own.is_held);
 
             // The catalog may have changed, so the next attempt plans again.
             job.plan_again();

@@ -258,10 +258,13 @@ impl Session {
             State::Implicit(open) => {
                 // Cursors WITH HOLD read their remaining rows while the transaction is open.
                 self.state = State::Implicit(open);
-                Box::pin(self.finish_held_cursors()).await?;
+                let held = Box::pin(self.finish_held_cursors()).await?;
                 self.end_portals();
                 match std::mem::take(&mut self.state) {
-                    State::Implicit(open) => Box::pin(self.commit_transaction(open)).await,
+                    State::Implicit(open) => {
+                        let committed = Box::pin(self.commit_transaction(open)).await;
+                        committed.inspect_err(|_| self.shared.portals.close(&held))
+                    }
                     _ => Ok(()),
                 }
             }

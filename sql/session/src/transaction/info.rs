@@ -140,6 +140,12 @@ impl Pins {
         self.info.tables.lock().retain(|(used, _)| *used != table);
     }
 
+    /// They may outlast the transaction, which shows them no more.
+    pub(crate) fn into_detached(mut self) -> Vec<Pin> {
+        self.info.tables.lock().clear();
+        std::mem::take(&mut self.pins)
+    }
+
     pub(super) fn clear(&mut self) {
         if !self.pins.is_empty() {
             self.info.tables.lock().clear();

@@ -28,7 +28,7 @@ use crate::state::guc::{Guc, GucMark};
 use crate::state::session_state::{Modes, SessionState};
 use base::Timestamp;
 use catalog::{CatalogChanges, CatalogSnapshot, Oid, Pin, TableLock};
-use executor::Deferred;
+use executor::{Deferred, Rechecks};
 use failed::Failed;
 use id::TransactionIdSlot;
 use info::Pins;
@@ -79,6 +79,8 @@ pub struct Transaction {
     pub(crate) wants_tables: Option<bool>,
     /// What deferred constraints have to say at its end.
     pub deferred: Deferred,
+    /// What its commit checks again if locks were lost.
+    pub(crate) rechecks: Rechecks,
     /// The lines from which COPY has its keys, until these are checked.
     pub(crate) copied_keys: Option<Box<key_lines::KeyLines>>,
     /// Its end may leave keys to be deleted.
@@ -195,6 +197,7 @@ impl Transaction {
             fences: Fences::new(shared.clone()),
             wants_tables: None,
             deferred: Deferred::default(),
+            rechecks: Rechecks::default(),
             copied_keys: None,
             has_garbage: false,
             placed_indexes: Vec::new(),

@@ -34,6 +34,7 @@ impl Transaction {
             placed_indexes,
             fences,
             deferred,
+            rechecks,
             first_catalog,
             first_uses,
             stored,
@@ -74,6 +75,7 @@ impl Transaction {
             && txn.try_end_reading();
         if has_ended {
             *first_catalog = None;
+            *rechecks = Default::default();
             first_uses.clear();
             uncommitted_types.reset();
             pins.clear();

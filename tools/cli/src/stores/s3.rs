@@ -68,10 +68,8 @@ fn settings(url: &Url, mut settings: Settings) -> SqlResult<Settings> {
     }
     settings.extend(given);
 
-    // Buckets with Object Lock demand a checksum, and some other servers refuse one.
-    if settings.entry(Key::Checksum).or_insert_with(|| "sha256".to_owned()) == "none" {
-        settings.remove(&Key::Checksum);
-    }
+    // Buckets with Object Lock demand a checksum, but some servers refuse one. So it has to be asked for.
+    settings.retain(|key, value| *key != Key::Checksum || value != "none");
 
     // Without keys the client would ask the cloud's metadata address.
     if !asks_machine && !settings.contains_key(&Key::AccessKeyId) {

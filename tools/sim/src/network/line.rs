@@ -41,6 +41,20 @@ enum Found {
 }
 
 impl Network {
+    /// Those to which a node's last attempt to connect has failed.
+    pub(crate) fn unreached(&self, from: NodeId) -> Vec<NodeId> {
+        let state = self.state.lock();
+        let has_failed = |line: &Line| {
+            matches!(line, Line::Down { failures: 1.., .. } | Line::Opening { failures: 1.., .. })
+        };
+        state
+            .lines
+            .iter()
+            .filter(|(way, line)| way.0 == from && has_failed(line))
+            .map(|(way, _)| way.1)
+            .collect()
+    }
+
     /// True when there is a connection, made now if need be.
     pub(super) async fn connect(&self, from: NodeId, to: NodeId) -> bool {
         let (sender, receiver) = oneshot::channel();

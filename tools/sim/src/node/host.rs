@@ -61,6 +61,10 @@ impl Host for SimHost {
         })
     }
 
+    fn unreached(&self) -> Vec<NodeId> {
+        self.site.network.unreached(self.id)
+    }
+
     fn meta_nodes(&self) -> Vec<NodeId> {
         match self.site.themes.first_of(&[Theme::Placement, Theme::Recovery]) {
             Theme::Placement => (1..=placement::NODES).map(NodeId).collect(),

@@ -258,7 +258,7 @@ fn intervals(themes: Themes) -> Intervals {
         colocation: usual.colocation.filter(|_| themes.places()),
         node_events: usual.node_events,
         upgrade_delay: None,
-        has_probes: false,
+        has_probes: themes.has(Theme::Detours),
         scrub: None,
         // Where replicas do not move, only short logs lead to snapshots.
         log_retention: usual.log_retention.filter(|_| themes.places()),

@@ -59,8 +59,10 @@ pub enum LastingFault {
     NoWayIn,
     /// It can connect to no node.
     NoWayOut,
-    /// One follower cannot connect to it. If it leads, that follower is the one that is cut off.
+    /// One follower cannot connect to it. The clients of both count, since neither is at fault.
     NoWayFromOne,
+    /// It cannot connect to the reader; if it is the reader, then to the leader. All clients count.
+    NoWayToOne,
     /// It has missed a load, and gets the log slowly.
     CatchingUp,
 }
@@ -70,8 +72,16 @@ impl LastingFault {
     pub fn cases() -> Vec<(LastingFault, Role)> {
         use LastingFault::*;
 
-        let faults =
-            [SlowNetwork, SlowDisk, Stuttering, NoWayIn, NoWayOut, NoWayFromOne, CatchingUp];
+        let faults = [
+            SlowNetwork,
+            SlowDisk,
+            Stuttering,
+            NoWayIn,
+            NoWayOut,
+            NoWayFromOne,
+            NoWayToOne,
+            CatchingUp,
+        ];
         let in_role = |role| faults.map(|fault| (fault, role));
         [Role::Leader, Role::Follower, Role::Reader].into_iter().flat_map(in_role).collect()
     }
@@ -103,25 +113,20 @@ async fn steps(script: Script, fault: LastingFault, role: Role) -> Result<Counts
     let leader = set_up(&script).await;
     let (follower, other_follower) = (leader % 3 + 1, (leader + 1) % 3 + 1);
     let sick = match role {
-        Role::Leader if fault == LastingFault::NoWayFromOne => other_follower,
         Role::Leader => leader,
         Role::Follower => follower,
         Role::Reader => PROXY,
     };
 
     let counts = Arc::new(Mutex::new(Counts::new()));
+    let is_of_link = matches!(fault, LastingFault::NoWayFromOne | LastingFault::NoWayToOne);
     for node in 1..=PROXY {
-        start_clients(&script, node, (node != sick).then_some(&counts));
+        start_clients(&script, node, (node != sick || is_of_link).then_some(&counts));
     }
     script.sleep(4_000).await;
     let before = measure(&script, &counts, BEFORE).await;
 
-    match (fault, role) {
-        (LastingFault::NoWayFromOne, Role::Leader) => {
-            script.cluster.network.bar(NodeId(sick), NodeId(leader))
-        }
-        _ => strike(&script, fault, sick, other_follower).await,
-    }
+    strike(&script, fault, sick, (leader, other_follower)).await;
     script.sleep(GRACE).await;
     let after = measure(&script, &counts, AFTER).await;
     if fault == LastingFault::CatchingUp {
@@ -198,7 +203,12 @@ async fn measure(script: &Script, counts: &Mutex<Counts>, millis: u64) -> Counts
     counts.lock().clone()
 }
 
-async fn strike(script: &Script, fault: LastingFault, node: u64, healthy_follower: u64) {
+async fn strike(
+    script: &Script,
+    fault: LastingFault,
+    node: u64,
+    (leader, healthy_follower): (u64, u64),
+) {
     let (cluster, sick) = (&script.cluster, NodeId(node));
     let others = cluster.ids().into_iter().filter(|other| *other != sick);
 
@@ -211,6 +221,9 @@ async fn strike(script: &Script, fault: LastingFault, node: u64, healthy_followe
         LastingFault::NoWayIn => others.for_each(|other| cluster.network.bar(other, sick)),
         LastingFault::NoWayOut => others.for_each(|other| cluster.network.bar(sick, other)),
         LastingFault::NoWayFromOne => cluster.network.bar(NodeId(healthy_follower), sick),
+        LastingFault::NoWayToOne => {
+            cluster.network.bar(sick, NodeId(if node == PROXY { leader } else { PROXY }))
+        }
         LastingFault::CatchingUp => {
             cluster.crash(sick);
             script.sleep(3_000).await;

@@ -28,6 +28,7 @@ mod non_voters;
 mod periods;
 mod read_leases;
 mod reads;
+mod rechecks;
 mod recoveries;
 mod repairs;
 mod restarts;
@@ -92,6 +93,10 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         periods::reference_to_a_shrinking_period => None,
         periods::periods_overlap_after_a_lost_lock => Some(Bug::PredicateLockNotChecked),
         periods::period_overlaps_a_prepared_one => Some(Bug::IntentsNotListed),
+        rechecks::rivals_win => Some(Bug::RecheckSkipped),
+        rechecks::neighbours_do_no_harm => None,
+        rechecks::lock_was_passed => Some(Bug::RetakenLockIgnoresMarks),
+        rechecks::one_of_two_leaders_dies => None,
         recoveries::counters_lag_behind_rows => Some(Bug::RecoveryReusesIds),
         cached_tables::holder_is_cut_off => Some(Bug::ExpiredCopyRead),
         cached_tables::holder_is_cut_off_from_the_writer => None,
@@ -288,6 +293,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         repairs::logs_are_written_anew => None,
         repairs::the_last_copy_stays => None,
         repairs::meta_loses_its_state => None,
+        repairs::damaged_nodes_start_together => None,
         repairs::replica_differs_from_the_majority => None,
         repairs::all_replicas_differ => None,
         restarts::log_outlives_its_leader => Some(Bug::FollowerDropsRetainedLog),

@@ -27,12 +27,12 @@ fn contents(script: &Script, id: u64) -> Result<Vec<Vec<u8>>, String> {
     export.collect::<Result<_, _>>().map_err(|error| format!("node {id}: {error}"))
 }
 
-/// As a start does with a table file that is missing.
 fn lose(script: &Script, id: u64, keyspace: Keyspace, span: Span) {
-    let (disk, mut batch) = (node(script, id).disk.clone(), WriteBatch::new());
-    batch.delete_range(keyspace, &span.start, &span.end);
-    disk.add_holes(keyspace, &span.into(), "a file is lost").expect("a record");
-    disk.write(batch, Durability::Synced).expect("a deletion");
+    crate::damage::lose(&node(script, id), keyspace, span);
+}
+
+fn meta_pairs() -> Span {
+    Span::prefix(Key::from([&[0x12][..], &[0; 8]].concat()))
 }
 
 /// As a wrong bit in memory does, before a checksum is computed.
@@ -195,7 +195,7 @@ pub(super) async fn the_last_copy_stays(script: Script) -> Verdict {
 /// Its vote makes the majority while it has no state.
 pub(super) async fn meta_loses_its_state(script: Script) -> Verdict {
     fill(&script).await;
-    let pairs = Span::prefix(Key::from([&[0x12][..], &[0; 8]].concat()));
+    let pairs = meta_pairs();
     let stored = |id| {
         let patch = node(&script, id).disk.snapshot().patch(Keyspace::Local, &pairs, usize::MAX);
         patch.map(|patch| patch.entries).map_err(|error| error.to_string())
@@ -224,6 +224,23 @@ pub(super) async fn meta_loses_its_state(script: Script) -> Verdict {
         script.sleep(70).await;
     }
     Err("the replicas of meta differ".into())
+}
+
+/// No node can register before meta is repaired, since the one with its state has the shortest log.
+pub(super) async fn damaged_nodes_start_together(script: Script) -> Verdict {
+    fill(&script).await;
+    script.cluster.crash(NodeId(3));
+    script.sleep(3_000).await;
+    script.split(45).await;
+    for id in [1, 2] {
+        lose(&script, id, Keyspace::Local, meta_pairs());
+        script.cluster.crash(NodeId(id));
+    }
+
+    VOTERS.iter().for_each(|id| script.cluster.restart(NodeId(*id)));
+    until_repaired(&script).await?;
+    script.write(50, 8).await;
+    require(script.read(1).await == Some(7), "a row is lost")
 }
 
 async fn compare(script: &Script) -> Result<u64, String> {

@@ -57,6 +57,16 @@ fn seeds_with_sick_disks() {
 }
 
 #[test]
+fn seeds_with_detours() {
+    run_seeds(|_| Detours.into(), testkit::seeds(1..4), &[]);
+}
+
+#[test]
+fn seeds_with_damage() {
+    run_seeds(|_| Damage.into(), testkit::seeds(1..4), &["damage done"]);
+}
+
+#[test]
 fn seeds_with_a_recovery() {
     let expected =
         ["recovery without loss done", "recovery with loss done", "interrupted recovery done"];

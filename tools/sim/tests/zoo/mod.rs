@@ -43,6 +43,7 @@ const ZOO: &[(Bug, Theme, &[Scenario], usize)] = &[
     (Bug::JournalOutlivesTerm, Theme::Jobs, &[Mixed, Serializable], 50),
     (Bug::JobEpochIgnored, Theme::Jobs, &[Mixed, Serializable], 50),
     (Bug::ProtectionIgnored, Theme::Jobs, &[Mixed, Serializable], 50),
+    (Bug::PatchAppliedLate, Theme::Damage, &[Mixed], 50),
     (Bug::LateSpillReplaces, Theme::Spills, &[Mixed], 50),
     (Bug::PreparedExpires, Theme::Prepared, &[Mixed], 50),
     (Bug::PreparedLosesFences, Theme::Prepared, &[Locks], 50),

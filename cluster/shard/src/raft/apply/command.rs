@@ -102,7 +102,12 @@ impl Applier {
         state.applied.max_ts = state.applied.max_ts.max(command.max_ts);
         if let Some(Trigger::Resolve { intents, .. }) = &command.trigger {
             let has_copies = state.known.descriptor.voters().count() > 1;
-            resolve(&self.engine, intents, has_copies, &mut self.batch)?;
+            resolve(
+                &self.engine,
+                intents,
+                (&state.known.descriptor.spans, has_copies),
+                &mut self.batch,
+            )?;
         }
         if !command.effects.is_empty() {
             if entry.data.len() >= REFERRED_BYTES_MIN {
@@ -189,11 +194,14 @@ impl Applier {
     }
 }
 
+/// Their record is written again with each change. Further ones include the rows between them.
+const HOLES_MAX: usize = 256;
+
 /// The versions of intents that cannot be read become holes, so the replica goes on.
 fn resolve(
     engine: &Engine,
     intents: &Resolution,
-    has_copies: bool,
+    (spans, has_copies): (&base::SpanSet, bool),
     batch: &mut WriteBatch,
 ) -> StorageResult<()> {
     let may_skip = || {
@@ -202,7 +210,11 @@ fn resolve(
     };
     match intents.apply(&engine.snapshot(), batch) {
         Err(StorageError::Corrupt(why)) if may_skip() => {
-            engine.add_holes(Keyspace::Data, &intents.apply_without_versions(batch), &why)
+            let mut rows = intents.apply_without_versions(batch);
+            if engine.holes(Keyspace::Data).len() + rows.len() > HOLES_MAX {
+                rows = spans.intersect(&rows.hull().into());
+            }
+            engine.add_holes(Keyspace::Data, &rows, &why)
         }
         applied => applied,
     }

@@ -8,6 +8,7 @@ use crate::raft::apply::state::{ApplyState, Service};
 use crate::raft::events::ApplyTask;
 use crate::raft::group::waiter::Reply;
 use crate::raft::{Applier, RaftError, RaftLoop, local};
+use base::zoo::Bug;
 use base::{KvError, KvResult, MonoTime, RangeId};
 use std::collections::BTreeMap;
 use std::mem::take;
@@ -111,6 +112,9 @@ impl Applier {
         let applied = self.states.get(&range).map(|state| state.applied.index);
         let is_taken = self.holds.by_range.get(&range).is_some_and(|hold| hold.action.is_some());
         match (step, applied) {
+            (HoldStep::Begin(_, reply), Some(applied)) if Bug::PatchAppliedLate.is_planted() => {
+                drop(reply.send(Ok(applied)))
+            }
             (HoldStep::Begin(limit, reply), Some(applied)) => {
                 if reply.send(Ok(applied)).is_ok() {
                     let hold = self.holds.begin(range, applied, limit);
@@ -150,6 +154,11 @@ impl Applier {
             let is_over = now >= *hold.end.get_or_insert(now + hold.limit) || applied.is_none();
             match hold.action.take() {
                 Some((index, action)) if applied == Some(index) => self.act(range, action)?,
+                Some((index, action))
+                    if applied > Some(index) && Bug::PatchAppliedLate.is_planted() =>
+                {
+                    self.act(range, action)?
+                }
                 Some((index, action)) if is_over || applied > Some(index) => action.fail(range),
                 None if is_over => {}
                 action => {

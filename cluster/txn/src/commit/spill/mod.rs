@@ -113,13 +113,26 @@ impl Txn {
         Box::pin(async move { self.spill_buffer(&from).await })
     }
 
-    /// What it keeps in memory, and whether that is too much.
+    /// Begins to spill if its writes or locks are too many to keep, and if no savepoint, statement or cursor would notice.
+    /// Answers whether it has.
+    #[inline]
+    pub async fn make_room(&mut self) -> KvResult<bool> {
+        let is_full = self.has_many_locks()
+            || self.is_spill_due(self.unspilled_bytes()) && self.can_undo_spills();
+        if is_full {
+            self.spill_user_rows().await?;
+        }
+        Ok(is_full)
+    }
+
+    /// What it keeps in memory.
     #[inline]
     pub fn memory(&self) -> TxnMemory {
-        let has_many_locks = self.has_many_locks();
-        let is_full =
-            has_many_locks || self.is_spill_due(self.unspilled_bytes()) && self.can_undo_spills();
-        TxnMemory { buffered_bytes: self.buffer.bytes(), has_many_locks, is_full }
+        TxnMemory {
+            buffered_bytes: self.buffer.bytes(),
+            unspilled_bytes: self.unspilled_bytes(),
+            has_many_locks: self.has_many_locks(),
+        }
     }
 
     /// What the buffer has gained since the last spill.

@@ -143,7 +143,7 @@ impl ScanOp {
         let most = if cx.state.is_paced(self.id) { cx.state.stride(self.id) } else { BATCH_ROWS };
         let count =
             self.left.map_or(most, |left| most.min(left as usize)).min(self.locks.unlocked.len());
-        crate::write::bound_locks(cx).await?;
+        crate::write::make_room(cx).await?;
 
         // The first rows of a queue are mostly taken. Keys that were given, and not read, may be absent from the snapshot.
         let mut locked = LockAnswers::new();

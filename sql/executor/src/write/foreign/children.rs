@@ -2,7 +2,7 @@
 
 use super::keys::{key_to_check, same, shown_values};
 use super::wanted::{ParentChecks, refers};
-use super::{Event, QueueRun, has_index_checks};
+use super::{Event, QueueRun, has_index_checks, recheck};
 use crate::errors::ExecResult;
 use crate::large_values::resolve_constrained;
 use crate::state::Cx;
@@ -24,26 +24,30 @@ pub(super) fn note_parents<'r>(
     rows: impl Iterator<Item = (Option<&'r [Datum]>, &'r [Datum])> + Clone,
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
-    let state = &mut *cx.state;
-    if target.parents.is_empty() || state.host.is_replica() {
+    if target.parents.is_empty() || cx.state.host.is_replica() {
         return Ok(());
     }
 
     let mut reread = Vec::new();
     for (number, parent) in target.parents.iter().enumerate() {
-        let is_deferred = state.host.is_deferred(parent.key.timing());
+        let is_deferred = cx.state.host.is_deferred(parent.key.timing());
         if is_deferred || parent.key.has_period {
             reread.push(number);
             let written = referring_rows(target, number, rows.clone())?;
-            if !written.is_empty() {
-                state
-                    .references
-                    .note(Event::Written { target: target.clone(), number, written }, is_deferred);
+            if written.is_empty() {
+                continue;
             }
+
+            let event = Event::Written { target: target.clone(), number, written };
+            if parent.key.has_period {
+                recheck::note(|| event.clone(), cx);
+            }
+            cx.state.references.note(event, is_deferred);
         }
     }
 
     // The triggers of another write may make the parents, and other constraints of the same rows come first.
+    let state = &mut *cx.state;
     let references = &mut state.references;
     let is_queued =
         (state.plan.writes_aside || has_index_checks(target)) && !references.now.is_empty();

@@ -3,7 +3,7 @@
 
 use super::exclusion_locks::ValueLocks;
 use super::keys::{has_values, key_columns, key_to_check, shown_values, values_of};
-use super::{Event, QueueRun};
+use super::{Event, QueueRun, recheck};
 use crate::errors::ExecResult;
 use crate::large_values::resolve_constrained;
 use crate::op::mismatch;
@@ -52,6 +52,7 @@ pub(super) fn note_rows<'r>(
 
         let event = Event::Apart { target: target.clone(), index: index.id, rows };
         let is_deferred = cx.state.host.is_deferred(index.timing());
+        recheck::note(|| event.clone(), cx);
         cx.state.references.note(event, is_deferred);
     }
     Ok(())
@@ -64,13 +65,17 @@ pub(in crate::write) fn excludes_at_once(index: &Index) -> bool {
 
 /// Checks such constraints for a row that was just written.
 pub(in crate::write) async fn check_exclusions(
-    target: &WriteTarget,
+    target: &Arc<WriteTarget>,
     row: &[Datum],
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
     for index in &target.table.indexes {
         if excludes_at_once(index) {
             let rows = vec![layout::row_key(&target.table, row)?];
+            recheck::note(
+                || Event::Apart { target: target.clone(), index: index.id, rows: rows.clone() },
+                cx,
+            );
             QueueRun::new(cx.txn, cx.state.context()).check_apart(target, index.id, rows).await?;
         }
     }

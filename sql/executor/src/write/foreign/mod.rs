@@ -17,6 +17,7 @@ mod exclusion_locks;
 mod keys;
 mod parents;
 mod periods;
+mod recheck;
 mod statement_writes;
 mod stored;
 mod unique;
@@ -27,6 +28,7 @@ pub use action::{Action, Change};
 pub(super) use exclusion::{ExclusionCheck, check_exclusions, excludes_at_once, meets_other_row};
 pub(super) use parents::{note_changed, note_deleted, note_moved};
 pub use periods::{PeriodQuery, empty_period};
+pub use recheck::Rechecks;
 
 use super::changes::{keeps_columns, keeps_key};
 use super::triggers::TransitionTables;
@@ -530,8 +532,7 @@ impl<'a> QueueRun<'a> {
 
     /// Spills what many small actions and checks add up to. True if the events have moved to a file.
     async fn bound(&mut self, noted: &mut References) -> ExecResult<bool> {
-        if self.txn.memory().is_full {
-            self.txn.spill_user_rows().await?;
+        if self.txn.make_room().await? {
             Box::pin(self.txn.settle_spilled()).await?;
         }
         let is_large = is_large(noted.memory(), &*self.txn);

@@ -7,7 +7,7 @@ use super::keys::{
     shown_values, type_of, values_of,
 };
 use super::unreferenced::may_have_rows;
-use super::{Event, QueueRun, References};
+use super::{Event, QueueRun, References, recheck};
 use crate::errors::ExecResult;
 use crate::kv::is_changed;
 use crate::op::RowKeys;
@@ -212,6 +212,7 @@ fn note_left(target: &Arc<WriteTarget>, number: usize, mut left: Vec<RemovedKey>
     let is_deferred =
         first.action == ForeignKeyAction::NoAction && cx.state.host.is_deferred(key.timing());
     let event = Event::Left { target: target.clone(), number, left };
+    recheck::note(|| event.clone(), cx);
     cx.state.references.note(event, is_deferred);
 }
 

@@ -2,7 +2,7 @@
 //! everything is written each key that was written has to be that of one row.
 
 use super::keys::{has_values, key_columns, prefix, shown_values, values_of};
-use super::{Event, QueueRun};
+use super::{Event, QueueRun, recheck};
 use crate::errors::ExecResult;
 use crate::kv::first_rows;
 use crate::op::RowKeys;
@@ -47,6 +47,7 @@ pub(super) fn note_keys<'r>(
 
         let event = Event::Single { target: target.clone(), index: index.id, keys };
         let is_deferred = cx.state.host.is_deferred(index.timing());
+        recheck::note(|| event.clone(), cx);
         cx.state.references.note(event, is_deferred);
     }
 

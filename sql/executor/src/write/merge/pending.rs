@@ -88,7 +88,7 @@ impl MergeWriter<'_> {
         if spilling::may_forget(self.touched.len(), cx) {
             self.touched.clear();
         }
-        if cx.txn.memory().is_full { spilling::spill(cx).await } else { Ok(()) }
+        spilling::make_room(cx).await
     }
 
     pub(super) async fn finish(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {

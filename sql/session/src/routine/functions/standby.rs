@@ -17,9 +17,10 @@ use replication::{EPOCH_MICROS, Lsn};
 use std::time::Duration;
 use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
-const NAMES: [&str; 10] = [
+const NAMES: [&str; 11] = [
     "follow_backup",
     "promote",
+    "promote_for_trial",
     "pg_promote",
     "pg_last_wal_receive_lsn",
     "pg_last_wal_replay_lsn",
@@ -34,13 +35,13 @@ pub(super) fn has(name: &str) -> bool {
     NAMES.contains(&name)
 }
 
-pub(super) fn promote_declaration() -> HostFunction {
-    let args = [oid::BOOL, oid::TIMESTAMPTZ, oid::BOOL];
+pub(super) fn promote_declaration(name: &str) -> HostFunction {
+    let args = [oid::BOOL, oid::TIMESTAMPTZ];
     HostFunction {
-        names: ["catch_up", "wait_for", "trial"].map(str::to_owned).into(),
-        defaults: ["true", "NULL", "false"].map(str::to_owned).into(),
+        names: ["catch_up", "wait_for"].map(str::to_owned).into(),
+        defaults: ["true", "NULL"].map(str::to_owned).into(),
         strict: false,
-        ..HostFunction::new("sharddb", "promote", &args, SqlType::TIMESTAMPTZ)
+        ..HostFunction::new("sharddb", name, &args, SqlType::TIMESTAMPTZ)
     }
 }
 
@@ -85,7 +86,8 @@ pub(super) fn call<'a>(
 
         let (id, is_paused) = ([Datum::Int8(job.id as i64)], job.state == JobState::Paused);
         Ok(match name {
-            "promote" => moment(promote_and_warn(view, args).await?),
+            "promote" => moment(promote_and_warn(view, args, false).await?),
+            "promote_for_trial" => moment(promote_and_warn(view, args, true).await?),
             "pg_promote" => Datum::Bool(promote_within(view, args).await?),
             "pg_wal_replay_pause" => order(view, &id, Order::Pause).await?,
             "pg_wal_replay_resume" => order(view, &id, Order::Resume).await?,
@@ -133,14 +135,17 @@ async fn follow(engine: &Engine, args: &[Datum]) -> JobResult<Datum> {
     Ok(Datum::Int8(id as i64))
 }
 
-/// `sharddb.promote(catch_up, wait_for, trial)`
-async fn promote_and_warn(view: &StatementContext, args: &[Datum]) -> JobResult<u64> {
+/// `sharddb.promote(catch_up, wait_for)`
+async fn promote_and_warn(
+    view: &StatementContext,
+    args: &[Datum],
+    is_trial: bool,
+) -> JobResult<u64> {
     let time = match (&args[0], time_arg(&args[1])) {
         (Datum::Bool(true), time) => time.or(Some(0)),
         (Datum::Bool(false), None) => None,
         _ => return Err(invalid("catch_up must be true, or false without wait_for")),
     };
-    let Datum::Bool(is_trial) = args[2] else { return Err(invalid("trial must not be null")) };
 
     let promoted = promote(&view.shared.engine, time, is_trial).await?;
     if !is_trial {

@@ -15,7 +15,7 @@ impl Interpreter<'_> {
         self.settle_domains().await?;
 
         // After an error, everything is undone that the block has done since here.
-        let savepoint = Savepoint::set(self.shared, self.transaction, String::new(), 0);
+        let savepoint = Savepoint::set(self.shared, self.transaction, String::new());
         self.transaction.guards += 1;
         let mut result = self.steps(&block.body).await;
         if result.is_ok() {

@@ -1,0 +1,123 @@
+//! Schedules of commits that have lost the locks of their constraints (`docs/design/transactions.md#lost-locks`).
+
+use super::script::{PROXY, Script, Verdict, require};
+use crate::workload::statements::connection::Connection;
+use base::NodeId;
+
+const TABLES: &str = "CREATE TABLE parent (id int PRIMARY KEY) WITH (cached = off);
+    CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES parent);
+    CREATE TABLE toy (id int PRIMARY KEY, parent int REFERENCES parent ON DELETE CASCADE);
+    CREATE TABLE booking (id int PRIMARY KEY, during int4range, EXCLUDE USING gist (during WITH &&));
+    CREATE TABLE rank (id int PRIMARY KEY, n int UNIQUE DEFERRABLE);
+    INSERT INTO parent SELECT generate_series(1, 9); INSERT INTO toy VALUES (1, 2)";
+
+/// A statement, one that conflicts with it, and one that only comes close.
+const CASES: [[&str; 3]; 5] = [
+    [
+        "DELETE FROM parent WHERE id = 1",
+        "INSERT INTO child VALUES (1, 1)",
+        "INSERT INTO child VALUES (1, 9)",
+    ],
+    [
+        "DELETE FROM parent WHERE id = 2",
+        "INSERT INTO toy VALUES (2, 2)",
+        "INSERT INTO toy VALUES (2, 9)",
+    ],
+    [
+        "UPDATE parent SET id = 33 WHERE id = 3",
+        "INSERT INTO child VALUES (3, 3)",
+        "INSERT INTO child VALUES (3, 9)",
+    ],
+    [
+        "INSERT INTO booking VALUES (1, '[1,5)')",
+        "INSERT INTO booking VALUES (2, '[4,8)')",
+        "INSERT INTO booking VALUES (2, '[5,8)')",
+    ],
+    [
+        "INSERT INTO rank VALUES (1, 1)",
+        "INSERT INTO rank VALUES (2, 1)",
+        "INSERT INTO rank VALUES (2, 2)",
+    ],
+];
+
+async fn set_up(script: &Script) -> (Connection, Connection) {
+    let (slow, mut other) = (script.connect(PROXY).await, script.connect(2).await);
+    other.run(TABLES).await.expect("tables");
+    (slow, other)
+}
+
+/// As if every leader had failed.
+fn lose_locks(script: &Script) {
+    for life in script.cluster.ids().into_iter().filter_map(|id| script.cluster.life(id)) {
+        life.node.store.release_locks_of(NodeId(PROXY), u64::MAX);
+    }
+}
+
+/// The first statements lose their locks, and commit after the second one. Answers the SQLSTATE of their COMMIT.
+async fn commit_late(
+    script: &Script,
+    (slow, other): &mut (Connection, Connection),
+    first: &str,
+    second: &str,
+) -> Result<(), String> {
+    slow.run("BEGIN").await.expect("a transaction");
+    slow.run(first).await.expect(first);
+    lose_locks(script);
+    other.run(second).await.expect(second);
+    slow.run("COMMIT").await.map_err(|error| format!("{error:?}"))
+}
+
+fn is_conflict(outcome: &Result<(), String>) -> bool {
+    outcome.as_ref().is_err_and(|error| error.contains("40001"))
+}
+
+pub(super) async fn rivals_win(script: Script) -> Verdict {
+    let mut sessions = set_up(&script).await;
+    for [first, rival, _] in CASES {
+        let outcome = commit_late(&script, &mut sessions, first, rival).await;
+        require(is_conflict(&outcome), format!("{first}: {outcome:?}"))?;
+    }
+    Ok(())
+}
+
+pub(super) async fn neighbours_do_no_harm(script: Script) -> Verdict {
+    let mut sessions = set_up(&script).await;
+    for [first, _, neighbour] in CASES {
+        let outcome = commit_late(&script, &mut sessions, first, neighbour).await;
+        require(outcome.is_ok(), format!("{first}: {outcome:?}"))?;
+    }
+
+    let counts = "SELECT (SELECT count(*) FROM parent), (SELECT count(*) FROM booking), (SELECT count(*) FROM rank)";
+    let found = sessions.1.rows(counts).await;
+    require(found == Ok(vec![vec![7, 2, 2]]), format!("{found:?}"))
+}
+
+/// The row has served as a mutex before it was deleted.
+pub(super) async fn lock_was_passed(script: Script) -> Verdict {
+    let mut sessions = set_up(&script).await;
+    let first = "SELECT id FROM parent WHERE id = 1 FOR UPDATE; DELETE FROM parent WHERE id = 1";
+    let second = "BEGIN; SELECT id FROM parent WHERE id = 1 FOR UPDATE; INSERT INTO rank VALUES (1, 1); COMMIT";
+    let outcome = commit_late(&script, &mut sessions, first, second).await;
+    require(is_conflict(&outcome), format!("{outcome:?}"))
+}
+
+/// The range that keeps its leader takes the first prewrite, and with it the transaction's own lock marks.
+pub(super) async fn one_of_two_leaders_dies(script: Script) -> Verdict {
+    let (mut slow, mut other) = set_up(&script).await;
+    other.run("SELECT sharddb.split_table('rank', 0)").await.expect("a split");
+    script.sleep(1_000).await;
+    script.lead(1, 3).await;
+
+    for sql in [
+        "BEGIN",
+        CASES[0][0],
+        CASES[3][0],
+        CASES[4][0],
+        "SELECT id FROM parent WHERE id = 5 FOR UPDATE",
+    ] {
+        slow.run(sql).await.expect(sql);
+    }
+    script.cluster.crash(NodeId(3));
+    let outcome = slow.run("COMMIT").await;
+    require(outcome.is_ok(), format!("{outcome:?}"))
+}
