@@ -69,6 +69,7 @@ pub struct Node {
     pub(crate) zone: String,
     pub(crate) is_reader: bool,
     pub(crate) links: Arc<Links>,
+    pub(crate) delegates: Arc<OtherNodes>,
     pub(crate) intervals: Intervals,
     pub(crate) watermark: GcWatermark,
     pub(crate) meta_contact: MetaContact,
@@ -170,6 +171,7 @@ fn connect(
         store,
         raft,
         supervisor,
+        delegates: Arc::new(OtherNodes::new(host.clone(), links.clone())),
         host,
         links,
         transport,
@@ -189,9 +191,7 @@ fn connect(
         shadows: sql::Shadows::default(),
     });
     if let Some(engine) = &node.engine {
-        engine
-            .delegation
-            .set_delegates(Arc::new(OtherNodes(node.host.clone(), node.links.clone())));
+        engine.delegation.set_delegates(node.delegates.clone());
         engine.sort_peers.get_or_init(|| Arc::new(SortingNodes(node.host.clone())));
         ddl::register_jobs(engine);
         engine.set_nodes(Arc::new(AllNodes(Arc::downgrade(&node))));

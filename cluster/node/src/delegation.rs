@@ -1,11 +1,17 @@
 //! Carries delegated transactions between nodes (`docs/design/placement.md#delegation`).
 
 use crate::control::{ControlRequest, ControlResponse};
+use crate::links::Links;
 use crate::{Host, Node, Reporter};
 use base::codec::Needs;
 use base::meta_api::NodeStatus;
 use base::{BoxFuture, KvError, KvResult, NodeId, Version};
+use futures::FutureExt;
+use futures::channel::oneshot;
+use futures::future::{Either, Shared, select};
+use parking_lot::Mutex;
 use sql::delegation::{Decline, Delegates, Request, RequestId, Response};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,25 +26,51 @@ const TRIM_EVERY: Duration = Duration::from_secs(10);
 const DRAIN_POLL: Duration = Duration::from_millis(10);
 
 /// Sends them as control requests.
-pub(crate) struct OtherNodes(pub(crate) Arc<dyn Host>, pub(crate) Arc<crate::links::Links>);
+pub(crate) struct OtherNodes {
+    host: Arc<dyn Host>,
+    links: Arc<Links>,
+    /// For each node that runs transactions of this one: ends when meta no longer lists it as live.
+    deaths: Mutex<BTreeMap<NodeId, (oneshot::Sender<()>, Death)>>,
+}
+
+type Death = Shared<oneshot::Receiver<()>>;
+
+impl OtherNodes {
+    pub(crate) fn new(host: Arc<dyn Host>, links: Arc<Links>) -> OtherNodes {
+        OtherNodes { host, links, deaths: Mutex::default() }
+    }
+
+    fn death_of(&self, node: NodeId) -> Death {
+        let new = || {
+            let (life, death) = oneshot::channel();
+            (life, death.shared())
+        };
+        self.deaths.lock().entry(node).or_insert_with(new).1.clone()
+    }
+}
 
 impl Delegates for OtherNodes {
     fn run(&self, node: NodeId, request: Request) -> BoxFuture<'static, KvResult<Response>> {
         // The gateway runs it then, without first waiting for a connection.
-        if self.1.relay_for(node).is_some() {
+        if self.links.relay_for(node).is_some() {
             return Box::pin(std::future::ready(Err(KvError::Unreachable {
                 node,
                 maybe_sent: false,
             })));
         }
 
-        let call = self.0.call_control(
+        let call = self.host.call_control(
             node,
             &ControlRequest::Delegate(Needs, Box::new(request)),
             RUN_TIMEOUT,
         );
+        // One that reaches nobody keeps its connections, and would try for as long as in an outage.
+        let death = self.death_of(node);
         Box::pin(async move {
-            match call.await? {
+            let Either::Left((answer, _)) = select(call, death).await else {
+                return Ok(Response::Unknown);
+            };
+            match answer? {
                 ControlResponse::Delegated(_, response) => Ok(response),
                 // Its host has not passed the request on.
                 ControlResponse::Failed(reason) => Err(KvError::Unavailable(reason)),
@@ -48,8 +80,11 @@ impl Delegates for OtherNodes {
     }
 
     fn cancel(&self, node: NodeId, id: RequestId) -> BoxFuture<'static, ()> {
-        let call =
-            self.0.call_control(node, &ControlRequest::CancelDelegated(Needs, id), CANCEL_TIMEOUT);
+        let call = self.host.call_control(
+            node,
+            &ControlRequest::CancelDelegated(Needs, id),
+            CANCEL_TIMEOUT,
+        );
         Box::pin(async move { drop(call.await) })
     }
 }
@@ -78,6 +113,10 @@ impl Node {
 
     /// Meta has listed the nodes.
     pub(crate) fn see_delegates(&self, nodes: &[NodeStatus]) {
+        let is_live =
+            |node: &NodeId| nodes.iter().any(|own| own.descriptor.node == *node && own.is_live);
+        self.delegates.deaths.lock().retain(|node, _| is_live(node));
+
         if let Some(engine) =
             self.engine.as_ref().filter(|_| self.client.active_version() >= Version::INTEGRITY)
         {

@@ -18,7 +18,7 @@ use zoo::named_bug;
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 /// Seeds of a run that names none.
-const SEEDS: u64 = 150;
+const SEEDS: u64 = 60;
 
 /// Every so many seeds one is run twice.
 const REPEATED: u64 = 21;

@@ -1,14 +1,14 @@
 //! One node stays sick, and the others keep four fifths of their rate. Seeds take turns at the faults and roles.
 
 use crate::{caught, has_usual_seeds, on_all_cores};
-use sim::LastingFault::{self, NoWayFromOne, NoWayIn, Stuttering};
+use sim::LastingFault::{self, NoWayFromOne, NoWayOut, SlowNetwork};
 use sim::Role;
 
 const PERCENT_MIN: u64 = 80;
 
 /// The cases of a run that names no seeds.
 const SAMPLE: [(LastingFault, Role); 3] =
-    [(NoWayFromOne, Role::Leader), (Stuttering, Role::Follower), (NoWayIn, Role::Reader)];
+    [(NoWayOut, Role::Leader), (NoWayFromOne, Role::Leader), (SlowNetwork, Role::Follower)];
 
 #[test]
 fn seeds_with_a_lasting_fault() {

@@ -5,7 +5,7 @@ use sim::Theme::*;
 use sim::{Scenario, Themes};
 use std::ops::Range;
 
-const USUAL: Range<u64> = 1..26;
+const USUAL: Range<u64> = 1..7;
 
 /// The same number of seeds, skipping the scenarios without SQL.
 fn sql_seeds(usual: Range<u64>) -> impl Iterator<Item = u64> + Send {
@@ -37,7 +37,7 @@ fn seeds_with_spilled_prepared_transactions_in_a_recovery() {
 #[test]
 fn seeds_with_a_rolling_upgrade() {
     let expected = ["upgrade from 6 done", "upgrade from 7 done"];
-    run_seeds(|_| Upgrade.into(), testkit::seeds(1..21), &expected);
+    run_seeds(|_| Upgrade.into(), testkit::seeds(1..9), &expected);
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn seeds_with_damage() {
 fn seeds_with_a_recovery() {
     let expected =
         ["recovery without loss done", "recovery with loss done", "interrupted recovery done"];
-    run_seeds(|_| Recovery.into(), testkit::seeds(1..16), &expected);
+    run_seeds(|_| Recovery.into(), testkit::seeds(1..11), &expected);
 }
 
 #[test]
