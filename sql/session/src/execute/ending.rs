@@ -287,16 +287,19 @@ async fn commit_rows(
     transaction: &mut Transaction,
 ) -> KvResult<Option<Timestamp>> {
     let (token, clock) = (shared.cancel.clone(), shared.engine.clock().clone());
-    let mut rechecks_left = RECHECKS_MAX;
+    let (mut rechecks_left, mut lost) = (RECHECKS_MAX, None);
     loop {
         // After DDL the checks might read by definitions that no longer hold.
         let may_retake = rechecks_left > 0
             && transaction.rechecks.can_repeat()
             && transaction.changes.is_empty();
         let conflict =
-            match transaction.txn.try_commit(interruption(&token, &clock), may_retake).await? {
-                Commit::Done(at) => return Ok(at),
-                Commit::LocksRetaken(conflict) => conflict,
+            match transaction.txn.try_commit(interruption(&token, &clock), may_retake).await {
+                Ok(Commit::Done(at)) => return Ok(at),
+                Ok(Commit::LocksRetaken(conflict)) => conflict,
+                // A waiter has taken a key whose INSERT had succeeded.
+                Err(error @ KvError::KeyExists { .. }) => return Err(lost.unwrap_or(error)),
+                Err(error) => return Err(error),
             };
 
         rechecks_left -= 1;
@@ -308,6 +311,7 @@ async fn commit_rows(
             // In PostgreSQL the rival would have failed. A violation would blame this transaction.
             return Err(if shared.interrupted().is_some() { KvError::Cancelled } else { conflict });
         }
+        lost = Some(conflict);
     }
 }
 

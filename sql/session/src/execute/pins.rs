@@ -49,6 +49,11 @@ pub(crate) async fn prepare_write(
         transaction.text_aliases.get_or_insert_with(|| TextAliasScope::new(&shared.drafts));
     }
 
+    // Taking the locks again would let waiters through. FOR KEY SHARE and foreign keys leave no trace for the commit to find.
+    if planned.locked.iter().any(|(_, strength)| *strength == LockStrength::Exclusive) {
+        transaction.rechecks.abandon();
+    }
+
     // The strongest locks first: a transaction that waits for one of them should not hold a weaker one on the table.
     let known = &planned.view.catalog;
     for view in written_views(planned) {

@@ -95,9 +95,21 @@ pub(super) async fn neighbours_do_no_harm(script: Script) -> Verdict {
 /// The row has served as a mutex before it was deleted.
 pub(super) async fn lock_was_passed(script: Script) -> Verdict {
     let mut sessions = set_up(&script).await;
-    let first = "SELECT id FROM parent WHERE id = 1 FOR UPDATE; DELETE FROM parent WHERE id = 1";
+    let first =
+        "SELECT id FROM parent WHERE id = 1 FOR NO KEY UPDATE; DELETE FROM parent WHERE id = 1";
     let second = "BEGIN; SELECT id FROM parent WHERE id = 1 FOR UPDATE; INSERT INTO rank VALUES (1, 1); COMMIT";
     let outcome = commit_late(&script, &mut sessions, first, second).await;
+    require(is_conflict(&outcome), format!("{outcome:?}"))
+}
+
+/// Neither transaction changes the row, so only a lock mark tells of the second.
+pub(super) async fn mutex_was_passed(script: Script) -> Verdict {
+    let mut sessions = set_up(&script).await;
+    let guarded = |id: u32| {
+        format!("SELECT id FROM parent WHERE id = 1 FOR UPDATE; INSERT INTO child VALUES ({id})")
+    };
+    let second = format!("BEGIN; {}; COMMIT", guarded(2));
+    let outcome = commit_late(&script, &mut sessions, &guarded(1), &second).await;
     require(is_conflict(&outcome), format!("{outcome:?}"))
 }
 
@@ -113,11 +125,20 @@ pub(super) async fn one_of_two_leaders_dies(script: Script) -> Verdict {
         CASES[0][0],
         CASES[3][0],
         CASES[4][0],
-        "SELECT id FROM parent WHERE id = 5 FOR UPDATE",
+        "SELECT id FROM parent WHERE id = 5 FOR NO KEY UPDATE",
     ] {
         slow.run(sql).await.expect(sql);
     }
     script.cluster.crash(NodeId(3));
     let outcome = slow.run("COMMIT").await;
     require(outcome.is_ok(), format!("{outcome:?}"))
+}
+
+/// A child leaves no trace on its parent, so nothing would show that it has passed the lock.
+pub(super) async fn for_update_is_not_retaken(script: Script) -> Verdict {
+    let mut sessions = set_up(&script).await;
+    let first = format!("SELECT id FROM parent WHERE id = 5 FOR UPDATE; {}", CASES[3][0]);
+    let outcome =
+        commit_late(&script, &mut sessions, &first, "INSERT INTO child VALUES (1, 5)").await;
+    require(is_conflict(&outcome), format!("{outcome:?}"))
 }

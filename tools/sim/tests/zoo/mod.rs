@@ -12,7 +12,6 @@ const ZOO: &[(Bug, Theme, &[Scenario], usize)] = &[
     (Bug::LateCheckIntent, Theme::Plain, &[References], 200),
     (Bug::RefreshShortCut, Theme::Plain, &[Serializable], 30),
     (Bug::AdvisoryLockNotChecked, Theme::Plain, &[Locks], 120),
-    (Bug::NoLockMark, Theme::Plain, &[Locks], 100),
     (Bug::NoDrain, Theme::Plain, &[Schema], 100),
     (Bug::ReadsNotRecorded, Theme::Plain, &[Serializable], 30),
     (Bug::NoRefresh, Theme::Plain, &[Serializable], 30),
