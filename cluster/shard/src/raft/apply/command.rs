@@ -208,6 +208,7 @@ fn resolve(
         let is_expected = engine.is_replicated() && engine.is_damaged();
         has_copies && (is_expected || !engine.holes(Keyspace::Locks).is_empty())
     };
+
     match intents.apply(&engine.snapshot(), batch) {
         Err(StorageError::Corrupt(why)) if may_skip() => {
             let mut rows = intents.apply_without_versions(batch);
