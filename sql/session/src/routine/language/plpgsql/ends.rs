@@ -2,6 +2,7 @@
 
 use super::{Interpreter, settings_of};
 use crate::execute::chain::next_transaction;
+use crate::portal::cursors::to_hold;
 use crate::transaction::begin;
 use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
@@ -42,9 +43,13 @@ impl Interpreter<'_> {
         let modes = *self.shared.modes.lock();
 
         // Cursors without HOLD end with their transaction.
-        self.shared.portals.retain(|portal| portal.is_held);
+        self.shared.portals.retain(|portal| portal.is_held || commits && portal.wants_hold);
 
+        let newly_held = to_hold(self.shared);
         let result = next_transaction(self.shared, self.transaction, commits).await;
+        if result.is_err() {
+            self.shared.portals.close(&newly_held);
+        }
         let next = &mut *self.transaction;
 
         // AND CHAIN keeps the modes of the old transaction.
