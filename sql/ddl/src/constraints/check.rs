@@ -65,7 +65,12 @@ impl Ddl<'_> {
         let given = check.name.as_ref().map(fold);
         let is_named = |known: &Check| known.is_inherited && Some(&known.name) == given.as_ref();
         let Some(at) = table.checks.iter().position(is_named) else { return Ok(false) };
-        if !self.say_the_same((&table.checks[at].expr, table), (expr, table))? {
+
+        // A partition has nothing of its own, so only CREATE TABLE may repeat a check.
+        let is_partition = table.is_partition();
+        if is_partition && self.view().catalog.table(table.oid).is_some()
+            || !self.say_the_same((&table.checks[at].expr, table), (expr, table))?
+        {
             return Ok(false);
         }
 
@@ -78,7 +83,7 @@ impl Ddl<'_> {
             (true, false) => (known.is_not_enforced, known.is_not_valid) = (false, false),
             _ => {}
         }
-        known.is_inherited = false;
+        known.is_inherited = is_partition;
         self.notice_merged_check(&known.name);
         Ok(true)
     }
