@@ -1,7 +1,8 @@
 //! Which expressions and plans are volatile or have effects.
 
-use crate::expr::{Expr, ExprKind};
+use crate::expr::{Expr, ExprKind, SubqueryKind};
 use crate::logical::{FunctionSource, LogicalPlan};
+use crate::walk::deep;
 use functions::{Function, Volatility};
 
 /// A call whose result changes or that has effects.
@@ -16,6 +17,17 @@ pub fn is_volatile(expr: &Expr) -> bool {
         }
         _ => false,
     }
+}
+
+/// [`has_volatile`], apart from subqueries whose one value serves all rows.
+pub fn is_volatile_by_row(expr: &Expr) -> bool {
+    if let ExprKind::Subquery(sub) = &expr.kind {
+        let is_value = matches!(sub.kind, SubqueryKind::Scalar | SubqueryKind::Array);
+        return has_volatile(expr) && !(is_value && sub.rel.free_columns().is_empty());
+    }
+    let mut found = is_volatile(expr);
+    expr.children(&mut |operand| found = found || deep(|| is_volatile_by_row(operand)));
+    found
 }
 
 /// Nothing in it writes, locks, calls into the session or is volatile.

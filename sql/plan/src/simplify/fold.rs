@@ -213,19 +213,29 @@ fn negated(condition: &Expr) -> Option<Expr> {
             ExprKind::IsNull(arg.clone(), !is_not)
         }
         ExprKind::Call(Callee::Operator(op), args) => {
-            const OPPOSITES: [[&str; 2]; 3] = [["=", "<>"], ["<", ">="], [">", "<="]];
-            let pair = OPPOSITES.iter().find(|pair| pair.contains(&op.symbol))?;
-
-            // Numbers, strings and times have a total order. Geometric types, for example, compare within a tolerance.
-            let is_total =
-                types::type_by_oid(op.left).is_some_and(|info| "NSD".contains(info.category));
-            let opposite =
-                functions::operator(pair[usize::from(pair[0] == op.symbol)], op.left, op.right);
-            ExprKind::Call(Callee::Operator(opposite.filter(|_| is_total)?), args.clone())
+            ExprKind::Call(Callee::Operator(negator(op)?), args.clone())
+        }
+        ExprKind::InList { eq, arg, list, negated } => {
+            ExprKind::InList { eq, arg: arg.clone(), list: list.clone(), negated: !negated }
+        }
+        ExprKind::AnyAll { op, arg, array, all } => {
+            ExprKind::AnyAll { op: negator(op)?, arg: arg.clone(), array: array.clone(), all: !all }
         }
         _ => return None,
     };
     Some(Expr::new(kind, SqlType::BOOL))
+}
+
+/// The operator that is true where this one is false.
+fn negator(op: &Operator) -> Option<&'static Operator> {
+    const OPPOSITES: [[&str; 2]; 3] = [["=", "<>"], ["<", ">="], [">", "<="]];
+    let pair = OPPOSITES.iter().find(|pair| pair.contains(&op.symbol))?;
+
+    // Geometric types compare within a tolerance. Numbers, strings, times, addresses and bits have a total order.
+    let category = types::type_by_oid(op.left)?.category;
+    let is_exact = if pair[0] == "=" { category != 'G' } else { "NSDTIV".contains(category) };
+    let opposite = pair[usize::from(pair[0] == op.symbol)];
+    functions::operator(opposite, op.left, op.right).filter(|_| is_exact)
 }
 
 /// A long list of constants as `= ANY (array)`, or `<> ALL (array)`: such an array is hashed once.

@@ -13,6 +13,7 @@ mod implied_constants;
 mod indexed_expressions;
 mod join_guards;
 mod join_order;
+mod large_subqueries;
 mod lateral_calls;
 mod leakproof;
 mod nested_exists;
@@ -94,6 +95,8 @@ impl Optimizer<'_> {
 
         let rel = unnest::unnest(rel);
         checker.after("unnest", &rel);
+        let rel = large_subqueries::extract(rel);
+        checker.after("large_subqueries", &rel);
         self.go_on()?;
 
         let mut rel = settle(rel, &checker);

@@ -45,6 +45,7 @@ pub(crate) use equality::is_hashable;
 pub use restrictions::{Restriction, Test, restrictions};
 pub(crate) use restrictions::{column_of, key_compatible};
 pub use routes::plan_leaf;
+pub(crate) use subquery::read_ctes;
 
 use crate::check::malformed_operator;
 use crate::optimize::{Optimizer, estimate};

@@ -244,7 +244,7 @@ fn test(expr: &Expr, own: &BTreeSet<ColId>) -> Option<Test> {
 
 /// Whether an expression has one value for all rows of the table with these columns.
 pub(super) fn is_known(expr: &Expr, own: &BTreeSet<ColId>) -> bool {
-    expr.columns().is_disjoint(own) && !expr.has_volatile()
+    expr.columns().is_disjoint(own) && !plan::volatility::is_volatile_by_row(expr)
 }
 
 /// `column symbol value`.

@@ -281,7 +281,7 @@ fn wanted_columns(kind: &SubqueryKind, columns: &[ColId]) -> Vec<ColId> {
 }
 
 /// WITH queries around a query that it reads, also in subqueries of its expressions.
-pub(super) fn read_ctes(rel: &LogicalPlan) -> Vec<usize> {
+pub(crate) fn read_ctes(rel: &LogicalPlan) -> Vec<usize> {
     let mut read = BTreeSet::new();
     let mut own = BTreeSet::new();
     let mut note = |rel: &LogicalPlan| match rel {

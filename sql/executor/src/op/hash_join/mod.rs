@@ -19,6 +19,7 @@ use build::BuildSide;
 use partitions::{Parts, Side};
 use plan::batch::Batch;
 use plan::expr::{Expr, ExprKind};
+use plan::logical::JoinKind;
 use plan::physical::{Awaited, HashJoin, Op, PhysicalPlan};
 use plan::volatility::is_volatile;
 use probe::{Probe, probe};
@@ -68,6 +69,12 @@ impl Step for HashJoinOp {
         let Op::HashJoin(plan) = &node.op else { return mismatch() };
 
         if self.table.is_none() {
+            if plan.kind == JoinKind::Anti
+                && plan.keeps_order
+                && let Some(rows) = Box::pin(self.rows_without_key(plan, cx)).await?
+            {
+                return Ok(Some(rows));
+            }
             let Some(table) = self.right_side(node.id, plan, cx).await? else { return Ok(None) };
             self.table = Some(table);
         }
@@ -101,6 +108,25 @@ impl Step for HashJoinOp {
 }
 
 impl HashJoinOp {
+    /// The next left rows, as far as a NULL key tells that they have no partner. A LIMIT may be content with these.
+    async fn rows_without_key(
+        &mut self,
+        plan: &HashJoin,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Batch>> {
+        self.left.has_rows(&plan.left, cx).await?;
+        let Some(batch) = self.left.ahead.front() else { return Ok(None) };
+        let keys = || plan.left_keys.iter().filter_map(Expr::as_slot);
+        let has_null = |row: &usize| keys().any(|slot| batch.columns[slot].is_null(*row));
+        let rows = (0..batch.rows).take_while(has_null).count();
+        if rows == 0 {
+            return Ok(None);
+        }
+
+        let Some(batch) = self.left.next(&plan.left, cx).await? else { return mismatch() };
+        Ok(Some(self.left.first_rows(batch, rows, cx.state)?.project(&plan.emit)))
+    }
+
     /// The right side; `None` if it need not be read.
     async fn right_side(
         &mut self,
