@@ -103,7 +103,11 @@ fn plan(view: &StatementContext, base: SqlType, condition: &str) -> SqlResult<Ar
     // The condition is written with VALUE, which is a column here.
     let condition = grammar::expression_reference(condition);
     let sql = format!("SELECT {condition} FROM (SELECT $1 AS value) AS given");
-    plan_server_query(view, ServerQuery::new(&sql, &[]).with_params(&[base.oid])).map(Arc::new)
+    let params = [base.oid];
+    let query = ServerQuery::new(&sql, &[]).with_params(&params);
+    let plans = &view.constraint_plans.domains;
+    let kept = plans.get_or_plan(view, query, || Ok(Arc::new(plan_server_query(view, query)?)))?;
+    kept.downcast().map_err(|_| SqlError::internal("the plan of a domain is of another type"))
 }
 
 /// `None` if a function asks for a table.

@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 use plan::Plan;
 use plan::partition_tree::Selection;
 use replication::publication::check_identity;
+use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 use types::{SqlError, SqlResult, sqlstate};
@@ -31,6 +32,8 @@ const KEPT_PARAMS_MAX: usize = 16;
 pub(crate) struct ConstraintPlans {
     plain: KeptPlans<Plan>,
     pub(crate) pruned: KeptPlans<dyn ConstraintStatement>,
+    /// For the conditions of domains. Their type belongs to a higher tier.
+    pub(crate) domains: KeptPlans<dyn Any + Send + Sync>,
     /// The answers of [`may_batch_actions`] and of `ordered_keys`, which look at all partitions.
     pub(crate) batched: Mutex<BTreeMap<Oid, bool>>,
     pub(crate) ordered: Mutex<BTreeMap<ConcernedKeys, BTreeSet<Oid>>>,
