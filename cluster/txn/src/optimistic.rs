@@ -20,6 +20,9 @@ use std::sync::atomic::Ordering;
 const READS_MAX: u32 = 32;
 const SPANS_MAX: usize = 1_024;
 
+/// Under read leases a draw would send the rest of the query to the leaders, so it may be this much longer.
+const LEASED_FACTOR: u32 = 64;
+
 /// A read that has to be repeated counts as so many.
 const REPEAT_WEIGHT: u32 = READS_MAX / 2;
 
@@ -33,17 +36,20 @@ pub(crate) struct OptimisticSnapshot {
     reads: u32,
     /// Where it begins if the first read is local: the node's read leases all serve this timestamp.
     closed: Option<Timestamp>,
+    /// The node has read leases, serves all reads so far, and none of them has moved the snapshot.
+    is_leased: bool,
 }
 
 impl OptimisticSnapshot {
-    /// True before a first read that may begin at the closed timestamp.
-    pub(crate) fn prefers_closed(&self) -> bool {
-        self.closed.is_some() && self.is_unread()
-    }
-
-    /// The first read goes to another node, which knows a better timestamp.
-    pub(crate) fn ignore_closed(&mut self) {
-        self.closed = None;
+    /// Precedes a read, of which the test tells whether this node serves it.
+    pub(crate) fn note_place(&mut self, is_local: impl FnOnce() -> bool) {
+        if self.is_leased && !is_local() {
+            self.is_leased = false;
+            // Another node knows a better timestamp to begin with.
+            if self.is_unread() {
+                self.closed = None;
+            }
+        }
     }
 
     /// How to read so many more spans; `None` if it is time to draw.
@@ -56,8 +62,9 @@ impl OptimisticSnapshot {
     /// The same without counting the read.
     pub(crate) fn peek_read(&self, spans: usize, is_in_one_range: bool) -> Option<ReadAt> {
         let is_free = is_in_one_range && self.is_unread() && self.closed.is_none();
-        let is_short =
-            self.reads < READS_MAX && self.spans.len() + self.keys.len() + spans <= SPANS_MAX;
+        let factor = if self.is_leased { LEASED_FACTOR } else { 1 };
+        let is_short = self.reads < READS_MAX * factor
+            && self.spans.len() + self.keys.len() + spans <= SPANS_MAX * factor as usize;
         is_short.then_some(ReadAt::Latest { ts: self.next_ts(), is_free, needs: Needs })
     }
 
@@ -91,7 +98,13 @@ impl Txn {
             let ts = Timestamp(self.core.observed.load(Ordering::Relaxed));
             let closed =
                 self.core.env.transport.read_leases().and_then(|own| own.closed_timestamp(ts));
-            self.view = View::Optimistic(OptimisticSnapshot { ts, closed, ..Default::default() });
+            let is_leased = closed.is_some();
+            self.view = View::Optimistic(OptimisticSnapshot {
+                ts,
+                closed,
+                is_leased,
+                ..Default::default()
+            });
         }
         is_allowed
     }
@@ -102,7 +115,7 @@ impl Txn {
         if let (true, View::Optimistic(snapshot)) = (is_allowed, &mut self.view) {
             let recent = Timestamp(self.core.recent.load(Ordering::Relaxed));
             snapshot.ts = snapshot.ts.max(floor).max(recent);
-            snapshot.ignore_closed();
+            (snapshot.closed, snapshot.is_leased) = (None, false);
         }
         is_allowed
     }
@@ -137,6 +150,11 @@ impl Txn {
     /// True while the snapshot may still advance.
     pub fn is_optimistic(&self) -> bool {
         matches!(self.view, View::Optimistic(_))
+    }
+
+    /// True if a scan that turns out to be long should draw.
+    pub(crate) fn draws_when_long(&self) -> bool {
+        matches!(&self.view, View::Optimistic(snapshot) if !snapshot.is_leased)
     }
 
     /// The timestamp at which its reads so far hold.
@@ -189,7 +207,7 @@ impl Txn {
         };
         self.core.observe(highest);
         if lowest != highest {
-            snapshot.reads += REPEAT_WEIGHT;
+            (snapshot.reads, snapshot.is_leased) = (snapshot.reads + REPEAT_WEIGHT, false);
         }
 
         if snapshot.is_unread() {
@@ -225,7 +243,7 @@ impl Txn {
                 Err(KvError::SnapshotTooOld { .. }) => return Err(restart()),
                 refreshed => refreshed?,
             }
-            snapshot.ts = to;
+            (snapshot.ts, snapshot.is_leased) = (to, false);
             Ok(())
         })
     }

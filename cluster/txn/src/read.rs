@@ -154,11 +154,8 @@ impl Txn {
         if self.has_spilled() {
             Box::pin(self.settle_within(span)).await?;
         }
-        if let View::Optimistic(snapshot) = &mut self.view
-            && snapshot.prefers_closed()
-            && !self.core.reads_locally(&span.start)
-        {
-            snapshot.ignore_closed();
+        if let View::Optimistic(snapshot) = &mut self.view {
+            snapshot.note_place(|| self.core.reads_locally(&span.start));
         }
 
         // A follower without a lease serves only drawn snapshots.

@@ -62,7 +62,7 @@ impl Txn {
                 page => page?,
             };
             self.reads.end_page();
-            if self.is_optimistic()
+            if self.draws_when_long()
                 && is_unlimited
                 && (page.resume.is_some() || !page.more.is_empty())
             {

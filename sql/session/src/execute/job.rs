@@ -132,7 +132,8 @@ pub(crate) async fn work(
             let (planned, params) =
                 plan_of(shared, transaction, statement, planned.take(), (params, false))?;
             let mut reading =
-                Box::pin(Reading::open(shared, transaction, &planned, &params)).await?;
+                Box::pin(Reading::open_for(shared, transaction, &planned, &params, *wanted))
+                    .await?;
             let rows = if *wanted > 0 {
                 reading.next(transaction, *wanted).await?
             } else {

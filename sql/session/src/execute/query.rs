@@ -92,7 +92,7 @@ async fn next_batch(
     if std::mem::take(&mut run.may_read_ahead)
         && transaction.txn.allows(Shortcut::OptimisticSnapshot)
     {
-        read_ahead(shared, transaction, run).await?;
+        read_ahead(shared, transaction, run, u64::MAX).await?;
     } else if transaction.txn.is_optimistic() {
         share_optimistic(transaction, &run.planned).await?;
     }

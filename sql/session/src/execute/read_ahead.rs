@@ -21,11 +21,13 @@ const HELD_BYTES_MAX: usize = 1 << 20;
 const NESTED_PLANS_MAX: usize = 32;
 
 /// Follows [`prepare_write`], for a statement that shares its snapshot with no other. Leaves its first batches in
-/// `run.ahead`, or none if it has to draw. Afterwards the snapshot is not optimistic any more.
+/// `run.ahead`, or none if it has to draw. It draws after `rows_max` rows at the latest. Afterwards the snapshot is not
+/// optimistic any more.
 pub(super) async fn read_ahead(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     run: &mut Run,
+    rows_max: u64,
 ) -> SqlResult<()> {
     // What the transaction's own DDL has loaded is younger than the committed catalog.
     if !run.planned.view.catalog.is_private() {
@@ -48,7 +50,8 @@ pub(super) async fn read_ahead(
     let Some(mut scope) = ViewScope::optimistic(&mut *transaction) else { return Ok(()) };
 
     // An error comes behind the rows before it.
-    let error = fill(&mut scope, run).await.err().map(|error| exec_error(error, &run.planned));
+    let error =
+        fill(&mut scope, run, rows_max).await.err().map(|error| exec_error(error, &run.planned));
     let has_conflict = error.as_ref().is_some_and(errors::is_retryable);
     if let Some(error) = error {
         run.ahead.push_back(Err(error));
@@ -109,15 +112,20 @@ pub(crate) async fn before_effect(
 }
 
 /// Reads until the query ends or has a drawn snapshot.
-async fn fill(transaction: &mut Transaction, run: &mut Run) -> Result<(), ExecError> {
-    let mut bytes = 0;
+async fn fill(
+    transaction: &mut Transaction,
+    run: &mut Run,
+    rows_max: u64,
+) -> Result<(), ExecError> {
+    let (mut bytes, mut rows) = (0, 0);
     while transaction.txn.is_optimistic() && !Bug::OptimisticRowsStreamed.is_planted() {
         let Some(batch) = run.execution.next_batch(transaction).await? else { break };
 
         // Rows without columns count too.
         bytes += batch.memory() + batch.rows;
+        rows += batch.rows as u64;
         run.ahead.push_back(Ok(batch));
-        if bytes > HELD_BYTES_MAX {
+        if bytes > HELD_BYTES_MAX || rows > rows_max {
             Box::pin(transaction.txn.snapshot()).await.map_err(ExecError::Kv)?;
         }
     }

@@ -2,6 +2,7 @@
 
 use super::job::ATTEMPTS_MAX;
 use super::query::exec_error;
+use super::read_ahead::read_ahead;
 use super::retry::{RetryPoint, may_pass};
 use super::{pins, storage_checks};
 use crate::prepare::planning::{CachedPlan, Run};
@@ -12,7 +13,7 @@ use base::{BoxFuture, Version};
 use plan::Batch;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use txn::{CursorView, Isolation, MoveWatch, Txn, ViewScope};
+use txn::{CursorView, Isolation, MoveWatch, Shortcut, Txn, ViewScope};
 use types::{Datum, SqlResult};
 
 /// A plan between two batches. It sees the snapshot of its first statement and the writes up to then, whatever its
@@ -30,7 +31,12 @@ pub(crate) enum Access {
     Reader(Box<Txn>),
     /// Its locks and calls are those of the transaction.
     Transaction(CursorView),
+    /// All its rows have been read ahead.
+    Ended,
 }
+
+/// A portal reads so many rows ahead, however few its client wants, if that may spare it a draw.
+const ROWS_AHEAD: u64 = 64;
 
 type Rows = VecDeque<Vec<Datum>>;
 
@@ -42,12 +48,38 @@ impl Reading {
         planned: &Arc<CachedPlan>,
         params: &Arc<[Datum]>,
     ) -> SqlResult<Box<Reading>> {
+        Reading::open_for(shared, transaction, planned, params, 0).await
+    }
+
+    /// The same for a statement of a client, who wants so many rows at once. A short query is read to its end.
+    pub(crate) async fn open_for(
+        shared: &Arc<SessionState>,
+        transaction: &mut Transaction,
+        planned: &Arc<CachedPlan>,
+        params: &Arc<[Datum]>,
+        wanted: u64,
+    ) -> SqlResult<Box<Reading>> {
         let mut run = planned.start(params.clone(), shared.settings())?;
-        let planned = &run.planned;
+        let planned = &run.planned.clone();
         pins::prepare_write(shared, transaction, planned).await?;
+        run.execution.read_lazily();
+
+        let has_ctid = planned.plan.output.iter().any(|column| column.ty.oid == types::oid::TID);
+        let is_bound = planned.runs_code || planned.has_effects() || transaction.txn.hides_some();
+        if wanted > 0
+            && !is_bound
+            && !has_ctid
+            && transaction.txn.allows(Shortcut::OptimisticSnapshot)
+        {
+            read_ahead(shared, transaction, &mut run, wanted.max(ROWS_AHEAD)).await?;
+            if run.execution.is_done() {
+                return Ok(Box::new(Reading { run, access: Access::Ended, moves: None }));
+            }
+        }
+
         let txn = &mut transaction.txn;
         let had_snapshot = txn.read_ts().is_some();
-        let access = if planned.runs_code || planned.has_effects() || txn.hides_some() {
+        let access = if is_bound {
             txn.cursor_view(planned.runs_code || !planned.read.is_empty())
                 .await
                 .map(Access::Transaction)
@@ -63,9 +95,7 @@ impl Reading {
         let goes_on = run.execution.plan().rechecks_rows
             && shared.engine.client().active_version() >= Version::INTEGRITY;
         run.execution.hold_rows(planned.has_locks() && !goes_on);
-        run.execution.read_lazily();
-        let moves = planned.plan.output.iter().any(|column| column.ty.oid == types::oid::TID);
-        let moves = moves.then(|| transaction.txn.watch_moves());
+        let moves = has_ctid.then(|| transaction.txn.watch_moves());
         Ok(Box::new(Reading { run, access, moves }))
     }
 
@@ -91,6 +121,7 @@ impl Reading {
 
             let batch = match (run.ahead.pop_front(), access) {
                 (Some(batch), _) => Some(batch?),
+                (None, Access::Ended) => None,
                 (None, Access::Reader(reader)) => {
                     let batch = run.execution.next_batch(&mut **reader).await;
                     transaction.txn.answer_for(reader);

@@ -15,7 +15,7 @@
 //! | `count` | runs the transaction several times, and shows the least of each count |
 //! | `hold TEXT` | runs it in another transaction, which stays open |
 //! | `beside TEXT` | sets the write that another node commits before each run of `follower` |
-//! | `follower HOW…` | counts on a follower of the tables, with its steps sent one by one, `prepared` or `unprepared` |
+//! | `follower HOW…` | counts on a follower of the tables, with its steps sent one by one, `prepared`, `unprepared`, or `limited` to their first row |
 //!
 //! Except in `follower`, the session's node has no replicas, so every request is a round trip. Round trips and draws are the session's own, and
 //! entries those of the tables' ranges, cleanup included. Syncs are those that the client waits for, one after the other. The
@@ -343,8 +343,10 @@ async fn send_each(
     for step in steps {
         let statement = async {
             match protocol {
-                "prepared" => {
-                    session.pipeline(&[&step.replace(":i", "$1")], &[run.into()]).await.map(drop)
+                "prepared" | "limited" => {
+                    let (text, max_rows) =
+                        (step.replace(":i", "$1"), u64::from(protocol == "limited"));
+                    session.limited_pipeline(&[&text], &[run.into()], max_rows).await.map(drop)
                 }
                 "unprepared" => session.run(&step.replace(":i", &run.to_string())).await,
                 other => panic!("no such protocol: {other}"),

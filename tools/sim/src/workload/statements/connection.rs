@@ -135,6 +135,16 @@ impl Connection {
         texts: &[&str],
         values: &[i64],
     ) -> SqlResult<Vec<Vec<i64>>> {
+        self.limited_pipeline(texts, values, 0).await
+    }
+
+    /// The same with a row limit in each Execute message.
+    pub(crate) async fn limited_pipeline(
+        &mut self,
+        texts: &[&str],
+        values: &[i64],
+        max_rows: u64,
+    ) -> SqlResult<Vec<Vec<i64>>> {
         if self.session.cancel_token().is_terminated() {
             return Err(SqlError::new(sqlstate::ADMIN_SHUTDOWN, "the connection is closed"));
         }
@@ -152,7 +162,7 @@ impl Connection {
                     statement: String::new(),
                     params: params.clone(),
                 },
-                Message::Execute { portal: String::new(), max_rows: 0 },
+                Message::Execute { portal: String::new(), max_rows },
             ]);
         }
 
@@ -162,7 +172,7 @@ impl Connection {
             for (at, text) in texts.iter().enumerate() {
                 session.parse("", &(*text).into(), &types).await?;
                 session.bind("", "", &params).await?;
-                session.execute("", 0, at + 1 == texts.len(), &mut sink).await?;
+                session.execute("", max_rows, at + 1 == texts.len(), &mut sink).await?;
             }
             Ok(())
         }
