@@ -297,3 +297,31 @@ async fn cached_tables_and_the_plans_of_open_transactions_yield_too() {
     }
     assert_eq!(value(&client, "SELECT count(*) FROM child").await, "8");
 }
+
+#[tokio::test]
+async fn no_statement_fails_for_the_sum_of_its_large_values() {
+    let cluster = start(&[None]).await;
+    let client = cluster.client(0).await;
+    let schema = "CREATE TABLE doc (id int PRIMARY KEY, owner int, hits int DEFAULT 0, body text); CREATE INDEX ON doc (owner);
+        INSERT INTO doc SELECT g, g, 0, 'short' FROM generate_series(1001, 4000) g;
+        CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+        CREATE TRIGGER touch BEFORE UPDATE ON doc FOR EACH ROW EXECUTE FUNCTION touch()";
+    run(&client, schema).await;
+    for first in (1..=300).step_by(20) {
+        let rows = format!(
+            "SELECT g, 1, 0, repeat(md5(g::text), 32000) FROM generate_series({first}, {first} + 19) g"
+        );
+        run(&client, &format!("INSERT INTO doc {rows}")).await;
+    }
+    run(&client, "ANALYZE doc").await;
+
+    run(&client, "BEGIN; DECLARE c CURSOR FOR SELECT * FROM doc ORDER BY owner, id; MOVE 298 IN c")
+        .await;
+    assert_eq!(value(&client, "FETCH c").await, "299");
+    run(&client, "COMMIT; UPDATE doc SET hits = hits + 1 WHERE owner = 1").await;
+    let whole = "SELECT sum(hits) FROM doc WHERE owner = 1 AND starts_with(body, md5(id::text))";
+    assert_eq!(value(&client, whole).await, "300");
+
+    run(&client, "CREATE PUBLICATION p FOR TABLE doc").await;
+    assert_eq!(client.execute("DELETE FROM doc WHERE owner = 1", &[]).await.expect("deletes"), 300);
+}

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use txn::{Txn, TxnScan, TxnScanPage};
 
 /// Bytes of large values that are fetched at a time.
-const PORTION_BYTES: usize = 16 << 20;
+pub(crate) const PORTION_BYTES: usize = 16 << 20;
 
 /// Ready at once, without an allocation, if no row has references.
 pub type Resolution<'a> = Either<Ready<ExecResult<()>>, BoxFuture<'a, ExecResult<()>>>;

@@ -1,12 +1,13 @@
 //! Rows that a cursor keeps so that it can go back.
 
 use super::{Block, ResourceLimits, RowFile};
-use functions::vector::Vector;
+use functions::vector::{Vector, datum_memory};
 use plan::batch::Batch;
 use types::{Datum, SqlResult};
 
-/// Rows that are kept together.
+/// Most rows that are kept together, and about their most bytes.
 const GROUP_ROWS: usize = 256;
+const GROUP_BYTES: usize = 1 << 20;
 
 /// Bytes of the groups that stay in memory, unless `work_mem` is set.
 const HELD_BYTES: usize = 32 << 20;
@@ -20,33 +21,38 @@ pub struct CursorRows {
     /// The further groups.
     file: Option<RowFile>,
     blocks: Vec<Block>,
-    /// The last rows, which are no whole group yet.
+    /// For each group, the number of the row behind it.
+    ends: Vec<usize>,
+    /// The last rows, which are no whole group yet, and their bytes.
     last: Vec<Vec<Datum>>,
+    last_bytes: usize,
 }
 
 impl CursorRows {
     pub fn new(limits: ResourceLimits) -> CursorRows {
-        let (held, blocks, last) = (Vec::new(), Vec::new(), Vec::new());
-        CursorRows { limits, held, held_bytes: 0, file: None, blocks, last }
+        let (held, blocks, ends, last) = Default::default();
+        CursorRows { limits, held, held_bytes: 0, file: None, blocks, ends, last, last_bytes: 0 }
     }
 
     /// How many rows there are.
     pub fn count(&self) -> usize {
-        (self.held.len() + self.blocks.len()) * GROUP_ROWS + self.last.len()
+        self.ends.last().unwrap_or(&0) + self.last.len()
     }
 
     /// Appends a row.
     pub fn push(&mut self, row: &[Datum]) {
+        self.last_bytes += row.iter().map(datum_memory).sum::<usize>();
         self.last.push(row.to_vec());
     }
 
     /// Puts the last rows where they stay. Called after each one.
     pub async fn settle(&mut self) -> SqlResult<()> {
-        if self.last.len() < GROUP_ROWS {
+        if self.last.len() < GROUP_ROWS && self.last_bytes < GROUP_BYTES {
             return Ok(());
         }
 
-        // All groups have the same size, so that a row is found by its number.
+        self.ends.push(self.count());
+        self.last_bytes = 0;
         let group = as_batch(&std::mem::take(&mut self.last));
 
         // After the first group in the file all others go there too, so that they stay in order.
@@ -73,9 +79,9 @@ impl CursorRows {
         let mut out = Vec::with_capacity(to.saturating_sub(from));
         let mut at = from;
         while at < to {
-            let group = at / GROUP_ROWS;
-            let start = group * GROUP_ROWS;
-            let rows = at - start..(to - start).min(GROUP_ROWS);
+            let group = self.ends.partition_point(|end| *end <= at);
+            let start = self.ends[..group].last().copied().unwrap_or(0);
+            let rows = at - start..self.ends.get(group).map_or(to, |end| to.min(*end)) - start;
             at = start + rows.end;
 
             // The first groups are in memory, the next ones in the file, and the last rows are no
@@ -98,7 +104,7 @@ impl CursorRows {
 fn as_batch(rows: &[Vec<Datum>]) -> Batch {
     let width = rows.first().map_or(0, Vec::len);
     let column = |at: usize| Vector::Any(rows.iter().map(|row| row[at].clone()).collect());
-    Batch::of_vectors((0..width).map(column).collect(), GROUP_ROWS)
+    Batch::of_vectors((0..width).map(column).collect(), rows.len())
 }
 
 #[cfg(test)]
@@ -112,7 +118,9 @@ mod tests {
             work_mem: Some(64 << 10),
             ..ResourceLimits::default()
         });
-        let row = |at: usize| vec![Datum::Int8(at as i64), Datum::Text("x".repeat(at % 99).into())];
+        let length = |at: usize| if at % 1000 == 700 { GROUP_BYTES } else { at % 99 };
+        let row =
+            |at: usize| vec![Datum::Int8(at as i64), Datum::Text("x".repeat(length(at)).into())];
         for at in 0..5000 {
             kept.push(&row(at));
             block_on(kept.settle()).expect("room");

@@ -1,6 +1,7 @@
 //! Column batches as the blocks of an external sort.
 
 use super::row_file::{BLOCK_BYTES, decode, encode};
+use crate::large_values::PORTION_BYTES;
 use crate::sort::buffer::gather;
 use crate::sort::key;
 use ::spill::{Cursor, Format, Merge, Runs};
@@ -38,7 +39,7 @@ impl MergedRows {
             return Ok(None);
         }
 
-        self.merge.feed(|cursor| picked.add(cursor) < most).await?;
+        self.merge.feed(|cursor| picked.add(cursor) < most && picked.bytes < PORTION_BYTES).await?;
         self.wanted -= picked.rows.len();
         Ok(Some(picked.into_batch(types)))
     }

@@ -206,12 +206,20 @@ pub(crate) async fn move_cursor<R: Advances>(
             // The rows up to there are read and kept, so that the cursor can return to them.
             read_until(reader, portal, to).await?;
             portal.stand_on(to).await?;
+            if is_move {
+                let count = to.min(portal.kept_count()).saturating_sub(from);
+                return Ok(FetchResult { count, rows: Vec::new() });
+            }
             kept_rows(&portal.kept, from.saturating_add(1), to).await?
         }
         Movement::Backward(count) => {
             let from = portal.position;
             let to = from.saturating_sub(count);
             portal.stand_on(to).await?;
+            if is_move {
+                let count = from.saturating_sub(to.max(1));
+                return Ok(FetchResult { count, rows: Vec::new() });
+            }
             let mut rows = kept_rows(&portal.kept, to.max(1), from.saturating_sub(1)).await?;
 
             // The rows are kept in their own order, and wanted in the other one.

@@ -1,13 +1,14 @@
 //! Rows whose keys are known, and those that index entries lead to.
 
+use super::portioned::Remaining;
 use super::{ScanOp, needs_key};
 use crate::errors::ExecResult;
 use crate::keys::{KeyBuffer, put_index_prefix};
-use crate::large_values::{resolve_scanned, values_of};
 use crate::op::mismatch;
 use crate::rows::RowDecoder;
 use crate::state::Cx;
 use base::Key;
+use base::chunks::has_references;
 use base::layout::PRIMARY_INDEX;
 use bytes::Bytes;
 use plan::batch::{BATCH_ROWS, Batch, row_count};
@@ -16,23 +17,36 @@ use schema::descriptor::Table;
 use std::mem::take;
 use types::Datum;
 
+/// Rows that were read by their keys.
+pub(super) enum Found {
+    /// With all slots.
+    Decoded(Batch),
+    /// They have large values, or come behind rows that have.
+    Stored(Vec<(Key, Bytes)>),
+}
+
 impl ScanOp {
-    /// The rows under some keys, with all slots.
+    /// The rows under some keys.
     pub(super) async fn get(
         &mut self,
         scan: &Scan,
         keys: &[Key],
         cx: &mut Cx<'_>,
-    ) -> ExecResult<Batch> {
+    ) -> ExecResult<Found> {
         cx.state.count_read(self.id, scan, keys.len() as u64);
         cx.txn.get_into(keys, &mut self.values).await?;
-        resolve_scanned(scan, self.values.iter_mut().flatten(), cx.txn).await?;
+        let is_stored = !self.portioned.is_empty()
+            || self.values.iter().flatten().any(|row| has_references(row));
+
         let key = |key: &Key| if needs_key(scan) { key.clone() } else { Key::MIN };
         let rows = keys
             .iter()
             .zip(self.values.drain(..))
             .filter_map(|(at, value)| Some((key(at), value?)));
-        Ok(self.decoder.decode(rows, &mut cx.state.pool)?)
+        Ok(match is_stored {
+            true => Found::Stored(rows.collect()),
+            false => Found::Decoded(self.decoder.decode(rows, &mut cx.state.pool)?),
+        })
     }
 
     /// Takes the rows under the next keys of the scan's index.
@@ -88,8 +102,10 @@ impl ScanOp {
             if scan.lock.is_some() {
                 self.queue_keys(scan, chunk, cx).await?;
             } else {
-                let batch = self.get(scan, chunk, cx).await?;
-                self.keep_matching(scan, batch, false, cx).await?;
+                match self.get(scan, chunk, cx).await? {
+                    Found::Decoded(batch) => self.keep_matching(scan, batch, false, cx).await?,
+                    Found::Stored(rows) => Box::pin(self.gather(scan, rows, false, cx)).await?,
+                }
             }
             if self.still_wanted() == Some(0) {
                 break;
@@ -177,17 +193,15 @@ impl ScanOp {
     pub(super) async fn gather(
         &mut self,
         scan: &Scan,
-        mut rows: Vec<(Key, Bytes)>,
+        rows: Vec<(Key, Bytes)>,
         recheck: bool,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        resolve_scanned(scan, values_of(&mut rows), cx.txn).await?;
-        let batch = self.decoder.decode(rows, &mut cx.state.pool)?;
-        self.keep_matching(scan, batch, recheck, cx).await
+        self.take_rows(scan, (rows, Remaining::Conditions { recheck }), cx).await
     }
 
     /// The same for decoded rows.
-    async fn keep_matching(
+    pub(super) async fn keep_matching(
         &mut self,
         scan: &Scan,
         mut batch: Batch,

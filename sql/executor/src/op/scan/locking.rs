@@ -1,16 +1,19 @@
 //! Scans that lock their rows. As in PostgreSQL, a row is locked if it satisfies the conditions at the snapshot. If it has
 //! changed since, its newest version has to satisfy them too, under whatever key that is.
 
+use super::fetch::Found;
+use super::portioned::Remaining;
 use super::{ScanOp, key_set};
 use crate::errors::{ExecError, ExecResult};
 use crate::keys::KeySet;
-use crate::large_values::{resolve_scanned, values_of};
+use crate::large_values::{portion, read_by, resolve_scanned, values_of};
 use crate::op::lock::{lock_rows, lock_rows_in_order};
 use crate::reuse::{clear, clear_queue};
 use crate::rows::filters;
 use crate::state::Cx;
 use base::Key;
 use base::api::lock::LockWait;
+use base::chunks::has_references;
 use base::layout::PRIMARY_INDEX;
 use base::zoo::Bug;
 use bytes::Bytes;
@@ -85,7 +88,26 @@ impl ScanOp {
             return Box::pin(self.queue_point(scan, key, lock, cx)).await;
         }
 
-        let mut batch = self.get(scan, keys, cx).await?;
+        let mut rows = match self.get(scan, keys, cx).await? {
+            Found::Decoded(batch) => return self.queue_matching(scan, batch, cx).await,
+            Found::Stored(rows) => rows,
+        };
+        while !rows.is_empty() {
+            let rest = rows.split_off(portion(&rows, &read_by(scan))?);
+            resolve_scanned(scan, values_of(&mut rows), cx.txn).await?;
+            let batch =
+                self.decoder.decode(std::mem::replace(&mut rows, rest), &mut cx.state.pool)?;
+            Box::pin(self.queue_matching(scan, batch, cx)).await?;
+        }
+        Ok(())
+    }
+
+    async fn queue_matching(
+        &mut self,
+        scan: &Scan,
+        mut batch: Batch,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
         if let Some(filter) = &scan.filter {
             batch = cx.filtered(filter, batch).await?;
         }
@@ -173,11 +195,15 @@ impl ScanOp {
         if !is_certain || locked.iter().any(crate::kv::is_changed) {
             return Box::pin(self.recheck(scan, lock, locked, cx)).await;
         }
-        resolve_scanned(scan, locked.iter_mut().filter_map(held_row), cx.txn).await?;
+        let is_large = locked.iter().filter_map(held_row).any(|row| has_references(row));
         let rows = self.keys.drain(..).zip(locked).filter_map(|(key, found)| match found {
             TxnLocked::Held { value, .. } if !cx.txn.is_hidden(&key) => Some((key, value?)),
             _ => None,
         });
+        if is_large {
+            let rows = (rows.collect(), Remaining::Nothing);
+            return Box::pin(self.take_rows(scan, rows, cx)).await;
+        }
         let batch = self.decoder.decode(rows, &mut cx.state.pool)?;
         self.ready.extend((batch.rows > 0).then(|| cx.state.pool.project(batch, &scan.emit)));
         Ok(())
@@ -276,16 +302,14 @@ impl ScanOp {
         // A volatile condition is not asked twice about one version.
         while let Some(is_changed) = rows.peek().map(|row| row.is_changed) {
             let run = std::iter::from_fn(|| rows.next_if(|row| row.is_changed == is_changed));
-            let mut run: Vec<(Key, Bytes)> =
+            let run: Vec<(Key, Bytes)> =
                 run.filter_map(|row| Some((row.key, row.value?))).collect();
             let is_tested = !scan.keys.is_point()
                 || run.first().map(|(_, value)| value) == self.locks.tested.as_ref();
             if is_changed || !is_tested {
                 self.gather(scan, run, true, cx).await?;
             } else {
-                resolve_scanned(scan, values_of(&mut run), cx.txn).await?;
-                let batch = self.decoder.decode(run, &mut cx.state.pool)?;
-                self.ready.push_back(cx.state.pool.project(batch, &scan.emit));
+                self.take_rows(scan, (run, Remaining::Nothing), cx).await?;
             }
         }
         Ok(())
@@ -308,6 +332,6 @@ fn contains(set: &KeySet, key: &Key) -> bool {
     }
 }
 
-fn held_row(locked: &mut TxnLocked) -> Option<&mut Bytes> {
-    if let TxnLocked::Held { value, .. } = locked { value.as_mut() } else { None }
+fn held_row(locked: &TxnLocked) -> Option<&Bytes> {
+    if let TxnLocked::Held { value, .. } = locked { value.as_ref() } else { None }
 }

@@ -12,6 +12,7 @@ mod locking;
 mod optimistic;
 mod pages;
 mod point;
+mod portioned;
 mod reachability;
 mod reorder;
 mod sample;
@@ -41,6 +42,7 @@ use locking::{LockPhase, LockQueue};
 use plan::batch::Batch;
 use plan::eval::Env;
 use plan::physical::{Batching, KeySource, Locking, Op, PhysicalPlan, Scan, ScanMethod};
+use portioned::StoredRows;
 use reachability::{is_reached, pending_effect};
 use reorder::ReorderBuffer;
 use std::collections::VecDeque;
@@ -75,6 +77,8 @@ pub(super) struct ScanOp {
     /// Most rows of the next page, while pages grow.
     page_rows: Option<u64>,
     waiting: ReorderBuffer,
+    /// Rows whose large values are not fetched yet.
+    portioned: VecDeque<StoredRows>,
     /// Rows that meet the local filter one at a time, and the next row of the first batch.
     unfiltered: (VecDeque<Batch>, usize),
     ready: VecDeque<Batch>,
@@ -171,6 +175,7 @@ impl Step for ScanOp {
             points,
             spans,
             waiting,
+            portioned,
             unfiltered,
             ready,
             keys,
@@ -182,6 +187,7 @@ impl Step for ScanOp {
         locks.reset();
         clear_queue(points);
         clear_queue(spans);
+        clear_queue(portioned);
         clear_queue(ready);
         clear_queue(&mut unfiltered.0);
         *waiting = ReorderBuffer::default();
@@ -216,6 +222,13 @@ impl Step for ScanOp {
             if let Some(batch) = self.ready.pop_front() {
                 return Ok(Some(self.limited(batch)));
             }
+            if self.unfiltered.0.is_empty()
+                && let Some(rows) = self.portioned.pop_front()
+            {
+                Box::pin(self.take_portion(scan, rows, cx)).await?;
+                continue;
+            }
+
             if !self.locks.unlocked.is_empty() && self.is_bulk_write(cx) {
                 Box::pin(self.write_at_shards(scan, cx)).await?;
             }
@@ -268,6 +281,7 @@ impl ScanOp {
             left: None,
             page_rows: None,
             waiting: ReorderBuffer::default(),
+            portioned: VecDeque::new(),
             unfiltered: (VecDeque::new(), 0),
             ready: VecDeque::new(),
 

@@ -1,5 +1,6 @@
 //! Spans of keys, read page by page or many with one request.
 
+use super::portioned::Remaining;
 use super::{Fetch, ScanOp};
 use crate::errors::ExecResult;
 use crate::large_values::{portion, read_by, resolve_scanned, values_of};
@@ -114,6 +115,11 @@ impl ScanOp {
             return self.through_entries(scan, entries, cx).await;
         }
 
+        if scan.lock.is_none() {
+            return self.take_rows(scan, (rows, Remaining::Fragment), cx).await;
+        }
+
+        // Only the keys of these rows are kept.
         loop {
             let rest = rows.split_off(portion(&rows, &read_by(scan))?);
             resolve_scanned(scan, values_of(&mut rows), cx.txn).await?;
@@ -124,7 +130,7 @@ impl ScanOp {
         }
     }
 
-    async fn take_resolved(
+    pub(super) async fn take_resolved(
         &mut self,
         scan: &Scan,
         rows: Vec<(Key, Bytes)>,
