@@ -53,13 +53,40 @@ thread_local! {
     /// The end of the present time slice of the task on this thread.
     static END: Cell<Option<Instant>> = const { Cell::new(None) };
 
+    /// Whether that task has been told to pause.
+    static PAUSE: Cell<Pause> = const { Cell::new(Pause::None) };
+
     /// True while that task has the thread for itself.
     static IS_OWN_THREAD: Cell<bool> = const { Cell::new(false) };
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pause {
+    None,
+    /// It was told in this time slice.
+    Due,
+    /// It was told in the last one, and is on its way back to that place since then.
+    Ending(Instant),
+}
+
 /// True when the running task should let the others run first.
 pub(crate) fn is_over() -> bool {
-    END.get().is_some_and(|end| Instant::now() >= end)
+    END.get().is_some() && is_over_at(Instant::now())
+}
+
+fn is_over_at(now: Instant) -> bool {
+    let Some(end) = END.get() else { return false };
+
+    // In a deep plan the way back may take longer than a time slice, and the work would never go on.
+    if let Pause::Ending(begun) = PAUSE.get() {
+        END.set(Some(end.max(now + 2 * (now - begun))));
+        PAUSE.set(Pause::None);
+        return false;
+    }
+    if now >= end {
+        PAUSE.set(Pause::Due);
+    }
+    now >= end
 }
 
 /// True when the running task may wait for a disk: no other task needs its thread.
@@ -75,13 +102,21 @@ pub(crate) struct TimeSlices {
     is_known_long: bool,
     /// It may have to wait for admission.
     queues: bool,
+    /// Its last time slice was used up.
+    has_paused: bool,
     ticket: Option<Ticket>,
 }
 
 impl TimeSlices {
     /// The time slices of work that is probably short.
     pub(crate) fn new() -> TimeSlices {
-        TimeSlices { computed: Duration::ZERO, is_known_long: false, queues: true, ticket: None }
+        TimeSlices {
+            computed: Duration::ZERO,
+            is_known_long: false,
+            queues: true,
+            has_paused: false,
+            ticket: None,
+        }
     }
 
     /// The time slices of work that is known to be long.
@@ -121,7 +156,8 @@ impl TimeSlices {
         let end = now + if own_thread.is_some() { LONG_SLICE } else { SHORT_SLICE };
 
         let is_own = IS_OWN_THREAD.replace(own_thread.is_some());
-        let _outer = Outer(END.replace(Some(end)), is_own);
+        let pause = PAUSE.replace(if self.has_paused { Pause::Ending(now) } else { Pause::None });
+        let _outer = Outer(END.replace(Some(end)), is_own, pause);
 
         // Count this time slice before the check below: `end` waits for all time slices that were counted.
         let _counted = Counted::new();
@@ -135,6 +171,7 @@ impl TimeSlices {
 
         // Completed work needs no further time slice, so the time need not be read.
         if polled.is_pending() {
+            self.has_paused = PAUSE.get() == Pause::Due;
             self.note(now.elapsed());
         }
         polled
@@ -174,12 +211,13 @@ impl Drop for OwnThread {
 }
 
 /// Restores what holds for the surrounding time slice when it is dropped, even after a panic.
-struct Outer(Option<Instant>, bool);
+struct Outer(Option<Instant>, bool, Pause);
 
 impl Drop for Outer {
     fn drop(&mut self) {
         END.set(self.0);
         IS_OWN_THREAD.set(self.1);
+        PAUSE.set(self.2);
     }
 }
 

@@ -57,3 +57,19 @@ fn threads_of_their_own_are_limited() {
     drop(taken);
     assert!(OWN_THREADS.load(Ordering::Relaxed) <= OWN_THREADS_MAX);
 }
+
+#[test]
+fn work_goes_on_although_the_way_back_to_it_outlasts_a_time_slice() {
+    let (start, mut answers) = (Instant::now(), Vec::new());
+    let mut work = std::pin::pin!(std::future::poll_fn(|_| {
+        answers.push([50, 100, 150].map(|slices| is_over_at(start + slices * LONG_SLICE)));
+        Poll::<()>::Pending
+    }));
+
+    let mut slices = TimeSlices { queues: false, ..TimeSlices::new() };
+    for _ in 0..2 {
+        let mut cx = Context::from_waker(std::task::Waker::noop());
+        assert!(slices.poll(work.as_mut(), &mut cx, start).is_pending());
+    }
+    assert_eq!(answers, [[true, true, true], [false, false, true]]);
+}
