@@ -226,7 +226,7 @@ SELECT tag FROM told ORDER BY 1;
 --   PostgreSQL: CREATE FUNCTION
 --   ShardDB:    CREATE EXTENSION
 
--- | a child's generated column or check, after `ALTER TABLE ONLY parent DROP` has taken the parent's with a column | still counts as inherited | is the child's own |
+-- | a child's generated column after the parent's has gone with a column that the child keeps; after `ALTER TABLE ONLY parent DROP` also a check | still counts as inherited | is the child's own |
 CREATE TABLE t (a int, b int GENERATED ALWAYS AS (a) STORED); CREATE TABLE child () INHERITS (t); SET client_min_messages = warning; ALTER TABLE ONLY t DROP a CASCADE;
 SELECT attislocal FROM pg_attribute WHERE attrelid = 'child'::regclass AND attname = 'b';
 --   PostgreSQL: f

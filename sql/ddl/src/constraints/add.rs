@@ -1,6 +1,7 @@
 //! ALTER TABLE … ADD CONSTRAINT: the descriptor, then the rows that are there.
 
 use crate::Ddl;
+use crate::inherit::conflicting_check;
 use crate::rewrite::NoChange;
 use catalog::acl::right;
 use catalog::{Index, Table};
@@ -45,6 +46,8 @@ impl Ddl<'_> {
         // NOT VALID: only new rows are checked, until VALIDATE CONSTRAINT.
         if not_valid {
             mark_not_valid(&old, &mut table);
+        } else if let TableConstraint::Check(_) = constraint {
+            refuse_unvalidated_merge(&old, &table)?;
         }
 
         self.add_checked(&old, table, constraint, not_valid).await
@@ -131,4 +134,19 @@ fn mark_not_valid(old: &Table, table: &mut Table) {
     table.checks.iter_mut().filter(is_new).for_each(|check| check.is_not_valid = true);
     let is_new = |key: &&mut catalog::ForeignKey| !old.foreign_keys.contains(key);
     table.foreign_keys.iter_mut().filter(is_new).for_each(|key| key.is_not_valid = true);
+}
+
+/// A valid check cannot become one with an inherited one that is NOT VALID.
+fn refuse_unvalidated_merge(old: &Table, new: &Table) -> SqlResult<()> {
+    for before in old.checks.iter().filter(|own| own.is_not_valid && !own.is_not_enforced) {
+        if new
+            .checks
+            .iter()
+            .any(|own| own.oid == before.oid && own.is_inherited != before.is_inherited)
+        {
+            let place = format!("relation \"{}\"", old.name);
+            return Err(conflicting_check(&before.name, "NOT VALID", &place));
+        }
+    }
+    Ok(())
 }

@@ -175,6 +175,7 @@ impl Ddl<'_> {
             Op::RenameColumn { from, to } => {
                 self.rename_below(&family, &fold(from), &fold(to)).await
             }
+            Op::DropColumn { .. } => self.leave_generated_columns(&family).await,
             Op::AddColumn { column_def, .. } => match fold(&column_def.name) {
                 name if before.column_named(&name).is_some() => Ok(()),
                 name => self.pass_column(after.oid, &name).await,
@@ -313,6 +314,26 @@ impl Ddl<'_> {
                 own.for_each(|own| own.is_inherited = false);
             }
             self.replace_table(&old, new).await?;
+        }
+        Ok(())
+    }
+
+    /// A child that declares a dropped column itself also keeps those generated from it. A dump must know them as its own.
+    async fn leave_generated_columns(&mut self, family: &[Oid]) -> SqlResult<()> {
+        for child in &family[1..] {
+            let (old, view) = (self.lock_table(*child).await?, self.view());
+            let is_left = |column: &Column| {
+                column.is_visible()
+                    && column.is_inherited
+                    && parents_of(&view.catalog, &old)
+                        .all(|own| own.column_named(&column.name).is_none())
+            };
+
+            if old.columns.iter().any(&is_left) {
+                let mut new = (*old).clone();
+                new.columns.iter_mut().for_each(|own| own.is_inherited &= !is_left(own));
+                self.replace_table(&old, new).await?;
+            }
         }
         Ok(())
     }
