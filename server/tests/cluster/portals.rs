@@ -107,3 +107,19 @@ async fn effects_happen_for_the_rows_that_are_executed() {
         assert_eq!(other.query_one(free, &[]).await.expect("counts").get::<_, i64>(0), 16);
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_first_rows_do_not_wait_for_later_ones() {
+    let cluster = Cluster::start(1).await;
+    let mut client = cluster.client(0).await;
+    let table =
+        "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 5000)";
+    client.batch_execute(table).await.expect("creates");
+
+    let tx = client.transaction().await.expect("begins");
+    let endless = "SELECT id, 0 FROM t WHERE id = 1
+        UNION ALL SELECT count(*)::int, 1 FROM t a, t b, t c WHERE a.id + b.id + c.id = 0";
+    tx.batch_execute("SET LOCAL statement_timeout = '1min'").await.expect("sets");
+    let portal = tx.bind(endless, &[]).await.expect("binds");
+    assert_eq!(numbers(&tx.query_portal(&portal, 1).await.expect("reads")), [(1, 0)]);
+}

@@ -125,7 +125,7 @@ async fn fill(
         bytes += batch.memory() + batch.rows;
         rows += batch.rows as u64;
         run.ahead.push_back(Ok(batch));
-        if bytes > HELD_BYTES_MAX || rows > rows_max {
+        if bytes > HELD_BYTES_MAX || rows >= rows_max && !run.execution.is_done() {
             Box::pin(transaction.txn.snapshot()).await.map_err(ExecError::Kv)?;
         }
     }

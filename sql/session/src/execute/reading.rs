@@ -10,7 +10,8 @@ use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::{BoxFuture, Version};
-use plan::Batch;
+use plan::physical::{Op, PhysicalPlan};
+use plan::{Batch, Plan};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use txn::{CursorView, Isolation, MoveWatch, Shortcut, Txn, ViewScope};
@@ -35,8 +36,17 @@ pub(crate) enum Access {
     Ended,
 }
 
-/// A portal reads so many rows ahead, however few its client wants, if that may spare it a draw.
+/// A portal reads so many rows more than its client wants, if they cost little and that may spare it a draw.
 const ROWS_AHEAD: u64 = 64;
+
+/// True if rows behind the first cost little. Otherwise there may be none for a long time, while the client waits.
+fn goes_on_cheaply(plan: &Plan) -> bool {
+    let is_short = |node: &PhysicalPlan| match &node.op {
+        Op::Scan(scan) => !scan.keys.equal.is_empty(),
+        other => matches!(other, Op::Project { .. } | Op::Limit { .. }),
+    };
+    plan.root.is_single_row() || plan.awaited.is_empty() && plan.root.descendants().all(is_short)
+}
 
 type Rows = VecDeque<Vec<Datum>>;
 
@@ -71,7 +81,8 @@ impl Reading {
             && !has_ctid
             && transaction.txn.allows(Shortcut::OptimisticSnapshot)
         {
-            read_ahead(shared, transaction, &mut run, wanted.max(ROWS_AHEAD)).await?;
+            let ahead = if goes_on_cheaply(run.execution.plan()) { ROWS_AHEAD } else { 0 };
+            read_ahead(shared, transaction, &mut run, wanted.saturating_add(ahead)).await?;
             if run.execution.is_done() {
                 return Ok(Box::new(Reading { run, access: Access::Ended, moves: None }));
             }
