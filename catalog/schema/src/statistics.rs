@@ -58,6 +58,8 @@ pub struct ColumnStatistics {
     pub bounds: Vec<Vec<u8>>,
     /// The frequent search keys of a few rows, in their order.
     pub search_keys: Vec<SampledKey>,
+    /// How many of the rows have their value out of line. Since [`base::Version::DEFERRED_VALUES`].
+    pub large: u32,
     pub unknown: UnknownFields,
 }
 
@@ -68,7 +70,8 @@ record!(ColumnStatistics {
     4: common,
     5: bounds,
     6: seen,
-    7: search_keys
+    7: search_keys,
+    8: large
 });
 
 /// Shares of a table's rows were counted in parts of this number.

@@ -115,6 +115,12 @@ impl Version {
     pub const CRON_FAILURES: Version = Version(9);
     /// A commit takes lost locks again, and repeats the checks that rested on them.
     pub const RETAKEN_LOCKS: Version = Version(9);
+    /// Garbage collection removes a run of dead rows by one range deletion.
+    pub const DEAD_RUNS: Version = Version(9);
+    /// The checkpoint of a concurrent index build may name an entry.
+    pub const SORTED_BACKFILL: Version = Version(9);
+    /// Statistics count large values, and fragments pass their references on.
+    pub const DEFERRED_VALUES: Version = Version(9);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);

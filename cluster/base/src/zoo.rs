@@ -282,6 +282,10 @@ pub enum Bug {
     CollectorPassesSafePoint,
     /// Written keys are collected, and forgotten, before the safe point has passed them.
     GarbageRipensEarly,
+    /// A run of dead rows is deleted without a latch.
+    DeadRunNotLatched,
+    /// A concurrent index build writes entries that writers have changed since its snapshot.
+    BackfillIgnoresChanges,
     /// A new leader collects only what it has written itself.
     NewLeaderForgetsGarbage,
     /// A range does not collect what the range that it has absorbed has written.

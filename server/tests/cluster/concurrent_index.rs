@@ -101,3 +101,17 @@ async fn a_build_survives_the_death_of_its_node() {
     assert_eq!(rows(&open, "SELECT id FROM t WHERE v IN (1, 2) ORDER BY id").await, [["1"], ["2"]]);
     open.batch_execute("INSERT INTO t VALUES (3, 1)").await.expect_err("the key is taken");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn without_writers_a_concurrent_build_writes_no_entry_singly() {
+    let cluster = Cluster::start(1).await;
+    let (client, http) = (cluster.client(0).await, cluster.nodes[0].http);
+    run(&client, "CREATE TABLE t AS SELECT g id, md5(g::text) v FROM generate_series(1, 20000) g")
+        .await;
+    let written = || crate::http::metric(http, "sharddb_storage_writes_total");
+
+    let before = written();
+    run(&client, "CREATE UNIQUE INDEX CONCURRENTLY ON t (v)").await;
+    assert!(written() - before < 2_000.0, "{} writes", written() - before);
+    assert_eq!(value(&client, "SELECT count(*) FROM sharddb.check('t')").await, "0");
+}

@@ -48,6 +48,41 @@ async fn only_statements_that_name_a_value_touch_it() {
     assert!(problem().await.starts_with("dangling_chunk"));
 }
 
+#[tokio::test]
+async fn a_value_is_fetched_only_for_the_rows_that_use_it() {
+    let cluster = Cluster::start(3).await;
+    let client = cluster.client(1).await;
+    let rows = "INSERT INTO t SELECT g, g, repeat('a', 9000) FROM generate_series(1, 200) g";
+    let others = "CREATE TABLE u AS SELECT g n, g = 7 is_it FROM generate_series(1, 200) g";
+    run(&client, &format!("{TABLE}; {rows}; {others}; ANALYZE t, u")).await;
+    let chunks = export(&cluster, storage_of(&client, "t").await, CHUNK_INDEX);
+    ingest(&cluster, &chunks[0], &json!({ "value": "00" }));
+
+    for (sql, expected) in [
+        ("SELECT length(body) FROM (SELECT * FROM t ORDER BY hits DESC LIMIT 1) p", "9000"),
+        ("SELECT length(body) FROM (SELECT * FROM t ORDER BY id LIMIT 1 OFFSET 9) p", "9000"),
+        ("SELECT length(body) FROM t JOIN u ON n = hits WHERE is_it", "9000"),
+        ("SELECT count(*) FROM t WHERE body IS NOT NULL", "200"),
+        ("SELECT count(*) FROM t WHERE hits = 5 AND body LIKE '%a'", "1"),
+    ] {
+        assert_eq!(value(&client, sql).await, expected, "{sql}");
+    }
+    let first = "SELECT body FROM t ORDER BY hits LIMIT 1";
+    assert_eq!(error_of(&client, first).await, SqlState::DATA_CORRUPTED);
+
+    let touch = |field| {
+        format!(
+            "CREATE OR REPLACE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql
+             AS 'BEGIN NEW.hits := length(OLD.{field}::text); RETURN NEW; END'"
+        )
+    };
+    let trigger = "CREATE TRIGGER touch BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION touch()";
+    run(&client, &format!("{}; {trigger}; UPDATE t SET hits = 0", touch("id"))).await;
+    run(&client, &touch("body")).await;
+    assert_eq!(error_of(&client, "UPDATE t SET hits = 0").await, SqlState::DATA_CORRUPTED);
+    run(&client, "DELETE FROM t").await;
+}
+
 /// Each adds a hit to both rows of `t`.
 const COUNTING: [&str; 6] = [
     "UPDATE t SET hits = hits + 1 FROM u WHERE n = id",

@@ -105,7 +105,7 @@ pub fn values_of(rows: &mut [(Key, Bytes)]) -> impl Iterator<Item = &mut Bytes> 
 
 /// The columns whose values a scan needs.
 pub(crate) fn read_by(scan: &Scan) -> Vec<ColumnId> {
-    scan.columns.iter().filter(|own| !own.is_unread).map(|own| own.id).collect()
+    scan.columns.iter().filter(|own| !own.is_unread && !own.is_deferred).map(|own| own.id).collect()
 }
 
 /// True if a scan cannot decode a row as it is.

@@ -9,7 +9,7 @@ use functions::vector::Vector;
 use plan::Batch;
 use plan::expr::Expr;
 use plan::physical::{Scan, ScanColumn};
-use schema::large_values::with_placeholders;
+use schema::large_values::{with_deferred_values, with_placeholders};
 use types::{Datum, SqlResult, SqlType, tuple};
 
 /// Decodes rows of one table into slots.
@@ -76,6 +76,8 @@ pub(crate) struct BatchDecoder {
     with_key: bool,
     /// The columns whose references decode as placeholders.
     unread: Vec<u32>,
+    /// Those whose references decode as values, and the storage of their chunks.
+    deferred: (Vec<u32>, u32),
     /// Empty between calls.
     columns: Vec<Vector>,
 }
@@ -84,7 +86,9 @@ impl BatchDecoder {
     pub(crate) fn new(scan: &Scan, with_key: bool) -> BatchDecoder {
         let columns = scan.columns.iter().map(|c| (c.id, c.ty, c.missing.clone())).collect();
         let unread = scan.columns.iter().filter(|c| c.is_unread).map(|c| c.id).collect();
-        BatchDecoder { reader: Reader::new(columns, false), with_key, unread, columns: Vec::new() }
+        let deferred = scan.columns.iter().filter(|c| c.is_deferred).map(|c| c.id).collect();
+        let (reader, deferred) = (Reader::new(columns, false), (deferred, scan.table.storage_id));
+        BatchDecoder { reader, with_key, unread, deferred, columns: Vec::new() }
     }
 
     pub(crate) fn decode<V: AsRef<[u8]>>(
@@ -97,8 +101,9 @@ impl BatchDecoder {
         let (mut keys, mut count) = (self.with_key.then(|| pool.vector(SqlType::BYTEA)), 0);
         for (key, value) in rows {
             let row = value.as_ref();
-            if has_references(row) && !self.unread.is_empty() {
+            if has_references(row) {
                 let row = with_placeholders(row, |id| self.unread.contains(&id))?;
+                let row = with_deferred_values(self.deferred.1, row, &self.deferred.0)?;
                 self.reader.push(&[], &row, &mut self.columns)?;
             } else {
                 self.reader.push(&[], row, &mut self.columns)?;

@@ -23,6 +23,7 @@ pub mod references;
 pub mod routes;
 pub mod simplify;
 pub mod statement;
+pub mod trigger_fields;
 pub mod volatility;
 pub mod walk;
 

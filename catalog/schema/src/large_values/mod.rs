@@ -7,8 +7,10 @@
 //!
 //! **Every snapshot has exactly the chunks that its rows refer to.**
 
+mod deferred;
 mod externalize;
 
+pub use deferred::{DeferredValue, with_deferred_values};
 pub use externalize::{Externalized, externalize};
 
 use crate::descriptor::ColumnId;

@@ -7,7 +7,7 @@ use crate::codec::{Blob, CodecError};
 /// The answer is `QueryCommit`. `None` means that this copy of the request has done nothing.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct LoadRequest {
-    /// They lie in one span of the range, in storage that no other transaction can reach.
+    /// They lie in one span of the range. Their span must have no versions and no intents; row locks are not heeded.
     pub rows: PackedRows,
     /// Drawn for this request, as for a one-phase commit.
     pub ts: Timestamp,

@@ -11,7 +11,7 @@ use base::api::load::{LoadRequest, PackedRows, RowPacker};
 use base::api::{RangeOp, RangeResponse, Write, WriteCondition, WriteOp};
 use base::codec::{CodecError, Needs};
 use base::{Key, KvError, KvResult, MonoTime, Timestamp, TxnId, Version};
-use futures::future::try_join3;
+use futures::future::{try_join, try_join3};
 
 /// Fewer writes gain nothing, or are too large to be copied once more.
 const PACKED_WRITES_MIN: usize = 4;
@@ -43,6 +43,30 @@ impl TxnClient {
             Ok(())
         };
         Spawned::begin(&**self.clock(), Box::pin(work))
+    }
+
+    /// Loads the parts of some rows in whose spans nothing has been written since a pinned timestamp. Returns the other
+    /// parts; an attempt at them may still succeed. Needs [`Version::INTEGRITY`].
+    pub async fn load_untouched(
+        &self,
+        rows: PackedRows,
+        since: Timestamp,
+    ) -> KvResult<Vec<PackedRows>> {
+        let (core, mut left) = (&self.core, Vec::new());
+        let _writer = self.exclude_read_leases(std::iter::once(&rows.span.start)).await?;
+        let pieces = core.router.pieces(&rows.span).await?;
+        let bounds: Vec<Key> = pieces.into_iter().map(|(span, _)| span.end).collect();
+        let parts =
+            if bounds.len() > 1 { cut(&rows, &bounds).map_err(malformed)? } else { vec![rows] };
+
+        for part in parts {
+            let (txn, pinned) = try_join(core.ids.next(&core.env), self.pin_now()).await?;
+            let outcome = self.send_packed((txn, pinned.ts()), part.clone(), since).await?;
+            if !matches!(outcome, PackedOutcome::Written) {
+                left.push(part);
+            }
+        }
+        Ok(left)
     }
 
     /// Commits rows that lie in one span of a range. Others are returned in parts.

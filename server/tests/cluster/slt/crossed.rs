@@ -103,7 +103,7 @@ fn all_without_shortcuts() {
 
 #[test]
 fn a_sample_with_large_values() {
-    let names = std::env::var("FILES").unwrap_or_else(|_| "out_of_line".into());
+    let names = std::env::var("FILES").unwrap_or_else(|_| "out_of_line,deferred_values".into());
     run_all(
         Mode { nodes: 3, has_large_values: true, ..EVERYTHING },
         choose(all_files(), Some(&names)).expect("scripts"),

@@ -22,11 +22,12 @@ use executor::{FillWriter, RowExpr, RowOrigin};
 use sql::common::checksum::Checksum;
 use sql::monitor::sessions::LongCommand;
 use sql::state::errors;
+use sql::state::session_state::SessionState;
 use sql::transaction::begin;
 use std::sync::Arc;
 use std::time::Duration;
 use txn::{Isolation, Txn, TxnLocked, TxnScan, TxnScanPage};
-use types::{Datum, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Most rows of a transaction.
 const BATCH_ROWS_MAX: u64 = 2_048;
@@ -45,6 +46,36 @@ const LOCK_PATIENCE: Duration = Duration::from_millis(20);
 
 /// Pause before a single row is tried again.
 const ROW_AGAIN: Duration = Duration::from_millis(5);
+
+/// Batches shrink where they meet writers, and grow again behind that.
+pub(super) struct BatchSize {
+    pub(super) rows: u64,
+    most: u64,
+}
+
+impl BatchSize {
+    pub(super) fn new(ddl: &Ddl<'_>) -> BatchSize {
+        let spill_bytes = ddl.shared.guc.lock().derived().spill_bytes as u64;
+        let most = spill_bytes.clamp(BATCH_ROWS_MIN, BATCH_ROWS_MAX);
+        BatchSize { rows: most, most }
+    }
+
+    pub(super) fn grow(&mut self) {
+        self.rows = (self.rows * 2).min(self.most);
+    }
+
+    /// Fails unless the batch should be tried again. A single row waits for locks as the session would, so its timeout
+    /// and its deadlock count.
+    pub(super) async fn shrink(&mut self, error: SqlError, shared: &SessionState) -> SqlResult<()> {
+        let is_locked = error.code == sqlstate::LOCK_NOT_AVAILABLE || errors::is_deadlock(&error);
+        match (self.rows, errors::is_retryable(&error)) {
+            (1, true) => shared.engine.clock().sleep(ROW_AGAIN).await,
+            (2.., is_retryable) if is_retryable || is_locked => self.rows = self.rows.div_ceil(4),
+            _ => return Err(error),
+        }
+        Ok(())
+    }
+}
 
 /// What rows get.
 enum Pass {
@@ -109,44 +140,42 @@ impl Ddl<'_> {
             let reader = RowReader::for_entries(table, index)?;
             let mut pass =
                 Pass::Entries(Box::new(Entries { index: index.clone(), writer, reader }));
-            self.backfill(table, &mut pass).await?;
-            match &mut pass {
-                Pass::Entries(entries) if index.is_unique => self.verify(table, entries).await,
-                _ => Ok(()),
+
+            // A row that has come and gone under an old row's unique key makes the sorted entries skip that key.
+            if Box::pin(self.backfill_sorted(table, index)).await?
+                && self.is_complete(table, &mut pass).await?
+            {
+                return Ok(());
             }
+            self.backfill(table, &mut pass).await?;
+            if self.is_complete(table, &mut pass).await? {
+                return Ok(());
+            }
+
+            // Two rows have had the same key during the build.
+            let error = duplicates_in_index(&index.name).with_detail(DUPLICATES_EXIST);
+            Err(error.with_table(self.schema_name(table), &table.name))
         };
         let filled = filled.await;
         self.take_back(&before);
         filled
     }
 
-    /// Goes through the table. Batches shrink where they meet writers, and grow again behind that.
+    /// Goes through the table.
     async fn backfill(&mut self, table: &Table, pass: &mut Pass) -> SqlResult<()> {
         let Span { start, end } = row_span(table);
         let start = self.job.as_ref().and_then(|run| run.build.next.clone()).unwrap_or(start);
-        let most = (self.shared.guc.lock().derived().spill_bytes as u64)
-            .clamp(BATCH_ROWS_MIN, BATCH_ROWS_MAX);
-        let (mut next, mut rows) = (Some(Span::new(start, end)), most);
+        let (mut next, mut size) = (Some(Span::new(start, end)), BatchSize::new(self));
 
         while let Some(span) = next.clone() {
             self.fence_epoch()?;
             self.checkpoint().await?;
-
-            // A single row waits for locks as the session would, so its timeout and its deadlock count.
-            let is_single = rows == 1;
-            match self.fill_batch(table, pass, span, rows).await {
-                Ok(rest) => (next, rows) = (rest, (rows * 2).min(most)),
-                Err(error) if is_single && errors::is_retryable(&error) => {
-                    self.shared.engine.clock().sleep(ROW_AGAIN).await;
+            match self.fill_batch(table, pass, span, size.rows).await {
+                Ok(rest) => {
+                    next = rest;
+                    size.grow();
                 }
-                Err(error) => {
-                    let is_locked =
-                        error.code == sqlstate::LOCK_NOT_AVAILABLE || errors::is_deadlock(&error);
-                    if is_single || !is_locked && !errors::is_retryable(&error) {
-                        return Err(error);
-                    }
-                    rows = rows.div_ceil(4);
-                }
+                Err(error) => size.shrink(error, self.shared).await?,
             }
         }
         Ok(())
@@ -207,7 +236,7 @@ impl Ddl<'_> {
     }
 
     /// A transaction for so many rows.
-    fn begin_batch(&self, isolation: Isolation, rows: u64) -> SqlResult<Txn> {
+    pub(super) fn begin_batch(&self, isolation: Isolation, rows: u64) -> SqlResult<Txn> {
         let mut txn = begin(self.shared, &self.shared.guc.lock(), isolation);
         txn.set_follower_reads(false);
         txn.require_lease(self.fence_epoch()?);
@@ -302,8 +331,12 @@ impl Ddl<'_> {
         Ok(out)
     }
 
-    /// Fails unless a unique index has the entries of its table's rows, and no others.
-    async fn verify(&mut self, table: &Table, entries: &mut Entries) -> SqlResult<()> {
+    /// False unless a unique index has the entries of its table's rows, and no others.
+    async fn is_complete(&mut self, table: &Table, pass: &mut Pass) -> SqlResult<bool> {
+        let entries = match pass {
+            Pass::Entries(entries) if entries.index.is_unique => entries,
+            _ => return Ok(true),
+        };
         let mut txn = self.shared.engine.client().begin(Isolation::RepeatableRead, true);
         let request = |span| TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) };
         let (mut wanted, mut found) = (Checksum::default(), Checksum::default());
@@ -329,12 +362,7 @@ impl Ddl<'_> {
             next = page.resume;
         }
 
-        // They differ only if two rows have had the same key during the build.
-        if wanted != found {
-            let error = duplicates_in_index(&entries.index.name).with_detail(DUPLICATES_EXIST);
-            return Err(error.with_table(self.schema_name(table), &table.name));
-        }
-        Ok(())
+        Ok(wanted == found)
     }
 }
 

@@ -49,6 +49,8 @@ pub(super) struct Build {
     state: IndexState,
     /// The first row that the backfill of this state has not done.
     pub(super) next: Option<Key>,
+    /// The same for sorted entries. Since [`Version::SORTED_BACKFILL`].
+    pub(super) next_entry: Option<Key>,
     /// SQLSTATE and message, once rows have not fitted the index.
     pub(super) error: Option<(String, String)>,
     unknown: UnknownFields,
@@ -64,6 +66,7 @@ record!(Build {
     8: state,
     9: next,
     10: error,
+    11: next_entry,
 });
 
 impl Build {
@@ -108,8 +111,14 @@ impl Build {
             Step::Enter(..) => (self.stage, JobState::Running),
         };
 
-        let mut build =
-            Build { stage, filled: index, storage: table.storage_id, next: None, ..self.clone() };
+        let mut build = Build {
+            stage,
+            filled: index,
+            storage: table.storage_id,
+            next: None,
+            next_entry: None,
+            ..self.clone()
+        };
         if let Some(index) = table.index_by_oid(index) {
             (build.number, build.state) = (index.id, index.state);
         }
@@ -138,7 +147,7 @@ pub(crate) struct BuildRun {
     /// False until the row is known to be committed.
     has_row: bool,
     pub(super) build: Build,
-    /// The bytes of the rows that the backfill has done, and an estimate for all rows.
+    /// The bytes of the rows or entries that the backfill has done, and an estimate for all.
     done: u64,
     total: u64,
     saved: MonoTime,
@@ -208,6 +217,11 @@ impl BuildRun {
         {
             self.total = statistics.rows * (bytes / page.rows.len().max(1) as u64);
         }
+    }
+
+    /// The backfill has written the sorted entries in front of a key: so many of about `total` bytes.
+    pub(super) fn advance_entries(&mut self, next: Key, done: u64, total: u64) {
+        (self.build.next_entry, self.done, self.total) = (Some(next), done, total);
     }
 
     /// Fails if the job was stopped or taken over.

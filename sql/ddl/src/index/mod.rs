@@ -11,6 +11,7 @@ mod placement;
 mod predicates;
 mod rebuild;
 mod redefinition;
+mod sorted_backfill;
 mod trial;
 mod unstored;
 mod vectors;

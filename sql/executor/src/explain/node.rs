@@ -144,6 +144,7 @@ impl Maker<'_> {
             Op::Filter { input, predicate } => self.filter(node, input, predicate),
             // PostgreSQL has no node for a projection.
             Op::Project { input, .. } => PlanNode { width: width(node), ..self.node(input) },
+            Op::Fetch { input, .. } => self.node(input),
             Op::Aggregate(aggregate) => self.aggregate(node, aggregate),
             Op::Window { input, .. } => self.over(node, "WindowAgg", &[input]),
             Op::ProjectSet { input, .. } => self.over(node, "ProjectSet", &[input]),

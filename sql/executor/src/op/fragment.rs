@@ -45,6 +45,7 @@ pub(super) fn fragment(scan: &Scan, env: &Env<'_>, left: Option<u64>) -> SqlResu
         output,
         runtime_filters: Vec::new(),
         unread: unread.collect(),
+        deferred: (0..scan.columns.len()).filter(|at| scan.columns[*at].is_deferred).collect(),
     })
 }
 

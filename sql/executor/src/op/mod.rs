@@ -4,6 +4,7 @@
 mod aggregate;
 mod basic;
 mod distinct;
+mod fetch;
 mod fragment;
 mod function;
 mod hash_join;
@@ -221,6 +222,7 @@ fn build_over(
                 Box::new(sort::SortOp::new(input))
             }))
         }
+        Op::Fetch { input, .. } => Box::new(fetch::FetchOp::new(build(input))),
         Op::Limit { input, .. } => Box::new(limit::LimitOp::new(build(input))),
         Op::Distinct { input, .. } => Box::new(distinct::DistinctOp::new(build(input))),
         Op::Append { inputs, merges: true, .. } => {

@@ -195,6 +195,7 @@ fn find<'p>(node: &'p PhysicalPlan, sub: &SubPlan, out: &mut Vec<(usize, &'p Sca
         | Op::Project { input, .. }
         | Op::Sort { input, .. }
         | Op::Limit { input, .. }
+        | Op::Fetch { input, .. }
         | Op::Distinct { input, .. } => find(input, sub, out),
         Op::LookupJoin(join) => find(&join.left, sub, out),
         Op::HashJoin(join) => {

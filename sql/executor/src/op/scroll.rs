@@ -65,6 +65,7 @@ pub(crate) fn build_scrolling(node: &PhysicalPlan) -> Box<dyn Operator> {
 /// The LIMIT of a projection, which the planner has moved below it.
 fn limit_below(node: &PhysicalPlan) -> Option<&LimitExprs> {
     let Op::Project { input, .. } = &node.op else { return None };
+    let input = if let Op::Fetch { input, .. } = &input.op { input } else { input };
     let exprs: &LimitExprs = match &input.op {
         Op::Limit { bounds, ties: None, .. } => bounds,
         Op::Sort { limit, .. } => limit.as_deref()?,

@@ -53,6 +53,8 @@ pub struct Fragment {
     pub runtime_filters: Vec<(usize, Arc<KeyFilter>)>,
     /// Slots whose large values come out as placeholders. Since [`base::Version::LARGE_VALUES`].
     pub unread: Vec<usize>,
+    /// Those whose references come out as values. Since [`base::Version::DEFERRED_VALUES`].
+    pub deferred: Vec<usize>,
 }
 
 /// What a fragment makes of the rows that pass.
@@ -119,15 +121,19 @@ impl Fragment {
         put_output(&mut out, &self.output);
 
         // A node that does not know these does not read on.
-        if !self.runtime_filters.is_empty() || !self.unread.is_empty() {
+        let masks = !self.unread.is_empty() || !self.deferred.is_empty();
+        if !self.runtime_filters.is_empty() || masks {
             put_varint(&mut out, self.runtime_filters.len() as u64);
             for (slot, keys) in &self.runtime_filters {
                 put_varint(&mut out, *slot as u64);
                 keys.put(&mut out);
             }
         }
-        if !self.unread.is_empty() {
+        if masks {
             put_slots(&mut out, &self.unread);
+        }
+        if !self.deferred.is_empty() {
+            put_slots(&mut out, &self.deferred);
         }
 
         out
@@ -243,7 +249,8 @@ impl Fragment {
         let output = take_output(rest, width)?;
         let runtime_filters = take_runtime_filters(rest, columns.len())?;
         let unread = if rest.is_empty() { Vec::new() } else { take_slots(rest, columns.len())? };
-        Ok(Fragment { columns, with_key, filter, limit, output, runtime_filters, unread })
+        let deferred = if rest.is_empty() { Vec::new() } else { take_slots(rest, columns.len())? };
+        Ok(Fragment { columns, with_key, filter, limit, output, runtime_filters, unread, deferred })
     }
 }
 

@@ -23,7 +23,9 @@ use plan::batch::null_column;
 use plan::batch::{BATCH_ROWS, add_slots};
 use plan::eval::{Env, SearchedArrays, filter_batch};
 use plan::expr::Expr;
-use schema::large_values::{chunks_of, inline, with_placeholders};
+use schema::large_values::{
+    chunks_of, inline, references, with_deferred_values, with_placeholders,
+};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -87,6 +89,8 @@ pub(super) struct Run {
     ids: Vec<u32>,
     /// Those whose large values become placeholders.
     unread: Vec<u32>,
+    /// And those whose references become values.
+    deferred: Vec<u32>,
     /// `None` if it takes no blocks.
     of_blocks: Option<Wanted>,
     /// Rows that came one by one, and on which the filter has not run.
@@ -127,9 +131,18 @@ impl Run {
     ) -> Run {
         let is_costly = fragment.is_costly();
         let of_blocks = fragment.takes_blocks().then(|| Wanted::new(&fragment.columns)).flatten();
-        let Fragment { columns, with_key, filter, limit, output, runtime_filters, unread } =
-            fragment;
+        let Fragment {
+            columns,
+            with_key,
+            filter,
+            limit,
+            output,
+            runtime_filters,
+            unread,
+            deferred,
+        } = fragment;
         let unread = unread.into_iter().map(|slot| columns[slot].0).collect();
+        let deferred = deferred.into_iter().map(|slot| columns[slot].0).collect();
         let ids = columns.iter().map(|(id, ..)| *id).collect();
         let reader = Reader::new(columns, with_key);
 
@@ -150,6 +163,7 @@ impl Run {
             reader,
             ids,
             unread,
+            deferred,
             of_blocks,
             pending,
             passed,
@@ -238,25 +252,34 @@ impl Run {
         filter_batch(filter, &batch, &env)
     }
 
-    /// A row with placeholders in the unread columns.
+    /// A row without references in the unread and the deferred columns.
     #[inline]
-    fn masked<'r>(&self, row: &'r [u8]) -> KvResult<Cow<'r, [u8]>> {
-        if self.unread.is_empty() {
+    fn masked<'r>(&self, key: &[u8], row: &'r [u8]) -> KvResult<Cow<'r, [u8]>> {
+        if self.unread.is_empty() && self.deferred.is_empty() {
             return Ok(Cow::Borrowed(row));
         }
-        with_placeholders(row, |id| self.unread.contains(&id)).map_err(damaged)
+        let row = with_placeholders(row, |id| self.unread.contains(&id)).map_err(damaged)?;
+        with_deferred_values(storage_of(key), row, &self.deferred).map_err(damaged)
     }
 
-    /// True if the filter rejects a row. It fails if that depends on a large value.
+    /// True if a condition that needs none of a masked row's large values rejects it.
     fn rejects(&mut self, key: &[u8], row: &[u8]) -> SqlResult<bool> {
         let Some(filter) = &self.filter else { return Ok(false) };
-        let is_unread = |id| self.filtered.iter().all(|slot| self.ids.get(*slot) != Some(&id));
-        let mut columns = self.reader.fresh(1);
-        self.reader.push(key, &with_placeholders(row, is_unread)?, &mut columns)?;
+        let (large, mut columns) = (references(row)?, self.reader.fresh(1));
+        self.reader.push(key, &with_placeholders(row, |_| true)?, &mut columns)?;
 
+        let is_large = |part: &Expr| {
+            let id = part.as_slot().and_then(|slot| self.ids.get(slot));
+            large.iter().any(|own| Some(&own.column) == id)
+        };
         let env = Env { searched: Some(&self.searched), ..Env::bare(&self.settings) };
-        Ok(filter_batch(filter, &Batch::of_vectors(columns, 1), &env)?
-            .is_some_and(|kept| kept.is_empty()))
+        let batch = Batch::of_vectors(columns, 1);
+        for part in filter.and_parts().iter().filter(|part| !part.any(&is_large)) {
+            if filter_batch(part, &batch, &env)?.is_some_and(|kept| kept.is_empty()) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Hands on the rows that have passed the filter.
@@ -305,7 +328,7 @@ impl FragmentRun for Run {
         // Rows go on in their order.
         self.flush_passed().map_err(sql)?;
 
-        let value = &*self.masked(value)?;
+        let value = &*self.masked(key, value)?;
         self.reader.push(key, value, &mut self.pending.columns).map_err(sql)?;
         self.pending.rows += 1;
         self.pending.bytes += value.len();
@@ -336,8 +359,8 @@ impl FragmentRun for Run {
     }
 
     fn chunks_of(&mut self, key: &[u8], value: &[u8]) -> KvResult<Option<Vec<Chunk>>> {
-        let storage = split_key(key).map_or(0, |(storage, ..)| storage);
-        let chunks = chunks_of(storage, &self.masked(value)?, &self.ids).map_err(damaged)?;
+        let value = &*self.masked(key, value)?;
+        let chunks = chunks_of(storage_of(key), value, &self.ids).map_err(damaged)?;
 
         // An error of the filter comes again when it is this row's turn.
         Ok((chunks.is_empty() || !self.rejects(key, value).unwrap_or(false)).then_some(chunks))
@@ -346,7 +369,9 @@ impl FragmentRun for Run {
     fn push_resolved(&mut self, key: &[u8], value: &[u8], chunks: &[Bytes]) -> KvResult<RowFlow> {
         match chunks {
             [] => self.push(key, value),
-            _ => self.push(key, &inline(&self.masked(value)?, &self.ids, chunks).map_err(sql)?),
+            _ => {
+                self.push(key, &inline(&self.masked(key, value)?, &self.ids, chunks).map_err(sql)?)
+            }
         }
     }
 
@@ -382,6 +407,10 @@ impl FragmentRun for Run {
         let bytes = self.sink.finish().map_err(sql)?;
         Ok(bytes.into())
     }
+}
+
+fn storage_of(key: &[u8]) -> u32 {
+    split_key(key).map_or(0, |(storage, ..)| storage)
 }
 
 // What a running fragment makes of the rows that pass its filter.

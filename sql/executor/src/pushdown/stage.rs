@@ -282,6 +282,7 @@ fn take_scan(rest: &mut &[u8]) -> Result<Scan, CodecError> {
             missing: take_value(rest)?,
             column: ColId(0),
             is_unread: false,
+            is_deferred: false,
         })
     })?;
     let row_key = take_flag(rest)?;

@@ -133,9 +133,10 @@ impl PhysicalPlan {
             Op::Unit | Op::Empty => true,
             Op::Scan(scan) => scan.keys.is_point(),
             Op::Function { source, .. } => matches!(source, FunctionSource::Scalar),
-            Op::Filter { input, .. } | Op::Project { input, .. } | Op::Limit { input, .. } => {
-                input.is_single_row()
-            }
+            Op::Filter { input, .. }
+            | Op::Project { input, .. }
+            | Op::Limit { input, .. }
+            | Op::Fetch { input, .. } => input.is_single_row(),
             _ => false,
         }
     }
@@ -174,6 +175,8 @@ pub enum Op {
     CteScan { cte: usize, name: String, columns: Vec<usize>, group: Option<i32> },
     /// Rows that are the same each time: the input runs once, and its rows are kept for all readers.
     Materialize { input: Arc<PhysicalPlan> },
+    /// The input, with the large values that scans have deferred in these slots.
+    Fetch { input: Box<PhysicalPlan>, slots: Vec<usize> },
     /// Rows that satisfy a condition.
     Filter { input: Box<PhysicalPlan>, predicate: Expr },
     /// Computed columns.
@@ -504,9 +507,10 @@ impl PhysicalPlan {
             | Op::Function { .. }
             | Op::CteScan { .. }
             | Op::Sort { .. } => true,
-            Op::Filter { input, .. } | Op::Project { input, .. } | Op::Limit { input, .. } => {
-                input.runs_backward()
-            }
+            Op::Filter { input, .. }
+            | Op::Project { input, .. }
+            | Op::Limit { input, .. }
+            | Op::Fetch { input, .. } => input.runs_backward(),
             Op::Append { inputs, .. } => inputs.iter().all(PhysicalPlan::runs_backward),
             Op::With { body, .. } => body.runs_backward(),
             // For example joins and aggregates.

@@ -157,8 +157,10 @@ pub struct ScanColumn {
     pub missing: Datum,
     /// Its name in the plan.
     pub column: ColId,
-    /// The write above only passes it on, so a placeholder may stand for a large value.
+    /// Nothing needs its content, so a placeholder may stand for a large value.
     pub is_unread: bool,
+    /// An [`Op::Fetch`](super::Op::Fetch) above fetches its large values.
+    pub is_deferred: bool,
 }
 
 /// Keys of an index by conditions on its columns.

@@ -20,6 +20,7 @@ impl PhysicalPlan {
             | Op::Sort { input, .. }
             | Op::Limit { input, .. }
             | Op::Distinct { input, .. }
+            | Op::Fetch { input, .. }
             | Op::Lock { input, .. } => vec![input],
             Op::Materialize { input } => vec![input],
             Op::Aggregate(node) => vec![&node.input],

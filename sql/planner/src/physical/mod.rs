@@ -4,6 +4,7 @@ mod access_path;
 mod aggregate;
 mod bitmap;
 mod cost;
+mod defer;
 mod dynamic_plan;
 mod equality;
 mod expr;
@@ -129,11 +130,14 @@ fn plan_with(
     let root = lower.rel(rel, &needed)?;
 
     // A write without RETURNING has no output to arrange.
-    let root = if wanted.is_empty() && bound.command != Command::Select {
+    let mut root = if wanted.is_empty() && bound.command != Command::Select {
         root
     } else {
         lower.arrange(root, &wanted)
     };
+    if lower.reads_large_values && lower.is_read_only {
+        lower.defer_large_values(&mut root);
+    }
     debug_assert_eq!(malformed_operator(&root, &lower.awaited), None);
 
     // The writes of the statement are known only now that all of it is lowered.
@@ -224,6 +228,8 @@ pub(crate) struct PhysicalPlanner<'a> {
     /// The partitions that were lowered last.
     known_routes: Option<(Arc<Routes>, Arc<RoutesNode>)>,
     has_large_constant: bool,
+    /// A scan decodes a column that has large values.
+    reads_large_values: bool,
     /// The first error that constants make.
     fails: Option<SqlError>,
 }
@@ -254,6 +260,7 @@ impl<'a> PhysicalPlanner<'a> {
             writes: 0,
             known_routes: None,
             has_large_constant: false,
+            reads_large_values: false,
             fails: None,
         }
     }

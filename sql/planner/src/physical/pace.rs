@@ -122,7 +122,7 @@ impl Pacer<'_> {
     fn visit_inputs(&mut self, node: &PhysicalPlan, demand: Demand) -> bool {
         let (all, some) = (Demand::default(), demand.uncounted());
         let below = match &node.op {
-            Op::Project { .. } => demand,
+            Op::Project { .. } | Op::Fetch { .. } => demand,
             // A row that has changed makes its calls again before the next row makes any.
             Op::Lock { recheck: Some(_), .. } => Demand { calls: Pace::Rows, ..some },
             Op::Limit { bounds, .. } if bounds.limit.is_some() => {

@@ -190,8 +190,14 @@ impl PhysicalPlanner<'_> {
                 missing: column.missing_value()?,
                 column: *id,
                 is_unread: false,
+                is_deferred: false,
             });
         }
+
+        let statistics = self.planner.catalog.statistics(&get.table);
+        let mut columns = statistics.iter().flat_map(|all| &all.columns);
+        self.reads_large_values |=
+            columns.any(|own| own.large > 0 && out.iter().any(|read| read.id == own.column));
 
         Ok(out)
     }

@@ -1,11 +1,13 @@
 //! The columns whose old values a write does not look at. Their large values are not fetched.
 
 use super::NeededColumns;
+use plan::CatalogView;
 use plan::expr::parts::read_by;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{Insert, LogicalPlan, Merge, MergeAction, MergePolicies, Target};
 use plan::physical::{Op, PhysicalPlan, Scan, WriteTarget};
-use schema::stored_columns;
+use plan::trigger_fields::named_fields;
+use schema::{TableKind, Trigger, TriggerTiming, stored_columns};
 use std::sync::Arc;
 
 /// Such columns of one write.
@@ -25,7 +27,7 @@ pub(super) fn of_upsert(insert: &Insert, returned: &NeededColumns) -> UnreadColu
     let policies = update.old_policies.iter().chain(&update.new_policies);
     let read = read_by(policies.map(|check| &check.condition).chain(&update.filter));
     let rows = (&LogicalPlan::Unit, &update.old[..]);
-    columns(&insert.target, rows, &update.assignments, &(&read | returned))
+    columns((&insert.target, None), rows, &update.assignments, &(&read | returned))
 }
 
 pub(super) fn of_merge(merge: &Merge, returned: &NeededColumns) -> UnreadColumns {
@@ -38,12 +40,52 @@ pub(super) fn of_merge(merge: &Merge, returned: &NeededColumns) -> UnreadColumns
             assignments.extend_from_slice(own);
         }
     }
-    columns(&merge.target, (&merge.input, &merge.old), &assignments, &(&read | returned))
+    columns((&merge.target, None), (&merge.input, &merge.old), &assignments, &(&read | returned))
+}
+
+/// The positions of the columns that the triggers of an event look at; `None` if they may need all.
+pub(super) fn read_by_triggers(
+    target: &Target,
+    fires: fn(&Trigger) -> bool,
+    catalog: &dyn CatalogView,
+) -> Option<Vec<usize>> {
+    let (table, triggers, mut read) = (&target.table, target.triggers.as_ref()?, Vec::new());
+    for (trigger, condition) in triggers.list.iter().filter(|(trigger, _)| fires(trigger)) {
+        // Until a deferred one runs, its function may be replaced.
+        let is_plain = trigger.old_table.is_none() && trigger.new_table.is_none();
+        if !is_plain || trigger.is_deferrable || table.kind == TableKind::Virtual {
+            return None;
+        }
+        if !trigger.is_for_rows {
+            continue;
+        }
+
+        let tested = read_by(condition);
+        let places = triggers.columns.iter().enumerate().filter(|(_, own)| tested.contains(own));
+        read.extend(places.map(|(at, _)| at % table.columns.len()));
+
+        let code = catalog.function(trigger.function)?.code.clone()?;
+        for field in named_fields(&code.language, &code.body)? {
+            let is_named = |at: &usize| field.may_be(&table.columns[*at].name);
+            let named: Vec<usize> = (0..table.columns.len()).filter(is_named).collect();
+            let is_key =
+                |at: &usize| table.key.iter().any(|key| key.column == table.columns[*at].id);
+
+            // Another name is a system column or a function of the row. And chunks move with their row's key.
+            let may_assign = field.is_new && trigger.timing == TriggerTiming::Before;
+            let is_visible = named.iter().any(|at| table.columns[*at].is_visible());
+            if !is_visible || may_assign && named.iter().any(is_key) {
+                return None;
+            }
+            read.extend(named);
+        }
+    }
+    Some(read)
 }
 
 /// `old` is empty if the input does not have the old rows. `returned`: what is read elsewhere.
 pub(super) fn columns(
-    target: &Target,
+    (target, read_by_triggers): (&Target, Option<Vec<usize>>),
     (input, old): (&LogicalPlan, &[ColId]),
     assignments: &[(usize, Expr)],
     returned: &NeededColumns,
@@ -68,7 +110,7 @@ pub(super) fn columns(
 
     // Chunks lie under their row's key, so they move with it.
     let may_move = assignments.iter().chain(generated).any(|(at, _)| is_key(table.columns[*at].id));
-    if may_move || triggers.is_some() || seen_by.is_some() {
+    if may_move || triggers.is_some() && read_by_triggers.is_none() || seen_by.is_some() {
         return UnreadColumns::default();
     }
 
@@ -93,6 +135,7 @@ pub(super) fn columns(
     let mut unread = UnreadColumns::default();
     for (at, (column, new)) in table.columns.iter().zip(new).enumerate() {
         let is_read = read.contains(new) || old.get(at).is_some_and(|old| read.contains(old));
+        let is_read = is_read || read_by_triggers.iter().flatten().any(|own| *own == at);
         if !is_read && !is_constrained(column.id) {
             unread.ids.extend(old.get(at));
             unread.names.extend(column.is_visible().then(|| column.name.clone()));

@@ -106,7 +106,8 @@ impl PhysicalPlanner<'_> {
         below.insert(row_key);
         below.extend(stored_of(&target.table, &old));
         assignments.iter().for_each(|(_, e)| e.free_columns(&mut below));
-        let unread = unread::columns(&target, (&input, &old), &assignments, needed);
+        let named = unread::read_by_triggers(&target, |own| own.on_update, self.planner.catalog);
+        let unread = unread::columns((&target, named), (&input, &old), &assignments, needed);
         let mut input = self.rel(input, &below)?;
         let assignments = self.assignments(assignments, &input.columns)?;
 
@@ -160,7 +161,8 @@ impl PhysicalPlanner<'_> {
         {
             below.extend(stored_of(&target.table, &old));
         }
-        let unread = unread::columns(&target, (&input, &old), &[], needed);
+        let named = unread::read_by_triggers(&target, |own| own.on_delete, self.planner.catalog);
+        let unread = unread::columns((&target, named), (&input, &old), &[], needed);
         let mut input = self.rel(input, &below)?;
         let columns = if_read(input.columns.clone(), needed);
 

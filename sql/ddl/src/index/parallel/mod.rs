@@ -12,6 +12,7 @@ mod shares;
 mod task;
 
 pub use service::SortService;
+pub(super) use task::SortTask;
 
 use crate::Ddl;
 use base::api::load::RowPacker;
@@ -26,9 +27,9 @@ use sql::monitor::sessions::LongCommand;
 use sql::resolve::stored::query_text;
 use std::collections::VecDeque;
 use std::pin::pin;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use task::{RUN_BYTES_MIN, SortTask};
+use task::RUN_BYTES_MIN;
 use types::SqlResult;
 
 /// The size of a part's runs, unless `work_mem` is lower.
@@ -53,13 +54,13 @@ impl Ddl<'_> {
             let Some(task) = self.sort_task(table, index, snapshot)? else { return Ok(false) };
             self.answer_for(table, Some(index.id)).await?;
             let parts = self.start_parts(&task).await?;
-            let sorted = self.merge_parts(parts, &task).await?;
+            let sorted = self.merge_parts(parts, &task, false, &AtomicU64::new(0)).await?;
             self.load_entries(sorted, table, index).await.map(|()| true)
         })
     }
 
     /// What all parts have in common.
-    fn sort_task(
+    pub(super) fn sort_task(
         &mut self,
         table: &Table,
         index: &Index,
@@ -105,6 +106,7 @@ impl Ddl<'_> {
             output,
             runtime_filters: Vec::new(),
             unread: Vec::new(),
+            deferred: Vec::new(),
         };
 
         Ok(Some(SortTask {
@@ -124,7 +126,7 @@ impl Ddl<'_> {
         }))
     }
 
-    async fn start_parts(&self, task: &SortTask) -> SqlResult<Vec<Part>> {
+    pub(super) async fn start_parts(&self, task: &SortTask) -> SqlResult<Vec<Part>> {
         let (engine, mut parts) = (&self.shared.engine, Vec::new());
         let client = engine.client();
         let shares = shares::divide(client, &row_span(&task.table), task.snapshot).await;
@@ -145,20 +147,25 @@ impl Ddl<'_> {
         Ok(parts)
     }
 
-    /// Waits until all parts are sorted, and shows their progress.
-    async fn merge_parts(&self, parts: Vec<Part>, task: &SortTask) -> SqlResult<SortedRecords> {
+    /// Waits until all parts are sorted, and shows their progress. `read` counts their rows.
+    pub(super) async fn merge_parts(
+        &self,
+        parts: Vec<Part>,
+        task: &SortTask,
+        is_concurrent: bool,
+        read: &AtomicU64,
+    ) -> SqlResult<SortedRecords> {
         let counters: Vec<_> = parts.iter().map(|part| part.rows.clone()).collect();
         let runs = parts.into_iter().map(|part| Box::new(part) as Box<dyn Run>).collect();
-        let (mut merge, mut shown) = (pin!(Merge::new(Records, runs)), 0);
-        let command = LongCommand::CreateIndex { index: task.index.oid, is_concurrent: false };
+        let mut merge = pin!(Merge::new(Records, runs));
+        let command = LongCommand::CreateIndex { index: task.index.oid, is_concurrent };
 
         loop {
             let first =
                 select(merge.as_mut(), self.shared.engine.clock().sleep(PROGRESS_EVERY)).await;
-            let rows =
-                counters.iter().map(|rows| rows.load(Ordering::Relaxed)).sum::<u64>().max(shown);
-            self.shared.advance(command, task.table.oid, rows - shown, 0);
-            shown = rows;
+            let rows: u64 = counters.iter().map(|rows| rows.load(Ordering::Relaxed)).sum();
+            let shown = read.fetch_max(rows, Ordering::Relaxed);
+            self.shared.advance(command, task.table.oid, rows.saturating_sub(shown), 0);
             if let Either::Left((sorted, _)) = first {
                 return sorted;
             }

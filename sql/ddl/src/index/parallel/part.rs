@@ -28,7 +28,7 @@ const BLOCK_FRACTION: usize = 8;
 pub(super) type Block = (Bytes, u64);
 
 /// Dropping it ends the work.
-pub(super) struct Part {
+pub(in crate::index) struct Part {
     blocks: mpsc::Receiver<SqlResult<Block>>,
     /// The rows that have been read.
     pub(super) rows: Arc<AtomicU64>,

@@ -21,7 +21,7 @@ const ATTEMPTS_MAX: u32 = 6;
 
 /// The same task gives the same entries in the same order, on any node.
 #[derive(Clone)]
-pub(super) struct SortTask {
+pub(in crate::index) struct SortTask {
     pub(super) table: Table,
     pub(super) index: Index,
     /// The definitions of the user-defined types of the entries.

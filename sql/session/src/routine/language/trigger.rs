@@ -5,9 +5,11 @@ use crate::resolve::statement_context::{StatementContext, make_view};
 use crate::routine::functions::own_settings;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
+use catalog::large_values::placeholder;
 use catalog::layout::is_stored_alike;
 use catalog::{Column, FunctionVolatility, Header, Oid, Table, TableKind, TriggerTiming};
 use executor::{ExecError, Firing, TransitionRows, TransitionTables, TriggerEvent, TxnOwner};
+use plan::trigger_fields::named_fields;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use types::{Record, SqlError, SqlResult, SqlType, sqlstate};
@@ -75,6 +77,25 @@ fn table_of(oid: Oid, name: &str, fields: &[(String, SqlType)]) -> Table {
     table
 }
 
+/// **No code reads a placeholder.** The plan has left out the large values that the function did not name then.
+fn check_placeholders(firing: &Firing<'_>, function: &catalog::Function) -> SqlResult<()> {
+    let fields = firing.old.iter().flat_map(|row| row.fields());
+    let mut unread =
+        fields.filter(|(field, value)| placeholder(value, field.ty).is_some()).peekable();
+    if unread.peek().is_none() {
+        return Ok(());
+    }
+
+    match named_fields(&function.language, &function.body) {
+        Some(named)
+            if unread.all(|(field, _)| !named.iter().any(|own| own.may_be(&field.name))) =>
+        {
+            Ok(())
+        }
+        _ => Err(crate::state::errors::catalog_changed()),
+    }
+}
+
 /// Runs a trigger. Answers the row that it returns.
 pub async fn fire(
     view: &StatementContext,
@@ -98,6 +119,7 @@ pub async fn fire(
         return Err(SqlError::internal("the function of a trigger is gone").into());
     };
 
+    check_placeholders(firing, &function)?;
     let settings = own_settings(&function);
 
     // Only a volatile function sees what the statement has written so far.

@@ -39,6 +39,9 @@ pub(super) async fn analyze(
     let mut seen: Vec<Values> = parts.iter().map(|part| Values::new(part.ty)).collect();
     let rows = sample::look(shared, tx, view, table, &parts, &mut seen).await?;
     let mut found = Statistics::of_rows(rows);
+    if shared.engine.client().active_version() < base::Version::DEFERRED_VALUES {
+        seen.iter_mut().for_each(|values| values.large = 0);
+    }
     if rows > 0 {
         // With SET STATISTICS 0 a column has no statistics.
         let columns = parts.iter().zip(&seen).filter(|(part, _)| part.target > 0);

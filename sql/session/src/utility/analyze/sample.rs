@@ -101,7 +101,12 @@ async fn add_rows(
     let reader = RowReader::new(table)?;
     for value in stored {
         let row = read_sampled(txn, (&view.catalog, table), &reader, value).await?;
-        places.iter().zip(&mut *seen).for_each(|(place, values)| values.add(&row[*place]));
+        let large = catalog::large_values::references(value)?;
+        for (place, values) in places.iter().zip(&mut *seen) {
+            values.add(&row[*place]);
+            values.large +=
+                u32::from(large.iter().any(|own| own.column == table.columns[*place].id));
+        }
     }
     Ok(())
 }

@@ -29,6 +29,8 @@ pub(super) struct Values {
     pub(super) rows: Vec<u32>,
     /// Where each block of neighbouring rows ends. Empty if the rows were chosen one by one.
     pub(super) block_ends: Vec<usize>,
+    /// How many lie out of line.
+    pub(super) large: u32,
     key: Vec<u8>,
     /// A reservoir sample of whole values, if their type has search keys.
     reservoir: Option<Vec<Datum>>,
@@ -38,7 +40,7 @@ impl Values {
     pub(super) fn new(ty: SqlType) -> Values {
         let (numbers, counts, rows, block_ends, key) = Default::default();
         let reservoir = (!sampled_keys::classes(ty).is_empty()).then(Vec::new);
-        Values { ty, numbers, counts, rows, block_ends, key, reservoir }
+        Values { ty, numbers, counts, rows, block_ends, large: 0, key, reservoir }
     }
 
     pub(super) fn end_block(&mut self) {
@@ -137,7 +139,7 @@ impl Values {
         let known = ColumnStatistics::of_distinct(column, distinct as u64);
         let sample = self.reservoir.as_deref().filter(|_| rows >= SEARCHED_ROWS_MIN);
         let search_keys = sampled_keys::collect(sample.unwrap_or_default(), self.ty);
-        ColumnStatistics { seen, nulls, common, bounds, search_keys, ..known }
+        ColumnStatistics { seen, nulls, common, bounds, search_keys, large: self.large, ..known }
     }
 }
 

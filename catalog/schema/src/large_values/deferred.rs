@@ -1,0 +1,81 @@
+//! References as values, which sorts and joins pass on until a fetch replaces them.
+//!
+//! Such a value is a record whose only field has no name. No record of a user is like that. This is a sent form.
+
+use super::{Reference, references, replace};
+use crate::descriptor::ColumnId;
+use base::chunks::Chunk;
+use base::codec::CodecError;
+use bytes::Bytes;
+use std::borrow::Cow;
+use std::sync::Arc;
+use types::tuple::{self, RawValue};
+use types::{Datum, Field, Record, RowType, SqlResult, SqlType};
+
+/// A large value that has not been fetched yet.
+#[derive(Clone, Copy, Debug)]
+pub struct DeferredValue<'a> {
+    storage: u32,
+    reference: Reference<'a>,
+}
+
+impl<'a> DeferredValue<'a> {
+    /// `None` for an ordinary value.
+    pub fn of(value: &'a Datum) -> Option<DeferredValue<'a>> {
+        let Datum::Record(record) = value else { return None };
+        let ([field], [Datum::Bytea(bytes)]) = (&record.row_type.fields[..], &record.values[..])
+        else {
+            return None;
+        };
+        let (storage, payload) = bytes.split_first_chunk().filter(|_| field.name.is_empty())?;
+        let reference = Reference::decode(0, payload).ok()?;
+        Some(DeferredValue { storage: u32::from_be_bytes(*storage), reference })
+    }
+
+    fn to_datum(self) -> Datum {
+        let bytes = [&self.storage.to_be_bytes()[..], &self.reference.encode()].concat();
+        let fields = [Field { name: "".into(), ty: SqlType::BYTEA }].into_iter().collect();
+        let (row_type, values) = (Arc::new(RowType { fields }), vec![Datum::Bytea(bytes.into())]);
+        Datum::Record(Arc::new(Record { row_type, values }))
+    }
+
+    /// The same for all references to one value.
+    pub fn identity(&self) -> (u32, &'a [u8]) {
+        (self.storage, self.reference.address)
+    }
+
+    pub fn bytes(&self) -> usize {
+        self.reference.bytes
+    }
+
+    pub fn chunks(&self) -> impl Iterator<Item = Chunk> {
+        self.reference.chunks(self.storage)
+    }
+
+    /// Its value, from the next chunks.
+    pub fn read(&self, chunks: &mut std::slice::Iter<'_, Bytes>) -> SqlResult<Datum> {
+        let _reserved = types::memory::reserve(2 * self.bytes())?;
+        let payload = self.reference.read(chunks)?;
+        Ok(RawValue::variable(self.reference.tag, &payload)?.to_datum()?)
+    }
+}
+
+/// The row with [`DeferredValue`]s for the references in some columns.
+pub fn with_deferred_values<'r>(
+    storage: u32,
+    row: Cow<'r, [u8]>,
+    columns: &[ColumnId],
+) -> Result<Cow<'r, [u8]>, CodecError> {
+    let wanted = references(&row)?.into_iter().filter(|own| columns.contains(&own.column));
+    let values: Vec<(ColumnId, Datum)> = wanted
+        .map(|reference| (reference.column, DeferredValue { storage, reference }.to_datum()))
+        .collect();
+    if values.is_empty() {
+        return Ok(row);
+    }
+
+    let encoded = tuple::encode(values.iter().map(|(id, value)| (*id, value)));
+    let mut fields = tuple::fields(&row)?;
+    tuple::fields(&encoded)?.into_iter().for_each(|(id, value)| replace(&mut fields, id, value));
+    Ok(Cow::Owned(tuple::assemble(&fields)))
+}

@@ -1,0 +1,215 @@
+//! Moves the fetching of large values above the sorts, limits and joins that only pass them on.
+//!
+//! **No operator between a deferred column's scan and its fetch looks at it**, and none copies it.
+
+use super::PhysicalPlanner;
+use plan::expr::{Expr, ExprKind};
+use plan::physical::{Awaited, Op, PhysicalPlan, Scan, SortSlot};
+use plan::walk::deep;
+use schema::Table;
+
+/// Where the values of a slot come from.
+struct Source<'p> {
+    scan: &'p mut Scan,
+    /// The place among its columns.
+    column: usize,
+    /// How many rows it gives.
+    rows: f64,
+    /// On the way all rows are held in memory, or the first are skipped.
+    is_held: bool,
+}
+
+impl PhysicalPlanner<'_> {
+    /// True if ANALYZE has found large values in a column.
+    fn has_large_values(&self, table: &Table, column: u32) -> bool {
+        let statistics = self.planner.catalog.statistics(table);
+        statistics.is_some_and(|all| all.column(column).is_some_and(|own| own.large > 0))
+    }
+
+    /// Only for a plan that neither writes nor locks: its chunks stay as its scans have seen them.
+    pub(super) fn defer_large_values(&mut self, root: &mut PhysicalPlan) {
+        self.defer_below(root);
+        let mut awaited = std::mem::take(&mut self.awaited);
+        for own in &mut awaited {
+            if let Awaited::Query(sub) = own {
+                self.defer_below(&mut sub.node);
+            }
+        }
+        self.awaited = awaited;
+    }
+
+    /// The highest operator that a column reaches comes first.
+    fn defer_below(&mut self, node: &mut PhysicalPlan) {
+        let (rows, mut slots) = (node.rows, Vec::new());
+        for slot in 0..node.types.len() {
+            for Source { scan, column, rows: scanned, is_held } in sources(node, slot) {
+                if (is_held || rows < scanned)
+                    && !scan.columns[column].is_deferred
+                    && self.has_large_values(&scan.table, scan.columns[column].id)
+                {
+                    scan.columns[column].is_deferred = true;
+                    slots.push(slot);
+                }
+            }
+        }
+        slots.dedup();
+
+        match &mut node.op {
+            Op::Scan(scan) => self.skip_tested(scan),
+            Op::LookupJoin(join) => self.skip_tested(&mut join.right),
+            _ => {}
+        }
+        for input in inputs(node) {
+            deep(|| self.defer_below(input));
+        }
+
+        if !slots.is_empty() {
+            let input = Box::new(std::mem::replace(node, PhysicalPlan::empty()));
+            let (types, columns) = (input.types.clone(), input.columns.clone());
+            let op = Op::Fetch { input, slots };
+            *node = PhysicalPlan { id: self.new_node_id(), op, types, columns, rows };
+        }
+    }
+
+    /// A value that is only tested for NULL is never fetched.
+    fn skip_tested(&self, scan: &mut Scan) {
+        for at in 0..scan.columns.len() {
+            let is_emitted = scan.partial.is_none() && scan.emit.contains(&at);
+            scan.columns[at].is_unread = !is_emitted
+                && !looks_at(scan, at)
+                && self.has_large_values(&scan.table, scan.columns[at].id);
+        }
+    }
+}
+
+/// The operators below one that are its own.
+fn inputs(node: &mut PhysicalPlan) -> Vec<&mut PhysicalPlan> {
+    match &mut node.op {
+        Op::Filter { input, .. }
+        | Op::Project { input, .. }
+        | Op::Window { input, .. }
+        | Op::ProjectSet { input, .. }
+        | Op::Sort { input, .. }
+        | Op::Limit { input, .. }
+        | Op::Distinct { input, .. }
+        | Op::With { body: input, .. } => vec![input],
+        Op::Aggregate(node) => vec![&mut node.input],
+        Op::HashJoin(join) => vec![&mut join.left, &mut join.right],
+        Op::MergeJoin(join) => vec![&mut join.left, &mut join.right],
+        Op::NestedLoop(join) => vec![&mut join.left, &mut join.right],
+        Op::LookupJoin(join) => vec![&mut join.left],
+        Op::Append { inputs, .. } => inputs.iter_mut().collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// The scans whose column reaches an output slot unseen.
+fn sources(node: &mut PhysicalPlan, slot: usize) -> Vec<Source<'_>> {
+    let rows = node.rows;
+    let is_key = |keys: &[SortSlot], slot| keys.iter().any(|key| key.slot == slot);
+    let held = |source| Source { is_held: true, ..source };
+
+    deep(move || match &mut node.op {
+        Op::Scan(scan) => emitted(scan, slot, rows).into_iter().collect(),
+        Op::Filter { input, predicate } => match uses([&*predicate], slot) {
+            0 => sources(input, slot),
+            _ => Vec::new(),
+        },
+        Op::Project { input, exprs } => match exprs[slot].as_slot() {
+            Some(below) if uses(&*exprs, below) == 1 => sources(input, below),
+            _ => Vec::new(),
+        },
+        Op::Sort { input, keys, .. } => match is_key(keys, slot) {
+            false => sources(input, slot).into_iter().map(held).collect(),
+            true => Vec::new(),
+        },
+        Op::Limit { input, bounds, ties } => match ties {
+            Some(keys) if is_key(keys, slot) => Vec::new(),
+            _ if bounds.offset.is_some() => sources(input, slot).into_iter().map(held).collect(),
+            _ => sources(input, slot),
+        },
+        Op::Append { inputs, order, .. } => match is_key(order, slot) {
+            false => inputs.iter_mut().flat_map(|input| sources(input, slot)).collect(),
+            true => Vec::new(),
+        },
+
+        Op::HashJoin(join) => {
+            let both = join.emit[slot];
+            if uses(&join.residual, both) > 0 || !is_once(&join.emit, both) {
+                return Vec::new();
+            }
+            match both.checked_sub(join.left.types.len()) {
+                None if uses(&join.left_keys, both) == 0 => sources(&mut join.left, both),
+                Some(own) if uses(&join.right_keys, own) == 0 => sources(&mut join.right, own),
+                _ => Vec::new(),
+            }
+        }
+        Op::MergeJoin(join) => match slot.checked_sub(join.left.types.len()) {
+            _ if uses(&join.residual, slot) > 0 => Vec::new(),
+            None if !is_key(&join.left_keys, slot) => sources(&mut join.left, slot),
+            Some(own) if !is_key(&join.right_keys, own) => sources(&mut join.right, own),
+            _ => Vec::new(),
+        },
+        Op::NestedLoop(join) => match slot.checked_sub(join.left.types.len()) {
+            _ if uses(&join.on, slot) > 0 => Vec::new(),
+            None if join.params.iter().all(|(_, own)| *own != slot) => {
+                sources(&mut join.left, slot)
+            }
+            Some(own) => sources(&mut join.right, own),
+            None => Vec::new(),
+        },
+        Op::LookupJoin(join) => match slot.checked_sub(join.left.types.len()) {
+            _ if uses(&join.residual, slot) > 0 => Vec::new(),
+            None if !finds_by(&join.right, slot) => sources(&mut join.left, slot),
+            // It holds the partners of a whole batch.
+            Some(own) => emitted(&mut join.right, own, rows).into_iter().map(held).collect(),
+            None => Vec::new(),
+        },
+        _ => Vec::new(),
+    })
+}
+
+fn emitted(scan: &mut Scan, slot: usize, rows: f64) -> Option<Source<'_>> {
+    let column = *scan.emit.get(slot).filter(|_| scan.partial.is_none())?;
+    let is_unseen =
+        column < scan.columns.len() && is_once(&scan.emit, column) && !looks_at(scan, column);
+    is_unseen.then_some(Source { scan, column, rows, is_held: false })
+}
+
+/// True if a scan needs the content of a column itself. A test for NULL does not.
+fn looks_at(scan: &Scan, slot: usize) -> bool {
+    let top = scan.top.iter().flat_map(|top| &top.keys).map(|(key, ..)| key);
+    let aggregated = scan.partial.iter().flat_map(|partial| {
+        let args = partial.calls.iter().flat_map(|call| call.args.iter().chain(&call.filter));
+        partial.groups.iter().chain(args)
+    });
+    let exprs = scan.filter.iter().chain(&scan.local_filter).chain(&scan.condition);
+    let exprs: Vec<&Expr> = exprs.chain(top).chain(aggregated).collect();
+
+    let is_test =
+        |part: &Expr| matches!(&part.kind, ExprKind::IsNull(own, _) if own.as_slot() == Some(slot));
+    scan.search.is_some() || uses(exprs.clone(), slot) > count(exprs, &is_test)
+}
+
+/// True if the right side of a lookup join reads a slot of the left one.
+fn finds_by(scan: &Scan, slot: usize) -> bool {
+    let is_it = |part: &Expr| part.as_slot() == Some(slot);
+    scan.keys.any(&is_it)
+        || scan.skip.iter().any(|skip| skip.keys.any(&is_it))
+        || scan.is_pruned_by(&is_it)
+        || scan.search.is_some()
+}
+
+fn is_once(slots: &[usize], slot: usize) -> bool {
+    slots.iter().filter(|own| **own == slot).count() == 1
+}
+
+fn uses<'e>(exprs: impl IntoIterator<Item = &'e Expr>, slot: usize) -> usize {
+    count(exprs, &|part| matches!(part.kind, ExprKind::Slot(own) if own == slot))
+}
+
+fn count<'e>(exprs: impl IntoIterator<Item = &'e Expr>, test: &dyn Fn(&Expr) -> bool) -> usize {
+    let mut found = 0;
+    exprs.into_iter().for_each(|expr| expr.visit(&mut |part| found += usize::from(test(part))));
+    found
+}
