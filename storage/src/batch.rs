@@ -36,6 +36,13 @@ pub struct WriteBatch {
     sources: Vec<(usize, Vec<u8>)>,
 }
 
+/// Where a batch has ended at some time.
+#[derive(Clone, Copy)]
+pub(crate) struct BatchEnd {
+    bytes: usize,
+    count: usize,
+}
+
 impl WriteBatch {
     /// Creates an empty batch.
     pub fn new() -> Self {
@@ -101,6 +108,16 @@ impl WriteBatch {
         self.sources.clear();
         self.count = 0;
         self.keyspaces = 0;
+    }
+
+    pub(crate) fn end(&self) -> BatchEnd {
+        BatchEnd { bytes: self.buffer.len(), count: self.count }
+    }
+
+    /// Takes back the later writes.
+    pub(crate) fn truncate(&mut self, end: BatchEnd) {
+        self.buffer.truncate(end.bytes);
+        self.count = end.count;
     }
 
     /// Number of writes.

@@ -1,95 +1,157 @@
-//! Admission: large writes slow down while they delay the small commits of their node.
+//! Admission: bulk commands take turns while short commits arrive (`docs/design/replication.md#flow-control`).
 //!
-//! All ranges of a node share one disk and one Raft loop, so a commit waits behind the commands of
-//! a load. When a small commit was slow, large commands get a gap between them. The gap doubles
-//! while commits stay slow, and shrinks when they are quick. A load that delays no commit runs at
-//! full speed.
+//! A commit waits behind whatever its applier has been given. So beside short commits **each applier has about
+//! [`PAGE_KEYS`] keys of bulk work at a time**. Without them bulk work runs at full speed.
 //!
-//! ```text
-//!   small commits    quick   slow    slow     quick    quick   quick
-//!   large commands   ██████  █ █ █   █   █    █   █    █ █ █   ██████
-//! ```
-//!
-//! **A request waits for a time, never for another request**, and before it takes latches or locks.
-//! So the wait cannot be part of a deadlock: for the protocol it is a slow network.
+//! **A request waits for a bounded time**, and before it takes latches. So the wait cannot be part of a deadlock: for
+//! the protocol it is a slow network.
 
 use crate::call::Call;
+use crate::command::{Command, Effect, Resolution, Trigger};
 use base::MonoTime;
 use base::api::{Write, WriteOp};
+use base::layout::{FIRST_USER_OID, split_key};
+use futures::channel::oneshot;
 use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
+use storage::Keyspace;
 
-/// From this size on, a command is large.
-const LARGE_BYTES: usize = 128 << 10;
+/// Beside short commits, the pages of bulk work end after so many keys.
+const PAGE_KEYS: usize = 1_024;
 
-/// A small commit that takes longer is slow.
-const SLOW: Duration = Duration::from_millis(100);
+/// From so many keys or bytes on, a command is bulk work.
+const BULK_KEYS: usize = 256;
+const BULK_BYTES: usize = 128 << 10;
 
-/// The shortest and the longest gap, for a mebibyte. The longest one leaves a load 4 MiB a second.
-const GAP_MIN: Duration = Duration::from_millis(16);
-const GAP_MAX: Duration = Duration::from_millis(256);
+/// For so long after a short commit another one is expected.
+const EXPECTED_FOR: Duration = Duration::from_secs(1);
 
-/// The gap is halved after this long without a slow commit.
-const HALF_LIFE: Duration = Duration::from_secs(2);
+/// A turn is waited for this long, and for as long as its bytes take at this pace. It may be stuck behind a lock.
+const TURN_TIME: Duration = Duration::from_millis(20);
+const BYTES_PER_MICROSECOND: u64 = 4;
 
 /// Longest wait of one command. Its sender would take a long silence for a failure.
 const WAIT_MAX: Duration = Duration::from_secs(2);
 
-/// Sets the pace of the large commands of one node.
+/// That of one node.
 #[derive(Default)]
-pub(crate) struct Admission(Mutex<Pace>);
+pub(crate) struct Admission {
+    /// Until when short commits are expected.
+    expected_until: AtomicU64,
+    /// By applier.
+    queues: Mutex<BTreeMap<usize, Arc<Mutex<Queue>>>>,
+}
 
-#[derive(Default)]
-struct Pace {
-    /// The gap at the time of the last increase.
-    gap: Duration,
-    increased: MonoTime,
-    /// The next large command may begin at this time.
-    next: MonoTime,
+/// The open turns by their numbers.
+type Queue = BTreeMap<u64, OpenTurn>;
+
+struct OpenTurn {
+    keys: usize,
+    /// How long it is waited for.
+    patience: Duration,
+    /// Dropped when it ends.
+    followers: Vec<oneshot::Sender<()>>,
+}
+
+/// Dropping it lets the next commands begin.
+#[must_use]
+pub(crate) struct Turn {
+    queue: Arc<Mutex<Queue>>,
+    number: u64,
+}
+
+impl Drop for Turn {
+    fn drop(&mut self) {
+        let _ended = self.queue.lock().remove(&self.number);
+    }
 }
 
 impl Admission {
-    /// Takes note of a commit whose replication has begun and ended at these times.
-    pub(crate) fn note_commit(&self, writes: &[Write], begun: MonoTime, now: MonoTime) {
-        if now.since(begun) > SLOW && bytes_of(writes) < LARGE_BYTES {
-            self.0.lock().increase(begun, now);
+    /// Followers take note too: their leaders' bulk work passes all appliers.
+    pub(crate) fn note_applied(&self, command: &Command, now: impl FnOnce() -> MonoTime) {
+        if is_short_commit(command) {
+            self.expected_until.store((now() + EXPECTED_FOR).0, Relaxed);
         }
     }
 
-    /// How long a command of this size has to wait.
-    fn wait(&self, bytes: usize, now: MonoTime) -> Duration {
-        let mut pace = self.0.lock();
-        let wait = pace.next.since(now).min(WAIT_MAX);
-        pace.next = now + wait + pace.gap_at(now).mul_f64(bytes as f64 / f64::from(1 << 20));
-        wait
+    pub(crate) fn expects_commits(&self, now: MonoTime) -> bool {
+        now.0 < self.expected_until.load(Relaxed)
+    }
+
+    /// A new turn. If earlier ones leave no room for it: the end of the last of those, and how long to wait for that.
+    fn enqueue(
+        &self,
+        applier: usize,
+        keys: usize,
+        bytes: usize,
+    ) -> (Turn, Option<(oneshot::Receiver<()>, Duration)>) {
+        let queue = self.queues.lock().entry(applier).or_default().clone();
+        let (mut open, keys) = (queue.lock(), keys.max(bytes * BULK_KEYS / BULK_BYTES));
+
+        let mut together = keys;
+        let mut earlier = open.values_mut().rev().skip_while(|turn| {
+            together += turn.keys;
+            together <= PAGE_KEYS
+        });
+        let wait = earlier.next().map(|last| {
+            let (end, ended) = oneshot::channel();
+            last.followers.push(end);
+            let patience = last.patience + earlier.map(|turn| turn.patience).sum::<Duration>();
+            (ended, patience.min(WAIT_MAX))
+        });
+
+        let number = open.last_key_value().map_or(0, |(last, _)| last + 1);
+        let patience = TURN_TIME + Duration::from_micros(bytes as u64 / BYTES_PER_MICROSECOND);
+        open.insert(number, OpenTurn { keys, patience, followers: Vec::new() });
+        drop(open);
+        (Turn { queue, number }, wait)
     }
 }
 
-impl Pace {
-    fn increase(&mut self, begun: MonoTime, now: MonoTime) {
-        // Many commits wait for the same sync. They count as one.
-        if begun >= self.increased {
-            self.gap = (self.gap_at(now) * 2).clamp(GAP_MIN, GAP_MAX);
-            self.increased = now;
-        }
-    }
+/// True for a small command that commits rows of users.
+fn is_short_commit(command: &Command) -> bool {
+    let is_users = |key: &[u8]| split_key(key).is_some_and(|(table, ..)| table >= FIRST_USER_OID);
+    let is_version = |effect: &Effect| {
+        effect.keyspace == Keyspace::Data as u8 && effect.value.is_some() && is_users(&effect.key)
+    };
+    let resolved = match &command.trigger {
+        Some(Trigger::Resolve { intents: Resolution::Keys(keys), .. }) => &keys[..],
+        _ => &[],
+    };
 
-    fn gap_at(&self, now: MonoTime) -> Duration {
-        let halvings = now.since(self.increased).as_millis() / HALF_LIFE.as_millis();
-        let gap = self.gap / (1 << halvings.min(16));
-        if gap < GAP_MIN { Duration::ZERO } else { gap }
-    }
+    let effects = &command.effects;
+    effects.len() < BULK_KEYS
+        && effects.iter().map(Effect::bytes).sum::<usize>() < BULK_BYTES
+        && (effects.iter().any(is_version) || resolved.iter().any(|(key, _)| is_users(key)))
 }
 
 /// Waits until a command of this size may be evaluated. Small ones never wait.
-pub(crate) async fn admit(call: &Call, bytes: usize) {
-    if bytes < LARGE_BYTES {
-        return;
+pub(crate) async fn admit(call: &Call, keys: usize, bytes: usize) -> Option<Turn> {
+    let admission = &call.replica.env.admission;
+    if keys < BULK_KEYS && bytes < BULK_BYTES || !admission.expects_commits(call.now()) {
+        return None;
     }
 
-    let wait = call.replica.env.admission.wait(bytes, call.now());
-    if !wait.is_zero() {
-        call.within(wait, std::future::pending::<()>()).await;
+    let (turn, wait) = admission.enqueue(call.replica.replication.applier(), keys, bytes);
+    if let Some((ended, patience)) = wait {
+        Box::pin(call.within(patience, ended)).await;
+    }
+    Some(turn)
+}
+
+/// [`admit`] for a command with these writes.
+pub(crate) async fn admit_writes(call: &Call, writes: &[Write]) -> Option<Turn> {
+    admit(call, writes.len(), bytes_of(writes)).await
+}
+
+/// The keys of the next page of bulk work, which has `usual` ones if it delays nobody.
+pub(crate) fn page_keys(call: &Call, usual: usize) -> usize {
+    match call.replica.env.admission.expects_commits(call.now()) {
+        true => usual.min(PAGE_KEYS),
+        false => usual,
     }
 }
 
@@ -102,40 +164,62 @@ pub(crate) fn bytes_of(writes: &[Write]) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::command::effects::Effects;
+    use base::layout::index_prefix;
+    use base::{Key, Timestamp};
 
     fn at(millis: u64) -> MonoTime {
         MonoTime(0) + Duration::from_millis(millis)
     }
 
-    /// The waits in milliseconds of three commands of a mebibyte that arrive together.
-    fn waits(admission: &Admission, now: u64) -> [u128; 3] {
-        [(); 3].map(|()| admission.wait(1 << 20, at(now)).as_millis())
+    fn commit(table: u32, rows: u32) -> Command {
+        let mut effects = Effects::default();
+        for row in 0..rows {
+            let key = Key::from([&index_prefix(table, 1)[..], &row.to_be_bytes()].concat());
+            effects.put_version(&key, Timestamp(1), Some(b"v"), None);
+        }
+        Command { effects: effects.into_list(), ..Command::default() }
     }
 
     #[test]
-    fn large_commands_wait_only_while_commits_are_slow() {
+    fn only_short_commits_of_users_slow_bulk_work_down() {
         let admission = Admission::default();
-        admission.note_commit(&[], at(0), at(50));
-        assert_eq!(waits(&admission, 50), [0, 0, 0]);
+        admission.note_applied(&commit(FIRST_USER_OID, 1_000), || at(0));
+        admission.note_applied(&commit(FIRST_USER_OID - 1, 1), || at(0));
+        assert!(!admission.expects_commits(at(1)));
 
-        // Two commits that were slow together count once.
-        admission.note_commit(&[], at(100), at(300));
-        admission.note_commit(&[], at(110), at(300));
-        assert_eq!(waits(&admission, 300), [0, 16, 32]);
-
-        admission.note_commit(&[], at(400), at(600));
-        assert_eq!(waits(&admission, 600), [0, 32, 64]);
-        assert_eq!(waits(&admission, 2_600), [0, 16, 32]);
-        assert_eq!(waits(&admission, 4_600), [0, 0, 0]);
+        admission.note_applied(&commit(FIRST_USER_OID, 1), || at(0));
+        assert_eq!([999, 1_000].map(|now| admission.expects_commits(at(now))), [true, false]);
     }
 
     #[test]
-    fn gaps_and_waits_are_bounded() {
+    fn a_turn_follows_the_one_before_it_on_its_applier() {
         let admission = Admission::default();
-        (0..20).for_each(|n| admission.note_commit(&[], at(n * 200), at(n * 200 + 200)));
-        assert_eq!(waits(&admission, 4_000), [0, 256, 512]);
+        let (first, wait) = admission.enqueue(0, 1_000, 4_000);
+        assert!(wait.is_none() && admission.enqueue(1, 1_000, 0).1.is_none());
 
-        let longest = (0..100).map(|_| admission.wait(1 << 20, at(4_000))).max();
-        assert_eq!(longest, Some(WAIT_MAX));
+        let (second, wait) = admission.enqueue(0, 1_000, 0);
+        let (mut ended, patience) = wait.expect("no room");
+        assert_eq!((patience.as_millis(), ended.try_recv()), (21, Ok(None)));
+        drop(first);
+        assert!(ended.try_recv().is_err());
+
+        drop(second);
+        assert!(admission.enqueue(0, 1_000, 0).1.is_none());
+    }
+
+    #[test]
+    fn smaller_commands_share_a_page() {
+        let admission = Admission::default();
+        let turns = [(); 4].map(|()| admission.enqueue(0, 300, 0));
+        assert_eq!(turns.each_ref().map(|(_, wait)| wait.is_some()), [false, false, false, true]);
+    }
+
+    #[test]
+    fn waits_are_bounded() {
+        let admission = Admission::default();
+        let turns: Vec<_> = (0..100).map(|_| admission.enqueue(0, 0, 1 << 20)).collect();
+        let waits = turns.iter().filter_map(|(_, wait)| Some(wait.as_ref()?.1));
+        assert_eq!(waits.max(), Some(WAIT_MAX));
     }
 }

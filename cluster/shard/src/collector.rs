@@ -2,22 +2,29 @@
 //!
 //! **Notes and estimates only choose where to read.** What is removed follows from the versions and the safe point.
 
-use crate::call::Call;
+use crate::admission::{admit, page_keys};
+use crate::call::{Call, View};
+use crate::command::Trigger;
 use crate::command::proposal::{Plan, replicate};
 use crate::eval;
 use crate::replica::Replica;
 use crate::replica::garbage::{Estimate, Task, URGENT_SHARE};
+use crate::sequencer::latches::LatchSpans;
 use crate::store::Store;
+use base::codec::Needs;
 use base::zoo::Bug;
-use base::{Key, KvError, KvResult, RangeId, Span, SpanSet, Timestamp};
+use base::{Key, KvError, KvResult, RangeId, Span, SpanSet, Timestamp, Version};
 use std::collections::VecDeque;
 use std::sync::Arc;
-use storage::mvcc::gc::Probe;
+use storage::mvcc::gc::{DeadRun, Probe};
 use storage::mvcc::{self, Quantile, Quantiles};
 use storage::{Engine, Keyspace};
 
 /// Most single keys of one command.
 const PAGE_KEYS: usize = 128;
+
+/// The longest run of one range deletion, in pages. Writers of its keys wait while it is read.
+const RUN_PAGES_MAX: usize = 8;
 
 /// The places at which a span is probed.
 const PROBES: u64 = 32;
@@ -154,49 +161,103 @@ impl Collector<'_> {
     /// Collects spans page by page. A page reads at most `spans_max` of them.
     async fn remove(&self, mut spans: VecDeque<Span>, spans_max: usize) -> KvResult<()> {
         eval::gc::raise_safe_point(&Call::own(self.replica), self.safe_point).await?;
-        let horizon = if Bug::CollectorPassesSafePoint.is_planted() {
-            Timestamp::MAX
-        } else {
-            self.safe_point
-        };
         while !spans.is_empty() {
             let call = Call::own(self.replica);
-            let (begun, view) = (call.now(), call.pin(call.leading().await?).await?);
-            let (config, mut plan) = (call.config(), Plan::default());
-            for _ in 0..spans_max {
-                let Some(span) = take_part(&mut spans, &view.descriptor.spans) else { break };
-                let (snapshot, own, limit) =
-                    (view.snapshot.clone(), span.clone(), config.gc_versions_max);
-                let collect = move || Ok(mvcc::gc::collect(&snapshot, &own, horizon, None, limit)?);
-
-                // A single key is not worth a change of threads.
-                let (batch, next) = if spans_max == 1 {
-                    self.replica.env.read_blocking(move |_| collect()).await?
-                } else {
-                    collect()?
-                };
-                plan.effects.append(&batch);
-
-                // The rest of a key has to be read from a state that has these removals.
-                if let Some(next) = next {
-                    spans.push_front(Span::new(next, span.end));
-                    break;
-                }
-                if plan.effects.bytes() >= config.command_bytes_max {
-                    break;
-                }
+            let begun = call.now();
+            if spans_max > 1 || !self.remove_run(&call, &mut spans[0]).await? {
+                self.remove_page(&call, &mut spans, spans_max).await?;
             }
-
-            // No request can see these versions, so the command needs no latches.
-            if plan.effects.len() > 0 {
-                replicate(self.replica, &view, (), plan).await?;
-            }
-            drop(view);
             crate::cleanup_pace::pause(&call, begun).await;
             base::yield_if_due(|| self.replica.env.clock.is_time_slice_over()).await;
         }
         Ok(())
     }
+
+    fn horizon(&self) -> Timestamp {
+        if Bug::CollectorPassesSafePoint.is_planted() { Timestamp::MAX } else { self.safe_point }
+    }
+
+    /// Removes the dead rows with which a span begins by one range deletion, and cuts them off. False if they are few.
+    async fn remove_run(&self, call: &Call, span: &mut Span) -> KvResult<bool> {
+        let term = call.leading().await?;
+        let view = call.pin(term).await?;
+        let Some(run) = self.dead_run(&view, span).await? else { return Ok(false) };
+        let collect = |run: &DeadRun| Plan::of(Trigger::Collect(run.span.clone(), Needs));
+        if Bug::DeadRunNotLatched.is_planted() {
+            span.start = run.span.end.clone();
+            return replicate(self.replica, &view, (), collect(&run)).await.map(|()| true);
+        }
+        drop(view);
+
+        // **The deletion takes whatever is written there before it.** So the rows are read again under a latch.
+        let keys = LatchSpans::spans(std::slice::from_ref(&run.span));
+        let latch = self.replica.sequencer.write(keys, Timestamp::MAX).await;
+        let view = call.pin(term).await?;
+        let Some(run) = self.dead_run(&view, &run.span).await? else { return Ok(false) };
+
+        replicate(self.replica, &view, latch, collect(&run)).await?;
+        span.start = run.span.end;
+        Ok(true)
+    }
+
+    /// The run with which the range's first part of a span begins.
+    async fn dead_run(&self, view: &View, span: &Span) -> KvResult<Option<DeadRun>> {
+        let Some(part) = view.descriptor.spans.parts_of(span).next() else { return Ok(None) };
+        let Some(least) = run_min(self.replica) else { return Ok(None) };
+        let (env, snapshot, horizon) = (&self.replica.env, view.snapshot.clone(), self.horizon());
+        let limits = (least, RUN_PAGES_MAX * env.config.gc_versions_max);
+        env.read_blocking(move |_| Ok(mvcc::gc::dead_run(&snapshot, &part, horizon, limits)?)).await
+    }
+
+    /// Removes single versions from the first spans.
+    async fn remove_page(
+        &self,
+        call: &Call,
+        spans: &mut VecDeque<Span>,
+        spans_max: usize,
+    ) -> KvResult<()> {
+        let view = call.pin(call.leading().await?).await?;
+        let (config, horizon, mut plan) = (call.config(), self.horizon(), Plan::default());
+        let limit = page_keys(call, config.gc_versions_max);
+        let limits =
+            (limit, run_min(self.replica).filter(|_| spans_max == 1).unwrap_or(usize::MAX));
+        for _ in 0..spans_max {
+            let Some(span) = take_part(spans, &view.descriptor.spans) else { break };
+            let (snapshot, own) = (view.snapshot.clone(), span.clone());
+            let collect =
+                move || Ok(mvcc::gc::collect_before_run(&snapshot, &own, horizon, None, limits)?);
+
+            // A single key is not worth a change of threads.
+            let (batch, next) = if spans_max == 1 {
+                self.replica.env.read_blocking(move |_| collect()).await?
+            } else {
+                collect()?
+            };
+            plan.effects.append(&batch);
+
+            // The rest of a key has to be read from a state that has these removals.
+            if let Some(next) = next {
+                spans.push_front(Span::new(next, span.end));
+                break;
+            }
+            if plan.effects.len() >= limit || plan.effects.bytes() >= config.command_bytes_max {
+                break;
+            }
+        }
+
+        // No request can see these versions, so the command needs no latches.
+        if plan.effects.len() > 0 {
+            let _turn = admit(call, plan.effects.len(), plan.effects.bytes()).await;
+            replicate(self.replica, &view, (), plan).await?;
+        }
+        Ok(())
+    }
+}
+
+/// The versions of the shortest run that gets a range deletion. `None` while a replica may not know those.
+pub(crate) fn run_min(replica: &Replica) -> Option<usize> {
+    let env = &replica.env;
+    (env.peers.active_version() >= Version::DEAD_RUNS).then_some(env.config.gc.run_versions_min)
 }
 
 fn probe_at(

@@ -26,6 +26,10 @@ pub trait Replication: Send + Sync {
     fn has_apply_lag(&self) -> bool {
         false
     }
+    /// The number of its applier on this node.
+    fn applier(&self) -> usize {
+        0
+    }
     /// Asks for a read lease or its renewal without waiting for a tick.
     fn request_read_lease(&self) {}
     /// The replica believed to lead.

@@ -87,6 +87,7 @@ impl Store {
             leases: Default::default(),
             fragment_rows: Default::default(),
             admission: Admission::default(),
+            write_slots: Default::default(),
             disks: Disks::default(),
             cleanup_pace: Default::default(),
             is_stopping: Default::default(),

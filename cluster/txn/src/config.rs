@@ -16,6 +16,8 @@ pub struct TxnConfig {
     pub backoff_max: Duration,
     /// Most bytes of writes that one command commits; a transaction with more commits in two phases.
     pub command_bytes_max: usize,
+    /// Most intents that one command writes. Half as many of one index are resolved as a span.
+    pub command_intents_max: usize,
     /// Most bytes of keys in one record; transactions with more commit without STAGING, and their
     /// record names spans instead.
     pub record_bytes_max: usize,
@@ -46,6 +48,7 @@ impl Default for TxnConfig {
             backoff_min: Duration::from_millis(2),
             backoff_max: Duration::from_millis(250),
             command_bytes_max: 4 << 20,
+            command_intents_max: 1_024,
             record_bytes_max: 1 << 20,
             heartbeat: Duration::from_secs(1),
             refresh_attempts: 5,

@@ -20,6 +20,9 @@ const IN_FLIGHT_BYTES: usize = 4 << 20;
 
 /// An item that is sent to the range of its key.
 pub(crate) trait Routed: Clone + Send + Sync {
+    /// Each leaves an intent. Short commits wait while a command with many of them is applied.
+    const IS_INTENT: bool = false;
+
     fn key(&self) -> &Key;
     /// Rough size in a command.
     fn size(&self) -> usize;
@@ -36,6 +39,8 @@ impl Routed for Key {
 
 /// By reference, so that a large transaction is not copied in order to group it.
 impl Routed for &base::api::Write {
+    const IS_INTENT: bool = true;
+
     fn key(&self) -> &Key {
         &self.key
     }
@@ -231,9 +236,10 @@ impl Core {
     /// Divides groups that are too large for one command.
     fn chunk<T: Routed>(&self, groups: Vec<(Arc<Route>, Vec<T>)>) -> Vec<(Arc<Route>, Vec<T>)> {
         let limit = self.env.config.command_bytes_max.min(CHUNK_BYTES);
+        let items_max = if T::IS_INTENT { self.env.config.command_intents_max } else { usize::MAX };
         let mut chunks = Vec::with_capacity(groups.len());
         for (route, group) in groups {
-            if bytes(&group) <= limit {
+            if group.len() <= items_max && bytes(&group) <= limit {
                 chunks.push((route, group));
                 continue;
             }
@@ -242,7 +248,7 @@ impl Core {
             let mut bytes = 0;
             for item in group {
                 // A single item may be larger than the limit.
-                if bytes + item.size() > limit && !chunk.is_empty() {
+                if chunk.len() == items_max || bytes + item.size() > limit && !chunk.is_empty() {
                     chunks.push((route.clone(), std::mem::take(&mut chunk)));
                     bytes = 0;
                 }

@@ -127,6 +127,48 @@ async fn a_large_table_is_collected_by_probes_by_keys_and_by_vacuum() {
     assert_eq!(value(&client, "SELECT count(*) FROM t").await, "25200");
 }
 
+/// Across ranges a key takes an intent and a tombstone, and its collection no write of its own.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_deleted_key_is_written_twice() {
+    const KEYS: f64 = 2.0 * 20_000.0;
+    let cluster = Cluster::start(1).await;
+    let (client, http) = (cluster.client(0).await, cluster.nodes[0].http);
+    for sql in [
+        "SELECT sharddb.set_setting('placement.mode', 'off')",
+        "CREATE TABLE t (id int PRIMARY KEY, n int) WITH (autovacuum_enabled = false)",
+        "INSERT INTO t SELECT g, -g FROM generate_series(1, 20001) g",
+        "CREATE INDEX ON t (n)",
+        "SELECT sharddb.split_table('t', 10000)",
+    ] {
+        crate::past::run(&client, sql).await;
+    }
+    let written = || crate::http::metric(http, "sharddb_storage_writes_total");
+    let is_resolved = async || {
+        let sql = "SELECT sum(sharddb.count_intents(range_id, 1)) FROM sharddb.ranges";
+        value(&client, sql).await == "0"
+    };
+    eventually("the rows are resolved", is_resolved).await;
+
+    let before = written();
+    for last in 1..=10 {
+        let delete = format!("DELETE FROM t WHERE id <= {}", last * 2000);
+        crate::past::run(&client, &delete).await;
+    }
+    eventually("the deletions are resolved", is_resolved).await;
+    let deleted = written();
+    assert!(deleted - before < 2.3 * KEYS, "{} writes", deleted - before);
+
+    crate::past::run(&client, "SELECT sharddb.set_setting('gc.retention_ms', '0')").await;
+    eventually("the versions are collected", async || {
+        crate::past::run(&client, "BEGIN; SELECT min(id) FROM t; COMMIT").await;
+        tokio::time::sleep(Duration::from_millis(500)).await;
+        versions(&client, 1).await < 1_000
+    })
+    .await;
+    assert!(written() - deleted < 0.3 * KEYS, "{} writes", written() - deleted);
+    assert_eq!(value(&client, "SELECT sum(n) FROM t").await, "-20001");
+}
+
 /// A range without writes is not collected again: that would keep idle ranges awake.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_idle_range_is_not_collected_again_and_again() {

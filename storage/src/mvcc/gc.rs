@@ -2,6 +2,7 @@
 
 use super::layout::{seek_key, split_version_key};
 use super::version::RawVersion;
+use crate::batch::BatchEnd;
 use crate::{Keyspace, Snapshot, StorageResult, WriteBatch};
 use base::change_log::chunk_number;
 use base::{Key, Span, Timestamp};
@@ -39,6 +40,17 @@ pub fn collect(
     resume: Option<Key>,
     limit: usize,
 ) -> StorageResult<(WriteBatch, Option<Key>)> {
+    collect_before_run(snapshot, span, safe_point, resume, (limit, usize::MAX))
+}
+
+/// [`collect`] that also ends in front of a [`DeadRun`] with `run_min` versions, unless it begins with that.
+pub fn collect_before_run(
+    snapshot: &Snapshot,
+    span: &Span,
+    safe_point: Timestamp,
+    resume: Option<Key>,
+    (limit, run_min): (usize, usize),
+) -> StorageResult<(WriteBatch, Option<Key>)> {
     let start = resume.unwrap_or_default().max(span.start.clone());
     let mut batch = WriteBatch::new();
     if start >= span.end {
@@ -52,6 +64,9 @@ pub fn collect(
     let is_full = |batch: &WriteBatch| batch.len() >= limit || batch.bytes() >= BYTES_MAX;
     let mut visited = 0;
 
+    // The first row of the dead ones that were passed last, with the batch's end in front of it.
+    let mut run: Option<(Key, BatchEnd, usize)> = None;
+
     while is_valid {
         visited += 1;
         let (key, ts) = split_version_key(iter.key())?;
@@ -62,17 +77,27 @@ pub fn collect(
                 return Ok((batch, Some(Key::copy_from(key))));
             }
             current.start(key);
+
+            if ts > safe_point || !ends_row(key, iter.value())? {
+                run = None;
+            } else if run.is_none() {
+                run = Some((Key::copy_from(key), batch.end(), visited));
+            }
         } else if is_full(&batch) {
             // In the middle of a key: its tombstone, if any, waits until the rest is gone.
             return Ok((batch, Some(Key::copy_from(key))));
         }
 
+        if let Some((first, end, since @ 2..)) = &run
+            && visited - since + 1 >= run_min
+        {
+            batch.truncate(*end);
+            return Ok((batch, Some(first.clone())));
+        }
+
         // Snapshots above the safe point may need every newer version.
         if ts <= safe_point {
-            // No feed begins below the safe point, and nothing else reads a change log.
-            let is_tombstone =
-                RawVersion::parse(iter.value())?.value.is_none() || chunk_number(key).is_some();
-            current.take(iter.key(), is_tombstone, &mut batch);
+            current.take(iter.key(), ends_row(key, iter.value())?, &mut batch);
         }
 
         is_valid = iter.next()?;
@@ -81,6 +106,49 @@ pub fn collect(
     // No other key follows, which would have finished the last one.
     current.finish(&mut batch);
     Ok((batch, (part.end < span.end).then_some(part.end)))
+}
+
+/// Neighbouring rows of which no snapshot at or above the safe point sees any version.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DeadRun {
+    pub span: Span,
+    pub versions: usize,
+}
+
+/// The run with which a span begins, if that has `least` versions. It ends with the row of its `most`th version.
+pub fn dead_run(
+    snapshot: &Snapshot,
+    span: &Span,
+    safe_point: Timestamp,
+    (least, most): (usize, usize),
+) -> StorageResult<Option<DeadRun>> {
+    let part = snapshot.bounded(span.clone(), false);
+    let mut iter = snapshot.iter(Keyspace::Data, &part.start, &part.end);
+    let (mut first, mut last, mut versions) = (None, Vec::new(), 0);
+
+    let mut is_valid = iter.seek_to_first()?;
+    while is_valid && versions < most {
+        let (key, ts) = split_version_key(iter.key())?;
+        // The newest version of a row decides.
+        if key != last {
+            if ts > safe_point || !ends_row(key, iter.value())? {
+                break;
+            }
+            first.get_or_insert_with(|| Key::copy_from(key));
+            key.clone_into(&mut last);
+        }
+        versions += 1;
+        is_valid = iter.next()?;
+    }
+
+    let run = |first| DeadRun { span: Span::new(first, Key::from(last).after()), versions };
+    Ok(first.filter(|_| versions >= least).map(run))
+}
+
+/// True for a version that is garbage itself once the safe point has passed it. No feed begins below the safe point, and
+/// nothing else reads a change log.
+fn ends_row(key: &[u8], stored: &[u8]) -> StorageResult<bool> {
+    Ok(RawVersion::parse(stored)?.value.is_none() || chunk_number(key).is_some())
 }
 
 /// What a probe has seen.
@@ -184,6 +252,38 @@ mod tests {
         let removed =
             |ts| collect(&snapshot, &all, Timestamp(ts), None, 10).expect("collects").0.len();
         assert_eq!([removed(4), removed(5)], [0, 1]);
+    }
+
+    #[test]
+    fn a_dead_run_ends_at_the_first_row_that_a_snapshot_can_see() {
+        let (engine, mut batch) = (Engine::in_memory(MemDisk::new()), WriteBatch::new());
+        let key = |row: u8| Key::from(vec![row]);
+        for (row, deleted) in [(2, 20), (3, 20), (4, 30), (5, 20)] {
+            put_version(&mut batch, &key(row), Timestamp(10), Some(b"v"), None);
+            put_version(&mut batch, &key(row), Timestamp(deleted), None, None);
+        }
+        put_version(&mut batch, &key(5), Timestamp(25), Some(b"again"), None);
+        engine.write(batch, Durability::Buffered).expect("writes");
+
+        let end = |ts, limits| {
+            let run = dead_run(&engine.snapshot(), &Span::all(), Timestamp(ts), limits);
+            run.expect("reads")
+                .inspect(|run| assert_eq!(run.span.start, key(2)))
+                .map(|run| run.span.end)
+        };
+        assert_eq!([19, 20, 99].map(|ts| end(ts, (1, 99))), [None, Some(key(4)), Some(key(5))]);
+        let page = |limits| {
+            let page =
+                collect_before_run(&engine.snapshot(), &Span::all(), Timestamp(99), None, limits);
+            page.map(|(batch, next)| (batch.len(), next)).expect("reads")
+        };
+        assert_eq!(page((99, 1)), (8, None));
+        assert_eq!([end(99, (7, 99)), end(99, (1, 3))], [None, Some(key(4))]);
+
+        let mut batch = WriteBatch::new();
+        (1..=2).for_each(|ts| put_version(&mut batch, &key(1), Timestamp(ts), Some(b"v"), None));
+        engine.write(batch, Durability::Buffered).expect("writes");
+        assert_eq!([page((99, 6)), page((99, 7))], [(1, Some(key(2))), (9, None)]);
     }
 
     #[test]

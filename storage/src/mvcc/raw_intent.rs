@@ -43,6 +43,11 @@ pub enum RawOp<'a> {
 }
 
 impl<'a> RawIntent<'a> {
+    /// True if it was written before its transaction's commit began.
+    pub fn is_spilled(&self) -> bool {
+        !self.lock.is_empty()
+    }
+
     /// Reads a stored intent.
     pub(super) fn parse(stored: &'a [u8]) -> StorageResult<RawIntent<'a>> {
         Head::default().parse(stored)

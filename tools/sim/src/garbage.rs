@@ -13,6 +13,7 @@ pub(crate) const THRESHOLDS: GcThresholds = GcThresholds {
     small_bytes: 256,
     seek_bytes: 32,
     listed_keys_max: 8,
+    run_versions_min: 2,
     share_time: Duration::from_millis(300),
     sweep_age_min: Duration::from_secs(10),
 };

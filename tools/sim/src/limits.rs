@@ -66,6 +66,7 @@ impl Limits {
         TxnConfig {
             outage: Duration::from_secs(10),
             command_bytes_max: usual.command_bytes_max / self.shrink,
+            command_intents_max: if self.shrink > 1 { 32 } else { usual.command_intents_max },
             record_bytes_max: usual.record_bytes_max / self.shrink,
             own_scans_max: 3,
             ..usual

@@ -15,7 +15,7 @@ pub use resolution::{ApplyReads, Resolution};
 use base::api::lock::GrantedLock;
 use base::codec::Needs;
 use base::codec::{Blob, from_message, put_message_at};
-use base::{Key, RangeDescriptor, Timestamp};
+use base::{Key, RangeDescriptor, Span, Timestamp};
 use base::{RangeId, Version};
 use bincode::{Decode, Encode};
 
@@ -81,6 +81,8 @@ pub enum Trigger {
     Load(Box<load::LoadedVersions>, Needs<{ Version::INTEGRITY.0 }>),
     /// Intents become versions, ahead of the effects. `reads` has to stay the last byte of the command.
     Resolve { intents: Resolution, needs: Needs<{ Version::INTEGRITY.0 }>, reads: ApplyReads },
+    /// Removes all versions of these rows, which are garbage.
+    Collect(Span, Needs<{ Version::DEAD_RUNS.0 }>),
 }
 
 impl Command {
@@ -89,8 +91,11 @@ impl Command {
         // A buffer that grows would copy a large command twice.
         let bytes: usize = self.effects.iter().map(|effect| effect.bytes() + EFFECT_OVERHEAD).sum();
         let mut out = Vec::with_capacity(bytes + COMMAND_OVERHEAD);
-        let is_new = matches!(self.trigger, Some(Trigger::Resolve { .. } | Trigger::Load(..)));
-        let needed = if is_new { Version::INTEGRITY } else { Version::FIRST };
+        let needed = match self.trigger {
+            Some(Trigger::Collect(..)) => Version::DEAD_RUNS,
+            Some(Trigger::Resolve { .. } | Trigger::Load(..)) => Version::INTEGRITY,
+            _ => Version::FIRST,
+        };
         put_message_at(needed, self, &mut out);
         out
     }

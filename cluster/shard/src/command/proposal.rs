@@ -97,6 +97,7 @@ pub(crate) async fn replicate<L: Send + 'static>(
     mut plan: Plan,
 ) -> KvResult<()> {
     tracing::trace!(target: "statement", "proposal::replicate");
+    replica.note_versions(&plan);
     replica.garbage.note(plan.effects.version_keys(), plan.max_ts);
     replica.journal.note(&plan.effects, plan.max_ts, || replica.env.clock.now());
 

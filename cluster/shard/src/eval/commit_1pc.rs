@@ -15,6 +15,7 @@ use super::latched::Latched;
 use super::ticket::{self, TicketCheck};
 use super::write::{self, Newest, TimestampChoice};
 use super::{foreign_locks, key_checks, lock_marks};
+use crate::admission::admit_writes;
 use crate::call::{Call, View};
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, Unlock, replicate};
@@ -62,6 +63,7 @@ pub(super) async fn run(call: &Call, request: Commit1PcRequest) -> KvResult<Comm
 /// Repeats the evaluation until no intent or lock of another transaction blocks it.
 async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcResponse> {
     write::check_disk(call, &request.writes)?;
+    let _turn = admit_writes(call, &request.writes).await;
     let Some(wanted) = lowest_timestamp(call, request).await? else {
         return Ok(Commit1PcResponse::TooLate(request.commit_ts));
     };
@@ -132,10 +134,8 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
                 call.replica.sequencer.record(checked.map(|write| &write.key), ts);
 
                 let marked = lock_marks::timestamp(call, &request.writes, ts).await?;
-                let (plan, begun) =
-                    (plan(call, request, ts, marked, &intents, &committed), call.now());
+                let plan = plan(call, request, ts, marked, &intents, &committed);
                 replicate(&call.replica, &view, latch, plan).await?;
-                call.replica.env.admission.note_commit(&request.writes, begun, call.now());
                 taken.into_iter().for_each(|taken| taken.keep());
                 return Ok(Commit1PcResponse::Committed(ts));
             }

@@ -72,7 +72,17 @@ async fn remove_versions(
     }
 
     let limit = call.config().gc_versions_max;
-    let (batch, next) = mvcc::gc::collect(&view.snapshot, span, safe_point, resume, limit)?;
+
+    // A round leaves runs to the collector, which deletes each by one write.
+    let run_min = crate::collector::run_min(&call.replica).filter(|_| resume.is_none());
+    if let Some(least) = run_min
+        && mvcc::gc::dead_run(&view.snapshot, span, safe_point, (least, least))?.is_some()
+    {
+        return Ok(Some(span.start.clone()));
+    }
+    let limits = (limit, run_min.unwrap_or(usize::MAX));
+    let (batch, next) =
+        mvcc::gc::collect_before_run(&view.snapshot, span, safe_point, resume, limits)?;
     let next = next.or_else(|| later.first().map(|span| span.start.clone()));
     if !batch.is_empty() {
         let mut effects = Effects::with_capacity(batch.len());

@@ -1,7 +1,7 @@
 //! Writes rows without conditions, for bulk loads. Touches their keys.
 
 use super::write::{self, TimestampChoice};
-use crate::admission::{admit, bytes_of};
+use crate::admission::admit_writes;
 use crate::call::Call;
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, replicate};
@@ -21,7 +21,7 @@ pub(super) async fn run(call: &Call, request: IngestRequest) -> KvResult<()> {
 
     write::check_disk(call, &writes)?;
     let keys = sorted_keys(&writes)?;
-    admit(call, bytes_of(&writes)).await;
+    let _turn = admit_writes(call, &writes).await;
 
     let mut conflicts = Conflicts::default();
     loop {

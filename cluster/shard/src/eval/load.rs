@@ -22,7 +22,7 @@ pub(super) async fn run(call: &Call, request: LoadRequest) -> KvResult<Option<Ti
     let (LoadRequest { rows, ts: requested, empty_since, .. }, replica) = (request, &call.replica);
     rows.validate().map_err(|error| KvError::Fatal(error.to_string()))?;
     crate::disks::check_room(call)?;
-    admit(call, rows.bytes.len()).await;
+    let _turn = admit(call, 0, rows.bytes.len()).await;
 
     let term = call.leading().await?;
     let latch = replica

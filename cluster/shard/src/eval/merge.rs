@@ -132,7 +132,7 @@ async fn complete(
     if !Bug::MergeForgetsReads.is_planted() {
         replica.sequencer.reset(drawn);
     }
-    replica.saw(drawn);
+    replica.inherit_versions(drawn);
     replica.note_lock_mark(drawn);
     if !Bug::MergeForgetsGarbage.is_planted() {
         replica.garbage.suspect_all(drawn);

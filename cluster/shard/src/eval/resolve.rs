@@ -2,7 +2,7 @@
 //! keys. Reads need not wait: they find either the intent or the version.
 
 use super::key_checks::{self, latch_to_resolve};
-use crate::admission::admit;
+use crate::admission::{admit, page_keys};
 use crate::call::{Call, View, near_part, own_parts};
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, Unlock, replicate};
@@ -69,7 +69,7 @@ async fn first_inside(
     let commands = Some(call.replica.writes.load(Ordering::SeqCst))
         .filter(|_| !call.replica.sequencer.is_being_written(LatchSpans::spans(from_ref(span))));
     let view = call.pin(term).await?;
-    let mut page = IntentPage::read(call, &view, txn, span)?;
+    let mut page = IntentPage::read(call, &view, txn, span, page_keys(call, SPAN_BATCH))?;
     if let (Some((key, sequence, written)), TxnStatus::Committed(ts)) = (&page.deletion, status)
         && *written <= ts
     {
@@ -77,7 +77,7 @@ async fn first_inside(
     }
 
     drop(view);
-    let next = page.next.take();
+    let (next, is_spilled) = (page.next.take(), page.is_spilled);
     if let Some(page) = as_span(call, term, (txn, status), page, commands).await? {
         under(call, txn, status, page.own.into_iter().map(|intent| intent.key).collect()).await?;
     }
@@ -87,7 +87,11 @@ async fn first_inside(
         if let TxnStatus::Committed(ts) = status {
             call.replica.env.commits.learn(txn, ts, call.now());
         }
-        crate::cleanup_pace::pause(call, begun).await;
+
+        // A smaller commit is resolved at once: among the intents of the next one it would have to go key by key.
+        if is_spilled {
+            crate::cleanup_pace::pause(call, begun).await;
+        }
     }
     Ok(next)
 }
@@ -99,6 +103,8 @@ struct IntentPage {
     own: Vec<OwnIntent>,
     /// Other transactions have intents between these, or parts in them.
     is_mixed: bool,
+    /// Some intent is of a transaction that has spilled.
+    is_spilled: bool,
     bytes: usize,
     /// The key, sequence number and timestamp of the first one that deletes.
     deletion: Option<(Key, u64, Timestamp)>,
@@ -114,7 +120,13 @@ struct OwnIntent {
 }
 
 impl IntentPage {
-    fn read(call: &Call, view: &View, txn: TxnId, span: &Span) -> KvResult<IntentPage> {
+    fn read(
+        call: &Call,
+        view: &View,
+        txn: TxnId,
+        span: &Span,
+        most: usize,
+    ) -> KvResult<IntentPage> {
         let (mut page, mut seen, config) = (IntentPage::default(), 0, call.config());
         if view.is_free_of_intents {
             return Ok(page);
@@ -124,11 +136,12 @@ impl IntentPage {
             mvcc::visit_intents(&view.snapshot, span, ScanMode::Forward, &mut |key, intent| {
                 let is_alone = intent.txn == txn && !intent.is_shared;
                 let ends_run = !is_alone && page.is_span(call);
-                if seen == SPAN_BATCH || page.bytes >= config.command_bytes_max || ends_run {
+                if seen == most || page.bytes >= config.command_bytes_max || ends_run {
                     return ControlFlow::Break(());
                 }
 
                 seen += 1;
+                page.is_spilled |= intent.is_spilled();
                 if intent.has_part_of(txn) {
                     let len = (intent.op != RawOp::Check).then_some(intent.value_len());
                     page.bytes += key.len() + intent.value_len();
@@ -164,12 +177,12 @@ async fn as_span(
         _ => return Ok(Some(page)),
     };
 
-    admit(call, page.bytes).await;
+    let _turn = admit(call, page.own.len(), page.bytes).await;
     let sequencer = &call.replica.sequencer;
     let latch = sequencer.write(LatchSpans::spans(from_ref(&span)), Timestamp::MAX).await;
     let view = call.pin(term).await?;
     if commands != Some(call.replica.writes.load(Ordering::SeqCst)) {
-        let now = IntentPage::read(call, &view, txn, &span)?;
+        let now = IntentPage::read(call, &view, txn, &span, SPAN_BATCH)?;
         if !now.is_span(call) || now.next.is_some() || now.own[0].key != span.start {
             return Ok(Some(page));
         }
@@ -201,16 +214,16 @@ fn replicas_read(call: &Call) -> bool {
 async fn under(call: &Call, txn: TxnId, status: TxnStatus, mut keys: Vec<Key>) -> KvResult<()> {
     keys.sort_unstable();
     keys.dedup();
-    let mut rest = &keys[..];
+    let (mut rest, mut bytes) = (&keys[..], 0);
     while !rest.is_empty() {
         let batch = &rest[..rest.len().min(KEYS_BATCH)];
+        let turn = admit(call, batch.len(), bytes).await;
         let done = first_of(call, txn, status, batch).await?;
-        rest = &rest[done..];
+        drop(turn);
 
-        // The command was full, so the rows are large.
-        if done < batch.len() {
-            admit(call, call.config().command_bytes_max).await;
-        }
+        // If the command was full, the rows are large.
+        bytes = if done < batch.len() { call.config().command_bytes_max } else { 0 };
+        rest = &rest[done..];
         base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
     }
     Ok(())

@@ -35,7 +35,7 @@ pub(super) async fn run(call: &Call, mut request: RollbackRequest) -> KvResult<G
     let Page { keys, bytes, next } = find(call, &call.pin(term).await?, txn, &request, &part)?;
 
     if !keys.is_empty() {
-        admit(call, bytes).await;
+        let _turn = admit(call, keys.len(), bytes).await;
         let latch = Latched::of_keys(&keys).acquire(call, Timestamp::MAX).await;
         let view = call.pin(term).await?;
         let stored = mvcc::intents_of(&view.snapshot, &keys.iter().collect::<Vec<_>>())?;

@@ -19,6 +19,9 @@ const VERSIONS_MAX: usize = 8_192;
 /// The same for a scan that wants few rows, as backward ones mostly do.
 const SHORT_VERSIONS_MAX: usize = 1_024;
 
+/// The largest part of a page that has found no row yet.
+const EMPTY_VERSIONS_MAX: usize = 16_384;
+
 pub(super) async fn run(call: &Call, request: ScanRequest) -> KvResult<ScanResponse> {
     tracing::trace!(target: "statement", "scan::run");
     // Several pages may be wanted of one task at once.
@@ -96,21 +99,32 @@ fn evaluate(
             Outcome::Blocked(intents) => return Ok(Outcome::Blocked(intents)),
         }
     } else {
-        if has_many {
-            span = near(read_view, &span, request)?;
-        }
-        let overlay = Overlay::of_span(read_view, &span, way, page.limits())?;
-        if !overlay.blocked.is_empty() {
-            return Ok(Outcome::Blocked(overlay.blocked));
-        }
+        let (whole, mut versions) = (span.clone(), first_versions(request));
+        loop {
+            if has_many {
+                span = mvcc::near(snapshot, &span, request.reverse, versions)?;
+            }
+            let overlay = Overlay::of_span(read_view, &span, way, page.limits())?;
+            if !overlay.blocked.is_empty() {
+                return Ok(Outcome::Blocked(overlay.blocked));
+            }
 
-        // If there are many intents, only the first of them were read, and the page ends with them.
-        match (overlay.rest.clone(), request.reverse) {
-            (None, _) => {}
-            (Some(rest), false) => span.end = rest,
-            (Some(rest), true) => span.start = rest.after(),
+            // If there are many intents, only the first of them were read, and the page ends with them.
+            match (overlay.rest.clone(), request.reverse) {
+                (None, _) => {}
+                (Some(rest), false) => span.end = rest,
+                (Some(rest), true) => span.start = rest.after(),
+            }
+            last = fill(read_view, &mut page, &span, &overlay, request.reverse)?;
+
+            // A part without a row doubles the next one.
+            versions *= 2;
+            let goes_on = has_many && page.is_empty() && last.is_none() && overlay.rest.is_none();
+            match beyond(&whole, request.reverse, &span) {
+                Some(rest) if goes_on && versions <= EMPTY_VERSIONS_MAX => span = rest,
+                _ => break,
+            }
         }
-        last = fill(read_view, &mut page, &span, &overlay, request.reverse)?;
     }
 
     let wanted = &request.span;
@@ -172,11 +186,10 @@ fn fill(
     Ok(last)
 }
 
-/// The part of a span in which one page looks for intents. Those of a large transaction may lie far ahead.
-fn near(read_view: &ReadView<'_>, part: &Span, request: &ScanRequest) -> KvResult<Span> {
+/// Among how many versions a page first looks for intents. Those of a large transaction may lie far ahead.
+fn first_versions(request: &ScanRequest) -> usize {
     let is_short = request.reverse || (1..=SHORT_VERSIONS_MAX as u64).contains(&request.limit_rows);
-    let versions = if is_short { SHORT_VERSIONS_MAX } else { VERSIONS_MAX };
-    Ok(mvcc::near(&read_view.view.snapshot, part, request.reverse, versions)?)
+    if is_short { SHORT_VERSIONS_MAX } else { VERSIONS_MAX }
 }
 
 /// What is unread behind the last row.

@@ -109,6 +109,11 @@ enum Sink<'a> {
 }
 
 impl<'a> Page<'a> {
+    /// True if it has been given no row.
+    pub(super) fn is_empty(&self) -> bool {
+        self.rows_read == 0
+    }
+
     pub(super) fn start(
         call: &'a Call,
         request: &ScanRequest,

@@ -8,7 +8,7 @@ use super::latched::Latched;
 use super::lock_intents::has_row;
 use super::write::{self, Newest};
 use super::{foreign_locks, lock_marks};
-use crate::admission::{admit, bytes_of};
+use crate::admission::admit_writes;
 use crate::call::{Call, View};
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, replicate};
@@ -23,7 +23,7 @@ use storage::mvcc::{self, Intent};
 pub(super) async fn run(call: &Call, request: SpillRequest) -> KvResult<()> {
     let (writes, txn) = (&request.writes, request.anchor.txn);
     write::check_disk(call, writes)?;
-    admit(call, bytes_of(writes)).await;
+    let _turn = admit_writes(call, writes).await;
 
     let latched = Latched::of(writes, |_| false);
     let (mut conflicts, mut taken) = (Conflicts::default(), Vec::new());

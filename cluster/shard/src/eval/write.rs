@@ -26,26 +26,30 @@ impl Newest {
 
 /// The newest committed version under each key. The caller holds the latches of the keys.
 ///
-/// Of a write without a condition, as that of an index entry, it only matters that it lies above that version. So if all
-/// versions of the range lie below `wanted`, the highest timestamp among them stands in, and nothing is read.
+/// Of a write without a condition, as that of an index entry, it only matters that it lies above that version. So if a
+/// bound for it lies below `wanted`, the bound stands in, and nothing is read.
 pub(super) fn newest(
     call: &Call,
     view: &View,
     writes: &[Write],
     wanted: Timestamp,
 ) -> KvResult<Vec<Option<Newest>>> {
-    let bound =
-        Some(Newest { ts: call.replica.seen(), is_row: false }).filter(|bound| bound.ts < wanted);
     let stand_in = |write: &Write| {
-        bound.filter(|_| write.condition == WriteCondition::NotNewerThan(Timestamp::MAX))
+        let is_blind = write.condition == WriteCondition::NotNewerThan(Timestamp::MAX);
+        let bound = is_blind.then(|| call.replica.version_bound(&write.key));
+        bound.filter(|bound| *bound < wanted).map(|ts| Newest { ts, is_row: false })
     };
+    let mut newest: Vec<Option<Newest>> = writes.iter().map(stand_in).collect();
 
     // The row cache has those that the transaction has locked, unless they are many.
     let mut unknown = Vec::with_capacity(writes.len());
-    unknown.extend(writes.iter().filter(|write| stand_in(write).is_none()).map(|write| &write.key));
-    let mut stored = mvcc::newest_of(&view.snapshot, &unknown)?.into_iter();
-    let newest = |write| stand_in(write).or_else(|| stored.next()?.as_ref().map(Newest::of));
-    Ok(writes.iter().map(newest).collect())
+    let open = writes.iter().zip(&newest).filter(|(_, bound)| bound.is_none());
+    unknown.extend(open.map(|(write, _)| &write.key));
+    let stored = mvcc::newest_of(&view.snapshot, &unknown)?;
+    for (own, stored) in newest.iter_mut().filter(|own| own.is_none()).zip(&stored) {
+        *own = stored.as_ref().map(Newest::of);
+    }
+    Ok(newest)
 }
 
 /// The same without stand-ins.

@@ -9,7 +9,7 @@ use super::committed::CommittedIntents;
 use super::latched::Latched;
 use super::read::check_safe_point;
 use super::{scan, write};
-use crate::admission::{admit, bytes_of};
+use crate::admission::admit_writes;
 use crate::call::{Call, View};
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, replicate};
@@ -27,6 +27,9 @@ use storage::mvcc::{self, Deletion, Intent, RawOp, ScanMode};
 /// What an intent takes in a command besides its keys and values.
 const INTENT_BYTES: usize = 48;
 
+/// Beside short commits a page ends here, which is at about a thousand small rows.
+const SHORT_PAGE_BYTES: u64 = 32 << 10;
+
 pub(super) async fn run(
     call: &Call,
     request: Box<WriteScanRequest>,
@@ -34,7 +37,10 @@ pub(super) async fn run(
     let ReadAt::Before { ts: snapshot, sequence: horizon, .. } = request.scan.at else {
         return Err(KvError::Fatal("a writing fragment must not read its own writes".into()));
     };
-    let limit_bytes = call.config().command_bytes_max as u64 / 2;
+    let mut limit_bytes = call.config().command_bytes_max as u64 / 2;
+    if call.replica.env.admission.expects_commits(call.now()) {
+        limit_bytes = limit_bytes.min(SHORT_PAGE_BYTES);
+    }
     let read = scan::run(call, ScanRequest { limit_bytes, ..request.scan.clone() }).await?;
 
     let (rows_read, resume, cuts) = (read.rows_read, read.resume, read.cuts);
@@ -47,7 +53,7 @@ pub(super) async fn run(
     }
 
     write::check_disk(call, &page.writes)?;
-    admit(call, bytes_of(&page.writes)).await;
+    let _turn = admit_writes(call, &page.writes).await;
     while !page.writes.is_empty() && !page.try_write().await? {
         call.check_deadline().map_err(|_| KvError::Unavailable("intents keep changing".into()))?;
     }

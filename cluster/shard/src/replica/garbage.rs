@@ -34,7 +34,7 @@ const WRITES_PER_ESTIMATE: u64 = 1024;
 const LISTED_BYTES_MAX: usize = 4 << 20;
 
 /// Most generations that wait for the safe point. An old snapshot may hold it back for long.
-const GENERATIONS_MAX: usize = 16;
+const GENERATIONS_MAX: usize = 64;
 
 type Index = [u8; INDEX_PREFIX_LEN];
 
@@ -47,6 +47,8 @@ pub struct GcThresholds {
     pub seek_bytes: u64,
     /// Most written keys that are listed for one index.
     pub listed_keys_max: usize,
+    /// Neighbouring dead rows with so many versions go by a range deletion. That empties the row cache of their table.
+    pub run_versions_min: usize,
     /// How long a span waits, times its share of garbage.
     pub share_time: Duration,
     /// How long one with next to no garbage waits at least.
@@ -59,6 +61,7 @@ impl Default for GcThresholds {
             small_bytes: SMALL_BYTES,
             seek_bytes: 8 << 10,
             listed_keys_max: 4096,
+            run_versions_min: 1024,
             share_time: Duration::from_secs(120),
             sweep_age_min: Duration::from_secs(3600),
         }
@@ -366,14 +369,22 @@ impl State {
 
     fn end_generation(&mut self) {
         let young = std::mem::take(&mut self.young);
-        let is_full = self.waiting.len() == GENERATIONS_MAX;
-        match self.waiting.back_mut().filter(|_| is_full) {
-            Some(last) => young
-                .indexes
-                .into_iter()
-                .for_each(|(index, own)| last.add(index, own, young.max_ts)),
-            None if young.indexes.is_empty() => {}
-            None => self.waiting.push_back(young),
+        if !young.indexes.is_empty() {
+            self.waiting.push_back(young);
+        }
+        if self.waiting.len() <= GENERATIONS_MAX {
+            return;
+        }
+
+        // The two that cover the shortest time become one, so that garbage ripens as evenly as it was made.
+        let end = |at: usize| self.waiting[at].max_ts.0;
+        let closest = (1..GENERATIONS_MAX).min_by_key(|at| end(at + 1).saturating_sub(end(at - 1)));
+        if let Some(at) = closest
+            && let Some(later) = self.waiting.remove(at + 1)
+        {
+            for (index, writes) in later.indexes {
+                self.waiting[at].add(index, writes, later.max_ts);
+            }
         }
     }
 
@@ -469,6 +480,20 @@ mod tests {
             garbage.note_collected(span);
             assert!(!is_due(seconds));
         }
+    }
+
+    #[test]
+    fn garbage_ripens_evenly_under_a_long_retention() {
+        let garbage = Garbage::new(Arc::default());
+        let mut most = 0;
+        for now in 1..2_000 {
+            garbage.note([&row(1, now)[..]].into_iter(), Timestamp(now.into()));
+            let tasks = round(&garbage, now.saturating_sub(640).into(), 0, 0);
+            let keys =
+                |task: &Arc<Task>| if let Task::Keys(_, keys) = &**task { keys.len() } else { 0 };
+            most = most.max(tasks.iter().map(keys).sum());
+        }
+        assert!((10..=32).contains(&most), "{most}");
     }
 
     #[test]

@@ -9,6 +9,7 @@ pub(crate) mod intent_count;
 mod journal;
 pub(crate) mod leadership;
 pub(crate) mod load;
+pub(crate) mod newest;
 pub(crate) mod observer;
 mod prepare;
 mod prepared_files;
@@ -57,6 +58,7 @@ pub(crate) struct Env {
     /// Rows that writing fragments have reported.
     pub(crate) fragment_rows: AtomicU64,
     pub(crate) admission: Admission,
+    pub(crate) write_slots: newest::WriteSlots,
     pub(crate) disks: crate::Disks,
     pub(crate) cleanup_pace: crate::cleanup_pace::CleanupPace,
     /// The node is handing its ranges over, and takes none back.
@@ -111,6 +113,8 @@ pub(crate) struct Replica {
     /// The highest timestamp written here. On a leader it is at least the timestamp that it drew
     /// when its term began.
     seen: AtomicU64,
+    /// See [`newest`].
+    versions_floor: AtomicU64,
     /// No lock mark is younger. Only a leader knows it.
     newest_lock_mark: AtomicU64,
     /// Each request that changes the members holds a reference.
@@ -161,6 +165,7 @@ impl Replica {
             intent_waits: Mutex::default(),
             applied: Mutex::default(),
             seen: AtomicU64::new(0),
+            versions_floor: AtomicU64::new(0),
             newest_lock_mark: AtomicU64::new(0),
             probes: Probes::default(),
             spans: Mutex::new(spans),

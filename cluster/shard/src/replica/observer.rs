@@ -42,6 +42,7 @@ impl ReplicaObserver for Observer {
         let Some(replica) = self.0.upgrade() else { return };
         replica.saw(command.max_ts);
         replica.env.leases.closing.observe(command.max_ts);
+        replica.env.admission.note_applied(command, || replica.env.clock.now());
         replica.follow_inheritance(command);
         let waiters = std::mem::take(&mut *replica.applied.lock());
         wake(waiters);

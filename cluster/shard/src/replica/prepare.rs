@@ -66,7 +66,7 @@ impl Replica {
                 self.rollbacks.raise_floor(low_water);
             }
             self.note_lock_mark(low_water);
-            self.saw(low_water);
+            self.inherit_versions(low_water);
             self.intents.set(term, intents);
             self.checks.set(term, checks);
             if !Bug::NewLeaderForgetsGarbage.is_planted() {

@@ -26,6 +26,7 @@ use base::api::end_txn::{EndTxnAction, EndTxnRequest};
 use base::api::resolve::{ResolvePageRequest, ResolveRequest};
 use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus};
 use base::codec::Needs;
+use base::layout::INDEX_PREFIX_LEN;
 use base::zoo::Bug;
 use base::{Key, KvResult, Span, Timestamp, TxnId};
 use futures::future::{join, join_all};
@@ -36,9 +37,6 @@ use std::time::Duration;
 
 /// Most spans in a record that is too small for all keys.
 const RECORD_SPANS: usize = 256;
-
-/// Intents that are resolved at the same time.
-const KEYS_AT_ONCE: usize = 4_096;
 
 /// After a load its table is often read at once. Reads take its intents for rows, so resolving them can wait.
 const PAUSE_AFTER_LOAD: Duration = Duration::from_millis(500);
@@ -168,7 +166,12 @@ async fn finish_in_batches(
 }
 
 /// Carries out the cleanup; see the module for its order.
-async fn finish(core: &Arc<Core>, record: Record, keys: &[Key], verdict: Verdict) -> KvResult<()> {
+async fn finish(
+    core: &Arc<Core>,
+    mut record: Record,
+    keys: &[Key],
+    verdict: Verdict,
+) -> KvResult<()> {
     let action = match verdict {
         Verdict::Commit(ts) => Some(commit(core, &record, ts, keys)),
         // The record says this already.
@@ -201,8 +204,20 @@ async fn finish(core: &Arc<Core>, record: Record, keys: &[Key], verdict: Verdict
         }
     };
 
-    resolve(core, record.anchor.txn, keys, status).await?;
-    resolve_spans(core, &record, status, PAUSE_AFTER_LOAD).await?;
+    let pause = if record.spans.is_empty() { Duration::ZERO } else { PAUSE_AFTER_LOAD };
+    let mut single = Vec::new();
+    if keys.len() < core.env.config.command_intents_max / 2 {
+        single.extend_from_slice(keys);
+    } else {
+        // A span must not reach across ranges in which nothing was written.
+        for (_, neighbours) in core.runs(keys.to_vec()).await? {
+            let (few, runs) = split_runs(core, &neighbours);
+            single.extend(few);
+            record.spans.extend(runs);
+        }
+    }
+    resolve(core, record.anchor.txn, &single, status).await?;
+    resolve_spans(core, &record, status, pause).await?;
 
     // No intent refers to the record any more.
     end_txn(core, &record, EndTxnAction::Forget).await?;
@@ -216,21 +231,21 @@ async fn resolve(core: &Arc<Core>, txn: TxnId, keys: &[Key], status: TxnStatus) 
         let (keys, spans) = (keys.to_vec(), Vec::new());
         RangeOp::Resolve(ResolveRequest { txn, status, keys, spans })
     };
-    let clock = &core.env.clock;
-    let is_load = keys.len() > KEYS_AT_ONCE;
-    if is_load {
-        clock.sleep(PAUSE_AFTER_LOAD).await;
-    }
+    core.scatter(keys.to_vec(), sending, make).await.complete().map(drop)
+}
 
-    // One part after the other, with pauses: others should not wait behind a large transaction that is over.
-    for part in keys.chunks(KEYS_AT_ONCE) {
-        let begun = clock.now();
-        core.scatter(part.to_vec(), sending, &make).await.complete()?;
-        if is_load {
-            clock.sleep(clock.now().since(begun)).await;
+/// Replaces the sorted keys of each index that has many by a span. Its resolution neither logs nor deletes single keys.
+fn split_runs(core: &Core, keys: &[Key]) -> (Vec<Key>, Vec<Span>) {
+    let (mut single, mut runs) = (Vec::new(), Vec::new());
+    for run in keys.chunk_by(|a, b| a.get(..INDEX_PREFIX_LEN) == b.get(..INDEX_PREFIX_LEN)) {
+        match run {
+            [first, .., last] if run.len() >= core.env.config.command_intents_max / 2 => {
+                runs.push(Span::new(first.clone(), last.after()))
+            }
+            _ => single.extend_from_slice(run),
         }
     }
-    Ok(())
+    (single, runs)
 }
 
 /// Resolves the intents in the record's spans, on all nodes at once.
@@ -240,7 +255,7 @@ pub(super) async fn resolve_spans(
     status: TxnStatus,
     pause: Duration,
 ) -> KvResult<()> {
-    if !record.spans.is_empty() {
+    if !record.spans.is_empty() && !pause.is_zero() {
         core.env.clock.sleep(pause).await;
     }
 
@@ -292,8 +307,11 @@ async fn resolve_pages(
 /// The request to commit a transaction that wrote these sorted keys. The record lists the keys if
 /// there is room for them. Otherwise it lists spans that cover them.
 pub(super) fn commit(core: &Core, record: &Record, ts: Timestamp, keys: &[Key]) -> EndTxnAction {
-    if record_bytes(keys) <= core.env.config.record_bytes_max {
-        return EndTxnAction::Commit { ts, keys: keys.to_vec(), spans: record.spans.clone() };
+    let (single, mut spans) = split_runs(core, keys);
+    let bounds: usize = spans.iter().map(|span| span.start.len() + span.end.len()).sum();
+    spans.extend_from_slice(&record.spans);
+    if record_bytes(&single) + bounds <= core.env.config.record_bytes_max {
+        return EndTxnAction::Commit { ts, keys: single, spans };
     }
 
     let longest = keys.iter().map(|key| key.len()).max().unwrap_or_default();

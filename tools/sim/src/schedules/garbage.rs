@@ -1,8 +1,10 @@
 //! Schedules in which an old snapshot keeps garbage while its range changes.
 
-use super::script::{Script, Verdict, get, require};
+use super::script::{Script, Verdict, get, key, require};
 use crate::garbage::check_collected;
 use base::NodeId;
+use futures::StreamExt;
+use futures::future::join;
 use txn::Txn;
 
 /// Lets rounds of collection pass. The safe point follows the draws.
@@ -56,4 +58,34 @@ pub(super) async fn split_and_crash(script: Script) -> Verdict {
     script.split(45).await;
     script.cluster.crash(NodeId(1));
     check(&script, snapshot, 0).await
+}
+
+/// Rows come back from the end, so that some write is under way when their dead neighbours are collected.
+pub(super) async fn inserts_among_dead_rows(script: Script) -> Verdict {
+    const ROWS: u32 = 600;
+    const WRITERS: usize = 3;
+    script.write_all(1..ROWS, 0).await;
+    idle(&script, 40).await;
+    let (snapshot, mut txn, client) = (script.snapshot().await, script.begin(2), script.client(2));
+    (1..ROWS).for_each(|row| txn.delete_unconditional(key(row)));
+    txn.commit().await.expect("a commit");
+    let deleted = client.now().await.expect("a timestamp");
+    idle(&script, 7).await;
+
+    let (range, leader) = (script.range_of(1).await.range, script.cluster.life(NodeId(1)));
+    let store = &leader.as_ref().expect("a running node").node.store;
+    let collection = async {
+        script.sleep(20).await;
+        store.ranges_to_collect(deleted);
+        store.collect_versions(range, deleted).await.expect("a collection");
+    };
+    let writes = futures::stream::iter((1..ROWS).rev());
+    join(writes.for_each_concurrent(WRITERS, |row| script.write(row, 1)), collection).await;
+    drop(snapshot);
+
+    let keys: Vec<_> = (1..ROWS).map(key).collect();
+    let found = script.snapshot().await.get(&keys).await.expect("the rows");
+    let lost = found.iter().filter(|row| row.is_none()).count();
+    require(lost == 0, format!("{lost} rows are lost"))?;
+    check_collected(&script.cluster).await
 }

@@ -187,6 +187,36 @@ pub(super) async fn builder_dies_in_the_backfill(script: Script) -> Verdict {
     check(&mut session).await
 }
 
+/// Rows change after the build has sorted their entries, and before it writes those.
+pub(super) async fn writers_behind_the_snapshot(script: Script) -> Verdict {
+    let mut session = table(&script, 2_000, 32).await;
+    let building = start(&script, CONCURRENTLY).await;
+    until_job(&script, &mut session, "progress BETWEEN 0.01 AND 0.9", 1).await;
+
+    session.run("DELETE FROM t WHERE id % 20 = 0").await.expect("a writer");
+    session.run("UPDATE t SET v = md5(v) WHERE id % 20 = 1").await.expect("a writer");
+    building
+        .await
+        .expect("an outcome")
+        .map_err(|error| format!("the build has failed: {error}"))?;
+    check(&mut session).await
+}
+
+/// A row takes the unique key of an old one, and is gone again before the build gets there.
+pub(super) async fn passing_duplicate(script: Script) -> Verdict {
+    let mut session = table(&script, 2_000, 32).await;
+    let building = start(&script, "CREATE UNIQUE INDEX CONCURRENTLY t_v ON t (v)").await;
+    until_job(&script, &mut session, "progress BETWEEN 0.01 AND 0.5", 1).await;
+
+    session.run("INSERT INTO t SELECT 0, max(v) FROM t").await.expect("a writer");
+    session.run("DELETE FROM t WHERE id = 0").await.expect("a writer");
+    building
+        .await
+        .expect("an outcome")
+        .map_err(|error| format!("the build has failed: {error}"))?;
+    check(&mut session).await
+}
+
 /// The client waits through a pause, and hears of a cancellation. What ends a statement ends its job.
 pub(super) async fn orders_for_a_build(script: Script) -> Verdict {
     let (mut session, mut writer) = (table(&script, 10, 32).await, script.connect(3).await);

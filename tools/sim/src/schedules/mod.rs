@@ -131,6 +131,8 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         index_builds::sorting_node_dies => Some(Bug::LostPartEnds),
         index_builds::builder_dies_while_it_waits => Some(Bug::ResumedBuildSkipsDrain),
         index_builds::builder_dies_in_the_backfill => None,
+        index_builds::passing_duplicate => None,
+        index_builds::writers_behind_the_snapshot => Some(Bug::BackfillIgnoresChanges),
         index_builds::orders_for_a_build => None,
         standby::readers_beside_replayed_ddl => Some(Bug::ReplayedDdlMissed),
         standby::promotion_beside_a_paused_step => None,
@@ -188,6 +190,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         garbage::transfer => Some(Bug::NewLeaderForgetsGarbage),
         garbage::merge => Some(Bug::MergeForgetsGarbage),
         garbage::split_and_crash => None,
+        garbage::inserts_among_dead_rows => Some(Bug::DeadRunNotLatched),
     ]
     Mixed, Plain: [
         recoveries::commit_only_in_the_log => Some(Bug::RecoverySkipsLog),

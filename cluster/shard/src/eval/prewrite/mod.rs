@@ -12,7 +12,7 @@
 mod evaluate;
 mod plan;
 
-use crate::admission::{admit, bytes_of};
+use crate::admission::admit_writes;
 use crate::call::Call;
 use crate::command::proposal::replicate;
 use crate::conflict::{Conflicts, Purpose};
@@ -35,7 +35,7 @@ use storage::mvcc;
 
 pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<PrewriteResponse> {
     write::check_disk(call, &request.writes)?;
-    admit(call, bytes_of(&request.writes)).await;
+    let _turn = admit_writes(call, &request.writes).await;
 
     let record = writes_record(&request).then(|| record_slot(&request.anchor));
     let shares_checks = call.replica.env.peers.active_version() >= Version::INTEGRITY;
@@ -85,15 +85,10 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
                 };
                 assert!(ts > floor, "an intent at {ts} would change what was read at {floor}");
 
-                let (at, begun) = (ts.max(allowed.standing_ts), call.now());
+                let at = ts.max(allowed.standing_ts);
                 let marked = lock_marks::timestamp(call, &request.writes, ts).await?;
                 let plan = plan(call, &request, *allowed, ts, marked, shares_checks);
                 replicate(&call.replica, &view, latch, plan).await?;
-
-                // Without a staging record, small writes may be the rest of a load.
-                if request.staging.is_some() {
-                    call.replica.env.admission.note_commit(&request.writes, begun, call.now());
-                }
 
                 // Keep the locks that were taken on the way. Resolving the intents releases them.
                 taken.into_iter().for_each(|taken| taken.keep());

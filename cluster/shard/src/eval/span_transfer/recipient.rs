@@ -87,7 +87,7 @@ async fn commit(call: &Call, term: u64, transfer: &SpanTransfer) -> KvResult<()>
     if !Bug::TransferForgetsReads.is_planted() {
         replica.sequencer.reset(drawn);
     }
-    replica.saw(drawn);
+    replica.inherit_versions(drawn);
     replica.note_lock_mark(drawn);
 
     let decided = (own.spans.union(&transfer.keys), in_transfer(TransferPhase::Decided, transfer));

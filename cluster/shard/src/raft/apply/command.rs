@@ -167,6 +167,9 @@ impl Applier {
                     self.batch.delete_range(Keyspace::Data, &span.start, &span.end);
                 }
             }
+            Trigger::Collect(span, _) => {
+                self.batch.delete_range(Keyspace::Data, &span.start, &span.end)
+            }
             Trigger::Load(versions, _) => self.apply_load(range, &versions)?,
             // The observer keeps them.
             Trigger::Locks { .. } => {}

@@ -43,6 +43,10 @@ impl Replication for RangeReplica {
         partition.applier_lags.load(std::sync::atomic::Ordering::Relaxed)
     }
 
+    fn applier(&self) -> usize {
+        self.core.partition_of(self.shared.range)
+    }
+
     fn expedite(&self) {
         self.core.expedite(&self.shared);
     }

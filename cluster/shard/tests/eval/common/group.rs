@@ -235,6 +235,9 @@ impl Member {
         if let Some(Trigger::Resolve { intents, .. }) = &command.trigger {
             intents.apply(&self.engine.snapshot(), &mut batch).expect("the intents");
         }
+        if let Some(Trigger::Collect(span, _)) = &command.trigger {
+            batch.delete_range(Keyspace::Data, &span.start, &span.end);
+        }
         for effect in &command.effects {
             let keyspace = Keyspace::try_from(effect.keyspace).expect("keyspace");
             match &effect.value {

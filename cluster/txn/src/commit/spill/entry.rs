@@ -88,6 +88,8 @@ impl Entry {
 }
 
 impl Routed for &Entry {
+    const IS_INTENT: bool = true;
+
     fn key(&self) -> &Key {
         &self.key
     }
