@@ -169,6 +169,27 @@ async fn a_deleted_key_is_written_twice() {
     assert_eq!(value(&client, "SELECT sum(n) FROM t").await, "-20001");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_large_commit_is_cut_only_beside_short_ones() {
+    let cluster = Cluster::start(1).await;
+    let (client, other) = (cluster.client(0).await, cluster.client(0).await);
+    let setup = "SELECT sharddb.set_setting('placement.mode', 'off'); CREATE TABLE t (n int)";
+    crate::past::run(&client, setup).await;
+    crate::past::run(&client, "INSERT INTO t VALUES (0)").await;
+
+    for (beside, prewrites) in [("SELECT", 0), ("INSERT INTO t VALUES (0)", 5)] {
+        let count = async || {
+            let (name, label) = ("sharddb_range_requests_total", "operation=\"prewrite\"");
+            counter(cluster.nodes[0].http, name, label).await
+        };
+        crate::past::run(&client, "BEGIN; INSERT INTO t SELECT generate_series(1, 5000)").await;
+        crate::past::run(&other, beside).await;
+        let before = count().await;
+        crate::past::run(&client, "COMMIT").await;
+        assert_eq!(count().await - before, prewrites);
+    }
+}
+
 /// A range without writes is not collected again: that would keep idle ranges awake.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_idle_range_is_not_collected_again_and_again() {

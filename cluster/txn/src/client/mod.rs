@@ -75,6 +75,8 @@ pub(crate) struct Core {
     /// See [`TxnClient::place_index`].
     new_indexes: Mutex<Vec<Weak<NewIndex>>>,
     pub(crate) contradicted_commits: AtomicU64,
+    /// Counts the short commits to tables of users.
+    pub(crate) short_commits: AtomicU64,
     /// See [`Core::observe`].
     pub(crate) observed: AtomicU64,
     /// Until this monotonic time the replicas of this node count as too far behind for follower reads.
@@ -120,6 +122,7 @@ impl TxnClient {
             commit_samples: CommitSamples::default(),
             new_indexes: Mutex::default(),
             contradicted_commits: AtomicU64::new(0),
+            short_commits: AtomicU64::new(0),
             observed: AtomicU64::new(0),
             lags_until: AtomicU64::new(0),
             recent: AtomicU64::new(0),

@@ -213,7 +213,9 @@ async fn finish(
         for (_, neighbours) in core.runs(keys.to_vec()).await? {
             let (few, runs) = split_runs(core, &neighbours);
             single.extend(few);
-            record.spans.extend(runs);
+
+            // Secondary indexes go first: there the next commit's intents are likely to come between ours.
+            record.spans.extend(runs.into_iter().rev());
         }
     }
     resolve(core, record.anchor.txn, &single, status).await?;

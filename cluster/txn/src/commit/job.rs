@@ -16,10 +16,12 @@ use crate::sender::SendOptions;
 use crate::snapshots::PinnedSnapshot;
 use base::api::ticket::Receipt;
 use base::api::{Write, WriteOp};
+use base::layout::{FIRST_USER_OID, table_of};
 use base::meta_api::LeaseEpoch;
 use base::zoo::Bug;
 use base::{BoxFuture, Key, KvError, KvResult, Timestamp, TxnId};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// How far a commit's deadline lies behind its drawn timestamp at least: a leader may have to draw a later one.
@@ -28,6 +30,12 @@ pub(super) const DEADLINE_ROOM: Duration = Duration::from_secs(1);
 /// So many attempts of SERIALIZABLE race with the readers of its keys. Later ones write the intents first, and then make
 /// readers wait.
 const OPTIMISTIC_ATTEMPTS: u32 = 2;
+
+/// Beside short commits, one command carries the writes of at most so many prewrites.
+const UNCUT_PAGES_MAX: usize = 4;
+
+/// A commit with fewer writes is short.
+const SHORT_WRITES: usize = 256;
 
 /// The result of a run.
 pub(super) struct Done {
@@ -138,6 +146,8 @@ pub(super) struct CommitJob {
     pub(super) is_staged: bool,
     /// All intents of an explicit commit are written.
     pub(super) is_prewritten: bool,
+    /// Others have made short commits while it ran. The next ones would wait behind a large command.
+    pub(super) gives_way: bool,
 }
 
 impl CommitJob {
@@ -197,6 +207,10 @@ impl CommitJob {
         Costs::note_commit(self.has_intents && self.is_distributed());
         if self.spilled.is_none() {
             self.core.commit_samples.note(&self.writes);
+            let is_users = |write: &Write| table_of(&write.key) >= Some(FIRST_USER_OID);
+            if self.writes.len() < SHORT_WRITES && self.writes.iter().any(is_users) {
+                self.core.short_commits.fetch_add(1, Ordering::Relaxed);
+            }
         }
         ts
     }
@@ -299,7 +313,10 @@ impl CommitJob {
     /// counts as one.
     pub(super) fn fits_one_command(&self) -> bool {
         let bytes: usize = self.writes.iter().map(|write| write.size()).sum();
-        self.writes.len() == 1 || bytes <= self.core.env.config.command_bytes_max
+        let config = &self.core.env.config;
+        let is_long =
+            self.gives_way && self.writes.len() > UNCUT_PAGES_MAX * config.command_intents_max;
+        self.writes.len() == 1 || bytes <= config.command_bytes_max && !is_long
     }
 
     /// The key next to which the record lies: that of the ticket, or the first one that is written and not only checked.

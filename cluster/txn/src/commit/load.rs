@@ -162,6 +162,7 @@ impl TxnClient {
             is_staged: false,
             receipt: None,
             is_prewritten: false,
+            gives_way: false,
         }
     }
 }

@@ -49,6 +49,7 @@ use stage::{OpenOutcome, Stage};
 use std::future::pending;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// How long a commit itself waits for another transaction's lock. After that it returns to its
@@ -234,6 +235,7 @@ impl Txn {
             is_staged: false,
             receipt: self.receipt.clone(),
             is_prewritten: false,
+            gives_way: self.core.short_commits.load(Ordering::Relaxed) != self.short_commits_before,
         };
 
         self.core.note_key_checks(&job.writes);

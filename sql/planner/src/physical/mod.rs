@@ -250,6 +250,7 @@ impl<'a> PhysicalPlanner<'a> {
             steady_ctes: BTreeSet::new(),
             node_count: 0,
             steps: 0,
+
             awaited: Vec::new(),
             first_awaited: 0,
             shared: BTreeMap::new(),

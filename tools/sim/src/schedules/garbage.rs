@@ -3,8 +3,7 @@
 use super::script::{Script, Verdict, get, key, require};
 use crate::garbage::check_collected;
 use base::NodeId;
-use futures::StreamExt;
-use futures::future::join;
+use futures::future::{join, join_all};
 use txn::Txn;
 
 /// Lets rounds of collection pass. The safe point follows the draws.
@@ -62,8 +61,8 @@ pub(super) async fn split_and_crash(script: Script) -> Verdict {
 
 /// Rows come back from the end, so that some write is under way when their dead neighbours are collected.
 pub(super) async fn inserts_among_dead_rows(script: Script) -> Verdict {
-    const ROWS: u32 = 600;
-    const WRITERS: usize = 3;
+    const ROWS: u32 = 1_200;
+    const WRITERS: u32 = 8;
     script.write_all(1..ROWS, 0).await;
     idle(&script, 40).await;
     let (snapshot, mut txn, client) = (script.snapshot().await, script.begin(2), script.client(2));
@@ -79,8 +78,9 @@ pub(super) async fn inserts_among_dead_rows(script: Script) -> Verdict {
         store.ranges_to_collect(deleted);
         store.collect_versions(range, deleted).await.expect("a collection");
     };
-    let writes = futures::stream::iter((1..ROWS).rev());
-    join(writes.for_each_concurrent(WRITERS, |row| script.write(row, 1)), collection).await;
+    let writers: Vec<_> =
+        (0..WRITERS).map(|n| insert_backwards(&script, ROWS - n, WRITERS)).collect();
+    join(join_all(writers), collection).await;
     drop(snapshot);
 
     let keys: Vec<_> = (1..ROWS).map(key).collect();
@@ -88,4 +88,12 @@ pub(super) async fn inserts_among_dead_rows(script: Script) -> Verdict {
     let lost = found.iter().filter(|row| row.is_none()).count();
     require(lost == 0, format!("{lost} rows are lost"))?;
     check_collected(&script.cluster).await
+}
+
+async fn insert_backwards(script: &Script, end: u32, step: u32) {
+    for row in (1..end).rev().step_by(step as usize) {
+        // Writers in step would share their pauses.
+        script.sleep(u64::from(row % 3)).await;
+        script.write(row, 1).await;
+    }
 }
