@@ -6,6 +6,8 @@ use base::NodeId;
 use futures::future::{join, join_all};
 use txn::Txn;
 
+const ROWS: u32 = 400;
+
 /// Lets rounds of collection pass. The safe point follows the draws.
 async fn idle(script: &Script, seconds: u64) {
     for _ in 0..seconds {
@@ -61,39 +63,43 @@ pub(super) async fn split_and_crash(script: Script) -> Verdict {
 
 /// Rows come back from the end, so that some write is under way when their dead neighbours are collected.
 pub(super) async fn inserts_among_dead_rows(script: Script) -> Verdict {
-    const ROWS: u32 = 1_200;
-    const WRITERS: u32 = 8;
     script.write_all(1..ROWS, 0).await;
     idle(&script, 40).await;
+
+    // One round may meet no write.
+    for _ in 0..5 {
+        delete_and_insert(&script).await?;
+    }
+    check_collected(&script.cluster).await
+}
+
+async fn delete_and_insert(script: &Script) -> Verdict {
     let (snapshot, mut txn, client) = (script.snapshot().await, script.begin(2), script.client(2));
     (1..ROWS).for_each(|row| txn.delete_unconditional(key(row)));
     txn.commit().await.expect("a commit");
+    idle(script, 7).await;
     let deleted = client.now().await.expect("a timestamp");
-    idle(&script, 7).await;
 
-    let (range, leader) = (script.range_of(1).await.range, script.cluster.life(NodeId(1)));
-    let store = &leader.as_ref().expect("a running node").node.store;
+    let range = script.range_of(1).await.range;
     let collection = async {
         script.sleep(20).await;
-        store.ranges_to_collect(deleted);
-        store.collect_versions(range, deleted).await.expect("a collection");
+        for id in 1..=3 {
+            let store = script.cluster.life(NodeId(id)).expect("a running node").node.store.clone();
+            store.ranges_to_collect(deleted);
+            store.collect_versions(range, deleted).await.expect("a collection");
+        }
     };
-    let writers: Vec<_> =
-        (0..WRITERS).map(|n| insert_backwards(&script, ROWS - n, WRITERS)).collect();
+    let writers: Vec<_> = (1..ROWS).map(|row| write_after(script, (ROWS - row) / 2, row)).collect();
     join(join_all(writers), collection).await;
     drop(snapshot);
 
     let keys: Vec<_> = (1..ROWS).map(key).collect();
     let found = script.snapshot().await.get(&keys).await.expect("the rows");
     let lost = found.iter().filter(|row| row.is_none()).count();
-    require(lost == 0, format!("{lost} rows are lost"))?;
-    check_collected(&script.cluster).await
+    require(lost == 0, format!("{lost} rows are lost"))
 }
 
-async fn insert_backwards(script: &Script, end: u32, step: u32) {
-    for row in (1..end).rev().step_by(step as usize) {
-        // Writers in step would share their pauses.
-        script.sleep(u64::from(row % 3)).await;
-        script.write(row, 1).await;
-    }
+async fn write_after(script: &Script, millis: u32, row: u32) {
+    script.sleep(millis.into()).await;
+    script.write(row, 1).await;
 }
