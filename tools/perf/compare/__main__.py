@@ -57,7 +57,7 @@ def parse_arguments() -> argparse.Namespace:
     command = add("tpch", "the queries of TPC-H on one node, cold and warm")
     command.add_argument("--scale", type=factor, default=0.2, help="scale factor")
 
-    command = add("instructions", "instructions and allocations of prepared statements on one node")
+    command = add("instructions", "instructions, allocations and system calls of prepared statements on one node")
     command.add_argument("--scripts", nargs="+", default=[], help="names in testdata/statements; all if none")
     command.add_argument("--top", type=count, default=0, help="also list so many functions and callers of the allocator")
 

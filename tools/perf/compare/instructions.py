@@ -1,4 +1,4 @@
-"""Instructions and allocations of the transactions in `testdata/statements`, counted by callgrind."""
+"""Instructions, allocations and system calls of the transactions in `testdata/statements`, counted by callgrind."""
 
 import re
 import signal
@@ -17,7 +17,11 @@ FOLDER = Path(__file__).parents[3] / "testdata" / "statements"
 WARM_UP = 10
 ROUNDS = 5
 QUIET = ("SHARDDB_ANALYZE_EVERY_S=0", "SHARDDB_PLACEMENT_EVERY_MS=0")
+# Every read then seeks in RocksDB, whose blocks stay cached.
+UNCACHED = ("SHARDDB_ROW_CACHE_BYTES=0", "SHARDDB_SCAN_CACHE_BYTES=0")
 ALLOCATOR = re.compile(r"(_rjem_)?(mallocx?|calloc|realloc|rallocx|posix_memalign|aligned_alloc)")
+# Only under valgrind do these enter the kernel.
+CLOCK = re.compile(r"clock_gettime|gettimeofday|sched_getcpu")
 # Frames that do not tell who allocates.
 LIBRARY = re.compile(
     r"<*&?(mut )?(alloc|core|std|hashbrown|__rustc)::|<[A-Z\[]\w*\]? as |operator new|.*memory::allocator|.*jemalloc|\d+$"
@@ -30,6 +34,7 @@ MONITOR = "memory::system::"
 class Profile:
     # By function, without its callees.
     instructions: Counter[str] = field(default_factory=Counter)
+    system_calls: Counter[str] = field(default_factory=Counter)
     # By the innermost callers.
     allocations: Counter[str] = field(default_factory=Counter)
 
@@ -52,7 +57,11 @@ class Profile:
                     callers = [frame for frame in current["fn"] if not LIBRARY.match(frame)] or current["fn"][-3:]
                     self.allocations[" < ".join(callers[:3])] += weight * int(rest.split()[0])
             elif line and line[0] in "0123456789+-*" and " " in line:
-                self.instructions[current["fn"][0]] += weight * int(line.split()[1])
+                # Zeroes at the end of a line are left out.
+                _, instructions, system_calls, *_ = (*line.split(), "0")
+                self.instructions[current["fn"][0]] += weight * int(instructions)
+                if not CLOCK.search(current["fn"][0]):
+                    self.system_calls[current["fn"][0]] += weight * int(system_calls)
 
 
 @contextmanager
@@ -83,9 +92,19 @@ def median_count(server: Server, script: Path, transactions: int) -> Profile:
     return sorted(profiles, key=lambda profile: profile.instructions.total())[ROUNDS // 2]
 
 
+def count_all(launcher: Launcher, folder: Path, lengths: dict[Path, int]) -> dict[Path, Profile]:
+    with node(launcher, folder) as server:
+        # The same seed later reads the same rows.
+        for path, length in lengths.items():
+            server.pgbench("--random-seed=1", "-f", path, "-t", WARM_UP + length)
+        run("vgdb", f"--pid={server.pid}", "instrumentation", "on")
+        return {path: median_count(server, path, length) for path, length in lengths.items()}
+
+
 def measure(launcher: Launcher, scripts: list[str], top: int) -> None:
     callers = f"--separate-callers={7 if top else 1}"
-    callgrind = ("valgrind", "--tool=callgrind", "--instr-atstart=no", "--separate-threads=yes", callers)
+    callgrind: tuple[str, ...] = ("valgrind", "--tool=callgrind", "--instr-atstart=no", "--separate-threads=yes", callers)
+    callgrind += ("--collect-systime=yes",)
     paths = [FOLDER / f"{name}.pgbench" for name in scripts] or sorted(FOLDER.glob("*.pgbench"))
     lengths = {path: 20 if "order" in path.stem else 200 for path in paths}
 
@@ -104,19 +123,20 @@ def measure(launcher: Launcher, scripts: list[str], top: int) -> None:
             )
             server.psql((FOLDER / "setup.sql").read_text())
 
-        with node(replace(launcher, wrapper=("env", *QUIET, *callgrind)), folder) as server:
-            # The same seed later reads the same rows, which are then cached.
-            for path, length in lengths.items():
-                server.pgbench("--random-seed=1", "-f", path, "-t", WARM_UP + length)
-            run("vgdb", f"--pid={server.pid}", "instrumentation", "on")
-            profiles = {path: median_count(server, path, length) for path, length in lengths.items()}
+        profiles = count_all(replace(launcher, wrapper=("env", *QUIET, *callgrind)), folder, lengths)
+        uncached = count_all(replace(launcher, wrapper=("env", *QUIET, *UNCACHED, *callgrind)), folder, lengths)
 
     rows = []
     for path, profile in profiles.items():
-        counts = {"allocations": profile.allocations, "instructions": profile.instructions}
+        counts = {
+            "allocations": profile.allocations,
+            "system calls": profile.system_calls,
+            "instructions": profile.instructions,
+            "the same, rows not cached": uncached[path].instructions,
+        }
         rows.append([path.stem, *(f"{counter.total() / lengths[path]:,.0f}" for counter in counts.values())])
         for title, counter in counts.items() if top else ():
             largest = [(name, number / lengths[path]) for name, number in counter.most_common(top)]
             print_table([title, path.stem], ([f"{each:,.1f}", name] for name, each in largest if each >= 0.3))
             print()
-    print_table(["transaction", "allocations", "instructions"], rows)
+    print_table(["transaction", *counts], rows)
