@@ -15,7 +15,7 @@ COPY . .
 ARG SOURCE_COMMIT
 # The caches keep RocksDB and all objects between builds; the binary is copied out of them.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
-    --mount=type=cache,target=/usr/local/lib/rocksdb-11.8.1 \
+    --mount=type=cache,target=/usr/local/lib/rocksdb-zstd-11.8.1 \
     --mount=type=cache,target=/build/target \
     .ci/rocksdb \
  && cargo build --release --locked --package sharddb-server \

@@ -1,7 +1,8 @@
 # make run       installs what is missing (Debian), builds, starts one node in ./sharddb-data
 # make test      format, lints, import edges, all tests
 # make bench     an optimised binary that is quickly rebuilt after an edit: bench/sharddb in the build outputs
-# make dist      a tarball, a .deb, a wheel and an npm package, profile-guided, in the folder dist of the build outputs; an hour on two cores
+# make profile   renews the stored profile that guides the build of make run; for releases
+# make dist      a tarball, a .deb, a wheel and an npm package, from a fresh profile, in the folder dist of the build outputs; an hour on two cores
 # make dist-optimised  the same with link-time optimisation too; takes hours on two cores
 # make dist-plain      the same from the binary of make run
 # make dist-check      installs that wheel and npm package outside the checkout, and runs examples and tests on them
@@ -54,7 +55,11 @@ run: build
 MANY_CORES := $(shell [ "$$(getconf _NPROCESSORS_ONLN)" -lt 8 ] || echo --config .ci/many-cores.toml)
 
 build: deps rocksdb
-	cargo build $(MANY_CORES) --release --locked
+	dist/pgo build $(MANY_CORES)
+
+.PHONY: profile
+profile: deps rocksdb
+	dist/pgo store
 
 INCREMENTAL := --config .ci/incremental.toml
 
@@ -180,7 +185,7 @@ OLD ?= $(foreach commit,$(RELEASED) 53c2bf01,$(TARGET)/released/$(commit)/shardd
 $(TARGET)/released/%/sharddb: | deps rocksdb
 	mkdir -p $(@D)/source
 	git archive $* | tar -x -C $(@D)/source
-	cd $(@D)/source && cargo test --config .ci/tests.toml --release --locked --workspace --test cluster --no-run --target-dir $(abspath $(TARGET))
+	cd $(@D)/source && .ci/rocksdb && cargo test --config .ci/tests.toml --release --locked --workspace --test cluster --no-run --target-dir $(abspath $(TARGET))
 	mv $(TARGET)/release/sharddb $@
 
 LONG_RUNS := simulate crossed delegated concurrent differential as-owner expression-pairs rights alterations torture replica-reads upgrade fuzz joins rolling-restart
