@@ -84,6 +84,20 @@ impl Engine {
         }
     }
 
+    /// Lets compactions compress the last level with zstd, until the store is closed. Programs before format 9 cannot read that.
+    pub fn allow_zstd(&self) {
+        if let Inner::Rocks(engine) = &self.inner {
+            engine.allow_zstd();
+        }
+    }
+
+    /// Gives the block cache what the others leave of [`EngineOptions::lent_cache_bytes`]. This may be slow. Call it every few seconds.
+    pub fn balance_caches(&self) {
+        if let Inner::Rocks(engine) = &self.inner {
+            engine.balance_caches(self.caches.bytes());
+        }
+    }
+
     /// Lets snapshots use [`crate::spool`], once the store has its own log. Programs before format 8 could not complete
     /// their installation.
     pub fn allow_spools(&self) {

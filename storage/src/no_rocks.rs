@@ -63,6 +63,8 @@ uninhabited!(RocksEngine {
     fn stored_bytes(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
     fn begin_own_log(self: &Self) -> StorageResult<()>;
     fn allow_concurrent_writes(self: &Self) -> ();
+    fn allow_zstd(self: &Self) -> ();
+    fn balance_caches(self: &Self, usize) -> ();
     fn start_flush(self: &Self) -> ();
     fn compact(self: &Self, Keyspace, &[u8], &[u8]) -> ();
     fn property(self: &Self, &str) -> Option<u64>;

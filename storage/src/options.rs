@@ -6,6 +6,8 @@
 pub struct EngineOptions {
     /// Size of the block cache, which all keyspaces share. It also holds the indexes and filters of files.
     pub cache_bytes: usize,
+    /// The block cache may grow by so much, less what the row cache and the scan cache hold.
+    pub lent_cache_bytes: usize,
     /// Most bytes that copies of scanned entries may take, as rows and as columns. 0: scans always ask RocksDB.
     pub scan_cache_bytes: usize,
     /// Bytes of entries in one such copy.
@@ -33,6 +35,7 @@ impl Default for EngineOptions {
     fn default() -> Self {
         Self {
             cache_bytes: 256 << 20,
+            lent_cache_bytes: 0,
             scan_cache_bytes: 256 << 20,
             scan_page_bytes: 64 << 10,
             row_cache_bytes: 64 << 20,

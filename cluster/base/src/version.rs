@@ -119,8 +119,10 @@ impl Version {
     pub const DEAD_RUNS: Version = Version(9);
     /// The checkpoint of a concurrent index build may name an entry.
     pub const SORTED_BACKFILL: Version = Version(9);
-    /// Statistics count large values, and fragments pass their references on.
+    /// Statistics count large values, fragments pass their references on, and `xmin` is made of their digests.
     pub const DEFERRED_VALUES: Version = Version(9);
+    /// The last level of the store is compressed with zstd.
+    pub const ZSTD_FILES: Version = Version(9);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);

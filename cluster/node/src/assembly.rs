@@ -191,12 +191,25 @@ fn connect(
         shadows: sql::Shadows::default(),
     });
     if let Some(engine) = &node.engine {
-        engine.delegation.set_delegates(node.delegates.clone());
-        engine.sort_peers.get_or_init(|| Arc::new(SortingNodes(node.host.clone())));
-        ddl::register_jobs(engine);
-        engine.set_nodes(Arc::new(AllNodes(Arc::downgrade(&node))));
+        connect_engine(engine, &node);
     }
     Ok((node, workers))
+}
+
+/// Gives the SQL engine the services that come into being with the node.
+fn connect_engine(engine: &Arc<sql::Engine>, node: &Arc<Node>) {
+    engine.delegation.set_delegates(node.delegates.clone());
+    engine.sort_peers.get_or_init(|| Arc::new(SortingNodes(node.host.clone())));
+    ddl::register_jobs(engine);
+    engine.set_nodes(Arc::new(AllNodes(Arc::downgrade(node))));
+
+    let store = node.store.clone();
+    engine.cleanup_pause.get_or_init(|| {
+        Box::new(move |begun| {
+            let store = store.clone();
+            Box::pin(async move { store.pause_cleanup(begun).await })
+        })
+    });
 }
 
 fn meta_service(

@@ -167,7 +167,7 @@ impl Collector<'_> {
             if spans_max > 1 || !self.remove_run(&call, &mut spans[0]).await? {
                 self.remove_page(&call, &mut spans, spans_max).await?;
             }
-            crate::cleanup_pace::pause(&call, begun).await;
+            crate::admission::pause(&call, begun).await;
             base::yield_if_due(|| self.replica.env.clock.is_time_slice_over()).await;
         }
         Ok(())

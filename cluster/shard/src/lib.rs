@@ -14,7 +14,6 @@
 
 mod admission;
 mod call;
-mod cleanup_pace;
 mod collector;
 pub mod command;
 mod conflict;

@@ -89,7 +89,6 @@ impl Store {
             admission: Admission::default(),
             write_slots: Default::default(),
             disks: Disks::default(),
-            cleanup_pace: Default::default(),
             is_stopping: Default::default(),
             ingested_keys: Default::default(),
             journal_bytes: Arc::default(),

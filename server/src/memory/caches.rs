@@ -3,7 +3,10 @@
 use super::pool::Limits;
 use super::system;
 use crate::settings::Settings;
+use node::Reporter;
 use serde::Deserialize;
+use std::time::Duration;
+use storage::Engine;
 
 /// The budget divided by these is the default. Together they are a quarter, as `shared_buffers` is by custom.
 const BLOCK_SHARE: usize = 12;
@@ -14,6 +17,8 @@ const ROW_SHARE: usize = 16;
 
 /// The same for cached tables, which take nothing until a table is chosen.
 const TABLE_SHARE: usize = 16;
+
+const BALANCE_EVERY: Duration = Duration::from_secs(2);
 
 /// The setting of a cache's size.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
@@ -49,6 +54,8 @@ impl CacheSize {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Caches {
     pub block_bytes: usize,
+    /// What the block cache may borrow of the next two.
+    pub lent_bytes: usize,
     pub scan_bytes: usize,
     pub row_bytes: usize,
     pub table_bytes: usize,
@@ -62,11 +69,28 @@ impl Caches {
 
     pub(crate) fn of(settings: &Settings) -> Caches {
         let budget = Caches::budget(settings);
+
+        // A size that is set is neither raised nor lent.
+        let lent = |size: CacheSize, share: usize| match (settings.cache_bytes, size) {
+            (CacheSize::Auto, CacheSize::Auto) => budget / share,
+            _ => 0,
+        };
         Caches {
             block_bytes: settings.cache_bytes.or(budget / BLOCK_SHARE),
+            lent_bytes: lent(settings.scan_cache_bytes, SCAN_SHARE)
+                + lent(settings.row_cache_bytes, ROW_SHARE),
             scan_bytes: settings.scan_cache_bytes.or(budget / SCAN_SHARE),
             row_bytes: settings.row_cache_bytes.or(budget / ROW_SHARE),
             table_bytes: settings.table_cache_bytes.or(budget / TABLE_SHARE),
         }
+    }
+}
+
+/// The loop that lends the block cache what the other caches leave unused.
+pub(crate) async fn balance_caches(disk: Engine, reporter: Reporter) {
+    loop {
+        let own = disk.clone();
+        reporter.report(tokio::task::spawn_blocking(move || own.balance_caches()).await);
+        tokio::time::sleep(BALANCE_EVERY).await;
     }
 }

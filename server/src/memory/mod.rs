@@ -19,7 +19,7 @@ mod requests;
 mod system;
 
 pub(crate) use allocator::Allocator;
-pub(crate) use caches::{CacheSize, Caches};
+pub(crate) use caches::{CacheSize, Caches, balance_caches};
 pub(crate) use metrics::MemoryMetrics;
 pub(crate) use requests::serve;
 

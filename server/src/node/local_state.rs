@@ -38,6 +38,9 @@ impl LocalState {
         if format >= base::Version::SNAPSHOT_FILES {
             self.engine.allow_spools();
         }
+        if format >= base::Version::ZSTD_FILES {
+            self.engine.allow_zstd();
+        }
         Ok(())
     }
 

@@ -18,6 +18,7 @@ mod handler;
 mod host;
 mod identify;
 mod local_state;
+pub(crate) mod lone_commits;
 pub(crate) mod own_session;
 mod peer_watch;
 mod peers;
@@ -108,6 +109,7 @@ impl Process {
             Foundation::open(settings, files, address, credentials, observed, supervisor).await?;
         foundation.handler.sessions.get_or_init(|| sessions);
         foundation.supervisor.spawn("reclaim", foundation.disk.clone(), reclaim::run);
+        foundation.supervisor.spawn("caches", foundation.disk.clone(), crate::memory::balance_caches);
         let input = (foundation.handler.clone(), std::env::current_exe().unwrap_or_default());
         foundation.supervisor.spawn("reopening", input, reopening::run);
         let recovery = RecoveryService::of(&foundation)?;
@@ -157,6 +159,7 @@ impl Foundation {
             (Sizing::of(&settings).engine(files.tables), Caches::of(&settings));
         let options = EngineOptions {
             cache_bytes: caches.block_bytes,
+            lent_cache_bytes: caches.lent_bytes,
             scan_cache_bytes: caches.scan_bytes,
             row_cache_bytes: caches.row_bytes,
             reserve_bytes: settings.reserve_bytes,

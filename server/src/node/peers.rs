@@ -218,6 +218,7 @@ impl Peers {
 
     /// Sends Raft messages. Returns false if they were dropped because the node cannot be reached.
     pub(crate) fn send_peer(&self, node: NodeId, messages: &[PeerMessage]) -> bool {
+        crate::node::lone_commits::note_peer();
         self.pool.send_peer(node, messages)
     }
 }

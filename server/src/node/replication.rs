@@ -43,9 +43,9 @@ impl Signals {
         let of = |PartitionSignals { raft, has_new_tasks, .. }| {
             let (sync, clock) = (self.sync.clone(), clock.clone());
             RaftNotify {
-                raft: Arc::new(move || raft.notify()),
+                raft: Arc::new(move || raft.notify_or_lend()),
                 apply: Arc::new(move || has_new_tasks.store(true, Ordering::Relaxed)),
-                sync: Arc::new(move || sync.iter().for_each(|sync| sync.notify())),
+                sync: Arc::new(move || sync.iter().for_each(Notify::notify_or_lend)),
                 background: Arc::new(move |job| clock.compute(job)),
             }
         };

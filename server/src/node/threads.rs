@@ -4,7 +4,7 @@
 //! disk is unknown. Then the process ends at once: nothing is acknowledged any more, and
 //! acknowledged data is safe on a majority.
 
-use base::Clock;
+use base::{Clock, MonoTime};
 use parking_lot::{Condvar, Mutex};
 use shard::raft::{Poll, RaftError};
 use std::sync::Arc;
@@ -21,6 +21,28 @@ const NAP_MAX: Duration = Duration::from_secs(1);
 pub(crate) struct Notify {
     is_notified: Mutex<bool>,
     condition: Condvar,
+    /// The thread's work, until it has ended.
+    rounds: Mutex<Option<Rounds>>,
+}
+
+type PollFn = Box<dyn FnMut(&dyn Clock) -> Result<Poll, RaftError> + Send>;
+
+struct Rounds {
+    poll: PollFn,
+    clock: Arc<dyn Clock>,
+    /// Sending a message may open a connection, which needs it.
+    runtime: Handle,
+    /// When the thread wakes by itself.
+    wakes_at: MonoTime,
+}
+
+impl Rounds {
+    /// Does one. Returns the time of the next, unless that is due at once.
+    fn run(&mut self) -> Option<MonoTime> {
+        let _ends_process = EndsProcess("a replication thread");
+        let round = (self.poll)(&*self.clock).unwrap_or_else(|error| die(&error.to_string()));
+        (!round.did_work).then(|| round.next_wake.unwrap_or(MonoTime(u64::MAX)))
+    }
 }
 
 impl Notify {
@@ -30,6 +52,29 @@ impl Notify {
         if !std::mem::replace(&mut *self.is_notified.lock(), true) {
             self.condition.notify_one();
         }
+    }
+
+    /// The same, unless the calling session does the thread's next rounds itself.
+    pub(super) fn notify_or_lend(self: &Arc<Self>) {
+        if !super::lone_commits::borrow(self) {
+            self.notify();
+        }
+    }
+
+    /// Does a round on the calling thread, or has the own one do it. True if another has to follow.
+    pub(super) fn run_borrowed(&self) -> bool {
+        let mut rounds = self.rounds.try_lock();
+        if let Some(rounds) = rounds.as_deref_mut().and_then(Option::as_mut) {
+            let runtime = rounds.runtime.clone();
+            let _runtime = runtime.enter();
+            let Some(next) = rounds.run() else { return true };
+            if next >= rounds.wakes_at {
+                return false;
+            }
+        }
+        drop(rounds);
+        self.notify();
+        false
     }
 
     /// Sleeps until notified, but at most this long.
@@ -55,28 +100,32 @@ impl Poller {
         name: &str,
         notify: Arc<Notify>,
         clock: Arc<dyn Clock>,
-        mut poll: impl FnMut(&dyn Clock) -> Result<Poll, RaftError> + Send + 'static,
+        poll: impl FnMut(&dyn Clock) -> Result<Poll, RaftError> + Send + 'static,
     ) -> std::io::Result<Poller> {
         let stop = Arc::new(AtomicBool::new(false));
         let (stopped, own_notify) = (stop.clone(), notify.clone());
 
         let runtime = Handle::current();
+        *notify.rounds.lock() = Some(Rounds {
+            poll: Box::new(poll),
+            clock,
+            runtime: runtime.clone(),
+            wakes_at: MonoTime(0),
+        });
 
         let thread = std::thread::Builder::new().name(name.to_owned()).spawn(move || {
-            let _ends_process = EndsProcess("a replication thread");
-            // Sending a message may open a connection, which needs the runtime.
             let _runtime = runtime.enter();
-
             while !stopped.load(Ordering::Acquire) {
-                match poll(&*clock) {
-                    Ok(round) if round.did_work => {}
-                    Ok(round) => {
-                        let nap = round.next_wake.map_or(NAP_MAX, |at| at.since(clock.now()));
-                        own_notify.wait(nap.min(NAP_MAX));
-                    }
-                    Err(error) => die(&error.to_string()),
+                let nap = own_notify.rounds.lock().as_mut().and_then(|rounds| {
+                    let (next, now) = (rounds.run()?, rounds.clock.now());
+                    rounds.wakes_at = next.min(now + NAP_MAX);
+                    Some(rounds.wakes_at.since(now))
+                });
+                if let Some(nap) = nap {
+                    own_notify.wait(nap);
                 }
             }
+            own_notify.rounds.lock().take();
         })?;
         Ok(Poller { stop, notify, thread: Some(thread) })
     }

@@ -295,6 +295,7 @@ pub(crate) async fn in_long_time_slices<F: Future>(work: F) -> F::Output {
 
 /// Makes a call that may compute for long without a pause, beside the threads of the tasks.
 pub(crate) fn beside_tasks<T>(call: impl FnOnce() -> T) -> T {
+    crate::node::lone_commits::give_back();
     let _counted = Counted::new();
     tokio::task::block_in_place(call)
 }

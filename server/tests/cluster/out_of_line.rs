@@ -67,6 +67,10 @@ async fn a_value_is_fetched_only_for_the_rows_that_use_it() {
     ] {
         assert_eq!(value(&client, sql).await, expected, "{sql}");
     }
+    let version = value(&client, "SELECT xmin FROM t WHERE id = 2").await;
+    let beside_value = "SELECT xmin, length(body) FROM t WHERE id = 2";
+    assert_eq!(value(&client, beside_value).await, version);
+    assert_ne!(value(&client, "SELECT xmin FROM t WHERE id = 1").await, version);
     let first = "SELECT body FROM t ORDER BY hits LIMIT 1";
     assert_eq!(error_of(&client, first).await, SqlState::DATA_CORRUPTED);
 

@@ -110,6 +110,11 @@ impl Caches {
         }
     }
 
+    /// What they take in memory.
+    pub(crate) fn bytes(&self) -> usize {
+        self.rows.bytes() + self.pages.size().1 + self.blocks.size().1 + self.hot_spans.size().1
+    }
+
     /// All writes that have ended up to this tick are visible.
     pub(crate) fn now(&self) -> Tick {
         Tick(self.clock.load(Ordering::SeqCst))

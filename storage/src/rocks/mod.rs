@@ -60,7 +60,8 @@ const DAMAGED: &str = "DAMAGED";
 pub(crate) struct RocksEngine {
     db: Arc<Database>,
     /// The memory budget has only a weak reference.
-    _block_cache: Arc<BlockCache>,
+    block_cache: Arc<BlockCache>,
+    uses_zstd: AtomicBool,
     path: PathBuf,
     sync_mark: SyncMark,
     /// Empty while RocksDB's log is used.
@@ -143,7 +144,8 @@ impl RocksEngine {
         let _ = table_files::remove_leftovers(&path.join(INCOMING));
         let engine = RocksEngine {
             db,
-            _block_cache: block_cache,
+            block_cache,
+            uses_zstd: AtomicBool::new(false),
             sync_mark,
             log: log.map(OnceLock::from).unwrap_or_default(),
             wal: Mutex::default(),
@@ -181,6 +183,20 @@ impl RocksEngine {
 
     pub(crate) fn allow_concurrent_writes(&self) {
         self.log.get().into_iter().for_each(Log::allow_concurrent_writes);
+    }
+
+    pub(crate) fn allow_zstd(&self) {
+        if !self.uses_zstd.load(Ordering::Relaxed) {
+            let set =
+                self.db.set_options_cf(column(&self.db, Keyspace::Data), setup::ZSTD_LAST_LEVEL);
+            self.uses_zstd.store(set.is_ok(), Ordering::Relaxed);
+        }
+    }
+
+    /// `others`: the bytes of the other caches.
+    pub(crate) fn balance_caches(&self, others: usize) {
+        let borrowed = self.options.lent_cache_bytes.saturating_sub(others);
+        self.block_cache.resize(self.options.cache_bytes + borrowed);
     }
 
     pub(crate) fn snapshot(&self) -> RocksView {

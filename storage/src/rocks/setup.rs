@@ -47,6 +47,12 @@ const FEW_OPEN_FILES: i32 = 256;
 /// RocksDB keeps so many of its open files for others than table files.
 const OTHER_FILES: i32 = 10;
 
+/// Nine tenths of the data lie there, and are rarely written again. Higher levels of zstd gain little for their time.
+pub(super) const ZSTD_LAST_LEVEL: &[(&str, &str)] = &[
+    ("bottommost_compression", "kZSTD"),
+    ("bottommost_compression_opts", "{level=1;enabled=true}"),
+];
+
 /// What recovery makes of a damaged record in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BadRecord {

@@ -8,3 +8,4 @@ mod mvcc_model;
 mod opening;
 mod own_log;
 mod scan_pages;
+mod table_files;

@@ -8,9 +8,14 @@ use base::chunks::Chunk;
 use base::codec::CodecError;
 use bytes::Bytes;
 use std::borrow::Cow;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use types::tuple::{self, RawValue};
 use types::{Datum, Field, Record, RowType, SqlResult, SqlType};
+
+static ROW_TYPE: LazyLock<Arc<RowType>> = LazyLock::new(|| {
+    let fields = [Field { name: "".into(), ty: SqlType::BYTEA }].into_iter().collect();
+    Arc::new(RowType { fields })
+});
 
 /// A large value that has not been fetched yet.
 #[derive(Clone, Copy, Debug)]
@@ -34,8 +39,7 @@ impl<'a> DeferredValue<'a> {
 
     fn to_datum(self) -> Datum {
         let bytes = [&self.storage.to_be_bytes()[..], &self.reference.encode()].concat();
-        let fields = [Field { name: "".into(), ty: SqlType::BYTEA }].into_iter().collect();
-        let (row_type, values) = (Arc::new(RowType { fields }), vec![Datum::Bytea(bytes.into())]);
+        let (row_type, values) = (ROW_TYPE.clone(), vec![Datum::Bytea(bytes.into())]);
         Datum::Record(Arc::new(Record { row_type, values }))
     }
 
@@ -46,6 +50,10 @@ impl<'a> DeferredValue<'a> {
 
     pub fn bytes(&self) -> usize {
         self.reference.bytes
+    }
+
+    pub fn digest(&self) -> [u8; base::chunks::DIGEST_BYTES] {
+        *self.reference.digest
     }
 
     pub fn chunks(&self) -> impl Iterator<Item = Chunk> {

@@ -18,9 +18,8 @@ use base::chunks::{Chunk, DIGEST_BYTES, has_references};
 use base::codec::CodecError;
 use base::layout::{CHUNK_INDEX, index_prefix};
 use bytes::Bytes;
-use sha2::{Digest as _, Sha256};
 use std::borrow::Cow;
-use types::tuple::{self, RawValue};
+use types::tuple::{self, RawValue, digest};
 use types::{Datum, SqlResult, SqlType, oid};
 
 /// The largest value.
@@ -91,11 +90,6 @@ impl<'a> Reference<'a> {
         }
         Ok(value)
     }
-}
-
-fn digest(tag: u8, payload: &[u8]) -> [u8; DIGEST_BYTES] {
-    let whole = Sha256::new().chain_update([tag]).chain_update(payload).finalize();
-    std::array::from_fn(|at| whole[at])
 }
 
 /// All references of a row, also those in dropped columns.

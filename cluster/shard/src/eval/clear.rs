@@ -26,7 +26,7 @@ pub(super) async fn run(call: &Call, request: ClearRequest) -> KvResult<GcRespon
     let intents = mvcc::bare_intents(&call.pin(term).await?.snapshot, &part[0], INTENTS_MAX)?;
     let has_more = intents.len() == INTENTS_MAX;
     if Conflicts::default().ask(call, intents, Purpose::Write).await?.is_empty() && has_more {
-        crate::cleanup_pace::pause(call, begun).await;
+        crate::admission::pause(call, begun).await;
         return Ok(GcResponse { next: Some(request.span.start) });
     }
 

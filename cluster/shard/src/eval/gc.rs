@@ -127,7 +127,7 @@ async fn settle_intents(call: &Call) -> KvResult<()> {
         if next.is_none() || call.now().since(begun) >= ABANDONED_TIME_MAX {
             return Ok(());
         }
-        crate::cleanup_pace::pause(call, page_begun).await;
+        crate::admission::pause(call, page_begun).await;
         base::yield_if_due(|| call.replica.env.clock.is_time_slice_over()).await;
     }
 }

@@ -90,7 +90,7 @@ async fn first_inside(
 
         // A smaller commit is resolved at once: among the intents of the next one it would have to go key by key.
         if is_spilled {
-            crate::cleanup_pace::pause(call, begun).await;
+            crate::admission::pause(call, begun).await;
         }
     }
     Ok(next)

@@ -60,7 +60,6 @@ pub(crate) struct Env {
     pub(crate) admission: Admission,
     pub(crate) write_slots: newest::WriteSlots,
     pub(crate) disks: crate::Disks,
-    pub(crate) cleanup_pace: crate::cleanup_pace::CleanupPace,
     /// The node is handing its ranges over, and takes none back.
     pub(crate) is_stopping: AtomicBool,
     /// The memory of all journals.

@@ -147,7 +147,12 @@ pub(super) async fn converse(
     greet(client, &session, CancelKey { process: session.process_id(), secret }, &notices);
     client.flush().await?;
 
-    let outcome = memory::session(messages(client, &mut session, server, &mut stop)).await;
+    let id = session.process_id() as u64;
+    let outcome = crate::node::lone_commits::session(
+        id,
+        memory::session(messages(client, &mut session, server, &mut stop)),
+    )
+    .await;
     session.close().await;
     match outcome {
         Ok(Ok(())) => Ok(()),

@@ -32,25 +32,26 @@ impl Step for FetchOp {
     }
 
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
-        let Op::Fetch { input, slots } = &node.op else { return mismatch() };
+        let Op::Fetch { input, slots, digests } = &node.op else { return mismatch() };
         let batch = match self.rest.take() {
             Some(rest) => Some(rest),
             None => self.input.next(input, cx).await?,
         };
         let Some(batch) = batch else { return Ok(None) };
 
-        let (values, rows) = first_portion(&batch, slots);
+        let bytes_max = if *digests { functions::UNDIGESTED_BYTES_MAX } else { usize::MAX };
+        let (values, rows) = first_portion(&batch, slots, bytes_max);
         if values.is_empty() {
             return Ok(Some(batch));
         }
         self.rest = (rows < batch.rows).then(|| batch.slice_from(rows));
 
         // A join repeats values.
-        let deferred = values.iter().filter_map(DeferredValue::of);
+        let deferred = values.iter().filter_map(DeferredValue::of).filter(|own| own.bytes() <= bytes_max);
         let distinct: BTreeMap<_, _> = deferred.map(|own| (own.identity(), own)).collect();
         let chunks: Vec<Chunk> = distinct.values().flat_map(DeferredValue::chunks).collect();
         types::memory::need(base::chunks::total_bytes(&chunks)).map_err(SqlError::from)?;
-        let stored = cx.txn.get_chunks(&chunks).await?;
+        let stored = if chunks.is_empty() { Vec::new() } else { cx.txn.get_chunks(&chunks).await? };
 
         let (mut stored, mut fetched) = (stored.iter(), BTreeMap::new());
         for (identity, own) in &distinct {
@@ -61,7 +62,7 @@ impl Step for FetchOp {
         for slot in slots {
             let mut column = Vector::for_type(node.types[*slot].oid, rows);
             for value in (0..rows).map(|row| batch.get(*slot, row)) {
-                let found = DeferredValue::of(&value).map(|own| fetched[&own.identity()].clone());
+                let found = DeferredValue::of(&value).map(|own| fetched.get(&own.identity()).cloned().unwrap_or_else(|| Datum::Uuid(own.digest())));
                 column.push(found.unwrap_or(value));
             }
             out.columns[*slot] = Arc::new(column);
@@ -71,7 +72,7 @@ impl Step for FetchOp {
 }
 
 /// The deferred values of as many rows as may be fetched together, and the number of those.
-fn first_portion(batch: &Batch, slots: &[usize]) -> (Vec<Datum>, usize) {
+fn first_portion(batch: &Batch, slots: &[usize], bytes_max: usize) -> (Vec<Datum>, usize) {
     let may_defer =
         |slot: &&usize| matches!(*batch.columns[**slot], Vector::Any(_) | Vector::Const(..));
     let slots: Vec<usize> = slots.iter().filter(may_defer).copied().collect();
@@ -80,7 +81,7 @@ fn first_portion(batch: &Batch, slots: &[usize]) -> (Vec<Datum>, usize) {
     for row in 0..batch.rows {
         for value in slots.iter().map(|slot| batch.get(*slot, row)) {
             if let Some(length) = DeferredValue::of(&value).map(|own| own.bytes()) {
-                bytes += length;
+                bytes += if length <= bytes_max { length } else { 0 };
                 values.push(value);
             }
         }

@@ -102,5 +102,5 @@ async fn xmin(key: &Key, mut values: Vec<Datum>, cx: &mut Cx<'_>) -> ExecResult<
         types::tuple::read_into(&stored, &[(STAMP, 0)], &mut stamp)?;
     }
     values.extend(stamp);
-    Ok(functions::row_version(&values))
+    Ok(functions::row_version(&values, &cx.state.settings))
 }

@@ -175,8 +175,9 @@ pub enum Op {
     CteScan { cte: usize, name: String, columns: Vec<usize>, group: Option<i32> },
     /// Rows that are the same each time: the input runs once, and its rows are kept for all readers.
     Materialize { input: Arc<PhysicalPlan> },
-    /// The input, with the large values that scans have deferred in these slots.
-    Fetch { input: Box<PhysicalPlan>, slots: Vec<usize> },
+    /// The input, with the large values that scans have deferred in these slots. With `digests`, only `xmin` looks at
+    /// them, and long ones become their digests.
+    Fetch { input: Box<PhysicalPlan>, slots: Vec<usize>, digests: bool },
     /// Rows that satisfy a condition.
     Filter { input: Box<PhysicalPlan>, predicate: Expr },
     /// Computed columns.

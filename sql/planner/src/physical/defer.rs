@@ -7,6 +7,7 @@ use plan::expr::{Expr, ExprKind};
 use plan::physical::{Awaited, Op, PhysicalPlan, Scan, SortSlot};
 use plan::walk::deep;
 use schema::Table;
+use std::collections::BTreeMap;
 
 /// Where the values of a slot come from.
 struct Source<'p> {
@@ -40,33 +41,61 @@ impl PhysicalPlanner<'_> {
 
     /// The highest operator that a column reaches comes first.
     fn defer_below(&mut self, node: &mut PhysicalPlan) {
-        let (rows, mut slots) = (node.rows, Vec::new());
-        for slot in 0..node.types.len() {
-            for Source { scan, column, rows: scanned, is_held } in sources(node, slot) {
-                if (is_held || rows < scanned)
-                    && !scan.columns[column].is_deferred
-                    && self.has_large_values(&scan.table, scan.columns[column].id)
-                {
-                    scan.columns[column].is_deferred = true;
-                    slots.push(slot);
-                }
-            }
-        }
-        slots.dedup();
+        let rows = node.rows;
+        let is_spared = |source: &Source<'_>| source.is_held || rows < source.rows;
+        let slots = self.defer(node, 0..node.types.len(), is_spared);
 
+        let mut digested = Vec::new();
         match &mut node.op {
             Op::Scan(scan) => self.skip_tested(scan),
             Op::LookupJoin(join) => self.skip_tested(&mut join.right),
+            Op::Project { input, exprs } => {
+                // The digest is that of the stored bytes.
+                let is_as_stored = |Source { scan, column, .. }: &Source<'_>| {
+                    !scan.table.columns[scan.columns[*column].position].is_retagged
+                };
+                digested = self.defer(input, only_in_versions(exprs), is_as_stored);
+            }
             _ => {}
         }
         for input in inputs(node) {
             deep(|| self.defer_below(input));
         }
 
+        if let Op::Project { input, .. } = &mut node.op {
+            self.fetch_above(input, digested, true);
+        }
+        self.fetch_above(node, slots, false);
+    }
+
+    /// Defers the columns that reach these slots, where that pays. Returns the slots that then need a fetch.
+    fn defer(
+        &self,
+        node: &mut PhysicalPlan,
+        slots: impl IntoIterator<Item = usize>,
+        pays: impl Fn(&Source<'_>) -> bool,
+    ) -> Vec<usize> {
+        let mut deferred = Vec::new();
+        for slot in slots {
+            for Source { scan, column, .. } in sources(node, slot).into_iter().filter(&pays) {
+                if !scan.columns[column].is_deferred
+                    && self.has_large_values(&scan.table, scan.columns[column].id)
+                {
+                    scan.columns[column].is_deferred = true;
+                    deferred.push(slot);
+                }
+            }
+        }
+
+        deferred.dedup();
+        deferred
+    }
+
+    fn fetch_above(&mut self, node: &mut PhysicalPlan, slots: Vec<usize>, digests: bool) {
         if !slots.is_empty() {
             let input = Box::new(std::mem::replace(node, PhysicalPlan::empty()));
-            let (types, columns) = (input.types.clone(), input.columns.clone());
-            let op = Op::Fetch { input, slots };
+            let (types, columns, rows) = (input.types.clone(), input.columns.clone(), input.rows);
+            let op = Op::Fetch { input, slots, digests };
             *node = PhysicalPlan { id: self.new_node_id(), op, types, columns, rows };
         }
     }
@@ -80,6 +109,22 @@ impl PhysicalPlanner<'_> {
                 && self.has_large_values(&scan.table, scan.columns[at].id);
         }
     }
+}
+
+/// The slots that nothing but `xmin` looks at.
+fn only_in_versions(exprs: &[Expr]) -> Vec<usize> {
+    let mut arguments: BTreeMap<usize, usize> = BTreeMap::new();
+    for expr in exprs {
+        expr.visit(&mut |part| match &part.kind {
+            ExprKind::Call(callee, args) if callee.is(&functions::ROW_VERSION) => args
+                .iter()
+                .filter_map(Expr::as_slot)
+                .for_each(|slot| *arguments.entry(slot).or_default() += 1),
+            _ => {}
+        });
+    }
+    arguments.retain(|slot, count| uses(exprs, *slot) == *count);
+    arguments.into_keys().collect()
 }
 
 /// The operators below one that are its own.

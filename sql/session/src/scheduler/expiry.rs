@@ -16,18 +16,14 @@ use std::sync::Arc;
 use std::time::Duration;
 use types::{Datum, SqlError, sqlstate};
 
+/// A statement for a table that another node leads is followed by a rest of so many times its length.
+const REMOTE_REST_FACTOR: u32 = 4;
+
 /// Pause between two looks at the table's parameters.
 const POLL: Duration = Duration::from_secs(1);
 
 /// One search lists so many rows. No snapshot stays open while they are deleted.
 const SEARCH_ROWS: usize = 100_000;
-
-/// After a statement the job rests so many times as long: it works a fifth of the time.
-const REST: u32 = 4;
-
-/// But no longer than this: the time may have gone by with an outage or a lock.
-const SEARCH_REST_MAX: Duration = Duration::from_secs(300);
-const BATCH_REST_MAX: Duration = Duration::from_secs(5);
 
 /// A batch that takes longer, with its rest, goes on beside those of other tables.
 const TURN_MAX: Duration = Duration::from_millis(500);
@@ -50,9 +46,13 @@ const SEARCH: &[(&str, &str)] =
 /// A batch gives way to the application's locks.
 const BATCH: &[(&str, &str)] = &[("lock_timeout", "200ms"), ("statement_timeout", "1min")];
 
+/// Its first attempt does not wait for them at all.
+const FIRST_ATTEMPT: &[(&str, &str)] = &[("lock_timeout", "1ms"), ("statement_timeout", "1min")];
+
 /// The table as it is now. Each statement looks anew.
 struct Target {
     name: String,
+    storage: u32,
     owner: Arc<Role>,
     database: Arc<Database>,
     expiry: Expiry,
@@ -66,6 +66,7 @@ impl Target {
         let schema = catalog.schema(table.schema)?;
         let database = catalog.database(schema.database)?.clone();
         Some(Target {
+            storage: table.storage_id,
             name: qualified(&schema.name, &table.name),
             owner: catalog.role(table.owner)?.clone(),
             expiry: Expiry::of(table).ok()??,
@@ -149,7 +150,7 @@ impl Pass<'_> {
                 "SELECT ctid::pg_catalog.text FROM {} WHERE {} OFFSET {kept} LIMIT {SEARCH_ROWS}",
                 target.name, target.expiry.condition
             );
-            let found = self.execute(&target, &search, SEARCH, SEARCH_REST_MAX).await?;
+            let found = self.execute(&target, &search, SEARCH).await?;
 
             for batch in found.chunks(target.expiry.batch_rows) {
                 kept += batch.len().saturating_sub(self.delete_possible(batch).await?);
@@ -186,12 +187,22 @@ impl Pass<'_> {
         let turn = self.turn.lock().await;
         let target = self.target()?;
         let (name, condition) = (&target.name, &target.expiry.condition);
-        let delete = format!(
-            "DELETE FROM {name} WHERE ctid OPERATOR(pg_catalog.=) ANY (ARRAY(SELECT ctid FROM {name} \
-             WHERE ctid OPERATOR(pg_catalog.=) ANY ({ids}::pg_catalog.tid[]) AND {condition} FOR UPDATE SKIP LOCKED)) RETURNING 1"
-        );
+        let listed =
+            format!("ctid OPERATOR(pg_catalog.=) ANY ({ids}::pg_catalog.tid[]) AND {condition}");
 
-        let batch = pin!(self.execute(&target, &delete, BATCH, BATCH_REST_MAX));
+        // Skipping locked rows looks each row up twice, and few are locked.
+        let batch = pin!(async {
+            let all = format!("DELETE FROM {name} WHERE {listed} RETURNING 1");
+            match self.execute(&target, &all, FIRST_ATTEMPT).await {
+                Err(JobError::Sql(error)) if error.code == sqlstate::LOCK_NOT_AVAILABLE => {}
+                outcome => return outcome,
+            }
+            let unlocked = format!(
+                "DELETE FROM {name} WHERE ctid OPERATOR(pg_catalog.=) \
+                 ANY (ARRAY(SELECT ctid FROM {name} WHERE {listed} FOR UPDATE SKIP LOCKED)) RETURNING 1"
+            );
+            self.execute(&target, &unlocked, BATCH).await
+        });
         let deleted = match select(batch, self.engine.clock().sleep(TURN_MAX)).await {
             Either::Left((deleted, _)) => deleted,
             Either::Right(((), batch)) => {
@@ -208,14 +219,22 @@ impl Pass<'_> {
         target: &Target,
         sql: &str,
         settings: &[(&str, &str)],
-        rest_max: Duration,
     ) -> JobResult<Vec<Vec<Datum>>> {
-        let (clock, begun) = (self.engine.clock(), self.engine.clock().now());
+        let begun = self.engine.clock().now();
         let (login, settings) = ((&*target.owner, &*target.database), [FIXED, settings].concat());
         let mut session = self.engine.connect_for_job(login, true, &settings)?;
         let rows = session.rows_of_text(sql).await;
         session.close().await;
-        clock.sleep(rest_max.min(clock.now().since(begun) * REST)).await;
+
+        // This node's pace knows nothing of the load on another.
+        let (client, clock) = (self.engine.client(), self.engine.clock());
+        let took = clock.now().since(begun);
+        let route = client.router().lookup(&base::layout::table_span(target.storage).start).await;
+        if route.is_ok_and(|route| route.leader != Some(client.node())) {
+            clock.sleep(took * REMOTE_REST_FACTOR).await;
+        } else if let Some(pause) = self.engine.cleanup_pause.get() {
+            pause(begun).await;
+        }
         Ok(rows?)
     }
 }

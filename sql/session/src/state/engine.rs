@@ -87,6 +87,8 @@ pub struct Engine {
     /// That of the first databases, if this process sets up the cluster.
     pub first_locale: OnceLock<catalog::Locale>,
     pub sort_peers: OnceLock<Arc<dyn SortPeers>>,
+    /// Pauses after a step of cleanup that has begun at this time, while the node serves statements.
+    pub cleanup_pause: OnceLock<CleanupPause>,
     jobs: Arc<Runner>,
     pub(crate) stores: OnceLock<Arc<dyn Stores>>,
     publishers: OnceLock<Arc<dyn Publishers>>,
@@ -99,6 +101,8 @@ pub struct Engine {
     pub memory_account: OnceLock<MemoryAccount>,
     pub log_losses: OnceLock<&'static LogLosses>,
 }
+
+type CleanupPause = Box<dyn Fn(base::MonoTime) -> base::BoxFuture<'static, ()> + Send + Sync>;
 
 impl Engine {
     /// Knows nothing of the cluster's catalog until [`Engine::open`].
@@ -119,6 +123,7 @@ impl Engine {
             stores: OnceLock::new(),
             first_locale: OnceLock::new(),
             sort_peers: OnceLock::new(),
+            cleanup_pause: OnceLock::new(),
             nodes: OnceLock::new(),
             ended_counters: Mutex::default(),
             statement_statistics: StatementStatistics::default(),

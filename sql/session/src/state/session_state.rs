@@ -376,6 +376,7 @@ impl SessionState {
         let (active, guc) = (self.engine.client().active_version(), self.guc.lock());
         let mut settings = guc.derived().types.clone();
         settings.allows_newer_values = active >= base::Version::INTEGRITY;
+        settings.digests_long_values = active >= base::Version::DEFERRED_VALUES;
         settings.inline_bytes_max =
             (active >= base::Version::LARGE_VALUES).then_some(guc.derived().inline_bytes_max);
         settings
@@ -401,6 +402,7 @@ impl SessionState {
             reads_former_labels: known.reads_former_labels,
             allows_newer_values: known.allows_newer_values,
             inline_bytes_max: known.inline_bytes_max,
+            digests_long_values: known.digests_long_values,
             ..now.clone()
         })
     }

@@ -54,6 +54,8 @@ pub struct Settings {
     pub allows_newer_values: bool,
     /// Longer values are stored out of line. `None` while the cluster may have nodes that cannot read them.
     pub inline_bytes_max: Option<u32>,
+    /// `xmin` is made of the digests of long values. False while the cluster may have nodes that take the values.
+    pub digests_long_values: bool,
 }
 
 /// Names of the objects of a catalog.
@@ -146,6 +148,7 @@ impl Default for Settings {
             version: PostgresVersion::default(),
             allows_newer_values: true,
             inline_bytes_max: None,
+            digests_long_values: false,
         }
     }
 }

@@ -15,6 +15,7 @@
 
 mod column;
 mod document;
+mod digest;
 mod encode;
 mod fields;
 mod nested;
@@ -26,6 +27,7 @@ mod retag;
 mod varint;
 
 pub use column::{Column, Shape};
+pub use digest::{digest, digest_if_longer};
 pub use encode::{Encoder, encode};
 pub use fields::assemble;
 pub use nested::{put_row_type, take_row_type};

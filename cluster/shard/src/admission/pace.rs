@@ -1,11 +1,11 @@
-//! Resolution and garbage collection yield to statements.
+//! Bulk work that no client waits for also leaves the processor to statements: resolution, garbage collection, row expiry.
 //!
 //! After each page a job pauses for a multiple of the time that the page took. The pauses of all jobs of a node add up,
 //! and end as soon as the node is idle. **The longer there is work without a break, the shorter they get**, so a
 //! backlog cannot grow for ever. A pause holds no latch.
 
 use crate::call::Call;
-use crate::store::ReplicaSet;
+use crate::store::{ReplicaSet, Store};
 use base::MonoTime;
 use parking_lot::Mutex;
 use std::time::Duration;
@@ -27,7 +27,7 @@ const WINDOW: Duration = Duration::from_millis(40);
 
 /// The pace of one node.
 #[derive(Default)]
-pub(crate) struct CleanupPace(Mutex<State>);
+pub(super) struct CleanupPace(Mutex<State>);
 
 #[derive(Default)]
 struct State {
@@ -73,11 +73,18 @@ impl CleanupPace {
 impl ReplicaSet {
     /// Pauses after a page of cleanup that has begun at this time.
     pub(crate) async fn pause_cleanup(&self, begun: MonoTime) {
-        let (pace, clock) = (&self.env.cleanup_pace, &self.env.clock);
+        let (pace, clock) = (&self.env.admission.pace, &self.env.clock);
         let end = pace.end_of_pause(begun, clock.now());
         while clock.now() < end && pace.is_busy(clock.now(), || self.requests()) {
             clock.sleep(end.since(clock.now()).min(WINDOW)).await;
         }
+    }
+}
+
+impl Store {
+    /// The same for a step of a job.
+    pub async fn pause_cleanup(&self, begun: MonoTime) {
+        self.ranges.pause_cleanup(begun).await;
     }
 }
 

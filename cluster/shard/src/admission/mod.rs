@@ -6,6 +6,10 @@
 //! **A request waits for a bounded time**, and before it takes latches. So the wait cannot be part of a deadlock: for
 //! the protocol it is a slow network.
 
+mod pace;
+
+pub(crate) use pace::pause;
+
 use crate::call::Call;
 use crate::command::{Command, Effect, Resolution, Trigger};
 use base::MonoTime;
@@ -41,6 +45,7 @@ const WAIT_MAX: Duration = Duration::from_secs(2);
 pub(crate) struct Admission {
     /// Until when short commits are expected.
     expected_until: AtomicU64,
+    pace: pace::CleanupPace,
     /// By applier.
     queues: Mutex<BTreeMap<usize, Arc<Mutex<Queue>>>>,
 }
