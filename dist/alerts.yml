@@ -23,6 +23,11 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations: {summary: "Some ranges lack a replica, and repair has not replaced it."}
+      - alert: ShardDBRangesMisplaced
+        expr: max(sharddb_ranges_misplaced) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: "Some ranges lie outside the regions of their tablespace, or would not survive the loss of one."}
       - alert: ShardDBNoMetaLeader
         expr: max(sharddb_meta_is_leader) == 0
         for: 30s

@@ -42,8 +42,8 @@ mod wait_queue;
 
 pub use bootstrap::public_schema;
 pub use catalog::{
-    Catalog, CatalogBroadcast, Claim, DRAIN_TIMEOUT, Drain, FenceRequest, Pin, UnloggedFence,
-    has_history, with_present_privileges,
+    Catalog, CatalogBroadcast, Claim, DRAIN_TIMEOUT, Drain, Excerpt, FenceRequest, Pin,
+    UnloggedFence, has_history, with_present_privileges,
 };
 pub use counters::{BULK_VALUES, Counters, next_index_number};
 pub use error::CatalogError;

@@ -74,7 +74,7 @@ impl Lease {
         self.contact = now;
     }
 
-    /// A follower's lease may outlast this leader's term, so its own next vote must count the grant as a contact.
+    /// A follower's lease may outlast this leader's term, so the next votes of both must count the grant as a contact.
     pub(crate) fn on_grant(&mut self, now: MonoTime) {
         self.contact = now;
     }
@@ -147,6 +147,11 @@ impl Lease {
 
     /// The lease of a leader with these members.
     pub(crate) fn view(&self, own: u64, members: &Membership) -> LeaseView {
+        self.view_with([own, own], members)
+    }
+
+    /// The same if both of these replicas have a contact now: a leader that grants a read lease, and its holder.
+    pub(crate) fn view_with(&self, own: [u64; 2], members: &Membership) -> LeaseView {
         if self.forfeited {
             return LeaseView::default();
         }
@@ -163,7 +168,7 @@ impl Lease {
 
     /// The newest time at which a quorum still followed this leader. During a membership change
     /// both sets of voters need a quorum, so the older of the two times counts.
-    fn quorum_stamp(&self, own: u64, members: &Membership) -> u64 {
+    fn quorum_stamp(&self, own: [u64; 2], members: &Membership) -> u64 {
         let of = |voters: &BTreeSet<u64>| {
             let stamps = || voters.iter().map(|&voter| self.stamp_of(voter, own));
             let has_quorum =
@@ -174,8 +179,8 @@ impl Lease {
         of(&members.voters).min(of(&members.outgoing))
     }
 
-    fn stamp_of(&self, voter: u64, own: u64) -> u64 {
-        if voter == own { u64::MAX } else { self.acks.get(&voter).copied().unwrap_or(0) }
+    fn stamp_of(&self, voter: u64, own: [u64; 2]) -> u64 {
+        if own.contains(&voter) { u64::MAX } else { self.acks.get(&voter).copied().unwrap_or(0) }
     }
 
     fn waiting_time(&self) -> Duration {

@@ -157,7 +157,7 @@ CREATE DATABASE german LOCALE_PROVIDER icu ICU_LOCALE 'de';
 --   PostgreSQL: ERROR:  22023
 --   ShardDB:    (no output)
 
--- | a tablespace other than `pg_default`, a table access method other than `heap` | must exist | warns, and has no effect |
+-- | an unknown tablespace in a cluster without regions, an unknown table access method | is an error | warns, and has no effect |
 CREATE TABLE t (a int) TABLESPACE fast;
 --   PostgreSQL: ERROR:  42704
 --   ShardDB:    WARNING:  01000

@@ -195,9 +195,10 @@ def check_chart(runtime: Runtime) -> None:
     check_values()
     release.run_job("drain", "replicas=3")
     log("chart: the drain passes before the installation")
-    release.helm("install", "--set=zones.enabled=true", f"--set-json={json.dumps(EXTRAS)}")
+    release.helm("install", "--set=zones.enabled=true,regions.enabled=true", f"--set-json={json.dumps(EXTRAS)}")
     check_extras(release)
     eventually("each node has its zone", lambda: {node["zone"] for node in release.nodes()} == {"a", "b", "c"})
+    eventually("each node has its region", lambda: {node["region"] for node in release.nodes()} == {"A", "B", "C"})
     log("chart: installed in three zones")
 
     authority = runtime.folder / "ca.crt"

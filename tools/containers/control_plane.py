@@ -104,6 +104,7 @@ class ControlPlane:
         self.call("POST", "/api/v1/namespaces", {"metadata": {"name": NAMESPACE, "labels": labels}})
         for name in ("a1", "a2", "b1", "b2", "c1", "c2"):
             labels = {"kubernetes.io/hostname": name, "topology.kubernetes.io/zone": name[0]}
+            labels["topology.kubernetes.io/region"] = name[0].upper()
             status = {"capacity": {"cpu": "8", "memory": "32Gi", "pods": "20"}}
             self.call("POST", "/api/v1/nodes", {"metadata": {"name": name, "labels": labels}, "status": status})
 

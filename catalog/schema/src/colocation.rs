@@ -1,7 +1,7 @@
 //! What placement is told of the tables: their keys, their foreign keys, and the option `colocation`.
 
 use crate::{CatalogSnapshot, IndexColumn, Table, TableKind};
-use base::codec::Direction;
+use base::codec::{Direction, Since};
 use base::colocation::{KeyForm, LeadingColumn, TableKeys, TableOption};
 use base::layout::{FIRST_USER_OID, PRIMARY_INDEX};
 use types::{SqlType, oid};
@@ -57,6 +57,7 @@ fn keys_of(catalog: &CatalogSnapshot, table: &Table) -> TableKeys {
         references: references.collect(),
         option: option_of(catalog, table),
         leader_zone: zone.map(str::to_owned),
+        tablespace: Since(catalog.placed_in(table)),
     }
 }
 

@@ -26,6 +26,7 @@ impl CatalogSnapshot {
         if active < Version::INTEGRITY && has_newer_options(&object)
             || active < Version::BOUND_DEFINITIONS && object.has_bound_definitions()
             || active < Version::UNICODE_KEYS && has_unicode_keys(&object)
+            || active < Version::REGIONS && names_tablespace(&object)
         {
             return Err(SqlError::not_supported(format!(
                 "\"{}\" has options of a later release: run \"sharddb cluster upgrade\" before it is copied",
@@ -222,6 +223,14 @@ fn has_newer_options(object: &Descriptor) -> bool {
         Descriptor::Publication(publication) => publication.has_generated_columns,
         Descriptor::Subscription(subscription) => subscription.has_newer_options(),
         _ => false,
+    }
+}
+
+fn names_tablespace(object: &Descriptor) -> bool {
+    match object {
+        Descriptor::Table(table) => table.tablespace != 0,
+        Descriptor::Database(database) => database.tablespace != 0,
+        other => matches!(other, Descriptor::Tablespace(_)),
     }
 }
 

@@ -44,12 +44,13 @@ pub use descriptor::{
     ForeignKey, ForeignKeyAction, Function, FunctionKind, FunctionVolatility, Header, Identity,
     Index, IndexColumn, IndexMethod, IndexState, Label, Locale, Mapping, Materialized, Membership,
     MovingAggregate, MultirangeBody, NotNull, NotNullConstraint, NotNullSyntax, Object, Oid,
-    OnCommit, Operator, OperatorClass, OwnedBy, Parallel, Parameter, ParameterMode, PartComment,
-    PartitionBound, PartitionKey, PartitionKeyPart, PartitionStrategy, Policy, PolicyCommand,
-    Publication, PublishedSchema, PublishedTable, RangeBody, Role, RoleSetting, Rule, RuleEvent,
-    SYSTEM, Schema, SearchConfiguration, SearchDictionary, Sequence, Setting, SourceColumn,
-    StatisticsExpression, StatisticsObject, Subscription, Table, TableKind, Timing, Trigger,
-    TriggerFiring, TriggerTiming, Type, TypeBody, Unknown, View, ViewColumn, ViewSource,
+    OnCommit, Operator, OperatorClass, OwnedBy, PG_DEFAULT, PG_GLOBAL, Parallel, Parameter,
+    ParameterMode, PartComment, PartitionBound, PartitionKey, PartitionKeyPart, PartitionStrategy,
+    Policy, PolicyCommand, Publication, PublishedSchema, PublishedTable, RangeBody, Role,
+    RoleSetting, Rule, RuleEvent, SYSTEM, Schema, SearchConfiguration, SearchDictionary, Sequence,
+    Setting, SourceColumn, StatisticsExpression, StatisticsObject, Subscription, Table, TableKind,
+    Tablespace, Timing, Trigger, TriggerFiring, TriggerTiming, Type, TypeBody, Unknown, View,
+    ViewColumn, ViewSource,
 };
 pub use fence::{Fence, FenceOwner};
 pub use membership::{RoleSet, Through};

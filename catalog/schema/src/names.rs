@@ -44,6 +44,8 @@ pub enum NameKind {
     Collation = 17,
     SearchConfiguration = 18,
     SearchDictionary = 19,
+    /// Parent 0.
+    Tablespace = 20,
 }
 
 /// A name that is taken. Names of one parent stand side by side in their order.

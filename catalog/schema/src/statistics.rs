@@ -25,6 +25,19 @@ pub struct Statistics {
 
 record!(Statistics { 1: rows, 2: columns, 3: joint, 4: mark, 5: restored, 6: lacks_rows });
 
+impl Statistics {
+    /// Keeps the counts, and nothing that tells a value of a row.
+    pub fn forget_values(&mut self) {
+        self.joint.iter_mut().for_each(|joint| joint.common.clear());
+        let expressions = self.joint.iter_mut().flat_map(|joint| &mut joint.expressions);
+        for own in self.columns.iter_mut().chain(expressions) {
+            (own.common, own.bounds, own.search_keys) = Default::default();
+        }
+        self.restored
+            .retain(|own| !own.name.starts_with("most_common") && !own.name.contains("bounds"));
+    }
+}
+
 /// A statistic as it was given.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RestoredValue {

@@ -11,10 +11,14 @@
 //! 4. The living processes are told directly, which usually takes milliseconds. If one does not
 //!    answer, this waits until its lease must have ended.
 //!
+//! Across regions the processes are also told while step 2 runs. One that has adopted the change then is not told again: it
+//! never goes back, and after a restart it loads the latest version.
+//!
 //! A drain needs more of each process: its answer, or the revocation of its lease.
 
 use super::Catalog;
 use super::drain::Drain;
+use super::excerpt::Excerpt;
 use super::pin::Pin;
 use super::unlogged::{FenceRequest, UnloggedFence};
 use crate::advisory::{Answer, Question};
@@ -22,9 +26,11 @@ use crate::{CatalogError, changes};
 use base::meta_api::{CATALOG_VERSION, LEASE_DURATION, MetaRequest, NodeStatus};
 use base::session_wait::SessionWait;
 use base::{BoxFuture, Key, KvResult, MonoTime, NodeId, Timestamp};
-use futures::future::{Either, join, join_all, select, try_join_all};
+use futures::FutureExt;
+use futures::future::{Either, Shared, join, join_all, select, try_join_all};
 use schema::FenceOwner;
 use schema::descriptor::Oid;
+use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -36,10 +42,19 @@ const PUBLISH_AGAIN: Duration = Duration::from_millis(500);
 /// Pause before a process that has not answered is asked again, and between looks at its lease.
 const ASK_AGAIN: Duration = Duration::from_millis(250);
 
+/// The answer of a process that was told before meta has named it.
+type EarlyAnswer = Shared<BoxFuture<'static, bool>>;
+
 /// Reaches the other processes. `node` implements it.
 pub trait CatalogBroadcast: Send + Sync {
     /// Makes another process call [`Catalog::adopt`]. True when it has; false after an error or a timeout.
-    fn adopt(&self, node: NodeId, at: Timestamp, drain: Option<Drain>) -> BoxFuture<'static, bool>;
+    fn adopt(
+        &self,
+        node: NodeId,
+        at: Timestamp,
+        drain: Option<Drain>,
+        excerpt: Option<Excerpt>,
+    ) -> BoxFuture<'static, bool>;
 
     /// What [`Catalog::is_claimed`] answers on the owner's node; `None` if that is silent.
     fn is_claimed(&self, owner: FenceOwner, lock: Key) -> BoxFuture<'static, Option<bool>>;
@@ -110,18 +125,47 @@ impl Catalog {
     }
 
     async fn tell_others(&self, at: Timestamp, drains: &[Drain]) -> KvResult<()> {
-        self.raise_version(at).await?;
-        let noted = self.clock.now();
-        let others = self.other_proxies().await?;
+        let drains: Vec<Option<Drain>> = match drains {
+            [] => vec![None],
+            _ => drains.iter().copied().map(Some).collect(),
+        };
+        let (early, noted, mut others) = self.begin_telling(at, drains[0]).await?;
+        others.retain(|node| self.is_other_proxy(node));
 
         let mut calls = Vec::new();
         for node in &others {
-            if drains.is_empty() {
-                calls.push(self.tell(node, at, None, noted));
-            }
-            calls.extend(drains.iter().map(|drain| self.tell(node, at, Some(*drain), noted)));
+            let mut early = early.get(&node.descriptor.node).cloned();
+            calls.extend(
+                drains.iter().map(|drain| self.tell(node, (at, *drain), noted, early.take())),
+            );
         }
         try_join_all(calls).await.map(|_| ())
+    }
+
+    /// Steps 2 and 3. Returns the early answers, the end of step 2, and all nodes.
+    async fn begin_telling(
+        &self,
+        at: Timestamp,
+        drain: Option<Drain>,
+    ) -> KvResult<(BTreeMap<NodeId, EarlyAnswer>, MonoTime, Vec<NodeStatus>)> {
+        let tell_early = async {
+            let nodes = self.client.peers_with_regions();
+            let excerpt = if nodes.is_empty() { None } else { self.excerpt(at).await };
+            let ask = |node| {
+                let answer = self.broadcast.adopt(node, at, drain, excerpt.clone()).shared();
+                self.clock.spawn(Box::pin(answer.clone().map(drop)));
+                (node, answer)
+            };
+            self.announced.fetch_max(at.0, Ordering::AcqRel);
+            nodes.into_iter().map(ask).collect()
+        };
+
+        let list = async {
+            self.raise_version(at).await?;
+            KvResult::Ok((self.clock.now(), self.client.nodes().await?))
+        };
+        let (early, listed) = join(tell_early, list).await;
+        listed.map(|(noted, all)| (early, noted, all))
     }
 
     /// Every lease that begins afterwards includes the change.
@@ -148,9 +192,9 @@ impl Catalog {
     async fn tell(
         &self,
         status: &NodeStatus,
-        at: Timestamp,
-        drain: Option<Drain>,
+        (at, drain): (Timestamp, Option<Drain>),
         noted: MonoTime,
+        early: Option<EarlyAnswer>,
     ) -> KvResult<()> {
         // A dead process is not asked first: that would take a timeout.
         let node = status.descriptor.node;
@@ -159,7 +203,12 @@ impl Catalog {
         }
 
         let answer = async {
-            while !self.broadcast.adopt(node, at, drain).await {
+            if let Some(early) = early
+                && early.await
+            {
+                return;
+            }
+            while !self.broadcast.adopt(node, at, drain, None).await {
                 self.clock.sleep(ASK_AGAIN).await;
             }
         };
@@ -234,18 +283,18 @@ impl Catalog {
     }
 
     async fn tell_slow_ones_later(self: &Arc<Self>, at: Timestamp, pins: Vec<Pin>) -> KvResult<()> {
-        self.raise_version(at).await?;
-        let noted = self.clock.now();
-        let all = self.client.nodes().await?;
+        let (early, noted, all) = self.begin_telling(at, None).await?;
         let others = all.iter().filter(|node| self.is_other_proxy(node));
         let (slow, quick): (Vec<_>, Vec<_>) = others.cloned().partition(|node| node.is_slow(&all));
 
-        let told = try_join_all(quick.iter().map(|node| self.tell(node, at, None, noted))).await;
+        let tell =
+            |node| self.tell(node, (at, None), noted, early.get(&node.descriptor.node).cloned());
+        let told = try_join_all(quick.iter().map(tell)).await;
         if !slow.is_empty() {
             let catalog = self.clone();
             self.clock.spawn(Box::pin(async move {
                 // Without a drain, the end of the lease stands for an answer, so none of them fails.
-                join_all(slow.iter().map(|node| catalog.tell(node, at, None, noted))).await;
+                join_all(slow.iter().map(|node| catalog.tell(node, (at, None), noted, None))).await;
                 drop(pins);
             }));
         }

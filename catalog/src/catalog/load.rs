@@ -1,6 +1,7 @@
 //! Reads the catalog, or what has changed in it since the last time.
 
 use super::Catalog;
+use super::excerpt::{self, Excerpt};
 use super::unlogged::KnownFences;
 use crate::changes::{self, News};
 use crate::{CatalogError, bootstrap, fence, statistics, store};
@@ -47,28 +48,47 @@ impl Catalog {
 
     /// Loads the catalog as of a timestamp that was drawn a moment ago, or later.
     pub async fn load_recent(&self, at: Timestamp) -> Result<(), CatalogError> {
+        self.load_exactly(at, None).await
+    }
+
+    /// The same for a version that another process has announced.
+    pub async fn load_announced(
+        &self,
+        at: Timestamp,
+        excerpt: Option<&Excerpt>,
+    ) -> Result<(), CatalogError> {
+        self.announced.fetch_max(at.0, Ordering::AcqRel);
+        self.load_exactly(at, excerpt).await
+    }
+
+    async fn load_exactly(
+        &self,
+        at: Timestamp,
+        excerpt: Option<&Excerpt>,
+    ) -> Result<(), CatalogError> {
         if self.current.read().at >= at {
             return Ok(());
         }
         self.wanted.fetch_max(at.0, Ordering::AcqRel);
-        self.load_as_of(at, Extent::Exact).await
+        self.load_as_of(at, Extent::Exact, excerpt).await
     }
 
     pub(super) fn load(&self, at_least: Timestamp) -> BoxFuture<'_, Result<(), CatalogError>> {
-        self.load_as_of(at_least, Extent::Latest)
+        self.load_as_of(at_least, Extent::Latest, None)
     }
 
     /// Also finds a late commit whose process has ended before it could mark the log.
     pub async fn reload(&self) -> Result<(), CatalogError> {
-        self.load_as_of(Timestamp::MAX, Extent::Whole).await
+        self.load_as_of(Timestamp::MAX, Extent::Whole, None).await
     }
 
     #[inline(never)]
-    fn load_as_of(
-        &self,
+    fn load_as_of<'a>(
+        &'a self,
         at_least: Timestamp,
         extent: Extent,
-    ) -> BoxFuture<'_, Result<(), CatalogError>> {
+        excerpt: Option<&'a Excerpt>,
+    ) -> BoxFuture<'a, Result<(), CatalogError>> {
         Box::pin(async move {
             // One load at a time. After waiting here, the process may know the change already.
             let mut log = self.log.lock().await;
@@ -83,10 +103,11 @@ impl Catalog {
                 txn.set_snapshot(Timestamp(self.wanted.load(Ordering::Acquire)));
             }
             let at = txn.snapshot().await?;
-            let page = log.read(&mut txn, known.at).await?;
+            let excerpt = excerpt.filter(|own| own.at == at);
+            let page = log.read(&mut txn, known.at, excerpt.map(|own| &own.log)).await?;
             let fences = known.fences.clone();
             let next = match page.news().filter(|_| extent != Extent::Whole) {
-                Some(news) => changed(known, news, &mut txn, at).await?,
+                Some(news) => changed(known, news, (&mut txn, excerpt), at).await?,
                 None => None,
             };
             let next = match next {
@@ -164,6 +185,7 @@ impl ChangedRows {
     /// Reads all of them at once.
     async fn read(
         txn: &mut Txn,
+        excerpt: Option<&Excerpt>,
         news: &News,
         known: &KnownFences,
     ) -> Result<ChangedRows, CatalogError> {
@@ -174,7 +196,8 @@ impl ChangedRows {
         keys.extend(news.fenced.iter().map(|table| counter_key(FENCE_TABLE, *table)));
         keys.extend(news.analysed.iter().map(|table| counter_key(STATISTICS_TABLE, *table)));
 
-        let (mut values, mut rows) = (txn.get(&keys).await?.into_iter(), ChangedRows::default());
+        let (mut values, mut rows) =
+            (excerpt::get(txn, excerpt, &keys).await?.into_iter(), ChangedRows::default());
         for (oid, value) in objects.into_iter().zip(&mut values) {
             rows.objects.insert(oid, value.map(|value| Descriptor::decode(&value)).transpose()?);
         }
@@ -202,10 +225,10 @@ impl ChangedRows {
 async fn changed(
     known: LoadedCatalog,
     news: &News,
-    txn: &mut Txn,
+    (txn, excerpt): (&mut Txn, Option<&Excerpt>),
     at: Timestamp,
 ) -> Result<Option<LoadedCatalog>, CatalogError> {
-    let rows = ChangedRows::read(txn, news, &known.fences).await?;
+    let rows = ChangedRows::read(txn, excerpt, news, &known.fences).await?;
     if !rows.is_complete(&known.snapshot, news) {
         return Ok(None);
     }

@@ -14,6 +14,7 @@
 mod broadcast;
 mod claim;
 mod drain;
+mod excerpt;
 mod history;
 mod lease;
 mod lifetime;
@@ -25,6 +26,7 @@ mod unlogged;
 pub use broadcast::CatalogBroadcast;
 pub use claim::Claim;
 pub use drain::{DRAIN_TIMEOUT, Drain};
+pub use excerpt::Excerpt;
 pub use history::has_history;
 pub use past::with_present_privileges;
 pub use pin::Pin;
@@ -62,6 +64,8 @@ pub struct Catalog {
     changed_at: AtomicU64,
     /// The highest timestamp that [`Catalog::load_recent`] was asked for.
     wanted: AtomicU64,
+    /// The highest version that this process has announced, or has been told.
+    announced: AtomicU64,
     is_standby: AtomicBool,
     history: Mutex<History>,
     /// [`History::last_change`], to be compared without a lock.
@@ -112,6 +116,7 @@ impl Catalog {
             }),
             changed_at: AtomicU64::new(0),
             wanted: AtomicU64::new(0),
+            announced: AtomicU64::new(0),
             is_standby: AtomicBool::new(false),
             history: Mutex::default(),
             last_change: AtomicU64::new(0),

@@ -21,8 +21,9 @@ pub(crate) use trim::trim;
 use crate::CatalogError;
 use crate::pending::CatalogChanges;
 use base::api::lock::{LockStrength, LockWait};
-use base::codec::{Direction, put_i64, put_present};
+use base::codec::{Blob, Direction, put_i64, put_present};
 use base::{Key, KvResult, Span, Timestamp, layout};
+use bincode::{Decode, Encode};
 use bytes::Bytes;
 use futures::future::{join, try_join};
 use rustc_hash::FxHashSet;
@@ -32,7 +33,7 @@ use schema::layout::{CHANGE_TABLE, STATE_TABLE, counter_key};
 use schema::wire::{Input, Wire};
 use std::collections::BTreeSet;
 use trim::OldRows;
-use txn::{Isolation, Txn, TxnClient, TxnLocked, TxnScan};
+use txn::{Isolation, Txn, TxnClient, TxnLocked, TxnScan, TxnScanPage};
 
 /// So long after its draw a row may be committed.
 const LATE_MILLIS: u64 = 250;
@@ -121,6 +122,13 @@ pub(crate) struct News {
 }
 
 impl News {
+    fn note(&mut self, row: &[u8]) -> Result<(), Malformed> {
+        let mut row = versioned(row)?;
+        self.objects.extend(Vec::<Oid>::get(&mut row)?);
+        self.analysed.extend(Vec::<Oid>::get(&mut row)?);
+        self.note_fences(row)
+    }
+
     /// The last part of a row: a mark that there are fences, then their tables. Older versions have written the
     /// mark alone, or nothing.
     fn note_fences(&mut self, row: Input<'_>) -> Result<(), Malformed> {
@@ -167,16 +175,15 @@ impl Log {
         &self,
         txn: &mut Txn,
         loaded: Timestamp,
+        sent: Option<&LogTail>,
     ) -> Result<Page, CatalogError> {
-        // What was committed since the last load was drawn shortly before it at the earliest.
         let all = layout::index_span(CHANGE_TABLE, layout::PRIMARY_INDEX);
-        let recent = Span::new(row_key(earliest(loaded)), all.end.clone());
-        let (mut reader, keys) = (txn.reader().await?, [state_key()]);
-        let (mut state, mut page) =
-            try_join(reader.get(&keys), txn.scan(TxnScan::forward(recent))).await?;
+        let (state, mut page) = match sent.filter(|tail| tail.since <= loaded) {
+            Some(tail) => tail.since(loaded),
+            None => read_since(txn, loaded).await?,
+        };
 
         // The state says up to which time rows of the log were deleted.
-        let state = state.pop().flatten();
         let trimmed = state.as_deref().map(State::decode).transpose()?.unwrap_or_default().trimmed;
         let is_whole = loaded == Timestamp::ZERO || state != self.state;
         if is_whole {
@@ -190,10 +197,7 @@ impl Log {
                 // Keys cannot tell what is new: a timestamp is drawn before the commit, so a row
                 // may appear after one with a later timestamp.
                 if !self.seen.contains(&key) {
-                    let mut row = versioned(&value)?;
-                    news.objects.extend(Vec::<Oid>::get(&mut row)?);
-                    news.analysed.extend(Vec::<Oid>::get(&mut row)?);
-                    news.note_fences(row)?;
+                    news.note(&value)?;
                 }
                 rows.insert(key);
             }
@@ -213,6 +217,45 @@ impl Log {
             false => self.seen.extend(page.rows),
         }
         self.state = page.state;
+    }
+}
+
+/// The state, and the rows that a process can lack which has loaded the catalog at this time.
+async fn read_since(txn: &mut Txn, loaded: Timestamp) -> KvResult<(Option<Bytes>, TxnScanPage)> {
+    // What was committed since then was drawn shortly before it at the earliest.
+    let end = layout::index_span(CHANGE_TABLE, layout::PRIMARY_INDEX).end;
+    let recent = Span::new(row_key(earliest(loaded)), end);
+    let (mut reader, keys) = (txn.reader().await?, [state_key()]);
+    let (mut state, page) = try_join(reader.get(&keys), txn.scan(TxnScan::forward(recent))).await?;
+    Ok((state.pop().flatten(), page))
+}
+
+/// What [`read_since`] has found, for other processes.
+#[derive(Clone, Debug, Encode, Decode)]
+pub(crate) struct LogTail {
+    since: Timestamp,
+    state: Option<Blob>,
+    rows: Vec<(Key, Blob)>,
+}
+
+impl LogTail {
+    /// `None` if it is longer than a page.
+    pub(crate) async fn read(txn: &mut Txn, since: Timestamp) -> KvResult<Option<LogTail>> {
+        let (state, page) = read_since(txn, since).await?;
+        let rows = page.rows.into_iter().map(|(key, value)| (key, Blob(value))).collect();
+        Ok(page.resume.is_none().then(|| LogTail { since, state: state.map(Blob), rows }))
+    }
+
+    pub(crate) fn news(&self) -> Result<News, Malformed> {
+        let mut news = News::default();
+        self.rows.iter().try_for_each(|(_, row)| news.note(row)).map(|()| news)
+    }
+
+    fn since(&self, loaded: Timestamp) -> (Option<Bytes>, TxnScanPage) {
+        let first = row_key(earliest(loaded));
+        let rows = self.rows.iter().filter(|(key, _)| *key >= first);
+        let rows = rows.map(|(key, value)| (key.clone(), value.0.clone())).collect();
+        (self.state.clone().map(|state| state.0), TxnScanPage { rows, ..TxnScanPage::default() })
     }
 }
 

@@ -24,6 +24,7 @@ pub mod placement;
 mod pushdown;
 pub mod range_listing;
 mod read_counts;
+pub mod regions;
 mod rows;
 pub mod session_wait;
 mod span;

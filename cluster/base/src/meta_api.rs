@@ -4,6 +4,7 @@
 use crate::codec::{Blob, Needs, Since};
 use crate::colocation::{ColocationReport, Membership, NewIndex, TableKeys};
 use crate::range_listing::SpanDetail;
+use crate::regions::{NewStorage, StorageStep};
 use crate::{
     ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, RangeId, RemovedNode, Span, SpanSet,
     Timestamp, TxnId, Version,
@@ -110,6 +111,10 @@ pub enum MetaRequest {
     /// This start of a node begins no statement any more, and none of its commits can still arrive. Answers
     /// [`MetaResponse::Done`].
     ReturnLease { node: NodeId, life: u64, needs: Needs<{ Version::LASTING_FAULTS.0 }> },
+    /// Records the tablespace of a new storage. Answers [`MetaResponse::StorageStep`].
+    PlaceStorage(Box<NewStorage>, Needs<{ Version::REGIONS.0 }>),
+    /// Whether the rule of a range lets a node vote. Answers [`MetaResponse::MayVote`].
+    MayVote { range: RangeId, node: NodeId, needs: Needs<{ Version::REGIONS.0 }> },
 }
 
 /// The answers to [`MetaRequest`]. Each request names its own.
@@ -179,6 +184,8 @@ pub enum MetaResponse {
     },
     /// The keys of an index that each range should own, and does not.
     Slices(Vec<(RangeId, SpanSet)>, Needs<{ Version::SPAN_TRANSFERS.0 }>),
+    StorageStep(StorageStep, Needs<{ Version::REGIONS.0 }>),
+    MayVote(bool, Needs<{ Version::REGIONS.0 }>),
 }
 
 /// The time between two revocations of a node's lease. What the node's sessions hold (pins, fences,
@@ -312,6 +319,12 @@ pub struct NodeCondition {
     pub is_reader: Since<{ Version::NON_VOTERS.0 }, bool>,
     /// What pauses, its disk or its network have lately added to a request, in milliseconds.
     pub delay_ms: Since<{ Version::LASTING_FAULTS.0 }, u32>,
+    /// Empty for none. Meta keeps the last one that a node has told.
+    pub region: Since<{ Version::REGIONS.0 }, String>,
+    /// Set by meta: some rule has the region among its `read_regions`.
+    pub is_read_region: Since<{ Version::REGIONS.0 }, bool>,
+    /// Set by meta for a node with a region: it has the role meta, whether or not it votes there.
+    pub has_meta_role: Since<{ Version::REGIONS.0 }, bool>,
 }
 
 impl NodeCondition {
@@ -450,6 +463,11 @@ impl NodeStatus {
             other.is_live && other.replicas > 0 && other.descriptor.node != self.descriptor.node
         };
         self.condition.0.is_slow(all.iter().filter(counts).map(|other| &other.condition.0))
+    }
+
+    /// Empty for none.
+    pub fn region(&self) -> &str {
+        &self.condition.0.region.0
     }
 
     /// The names of its roles.

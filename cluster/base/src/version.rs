@@ -123,6 +123,8 @@ impl Version {
     pub const DEFERRED_VALUES: Version = Version(9);
     /// The last level of the store is compressed with zstd.
     pub const ZSTD_FILES: Version = Version(9);
+    /// Nodes have regions, and tablespaces say in which of them ranges lie.
+    pub const REGIONS: Version = Version(9);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);

@@ -132,6 +132,10 @@ pub enum Bug {
     ReplicaRemovedFirst,
     /// A node that leaves the meta group deletes the rows of its ranges, too.
     MetaRemovalClearsRows,
+    /// New storage gets rows before its range lies in the regions of its tablespace.
+    NewStorageNotPlaced,
+    /// A new voter is chosen without a look at the regions of its tablespace.
+    VoterPlacedAbroad,
     /// A merged range forgets what was read in its right half.
     MergeForgetsReads,
     /// A merge does not wait until all replicas of the right range are frozen.

@@ -15,6 +15,8 @@ pub struct MetaConfig {
     /// The highest id among the nodes that start a new cluster. These nodes know their ids from the
     /// start, so a node that joins earlier must not get one of them.
     pub first_nodes: u64,
+    /// This process was started with one.
+    pub has_region: bool,
     /// How far ahead of the present the oracle reserves timestamps.
     pub oracle_window: Duration,
     /// A node without a heartbeat for this long counts as dead. A dead node is not told of changes of
@@ -34,6 +36,7 @@ impl MetaConfig {
             cluster_if_new,
             version_if_new: Version::FIRST,
             first_nodes: 0,
+            has_region: false,
             oracle_window: Duration::from_secs(3),
             heartbeat_timeout: LEASE_DURATION,
             gc_retention: GC_RETENTION_DEFAULT,

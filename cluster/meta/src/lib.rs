@@ -32,6 +32,7 @@ mod range_map;
 mod roster;
 mod service;
 mod state;
+mod tablespaces;
 mod upgrade;
 mod usage;
 

@@ -66,7 +66,9 @@ pub struct Node {
     pub(crate) local: Arc<Local>,
     pub(crate) cluster: ClusterId,
     pub(crate) descriptor: NodeDescriptor,
+    pub(crate) region: String,
     pub(crate) zone: String,
+    pub(crate) distances: crate::distances::Distances,
     pub(crate) is_reader: bool,
     pub(crate) links: Arc<Links>,
     pub(crate) delegates: Arc<OtherNodes>,
@@ -147,9 +149,8 @@ fn connect(
         notify,
     )?;
     if config.descriptor.is_meta {
-        local
-            .meta
-            .get_or_init(|| meta_service(&raft, &config.founders, clock.clone(), config.meta));
+        let meta = MetaConfig { has_region: !config.region.is_empty(), ..config.meta };
+        local.meta.get_or_init(|| meta_service(&raft, &config.founders, clock.clone(), meta));
     }
 
     // Does nothing if the range exists already, as after every restart.
@@ -178,7 +179,9 @@ fn connect(
         local,
         cluster,
         descriptor: config.descriptor,
+        region: config.region,
         zone: config.zone,
+        distances: Default::default(),
         is_reader: config.is_reader,
         intervals: config.intervals,
         watermark: GcWatermark::default(),
@@ -202,6 +205,10 @@ fn connect_engine(engine: &Arc<sql::Engine>, node: &Arc<Node>) {
     engine.sort_peers.get_or_init(|| Arc::new(SortingNodes(node.host.clone())));
     ddl::register_jobs(engine);
     engine.set_nodes(Arc::new(AllNodes(Arc::downgrade(node))));
+
+    let catalog = Arc::downgrade(engine.catalog());
+    node.client
+        .set_rules(Box::new(move |storage| catalog.upgrade()?.current().rule_of_storage(storage)));
 
     let store = node.store.clone();
     engine.cleanup_pause.get_or_init(|| {

@@ -6,7 +6,9 @@ use base::meta_api::LEASE_DURATION;
 use base::session_wait::SessionWait;
 use base::{BoxFuture, Key, KvError, KvResult, NodeId, Timestamp};
 use catalog::advisory::{Answer, Question};
-use catalog::{CatalogBroadcast, DRAIN_TIMEOUT, Drain, FenceOwner, FenceRequest, UnloggedFence};
+use catalog::{
+    CatalogBroadcast, DRAIN_TIMEOUT, Drain, Excerpt, FenceOwner, FenceRequest, UnloggedFence,
+};
 use futures::future::join_all;
 use std::sync::Arc;
 use std::time::Duration;
@@ -76,11 +78,23 @@ impl Broadcast {
 }
 
 impl CatalogBroadcast for Broadcast {
-    fn adopt(&self, node: NodeId, at: Timestamp, drain: Option<Drain>) -> BoxFuture<'static, bool> {
+    fn adopt(
+        &self,
+        node: NodeId,
+        at: Timestamp,
+        drain: Option<Drain>,
+        excerpt: Option<Excerpt>,
+    ) -> BoxFuture<'static, bool> {
         // When this time is over, a silent process has lost its lease.
         let timeout = if drain.is_some() { DRAIN_TIMEOUT } else { LEASE_DURATION };
         let drain = drain.map(|drain| (drain.table, drain.lock.number()));
-        let call = self.links.call_control(node, &ControlRequest::Catalog { at, drain }, timeout);
+        let request = match excerpt.map(Box::new) {
+            Some(excerpt) => {
+                ControlRequest::CatalogRows { at, drain, excerpt, needs: base::codec::Needs }
+            }
+            None => ControlRequest::Catalog { at, drain },
+        };
+        let call = self.links.call_control(node, &request, timeout);
 
         Box::pin(async move {
             let answer = call.await;

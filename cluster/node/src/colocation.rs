@@ -6,6 +6,7 @@ use base::api::{RangeOp, RangeResponse};
 use base::codec::{Needs, Since};
 use base::colocation::ColocationReport;
 use base::meta_api::{MetaRequest, MetaResponse};
+use base::regions::TablespaceReport;
 use base::{KvResult, Span, Version};
 use sql::Engine;
 use std::sync::Arc;
@@ -27,17 +28,26 @@ async fn report(engine: &Engine) -> KvResult<()> {
     }
 
     let (catalog_version, snapshot) = engine.catalog().versioned();
-    let send = |tables, commits| {
+    let send = |tables, tablespaces, commits| {
         client.meta(MetaRequest::ReportColocation(ColocationReport {
             catalog_version,
             tables,
             commits,
             needs: Needs,
             new_indexes: Since(client.new_indexes()),
+            tablespaces: Since(tablespaces),
+            new_storages: Since(client.new_storages()),
         }))
     };
-    if let MetaResponse::TablesWanted(_) = send(None, client.take_commit_samples()).await? {
-        send(Some(catalog::colocation::table_keys(&snapshot)), Vec::new()).await?;
+    if let MetaResponse::TablesWanted(_) =
+        send(None, TablespaceReport::default(), client.take_commit_samples()).await?
+    {
+        send(
+            Some(catalog::colocation::table_keys(&snapshot)),
+            snapshot.tablespace_report(),
+            Vec::new(),
+        )
+        .await?;
     }
     Ok(())
 }

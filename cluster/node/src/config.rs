@@ -13,6 +13,8 @@ pub struct NodeConfig {
     pub descriptor: NodeDescriptor,
     /// The nodes with which the cluster began: the first voters of meta and of the first range.
     pub founders: Vec<NodeId>,
+    /// Empty for none.
+    pub region: String,
     pub zone: String,
     /// It holds only non-voting replicas.
     pub is_reader: bool,

@@ -115,6 +115,13 @@ pub enum ControlRequest {
     /// Like `Relay`, for a range or for meta on that node.
     RelayRange(Needs<{ Version::LASTING_FAULTS.0 }>, NodeId, Box<base::api::RangeRequest>),
     RelayMeta(Needs<{ Version::LASTING_FAULTS.0 }>, NodeId, base::meta_api::MetaRequest),
+    /// [`ControlRequest::Catalog`] with the rows of the change.
+    CatalogRows {
+        at: Timestamp,
+        drain: Option<(u32, u8)>,
+        excerpt: Box<catalog::Excerpt>,
+        needs: Needs<{ Version::REGIONS.0 }>,
+    },
 }
 
 impl ControlRequest {

@@ -106,6 +106,8 @@ impl Node {
                 self.store.disks().see_nodes(self.id, &nodes);
                 self.see_join_workers(&nodes);
                 self.see_own_pace(&nodes);
+                self.client.see_regions(&nodes);
+                self.distances.see_nodes(self.id, &nodes);
 
                 // Sizes are in the memory of meta's leader alone.
                 let leader =
@@ -167,6 +169,10 @@ impl Node {
         }
         if self.client.active_version() >= Version::LASTING_FAULTS {
             condition.delay_ms.0 = self.delay_ms.load(Ordering::Relaxed);
+        }
+
+        if self.client.active_version() >= Version::REGIONS {
+            condition.region.0.clone_from(&self.region);
         }
 
         let reports_lag = self.client.active_version() >= Version::REPLICA_PROGRESS;

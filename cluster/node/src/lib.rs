@@ -20,6 +20,7 @@ pub mod control;
 mod delay_watch;
 mod delegation;
 mod disk_watch;
+mod distances;
 mod gc;
 mod heartbeat;
 mod host;

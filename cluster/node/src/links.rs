@@ -138,6 +138,7 @@ impl Node {
         match from_message(request) {
             Ok(
                 request @ (ControlRequest::Catalog { .. }
+                | ControlRequest::CatalogRows { .. }
                 | ControlRequest::Claimed { .. }
                 | ControlRequest::UnloggedFences(..)
                 | ControlRequest::Advisory(_)

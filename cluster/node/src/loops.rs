@@ -33,6 +33,9 @@ impl Node {
         if self.intervals.has_probes {
             loops.spawn("delay_watch", self.clone(), delay_watch::run);
         }
+        if !self.region.is_empty() {
+            loops.spawn("distances", self.clone(), crate::distances::run);
+        }
         if let Some(every) = self.intervals.log_retention {
             loops.spawn("log_retention", self.clone(), move |node, reporter| {
                 log_retention::run(node, every, reporter)

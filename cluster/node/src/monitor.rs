@@ -89,6 +89,13 @@ impl Node {
                 }
                 (Question::AllSamples(_), _) => Ok(Answer::AllSamples(Needs, self.all_samples())),
                 (Question::Process(_), _) => Ok(Answer::Process(Needs, self.host.process())),
+                (Question::RoundTrips(_), _) => {
+                    let micros = |(node, took): (NodeId, Duration)| (node, took.as_micros() as u64);
+                    Ok(Answer::RoundTrips(
+                        Needs,
+                        self.distances.all().into_iter().map(micros).collect(),
+                    ))
+                }
                 (Question::Loops(_), _) => Ok(Answer::Loops(Needs, self.supervisor.statuses())),
                 (Question::Sizes(indexes), _) => {
                     Spawned::compute(clock, move || Answer::Sizes(node.sizes(&indexes)))

@@ -44,7 +44,10 @@ impl Node {
     async fn dispatch(self: Arc<Self>, request: ControlRequest) -> ControlResponse {
         let outcome = match request {
             ControlRequest::Join { node } => self.join(node).await,
-            ControlRequest::Catalog { at, drain } => self.adopt(at, drain).await,
+            ControlRequest::Catalog { at, drain } => self.adopt(at, drain, None).await,
+            ControlRequest::CatalogRows { at, drain, excerpt, .. } => {
+                self.adopt(at, drain, Some(&excerpt)).await
+            }
             ControlRequest::Notifications => {
                 if let Some(engine) = &self.engine {
                     // After an error the background loop finds them.
@@ -185,6 +188,7 @@ impl Node {
         &self,
         at: base::Timestamp,
         drain: Option<(u32, u8)>,
+        excerpt: Option<&catalog::Excerpt>,
     ) -> KvResult<ControlResponse> {
         let drain = match drain {
             None => None,
@@ -199,7 +203,7 @@ impl Node {
             // The caller waits as long as this and then asks again.
             let adopting = async {
                 // If the message has been long on its way, its snapshot may be gone. Then the next load draws one.
-                engine.catalog().load_recent(at).await.ok();
+                engine.catalog().load_announced(at, excerpt).await.ok();
                 engine.catalog().adopt(at, drain).await
             };
             let adopted = timeout(&*self.clock, DRAIN_TIMEOUT, adopting).await;

@@ -102,6 +102,12 @@ fn is_colocated(catalog: &CatalogSnapshot, table: &Table) -> bool {
     }
 }
 
+impl Tables {
+    fn may_copy(&self, storage: u32) -> bool {
+        self.engine.client().may_store(storage, self.engine.client().node())
+    }
+}
+
 impl CacheCatalog for Tables {
     fn forced(&mut self) -> Vec<u32> {
         let catalog = self.engine.catalog().current();
@@ -111,13 +117,16 @@ impl CacheCatalog for Tables {
                 .filter(|table| has_shared_rows(table) && option(&catalog, table) == Some(true));
             self.forced = forced.map(|table| table.storage_id).collect();
         }
-        self.forced.clone()
+        self.forced.iter().copied().filter(|storage| self.may_copy(*storage)).collect()
     }
 
     fn profile(&self, storage: u32) -> Option<CacheProfile> {
         let catalog = self.engine.catalog().current();
         let table = catalog.table_by_storage(storage)?;
-        if !has_shared_rows(table) || option(&catalog, table) == Some(false) {
+        if !has_shared_rows(table)
+            || option(&catalog, table) == Some(false)
+            || !self.may_copy(storage)
+        {
             return None;
         }
 

@@ -59,6 +59,11 @@ impl Hello {
         Hello { magic: MAGIC, version: VERSION, cluster: local.cluster(), from: local.node(), to }
     }
 
+    /// The caller, and the node that it means to reach. Either may be 0.
+    pub fn ends(&self) -> (NodeId, NodeId) {
+        (self.from, self.to)
+    }
+
     pub(crate) fn cluster(&self) -> Option<ClusterId> {
         self.cluster
     }

@@ -36,6 +36,13 @@ impl Core {
     pub(crate) fn holds_lease(&self, route: &Route, key: &Key) -> bool {
         is_user_key(key)
             && self.leases_for(route).is_some_and(|own| own.is_held(route.descriptor.range))
+            && self.may_lease(route, key)
+    }
+
+    fn note_demand(&self, route: &Route, key: &Key) {
+        if let Some(leases) = self.leases_for(route).filter(|_| self.may_lease(route, key)) {
+            leases.note_demand(route.descriptor.range);
+        }
     }
 
     /// True if this node leads the range of a key, or holds its lease.
@@ -68,7 +75,7 @@ impl Core {
 
         *at = leased(*at).filter(|_| is_user_key(key))?;
         if !self.holds_lease(route, key) {
-            self.leases_for(route)?.note_demand(range);
+            self.note_demand(route, key);
             return None;
         }
         self.attempt(route, Some(node), sending, body).await.ok()
@@ -80,8 +87,8 @@ impl TxnClient {
     pub fn reads_under_lease(&self, key: &Key) -> bool {
         let Some(route) = self.core.router.cached(key) else { return false };
         let is_held = self.core.holds_lease(&route, key);
-        if !is_held && let Some(leases) = self.core.leases_for(&route) {
-            leases.note_demand(route.descriptor.range);
+        if !is_held {
+            self.core.note_demand(&route, key);
         }
         is_held
     }

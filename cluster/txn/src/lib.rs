@@ -84,6 +84,7 @@ mod watch;
 pub use cache::{
     CacheCatalog, CacheCounts, CacheManager, CacheProfile, CachedTable, LeasePeers, LeaseRequest,
 };
+pub use client::regions::PlacedStorage;
 pub use client::sample::BlockSampler;
 pub use client::{Feed, TxnClient, TxnEnv};
 pub use commit::{Commit, DirectWrites, PreparedTxn, WriteProgress, WriteScan};

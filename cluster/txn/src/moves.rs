@@ -55,6 +55,15 @@ impl TxnClient {
         }
 
         let from = replica_to_remove(&route, &nodes, from)?;
+        if nodes.iter().any(|node| !node.region().is_empty())
+            && let MetaResponse::MayVote(false, _) =
+                self.meta(MetaRequest::MayVote { range, node: to, needs: Needs }).await?
+        {
+            return Err(refused(format!(
+                "node {} is outside the regions of the tablespace of range {}",
+                to.0, range.0
+            )));
+        }
 
         // One change does both, so that the range never has fewer replicas than before.
         let change = ChangeReplicasRequest::voters(vec![to], vec![from]);

@@ -8,6 +8,8 @@ use base::zoo::Bug;
 use base::{MonoTime, Timestamp};
 use raft::StateRole;
 use raft::eraftpb::MessageType;
+use std::collections::BTreeMap;
+use std::time::Duration;
 
 impl Group {
     /// The lease that this follower holds or has requested. While there is one, the owner must make each entry
@@ -88,6 +90,7 @@ impl Group {
             (LeaseMessage::Grant { id, from_index, until }, Some(lease)) if lease.id == id => {
                 lease.from_index = lease.from_index.max(from_index);
                 lease.until = lease.until.max(Some(MonoTime(until)));
+                self.lease.on_grant(now);
             }
             (LeaseMessage::Closed(closed), Some(lease)) => lease.closed = lease.closed.max(closed),
             (LeaseMessage::Closed(_), None) => {}
@@ -156,24 +159,33 @@ impl Group {
         }
     }
 
-    /// Grants leases that end within the leader's own.
+    /// Grants leases that end before any other leader can serve.
     fn grant_leases(&mut self, now: MonoTime) {
-        let raft = &self.node.raft;
-        if !self.grants.has_requests() || self.grants.successor.is_some() {
+        let (raft, grants) = (&self.node.raft, &mut self.grants);
+        if !grants.has_requests() || grants.successor.is_some() || !raft.commit_to_current_term() {
             return;
         }
 
-        // Expiry is noticed at a tick, and should still stall commits less than an election.
-        let length = self.lease().until.since(now).min(self.config.lease * 4 / 5);
-        if length >= self.config.lease / 4 && raft.commit_to_current_term() {
-            let matched = |replica| Some(raft.prs().get(replica)?.matched);
+        // A distant holder would have little left of the leader's own lease. But it hears the leader before it uses a grant.
+        let (own, lease, mut has_granted) = (self.config.replica, self.config.lease, false);
+        let length = |holder: u64, is_distant: bool| {
+            let contacts = [own, if is_distant { holder } else { own }];
+            let until = self.lease.view_with(contacts, &self.membership).until;
+
+            // Expiry is noticed at a tick, and should still stall commits less than an election.
+            let length = Some(until.since(now).min(lease * 4 / 5)).filter(|own| *own >= lease / 4);
+            has_granted |= length.is_some();
+            length
+        };
+        let matched = |replica| Some(raft.prs().get(replica)?.matched);
+        grants.grant((raft.raft_log.committed, length), matched, now, &mut self.lease_outbox);
+        if has_granted {
             self.lease.on_grant(now);
-            self.grants.grant(
-                (raft.raft_log.committed, length),
-                matched,
-                now,
-                &mut self.lease_outbox,
-            );
         }
+    }
+
+    /// The usual round trips to the replicas whose distance commits put up with, so that they can serve reads.
+    pub fn set_distances(&mut self, distances: BTreeMap<u64, Duration>) {
+        self.grants.distances = distances;
     }
 }

@@ -20,6 +20,8 @@ pub(crate) struct Grants {
     /// The latest request of each follower with its sending time. A leader that wakes up has no lease to share yet.
     requests: BTreeMap<u64, (LeaseId, u64)>,
     penalties: BTreeMap<u64, Penalty>,
+    /// See [`crate::Group::set_distances`].
+    pub(crate) distances: BTreeMap<u64, Duration>,
     wanted: Timestamp,
     /// The last index and the time at which all holders were last due a closed timestamp.
     last_closing: (u64, MonoTime),
@@ -75,6 +77,7 @@ impl Grants {
         self.granted.retain(|&(replica, id), grant| {
             let Some(holder) = matched(replica) else { return false };
             let penalty = self.penalties.entry(replica).or_default();
+            penalty.distance = self.distances.get(&replica).copied().unwrap_or_default();
             penalty.observe(Progress { last, quorum, holder }, now);
 
             if !grant.is_recalled && (penalty.is_suspended(now) || self.successor.is_some()) {
@@ -85,15 +88,19 @@ impl Grants {
         });
     }
 
-    /// Answers the waiting requests with leases of this length.
+    /// Answers the waiting requests with leases of the length for each holder, which may be distant. Without one it waits.
     pub(crate) fn grant(
         &mut self,
-        (commit, length): (u64, Duration),
+        (commit, mut length): (u64, impl FnMut(u64, bool) -> Option<Duration>),
         matched: impl Fn(u64) -> Option<u64>,
         now: MonoTime,
         outbox: &mut Outbox,
     ) {
-        while let Some((replica, (id, sent))) = self.requests.pop_first() {
+        for (replica, (id, sent)) in std::mem::take(&mut self.requests) {
+            let Some(length) = length(replica, self.distances.contains_key(&replica)) else {
+                self.requests.insert(replica, (id, sent));
+                continue;
+            };
             let penalty = self.penalties.entry(replica).or_default();
             let is_new = !self.granted.contains_key(&(replica, id));
             let lags = is_new && matched(replica) < Some(self.commit_at_tick);

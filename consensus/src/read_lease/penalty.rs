@@ -3,7 +3,7 @@
 use base::MonoTime;
 use std::time::Duration;
 
-/// A holder may take so many times as long as the quorum, plus the slack.
+/// A holder may take so many times as long as the quorum, or a quarter more than its distance, plus the slack.
 const QUORUM_FACTOR: u32 = 3;
 const SLACK: Duration = Duration::from_millis(5);
 
@@ -23,6 +23,8 @@ const SUSPENSION_MAX: Duration = Duration::from_secs(60);
 /// The delay that one follower has caused.
 #[derive(Debug, Default)]
 pub(super) struct Penalty {
+    /// Its usual round trip, if that is no fault.
+    pub(super) distance: Duration,
     sample: Option<Sample>,
     delay: Duration,
     forgiven_until: MonoTime,
@@ -66,7 +68,8 @@ impl Penalty {
         if let Some(sample) = self.sample.as_mut().filter(|sample| sample.index <= progress.quorum)
         {
             let took = now.since(sample.sent);
-            let allowed = *sample.quorum_time.get_or_insert(took) * QUORUM_FACTOR + SLACK;
+            let by_quorum = *sample.quorum_time.get_or_insert(took) * QUORUM_FACTOR;
+            let allowed = by_quorum.max(self.distance * 5 / 4) + SLACK;
             let delay = self.delay + took.saturating_sub(allowed);
             if delay > DELAY_MAX {
                 return self.suspend(now);
@@ -87,8 +90,14 @@ impl Penalty {
             false => SUSPENSION_MIN,
         };
         let (delay, end) = (DELAY_AFTERWARDS, now + suspension);
-        *self =
-            Penalty { sample: None, delay, forgiven_until: end, suspension, suspended_until: end };
+        *self = Penalty {
+            sample: None,
+            delay,
+            forgiven_until: end,
+            suspension,
+            suspended_until: end,
+            ..*self
+        };
     }
 }
 
@@ -98,7 +107,11 @@ mod tests {
 
     /// The share of ten minutes' commits that wait for a holder, given its latency and the quorum's.
     fn share_held(holder_ms: u64, quorum_ms: u64) -> f64 {
-        let (mut penalty, mut held) = (Penalty::default(), 0);
+        share_held_at(Duration::ZERO, holder_ms, quorum_ms)
+    }
+
+    fn share_held_at(distance: Duration, holder_ms: u64, quorum_ms: u64) -> f64 {
+        let (mut penalty, mut held) = (Penalty { distance, ..Penalty::default() }, 0);
         for last in 1..=6_000 {
             let at = |ms| MonoTime(0) + Duration::from_millis(100 * last + ms);
             held += u32::from(!penalty.is_suspended(at(0)));
@@ -114,6 +127,12 @@ mod tests {
         assert_eq!(share_held(4, 1), 1.0);
         assert_eq!(share_held(60, 40), 1.0);
         assert!(share_held(60, 1) < 0.02);
+    }
+
+    #[test]
+    fn a_distant_holder_is_slow_by_its_own_usual_latency() {
+        assert_eq!(share_held_at(Duration::from_millis(55), 60, 1), 1.0);
+        assert!(share_held_at(Duration::from_millis(20), 90, 1) < 0.02);
     }
 
     /// How many of a holder's 75 stops of 100 ms hold up a range that commits each millisecond.

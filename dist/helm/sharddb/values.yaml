@@ -26,6 +26,10 @@ zones:
   enabled: false
   label: topology.kubernetes.io/zone
 
+regions:
+  enabled: false
+  label: topology.kubernetes.io/region
+
 tls:
   # helm, cert-manager or secret
   source: helm

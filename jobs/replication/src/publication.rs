@@ -44,6 +44,12 @@ pub fn published_in(catalog: &CatalogSnapshot, table: &Arc<Table>) -> Option<Oid
     all.find(|own| Membership::of(catalog, own, table).is_some()).map(|own| own.database)
 }
 
+/// The same if its changes go into a log. That lies with the system tables, so a table that must stay out of their regions is
+/// decoded from its versions.
+pub fn logged_in(catalog: &CatalogSnapshot, table: &Arc<Table>) -> Option<Oid> {
+    published_in(catalog, table).filter(|_| !catalog.is_confined(table))
+}
+
 /// A table, and the partitioned tables above it.
 pub fn with_ancestors<'a>(
     catalog: &'a CatalogSnapshot,

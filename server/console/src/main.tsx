@@ -10,6 +10,7 @@ import { Jobs } from "./pages/jobs";
 import { LoginForm } from "./pages/login";
 import { Overview } from "./pages/overview";
 import { Ranges } from "./pages/ranges";
+import { Regions } from "./pages/regions";
 import { Sessions } from "./pages/sessions";
 import { Sql } from "./pages/sql";
 import { Statements } from "./pages/statements";
@@ -18,7 +19,7 @@ import { Peers, useOwnView } from "./peers";
 import { finishSignOn, isBackFromProvider } from "./sso";
 import "./style.css";
 
-const PAGES = { Overview, Ranges, Statements, Sessions, Data, Jobs, Cron, Events, SQL: Sql };
+const PAGES = { Overview, Ranges, Regions, Statements, Sessions, Data, Jobs, Cron, Events, SQL: Sql };
 
 function link(title: string): string {
   return `#${title.toLowerCase()}`;

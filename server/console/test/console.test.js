@@ -41,6 +41,7 @@ function start(at, founders = nodes.slice(0, 3)) {
   const listen = Object.entries(nodes[at].ports).flatMap(([name, port]) => [`--${name}-listen`, `127.0.0.1:${port}`]);
   const join = founders.map(({ ports }) => `127.0.0.1:${ports.rpc}`).join();
   const env = { ...process.env, SHARDDB_HBA_FILE: `${dir}/hba`, SHARDDB_LOG: "error" };
+  env.SHARDDB_REGION = ["east", "west", "south"][at % 3];
   nodes[at].process = spawn(
     process.env.SHARDDB,
     ["start", "--with-parent", "--data-dir", `${dir}/${at}`, "--join", join, ...listen],
@@ -278,6 +279,14 @@ test("a node shows its version and free space", async () => {
   await see("Load of node 2");
   await see(/background loop/i);
   await shoot("node");
+});
+
+test("regions are shown with their round trips, and what the ranges survive", async () => {
+  await open("Regions");
+  await rowWith(/^west1 of 1 up/).waitFor();
+  await rowWith(/^pg_default.*a region\d+$/).waitFor();
+  await rowWith(/^node \dsouth.*\d.*s/).waitFor();
+  await shoot("regions");
 });
 
 test("the range under load is the hottest", async () => {

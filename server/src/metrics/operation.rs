@@ -81,6 +81,8 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         MetaRequest::ReportColocation(_) => "report_colocation",
         MetaRequest::Memberships(..) => "memberships",
         MetaRequest::PlaceIndex(..) => "place_index",
+        MetaRequest::PlaceStorage(..) => "place_storage",
+        MetaRequest::MayVote { .. } => "may_vote",
         MetaRequest::RecordEvent(..) => "record_event",
 
         MetaRequest::GetSettings { .. } => "get_settings",

@@ -384,6 +384,7 @@ struct MetaMetrics {
     ranges: Gauge,
     under_replicated: Gauge,
     unavailable: Gauge,
+    misplaced: Gauge,
     non_voters: Gauge,
     oids_left: Gauge,
     bottleneck: Family<[(&'static str, &'static str); 1], Gauge>,
@@ -406,6 +407,11 @@ impl MetaMetrics {
                 "ranges_under_replicated",
                 "Groups that lack caught-up voters",
             ),
+            misplaced: gauge(
+                to,
+                "ranges_misplaced",
+                "Groups that break the rule of their tablespace",
+            ),
             unavailable: gauge(to, "ranges_unavailable", "Groups without a live majority"),
         }
     }
@@ -415,6 +421,7 @@ impl MetaMetrics {
         set(&self.nodes, sample.nodes);
         set(&self.under_replicated, sample.under_replicated);
         set(&self.unavailable, sample.unavailable);
+        set(&self.misplaced, sample.misplaced);
         set(&self.ranges, sample.ranges);
         set(&self.non_voters, sample.non_voters);
         set(&self.oids_left, sample.oids_left);

@@ -140,6 +140,7 @@ impl Foundation {
         Ok(NodeConfig {
             descriptor: NodeDescriptor { node: identity.node, ..self.descriptor()? },
             founders: identity.member_ids(),
+            region: settings.region.clone(),
             zone: settings.zone.clone(),
             is_reader: settings.has(Role::Reader),
             intervals: Intervals {

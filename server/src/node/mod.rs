@@ -109,7 +109,11 @@ impl Process {
             Foundation::open(settings, files, address, credentials, observed, supervisor).await?;
         foundation.handler.sessions.get_or_init(|| sessions);
         foundation.supervisor.spawn("reclaim", foundation.disk.clone(), reclaim::run);
-        foundation.supervisor.spawn("caches", foundation.disk.clone(), crate::memory::balance_caches);
+        foundation.supervisor.spawn(
+            "caches",
+            foundation.disk.clone(),
+            crate::memory::balance_caches,
+        );
         let input = (foundation.handler.clone(), std::env::current_exe().unwrap_or_default());
         foundation.supervisor.spawn("reopening", input, reopening::run);
         let recovery = RecoveryService::of(&foundation)?;

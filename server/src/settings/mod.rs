@@ -29,6 +29,8 @@ pub(crate) struct Settings {
     pub http_listen: String,
     /// Address under which other nodes reach this one; empty is `rpc_listen`.
     pub advertise_rpc: String,
+    /// Tablespaces name regions; empty for none.
+    pub region: String,
     /// Nodes of one zone may fail together; empty: it shares its zone with no other.
     pub zone: String,
     /// The locale of the databases that a new cluster begins with.
@@ -281,6 +283,11 @@ impl Settings {
         }
 
         self.first_locale()?;
+        if !self.region.is_empty() && !base::regions::is_region_name(&self.region) {
+            return Err(SettingsError(
+                "region must be at most 63 letters, digits, dots, hyphens and underscores".into(),
+            ));
+        }
         if self.zone.len() > 63 || self.zone.contains(|c: char| c.is_whitespace() || c.is_control())
         {
             return Err(SettingsError("zone must be one word of at most 63 bytes".into()));
@@ -379,6 +386,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("rpc_listen", "127.0.0.1:7433"),
     ("http_listen", "127.0.0.1:8080"),
     ("advertise_rpc", ""),
+    ("region", ""),
     ("zone", ""),
     ("locale", "C"),
     ("placement_every_ms", "1000"),
@@ -465,6 +473,7 @@ fn flags(args: &StartArgs) -> Vec<(&'static str, String)> {
         ("http_listen", args.http_listen.clone()),
         ("advertise_rpc", args.advertise_rpc.clone()),
         ("tls_dir", args.tls_dir.as_ref().map(|p| p.display().to_string())),
+        ("region", args.region.clone()),
         ("zone", args.zone.clone()),
         ("locale", args.locale.clone()),
         ("roles", roles),

@@ -172,9 +172,10 @@ async fn proxy_holds_nothing(client: &Client, cluster: &Cluster) {
 pub(crate) static DEFAULT_PORTS: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
 /// A demo whose files go below `dir`, and the URLs that it has printed.
-fn demo(dir: &Path, nodes: &str) -> (Child, Vec<String>) {
+fn demo(dir: &Path, arguments: &[&str]) -> (Child, Vec<String>) {
     let mut child = sharddb()
-        .args(["demo", "--nodes", nodes])
+        .arg("demo")
+        .args(arguments)
         .env("TMPDIR", dir)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -214,7 +215,7 @@ async fn a_demo_serves_and_leaves_nothing_behind() {
     let _turn = DEFAULT_PORTS.lock().await;
     for (nodes, signal) in [("3", Signal::INT), ("1", Signal::HUP)] {
         let dir = tempfile::tempdir().expect("directory");
-        let (mut demo, urls) = demo(dir.path(), nodes);
+        let (mut demo, urls) = demo(dir.path(), &["--nodes", nodes]);
         assert_eq!(urls.len().to_string(), nodes);
         for url in &urls {
             let client = connect_to(url).await.expect("connects");
@@ -234,7 +235,7 @@ async fn a_demo_serves_and_leaves_nothing_behind() {
 async fn a_demo_has_a_busy_shop_and_heals() {
     let _turn = DEFAULT_PORTS.lock().await;
     let dir = tempfile::tempdir().expect("directory");
-    let (mut demo, urls) = demo(dir.path(), "3");
+    let (mut demo, urls) = demo(dir.path(), &[]);
     let client = connect_to(&crate::backup::in_database(&urls[0], "shop")).await.expect("connects");
     std::io::Write::write_all(demo.stdin.as_mut().expect("its input"), b"nonsense\nkill 2\nadd\n")
         .expect("writes");
@@ -249,10 +250,47 @@ async fn a_demo_has_a_busy_shop_and_heals() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_demo_with_regions_survives_the_loss_of_the_first() {
+    let _turn = DEFAULT_PORTS.lock().await;
+    let dir = tempfile::tempdir().expect("directory");
+    let (mut demo, urls) = demo(dir.path(), &["--regions", "--empty"]);
+    let (east, west) = (connect_to(&urls[0]).await.unwrap(), connect_to(&urls[1]).await.unwrap());
+    let holds = async |text: &str| {
+        eventually(text, async || {
+            west.query_one(text, &[])
+                .await
+                .is_ok_and(|row| row.get::<_, Option<bool>>(0) == Some(true))
+        })
+        .await
+    };
+    let at_home = "SELECT bool_and(region = 'east' AND survives = 'region') FROM sharddb.ranges JOIN sharddb.nodes ON node_id = leader";
+    let mut input = demo.stdin.take().unwrap();
+    let mut say = |line: &str| std::io::Write::write_all(&mut input, line.as_bytes()).unwrap();
+
+    holds(at_home).await;
+    holds("SELECT count(*) = 6 AND min(ms) >= 60 FROM sharddb.round_trips").await;
+    east.batch_execute("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
+        .await
+        .unwrap();
+    say("cut north\ncut east\n");
+    holds("SELECT NOT bool_or(is_live) FROM sharddb.nodes WHERE region = 'east'").await;
+    holds("INSERT INTO t VALUES (2) ON CONFLICT (id) DO UPDATE SET id = 2 RETURNING true").await;
+    say("heal east\n");
+    holds(at_home).await;
+    eventually("east serves", async || {
+        east.query("TABLE t", &[]).await.is_ok_and(|rows| rows.len() == 2)
+    })
+    .await;
+
+    signal_child(&demo, Signal::INT);
+    assert!(wait(&mut demo).await.success() && is_empty(dir.path()));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_of_a_demo_that_is_killed_end_by_themselves() {
     let _turn = DEFAULT_PORTS.lock().await;
     let dir = tempfile::tempdir().expect("directory");
-    let (mut demo, _) = demo(dir.path(), "1");
+    let (mut demo, _) = demo(dir.path(), &["--nodes", "1"]);
     let children = children(&demo);
     assert_eq!(children.len(), 1);
     demo.kill().expect("a running process");

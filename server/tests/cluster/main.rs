@@ -88,6 +88,7 @@ mod protocol;
 mod psql;
 mod read_leases;
 mod recovery;
+mod regions;
 mod replication;
 mod restarts;
 mod rolling;

@@ -313,6 +313,7 @@ impl Ddl<'_> {
             Op::Storage(change) => self.change_storage(oid, change).await,
             Op::SetOptions(options) => self.set_storage_options(oid, options).await,
             Op::ResetOptions(options) => self.reset_storage_options(oid, options).await,
+            Op::SetTablespace(name) => self.set_tablespace(oid, name).await,
             Op::Nothing(_) => Ok(()),
 
             // ENABLE makes policies count for all roles but the owner, FORCE for the owner too.
@@ -358,6 +359,7 @@ impl Ddl<'_> {
                 | Op::Storage(_)
                 | Op::SetOptions(_)
                 | Op::ResetOptions(_)
+                | Op::SetTablespace(_)
                 | Op::Nothing(_),
                 Relation::Table(table),
             ) => self.alter_operation(table.oid, operation, true).await,
@@ -435,6 +437,7 @@ fn action(operation: &AlterTableOperation) -> Option<&'static str> {
         Op::ForceRowSecurity(false) => "NO FORCE ROW SECURITY",
         Op::SetOptions(_) => "SET",
         Op::ResetOptions(_) => "RESET",
+        Op::SetTablespace(_) => "SET TABLESPACE",
         Op::Nothing(name) => name,
         Op::Storage(change) => match change {
             StorageChange::Cluster(Some(_)) => "CLUSTER ON",

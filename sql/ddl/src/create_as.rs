@@ -36,6 +36,7 @@ impl Ddl<'_> {
         empty.is_unlogged = create.unlogged;
         self.set_table_options(&mut empty, &create.options)?;
         empty.on_commit = self.on_commit(create)?;
+        self.choose_tablespace(&mut empty, create.tablespace.as_ref(), None)?;
 
         let count = self.fill_from_query(empty, query, columns, *with_data).await?;
         // EXECUTE runs a query, if only to skip its rows.
@@ -66,6 +67,7 @@ impl Ddl<'_> {
         self.exists_already(schema.oid, &name, false)?;
         let mut empty = self.empty_table(schema.oid, name, into.temporary).await?;
         empty.is_unlogged = into.unlogged;
+        self.choose_tablespace(&mut empty, None, None)?;
         let count = self.fill_from_query(empty, &query, &[], true).await?;
         Ok(format!("SELECT {count}"))
     }
@@ -116,7 +118,7 @@ impl Ddl<'_> {
     ) -> SqlResult<u64> {
         // REFRESH fills the indexes of a materialized view together with its rows.
         let view = self.view();
-        let origin = RowOrigin::New(replication::publication::published_in(&view.catalog, table));
+        let origin = RowOrigin::New(replication::publication::logged_in(&view.catalog, table));
         let mut writer = fill_writer(&view, table, origin, |_| true)?;
         let mut computed = self.computed_values(table)?;
         let mut load = self.sorted_load();

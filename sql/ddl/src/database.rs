@@ -50,6 +50,11 @@ impl Ddl<'_> {
             None => self.wants_stems_of_18(0),
         };
 
+        database.tablespace = template.as_ref().map_or(0, |template| template.tablespace);
+        if let Some(name) = option_of(options, "tablespace") {
+            database.tablespace = self.usable_by_database(name, database.tablespace)?;
+        }
+
         // The other options can only ask for what each database has, so they are not kept.
         for (name, value) in options {
             set_option(&mut database, name, value.as_deref())?;
@@ -116,6 +121,11 @@ impl Ddl<'_> {
             return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
         }
 
+        let tablespace = option_of(options, "tablespace");
+        let tablespace = tablespace
+            .map(|name| self.usable_by_database(name, database.tablespace))
+            .transpose()?;
+
         let old = self.lock(database.oid).await?;
         let mut new = old.clone();
         if let Descriptor::Database(database) = &mut new {
@@ -124,8 +134,14 @@ impl Ddl<'_> {
             database.connection_limit = changed.connection_limit;
             database.is_closed = changed.is_closed;
             database.is_template = changed.is_template;
+            database.tablespace = tablespace.unwrap_or(database.tablespace);
         }
-        if new == old { Ok(()) } else { self.replace(&old, new).await }
+        if new == old {
+            return Ok(());
+        }
+        let before = self.view().catalog.clone();
+        self.replace(&old, new).await?;
+        self.fence_newly_confined(&before).await
     }
 
     pub(super) fn existing_database(&mut self, name: &str) -> SqlResult<Arc<Database>> {
@@ -159,9 +175,6 @@ impl Ddl<'_> {
                     owner = role.ok_or_else(|| no_object("role", value))?;
                 }
                 "encoding" => check_encoding(value)?,
-                "tablespace" if value != "pg_default" => {
-                    return Err(no_object("tablespace", value));
-                }
                 "locale" | "lc_collate" | "lc_ctype" | "locale_provider" | "icu_locale"
                 | "icu_rules" | "builtin_locale" | "template" => {}
                 "tablespace" | "strategy" | "connection limit" | "allow_connections"
@@ -296,10 +309,6 @@ fn with_options(database: &Database, options: &[DatabaseOption]) -> SqlResult<Da
         // `CONNECTION LIMIT 5 CONNECTION LIMIT 5` is an error too, though both say the same.
         check_not_among(name, &options[..at])?;
         match (name.as_str(), value) {
-            ("tablespace", Some(place)) if place != "pg_default" => {
-                return Err(no_object("tablespace", place));
-            }
-            // There is one tablespace, and the database is in it already.
             ("tablespace", _) => {}
             (option, value) if !set_option(&mut changed, option, value.as_deref())? => {
                 return Err(unknown_option(option));

@@ -73,6 +73,7 @@ mod storage_options;
 mod stored;
 mod table;
 mod table_facts;
+mod tablespace;
 mod template;
 mod temporary;
 mod text_search;

@@ -34,7 +34,7 @@ impl Ddl<'_> {
         is_repeatable
     }
 
-    fn outdated(&mut self) -> SqlError {
+    pub(super) fn outdated(&mut self) -> SqlError {
         self.is_outdated = true;
         catalog_changed()
     }

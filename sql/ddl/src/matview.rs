@@ -31,6 +31,7 @@ impl Ddl<'_> {
         let (query, bound) = self.bind_view(&create.query)?;
         let mut table = self.empty_table(schema.oid, name, false).await?;
         self.set_table_options(&mut table, &create.options)?;
+        self.choose_tablespace(&mut table, create.tablespace.as_ref(), None)?;
         for (column, collation) in columns_of(create, &bound)?.into_iter().zip(&bound.collations) {
             let column =
                 self.with_collation(Column::new(0, 0, &column.name, column.ty), *collation)?;

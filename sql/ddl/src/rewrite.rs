@@ -89,7 +89,7 @@ impl Ddl<'_> {
         table.forget_former_key();
         table.storage_id = self.new_oid_in(table.schema).await?;
         self.note_storage(table.storage_id);
-        Ok(())
+        self.place_storage(table).await
     }
 
     /// The transaction has made this storage.

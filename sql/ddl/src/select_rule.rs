@@ -129,6 +129,7 @@ fn equal_view(create: &CreateRule, query: &Query, columns: &[(String, SqlType)])
         name: create.table.clone(),
         columns: columns.iter().map(|(name, _)| Ident::with_quote('"', name)).collect(),
         options: Vec::new(),
+        tablespace: None,
         query: Box::new(query.clone()),
         with_data: true,
     }

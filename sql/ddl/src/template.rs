@@ -37,7 +37,7 @@ impl Ddl<'_> {
         let catalog = self.view().catalog.clone();
         let objects = contents(&catalog, template.oid)?;
 
-        // Roles belong to the cluster.
+        // Roles and tablespaces belong to the cluster.
         let mut oids = BTreeSet::new();
         for object in &objects {
             object.clone().renumber(&mut |oid| {
@@ -49,6 +49,7 @@ impl Ddl<'_> {
             (*oid > BUILT_IN_MAX || objects.iter().any(|own| own.oid() == *oid))
                 && *oid != template.oid
                 && catalog.role(*oid).is_none()
+                && catalog.tablespace(*oid).is_none()
         });
         let mut numbers = Numbers(BTreeMap::from([(template.oid, database)]));
         for old in oids {
@@ -66,6 +67,7 @@ impl Ddl<'_> {
             match (old, &new) {
                 (Descriptor::Table(old), Descriptor::Table(new)) => {
                     self.note_storage(new.storage_id);
+                    self.place_storage_in(new, database).await?;
                     if catalog.needs_rebuild(old) {
                         storages.insert(new.oid, old.storage_id);
                     } else {

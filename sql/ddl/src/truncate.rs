@@ -51,8 +51,12 @@ impl Ddl<'_> {
 
     fn log_truncation(&mut self, all: Vec<Oid>, cascades: bool, restarts_identity: bool) {
         let view = self.view();
-        let is_published =
-            |oid: &Oid| view.catalog.table(*oid).and_then(|own| view.published_in(own)).is_some();
+        let is_published = |oid: &Oid| {
+            view.catalog
+                .table(*oid)
+                .and_then(|own| replication::publication::published_in(&view.catalog, own))
+                .is_some()
+        };
         let (tables, others): (Vec<Oid>, Vec<Oid>) = all.into_iter().partition(is_published);
 
         others.into_iter().for_each(|table| self.tx.txn.note_unlogged(table, 1));

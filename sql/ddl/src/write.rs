@@ -45,6 +45,7 @@ impl Ddl<'_> {
         self.pin_dependencies(None, &descriptor).await?;
         if let Descriptor::Table(table) = &descriptor {
             self.note_storage(table.storage_id);
+            self.place_storage(table).await?;
         } else {
             self.before_naming(None, &descriptor).await?;
         }

@@ -79,6 +79,7 @@ pub(super) fn lets_others_write(operation: &AlterTableOperation) -> bool {
             | Op::DetachPartition { .. }
             // SET STATISTICS, CLUSTER ON and the like.
             | Op::Storage(_)
+            | Op::SetTablespace(_)
             | Op::Nothing(_)
             | Op::SetOptions(_)
             | Op::ResetOptions(_)
@@ -92,6 +93,7 @@ pub(super) fn leaves_children_alone(operation: &AlterTableOperation) -> bool {
         operation,
         Op::Rename(_)
             | Op::OwnerTo(_)
+            | Op::SetTablespace(_)
             | Op::RowSecurity(_)
             | Op::ForceRowSecurity(_)
             | Op::ReplicaIdentity(_)

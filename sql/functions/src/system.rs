@@ -125,10 +125,11 @@ pub fn with_modifier(name: &str, ty: types::SqlType) -> String {
 
 /// A number made of all the values of a row and its stamp, for the system column `xmin`. Like the transaction ids that clients expect it is a positive int4 and none of the
 /// first three, which have a meaning of their own.
-pub static ROW_VERSION: Function =
-    Function::new("row_version", &[ANY], XID, |args, context| Ok(row_version(args, context.settings)))
-        .variadic()
-        .null_aware();
+pub static ROW_VERSION: Function = Function::new("row_version", &[ANY], XID, |args, context| {
+    Ok(row_version(args, context.settings))
+})
+.variadic()
+.null_aware();
 
 /// For [`ROW_VERSION`] a longer value equals its digest as a UUID. So one that is stored out of line need not be fetched.
 pub const UNDIGESTED_BYTES_MAX: usize = 4 << 10;

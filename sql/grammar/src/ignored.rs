@@ -39,7 +39,7 @@ pub(crate) fn check_name(parser: &Parser<'_>, kind: &str, usual: &[&str]) {
     }
 }
 
-/// Reads the name of a tablespace.
+/// Reads the tablespace of an index, which lies with its table.
 pub(crate) fn tablespace(parser: &mut Parser<'_>) -> Parsed<()> {
     check_name(parser, "tablespace", &["pg_default"]);
     parser.name().map(drop)

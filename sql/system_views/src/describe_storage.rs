@@ -4,7 +4,6 @@ use super::cell::{array, text};
 use super::describe::{oid_of, text_of};
 use super::partition_tree;
 use super::pg_catalog::pg_class::storage_of;
-use super::pg_catalog::pg_database::PG_DEFAULT;
 use catalog::{CatalogSnapshot, Oid, TableKind};
 use sql::resolve::statement_context::StatementContext;
 use sql::state::guc;
@@ -34,11 +33,17 @@ pub(super) fn of_storage(view: &StatementContext, name: &str, args: &[Datum]) ->
         "pg_filenode_relation" => relation_stored_as(catalog, oid_of(args.get(1)))
             .filter(|oid| !view.is_in_other_database(*oid))
             .map_or(Datum::Null, Datum::Oid),
-        "pg_tablespace_location" => text(""),
+        "pg_tablespace_location" => {
+            text(catalog.tablespace(first).map(|own| own.location.clone()).unwrap_or_default())
+        }
         "pg_tablespace_databases" => {
-            // All of them are in `pg_default`.
-            let databases = catalog.databases().filter(|_| first == PG_DEFAULT);
-            oids_as_numbers(databases.map(|found| found.oid))
+            let tables =
+                catalog.tables().filter(|table| table.tablespace != 0 && table.tablespace == first);
+            let of_tables = tables.filter_map(|table| Some(catalog.schema(table.schema)?.database));
+            let databases = catalog.databases().map(|found| found.oid);
+            let databases =
+                databases.filter(|found| catalog.tablespace_of_database(*found) == first);
+            oids_as_numbers(databases.chain(of_tables).collect::<std::collections::BTreeSet<Oid>>())
         }
         _ => return None,
     })

@@ -191,12 +191,7 @@ fn single(view: &StatementContext, class: Oid, word: &str, name: &str) -> SqlRes
         // PostgreSQL's own languages and access methods are the only ones.
         "language" => row("pg_language", &[("lanname", name)]),
         "access method" => row("pg_am", &[("amname", name)]),
-        // Only the two tablespaces are there that PostgreSQL always has.
-        "tablespace" => match name {
-            "pg_default" => Some(1663),
-            "pg_global" => Some(1664),
-            _ => None,
-        },
+        "tablespace" => catalog.tablespace_named(name).map(|tablespace| tablespace.oid),
         _ => None,
     };
 

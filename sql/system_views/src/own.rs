@@ -258,6 +258,13 @@ fn composite_named(view: &StatementContext, schema: Oid, name: &str) -> Option<A
     composite(view.catalog.get::<Type>(oid).filter(|ty| ty.name == name)?)
 }
 
+/// The tablespace of a table and its indexes, unless that is the database's.
+pub(super) fn tablespace_name(view: &StatementContext, table: &Table) -> Option<String> {
+    let usual = view.catalog.tablespace_of_database(view.shared.database);
+    let own = view.catalog.tablespace(table.tablespace).filter(|own| own.oid != usual);
+    own.map(|own| own.name.clone())
+}
+
 /// The name of a role.
 pub(super) fn role_name(view: &StatementContext, role: Oid) -> Option<&str> {
     view.catalog.role(role).map(|role| role.name.as_str())

@@ -17,8 +17,8 @@ const PREFETCH_FROM: usize = 128;
 pub(crate) async fn size(view: &StatementContext, function: &str, object: Option<&Datum>) -> Datum {
     measure(view, asked_tables(view, function, object)).await;
     let bytes = match function {
-        // There is one tablespace, which has all tables.
-        "pg_tablespace_size" => Some(view.catalog.tables().map(|table| whole(view, table)).sum()),
+        "pg_tablespace_size" => tablespace(view, object)
+            .map(|tables| tables.iter().map(|table| whole(view, table)).sum()),
         "pg_database_size" => database(view, object).map(|database| all_tables(view, database)),
         _ => match object {
             Some(Datum::Oid(oid)) if sql::resolve::toast::by_oid(view, *oid).is_some() => Some(0),
@@ -29,13 +29,31 @@ pub(crate) async fn size(view: &StatementContext, function: &str, object: Option
     bytes.map_or(Datum::Null, |bytes: u64| Datum::Int8(bytes as i64))
 }
 
+/// The tables in a tablespace.
+fn tablespace<'v>(
+    view: &'v StatementContext,
+    object: Option<&Datum>,
+) -> Option<Vec<&'v Arc<Table>>> {
+    let found = match object? {
+        Datum::Oid(oid) => view.catalog.tablespace(*oid)?,
+        Datum::Text(name) => view.catalog.tablespace_named(name)?,
+        _ => return None,
+    };
+    Some(
+        view.catalog
+            .tables()
+            .filter(|table| view.catalog.tablespace_of(table) == found.oid)
+            .collect(),
+    )
+}
+
 fn asked_tables<'v>(
     view: &'v StatementContext,
     function: &str,
     object: Option<&Datum>,
 ) -> Vec<&'v Arc<Table>> {
     match (function, object) {
-        ("pg_tablespace_size", _) => view.catalog.tables().collect(),
+        ("pg_tablespace_size", _) => tablespace(view, object).unwrap_or_default(),
         ("pg_database_size", _) => {
             database(view, object).map_or_else(Vec::new, |database| tables_in(view, database))
         }

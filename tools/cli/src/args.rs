@@ -110,6 +110,9 @@ pub struct StartArgs {
     /// Address under which other nodes reach this one [default: the one it listens on].
     #[arg(long, value_name = "H:P")]
     pub advertise_rpc: Option<String>,
+    /// Replicas are spread over regions, and tablespaces say in which they belong.
+    #[arg(long, value_name = "NAME")]
+    pub region: Option<String>,
     /// Nodes of one zone may fail together, so replicas are kept in different ones.
     #[arg(long, value_name = "NAME")]
     pub zone: Option<String>,
@@ -156,6 +159,9 @@ pub(crate) struct DemoArgs {
     /// Without the sample shop and its load.
     #[arg(long)]
     pub empty: bool,
+    /// Spread the nodes over three distant regions, which can be cut off.
+    #[arg(long)]
+    pub regions: bool,
     /// `--tls-dir`.
     #[arg(from_global)]
     pub tls_dir: Option<PathBuf>,

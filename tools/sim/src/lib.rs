@@ -35,6 +35,7 @@ mod node;
 mod non_voters;
 mod placement;
 mod recovery;
+mod regions;
 mod regroup;
 mod run;
 mod scenario;

@@ -135,7 +135,7 @@ pub(crate) async fn run(clients: Clients, trouble: Trouble, end: u64) {
 
 /// How long a fault lasts: often longer than leases, the expiry of transactions and of locks, the patience of
 /// requests and the retention of records.
-fn lasting(world: &Executor) -> Duration {
+pub(crate) fn lasting(world: &Executor) -> Duration {
     let (low, high) = match world.random(|rng| rng.random_range(0..10)) {
         0..4 => (20, 3_000),
         4..8 => (5_000, 9_500),

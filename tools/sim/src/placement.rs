@@ -112,6 +112,7 @@ fn is_sound(layout: &Layout) -> bool {
         range.voters.len() == 3
             && own.len() == 3
             && !range.is_changing
+            && crate::regions::follows_rule(layout, range)
             && range.non_voters.iter().all(|node| zones.contains_key(node))
     })
 }

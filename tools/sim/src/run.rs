@@ -12,12 +12,13 @@ use crate::nemesis::{self, Fault, Trouble};
 use crate::network::Weather;
 use crate::placement;
 use crate::recovery;
+use crate::regions;
 use crate::regroup;
 use crate::scenario::Scenario;
 use crate::theme::{Theme, Themes};
 use crate::upgrade::Operator;
 use crate::workload::statements::backups::{self, Copies};
-use crate::workload::statements::ddl_fault;
+use crate::workload::statements::{ddl_fault, pinned};
 use crate::workload::{bank, duty, statements};
 use base::zoo::Bug;
 use base::{KvError, NodeId};
@@ -41,6 +42,8 @@ const SILENCE: Duration = Duration::from_secs(150);
 const BIRTH_MAX: Duration = Duration::from_secs(60);
 /// How long clients may take to come to an end once all is well again: longer than any deadline.
 const CLIENTS_MAX: Duration = Duration::from_secs(90);
+/// The same across regions. Their DDL takes turns, and a concurrent index build has a hundred round trips.
+const DISTANT_CLIENTS_MAX: Duration = Duration::from_secs(400);
 /// How long the final checks may take.
 const CHECKS_MAX: Duration = Duration::from_secs(300);
 /// Concurrent clients.
@@ -105,6 +108,9 @@ fn exercise(clients: &Clients, climate: Climate, founders: u64) {
         step(clients, "the start of placement", placement::switch_on(clients.clone()));
     }
 
+    if themes.has(Theme::Regions) {
+        step(clients, "the first rules", regions::begin(clients.clone()));
+    }
     if themes.has(Theme::Colocation) {
         step(clients, "the first splits", colocation::begin(clients.clone()));
     }
@@ -175,6 +181,15 @@ fn start_faults(
     }
     if themes.has(Theme::NonVoters) {
         executor.spawn(Owner::OUTSIDE, Box::pin(crate::non_voters::run(clients.clone(), end)));
+    }
+    if themes.has(Theme::Regions) {
+        executor.spawn(Owner::OUTSIDE, Box::pin(regions::cut_off(clients.clone(), end)));
+        executor.spawn(Owner::OUTSIDE, Box::pin(regions::watch(clients.clone(), end)));
+        executor.spawn(Owner::OUTSIDE, Box::pin(pinned::run(clients.clone(), end)));
+        let known = Arc::default();
+        let readers =
+            (0..4).map(|_| pinned::use_register(clients.clone(), Arc::clone(&known), end));
+        readers.for_each(|reader| executor.spawn(Owner::OUTSIDE, Box::pin(reader)));
     }
     if themes.has(Theme::Damage) {
         executor.spawn(Owner::OUTSIDE, Box::pin(crate::damage::run(clients.clone(), end)));
@@ -385,7 +400,8 @@ async fn fill(clients: &Clients) -> bool {
 /// Lets the clients come to an end, then checks.
 fn finish(clients: &Clients, themes: Themes, mirror: Option<u64>) {
     let waiting = clients.clone();
-    let all_ended = until_done(clients, CLIENTS_MAX, async move {
+    let limit = if themes.has(Theme::Regions) { DISTANT_CLIENTS_MAX } else { CLIENTS_MAX };
+    let all_ended = until_done(clients, limit, async move {
         while waiting.running.load(Ordering::Relaxed) > 0 {
             waiting.cluster.executor.sleep(Duration::from_millis(50)).await;
         }
@@ -401,6 +417,9 @@ fn finish(clients: &Clients, themes: Themes, mirror: Option<u64>) {
     if themes.places() && !until_done(clients, CHECKS_MAX, placement::come_to_rest(clients.clone()))
     {
         clients.model.violation("the cluster does not come to rest".into());
+    }
+    if themes.has(Theme::Regions) {
+        step(clients, "the look at the regions", regions::check_at_rest(clients.clone()));
     }
     if themes.has(Theme::Colocation) {
         step(clients, "the look at the groups", colocation::check_at_rest(clients.clone()));

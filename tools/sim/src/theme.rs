@@ -13,6 +13,8 @@ pub enum Theme {
     Upgrade,
     /// It places its replicas by itself, and nodes are drained or lost.
     Placement,
+    /// The same in three distant regions, which are cut off now and then. Some tables are pinned to two of them.
+    Regions,
     /// Jobs read the feed: a mirror of some keys, or backups and restores.
     Jobs,
     /// Transfers and sessions turn their writes into intents as early as they can.
@@ -132,9 +134,19 @@ impl Themes {
             let mix = Themes(DIMENSIONS.map(|all| all[rng.random_range(0..all.len())]));
             let count = mix.0.iter().filter(|theme| **theme != Theme::Plain).count();
             if count > 1 && mix.can_be_checked(Scenario::of(seed)) {
-                return mix;
+                return if seed.is_multiple_of(2) {
+                    mix.across_regions(Scenario::of(seed))
+                } else {
+                    mix
+                };
             }
         }
+    }
+
+    /// Rules need SQL, and a colocated cluster has nodes with other roles.
+    fn across_regions(self, scenario: Scenario) -> Themes {
+        let fits = scenario.has_sql() && !self.has(Theme::Colocation);
+        Themes(self.0.map(|own| if fits && own == Theme::Placement { Theme::Regions } else { own }))
     }
 
     fn can_be_checked(self, scenario: Scenario) -> bool {
@@ -149,7 +161,7 @@ impl Themes {
     }
 
     pub(crate) fn has(self, theme: Theme) -> bool {
-        self.0.contains(&theme)
+        self.0.contains(&theme) || theme == Theme::Placement && self.0.contains(&Theme::Regions)
     }
 
     /// [`Theme::Plain`] if it has none of them.

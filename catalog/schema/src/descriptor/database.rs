@@ -24,6 +24,8 @@ pub struct Database {
     pub has_revised_stems: bool,
     /// Since [`base::Version::UNICODE_KEYS`].
     pub has_stems_of_18: bool,
+    /// That of its tables unless they name another; 0 for `pg_default`. Since [`base::Version::REGIONS`].
+    pub tablespace: Oid,
     pub unknown: UnknownFields,
 }
 record!(Database {
@@ -34,7 +36,8 @@ record!(Database {
     5: built_in,
     6: locale,
     7: has_revised_stems,
-    8: has_stems_of_18
+    8: has_stems_of_18,
+    9: tablespace
 });
 
 impl Database {
@@ -66,5 +69,9 @@ impl Object for Database {
 
     fn names(&self) -> Vec<Name> {
         vec![Name::new(NameKind::Database, 0, &self.name)]
+    }
+
+    fn refers_to(&self) -> Vec<Oid> {
+        vec![self.tablespace]
     }
 }

@@ -29,6 +29,7 @@ mod sequence;
 mod statistics;
 mod subscription;
 mod table;
+mod tablespace;
 mod text_search;
 mod trigger;
 mod unknown;
@@ -70,6 +71,7 @@ pub use sequence::{OwnedBy, Sequence};
 pub use statistics::{StatisticsExpression, StatisticsObject};
 pub use subscription::Subscription;
 pub use table::{OnCommit, PartComment, Table, TableKind};
+pub use tablespace::{PG_DEFAULT, PG_GLOBAL, Tablespace};
 pub use text_search::{Mapping, SearchConfiguration, SearchDictionary};
 pub use trigger::{Trigger, TriggerFiring, TriggerTiming};
 pub use unknown::Unknown;
@@ -155,6 +157,7 @@ kinds! {
     Collation = 19,
     SearchConfiguration = 20,
     SearchDictionary = 21,
+    Tablespace = 22,
 }
 
 #[cfg(test)]

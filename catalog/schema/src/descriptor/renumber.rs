@@ -45,7 +45,7 @@ impl Descriptor {
             Descriptor::Function(function) => places.function(Arc::make_mut(function)),
             Descriptor::Role(role) => places.role(Arc::make_mut(role)),
             Descriptor::Database(database) => {
-                Arc::make_mut(database)
+                fields!(database: tablespace)
                     .built_in
                     .iter_mut()
                     .for_each(|own| places.acl(&mut own.acl));
@@ -80,7 +80,7 @@ impl Descriptor {
                 );
             }
             Descriptor::SearchDictionary(dictionary) => _ = fields!(dictionary: base),
-            Descriptor::Collation(_) | Descriptor::Unknown(_) => {}
+            Descriptor::Collation(_) | Descriptor::Tablespace(_) | Descriptor::Unknown(_) => {}
         }
     }
 }
@@ -133,6 +133,7 @@ impl Places<'_> {
             &mut table.row_type,
             &mut table.array_type,
             &mut table.of_type,
+            &mut table.tablespace,
         ]);
         self.all(table.parents.iter_mut().chain(&mut table.children));
         self.all(table.constraint_comments.iter_mut().map(|own| &mut own.part));

@@ -87,6 +87,8 @@ pub struct Table {
     pub truncations: u64,
     /// No row expires before this time, in microseconds since 1970. Since [`base::Version::EXPIRY_GRACE`].
     pub expires_from: u64,
+    /// 0 for that of its database. Since [`base::Version::REGIONS`].
+    pub tablespace: Oid,
     pub unknown: UnknownFields,
 }
 record!(Table {
@@ -124,6 +126,7 @@ record!(Table {
     82: truncations,
     90: toast_options,
     91: expires_from,
+    92: tablespace,
     50: has_former_key,
 });
 
@@ -153,6 +156,7 @@ impl Object for Table {
         // Statistics objects may be in other schemas than their table.
         let schemas = self.statistics.iter().map(|object| object.schema);
         let all = keys.chain(self.parents.iter().copied()).chain(types).chain(of);
+        let all = all.chain(Some(self.tablespace).filter(|oid| *oid > types::BUILT_IN_MAX));
         all.chain(schemas.filter(|schema| *schema != self.schema)).collect()
     }
 

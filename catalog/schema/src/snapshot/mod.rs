@@ -3,6 +3,7 @@
 //! value is made from the last one by its changes, and shares the rest with it ([`Map`]).
 
 mod partitions;
+mod tablespaces;
 mod versions;
 
 pub use versions::{SystemObjects, split_stored_path, stored_path};
@@ -246,6 +247,11 @@ impl CatalogSnapshot {
     /// The table whose data lies under this storage id: whose is a key?
     pub fn table_by_storage(&self, storage_id: u32) -> Option<&Arc<Table>> {
         self.table(*self.storage.get(&storage_id)?)
+    }
+
+    /// The table with this storage, or else with the next higher one.
+    pub fn table_from_storage(&self, first: u32) -> Option<&Arc<Table>> {
+        self.table(self.storage.from(|id| id.cmp(&first)).next()?.1)
     }
 
     /// All tables, virtual ones included.

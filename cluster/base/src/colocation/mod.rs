@@ -45,6 +45,8 @@ pub struct TableKeys {
     pub option: TableOption,
     /// Where its database prefers to have its leaders.
     pub leader_zone: Option<String>,
+    /// That whose rule it follows.
+    pub tablespace: Since<{ Version::REGIONS.0 }, u32>,
 }
 
 /// The table option `colocation`.
@@ -72,6 +74,10 @@ pub struct ColocationReport {
     pub needs: Needs<{ Version::INTEGRITY.0 }>,
     /// Those that its open transactions have placed.
     pub new_indexes: Since<{ Version::SPAN_TRANSFERS.0 }, Vec<NewIndex>>,
+    /// It goes with the tables.
+    pub tablespaces: Since<{ Version::REGIONS.0 }, crate::regions::TablespaceReport>,
+    /// Those that its open transactions and its restores have placed.
+    pub new_storages: Since<{ Version::REGIONS.0 }, Vec<u32>>,
 }
 
 /// An index that the committed catalog does not show yet.

@@ -35,8 +35,8 @@ pub(crate) struct Grouping {
     /// The keys of the databases that prefer a zone.
     pub(super) zones: BTreeMap<String, SpanSet>,
     groups: Vec<Vec<(u32, u16)>>,
-    /// The last group of each class of columns and family of types.
-    open: BTreeMap<(ColumnRef, u32), usize>,
+    /// The last group of each class of columns, family of types and tablespace.
+    open: BTreeMap<(ColumnRef, u32, u32), usize>,
 }
 
 /// An index.
@@ -46,6 +46,8 @@ pub(super) struct IndexView {
     pub(super) key: Option<LeadingColumn>,
     /// Why it is left alone, if it is.
     exemption: Option<&'static str>,
+    /// No group or set spans two.
+    tablespace: u32,
 }
 
 impl Grouping {
@@ -56,20 +58,22 @@ impl Grouping {
             ..Grouping::default()
         };
         for table in tables {
+            let tablespace = table.tablespace.0;
             for &(index, key) in &table.indexes {
                 let exemption = (table.option == TableOption::Off).then_some(BY_OPTION);
                 let exemption =
                     exemption.or(table.spread.contains(&index).then_some("hash buckets"));
                 grouping.indexes.insert(
                     (table.storage, index),
-                    IndexView { name: (table.oid, index), key, exemption },
+                    IndexView { name: (table.oid, index), key, exemption, tablespace },
                 );
 
                 // The keys of chunks begin like those of their rows.
                 if index == PRIMARY_INDEX
                     && observations.contains_key(&Observation::LargeValues(table.oid))
                 {
-                    let chunks = IndexView { name: (table.oid, CHUNK_INDEX), key, exemption };
+                    let chunks =
+                        IndexView { name: (table.oid, CHUNK_INDEX), key, exemption, tablespace };
                     grouping.indexes.insert((table.storage, CHUNK_INDEX), chunks);
                 }
             }
@@ -85,11 +89,15 @@ impl Grouping {
     }
 
     fn form_groups(&mut self) {
-        let mut open: BTreeMap<(ColumnRef, u32), usize> = BTreeMap::new();
+        let mut open: BTreeMap<(ColumnRef, u32, u32), usize> = BTreeMap::new();
         for (place, index) in self.indexes.iter().filter(|(_, index)| index.exemption.is_none()) {
-            let class = index
-                .key
-                .map(|key| (self.columns.classes.root((index.name.0, key.column)), key.family));
+            let class = index.key.map(|key| {
+                (
+                    self.columns.classes.root((index.name.0, key.column)),
+                    key.family,
+                    index.tablespace,
+                )
+            });
             let found = class.and_then(|class| open.get(&class).copied());
             let group = found
                 .filter(|group| self.groups[*group].len() < MEMBERS_MAX)
@@ -109,7 +117,7 @@ impl Grouping {
     pub(super) fn group_for(&mut self, new: &NewIndex) -> Option<Vec<(u32, u16)>> {
         let rows = self.indexes.get(&(new.storage, PRIMARY_INDEX))?;
         let (column, is_off) = ((rows.name.0, new.key.column), rows.exemption == Some(BY_OPTION));
-        let class = (self.columns.classes.root(column), new.key.family);
+        let class = (self.columns.classes.root(column), new.key.family, rows.tablespace);
 
         // A class with too many members has several groups, by the order of their keys.
         let sibling =
@@ -131,7 +139,8 @@ impl Grouping {
                 (&table.option, self.group_of.get(&rows))
             {
                 self.declared.entry(group).or_insert(rows);
-                let first = *firsts.entry((table.database, name)).or_insert(group);
+                let first =
+                    *firsts.entry((table.database, name, table.tablespace.0)).or_insert(group);
                 pairs.extend((first != group).then_some((first, group)));
             }
         }
@@ -144,6 +153,9 @@ impl Grouping {
                 pairs.extend(undeclared(one).zip(undeclared(other)));
             }
         }
+
+        let tablespace = |group: &usize| self.indexes[&self.groups[*group][0]].tablespace;
+        pairs.retain(|(one, other)| tablespace(one) == tablespace(other));
 
         let mut sets = Classes::default();
         for (one, other) in &pairs {

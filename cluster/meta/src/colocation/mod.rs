@@ -23,6 +23,7 @@ pub use probes::IndexKey;
 use crate::placement::{Goal, Layout, Leftover};
 use base::colocation::{ColocationReport, CommitSample, TableKeys};
 use base::layout::split_key;
+use base::regions::TablespaceReport;
 use base::{MonoTime, Span, SpanSet, Timestamp};
 use history::History;
 use new_indexes::NewIndexes;
@@ -49,6 +50,7 @@ const REPORTS_WAIT: Duration = Duration::from_secs(3);
 #[derive(Debug, Default)]
 pub struct Colocator {
     tables: Vec<TableKeys>,
+    tablespaces: TablespaceReport,
     new_indexes: NewIndexes,
     first_report: Option<MonoTime>,
     /// `None` until a node has told the tables.
@@ -91,6 +93,7 @@ impl Colocator {
         if let Some(tables) = report.tables {
             self.grouped_by.take_if(|_| tables != self.tables);
             (self.tables, self.catalog_version) = (tables, Some(report.catalog_version));
+            self.tablespaces = report.tablespaces.0;
         }
         is_wanted
     }
@@ -98,6 +101,11 @@ impl Colocator {
     /// Up to here it knows the catalog.
     pub(crate) fn catalog_version(&self) -> Option<Timestamp> {
         self.catalog_version
+    }
+
+    /// The latest catalog that a node has told, with its version.
+    pub(crate) fn catalog(&self) -> Option<(Timestamp, &[TableKeys], &TablespaceReport)> {
+        Some((self.catalog_version?, &self.tables, &self.tablespaces))
     }
 
     /// Revises the observations by the new commits, twice a window.

@@ -1,4 +1,4 @@
-//! Keeps the voters of each group in different zones, and spreads replicas by their size.
+//! Keeps the voters of each group in different regions and zones, and spreads replicas by their size.
 
 use super::Round;
 use super::layout::{Health, Layout, RangeView, Reason};
@@ -79,11 +79,11 @@ impl Round<'_> {
         let found = for_zones
             .or_else(|| givers.iter().find_map(|giver| self.on_emptier_node(range, giver)));
         if let Some((from, to, reason)) = found {
-            // A leader that has left its preferred zone would be brought back before the change.
+            // A leader that has left its preferred zone or region would be brought back before the change.
             let change = Action::Change { add: vec![to], remove: vec![from] };
-            match range.leader_zone {
-                Some(_) => self.take(range, change, reason),
-                None => self.take_change(range, change, reason),
+            match range.leader_zone.is_some() || range.home.rule.is_some() {
+                true => self.take(range, change, reason),
+                false => self.take_change(range, change, reason),
             }
         }
     }
@@ -93,15 +93,21 @@ impl Round<'_> {
         range: &RangeView,
         giver: &Holder<'_>,
     ) -> Option<(NodeId, NodeId, Reason)> {
-        let (from, crowd) = (giver.view.id, self.tally.beside(giver, &range.voters));
-        if crowd == 0 {
+        let (from, crowding) = (giver.view.id, self.tally.crowding(range, giver, &range.voters));
+        let is_best = !self.tally.has_regions || (crowding.in_region, crowding.rank) == (0, 0);
+        if crowding.in_zone == 0 && is_best {
             return None;
         }
+
         let rest = without(range, from);
         let mut idle =
             self.tally.takers().filter(|taker| taker.incoming == 0 && taker.suits(range));
-        let taker = idle.find(|taker| self.tally.beside(taker, &rest) < crowd)?;
-        Some((from, taker.view.id, Reason::SameZone(from)))
+        let taker = idle.find(|taker| self.tally.crowding(range, taker, &rest) < crowding)?;
+        let reason = match taker.region == giver.region {
+            true => Reason::SameZone(from),
+            false => Reason::SameRegion(from),
+        };
+        Some((from, taker.view.id, reason))
     }
 
     fn on_emptier_node(
@@ -127,14 +133,15 @@ impl Round<'_> {
         Some((giver.view.id, taker.view.id, Reason::Replicas(giver.replicas, taker.replicas)))
     }
 
-    /// True if a move puts no more voters into one zone, and takes none from the preferred one.
+    /// True if a move puts no more voters into one region or zone, and takes none from the preferred one.
     pub(super) fn keeps_zones(
         &self,
         range: &RangeView,
         giver: &Holder<'_>,
         taker: &Holder<'_>,
     ) -> bool {
-        let crowd = |node: &Holder<'_>| self.tally.beside(node, &range.voters);
+        let crowd =
+            |node: &Holder<'_>| self.tally.crowding(range, node, &without(range, giver.view.id));
         let is_preferred = range.leader_zone.as_ref() == Some(&giver.view.zone);
         taker.zone == giver.zone || (crowd(taker) <= crowd(giver) && !is_preferred)
     }

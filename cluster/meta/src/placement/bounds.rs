@@ -23,6 +23,7 @@ impl RangeView {
         let higher = if self.spans.start() < other.spans.start() { other } else { self };
         higher.may_merge
             && self.leader_zone == other.leader_zone
+            && self.home.is_shared_with(&other.home)
             && RangeDescriptor::can_hold_both(&self.spans, &other.spans)
     }
 
@@ -138,6 +139,7 @@ impl Round<'_> {
             range.voters.contains(&node.view.id)
                 || (range.voters.len() >= 3 && node.view.may_hold(range.range))
         });
+        let nodes = nodes.filter(|node| self.is_in_leading_region(range, node));
         let (preferred, others): (Vec<_>, Vec<_>) =
             nodes.partition(|node| range.leader_zone.as_ref() == Some(&node.view.zone));
         let nodes = if preferred.is_empty() { others } else { preferred };
@@ -150,7 +152,9 @@ impl Round<'_> {
 
     pub(super) fn merge(&mut self, layout: &Layout) {
         let mut waiting = Vec::new();
-        for (one, other) in neighbours(layout) {
+        for (one, other) in
+            neighbours(layout).into_iter().chain(super::regions::kin(layout, self.goal))
+        {
             // Two ranges can meet at several bounds, and always the same one has to move.
             let (left, right) = (&layout.ranges[one.min(other)], &layout.ranges[one.max(other)]);
             let bytes = left.bytes + right.bytes;

@@ -3,8 +3,10 @@
 use super::Colocation;
 use base::meta_api::DiskState;
 use base::placement::PlacementMode;
+use base::regions::PlacementRule;
 use base::{MergePhase, NodeId, RangeDescriptor, RangeId, SpanSet};
 use std::fmt;
+use std::sync::Arc;
 
 /// The cluster as the leader of meta sees it.
 #[derive(Clone, Debug, Default)]
@@ -36,6 +38,8 @@ pub struct NodeView {
     pub id: NodeId,
     /// Empty: it shares its zone with no other.
     pub zone: String,
+    /// Empty for none.
+    pub region: String,
     pub health: Health,
     pub is_draining: bool,
     pub is_damaged: bool,
@@ -114,6 +118,30 @@ pub struct RangeView {
     pub demand: Demand,
     /// The zone in which its database wants it led.
     pub leader_zone: Option<String>,
+    pub home: Home,
+}
+
+/// The tablespace of a range.
+#[derive(Clone, Debug, Default)]
+pub struct Home {
+    pub tablespace: u32,
+    pub rule: Option<Arc<PlacementRule>>,
+    /// Its keys of one other tablespace, if it has any.
+    pub foreign: SpanSet,
+    /// A session is bringing a new storage in it to its regions.
+    pub is_being_placed: bool,
+    /// How many of its spans begin or end at a storage of another tablespace.
+    pub borders: usize,
+}
+
+impl Home {
+    /// True if keys may pass between the two ranges.
+    pub(super) fn is_shared_with(&self, other: &Home) -> bool {
+        self.tablespace == other.tablespace
+            && self.foreign.is_empty()
+            && other.foreign.is_empty()
+            && self.borders + other.borders <= RangeDescriptor::SPANS_MAX / 2
+    }
 }
 
 /// Where a range's load comes from, and how well it is known.
@@ -155,6 +183,11 @@ impl RangeView {
         self.range != RangeId::META && self.spans.start().is_empty()
     }
 
+    /// The place of a node's region in its rule. `None` if the node may have no voter.
+    pub(crate) fn rank(&self, node: &NodeView) -> Option<usize> {
+        self.home.rule.as_ref().map_or(Some(0), |rule| rule.rank(&node.region))
+    }
+
     /// The nodes of its voters and non-voters.
     pub(crate) fn holders(&self) -> impl Iterator<Item = NodeId> {
         self.voters.iter().chain(&self.non_voters).copied()
@@ -178,6 +211,7 @@ impl RangeView {
             may_merge: descriptor.merging.0.is_allowed,
             demand: Demand::default(),
             leader_zone: None,
+            home: Home::default(),
             voters,
             leader: leader.unwrap_or_default(),
             bytes,
@@ -237,6 +271,11 @@ pub enum Reason {
     SameKey(RangeId),
     Affinity(RangeId),
     OwnZone,
+    OwnTablespace,
+    /// The rule of the range has no place for a replica on this node.
+    OutsideRegions(NodeId),
+    FirstRegion,
+    SameRegion(NodeId),
     Dropped,
     /// The bytes of two neighbours.
     Small(u64),
@@ -279,6 +318,14 @@ impl fmt::Display for Reason {
             Reason::SameKey(range) => write!(f, "colocated by key with range {}", range.0),
             Reason::Affinity(range) => write!(f, "commits with range {}", range.0),
             Reason::OwnZone => f.write_str("a database in it prefers a zone"),
+            Reason::OwnTablespace => f.write_str("keys of another tablespace"),
+            Reason::OutsideRegions(node) => {
+                write!(f, "node {} is outside the regions of the tablespace", node.0)
+            }
+            Reason::FirstRegion => f.write_str("the tablespace prefers that region"),
+            Reason::SameRegion(node) => {
+                write!(f, "another region suits the replica on node {} better", node.0)
+            }
             Reason::Dropped => f.write_str("keys of dropped tables or indexes"),
             Reason::Small(bytes) => write!(f, "{bytes} bytes with its quiet neighbour"),
             Reason::Caller(node) => write!(f, "mostly used through node {}", node.0),

@@ -1,4 +1,4 @@
-//! Decides where ranges are led (`docs/design/placement.md#leader-placement`): in the preferred zone, then at
+//! Decides where ranges are led (`docs/design/placement.md#leader-placement`): in the first region, in the preferred zone, then at
 //! their callers, then by load, then by number. **A later rule never undoes an earlier one.**
 
 use super::Round;
@@ -63,8 +63,9 @@ impl<'a> Round<'a> {
                 matches!(node.view.health, Health::Live | Health::Starting)
                     && node.view.may_hold(range.range)
             });
-            let best =
-                fit.min_by_key(|node| (!self.may_lead(range, node), node.load, node.leaders));
+            let best = fit.min_by_key(|node| {
+                (!self.may_lead(range, node), range.rank(node.view), node.load, node.leaders)
+            });
             if let Some(node) = best.map(|node| node.view.id) {
                 self.take(range, Action::Transfer(node), Reason::Slow(range.leader));
             }
@@ -187,7 +188,9 @@ impl<'a> Round<'a> {
                 busiest.filter(|_| meta.demand.is_shared).map(|node| (node, Reason::Busiest(node)))
             }
         };
-        if let Some((node, reason)) = target.filter(|(node, _)| tally.is_up(*node)) {
+        let is_fit =
+            |node: NodeId| tally.is_up(node) && self.is_in_leading_region(meta, tally.node(node));
+        if let Some((node, reason)) = target.filter(|(node, _)| is_fit(*node)) {
             self.lead_on(meta, node, reason);
         }
     }
@@ -308,10 +311,12 @@ impl<'a> Round<'a> {
                 other.view.holds_ranges
                     && other.view.health != Health::Slow
                     && other.view.zone == *zone
+                    && self.is_in_leading_region(range, other)
             })
         };
         node.view.may_hold(range.range)
             && node.view.health != Health::Slow
+            && self.is_in_leading_region(range, node)
             && range
                 .leader_zone
                 .as_ref()

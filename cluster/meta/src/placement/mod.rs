@@ -1,11 +1,11 @@
 //! Decides what the cluster does to its ranges next. [`plan`] is a pure function of a [`Layout`].
 //!
-//! In the order of urgency: repair, relieve slow nodes, add non-voters, regroup, split, merge, remove non-voters, keep zones apart, spread replicas, spread leaders.
+//! In the order of urgency: repair, separate tablespaces, relieve slow nodes, lead in the first region, add non-voters, regroup, split, merge, remove non-voters, keep zones apart, spread replicas, spread leaders.
 //!
 //! * **One step a range at a time**, and only for a range whose majority is alive.
 //! * **No step leaves a range with fewer voters than it should have**: a replacement adds and removes in
 //!   one change.
-//! * **No step of balancing puts more voters into one zone.**
+//! * **No step of balancing puts more voters into one region or zone, and no step puts one outside its rule.**
 //! * **It comes to rest**: each step of balancing makes the sum of the squares of the nodes' figures smaller,
 //!   and two ranges merge only far below the size and the load at which they would split.
 
@@ -15,12 +15,14 @@ mod bounds;
 mod layout;
 mod leaders;
 mod non_voters;
+mod regions;
 mod regroup;
 mod repair;
 mod tally;
 
 pub use bottleneck::bottleneck;
-pub use layout::{Demand, Goal, Health, Layout, NodeView, RangeView, ReadDemand, Reason};
+pub use layout::{Demand, Goal, Health, Home, Layout, NodeView, RangeView, ReadDemand, Reason};
+pub(crate) use regions::{breaks_rule, storage_step};
 pub use regroup::{Colocation, Handover, Leftover};
 
 use base::placement::{Action, PlacementMode, Step};
@@ -58,21 +60,13 @@ impl Pending {
 
 /// The steps to begin now.
 pub fn plan(layout: &Layout, goal: &Goal, pending: &Pending) -> Vec<(Step, Reason)> {
-    let mut round = Round {
-        goal,
-        tally: Tally::of(layout, goal),
-        reshapes_max: bounds::RESHAPES_MIN.max(layout.shards() / 2),
-        busy: pending.failed.clone(),
-        occupied: &pending.occupied,
-        transferring: BTreeSet::new(),
-        steps: Vec::new(),
-    };
-    round.count_pending(layout, pending);
-
+    let mut round = Round::new(layout, goal, pending);
     if goal.mode >= PlacementMode::Repair {
         round.repair(layout);
+        round.separate_tablespaces(layout);
         round.evict_non_voters(layout);
         round.relieve_slow_nodes(layout);
+        round.follow_regions(layout);
     }
 
     // Repairs do not wait for a long series of transfers.
@@ -106,7 +100,21 @@ struct Round<'a> {
     steps: Vec<(Step, Reason)>,
 }
 
-impl Round<'_> {
+impl<'a> Round<'a> {
+    fn new(layout: &'a Layout, goal: &'a Goal, pending: &'a Pending) -> Round<'a> {
+        let mut round = Round {
+            goal,
+            tally: Tally::of(layout, goal),
+            reshapes_max: bounds::RESHAPES_MIN.max(layout.shards() / 2),
+            busy: pending.failed.clone(),
+            occupied: &pending.occupied,
+            transferring: BTreeSet::new(),
+            steps: Vec::new(),
+        };
+        round.count_pending(layout, pending);
+        round
+    }
+
     fn count_pending(&mut self, layout: &Layout, pending: &Pending) {
         // One pass over the ranges, however many steps there are.
         let all = || pending.running.iter().chain(&pending.done);

@@ -42,10 +42,9 @@ impl Round<'_> {
     /// Removes the non-voters that must go. Nothing takes their place.
     pub(super) fn evict_non_voters(&mut self, layout: &Layout) {
         for range in &layout.ranges {
-            let evicted = range
-                .non_voters
-                .iter()
-                .filter_map(|node| Some((*node, self.eviction(self.tally.node(*node).view)?)));
+            let evicted = range.non_voters.iter().filter_map(|node| {
+                Some((*node, self.eviction(range, self.tally.node(*node).view)?))
+            });
             let (remove, reasons): (Vec<NodeId>, Vec<Reason>) = evicted.unzip();
             if let Some(reason) = reasons.first() {
                 self.change_non_voters(range, Vec::new(), remove, *reason);
@@ -53,9 +52,10 @@ impl Round<'_> {
         }
     }
 
-    fn eviction(&self, node: &NodeView) -> Option<Reason> {
+    fn eviction(&self, range: &RangeView, node: &NodeView) -> Option<Reason> {
         let reasons = [
             (!self.goal.has_read_leases, Reason::LeasesOff),
+            (!self.may_read(range, node), Reason::OutsideRegions(node.id)),
             (node.disk == DiskState::Low, Reason::LowDisk(node.id)),
             // A new leader of meta knows no reader before its first heartbeat.
             (node.is_up() && !node.holds_ranges && !node.is_reader, Reason::Role(node.id)),
@@ -182,7 +182,7 @@ impl Round<'_> {
         // A shard is needed as a voter first.
         let holder = self.tally.node(node);
         (holder.view.is_reader || range.voters.len() >= 3)
-            && self.eviction(holder.view).is_none()
+            && self.eviction(range, holder.view).is_none()
             && holder.has_room_for_non_voter(range)
     }
 

@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 /// A range sheds spans between indexes when it has so many.
 const GAPS_MAX: usize = 8;
+const BORDERS_MAX: usize = 1024;
 
 /// What belongs together, and what is not together yet.
 #[derive(Clone, Debug, Default)]
@@ -127,6 +128,7 @@ impl Round<'_> {
             self.tally.is_up(*node) && self.tally.node(*node).view.departure().is_none()
         };
         to.voters.len() == from.voters.len()
+            && to.home.is_shared_with(&from.home)
             && to.voters.iter().chain(&from.voters).all(stays)
             && to.holders().chain(from.holders()).all(|node| self.tally.is_up(node))
             && only_in(to, from).iter().all(|node| self.tally.node(*node).suits(from))
@@ -218,12 +220,18 @@ impl Round<'_> {
             let unused: SpanSet = unused.iter().skip(usize::from(is_fixed)).cloned().collect();
             let was_cut =
                 unused.iter().any(|span| span.start.len().max(span.end.len()) > INDEX_PREFIX_LEN);
-            if (!was_cut && unused.len() < GAPS_MAX) || range.spans.is_disjoint(&colocation.known) {
+
+            // Gaps between the storages of other tablespaces have no neighbour to merge with.
+            let gaps_max = GAPS_MAX + range.home.borders.min(BORDERS_MAX);
+            if (!was_cut && unused.len() < gaps_max) || range.spans.is_disjoint(&colocation.known) {
                 continue;
             }
 
             let homes = &homes[usize::from(is_fixed)..];
-            match homes.iter().find(|home| *home != at) {
+            match homes
+                .iter()
+                .find(|home| *home != at && range.home.is_shared_with(&layout.ranges[**home].home))
+            {
                 Some(home) if was_cut && self.may_transfer(range, colocation) => {
                     let spans = unused.iter().zip(homes).filter(|(_, own)| *own == home);
                     let keys = spans.map(|(span, _)| span.clone()).collect();
@@ -270,7 +278,7 @@ impl Round<'_> {
         self.transferring.extend(parts.iter().flat_map(|part| [part.from, part.to]));
     }
 
-    fn split_off(&mut self, range: &RangeView, keys: &SpanSet, reason: Reason) {
+    pub(super) fn split_off(&mut self, range: &RangeView, keys: &SpanSet, reason: Reason) {
         let keys = keys.intersect(&range.spans);
         if self.is_ready(range)
             && self.tally.splits < self.reshapes_max

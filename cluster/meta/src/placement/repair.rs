@@ -1,7 +1,7 @@
 //! Brings each group to its number of voters, on nodes that stay.
 
 use super::Round;
-use super::layout::{Layout, RangeView, Reason};
+use super::layout::{Layout, NodeView, RangeView, Reason};
 use super::tally::Holder;
 use base::placement::Action;
 use base::zoo::Bug;
@@ -41,8 +41,16 @@ impl Round<'_> {
     /// A voter that has to go, a dead one first.
     fn departure(&self, range: &RangeView) -> Option<(NodeId, Reason)> {
         let voters = range.voters.iter().map(|node| self.tally.node(*node).view);
-        let leaving = voters.filter_map(|view| Some((view, view.departure()?)));
-        leaving.min_by_key(|(view, _)| view.is_up()).map(|(view, reason)| (view.id, reason))
+        let outside = |view: &NodeView| {
+            let is_outside = range.rank(view).is_none() && !range.home.is_being_placed;
+            is_outside.then_some(Reason::OutsideRegions(view.id))
+        };
+        let leaving = voters.filter_map(|view| Some((view, view.departure().or(outside(view))?)));
+        leaving
+            .min_by_key(|(view, _)| {
+                (view.is_up(), view.departure().is_none() && view.id == range.leader)
+            })
+            .map(|(view, reason)| (view.id, reason))
     }
 
     /// Without a node to take its place, a voter stays: even a dead one may come back with its data.
@@ -83,7 +91,11 @@ impl Round<'_> {
 
         let node = range.voters.iter().copied().max_by_key(|node| {
             let holder = self.tally.node(*node);
-            (self.tally.beside(holder, &range.voters), *node != range.leader, holder.replicas)
+            (
+                self.tally.crowding(range, holder, &range.voters),
+                *node != range.leader,
+                holder.replicas,
+            )
         })?;
         Some((
             Action::Change { add: Vec::new(), remove: vec![node] },
@@ -91,16 +103,16 @@ impl Round<'_> {
         ))
     }
 
-    /// The best node for a replica beside `others`: in the emptiest zone, then with a non-voter to promote, then with the fewest replicas.
+    /// The best node for a replica beside `others`: in the emptiest region and zone, then with a non-voter to promote, then with the fewest replicas.
     /// If the nodes of that zone are busy, the range waits for them.
-    fn target(&self, range: &RangeView, others: &[NodeId]) -> Option<NodeId> {
+    pub(super) fn target(&self, range: &RangeView, others: &[NodeId]) -> Option<NodeId> {
         let is_free =
             |holder: &&Holder<'_>| holder.suits(range) && !others.contains(&holder.view.id);
         let is_busy = |holder: &Holder<'_>| holder.incoming >= INCOMING_MAX;
         let needs_copy = |holder: &Holder<'_>| !range.non_voters.contains(&holder.view.id);
         let free = self.tally.takers().filter(is_free);
         let best = free.min_by_key(|holder| {
-            (self.tally.beside(holder, others), is_busy(holder), needs_copy(holder))
+            (self.tally.crowding(range, holder, others), is_busy(holder), needs_copy(holder))
         })?;
         (!is_busy(best)).then_some(best.view.id)
     }
@@ -114,7 +126,8 @@ impl Round<'_> {
         let successors = others.iter().map(|node| self.tally.node(*node));
         let successor = successors
             .filter(|holder| holder.view.is_up() && holder.view.departure().is_none())
-            .min_by_key(|holder| holder.leaders);
+            .filter(|holder| range.rank(holder.view).is_some())
+            .min_by_key(|holder| (range.rank(holder.view), holder.leaders));
 
         match successor.filter(|_| removes_leader).map(|holder| holder.view.id) {
             Some(_) if self.tally.transfers >= super::balance::TRANSFERS_MAX => {}

@@ -14,6 +14,8 @@ pub(super) struct Holder<'a> {
     pub(super) view: &'a NodeView,
     /// The same number for nodes of one zone.
     pub(super) zone: usize,
+    /// The same for a region. All nodes without one share theirs.
+    pub(super) region: usize,
     /// The sum of their weights.
     pub(super) replicas: usize,
     pub(super) leaders: usize,
@@ -29,6 +31,14 @@ pub(super) struct Holder<'a> {
     non_voter_bytes: u64,
 }
 
+/// Voters spread over regions, then prefer the earlier regions of their rule, then spread over zones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Crowding {
+    pub(super) in_region: usize,
+    pub(super) rank: usize,
+    pub(super) in_zone: usize,
+}
+
 /// The numbers of all nodes, and of the running steps.
 pub(super) struct Tally<'a> {
     goal: &'a Goal,
@@ -36,6 +46,9 @@ pub(super) struct Tally<'a> {
     nodes: Vec<Holder<'a>>,
     /// The nodes that are up and stay, those with the fewest replicas first.
     takers: Vec<NodeId>,
+    pub(super) has_regions: bool,
+    /// While nodes get their regions one by one, the first must not count as a region of its own.
+    lacks_regions: bool,
     pub(super) changes: usize,
     pub(super) non_voter_changes: usize,
     pub(super) transfers: usize,
@@ -45,15 +58,21 @@ pub(super) struct Tally<'a> {
 
 impl<'a> Tally<'a> {
     pub(super) fn of(layout: &'a Layout, goal: &'a Goal) -> Tally<'a> {
-        let (mut zones, mut nodes) = (BTreeMap::new(), BTreeMap::new());
+        let (mut regions, mut zones, mut nodes) =
+            (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for (at, view) in layout.nodes.iter().enumerate() {
-            let zone =
-                if view.zone.is_empty() { at } else { *zones.entry(&view.zone).or_insert(at) };
+            let zone = if view.zone.is_empty() {
+                at
+            } else {
+                *zones.entry((&view.region, &view.zone)).or_insert(at)
+            };
+            let region = *regions.entry(&view.region).or_insert(at);
             nodes.insert(
                 view.id,
                 Holder {
                     view,
                     zone,
+                    region,
                     replicas: 0,
                     leaders: 0,
                     load: 0,
@@ -72,6 +91,10 @@ impl<'a> Tally<'a> {
             goal,
             nodes: nodes.into_values().collect(),
             takers,
+            has_regions: regions.len() > 1,
+            lacks_regions: (layout.nodes.iter()).any(|node| {
+                node.holds_ranges && node.departure().is_none() && node.region.is_empty()
+            }),
             changes: 0,
             non_voter_changes: 0,
             transfers: 0,
@@ -170,10 +193,25 @@ impl<'a> Tally<'a> {
         nodes.iter().filter(|node| self.is_up(**node)).count()
     }
 
-    /// How many of these nodes are in the zone of another one, itself not counted.
-    pub(super) fn beside(&self, holder: &Holder<'_>, nodes: &[NodeId]) -> usize {
+    /// How badly a node suits a voter of the range beside those on other nodes. It is not counted among them.
+    pub(super) fn crowding(
+        &self,
+        range: &RangeView,
+        holder: &Holder<'_>,
+        nodes: &[NodeId],
+    ) -> Crowding {
         let others = nodes.iter().filter(|node| **node != holder.view.id);
-        others.filter(|node| self.node(**node).zone == holder.zone).count()
+        let mut crowding = Crowding {
+            in_region: 0,
+            rank: range.rank(holder.view).unwrap_or(usize::MAX),
+            in_zone: 0,
+        };
+        let counts_regions = range.home.rule.is_some() || !self.lacks_regions;
+        for other in others.map(|node| self.node(*node)) {
+            crowding.in_region += usize::from(counts_regions && other.region == holder.region);
+            crowding.in_zone += usize::from(other.zone == holder.zone);
+        }
+        crowding
     }
 
     /// The nodes that are up and stay, those with the fewest replicas first.
@@ -199,6 +237,7 @@ impl Holder<'_> {
     /// True if it could get a replica of the range.
     pub(super) fn suits(&self, range: &RangeView) -> bool {
         self.view.may_hold(range.range)
+            && (range.rank(self.view).is_some() || base::zoo::Bug::VoterPlacedAbroad.is_planted())
             && !range.voters.contains(&self.view.id)
             && (range.non_voters.contains(&self.view.id)
                 || self.has_room(range.bytes.saturating_mul(2)))

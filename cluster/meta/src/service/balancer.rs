@@ -46,7 +46,8 @@ impl MetaService {
         // The ranges in which the last look for a cut was in vain: their epochs, and how long they have rested.
         let mut uncut: BTreeMap<RangeId, (u64, Duration)> = BTreeMap::new();
         loop {
-            let observed = self.observe_commits().await;
+            let observed =
+                self.observe_commits().await.and(self.follow_tablespaces(&is_empty).await);
             let begun = self.clock.now();
             let planned = self.next_steps(&mut steps);
             let idle = if steps.is_empty() && planned.is_empty() {
@@ -127,6 +128,7 @@ impl MetaService {
 
         let active = self.view.read(|state| roster::active_version(&state.settings));
         match self.layout() {
+            Ok(_) if self.awaits_rules() => Vec::new(),
             Ok(layout) if active >= Version::INTEGRITY => {
                 self.plan_colocated(layout, &self.goal(), &pending, active)
             }

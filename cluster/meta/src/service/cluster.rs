@@ -52,6 +52,8 @@ impl MetaService {
             return Err(KvError::Fatal(format!("node {node} has not joined this cluster")));
         }
 
+        // No replica comes to a node before its region is known.
+        self.note_region(&heartbeat).await?;
         let (window, load_max) = (self.load_window(), self.goal().range_load_max);
         self.in_term(term, |leading| {
             leading.liveness.hear(&heartbeat, self.clock.now());
@@ -148,6 +150,9 @@ impl MetaService {
             }
         };
 
-        descriptors.into_iter().map(status).collect()
+        let mut nodes: Vec<NodeStatus> = descriptors.into_iter().map(status).collect();
+        drop(leading);
+        self.add_regions(&mut nodes);
+        nodes
     }
 }

@@ -19,12 +19,15 @@ const DAY_MILLIS: u64 = 24 * 3600 * 1000;
 #[derive(Default)]
 pub(super) struct ColocationTerm {
     term: u64,
-    colocator: Colocator,
+    pub(super) colocator: Colocator,
+    pub(super) storages: super::regions::Storages,
 }
 
 impl MetaService {
     pub(super) fn hear_colocation(&self, term: u64, report: ColocationReport) -> MetaResponse {
-        match self.colocation_of(term).colocator.hear(report, self.clock.now()) {
+        let (mut own, now) = (self.colocation_of(term), self.clock.now());
+        own.storages.note_named(report.new_storages.0.iter().copied(), now);
+        match own.colocator.hear(report, now) {
             true => MetaResponse::TablesWanted(Needs),
             false => MetaResponse::Done,
         }
@@ -133,10 +136,10 @@ impl MetaService {
         self.view.read(|state| Observation::stored(&state.settings))
     }
 
-    fn colocation_of(&self, term: u64) -> MutexGuard<'_, ColocationTerm> {
+    pub(super) fn colocation_of(&self, term: u64) -> MutexGuard<'_, ColocationTerm> {
         let mut own = self.colocation.lock();
         if own.term < term {
-            *own = ColocationTerm { term, colocator: Colocator::default() };
+            *own = ColocationTerm { term, ..ColocationTerm::default() };
         }
         own
     }

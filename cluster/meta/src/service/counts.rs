@@ -2,6 +2,7 @@
 
 use super::MetaService;
 use super::quorums::Quorums;
+use crate::placement::{bottleneck, breaks_rule};
 use base::meta_api::IdKind;
 use base::placement::Resource;
 
@@ -20,6 +21,8 @@ pub struct MetaCounts {
     pub under_replicated: u64,
     /// On the leader: groups without a majority of them.
     pub unavailable: u64,
+    /// On the leader: groups that break the rule of their tablespace.
+    pub misplaced: u64,
     /// Non-voting replicas of all ranges.
     pub non_voters: u64,
     /// On the leader: what limits the cluster.
@@ -31,10 +34,15 @@ impl MetaService {
     pub fn counts(&self) -> MetaCounts {
         let is_leader = self.group.lead(self.clock.now()).is_ok();
         let Quorums { under_replicated, unavailable, .. } = self.quorums().unwrap_or_default();
-        let bottleneck = self.bottleneck().ok().map(|found| found.resource);
+        let layout = self.layout().ok();
+        let bottleneck = layout.as_ref().map(|layout| bottleneck(layout, &self.goal()).resource);
+        let misplaced = layout.map_or(0, |layout| {
+            layout.ranges.iter().filter(|range| breaks_rule(&layout, range)).count() as u64
+        });
 
         self.view.read(|state| MetaCounts {
             bottleneck,
+            misplaced,
             non_voters: state
                 .ranges
                 .current()

@@ -69,7 +69,7 @@ impl MetaService {
         ranges.sort_by(|one, other| one.spans.start().cmp(other.spans.start()));
         let holders: BTreeSet<NodeId> = ranges.iter().flat_map(RangeView::holders).collect();
 
-        self.in_term(term, |leading| {
+        let mut layout = self.in_term(term, |leading| {
             for range in &mut ranges {
                 range.bytes = leading.liveness.bytes(range.range).unwrap_or(range.bytes);
                 leading.usage.describe(range, now, window);
@@ -81,7 +81,9 @@ impl MetaService {
                 ids.into_iter().map(view).collect()
             });
             Layout { nodes, ranges, colocation: None }
-        })
+        })?;
+        self.add_homes(term, &mut layout);
+        Ok(layout)
     }
 
     pub(super) fn bottleneck(&self) -> KvResult<Bottleneck> {
@@ -128,6 +130,7 @@ impl MetaService {
         NodeView {
             id,
             zone: condition.map(|own| own.zone.clone()).unwrap_or_default(),
+            region: crate::tablespaces::region_of(&state.settings, id),
             health: if state.removed.contains_key(&id) { Health::Dead } else { health },
             is_draining: state.settings.contains_key(&drain_setting(id)),
             is_damaged: condition.is_some_and(|own| own.is_damaged),
@@ -169,12 +172,15 @@ impl MetaService {
         }
 
         let needed = range.voters.len().min(goal.factor);
-        let others =
-            layout.nodes.iter().filter(|other| other.id != node && other.may_hold(range.range));
+        let others = layout.nodes.iter().filter(|other| {
+            other.id != node && other.may_hold(range.range) && range.rank(other).is_some()
+        });
         if range.voters.contains(&node) && others.take(needed).count() < needed {
             let role = if range.range == RangeId::META { "meta" } else { "shard" };
+            let regions = range.home.rule.as_ref().map(|rule| rule.regions.join(", "));
+            let place = regions.map(|regions| format!(" in {regions}")).unwrap_or_default();
             let reason = format!(
-                "the cluster needs {needed} other nodes with the role {role}: add one first"
+                "the cluster needs {needed} other nodes with the role {role}{place}: add one first"
             );
             return Err(KvError::Fatal(reason));
         }

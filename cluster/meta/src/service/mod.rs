@@ -15,6 +15,7 @@ mod leases;
 mod listing;
 mod quorums;
 mod reach;
+mod regions;
 mod removal;
 mod retention;
 mod term;
@@ -172,6 +173,8 @@ impl MetaService {
             MetaRequest::DrainNode { node, is_draining, .. } => self.drain(node, is_draining).await,
             MetaRequest::ReportColocation(report) => Ok(self.hear_colocation(term, report)),
             MetaRequest::PlaceIndex(index, _) => Ok(self.place_index(term, index)),
+            MetaRequest::PlaceStorage(new, _) => Box::pin(self.place_storage(term, *new)).await,
+            MetaRequest::MayVote { range, node, .. } => self.may_vote(range, node),
             MetaRequest::Memberships(tables, _) => Ok(self.memberships(&tables)),
             MetaRequest::RecordEvent(event, _) => {
                 self.record_event(*event).await.map(|()| MetaResponse::Done)

@@ -80,6 +80,10 @@ impl MetaState {
             self.set(name, value);
         }
 
+        if self.catalog_version() == 0 {
+            self.set(crate::tablespaces::RECOVERED.into(), Some(Blob::default()));
+        }
+
         self.ranges = RangeMap::default();
         for descriptor in ranges.cloned() {
             let leader = descriptor.voters().next().unwrap_or_default();

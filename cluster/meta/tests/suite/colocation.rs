@@ -91,6 +91,7 @@ impl Model {
             may_merge: !pair[0].1,
             demand: Default::default(),
             leader_zone: None,
+            home: Default::default(),
         });
 
         let nodes = (1..=NODES).map(|id| NodeView {
@@ -102,6 +103,7 @@ impl Model {
             disk: Default::default(),
             processor_percent: 0,
             is_reader: false,
+            region: String::new(),
             holds_ranges: true,
             holds_meta: false,
             free_bytes: 1 << 40,

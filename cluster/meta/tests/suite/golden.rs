@@ -227,7 +227,10 @@ fn show(response: MetaResponse) -> String {
         MetaResponse::Bottleneck(found, _) => format!("{found:?}"),
         MetaResponse::Quorums(found, _) => format!("{found:?}"),
         MetaResponse::Held(groups, _) => format!("in {groups} groups"),
-        other @ (MetaResponse::SpanPage { .. } | MetaResponse::Slices(..)) => format!("{other:?}"),
+        other @ (MetaResponse::SpanPage { .. }
+        | MetaResponse::Slices(..)
+        | MetaResponse::StorageStep(..)
+        | MetaResponse::MayVote(..)) => format!("{other:?}"),
         MetaResponse::Revoked(is_revoked) => format!("revoked: {is_revoked}"),
     }
 }

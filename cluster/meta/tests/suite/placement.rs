@@ -3,6 +3,7 @@
 
 use base::meta_api::DiskState;
 use base::placement::{Action, PlacementMode, Step};
+use base::regions::PlacementRule;
 use base::{Key, NodeId, RangeId, Span};
 use meta::placement::{
     Goal, Health, Layout, NodeView, Pending, RangeView, ReadDemand, bottleneck, plan,
@@ -41,6 +42,7 @@ impl Model {
             disk: Default::default(),
             processor_percent: 0,
             is_reader: false,
+            region: String::new(),
             holds_ranges: true,
             holds_meta: true,
             free_bytes: 1 << 40,
@@ -66,6 +68,7 @@ impl Model {
             may_merge: false,
             demand: Default::default(),
             leader_zone: None,
+            home: Default::default(),
             leader,
             bytes,
         });
@@ -357,6 +360,67 @@ proptest! {
             prop_assert_eq!(is_preferred(&range.leader), staying.iter().any(is_preferred));
         }
     }
+}
+
+proptest! {
+    #[test]
+    fn ranges_come_to_rest_in_the_regions_of_their_rules(
+        more in prop::collection::vec("[a-d]", 0..5),
+        ranges in prop::collection::vec((0..12_usize, 0..4_usize, 0..3000_u64, 1..9_u64), 1..30),
+        dead in 0..12_usize,
+    ) {
+        let mut model = Model::new();
+        let regions: Vec<&str> = "a b c a b c a a".split(' ').chain(more.iter().map(String::as_str)).collect();
+        for (id, region) in (1..).zip(&regions) {
+            model.add_node(&id.to_string());
+            model.node(id).region = (*region).to_owned();
+        }
+        let rules = ["b,c,a", "a", "c,a", "a,b,c"].map(|list| list.split(',').map(str::to_owned).collect::<Vec<_>>());
+        model.add_range(ids("1,2,3"), 0);
+        for (first, tablespace, load, reader) in ranges {
+            model.add_range((first..first + 3).map(|at| NodeId((at % regions.len()) as u64 + 1)).collect(), 100);
+            let range = model.layout.ranges.last_mut().unwrap();
+            let rule = PlacementRule { regions: rules[tablespace].clone(), ..PlacementRule::default() };
+            (range.home.tablespace, range.home.rule, range.load) = (tablespace as u32, Some(rule.into()), load);
+            set_reads(range, NodeId(reader), 300, 100);
+        }
+        model.settle();
+        let dead = NodeId((dead % regions.len()) as u64 + 1);
+        model.node(dead.0).health = Health::Dead;
+        model.settle();
+
+        let region = |node: &NodeId| regions[node.0 as usize - 1];
+        for range in &model.layout.ranges[1..] {
+            let rule = range.home.rule.as_ref().unwrap();
+            let used: std::collections::BTreeSet<&str> = range.voters.iter().map(region).collect();
+            prop_assert_eq!(used, rule.regions.iter().map(String::as_str).collect(), "{:?}", range);
+            prop_assert!(range.voters.len() == 3 && !range.voters.contains(&dead));
+            prop_assert!(range.non_voters.iter().chain([&range.leader]).all(|node| region(node) == rule.regions[0]), "{range:?}");
+        }
+    }
+}
+
+#[test]
+fn the_first_node_with_a_region_attracts_no_replicas() {
+    let mut model = Model::new();
+    (0..6).for_each(|_| model.add_node(""));
+    (0..13).for_each(|at| model.add_range(ids(["1,2,3", "4,5,6"][at % 2]), 100));
+    model.settle();
+    model.node(1).region = "east".into();
+    assert_eq!(model.settle().1, 0);
+}
+
+#[test]
+fn a_range_with_too_many_storages_of_another_tablespace_is_halved_first() {
+    let mut model = Model::new();
+    (0..3).for_each(|_| model.add_node(""));
+    (0..2).for_each(|_| model.add_range(ids("1,2,3"), 100));
+    let storage = |at: u64| Span::new(key((1 << 32) + 2 * at + 1), key((1 << 32) + 2 * at + 2));
+    model.layout.ranges[1].home.foreign = (0..9000).map(storage).collect();
+    let steps = plan(&model.layout, &model.goal, &Pending::default());
+    assert!(
+        matches!(&steps[0].0.action, Action::SplitOff(keys) if keys.len() == 1 && *keys.start() == storage(4500).start)
+    );
 }
 
 /// Prints the figures of `make placement`.

@@ -12,9 +12,9 @@ pub(crate) use pace::pause;
 
 use crate::call::Call;
 use crate::command::{Command, Effect, Resolution, Trigger};
-use base::MonoTime;
 use base::api::{Write, WriteOp};
 use base::layout::{FIRST_USER_OID, split_key};
+use base::{MonoTime, NodeId, RangeDescriptor};
 use futures::channel::oneshot;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -37,6 +37,9 @@ const EXPECTED_FOR: Duration = Duration::from_secs(1);
 const TURN_TIME: Duration = Duration::from_millis(20);
 const BYTES_PER_MICROSECOND: u64 = 4;
 
+/// About what a page takes on its way through a range in one region.
+const PAGE_TIME: Duration = Duration::from_millis(10);
+
 /// Longest wait of one command. Its sender would take a long silence for a failure.
 const WAIT_MAX: Duration = Duration::from_secs(2);
 
@@ -46,6 +49,8 @@ pub(crate) struct Admission {
     /// Until when short commits are expected.
     expected_until: AtomicU64,
     pace: pace::CleanupPace,
+    /// The usual round trips to the nodes in other regions.
+    distances: Mutex<BTreeMap<NodeId, Duration>>,
     /// By applier.
     queues: Mutex<BTreeMap<usize, Arc<Mutex<Queue>>>>,
 }
@@ -86,10 +91,23 @@ impl Admission {
         now.0 < self.expected_until.load(Relaxed)
     }
 
+    /// How many keys a range may have under way. Those that are crossing to another region delay no applier.
+    fn room(&self, range: &RangeDescriptor) -> usize {
+        let known = self.distances.lock();
+        if known.is_empty() {
+            return PAGE_KEYS;
+        }
+        let distance = |node| known.get(&node).copied().unwrap_or_default();
+        let mut distances: Vec<Duration> = range.voters().map(distance).collect();
+        distances.sort_unstable();
+        let quorum = distances.get(distances.len() / 2).copied().unwrap_or_default();
+        PAGE_KEYS * (1 + quorum.div_duration_f64(PAGE_TIME) as usize)
+    }
+
     /// A new turn. If earlier ones leave no room for it: the end of the last of those, and how long to wait for that.
     fn enqueue(
         &self,
-        applier: usize,
+        (applier, room): (usize, usize),
         keys: usize,
         bytes: usize,
     ) -> (Turn, Option<(oneshot::Receiver<()>, Duration)>) {
@@ -99,7 +117,7 @@ impl Admission {
         let mut together = keys;
         let mut earlier = open.values_mut().rev().skip_while(|turn| {
             together += turn.keys;
-            together <= PAGE_KEYS
+            together <= room
         });
         let wait = earlier.next().map(|last| {
             let (end, ended) = oneshot::channel();
@@ -113,6 +131,13 @@ impl Admission {
         open.insert(number, OpenTurn { keys, patience, followers: Vec::new() });
         drop(open);
         (Turn { queue, number }, wait)
+    }
+}
+
+impl crate::Store {
+    /// The usual round trips to the nodes in other regions.
+    pub fn set_distances(&self, distances: BTreeMap<NodeId, Duration>) {
+        *self.ranges.env.admission.distances.lock() = distances;
     }
 }
 
@@ -140,7 +165,9 @@ pub(crate) async fn admit(call: &Call, keys: usize, bytes: usize) -> Option<Turn
         return None;
     }
 
-    let (turn, wait) = admission.enqueue(call.replica.replication.applier(), keys, bytes);
+    let replication = &call.replica.replication;
+    let room = admission.room(&replication.descriptor());
+    let (turn, wait) = admission.enqueue((replication.applier(), room), keys, bytes);
     if let Some((ended, patience)) = wait {
         Box::pin(call.within(patience, ended)).await;
     }
@@ -200,30 +227,43 @@ mod tests {
     #[test]
     fn a_turn_follows_the_one_before_it_on_its_applier() {
         let admission = Admission::default();
-        let (first, wait) = admission.enqueue(0, 1_000, 4_000);
-        assert!(wait.is_none() && admission.enqueue(1, 1_000, 0).1.is_none());
+        let (first, wait) = admission.enqueue((0, PAGE_KEYS), 1_000, 4_000);
+        assert!(wait.is_none() && admission.enqueue((1, PAGE_KEYS), 1_000, 0).1.is_none());
 
-        let (second, wait) = admission.enqueue(0, 1_000, 0);
+        let (second, wait) = admission.enqueue((0, PAGE_KEYS), 1_000, 0);
         let (mut ended, patience) = wait.expect("no room");
         assert_eq!((patience.as_millis(), ended.try_recv()), (21, Ok(None)));
         drop(first);
         assert!(ended.try_recv().is_err());
 
         drop(second);
-        assert!(admission.enqueue(0, 1_000, 0).1.is_none());
+        assert!(admission.enqueue((0, PAGE_KEYS), 1_000, 0).1.is_none());
     }
 
     #[test]
     fn smaller_commands_share_a_page() {
         let admission = Admission::default();
-        let turns = [(); 4].map(|()| admission.enqueue(0, 300, 0));
+        let turns = [(); 4].map(|()| admission.enqueue((0, PAGE_KEYS), 300, 0));
         assert_eq!(turns.each_ref().map(|(_, wait)| wait.is_some()), [false, false, false, true]);
+    }
+
+    #[test]
+    fn a_distant_majority_has_more_pages_under_way() {
+        let admission = Admission::default();
+        *admission.distances.lock() =
+            [(NodeId(4), Duration::from_millis(150)), (NodeId(5), Duration::from_millis(80))]
+                .into();
+        let room = |voters: [u64; 3]| {
+            admission.room(&RangeDescriptor::first(&voters.map(NodeId))) / PAGE_KEYS
+        };
+        assert_eq!([[1, 2, 3], [1, 2, 4], [1, 4, 5]].map(room), [1, 1, 9]);
     }
 
     #[test]
     fn waits_are_bounded() {
         let admission = Admission::default();
-        let turns: Vec<_> = (0..100).map(|_| admission.enqueue(0, 0, 1 << 20)).collect();
+        let turns: Vec<_> =
+            (0..100).map(|_| admission.enqueue((0, PAGE_KEYS), 0, 1 << 20)).collect();
         let waits = turns.iter().filter_map(|(_, wait)| Some(wait.as_ref()?.1));
         assert_eq!(waits.max(), Some(WAIT_MAX));
     }

@@ -13,8 +13,10 @@ use base::peer_api::PeerMessage;
 use base::{BoxFuture, KvResult, MonoTime, NodeId, RangeDescriptor, RangeId};
 use consensus::{MetaGroup, StateMachine};
 use parking_lot::Mutex;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::time::Duration;
 use storage::Engine;
 
 /// The state that all handles share.
@@ -30,6 +32,8 @@ pub(crate) struct HandleCore {
     /// See [`RaftHandle::shed_to`].
     pub(crate) successors: Mutex<Vec<NodeId>>,
     pub(crate) log_retention: Mutex<LogRetention>,
+    /// See [`RaftHandle::set_read_distances`].
+    pub(crate) read_distances: Mutex<BTreeMap<NodeId, Duration>>,
     pub(crate) command_bytes_max: usize,
     pub(crate) proposals_max: usize,
     pub(crate) proposal_bytes_max: usize,
@@ -102,6 +106,7 @@ impl HandleCore {
             mismatches: AtomicU64::new(0),
             successors: Mutex::default(),
             log_retention: Mutex::default(),
+            read_distances: Mutex::default(),
             command_bytes_max: config.command_bytes_max,
             proposals_max: config.proposals_max,
             proposal_bytes_max: config.proposal_bytes_max,
@@ -201,6 +206,11 @@ impl RaftHandle {
     /// From now on this node avoids leading the groups in which one of these nodes votes.
     pub fn shed_to(&self, successors: Vec<NodeId>) {
         *self.core.successors.lock() = successors;
+    }
+
+    /// The usual round trips to the nodes in other regions that are meant to serve reads.
+    pub fn set_read_distances(&self, distances: BTreeMap<NodeId, Duration>) {
+        *self.core.read_distances.lock() = distances;
     }
 
     /// Sets the limits of the logs that are retained for absent voters.

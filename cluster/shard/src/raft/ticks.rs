@@ -85,6 +85,7 @@ impl RaftLoop {
         self.watch_followers(range);
         self.retry_reads(range, now);
         self.renew_read_lease(range, false, now);
+        self.note_distances(range);
         self.expire_proposals(range);
         self.drive_change(range, now);
         self.send_removal_notices(range, now);

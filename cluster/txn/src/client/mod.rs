@@ -3,6 +3,7 @@
 
 mod admin;
 mod feed;
+pub(crate) mod regions;
 mod replicas;
 pub(crate) mod sample;
 mod span_transfers;
@@ -74,6 +75,7 @@ pub(crate) struct Core {
     pub(crate) commit_samples: CommitSamples,
     /// See [`TxnClient::place_index`].
     new_indexes: Mutex<Vec<Weak<NewIndex>>>,
+    regions: regions::Regions,
     pub(crate) contradicted_commits: AtomicU64,
     /// Counts the short commits to tables of users.
     pub(crate) short_commits: AtomicU64,
@@ -121,6 +123,7 @@ impl TxnClient {
             commit_ids: CommitIds::default(),
             commit_samples: CommitSamples::default(),
             new_indexes: Mutex::default(),
+            regions: regions::Regions::default(),
             contradicted_commits: AtomicU64::new(0),
             short_commits: AtomicU64::new(0),
             observed: AtomicU64::new(0),

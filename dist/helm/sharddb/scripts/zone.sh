@@ -1,3 +1,4 @@
 api "nodes/$MACHINE" --fail | jq --raw-output '
-  .metadata.labels[env.ZONE_LABEL] // error("\(env.MACHINE) has no label \(env.ZONE_LABEL)")
-  | "zone = \(tojson)"' >/zone/sharddb.toml
+  .metadata.labels as $labels
+  | {zone: env.ZONE_LABEL, region: env.REGION_LABEL} | to_entries[] | select(.value != "")
+  | "\(.key) = \($labels[.value] // error("\(env.MACHINE) has no label \(.value)") | tojson)"' >/zone/sharddb.toml

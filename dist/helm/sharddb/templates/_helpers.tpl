@@ -53,7 +53,7 @@ labels: {{- include "sharddb.labels" (first .) | nindent 2 }}
 {{- end -}}
 
 {{- define "sharddb.settings" -}}
-{{- $own := list "config" "data_dir" "sql_listen" "rpc_listen" "http_listen" "advertise_rpc" "roles" "join" "zone" "tls_dir"
+{{- $own := list "config" "data_dir" "sql_listen" "rpc_listen" "http_listen" "advertise_rpc" "roles" "join" "region" "zone" "tls_dir"
   "hba_file" "sql_trust" "sql_auth" "first_password" "first_password_file" "stop_wait_s" -}}
 {{- range $name, $value := .Values.settings }}
 {{- if has $name $own }}{{ fail (printf "settings.%s is decided by the chart" $name) }}{{ end }}

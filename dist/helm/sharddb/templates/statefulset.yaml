@@ -27,13 +27,17 @@ spec:
               labelSelector:
                 matchLabels: {{- include "sharddb.selector" . | nindent 18 }}
       {{- end }}
-      {{- if .Values.zones.enabled }}
+      {{- if or .Values.zones.enabled .Values.regions.enabled }}
       topologySpreadConstraints:
-        - topologyKey: {{ .Values.zones.label }}
+        {{- range list .Values.regions .Values.zones }}
+        {{- if .enabled }}
+        - topologyKey: {{ .label }}
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
           labelSelector:
-            matchLabels: {{- include "sharddb.selector" . | nindent 14 }}
+            matchLabels: {{- include "sharddb.selector" $ | nindent 14 }}
+        {{- end }}
+        {{- end }}
       initContainers:
         - name: zone
           {{- include "sharddb.container" . | nindent 10 }}
@@ -43,7 +47,8 @@ spec:
               {{- print (.Files.Get "scripts/api.sh") (.Files.Get "scripts/zone.sh") | nindent 14 }}
           env:
             - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
-            - {name: ZONE_LABEL, value: {{ quote .Values.zones.label }}}
+            - {name: ZONE_LABEL, value: {{ ternary .Values.zones.label "" .Values.zones.enabled | quote }}}
+            - {name: REGION_LABEL, value: {{ ternary .Values.regions.label "" .Values.regions.enabled | quote }}}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: api, mountPath: /api, readOnly: true}
@@ -60,7 +65,7 @@ spec:
             - --rpc-listen=0.0.0.0:7433
             - --http-listen=0.0.0.0:8080
             - --advertise-rpc=$(POD).{{ include "sharddb.domain" . }}:7433
-            {{- if .Values.zones.enabled }}
+            {{- if or .Values.zones.enabled .Values.regions.enabled }}
             - --config=/zone/sharddb.toml
             {{- end }}
           env:
@@ -95,7 +100,7 @@ spec:
             - {name: data, mountPath: /data}
             - {name: tls, mountPath: /tls, readOnly: true}
             - {name: auth, mountPath: /auth, readOnly: true}
-            {{- if .Values.zones.enabled }}
+            {{- if or .Values.zones.enabled .Values.regions.enabled }}
             - {name: zone, mountPath: /zone, readOnly: true}
             {{- end }}
             {{- range .Values.extraVolumeMounts }}
@@ -112,7 +117,7 @@ spec:
               - secret:
                   name: {{ include "sharddb.passwordSecret" . }}
                   items: [{key: password, path: password}]
-        {{- if .Values.zones.enabled }}
+        {{- if or .Values.zones.enabled .Values.regions.enabled }}
         {{- include "sharddb.apiVolume" . | nindent 8 }}
         - {name: zone, emptyDir: {}}
         {{- end }}

@@ -45,6 +45,7 @@ pub(super) async fn run(
     let (client, mut changes) = (&claim.client, CatalogChanges::default());
     env.catalog.adopt(client.now().await?, None).await?;
     let mut txn = rows::begin(client);
+    super::tablespaces::lock_present(&mut txn, &contents, &selection).await?;
     let mut report = RoleReport::default();
     for (old, object) in objects(&contents, &restore, &selection, client.active_version())? {
         let is_there = selection.existing.contains(&old);
@@ -61,11 +62,19 @@ pub(super) async fn run(
 
     let tables: Vec<Oid> =
         selection.rebuilt(&contents).into_iter().map(|old| selection.number(old)).collect();
+    // The cluster may have given a tablespace fewer regions than it had.
+    let restored = changes.over(&env.catalog.current());
     for (table, mut found) in contents.statistics {
         if changes.has_created(selection.number(table))
             && selection.numbers.binary_search_by_key(&table, |(old, _)| *old).is_ok()
         {
             found.joint.iter_mut().for_each(|joint| joint.object = selection.number(joint.object));
+            if restored
+                .table(selection.number(table))
+                .is_some_and(|own| restored.has_confined_rows(own))
+            {
+                found.forget_values();
+            }
             statistics::put(&mut txn, &mut changes, selection.number(table), found);
         }
     }
@@ -129,6 +138,7 @@ fn objects(
 ) -> JobResult<Vec<(u32, Descriptor)>> {
     let is_wanted = |object: &&Descriptor| {
         selection.roles.contains(&object.oid())
+            || selection.tablespaces.contains(&object.oid())
             || restore.database.is_none() && is_of_cluster(object)
     };
     let objects = contents

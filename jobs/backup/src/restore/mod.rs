@@ -16,6 +16,7 @@ mod load;
 mod presets;
 mod roles;
 mod selection;
+mod tablespaces;
 
 pub use commit::{PendingRestore, Rebuilder, commit_and_publish};
 pub(crate) use commit::{detach, revert};
@@ -115,6 +116,7 @@ pub(crate) async fn run(env: Env, claim: Claim) -> JobResult<()> {
         claim.save(|job| (job.as_of, job.total) = (time, all.saturating_mul(2))).await?;
         progress.share(&claim, &restore, Stage::Checking, &files[0]).await?;
     }
+    let _placed = tablespaces::place(&env.catalog, &contents, &progress.selection).await?;
     if progress.stage == Stage::Checking {
         progress.check(&claim, &archive, &later).await?;
         claim.gather(all - full).await?;

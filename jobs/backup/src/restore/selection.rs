@@ -1,10 +1,10 @@
 //! What is restored, and under which OIDs.
 //!
-//! Roles, and a database that exists and is empty, are found by their names. All other objects keep their OIDs if the
+//! Roles, tablespaces, and a database that exists and is empty, are found by their names. All other objects keep their OIDs if the
 //! cluster has never used them, and get new ones in the same order if not.
 
-use super::Restore;
 use super::contents::Contents;
+use super::{Restore, tablespaces};
 use base::layout::{CHUNK_INDEX, FIRST_USER_OID, PRIMARY_INDEX, split_key, table_of};
 use base::meta_api::IdKind;
 use base::{Key, Span, Version};
@@ -15,7 +15,9 @@ use catalog::layout::{
 };
 use catalog::record::{get_field, record};
 use catalog::wire::Wire;
-use catalog::{Catalog, CatalogSnapshot, Database, Descriptor, Oid, UnknownFields};
+use catalog::{
+    Catalog, CatalogSnapshot, Database, Descriptor, Oid, PG_DEFAULT, Tablespace, UnknownFields,
+};
 use jobs::{JobError, JobResult};
 use std::collections::{BTreeMap, BTreeSet};
 use txn::{Isolation, TxnClient, TxnScan};
@@ -34,6 +36,8 @@ pub(super) struct Selection {
     displaced: Vec<(Oid, Oid)>,
     /// All keys of users' tables as they are, and no others. Since [`Version::STANDBY`].
     is_verbatim: bool,
+    /// Those that are created. Since [`Version::REGIONS`].
+    pub tablespaces: Vec<Oid>,
     unknown: UnknownFields,
 }
 record!(Selection {
@@ -43,7 +47,8 @@ record!(Selection {
     4: existing,
     5: storages,
     6: displaced,
-    7: is_verbatim
+    7: is_verbatim,
+    8: tablespaces
 });
 
 /// The keys of a table.
@@ -87,6 +92,7 @@ impl Selection {
                 continue;
             };
             check_empty(client, &target, there).await?;
+            tablespaces::check_same((source, database), (&target, there))?;
             numbers.insert(database.oid, there.oid);
             let public = source
                 .schema_named(database.oid, "public")
@@ -98,6 +104,19 @@ impl Selection {
         let roles = selection.roles.iter().filter_map(|oid| source.role(*oid));
         numbers
             .extend(roles.filter_map(|role| Some((role.oid, target.role_named(&role.name)?.oid))));
+
+        let wanted: Vec<&Tablespace> = source
+            .all::<Tablespace>()
+            .map(|own| &**own)
+            .filter(|own| oids.contains(&own.oid))
+            .collect();
+        let present = wanted
+            .iter()
+            .filter_map(|own| Some((own.oid, target.tablespace_named(&own.name)?.oid)));
+        numbers.extend(present.filter(|(old, _)| *old != PG_DEFAULT));
+        oids.remove(&PG_DEFAULT);
+        selection.tablespaces = tablespaces::to_create(client, wanted, &target).await?;
+
         selection.existing = numbers.keys().copied().collect();
         oids.retain(|oid| !numbers.contains_key(oid));
 
@@ -129,6 +148,14 @@ impl Selection {
         let of_cluster = source.objects().filter(|object| is_whole && is_of_cluster(object));
         for object in contents.objects_in(&self.databases).chain(of_cluster) {
             add_oids(source, object, &mut oids);
+        }
+
+        // The rule of `pg_default` belongs to the whole cluster.
+        oids.remove(&PG_DEFAULT);
+        for tablespace in source.all::<Tablespace>() {
+            if is_whole || oids.contains(&tablespace.oid) {
+                add_oids(source, &Descriptor::Tablespace(tablespace.clone()), &mut oids);
+            }
         }
         oids.extend(
             self.databases

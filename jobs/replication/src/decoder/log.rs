@@ -17,8 +17,15 @@ pub(super) fn header_of(chunk: &[u8]) -> JobResult<(LogHeader, usize)> {
 /// Where the changes of a table come from. Its first published change decides.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Origin {
-    Log,
+    /// `is_empty`: its last change was a truncation.
+    Log {
+        is_empty: bool,
+    },
     Versions,
+    /// The log has its first changes, but the later ones had to stay in their region.
+    Refill {
+        is_empty: bool,
+    },
 }
 
 /// Reads the chunks of one log in their order.
@@ -38,6 +45,14 @@ impl LogReader {
     /// True if the transaction has no log, or did not know that the table is published.
     pub(super) fn lacks(&self, table: Oid) -> bool {
         !self.has_header || self.origins.get(&table) == Some(&Origin::Versions)
+    }
+
+    /// The tables that have to be sent whole, each with whether the consumer has none of its rows.
+    pub(super) fn refills(&self) -> impl Iterator<Item = (Oid, bool)> {
+        self.origins.iter().filter_map(|(table, origin)| match origin {
+            Origin::Refill { is_empty } => Some((*table, *is_empty)),
+            _ => None,
+        })
     }
 
     pub(super) fn has_header(&self) -> bool {
@@ -77,10 +92,16 @@ impl LogReader {
         }
 
         let catalog = output.catalog.clone();
+        let is_truncation = matches!(entry, LogEntry::Truncate { .. });
         let mut logged = |oid: Oid| {
-            catalog
-                .table(oid)
-                .filter(|_| *self.origins.entry(oid).or_insert(Origin::Log) == Origin::Log)
+            let table = catalog.table(oid)?;
+            let Origin::Log { is_empty } =
+                self.origins.entry(oid).or_insert(Origin::Log { is_empty: false })
+            else {
+                return None;
+            };
+            *is_empty = is_truncation;
+            Some(table)
         };
         match entry {
             LogEntry::Row(row) => {
@@ -102,8 +123,13 @@ impl LogReader {
 
             // Another transaction has published it meanwhile. A subscriber's first copy may lack these changes.
             LogEntry::Unlogged { table } => {
-                if catalog.table(table).is_some_and(|table| output.is_published(table)) {
-                    self.origins.entry(table).or_insert(Origin::Versions);
+                if let Some(found) = catalog.table(table).filter(|own| output.is_published(own)) {
+                    let origin = self.origins.entry(table).or_insert(Origin::Versions);
+                    if let Origin::Log { is_empty } = *origin
+                        && catalog.is_confined(found)
+                    {
+                        *origin = Origin::Refill { is_empty };
+                    }
                 }
             }
         }

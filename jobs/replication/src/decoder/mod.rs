@@ -309,8 +309,10 @@ impl Window {
             })
         };
         let lacking = self.catalogs.changed_tables(ts).filter(|table| self.log.lacks(table.oid));
+        let cut_off: Vec<_> = self.log.refills().collect();
         let mut renewed: Vec<_> = lacking
             .filter(is_renewed)
+            .chain(cut_off.iter().filter_map(|(table, _)| self.catalogs.at(ts).table(*table)))
             .filter(|table| output.is_published(table))
             .cloned()
             .collect();
@@ -320,7 +322,10 @@ impl Window {
 
         output.expect_changes(REFILL_POSITIONS);
         self.refills = renewed.iter().rev().map(|table| (table.clone(), row_span(table))).collect();
-        renewed.retain(|table| before.table(table.oid).is_some());
+        renewed.retain(|table| match cut_off.iter().find(|(own, _)| *own == table.oid) {
+            Some((_, is_empty)) => !is_empty,
+            None => before.table(table.oid).is_some(),
+        });
         output.truncate(&renewed, false, false)
     }
 

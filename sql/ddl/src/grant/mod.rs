@@ -18,7 +18,7 @@ use super::Ddl;
 use catalog::Oid;
 use catalog::acl::EVERYBODY;
 use change::Change;
-use grammar::utility::grant::{Grant, GrantTarget};
+use grammar::utility::grant::{Grant, GrantKind, GrantTarget};
 use grammar::utility::role::RoleName;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -35,6 +35,12 @@ impl Ddl<'_> {
         let grantees = self.grantees(&grant.roles)?;
         if let GrantTarget::Future { kind, owners, schemas } = &grant.on {
             return self.change_defaults(grant, *kind, &grantees, owners, schemas).await;
+        }
+
+        if let GrantTarget::Objects(GrantKind::Tablespace, names) = &grant.on {
+            for name in names {
+                self.prepare_grant(&crate::drop::plain_name(name)).await?;
+            }
         }
 
         let targets = self.grant_targets(&grant.on)?;

@@ -89,11 +89,11 @@ impl Ddl<'_> {
             }
             GrantKind::Type | GrantKind::Domain => self.type_target(kind, name),
             GrantKind::Language => language_target(&plain_name(name)),
-            GrantKind::Tablespace => match plain_name(name).as_str() {
-                // These are PostgreSQL's own tablespaces. Here they do not say where rows are.
-                "pg_default" | "pg_global" => Ok(Target::Free),
-                name => Err(no_object("tablespace", name)),
-            },
+            GrantKind::Tablespace => {
+                let oid = self.existing_tablespace(&plain_name(name))?.oid;
+                Ok(self.view().catalog.object(oid).map_or(Target::Free, |_| Target::Object(oid)))
+            }
+
             GrantKind::Parameter => {
                 Err(SqlError::not_supported("privileges for parameters are not supported"))
             }

@@ -26,6 +26,7 @@ pub(super) fn needs_of(view: &StatementContext, role: Oid) -> Vec<String> {
             _ => lines.extend(found.into_iter().map(|(reason, address)| {
                 let name = match object {
                     Descriptor::Database(database) => format!("database {}", database.name),
+                    Descriptor::Tablespace(own) => format!("tablespace {}", own.name),
                     _ => describe(view, &graph, address).unwrap_or_default(),
                 };
                 ((address.oid, address.part), format!("{reason} {name}"))
@@ -113,7 +114,7 @@ fn column_acls(object: &Descriptor) -> Vec<(i16, &Vec<AclItem>)> {
 /// The database that an object is in; `None` for databases and roles.
 pub(super) fn database_of(view: &StatementContext, object: &Descriptor) -> Option<Oid> {
     match object {
-        Descriptor::Database(_) | Descriptor::Role(_) => None,
+        Descriptor::Database(_) | Descriptor::Role(_) | Descriptor::Tablespace(_) => None,
         Descriptor::Schema(schema) => Some(schema.database),
         Descriptor::Publication(_) | Descriptor::Subscription(_) | Descriptor::EventTrigger(_) => {
             view.catalog.database_of(object)

@@ -64,7 +64,10 @@ impl Ddl<'_> {
         let is_owned = |object: &&Descriptor| {
             roles.iter().any(|role| role.oid == object.header().owner)
                 && match database_of(&view, object) {
-                    None => databases && matches!(object, Descriptor::Database(_)),
+                    None => {
+                        databases
+                            && matches!(object, Descriptor::Database(_) | Descriptor::Tablespace(_))
+                    }
                     Some(database) => database == view.shared.database,
                 }
         };

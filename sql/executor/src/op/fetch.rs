@@ -47,11 +47,13 @@ impl Step for FetchOp {
         self.rest = (rows < batch.rows).then(|| batch.slice_from(rows));
 
         // A join repeats values.
-        let deferred = values.iter().filter_map(DeferredValue::of).filter(|own| own.bytes() <= bytes_max);
+        let deferred =
+            values.iter().filter_map(DeferredValue::of).filter(|own| own.bytes() <= bytes_max);
         let distinct: BTreeMap<_, _> = deferred.map(|own| (own.identity(), own)).collect();
         let chunks: Vec<Chunk> = distinct.values().flat_map(DeferredValue::chunks).collect();
         types::memory::need(base::chunks::total_bytes(&chunks)).map_err(SqlError::from)?;
-        let stored = if chunks.is_empty() { Vec::new() } else { cx.txn.get_chunks(&chunks).await? };
+        let stored =
+            if chunks.is_empty() { Vec::new() } else { cx.txn.get_chunks(&chunks).await? };
 
         let (mut stored, mut fetched) = (stored.iter(), BTreeMap::new());
         for (identity, own) in &distinct {
@@ -62,7 +64,12 @@ impl Step for FetchOp {
         for slot in slots {
             let mut column = Vector::for_type(node.types[*slot].oid, rows);
             for value in (0..rows).map(|row| batch.get(*slot, row)) {
-                let found = DeferredValue::of(&value).map(|own| fetched.get(&own.identity()).cloned().unwrap_or_else(|| Datum::Uuid(own.digest())));
+                let found = DeferredValue::of(&value).map(|own| {
+                    fetched
+                        .get(&own.identity())
+                        .cloned()
+                        .unwrap_or_else(|| Datum::Uuid(own.digest()))
+                });
                 column.push(found.unwrap_or(value));
             }
             out.columns[*slot] = Arc::new(column);

@@ -110,6 +110,7 @@ pub struct CreateView {
     pub name: ObjectName,
     pub columns: Vec<Ident>,
     pub options: Vec<StorageParameter>,
+    pub tablespace: Option<Ident>,
     pub query: Box<Query>,
     /// False for WITH NO DATA.
     pub with_data: bool,

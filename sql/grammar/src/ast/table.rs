@@ -15,6 +15,7 @@ pub struct NewTable {
     pub if_not_exists: bool,
     pub options: Vec<StorageParameter>,
     pub on_commit: Option<OnCommit>,
+    pub tablespace: Option<Ident>,
 }
 
 /// What a commit does to a temporary table.
@@ -321,7 +322,8 @@ pub enum AlterTableOperation {
     Storage(StorageChange),
     SetOptions(Vec<StorageParameter>),
     ResetOptions(Vec<StorageParameter>),
-    /// An action without effect here, by its name: SET TABLESPACE, SET ACCESS METHOD, SET WITHOUT OIDS.
+    SetTablespace(Ident),
+    /// An action without effect here, by its name: SET ACCESS METHOD, SET WITHOUT OIDS.
     Nothing(&'static str),
 
     FireTrigger(Firing, TriggerChoice),

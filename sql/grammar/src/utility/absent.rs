@@ -15,7 +15,6 @@ const KINDS: &[&str] = &[
     "LANGUAGE",
     "OPERATOR FAMILY",
     "SERVER",
-    "TABLESPACE",
     "TEXT SEARCH PARSER",
     "TEXT SEARCH TEMPLATE",
     "TRANSFORM",

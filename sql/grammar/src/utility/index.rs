@@ -25,7 +25,7 @@ pub enum IndexChange {
     Set(Vec<StorageParameter>),
     /// RESET (fillfactor).
     Reset(Vec<StorageParameter>),
-    /// SET TABLESPACE: there is one place only.
+    /// SET TABLESPACE: an index lies with its table.
     Place,
 }
 

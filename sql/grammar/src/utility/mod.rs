@@ -41,6 +41,7 @@ mod schema;
 mod sequence;
 mod statistics;
 mod table;
+pub mod tablespace;
 mod tag;
 pub mod trigger;
 mod unsupported;
@@ -135,6 +136,8 @@ pub enum Utility {
     RenameSequence { name: ObjectName, if_exists: bool, to: Ident },
     /// Event triggers.
     EventTrigger(event_trigger::EventTriggerCommand),
+    /// Tablespaces.
+    Tablespace(tablespace::TablespaceCommand),
     /// Publications and subscriptions.
     Replication(replication::ReplicationCommand),
     /// CREATE DATABASE.
@@ -242,6 +245,7 @@ impl Utility {
             Utility::Reindex(reindex) => reindex.needs_no_block(),
             Utility::CreateDatabase { .. } => Some("CREATE DATABASE"),
             Utility::DropDatabase { .. } => Some("DROP DATABASE"),
+            Utility::Tablespace(command) => command.needs_no_block(),
             Utility::EndPrepared { commits: true, .. } => Some("COMMIT PREPARED"),
             Utility::EndPrepared { .. } => Some("ROLLBACK PREPARED"),
             Utility::Preset { tag, of, .. } if of.is_system => Some(*tag),
@@ -311,6 +315,7 @@ const READERS: &[Reader] = &[
     prepared::read,
     preset::read,
     database::read,
+    tablespace::read,
     comment::read,
     constraints::read,
     data_type::read,

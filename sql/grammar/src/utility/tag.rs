@@ -21,6 +21,7 @@ impl Utility {
             Utility::Grant(grant) => grant.tag(),
             Utility::Policy(command) => command.tag(),
             Utility::EventTrigger(command) => command.tag(),
+            Utility::Tablespace(command) => command.tag(),
             Utility::Rule(command) => command.tag(),
             Utility::Definition(command) => return command.tag(),
             Utility::Replication(command) => command.tag(),

@@ -19,7 +19,6 @@ const KINDS: &[&str] = &[
     "PROCEDURAL LANGUAGE",
     "SERVER",
     "STATISTICS",
-    "TABLESPACE",
     "TEXT SEARCH",
     "TRANSFORM",
     "TRUSTED LANGUAGE",
@@ -38,7 +37,6 @@ const COMMENTED: &[&str] = &[
     "ROUTINE",
     "SERVER",
     "STATISTICS",
-    "TABLESPACE",
     "TEXT SEARCH",
     "TRANSFORM",
 ];

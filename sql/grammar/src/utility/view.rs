@@ -35,9 +35,7 @@ pub(super) fn create(parser: &mut Parser<'_>, modifiers: Modifiers) -> Parsed<Cr
         ignored::access_method(parser)?;
     }
     let mut options = with_parameters(parser)?;
-    if materialized && parser.take("tablespace") {
-        ignored::tablespace(parser)?;
-    }
+    let tablespace = if materialized { parser.clause("tablespace", Words::name)? } else { None };
 
     parser.need("as")?;
     let mut query = query::read(parser)?;
@@ -56,6 +54,7 @@ pub(super) fn create(parser: &mut Parser<'_>, modifiers: Modifiers) -> Parsed<Cr
         name,
         columns,
         options,
+        tablespace,
         query,
         with_data,
     })

@@ -33,6 +33,7 @@ pub(super) fn find<'v>(
     // OIDs of the system are unique only within their kind.
     let is_of_kind = |found: &&Descriptor| match found {
         Descriptor::Database(_) => kind == "database",
+        Descriptor::Tablespace(_) => kind == "tablespace",
         Descriptor::Schema(_) => kind == "schema",
         Descriptor::Function(_) => kind == "function",
         Descriptor::Type(_) => matches!(kind, "type" | "table"),
@@ -71,9 +72,9 @@ fn named(view: &StatementContext, kind: &str, name: &str) -> SqlResult<Option<Oi
         "type" => view.reg_oid(oid::REGTYPE, name),
         "language" if matches!(name, "c" | "internal") => return Ok(None),
         "language" => built_in::language(name),
-        "tablespace" if matches!(name, "pg_default" | "pg_global") => return Ok(None),
+        "tablespace" => view.catalog.tablespace_named(name).map(|tablespace| tablespace.oid),
         "parameter" => return Ok(None),
-        "tablespace" | "server" => None,
+        "server" => None,
         "foreign_data_wrapper" => return Err(missing_object("foreign-data wrapper", name)),
         // All other kinds are relations.
         _ => return relation_named(view, name).map(Some),

@@ -116,7 +116,7 @@ fn holds_built_in(
         _ => None,
     };
 
-    // Nothing can be granted for tablespaces and parameters.
+    // Nothing is granted for parameters, and for tablespaces without a descriptor.
     let may_use = class.is_some_and(|class| view.may_use_built_in(acting, class, oid));
     let holds =
         |(right, option): &(u32, bool)| *right != 0 && (acting.is_superuser || may_use && !option);

@@ -9,6 +9,7 @@ pub fn acl_kind(object: &Descriptor) -> Option<AclKind> {
     Some(match object {
         Descriptor::Table(_) | Descriptor::View(_) => AclKind::Table,
         Descriptor::Database(_) => AclKind::Database,
+        Descriptor::Tablespace(_) => AclKind::Tablespace,
         Descriptor::Schema(_) => AclKind::Schema,
         Descriptor::Sequence(_) => AclKind::Sequence,
         Descriptor::Type(_) => AclKind::Type,
@@ -52,6 +53,7 @@ pub fn word(object: &Descriptor) -> &'static str {
         Descriptor::View(_) => "view",
         Descriptor::Sequence(_) => "sequence",
         Descriptor::Database(_) => "database",
+        Descriptor::Tablespace(_) => "tablespace",
         Descriptor::Schema(_) => "schema",
         Descriptor::Type(_) => "type",
         Descriptor::Function(function) => match function.kind {

@@ -58,6 +58,9 @@ pub fn identify(view: &StatementContext, address: Address) -> Option<Identity> {
         SCHEMA => Some(plain(view, "schema", &catalog.schema(address.oid)?.name)),
         EXTENSION => Some(plain(view, "extension", catalog.object(address.oid)?.name())),
         EVENT_TRIGGER => Some(plain(view, "event trigger", catalog.object(address.oid)?.name())),
+        <catalog::Tablespace as catalog::Object>::CLASS => {
+            Some(plain(view, "tablespace", &catalog.tablespace(address.oid)?.name))
+        }
         PUBLICATION => Some(plain(view, "publication", catalog.object(address.oid)?.name())),
         SUBSCRIPTION => Some(plain(view, "subscription", catalog.object(address.oid)?.name())),
         _ => part(view, address),

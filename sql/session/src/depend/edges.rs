@@ -81,6 +81,7 @@ impl Edges<'_> {
             | Descriptor::Role(_)
             | Descriptor::Publication(_)
             | Descriptor::Subscription(_)
+            | Descriptor::Tablespace(_)
             | Descriptor::DbRoleSetting(_) => {}
         }
     }

@@ -57,6 +57,7 @@ pub enum Question {
     /// Its samples, and its copies of those of others.
     AllSamples(Needs<{ Version::INTEGRITY.0 }>),
     DdlLog(Needs<{ Version::INTEGRITY.0 }>),
+    RoundTrips(Needs<{ Version::REGIONS.0 }>),
 }
 
 /// A node's part.
@@ -80,6 +81,8 @@ pub enum Answer {
     Process(Needs<{ Version::INTEGRITY.0 }>, ProcessReport),
     AllSamples(Needs<{ Version::INTEGRITY.0 }>, Vec<(NodeId, Sample)>),
     DdlLog(Needs<{ Version::INTEGRITY.0 }>, Vec<ddl_log::DdlEntry>),
+    /// The usual one to each other node, in microseconds.
+    RoundTrips(Needs<{ Version::REGIONS.0 }>, Vec<(NodeId, u64)>),
 }
 
 /// The running program of a node.
@@ -207,6 +210,7 @@ impl Engine {
             | Question::Process(_)
             | Question::Requests
             | Question::Exports(..)
+            | Question::RoundTrips(_)
             | Question::Loops(_) => {}
         }
         Answer::Done

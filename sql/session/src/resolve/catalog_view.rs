@@ -53,7 +53,7 @@ impl CatalogView for StatementContext {
         // A table above it may enter a published schema or table.
         self.catalog.all::<catalog::Publication>().next()?;
         publication::with_ancestors(&self.catalog, table).for_each(|own| self.note_object(own.oid));
-        publication::published_in(&self.catalog, table)
+        publication::logged_in(&self.catalog, table)
     }
 
     fn warn(&self, message: &str) {

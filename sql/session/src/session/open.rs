@@ -200,7 +200,7 @@ impl Session {
             ..SessionState::new(engine, database, role.oid, &info, guc)
         });
 
-        let warnings = shared.guc.lock().warnings();
+        let warnings = shared.guc.lock().warnings(catalog);
         warnings.into_iter().chain(held_back).for_each(|warning| shared.notice(warning));
         shared.count_in_database(Counter::Sessions);
         Ok(Session::of(shared, catalog))

@@ -38,6 +38,7 @@ pub fn name_taken(kind: NameKind, name: &str) -> SqlError {
         NameKind::Collation => (sqlstate::DUPLICATE_OBJECT, "collation"),
         NameKind::SearchConfiguration => (sqlstate::DUPLICATE_OBJECT, "text search configuration"),
         NameKind::SearchDictionary => (sqlstate::DUPLICATE_OBJECT, "text search dictionary"),
+        NameKind::Tablespace => (sqlstate::DUPLICATE_OBJECT, "tablespace"),
         NameKind::Cast => (sqlstate::DUPLICATE_OBJECT, "cast"),
         NameKind::OperatorClass => (sqlstate::DUPLICATE_OBJECT, "operator class"),
         // Several functions may have this name, with other arguments.

@@ -30,6 +30,13 @@ pub fn set_parameter(
     let identity = shared.identity();
     let acting = identity.lent.unwrap_or(identity.current);
     check_may_set(name, is_superuser_role(catalog, acting))?;
+    if let Some(value) = value.filter(|_| shared.engine.client().has_regions())
+        && let Some(missing) = guc::missing_tablespace(catalog, name, value)
+    {
+        let message = format!("invalid value for parameter \"{name}\": \"{value}\"");
+        let error = SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message);
+        return Err(error.with_detail(format!("Tablespace \"{missing}\" does not exist.")));
+    }
     shared.guc.lock().set(name, value, is_local)?;
     warn_if_ignored(shared, name, value);
     if let Some(parameter) =
@@ -53,7 +60,8 @@ pub fn set_parameter(
 
 /// Tells the client if a value has no effect here.
 pub fn warn_if_ignored(shared: &SessionState, name: &str, value: Option<&str>) {
-    if let Some(warning) = value.and_then(|value| guc::warning_if_ignored(name, value)) {
+    let warning = |value| guc::warning_if_ignored(&shared.engine.catalog().current(), name, value);
+    if let Some(warning) = value.and_then(warning) {
         shared.notice(warning);
     }
 }

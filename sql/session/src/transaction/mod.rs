@@ -87,6 +87,8 @@ pub struct Transaction {
     pub has_garbage: bool,
     /// See [`txn::TxnClient::place_index`].
     pub placed_indexes: Vec<Arc<base::colocation::NewIndex>>,
+    /// See [`txn::TxnClient::place_storage`].
+    pub placed_storages: Vec<txn::PlacedStorage>,
     /// True once a statement has run: the isolation level is settled.
     pub has_run: bool,
     /// With one snapshot for all statements: the catalog before it was drawn.
@@ -201,6 +203,7 @@ impl Transaction {
             copied_keys: None,
             has_garbage: false,
             placed_indexes: Vec::new(),
+            placed_storages: Vec::new(),
             has_run: false,
             first_catalog: None,
             first_uses: FirstUses::default(),

@@ -32,6 +32,7 @@ impl Transaction {
             drawn_oids,
             freed_oids: _,
             placed_indexes,
+            placed_storages,
             fences,
             deferred,
             rechecks,
@@ -64,6 +65,7 @@ impl Transaction {
             && new_storages.is_empty()
             && drawn_oids.is_empty()
             && placed_indexes.is_empty()
+            && placed_storages.is_empty()
             && fences.is_empty()
             && fences.epoch().is_none()
             && deferred.is_empty()

@@ -95,6 +95,7 @@ impl Command<'_> {
             let tag = match self.0.utility() {
                 // A comment on an event trigger is no comment to them.
                 Some(Utility::EventTrigger(_)) => "ALTER EVENT TRIGGER".to_owned(),
+                Some(Utility::Tablespace(_)) => "ALTER TABLESPACE".to_owned(),
                 _ => name,
             };
 

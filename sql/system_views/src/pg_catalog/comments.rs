@@ -14,8 +14,8 @@ const PG_REWRITE: Oid = 2618;
 const PG_TRIGGER: Oid = 2620;
 const PG_POLICY: Oid = 3256;
 const PG_STATISTIC_EXT: Oid = 3381;
-/// Relations of objects that all databases share, by name: `pg_database` and `pg_authid`.
-const SHARED: [Oid; 2] = [1262, 1260];
+/// Relations of objects that all databases share, by name: `pg_database`, `pg_authid` and `pg_tablespace`.
+const SHARED: [Oid; 3] = [1262, 1260, 1213];
 
 /// A comment.
 pub(crate) struct Comment {

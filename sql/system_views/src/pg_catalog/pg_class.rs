@@ -35,6 +35,12 @@ source! {
             _ => 0,
         }),
         relfilenode => id(storage_of(relation)),
+        reltablespace => id(match relation {
+            Relation::Table(table) | Relation::Index(table, _) => Some(table.tablespace)
+                .filter(|own| *own != view.catalog.tablespace_of_database(view.shared.database))
+                .unwrap_or(0),
+            _ => 0,
+        }),
         relpages => int4(restored(view, relation, "relpages").unwrap_or_else(|| pages(row_count(view, relation)))),
         reltuples => Datum::Float4(
             restored(view, relation, "reltuples").unwrap_or_else(|| row_count(view, relation) as f32),

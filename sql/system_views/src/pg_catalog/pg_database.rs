@@ -9,8 +9,6 @@ use std::sync::Arc;
 
 /// The number of UTF-8 among PostgreSQL's encodings.
 const UTF8: i32 = 6;
-/// OID of the tablespace `pg_default`.
-pub(crate) const PG_DEFAULT: u32 = 1663;
 
 source! {
     "pg_database", Items::Now(databases), |database: Arc<Database>, view| {
@@ -26,7 +24,7 @@ source! {
             .event_triggers(database.oid)
             .any(|trigger| trigger.event == catalog::DdlEvent::Login)),
         datconnlimit => int4(database.connection_limit.unwrap_or(-1)),
-        dattablespace => id(PG_DEFAULT),
+        dattablespace => id(view.catalog.tablespace_of_database(database.oid)),
         datcollate => text(database.locale.collate.as_deref().unwrap_or("C")),
         datctype => text(database.locale.ctype.as_deref().unwrap_or("C")),
         daticulocale => opt_text(database.locale.icu.as_ref()),

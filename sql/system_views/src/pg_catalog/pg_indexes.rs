@@ -1,7 +1,8 @@
 //! `pg_indexes`.
 
 use super::pg_index::{IndexRow, indexes};
-use crate::cell::text;
+use crate::cell::{opt_text, text};
+use crate::own;
 use crate::source::{Items, source};
 use sql::deparse::index_text::index_definition;
 use sql::deparse::sql_names::schema_name;
@@ -11,6 +12,7 @@ source! {
         schemaname => text(schema_name(view, found.table.schema)),
         tablename => text(&found.table.name),
         indexname => text(&found.index().name),
+        tablespace => opt_text(own::tablespace_name(view, &found.table)),
         indexdef => text(index_definition(view, &found.table, found.index(), false)),
     }
 }

@@ -15,6 +15,7 @@ source! {
         schemaname => text(schema_name(view, found.schema)),
         matviewname => text(&found.name),
         matviewowner => opt_text(role_name(view, found.owner)),
+        tablespace => opt_text(own::tablespace_name(view, found)),
         hasindexes => yes(found.all_indexes().next().is_some()),
         ispopulated => yes(found.materialized.as_ref().is_some_and(|m| m.is_populated)),
         definition => opt_text(defining_view(found).map(|v| view_definition(view, &v, false, 0))),

@@ -1,4 +1,4 @@
-//! `pg_shdescription`: comments on databases and roles.
+//! `pg_shdescription`: comments on databases, roles and tablespaces.
 
 use super::comments::{self, Comment};
 use crate::cell::{id, text};
@@ -17,5 +17,6 @@ source! {
 fn comments(view: &StatementContext, _wanted: &ScanRequest<'_>) -> Vec<Comment> {
     let databases = view.catalog.databases().cloned().map(Descriptor::Database);
     let roles = view.catalog.roles().cloned().map(Descriptor::Role);
-    databases.chain(roles).flat_map(|object| comments::all_of(&object)).collect()
+    let tablespaces = view.catalog.tablespaces().map(Descriptor::Tablespace);
+    databases.chain(roles).chain(tablespaces).flat_map(|object| comments::all_of(&object)).collect()
 }

@@ -20,6 +20,7 @@ source! {
         schemaname => text(schema_name(view, table.schema)),
         tablename => text(&table.name),
         tableowner => opt_text(role_name(view, table.owner)),
+        tablespace => opt_text(own::tablespace_name(view, table)),
         hasindexes => yes(table.all_indexes().next().is_some()),
         hastriggers => yes(!table.foreign_keys.is_empty() || !table.triggers.is_empty()),
     }

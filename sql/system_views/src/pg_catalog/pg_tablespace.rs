@@ -1,14 +1,18 @@
-//! `pg_tablespace`: the two that every database has.
+//! `pg_tablespace`.
 
-use crate::cell::{id, text};
+use crate::cell::{id, text, texts};
 use crate::source::{Items, source};
-use catalog::{Oid, POSTGRES_ROLE};
+use catalog::Tablespace;
+use sql::access::acl_value;
+use std::sync::Arc;
 
 source! {
-    "pg_tablespace", Items::Now(|_, _| vec![(1663, "pg_default"), (1664, "pg_global")]),
-    |found: (Oid, &'static str), view| {
-        oid => id(found.0),
-        spcname => text(found.1),
-        spcowner => id(POSTGRES_ROLE),
+    "pg_tablespace", Items::Now(|view, _| view.catalog.tablespaces().collect()),
+    |found: Arc<Tablespace>, view| {
+        oid => id(found.oid),
+        spcname => text(&found.name),
+        spcowner => id(found.owner),
+        spcacl => acl_value(view, found.acl.as_ref()),
+        spcoptions => texts(&found.shown_options()),
     }
 }

@@ -31,6 +31,7 @@ source! {
         disk_state => text(found.status.condition.0.disk.0.name()),
         lagging_replicas => found.quorum.as_ref().map_or(Datum::Null, |own| int8(own.lagging.len())),
         may_stop => found.quorum.as_ref().map_or(Datum::Null, |own| yes(own.may_stop())),
+        region => text(found.status.region()),
     }
 }
 

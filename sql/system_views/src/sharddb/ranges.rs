@@ -6,11 +6,12 @@ use crate::source::{Items, ScanRequest, source};
 use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::range_listing::SpanDetail;
+use base::regions::Survival;
 use base::{BoxFuture, Key, KvError, KvResult, RangeId, ReplicaKind, Span, Version, layout};
 use catalog::{CatalogSnapshot, PG_READ_ALL_STATS, Table};
 use sql::resolve::statement_context::StatementContext;
 use sql::state::errors;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use types::{Datum, SqlResult, oid};
 
@@ -37,18 +38,27 @@ source! {
         bytes => int8(found.range.bytes_of_span(found.at)),
         non_voters => nodes(found, ReplicaKind::NON_VOTER),
         storage_id => int8(u64::from(storage_of(&found.span().start))),
+        tablespace_name => {
+            let Span { start, end } = found.span();
+            let first = if start[..] < [layout::TABLE_DATA][..] { 0 } else { storage_of(start) };
+            let table = view.catalog.table_from_storage(first).filter(|own| layout::table_span(own.storage_id).start < *end);
+            let tablespace = table.and_then(|table| view.catalog.tablespace(view.catalog.tablespace_of(table)));
+            opt_text(tablespace.as_ref().map(|own| &own.name))
+        },
+        survives => text(found.survival.name()),
     }
 }
 
 /// The columns in which the rows of one range agree, and those in which the rows of one storage do.
-const RANGE_COLUMNS: [&str; 6] =
-    ["range_id", "leader", "replicas", "learners", "epoch", "non_voters"];
+const RANGE_COLUMNS: [&str; 7] =
+    ["range_id", "survives", "leader", "replicas", "learners", "epoch", "non_voters"];
 const STORAGE_COLUMNS: [&str; 3] = ["storage_id", "database_name", "table_name"];
 
 /// A span of a range, by its position.
 pub(crate) struct RangeSpan {
     range: Arc<RangeStatus>,
     at: usize,
+    survival: Survival,
 }
 
 impl RangeSpan {
@@ -68,8 +78,16 @@ fn ranges<'a>(
     };
     let detail =
         if is_distinct_in(wanted, &RANGE_COLUMNS) { SpanDetail::First } else { SpanDetail::All };
+    let needs_nodes = wanted.columns.iter().any(|at| wanted.table.columns[*at].name == "survives");
 
     Box::pin(async move {
+        let nodes = if needs_nodes { client.nodes().await } else { Ok(Vec::new()) };
+        let nodes = nodes.map_err(|error| errors::from_kv(error, &view.catalog))?;
+        let places: BTreeMap<_, _> = nodes
+            .iter()
+            .map(|node| (node.descriptor.node, (node.region(), &*node.condition.0.zone)))
+            .collect();
+
         let listed = match requests {
             Some(requests) => fetch(view, requests).await,
             None => client.router().list(detail).await,
@@ -77,10 +95,17 @@ fn ranges<'a>(
 
         let mut spans = Vec::new();
         for range in listed.map_err(|error| errors::from_kv(error, &view.catalog))? {
+            let voters = range
+                .descriptor
+                .voters()
+                .map(|node| places.get(&node).copied().unwrap_or_default());
+            let survival = Survival::of(&voters.collect::<Vec<_>>());
             let range = Arc::new(range);
-            spans.extend(
-                (0..range.descriptor.spans.len()).map(|at| RangeSpan { range: range.clone(), at }),
-            );
+            spans.extend((0..range.descriptor.spans.len()).map(|at| RangeSpan {
+                range: range.clone(),
+                at,
+                survival,
+            }));
         }
         spans.sort_by(|one, other| one.span().start.cmp(&other.span().start));
         Ok(spans)

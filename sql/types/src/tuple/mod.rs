@@ -14,8 +14,8 @@
 //! written as such. A column may hold a reference to a large value instead; the form says so, and decoding it fails.
 
 mod column;
-mod document;
 mod digest;
+mod document;
 mod encode;
 mod fields;
 mod nested;

@@ -7,10 +7,13 @@ use meta::{Member, Roster};
 /// A table with one line for each node.
 pub(super) fn nodes(roster: &Roster, quorums: &[NodeQuorum]) -> String {
     let header = "node state rpc sql http roles replicas leaders MiB versions tls zone disk lagging may-stop";
-    table(
-        &header.split(' ').collect::<Vec<_>>(),
-        roster.members.iter().map(|member| node(member, quorums)),
-    )
+    let has_regions = roster.members.iter().any(|member| !member.status.region().is_empty());
+    let line = |member: &Member| {
+        let region = Some(member.status.region()).filter(|own| !own.is_empty()).unwrap_or("-");
+        node(member, quorums).into_iter().chain(has_regions.then(|| region.to_owned())).collect()
+    };
+    let header: Vec<&str> = header.split(' ').chain(has_regions.then_some("region")).collect();
+    table(&header, roster.members.iter().map(line))
 }
 
 /// What an operator should know: an upgrade that is not complete, and ports that let anyone in.

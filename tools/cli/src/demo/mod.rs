@@ -1,6 +1,7 @@
 //! `sharddb demo`: starts a local cluster of child processes in a temporary directory, and removes
 //! it at the end.
 
+mod regions;
 mod shop;
 
 use crate::args::DemoArgs;
@@ -12,6 +13,7 @@ use rustix::termios::tcgetpgrp;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
@@ -27,6 +29,8 @@ struct Ports {
     sql: u16,
     rpc: u16,
     http: u16,
+    /// Where other nodes reach it: `rpc`, or a relay.
+    advertised: u16,
 }
 
 /// The directory of the demo, removed when this is dropped.
@@ -67,6 +71,8 @@ struct Demo<'a> {
     nodes: Vec<Node>,
     /// The founders' addresses.
     join: String,
+    /// With `--regions`.
+    network: Option<Arc<regions::Network>>,
 }
 
 /// Runs the demo until Ctrl-C.
@@ -77,16 +83,21 @@ pub(crate) async fn run(args: &DemoArgs) -> Result<(), Failure> {
         Certificates::load(dir)?.require_host("127.0.0.1")?;
     }
 
+    if args.regions && (tls_dir.is_some() || usize::from(args.nodes) < regions::NAMES.len()) {
+        return Err(Failure::new("--regions needs three nodes or more, and no certificates"));
+    }
+
     // A closed terminal must end the demo too, or its nodes would be left behind.
     let mut stop_signal = StopSignal::by_signal_or_hangup()?;
     let dir = TempDir::create()?;
 
-    let mut demo = Demo { dir, tls_dir, nodes: Vec::new(), join: String::new() };
-    (0..args.nodes).for_each(|_| demo.plan_node());
+    let network = args.regions.then(Arc::default);
+    let mut demo = Demo { dir, tls_dir, nodes: Vec::new(), join: String::new(), network };
+    (0..args.nodes).try_for_each(|_| demo.plan_node())?;
     demo.join = demo
         .nodes
         .iter()
-        .map(|node| format!("127.0.0.1:{}", node.ports.rpc))
+        .map(|node| format!("127.0.0.1:{}", node.ports.advertised))
         .collect::<Vec<_>>()
         .join(",");
     let outcome = tokio::select! {
@@ -115,6 +126,12 @@ impl Demo<'_> {
         if has_shop {
             shop::open(&ports).await?;
         }
+        if self.network.is_some() {
+            shop::connect(ports[0], "postgres").await?.query(regions::RULE).await?;
+            print_line(
+                "east leads; type cut east, and later heal east, or the same for west or south",
+            );
+        }
         print_line(&format!(
             "console: {}://127.0.0.1:{}/",
             self.scheme(),
@@ -139,10 +156,11 @@ impl Demo<'_> {
         match (&words[..], at.filter(|at| *at < self.nodes.len())) {
             ([], _) => Ok(()),
             (["add"], _) => {
-                self.plan_node();
+                self.plan_node()?;
                 self.start(self.nodes.len() - 1).await
             }
             (["start", _], Some(at)) => self.start(at).await,
+            ([verb @ ("cut" | "heal"), name], _) => self.set_cut_off(name, *verb == "cut"),
 
             (["kill", _], Some(at)) => {
                 let (mut child, _) = self.nodes[at]
@@ -161,16 +179,32 @@ impl Demo<'_> {
         }
     }
 
+    fn set_cut_off(&self, name: &str, is_cut_off: bool) -> Result<(), Failure> {
+        let network = self.network.as_ref().ok_or_else(|| Failure::new("that needs --regions"))?;
+        let region = regions::NAMES.iter().position(|own| *own == name);
+        let unknown = || Failure::new(format!("the regions are {}", regions::NAMES.join(", ")));
+        network.set_cut_off(region.ok_or_else(unknown)?, is_cut_off);
+        print_line(&format!("{name} is {}", if is_cut_off { "cut off" } else { "back" }));
+        Ok(())
+    }
+
+    fn region(&self, at: usize) -> Option<&'static str> {
+        self.network.is_some().then(|| regions::NAMES[regions::of_node(at)])
+    }
+
     /// Chooses the default ports, or the next free ones.
-    fn plan_node(&mut self) {
+    fn plan_node(&mut self) -> Result<(), Failure> {
         let (sql, rpc, http) =
             self.nodes.last().map_or((5433, 7433, 8080), |Node { ports, .. }| {
                 (ports.sql + 1, ports.rpc + 1, ports.http + 1)
             });
-        self.nodes.push(Node {
-            ports: Ports { sql: free(sql), rpc: free(rpc), http: free(http) },
-            process: None,
-        });
+        let (rpc, region) = (free(rpc), regions::of_node(self.nodes.len()));
+        let advertised = self.network.as_ref().map_or(Ok(rpc), |own| own.add_relay(region, rpc));
+        let advertised =
+            advertised.map_err(|e| Failure::new(format!("cannot start a relay: {e}")))?;
+        let ports = Ports { sql: free(sql), rpc, http: free(http), advertised };
+        self.nodes.push(Node { ports, process: None });
+        Ok(())
     }
 
     async fn start(&mut self, at: usize) -> Result<(), Failure> {
@@ -198,6 +232,7 @@ impl Demo<'_> {
             &self.nodes[at].ports,
             join,
             self.tls_dir,
+            self.region(at),
         )?;
         let input = child.stdin.take();
         self.nodes[at].process = Some((child, input));
@@ -211,9 +246,10 @@ impl Demo<'_> {
     fn address(&self, at: usize) -> String {
         let Ports { sql, http, .. } = self.nodes[at].ports;
         format!(
-            "node {}: postgresql://postgres@127.0.0.1:{sql}/postgres  {}://127.0.0.1:{http}/metrics",
+            "node {}: postgresql://postgres@127.0.0.1:{sql}/postgres  {}://127.0.0.1:{http}/metrics{}",
             at + 1,
-            self.scheme()
+            self.scheme(),
+            self.region(at).map(|name| format!("  {name}")).unwrap_or_default(),
         )
     }
 
@@ -251,6 +287,7 @@ fn spawn_node(
     ports: &Ports,
     join: Option<&str>,
     tls_dir: Option<&Path>,
+    region: Option<&str>,
 ) -> Result<Child, Failure> {
     let program = std::env::current_exe()
         .map_err(|e| Failure::new(format!("cannot find the own program: {e}")))?;
@@ -275,6 +312,14 @@ fn spawn_node(
 
     if let Some(join) = join {
         command.args(["--join", join]);
+    }
+    if let Some(region) = region {
+        command.args([
+            "--region",
+            region,
+            "--advertise-rpc",
+            &format!("127.0.0.1:{}", ports.advertised),
+        ]);
     }
     if let Some(dir) = tls_dir {
         command.arg("--tls-dir").arg(dir);

@@ -16,7 +16,7 @@ const SPLITS: &str =
     SELECT sharddb.split_table('products', 1);
     SELECT sharddb.split_table('orders', id) FROM unnest('{1,100,300,600,1000,1500}'::int8[]) id";
 
-async fn connect(port: u16, database: &str) -> SqlResult<Connection> {
+pub(super) async fn connect(port: u16, database: &str) -> SqlResult<Connection> {
     Address::parse(&format!("host=127.0.0.1 port={port} dbname={database}"))?
         .connect(&[("search_path", "public")], "shop")
         .await

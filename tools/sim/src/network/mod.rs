@@ -56,6 +56,8 @@ struct State {
     barred: BTreeSet<(NodeId, NodeId)>,
     /// What all messages from and to a node take in addition.
     latencies: BTreeMap<NodeId, Duration>,
+    /// What all messages between two nodes take in addition.
+    distances: BTreeMap<(NodeId, NodeId), Duration>,
     /// The bytes a second of Raft traffic that reach a node from each other one.
     bandwidths: BTreeMap<NodeId, u64>,
     /// Ways on which only Raft traffic is lost.
@@ -94,6 +96,7 @@ impl Network {
             blocked: BTreeMap::new(),
             barred: BTreeSet::new(),
             latencies: BTreeMap::new(),
+            distances: BTreeMap::new(),
             bandwidths: BTreeMap::new(),
             misaddressed: BTreeSet::new(),
             paused: BTreeMap::new(),
@@ -174,6 +177,11 @@ impl Network {
 
     pub(crate) fn set_latency(&self, node: NodeId, time: Duration) {
         self.state.lock().latencies.insert(node, time);
+    }
+
+    /// Sets the time of both ways.
+    pub(crate) fn set_distance(&self, one: NodeId, other: NodeId, time: Duration) {
+        self.state.lock().distances.extend([((one, other), time), ((other, one), time)]);
     }
 
     pub(crate) fn set_bandwidth(&self, node: NodeId, bytes_per_second: u64) {
@@ -316,7 +324,11 @@ impl Network {
             Duration::from_micros(800)
         };
         let latency = |node| self.state.lock().latencies.get(&node).copied().unwrap_or_default();
-        self.executor.between(Duration::from_micros(50), longest) + latency(way.0) + latency(way.1)
+        let distance = self.state.lock().distances.get(&way).copied().unwrap_or_default();
+        self.executor.between(Duration::from_micros(50), longest)
+            + distance
+            + latency(way.0)
+            + latency(way.1)
     }
 
     /// Later, ends the connections over which nothing has come since now.

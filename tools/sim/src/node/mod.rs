@@ -206,7 +206,8 @@ impl Node {
             descriptor,
             founders: if self.cluster == FIRST_CLUSTER { site.members.clone() } else { Vec::new() },
             is_reader: site.themes.has(Theme::LastingFault) && !site.members.contains(&id),
-            zone: if site.themes.has(Theme::Colocation) {
+            region: crate::regions::of(site.themes, id),
+            zone: if site.themes.has(Theme::Colocation) || site.themes.has(Theme::Regions) {
                 id.to_string()
             } else {
                 placement::zone(id)

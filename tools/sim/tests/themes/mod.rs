@@ -51,6 +51,12 @@ fn seeds_with_placement() {
 }
 
 #[test]
+fn seeds_with_regions() {
+    let expected = ["lost region done", "pinned row done", "pinned storage done", "register done"];
+    run_seeds(|_| Regions.into(), sql_seeds(1..5), &expected);
+}
+
+#[test]
 fn seeds_with_sick_disks() {
     let expected = ["full done", "stalled done"];
     run_seeds(|_| SickDisks.into(), testkit::seeds(1..9), &expected);

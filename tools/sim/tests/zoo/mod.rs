@@ -38,6 +38,8 @@ const ZOO: &[(Bug, Theme, &[Scenario], usize)] = &[
     (Bug::ActiveBeforeAllAgree, Theme::Upgrade, &Scenario::ALL, 50),
     (Bug::ReplicaRemovedFirst, Theme::Placement, &Scenario::ALL, 50),
     (Bug::MetaRemovalClearsRows, Theme::Placement, &Scenario::ALL, 50),
+    (Bug::NewStorageNotPlaced, Theme::Regions, &[Schema], 20),
+    (Bug::VoterPlacedAbroad, Theme::Regions, &[Schema], 20),
     (Bug::FeedSkipsIntents, Theme::Jobs, &[Mixed, Serializable], 50),
     (Bug::JournalOutlivesTerm, Theme::Jobs, &[Mixed, Serializable], 50),
     (Bug::JobEpochIgnored, Theme::Jobs, &[Mixed, Serializable], 50),

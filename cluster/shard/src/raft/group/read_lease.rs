@@ -67,6 +67,19 @@ impl RaftLoop {
         self.groups.touch(range);
     }
 
+    /// Tells a leader which of its replicas are distant lease holders.
+    pub(crate) fn note_distances(&mut self, range: RangeId) {
+        let Some(slot) = self.groups.get_mut(range).filter(|slot| slot.group.is_leader()) else {
+            return;
+        };
+        let (known, descriptor) = (self.core.read_distances.lock(), slot.shared.descriptor());
+        let distances = descriptor
+            .replicas
+            .iter()
+            .filter_map(|own| Some((own.replica.0, *known.get(&own.node)?)));
+        slot.group.set_distances(distances.collect());
+    }
+
     /// Returns all leases of a node that stops. True if there were any.
     pub(crate) fn release_read_leases(&mut self) -> bool {
         let mut has_released = false;

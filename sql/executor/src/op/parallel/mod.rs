@@ -143,7 +143,10 @@ impl GatherOp {
             Op::Sort { input, .. } if top.is_some() => &**input,
             _ => node,
         };
-        let nodes = self.parallelism.worker.nodes();
+        let nodes = self.parallelism.worker.nodes_for(node);
+        if nodes.is_empty() {
+            return Ok(None);
+        }
         let mut strategy = Strategy::new(self.parallelism.rows_min, nodes.len());
         strategy.examine(distributed, 0, cx).await?;
 

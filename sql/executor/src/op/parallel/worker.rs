@@ -10,6 +10,7 @@ use crate::spill::TempSpace;
 use base::limits::FRAME_BYTES_MAX;
 use base::{BoxFuture, KvError, KvResult, NodeId};
 use parking_lot::Mutex;
+use plan::physical::{Op, PhysicalPlan};
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -86,9 +87,24 @@ impl Worker {
         *self.nodes.lock() = nodes;
     }
 
-    pub(super) fn nodes(&self) -> Vec<NodeId> {
+    fn nodes(&self) -> Vec<NodeId> {
         let nodes = self.nodes.lock();
         if nodes.is_empty() { vec![self.client.node()] } else { nodes.clone() }
+    }
+
+    /// Those in this node's region, if that may see all tables of a plan. Other rows may come from any table, through a CTE or a function.
+    pub(super) fn nodes_for(&self, plan: &PhysicalPlan) -> Vec<NodeId> {
+        let mut nodes = self.nodes();
+        nodes.retain(|node| self.client.is_in_own_region(*node));
+        for node in plan.descendants() {
+            let scan = match &node.op {
+                Op::Scan(scan) => scan,
+                Op::LookupJoin(join) => &join.right,
+                _ => continue,
+            };
+            nodes.retain(|node| self.client.may_store(scan.table.storage_id, *node));
+        }
+        nodes
     }
 
     /// Joins for which it holds something.

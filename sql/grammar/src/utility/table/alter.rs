@@ -117,7 +117,7 @@ fn set(parser: &mut Parser<'_>) -> Parsed<Op> {
     } else if parser.is_ahead(0, "tblproperties") {
         ignored::clauses(parser, &["TBLPROPERTIES"]).map(|()| Op::Nothing("SET"))
     } else if parser.take("tablespace") {
-        ignored::tablespace(parser).map(|()| Op::Nothing("SET TABLESPACE"))
+        parser.name().map(Op::SetTablespace)
     } else if parser.take("access method default") {
         Ok(Op::Nothing("SET ACCESS METHOD"))
     } else if parser.take("access method") {

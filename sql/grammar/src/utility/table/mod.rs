@@ -39,6 +39,7 @@ pub(super) fn create(parser: &mut Parser<'_>, modifiers: Modifiers) -> Parsed<Ut
         unlogged: modifiers.unlogged,
         options: Vec::new(),
         on_commit: None,
+        tablespace: None,
     };
 
     // Names alone in parentheses are no definitions.
@@ -180,5 +181,6 @@ fn storage(parser: &mut Parser<'_>, table: &mut NewTable) -> Parsed<()> {
         ("on commit delete rows", OnCommit::DeleteRows),
         ("on commit preserve rows", OnCommit::PreserveRows),
     ]);
-    parser.clause("tablespace", ignored::tablespace).map(drop)
+    table.tablespace = parser.clause("tablespace", Words::name)?;
+    Ok(())
 }

@@ -10,6 +10,7 @@ mod leader_of;
 mod locks;
 pub mod sequence;
 pub mod settings;
+mod size_rights;
 mod standby;
 mod user_defined;
 
@@ -168,6 +169,7 @@ async fn dispatch(
         | "pg_indexes_size"
         | "pg_database_size"
         | "pg_tablespace_size") => {
+            size_rights::check(view, name, args.first())?;
             let size = view.shared.engine.system_views.size(view, name, args.first()).await;
             size_of_fork(size, args.get(1))
         }

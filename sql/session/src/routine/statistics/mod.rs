@@ -102,6 +102,9 @@ pub(super) async fn call(
     }
 
     count_distinct(&mut known);
+    if view.catalog.has_confined_rows(table) {
+        known.forget_values();
+    }
     statistics::put(&mut tx.txn, &mut tx.changes, table.oid, known);
     tx.changed();
     Ok(if let CLEAR_RELATION | CLEAR_ATTRIBUTE = name {

@@ -1,9 +1,10 @@
 //! Warnings for settings that are accepted, have no effect here, and would change answers.
 
 use super::units::parse_integer;
+use super::values::split_names;
 use super::{Guc, parameter, parse_bool};
 use crate::transaction::misplaced::warning;
-use catalog::DbRoleSetting;
+use catalog::{CatalogSnapshot, DbRoleSetting};
 use types::locale::FormatLocale;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -19,18 +20,40 @@ pub(crate) fn check_known(name: &str, value: Option<&str>) -> SqlResult<()> {
 
 impl Guc {
     /// Those for the settings with which a session begins.
-    pub(crate) fn warnings(&self) -> Vec<SqlError> {
+    pub(crate) fn warnings(&self, catalog: &CatalogSnapshot) -> Vec<SqlError> {
         // A session inherits the zone from its database, where it does have an effect.
         let own = self
             .values
             .iter()
             .filter(|(name, _)| !name.eq_ignore_ascii_case(DbRoleSetting::LEADER_ZONE));
-        own.filter_map(|(name, value)| warning_if_ignored(name, value)).collect()
+        own.filter_map(|(name, value)| warning_if_ignored(catalog, name, value)).collect()
     }
 }
 
+/// The first tablespace that a setting names and the catalog lacks.
+pub(crate) fn missing_tablespace(
+    catalog: &CatalogSnapshot,
+    name: &str,
+    value: &str,
+) -> Option<String> {
+    let named = if name.eq_ignore_ascii_case("default_tablespace") {
+        vec![value.to_owned()]
+    } else if name.eq_ignore_ascii_case("temp_tablespaces") {
+        split_names(value)?
+    } else {
+        return None;
+    };
+    named.into_iter().find(|own| {
+        !["", "\"\""].contains(&own.as_str()) && catalog.tablespace_named(own).is_none()
+    })
+}
+
 /// `None` if the value works, or matters only to PostgreSQL's speed and logs.
-pub(crate) fn warning_if_ignored(name: &str, value: &str) -> Option<SqlError> {
+pub(crate) fn warning_if_ignored(
+    catalog: &CatalogSnapshot,
+    name: &str,
+    value: &str,
+) -> Option<SqlError> {
     if name.eq_ignore_ascii_case("standard_conforming_strings") && parse_bool(value) == Some(false)
     {
         let message = "standard_conforming_strings stays on inside functions and DO blocks";
@@ -40,7 +63,8 @@ pub(crate) fn warning_if_ignored(name: &str, value: &str) -> Option<SqlError> {
         );
     }
 
-    let reason = reason(&name.to_ascii_lowercase(), value)?;
+    let missing = missing_tablespace(catalog, name, value).map(|_| "There is no such tablespace.");
+    let reason = missing.or_else(|| reason(&name.to_ascii_lowercase(), value))?;
     let message = format!("setting parameter \"{name}\" to \"{value}\" has no effect");
     Some(warning(sqlstate::WARNING, &message).with_detail(reason))
 }
@@ -58,9 +82,6 @@ fn reason(name: &str, value: &str) -> Option<&'static str> {
             (!parameter(name)?.default.eq_ignore_ascii_case(value), ONLY_DEFAULT)
         }
         "default_table_access_method" => (value != "heap", ONLY_DEFAULT),
-        "default_tablespace" | "temp_tablespaces" => {
-            (!["", "\"\"", "pg_default"].contains(&value), "There is only one tablespace.")
-        }
         "lc_messages" => {
             let language = value.split(['_', '.', '-']).next()?;
             (!["", "C", "POSIX", "en"].contains(&language), "Messages are always in English.")

@@ -31,7 +31,7 @@ pub(crate) use derived::{Derived, given_isolation, isolation};
 pub(crate) use extra::ExtraChecks;
 pub use flags::flags;
 pub(crate) use identity::{ActingAs, Identity, role_value};
-pub(crate) use ignored::{check_known, warning_if_ignored};
+pub(crate) use ignored::{check_known, missing_tablespace, warning_if_ignored};
 pub(crate) use logging::{LogStatement, Logging};
 pub(crate) use parameter::Context;
 pub use parameter::{Parameter, parse_bool};

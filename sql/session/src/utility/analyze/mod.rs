@@ -57,6 +57,9 @@ pub(super) async fn analyze(
             found.columns.iter_mut().chain(expressions).for_each(|own| own.search_keys.clear());
         }
     }
+    if view.catalog.has_confined_rows(table) {
+        found.forget_values();
+    }
     statistics::put(&mut tx.txn, &mut tx.changes, table.oid, found);
     Ok(())
 }

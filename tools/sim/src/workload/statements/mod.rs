@@ -36,6 +36,7 @@ mod migrations;
 mod orders;
 pub(crate) mod payments;
 pub(crate) mod periods;
+pub(crate) mod pinned;
 mod prices;
 mod references;
 mod savepoints;
