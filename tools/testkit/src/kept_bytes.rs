@@ -92,7 +92,10 @@ impl Corpus {
                 };
                 self.names.insert(format!("{field}{name}"));
             }
-            field = if word.ends_with(':') { word } else { "" };
+
+            // The keys of a map are no fields.
+            let is_key = name.starts_with(|c: char| c.is_ascii_digit());
+            field = if word.ends_with(':') && !is_key { word } else { "" };
         }
         self.names.len() > before || self.messages.is_empty()
     }
