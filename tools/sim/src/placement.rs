@@ -1,6 +1,6 @@
 //! A cluster that places its replicas by itself. It grows from one node, or loses or drains one.
 //!
-//! * No group ever has fewer voters than it has had, up to three.
+//! * No group ever has fewer voters than it has had, up to three. Only a new range of a tablespace rather gives up one abroad.
 //! * Afterwards it comes to rest: each group has three voters in three zones, on nodes that stay.
 
 use crate::clients::Clients;
@@ -9,6 +9,7 @@ use base::meta_api::MetaRequest;
 use base::placement::{
     LOAD_WINDOW_MS, NumberSetting, RANGE_MAX_BYTES, RANGE_MAX_LOAD, REPAIR_AFTER_MS,
 };
+use base::regions::DEFAULT_TABLESPACE;
 use base::{NodeId, RangeId};
 use meta::placement::{Health, Layout};
 use std::collections::{BTreeMap, BTreeSet};
@@ -84,6 +85,9 @@ pub(crate) async fn disturb(clients: Clients, can_lose: bool, end: u64) {
             // A single replica has a second one beside it while it moves.
             let voters = if range.voters.len() < 3 { 1 } else { 3 };
             (*epoch, *before) = (range.epoch.max(*epoch), voters.max(*before));
+            if range.home.is_being_placed && range.home.tablespace != DEFAULT_TABLESPACE {
+                *before = 0;
+            }
         }
     }
 }
