@@ -24,7 +24,7 @@ metadata: {{- include "sharddb.metadata" (list . "-scale-down") | nindent 2 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-scale-down}
 subjects:
   - {kind: ServiceAccount, name: {{ $name }}-scale-down, namespace: {{ quote .Release.Namespace }}}
-{{- if or .Values.zones.enabled .Values.regions.enabled }}
+{{- if or .Values.zones.enabled (.Values.regions).enabled }}
 {{- $role := printf "%s:%s:zone" .Release.Namespace $name | quote }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

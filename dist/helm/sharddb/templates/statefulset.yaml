@@ -27,9 +27,9 @@ spec:
               labelSelector:
                 matchLabels: {{- include "sharddb.selector" . | nindent 18 }}
       {{- end }}
-      {{- if or .Values.zones.enabled .Values.regions.enabled }}
+      {{- if or .Values.zones.enabled (.Values.regions).enabled }}
       topologySpreadConstraints:
-        {{- range list .Values.regions .Values.zones }}
+        {{- range list (.Values.regions | default dict) .Values.zones }}
         {{- if .enabled }}
         - topologyKey: {{ .label }}
           maxSkew: 1
@@ -48,7 +48,7 @@ spec:
           env:
             - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - {name: ZONE_LABEL, value: {{ ternary .Values.zones.label "" .Values.zones.enabled | quote }}}
-            - {name: REGION_LABEL, value: {{ ternary .Values.regions.label "" .Values.regions.enabled | quote }}}
+            - {name: REGION_LABEL, value: {{ and (.Values.regions).enabled .Values.regions.label | default "" | quote }}}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: api, mountPath: /api, readOnly: true}
@@ -65,7 +65,7 @@ spec:
             - --rpc-listen=0.0.0.0:7433
             - --http-listen=0.0.0.0:8080
             - --advertise-rpc=$(POD).{{ include "sharddb.domain" . }}:7433
-            {{- if or .Values.zones.enabled .Values.regions.enabled }}
+            {{- if or .Values.zones.enabled (.Values.regions).enabled }}
             - --config=/zone/sharddb.toml
             {{- end }}
           env:
@@ -100,7 +100,7 @@ spec:
             - {name: data, mountPath: /data}
             - {name: tls, mountPath: /tls, readOnly: true}
             - {name: auth, mountPath: /auth, readOnly: true}
-            {{- if or .Values.zones.enabled .Values.regions.enabled }}
+            {{- if or .Values.zones.enabled (.Values.regions).enabled }}
             - {name: zone, mountPath: /zone, readOnly: true}
             {{- end }}
             {{- range .Values.extraVolumeMounts }}
@@ -117,7 +117,7 @@ spec:
               - secret:
                   name: {{ include "sharddb.passwordSecret" . }}
                   items: [{key: password, path: password}]
-        {{- if or .Values.zones.enabled .Values.regions.enabled }}
+        {{- if or .Values.zones.enabled (.Values.regions).enabled }}
         {{- include "sharddb.apiVolume" . | nindent 8 }}
         - {name: zone, emptyDir: {}}
         {{- end }}
