@@ -125,6 +125,12 @@ impl Version {
     pub const ZSTD_FILES: Version = Version(9);
     /// Nodes have regions, and tablespaces say in which of them ranges lie.
     pub const REGIONS: Version = Version(9);
+    /// The cluster stores extensions in plain SQL, and an extension notes what it requires and what dumps take of it.
+    pub const STORED_EXTENSIONS: Version = Version(9);
+    /// Columns can have the types of PostGIS.
+    pub const POSTGIS: Version = Version(9);
+    /// The catalog has foreign-data wrappers, servers, user mappings and foreign tables.
+    pub const FOREIGN_DATA: Version = Version(9);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);
