@@ -27,6 +27,7 @@ impl CatalogSnapshot {
             || active < Version::BOUND_DEFINITIONS && object.has_bound_definitions()
             || active < Version::UNICODE_KEYS && has_unicode_keys(&object)
             || active < Version::REGIONS && names_tablespace(&object)
+            || active < Version::FOREIGN_DATA && object.is_foreign_object()
         {
             return Err(SqlError::not_supported(format!(
                 "\"{}\" has options of a later release: run \"sharddb cluster upgrade\" before it is copied",

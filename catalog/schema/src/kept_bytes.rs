@@ -59,6 +59,22 @@ fn fields_of_tables() {
 }
 
 #[test]
+fn foreign_data() {
+    fn options() -> crate::ForeignOptions {
+        crate::ForeignOptions(vec![("a".into(), "b".into())])
+    }
+    let column = Column::new(1, 1, "a", SqlType::INT4);
+    assert_field(column, |own| own.foreign_options = options(), &[84, 5, 1, 1, b'a', 1, b'b']);
+    let source = crate::ForeignSource { server: 7, options: options(), ..Default::default() };
+    assert_kept_bytes(&source, &[1, 1, 7, 2, 5, 1, 1, b'a', 1, b'b', 0]);
+
+    let bytes = |tag| [tag, 5, 1, 1, b'a', 1, b'b'];
+    assert_field(crate::ForeignWrapper::default(), |own| own.options = options(), &bytes(5));
+    assert_field(crate::ForeignServer::default(), |own| own.options = options(), &bytes(6));
+    assert_field(crate::UserMapping::default(), |own| own.options = options(), &bytes(4));
+}
+
+#[test]
 fn sampled_search_keys() {
     let search_keys = vec![SampledKey { key: vec![0, 200], rows: 9, ..SampledKey::default() }];
     let statistics = ColumnStatistics { search_keys, ..ColumnStatistics::default() };

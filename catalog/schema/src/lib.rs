@@ -52,6 +52,7 @@ pub use descriptor::{
     Tablespace, Timing, Trigger, TriggerFiring, TriggerTiming, Type, TypeBody, Unknown, View,
     ViewColumn, ViewSource,
 };
+pub use descriptor::{ForeignOptions, ForeignServer, ForeignSource, ForeignWrapper, UserMapping};
 pub use fence::{Fence, FenceOwner};
 pub use membership::{RoleSet, Through};
 pub use names::{Name, NameKind};

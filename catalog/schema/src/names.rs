@@ -46,6 +46,11 @@ pub enum NameKind {
     SearchDictionary = 19,
     /// Parent 0.
     Tablespace = 20,
+    /// Parent: the database, as for the next one.
+    ForeignWrapper = 21,
+    ForeignServer = 22,
+    /// No names, but the OIDs of roles. Parent: the server.
+    UserMapping = 23,
 }
 
 /// A name that is taken. Names of one parent stand side by side in their order.

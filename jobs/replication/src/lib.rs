@@ -9,6 +9,7 @@ pub mod command;
 mod decoder;
 pub mod pgoutput;
 pub mod publication;
+pub mod remote;
 pub mod slot;
 pub mod stream;
 pub mod subscription;

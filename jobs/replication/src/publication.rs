@@ -35,7 +35,10 @@ pub fn entry(catalog: &CatalogSnapshot, publication: Oid, object: Oid) -> Option
 
 /// True for tables whose changes can be published.
 pub fn is_publishable(table: &Table) -> bool {
-    table.kind == TableKind::Ordinary && !table.is_unlogged && table.materialized.is_none()
+    table.kind == TableKind::Ordinary
+        && !table.is_unlogged
+        && table.materialized.is_none()
+        && !table.is_foreign()
 }
 
 /// The database of a table, if one of its publications has the table.

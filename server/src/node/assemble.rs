@@ -225,6 +225,7 @@ impl Foundation {
         _ = engine.memory_account.set(|work| Box::pin(crate::memory::statement(work)));
         _ = engine.log_losses.set(&crate::log::LOSSES);
         engine.set_publishers(Arc::new(remote::Network));
+        _ = engine.servers.set(&remote::Network);
         engine.jobs().register(
             ::replication::subscription::JOB,
             Arc::new(Subscriber(Arc::downgrade(engine))),

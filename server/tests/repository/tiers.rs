@@ -19,6 +19,7 @@ const TIERS: &[&[&str]] = &[
         "deparse",
         "load",
         "delegation",
+        "foreign",
     ],
     &["prepare", "execute", "portal", "routine", "utility", "copy", "logical"],
     &["session", "scheduler"],

@@ -90,3 +90,10 @@ pub(crate) fn subquery_width(have: usize, want: usize) -> SqlError {
 pub(crate) fn few_or_many(have: usize, want: usize) -> &'static str {
     if have < want { "few" } else { "many" }
 }
+
+/// The error for any change of the rows of a foreign table.
+pub fn foreign_write(table: &schema::Table) -> SqlError {
+    SqlError::not_supported(format!("cannot change foreign table \"{}\"", table.name))
+        .with_detail("Foreign tables can only be read.")
+        .with_hint("Use dblink_exec to run the statement on the other server.")
+}

@@ -67,6 +67,7 @@ pub use dml::{
 pub use domain::{
     DOMAIN_DEPTH_MAX, bind_domain_condition, check_domain_value, parts_of_domain_condition,
 };
+pub use errors::foreign_write;
 pub use explain::{explains_generic_plan, filling_query};
 pub use expr::Parameters;
 pub use fields::FieldOf;

@@ -50,6 +50,12 @@ impl Binder<'_> {
             return Ok(None);
         }
         self.check_kept(name)?;
+        let is_foreign =
+            || self.context.catalog.table_by_oid(table).is_some_and(|t| t.is_foreign());
+        if name != "tableoid" && is_foreign() {
+            let message = format!("system column \"{name}\" of a foreign table is not supported");
+            return Err(SqlError::not_supported(message));
+        }
 
         // These are made of the row's values, so they would tell what a role may not read.
         if let "ctid" | "xmin" = name {

@@ -60,6 +60,12 @@ impl Ddl<'_> {
             }
         };
 
+        if table.is_foreign()
+            && let Some(refused) = changes.iter().find(|own| super::foreign::is_refused(own))
+        {
+            return Err(no_table(&Relation::Table(table), refused));
+        }
+
         // These take their own locks, and leave tables alone that merely inherit.
         let all = |holds: fn(&AlterTableOperation) -> bool| changes.iter().all(holds);
         if all(|change| matches!(change, AlterTableOperation::FireTrigger(..))) {
@@ -314,6 +320,9 @@ impl Ddl<'_> {
             Op::SetOptions(options) => self.set_storage_options(oid, options).await,
             Op::ResetOptions(options) => self.reset_storage_options(oid, options).await,
             Op::SetTablespace(name) => self.set_tablespace(oid, name).await,
+            Op::ForeignOptions(column, changes) => {
+                self.change_foreign_options(oid, column.as_ref(), changes).await
+            }
             Op::Nothing(_) => Ok(()),
 
             // ENABLE makes policies count for all roles but the owner, FORCE for the owner too.
@@ -395,6 +404,7 @@ fn no_table(relation: &Relation, change: &AlterTableOperation) -> SqlError {
 
     // A materialized view is stored as a table.
     let kinds = match relation {
+        Relation::Table(table) if table.is_foreign() => "foreign tables",
         Relation::Table(_) => "materialized views",
         Relation::View(_) => "views",
         Relation::Sequence(_) => "sequences",
@@ -438,6 +448,8 @@ fn action(operation: &AlterTableOperation) -> Option<&'static str> {
         Op::SetOptions(_) => "SET",
         Op::ResetOptions(_) => "RESET",
         Op::SetTablespace(_) => "SET TABLESPACE",
+        Op::ForeignOptions(None, _) => "OPTIONS",
+        Op::ForeignOptions(Some(_), _) => "ALTER COLUMN ... OPTIONS",
         Op::Nothing(name) => name,
         Op::Storage(change) => match change {
             StorageChange::Cluster(Some(_)) => "CLUSTER ON",

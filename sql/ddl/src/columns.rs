@@ -199,6 +199,9 @@ impl Ddl<'_> {
             ColumnOption::Collation(name) => {
                 plan.column.collation = self.collation_of(name, plan.column.ty)?;
             }
+            ColumnOption::Foreign(options) => {
+                plan.column.foreign_options = super::foreign::changed(&Default::default(), options)?
+            }
             ColumnOption::Comment(text) => plan.column.comment = Some(text.clone()),
             ColumnOption::Constraint(constraint) => plan.constraints.push(constraint.clone()),
         }

@@ -28,6 +28,7 @@ impl Ddl<'_> {
             ObjectType::Table
             | ObjectType::View
             | ObjectType::MaterializedView
+            | ObjectType::ForeignTable
             | ObjectType::Sequence
             | ObjectType::Index => self.comment_on(kind, name, text).await,
             ObjectType::Schema => {
@@ -97,6 +98,7 @@ impl Ddl<'_> {
         let found = self.find(name)?;
         let actual = match &found {
             Relation::Table(_) if is_materialized_view(&found) => ObjectType::MaterializedView,
+            Relation::Table(table) if table.is_foreign() => ObjectType::ForeignTable,
             Relation::Table(_) => ObjectType::Table,
             Relation::View(_) => ObjectType::View,
             Relation::Sequence(_) => ObjectType::Sequence,

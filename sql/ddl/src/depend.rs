@@ -6,9 +6,9 @@ use catalog::{Descriptor, Oid, Relation, TableLock, Type, TypeBody, View};
 use rustc_hash::FxHashSet;
 use sql::depend::{
     Address, CAST, COLLATION, CONFIGURATION, CONSTRAINT, DEFAULT, DICTIONARY, EVENT_TRIGGER,
-    EXTENSION, Edge, FUNCTION, Graph, Kind, OPERATOR, OPERATOR_CLASS, POLICY, PUBLICATION,
-    PUBLISHED_SCHEMA, PUBLISHED_TABLE, PartOf, RELATION, RULE, SCHEMA, STATISTICS, SUBSCRIPTION,
-    TRIGGER, TYPE, Target, UNKNOWN, describe,
+    EXTENSION, Edge, FOREIGN_SERVER, FOREIGN_WRAPPER, FUNCTION, Graph, Kind, OPERATOR,
+    OPERATOR_CLASS, POLICY, PUBLICATION, PUBLISHED_SCHEMA, PUBLISHED_TABLE, PartOf, RELATION, RULE,
+    SCHEMA, STATISTICS, SUBSCRIPTION, TRIGGER, TYPE, Target, UNKNOWN, USER_MAPPING, describe,
 };
 use std::sync::Arc;
 use types::{Severity, SqlError, SqlResult, sqlstate};
@@ -228,7 +228,8 @@ impl Ddl<'_> {
             // Other than the parts above, these have descriptors of their own.
             SCHEMA | FUNCTION | OPERATOR | OPERATOR_CLASS | CAST | EVENT_TRIGGER | EXTENSION
             | PUBLICATION | PUBLISHED_TABLE | PUBLISHED_SCHEMA | SUBSCRIPTION | UNKNOWN
-            | COLLATION | CONFIGURATION | DICTIONARY => self.remove_object(address.oid).await,
+            | COLLATION | CONFIGURATION | DICTIONARY | FOREIGN_WRAPPER | FOREIGN_SERVER
+            | USER_MAPPING => self.remove_object(address.oid).await,
             TYPE => match view.catalog.get::<Type>(address.oid) {
                 Some(ty) if address.part > 0 => self.remove_attribute(ty, address.part).await,
                 Some(ty) => self.remove_object(ty.oid).await,

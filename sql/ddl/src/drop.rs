@@ -22,6 +22,7 @@ impl Ddl<'_> {
             ObjectType::Table
             | ObjectType::View
             | ObjectType::MaterializedView
+            | ObjectType::ForeignTable
             | ObjectType::Index
             | ObjectType::Sequence => {
                 if *concurrently {
@@ -252,6 +253,7 @@ fn kind_of(found: &Relation) -> SqlResult<ObjectType> {
             return Err(system_catalog(&table.name));
         }
         Relation::Table(table) if table.materialized.is_some() => ObjectType::MaterializedView,
+        Relation::Table(table) if table.is_foreign() => ObjectType::ForeignTable,
         Relation::Table(_) => ObjectType::Table,
         Relation::View(_) => ObjectType::View,
         Relation::Sequence(_) => ObjectType::Sequence,

@@ -52,6 +52,9 @@ impl Ddl<'_> {
         let fits = match kind {
             ObjectType::View => matches!(found, catalog::Relation::View(_)),
             ObjectType::MaterializedView => is_materialized_view(&found),
+            ObjectType::ForeignTable => {
+                matches!(&found, catalog::Relation::Table(table) if table.is_foreign())
+            }
             _ => true,
         };
         if fits { Ok(found) } else { Err(not_of_kind(found.name(), &format!("a {}", kind.word()))) }

@@ -34,6 +34,7 @@ mod extension;
 mod fence;
 mod fence_batch;
 mod find;
+mod foreign;
 mod function;
 mod garbage;
 mod generated;

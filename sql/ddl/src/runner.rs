@@ -31,8 +31,10 @@ impl DdlRunner for Runner {
         Box::pin(async move {
             let (changes_version, mut runs) = (tx.changes_version, 1);
             let mut ddl = Ddl { inputs, ..Ddl::new(shared, tx, sql) };
+            let remote_effects = shared.remotes.effects();
             loop {
                 match ddl.statement(statement).await {
+                    done if shared.remotes.effects() != remote_effects => return done,
                     Err(_) if ddl.begin_again(changes_version, runs) => runs += 1,
                     done => return done,
                 }

@@ -71,6 +71,7 @@ impl Ddl<'_> {
             Utility::EventTrigger(command) => self.event_trigger(command).await?,
             Utility::Replication(command) => Box::pin(self.replication_command(command)).await?,
             Utility::Tablespace(command) => Box::pin(self.tablespace_command(command)).await?,
+            Utility::Foreign(command) => Box::pin(self.foreign_command(command)).await?,
             Utility::Rule(command) => self.rule_command(command).await?,
             Utility::Definition(command) => Box::pin(self.definition(command)).await?,
             Utility::Preset { of, change, .. } => self.change_preset(of, change).await?,

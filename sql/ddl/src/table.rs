@@ -31,11 +31,14 @@ impl Ddl<'_> {
         table.parents = ancestry.parents.iter().map(|parent| parent.oid).collect();
         table.bound.clone_from(&ancestry.bound);
         let partitioned = ancestry.parents.first().filter(|_| ancestry.bound.is_some());
-        self.choose_tablespace(
-            &mut table,
-            create.table.tablespace.as_ref(),
-            partitioned.map(|own| &**own),
-        )?;
+        match &create.foreign {
+            Some(clause) => table.foreign = Some(self.foreign_source(clause)?),
+            None => self.choose_tablespace(
+                &mut table,
+                create.table.tablespace.as_ref(),
+                partitioned.map(|own| &**own),
+            )?,
+        }
         for parent in &ancestry.parents {
             self.inherit_columns(&mut table, parent, &create.columns)?;
         }

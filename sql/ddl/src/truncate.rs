@@ -73,6 +73,9 @@ impl Ddl<'_> {
             match self.find_table(&target.name) {
                 Ok(table) => {
                     self.view().need_of(table.oid, right::TRUNCATE)?;
+                    if table.is_foreign() {
+                        return Err(binder::foreign_write(&table));
+                    }
                     // A partitioned table has no rows of its own.
                     if target.only && table.is_partitioned() {
                         return Err(only_partitioned());

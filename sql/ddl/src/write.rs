@@ -150,6 +150,7 @@ impl Ddl<'_> {
 
     /// Rules that many kinds of statements could break.
     fn check_table(&self, table: &Table) -> SqlResult<()> {
+        super::foreign::check_foreign(&self.view, table)?;
         check_virtual_columns(table)?;
         check_periods(table)?;
         if Expiry::of(table)?.is_some() {

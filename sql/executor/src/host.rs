@@ -31,6 +31,16 @@ pub struct WantedRows<'a> {
     pub ignores_duplicates: bool,
 }
 
+/// The values of a [`plan::physical::RemoteCondition`], each with its type.
+pub type RemoteOperands = Vec<(Datum, Oid)>;
+
+/// An open scan on another server.
+pub trait ForeignCursor: Send {
+    /// The next rows; none at the end.
+    fn fetch<'a>(&'a mut self, settings: &'a Settings)
+    -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>;
+}
+
 /// What a trigger runs for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TriggerEvent {
@@ -172,6 +182,14 @@ pub trait Host: Send + Sync {
     }
     /// The rows of a virtual table or of a sequence.
     fn rows<'a>(&'a self, wanted: &'a WantedRows<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>;
+    /// Begins the scan of a foreign table. `operands`: those of each of its conditions.
+    fn open_foreign<'a>(
+        &'a self,
+        _scan: &'a plan::physical::ForeignScan,
+        _operands: &'a [RemoteOperands],
+    ) -> BoxFuture<'a, SqlResult<Box<dyn ForeignCursor>>> {
+        Box::pin(std::future::ready(Err(SqlError::internal("a foreign scan without a session"))))
+    }
     /// The ranges that overlap a span with their leaders, as far as the router knows: EXPLAIN.
     fn ranges<'a>(&'a self, span: &'a Span) -> BoxFuture<'a, Vec<(RangeId, NodeId)>>;
     /// True when the statement should let others run first: `base::Clock::is_time_slice_over`.

@@ -8,7 +8,7 @@
 //! ```text
 //! 4  session  scheduler
 //! 3  prepare  execute  portal  routine  utility  copy  logical
-//! 2  state  transaction  resolve  locks  monitor  audit  access  depend  deparse  load  delegation
+//! 2  state  transaction  resolve  locks  monitor  audit  access  depend  deparse  load  delegation  foreign
 //! 1  common  auth  extensions
 //! ```
 //!
@@ -24,6 +24,7 @@ pub mod deparse;
 pub mod depend;
 pub mod execute;
 pub mod extensions;
+pub mod foreign;
 pub mod load;
 pub mod locks;
 pub mod logical;

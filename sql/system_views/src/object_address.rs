@@ -188,6 +188,8 @@ fn single(view: &StatementContext, class: Oid, word: &str, name: &str) -> SqlRes
         }
         "publication" => catalog.named(catalog::NameKind::Publication, database, name),
         "subscription" => catalog.named(catalog::NameKind::Subscription, database, name),
+        "foreign-data wrapper" => catalog.foreign_wrapper(database, name).map(|own| own.oid),
+        "server" => catalog.foreign_server(database, name).map(|own| own.oid),
         // PostgreSQL's own languages and access methods are the only ones.
         "language" => row("pg_language", &[("lanname", name)]),
         "access method" => row("pg_am", &[("amname", name)]),
@@ -348,9 +350,19 @@ fn other(
             let message = format!("transform for type {ty} language \"{language}\" does not exist");
             Err(undefined(message))
         }
-        "user mapping" => Err(missing_object("server", &arguments[0])),
+        "user mapping" => user_mapping(view, &names[0], &arguments[0]),
         _ => Err(missing_object("publication", &arguments[0])),
     }
+}
+
+fn user_mapping(view: &StatementContext, role: &str, server: &str) -> SqlResult<Address> {
+    let on = single(view, sql::depend::FOREIGN_SERVER, "server", server)?.oid;
+    let of =
+        if role == "public" { Some(0) } else { view.catalog.role_named(role).map(|it| it.oid) };
+    let found = of.and_then(|of| view.catalog.user_mapping(on, of));
+    found.map(|own| Address::new(sql::depend::USER_MAPPING, own.oid)).ok_or_else(|| {
+        undefined(format!("user mapping for user \"{role}\" on server \"{server}\" does not exist"))
+    })
 }
 
 // What belongs to access methods: operator families with their members, and operator classes.

@@ -44,7 +44,7 @@ fn allowed(
 ) -> i32 {
     let found = match view.catalog.object(relation) {
         Some(Descriptor::Table(table)) if is_written(table.kind) => {
-            return if table.materialized.is_some() { 0 } else { ALL };
+            return if table.materialized.is_some() || table.is_foreign() { 0 } else { ALL };
         }
         // Nothing is written through the views of the catalog.
         Some(Descriptor::View(found)) if found.oid > types::BUILT_IN_MAX && depth < DEPTH_MAX => {

@@ -78,6 +78,8 @@ pub enum AclKind {
     Language,
     Tablespace,
     LargeObject,
+    /// A foreign-data wrapper or a server.
+    Foreign,
 }
 
 impl AclKind {
@@ -96,7 +98,7 @@ impl AclKind {
             AclKind::Database => r::CREATE | r::TEMPORARY | r::CONNECT,
             AclKind::Schema => r::USAGE | r::CREATE,
             AclKind::Function => r::EXECUTE,
-            AclKind::Type | AclKind::Language => r::USAGE,
+            AclKind::Type | AclKind::Language | AclKind::Foreign => r::USAGE,
             AclKind::Tablespace => r::CREATE,
             AclKind::LargeObject => r::SELECT | r::UPDATE,
         }

@@ -62,6 +62,8 @@ pub struct Column {
     pub compression: u8,
     /// ALTER COLUMN … SET (n_distinct = 5). They are shown and change nothing.
     pub options: Vec<String>,
+    /// OPTIONS of a foreign table's column. Since [`base::Version::FOREIGN_DATA`].
+    pub foreign_options: super::ForeignOptions,
     pub unknown: UnknownFields,
 }
 record!(Column {
@@ -92,6 +94,7 @@ record!(Column {
     81: storage,
     82: compression,
     83: options,
+    84: foreign_options,
 });
 
 /// GENERATED … AS IDENTITY.
@@ -135,6 +138,7 @@ impl Column {
             storage: 0,
             compression: 0,
             options: Vec::new(),
+            foreign_options: Default::default(),
             unknown: UnknownFields::default(),
         }
     }

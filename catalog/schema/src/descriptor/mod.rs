@@ -10,6 +10,7 @@ mod database;
 mod db_role_setting;
 mod event_trigger;
 mod extension;
+mod foreign;
 mod function;
 mod header;
 mod index;
@@ -48,6 +49,7 @@ pub use database::{BuiltInAcl, Database};
 pub use db_role_setting::{DbRoleSetting, SYSTEM};
 pub use event_trigger::{DdlEvent, EventTrigger};
 pub use extension::Extension;
+pub use foreign::{ForeignOptions, ForeignServer, ForeignSource, ForeignWrapper, UserMapping};
 pub use function::{
     Aggregate, Function, FunctionKind, FunctionVolatility, MovingAggregate, Parallel, Parameter,
     ParameterMode, Setting,
@@ -96,6 +98,11 @@ impl Descriptor {
     /// The object's name.
     pub fn name(&self) -> &str {
         &self.header().name
+    }
+
+    /// True for a foreign-data wrapper, a server or a user mapping.
+    pub fn is_foreign_object(&self) -> bool {
+        matches!(self, Self::ForeignWrapper(_) | Self::ForeignServer(_) | Self::UserMapping(_))
     }
 
     /// Objects that it refers to, each once: its schema, and what it or a part of it needs. A table
@@ -158,6 +165,9 @@ kinds! {
     SearchConfiguration = 20,
     SearchDictionary = 21,
     Tablespace = 22,
+    ForeignWrapper = 23,
+    ForeignServer = 24,
+    UserMapping = 25,
 }
 
 #[cfg(test)]

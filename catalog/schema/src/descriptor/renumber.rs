@@ -71,6 +71,9 @@ impl Descriptor {
             Descriptor::Publication(publication) => _ = fields!(publication: database),
             Descriptor::PublishedSchema(schema) => _ = fields!(schema: publication, namespace),
             Descriptor::Subscription(subscription) => _ = fields!(subscription: database),
+            Descriptor::ForeignWrapper(own) => _ = fields!(own: database, handler, validator),
+            Descriptor::ForeignServer(server) => _ = fields!(server: database, wrapper),
+            Descriptor::UserMapping(mapping) => _ = fields!(mapping: database, server),
             Descriptor::SearchConfiguration(configuration) => {
                 places.all(
                     Arc::make_mut(configuration)
@@ -136,6 +139,7 @@ impl Places<'_> {
             &mut table.tablespace,
         ]);
         self.all(table.parents.iter_mut().chain(&mut table.children));
+        self.all(table.foreign.iter_mut().map(|source| &mut source.server));
         self.all(table.constraint_comments.iter_mut().map(|own| &mut own.part));
         self.triggers_and_rules(&mut table.triggers, &mut table.rules);
 

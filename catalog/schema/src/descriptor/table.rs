@@ -89,6 +89,8 @@ pub struct Table {
     pub expires_from: u64,
     /// 0 for that of its database. Since [`base::Version::REGIONS`].
     pub tablespace: Oid,
+    /// For a foreign table. Since [`base::Version::FOREIGN_DATA`].
+    pub foreign: Option<super::ForeignSource>,
     pub unknown: UnknownFields,
 }
 record!(Table {
@@ -127,6 +129,7 @@ record!(Table {
     90: toast_options,
     91: expires_from,
     92: tablespace,
+    93: foreign,
     50: has_former_key,
 });
 
@@ -233,6 +236,11 @@ impl Table {
     /// True when other tables hold the rows that it stands for.
     pub fn is_partitioned(&self) -> bool {
         self.partition_key.is_some()
+    }
+
+    /// True when another server holds its rows.
+    pub fn is_foreign(&self) -> bool {
+        self.foreign.is_some()
     }
 
     /// True for a partition of another table.

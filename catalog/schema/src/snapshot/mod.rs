@@ -2,6 +2,7 @@
 //! one takes its place. A transaction that has changed the catalog sees a private one. The next
 //! value is made from the last one by its changes, and shares the rest with it ([`Map`]).
 
+mod foreign;
 mod partitions;
 mod tablespaces;
 mod versions;
@@ -171,6 +172,9 @@ impl CatalogSnapshot {
             Descriptor::EventTrigger(trigger) => trigger.database,
             Descriptor::Publication(publication) => publication.database,
             Descriptor::Subscription(subscription) => subscription.database,
+            Descriptor::ForeignWrapper(wrapper) => wrapper.database,
+            Descriptor::ForeignServer(server) => server.database,
+            Descriptor::UserMapping(mapping) => mapping.database,
             Descriptor::PublishedTable(own) => self.get::<Publication>(own.publication)?.database,
             Descriptor::PublishedSchema(own) => self.get::<Publication>(own.publication)?.database,
             // All others are in a schema, or in no database.

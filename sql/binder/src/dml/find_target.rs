@@ -111,6 +111,9 @@ impl Binder<'_> {
                 let reason = "that do not select from a single table or view";
                 Err(verb.not_updatable(&layer.view, reason))
             }
+            Relation::Table(table) if table.is_foreign() && !self.is_kept() => {
+                Err(crate::foreign_write(table))
+            }
             Relation::View(_) if layers.len() >= VIEW_DEPTH_MAX => Err(grammar::too_deep()),
             Relation::View(view) => self.check_unrestricted(view),
             _ => Ok(()),

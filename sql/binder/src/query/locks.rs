@@ -179,6 +179,10 @@ impl Binder<'_> {
             LogicalPlan::Sort { input, .. } | LogicalPlan::Limit { input, .. } => {
                 return self.lock_gets(input, None, lock, out);
             }
+            LogicalPlan::Rows(rows) if let Some(table) = rows.foreign_table() => {
+                let message = format!("cannot lock rows in foreign table \"{}\"", table.name);
+                return Err(SqlError::not_supported(message));
+            }
             LogicalPlan::With { body, .. } => return self.lock_gets(body, None, lock, out),
             LogicalPlan::Aggregate(aggregate) if aggregate.groups.is_empty() => {
                 "aggregate functions"

@@ -13,6 +13,9 @@ use schema::{Column, Sequence, Table, TableKind, View, ViewSource};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
+/// How many rows a foreign table is taken to have.
+const FOREIGN_ROWS: u64 = 2500;
+
 /// What a query says of a relation that it names.
 struct Reference<'r> {
     name: &'r ast::ObjectName,
@@ -101,10 +104,13 @@ impl Binder<'_> {
         item: &Item,
         has_children: bool,
     ) -> SqlResult<LogicalPlan> {
-        if table.kind == TableKind::Virtual {
-            let rows = self.context.catalog.virtual_rows(&table);
-            let relation = Relation::Table(table);
-            return Ok(LogicalPlan::Rows(HostRows { relation, alias, columns, rows }));
+        if table.kind == TableKind::Virtual || table.is_foreign() {
+            let rows = match table.is_foreign() {
+                true => FOREIGN_ROWS,
+                false => self.context.catalog.virtual_rows(&table),
+            };
+            let (relation, acts_for) = (Relation::Table(table), self.accesses.get_mut().acts_for);
+            return Ok(LogicalPlan::Rows(HostRows { relation, alias, columns, rows, acts_for }));
         }
 
         self.note_stamp(item, crate::stamps::Stamp::Stored);
@@ -174,7 +180,8 @@ impl Binder<'_> {
         let item = Item::new(alias.to_owned(), visible);
 
         // The session makes up this row when the statement runs.
-        (LogicalPlan::Rows(HostRows { relation, alias: alias.to_owned(), columns, rows: 1 }), item)
+        let rows = HostRows { relation, alias: alias.to_owned(), columns, rows: 1, acts_for: None };
+        (LogicalPlan::Rows(rows), item)
     }
 }
 

@@ -123,7 +123,11 @@ impl Ddl<'_> {
 
     /// The table that a foreign key refers to.
     pub(crate) fn find_referenced(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
-        self.find_table(name).map_err(|error| match error.code == sqlstate::WRONG_OBJECT_TYPE {
+        let found = self.find_table(name).and_then(|table| match table.is_foreign() {
+            true => Err(crate::messages::not_of_kind(&table.name, "a table")),
+            false => Ok(table),
+        });
+        found.map_err(|error| match error.code == sqlstate::WRONG_OBJECT_TYPE {
             true => {
                 let message = format!("referenced relation \"{}\" is not a table", simple(name));
                 SqlError::new(error.code, message)

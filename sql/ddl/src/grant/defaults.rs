@@ -236,7 +236,11 @@ fn letter(kind: AclKind) -> u8 {
         AclKind::Function => b'f',
         AclKind::Type => b'T',
         AclKind::Schema => b'n',
-        AclKind::Column | AclKind::Database | AclKind::Language | AclKind::Tablespace => 0,
+        AclKind::Column
+        | AclKind::Database
+        | AclKind::Language
+        | AclKind::Tablespace
+        | AclKind::Foreign => 0,
         AclKind::LargeObject => b'L',
     }
 }

@@ -8,6 +8,7 @@ use crate::schema::existing_schema;
 use catalog::{Descriptor, Function, FunctionKind, Oid, Relation, TypeBody};
 use functions::postgres::{Proc, procs_in};
 use grammar::ast::{Ident, ObjectName};
+use grammar::utility::foreign::ForeignKind;
 use grammar::utility::function::{FunctionName, RoutineKind};
 use grammar::utility::grant::{GrantKind, GrantTarget};
 use sql::access::built_in::{FUNCTIONS, LANGUAGES, TYPES, language};
@@ -101,10 +102,11 @@ impl Ddl<'_> {
                 Err(SqlError::not_supported("large objects are not supported"))
             }
             GrantKind::ForeignDataWrapper => {
-                let name = plain_name(name);
-                Err(no_object("foreign-data wrapper", &name))
+                self.foreign_named(ForeignKind::Wrapper, &plain_name(name)).map(Target::Object)
             }
-            GrantKind::ForeignServer => Err(no_object("server", &plain_name(name))),
+            GrantKind::ForeignServer => {
+                self.foreign_named(ForeignKind::Server, &plain_name(name)).map(Target::Object)
+            }
             GrantKind::Function | GrantKind::Procedure | GrantKind::Routine => {
                 Err(SqlError::internal("functions are named with their arguments"))
             }

@@ -110,10 +110,10 @@ fn possible(kind: GrantKind) -> (&'static str, u32) {
         GrantKind::Domain => ("domain", AclKind::Type.all()),
         GrantKind::Language => ("language", AclKind::Language.all()),
         GrantKind::Tablespace => ("tablespace", AclKind::Tablespace.all()),
+        GrantKind::ForeignDataWrapper => ("foreign-data wrapper", AclKind::Foreign.all()),
+        GrantKind::ForeignServer => ("foreign server", AclKind::Foreign.all()),
         // They are refused before their privileges matter.
-        GrantKind::Parameter | GrantKind::ForeignDataWrapper | GrantKind::ForeignServer => {
-            ("object", u32::MAX)
-        }
+        GrantKind::Parameter => ("object", u32::MAX),
         GrantKind::LargeObject => ("large object", AclKind::LargeObject.all()),
     }
 }

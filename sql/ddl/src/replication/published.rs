@@ -338,6 +338,7 @@ fn publishable(relation: Relation) -> SqlResult<Arc<Table>> {
         Relation::Table(table) if table.kind == TableKind::Virtual => "system tables",
         Relation::Table(table) if table.kind == TableKind::Temporary => "temporary tables",
         Relation::Table(table) if table.materialized.is_some() => "materialized views",
+        Relation::Table(table) if table.is_foreign() => "foreign tables",
         Relation::Table(table) if table.is_unlogged => "unlogged tables",
         Relation::Table(table) => return Ok(table.clone()),
         Relation::View(_) => "views",

@@ -348,7 +348,9 @@ impl Ddl<'_> {
 }
 
 fn is_target(table: &Arc<catalog::Table>) -> bool {
-    table.kind == catalog::TableKind::Ordinary && table.materialized.is_none()
+    table.kind == catalog::TableKind::Ordinary
+        && table.materialized.is_none()
+        && !table.is_foreign()
 }
 
 fn of_publisher(what: &str, code: types::SqlState, error: SqlError) -> SqlError {

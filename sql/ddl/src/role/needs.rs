@@ -119,6 +119,7 @@ pub(super) fn database_of(view: &StatementContext, object: &Descriptor) -> Optio
         Descriptor::Publication(_) | Descriptor::Subscription(_) | Descriptor::EventTrigger(_) => {
             view.catalog.database_of(object)
         }
+        other if other.is_foreign_object() => view.catalog.database_of(object),
         other => view.catalog.schema(other.header().schema).map(|schema| schema.database),
     }
 }

@@ -25,7 +25,11 @@ impl Ddl<'_> {
 
         // Databases are given away too, whichever of them the session is in.
         for oid in self.owned_by(&from, true) {
-            self.give(oid, to.oid).await?;
+            // How one role logs in elsewhere is nothing that another one could own.
+            if self.view().catalog.get::<catalog::UserMapping>(oid).is_none() {
+                self.check_foreign_owner(oid, &to)?;
+                self.give(oid, to.oid).await?;
+            }
         }
         Ok(())
     }

@@ -181,6 +181,9 @@ fn may_name(kind: ObjectType, relation: &Relation) -> bool {
         Relation::Table(table) if table.materialized.is_some() => {
             matches!(kind, ObjectType::Table | ObjectType::MaterializedView)
         }
+        Relation::Table(table) if table.is_foreign() => {
+            matches!(kind, ObjectType::Table | ObjectType::ForeignTable)
+        }
         Relation::Table(_) | Relation::Index(..) => kind == ObjectType::Table,
         Relation::View(_) => matches!(kind, ObjectType::Table | ObjectType::View),
         Relation::Sequence(_) => matches!(kind, ObjectType::Table | ObjectType::Sequence),

@@ -111,6 +111,23 @@ impl Maker<'_> {
         out
     }
 
+    fn foreign_scan(&self, node: &PhysicalPlan, scan: &plan::physical::ForeignScan) -> PlanNode {
+        let mut out = self.scan_of(node, "Foreign Scan", &scan.alias);
+        let shown = |own: &plan::physical::RemoteCondition| {
+            let (column, operator) = (&scan.table.columns[own.position].name, own.operator);
+            match self.show_each(&own.values, &[]).as_slice() {
+                [] => format!("({column} {operator})"),
+                [one] if !own.is_array => format!("({column} {operator} {one})"),
+                many => format!("({column} {operator} ANY ({}))", many.join(", ")),
+            }
+        };
+        let conditions: Vec<String> = scan.conditions.iter().map(shown).collect();
+        if !conditions.is_empty() {
+            out.details.push(("Remote Filter", conditions.join(" AND ")));
+        }
+        out
+    }
+
     fn over(
         &self,
         node: &PhysicalPlan,
@@ -138,6 +155,7 @@ impl Maker<'_> {
             Op::Scan(scan) => self.gathered(node, scan),
             // For example `pg_class`: the session makes up its rows for each query.
             Op::HostRows { alias, .. } => self.scan_of(node, "Virtual Scan", alias),
+            Op::ForeignScan(scan) => self.foreign_scan(node, scan),
             Op::Function { alias, .. } => self.scan_of(node, "Function Scan", alias),
             Op::CteScan { name, .. } => self.scan_of(node, "CTE Scan", name),
             Op::Materialize { input } => self.over(node, "Materialize", &[input]),

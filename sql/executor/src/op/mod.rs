@@ -5,6 +5,7 @@ mod aggregate;
 mod basic;
 mod distinct;
 mod fetch;
+mod foreign_scan;
 mod fragment;
 mod function;
 mod hash_join;
@@ -174,6 +175,7 @@ fn build_over(
         Op::Unit | Op::Empty | Op::Values { .. } => Box::new(basic::ValuesOp::default()),
         Op::Scan(scan) => Box::new(scan::ScanOp::new(node.id, scan)),
         Op::HostRows { .. } => Box::new(host_rows::HostRowsOp::default()),
+        Op::ForeignScan(_) => Box::new(foreign_scan::ForeignScanOp::default()),
         Op::Function { .. } => Box::new(function::FunctionOp::default()),
         Op::CteScan { .. } => Box::new(with::CteScanOp::default()),
         Op::Materialize { .. } => Box::new(materialize::MaterializeOp::default()),

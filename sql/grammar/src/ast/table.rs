@@ -4,6 +4,7 @@ use super::{
     DataType, Execute, Expr, Ident, IndexElement, ObjectName, ObjectType, Query, SequenceOption,
     StorageParameter,
 };
+use crate::utility::foreign::{OptionChange, ServerClause};
 use crate::utility::role::RoleName;
 
 /// What CREATE TABLE and CREATE TABLE AS both say of their table.
@@ -38,6 +39,8 @@ pub struct CreateTable {
     pub inherits: Vec<ObjectName>,
     pub partition_of: Option<(ObjectName, ForValues)>,
     pub partition_by: Option<PartitionBy>,
+    /// For CREATE FOREIGN TABLE.
+    pub foreign: Option<ServerClause>,
 }
 
 /// CREATE TABLE AS.
@@ -116,6 +119,8 @@ pub enum ColumnOption {
     Storage(Ident),
     Identity(IdentityDef),
     Collation(ObjectName),
+    /// OPTIONS, in a foreign table.
+    Foreign(Vec<OptionChange>),
     /// `COMMENT 'text'`, which PostgreSQL lacks and releases have accepted.
     Comment(String),
     /// `a int PRIMARY KEY` arrives as `PRIMARY KEY (a)`.
@@ -323,6 +328,8 @@ pub enum AlterTableOperation {
     SetOptions(Vec<StorageParameter>),
     ResetOptions(Vec<StorageParameter>),
     SetTablespace(Ident),
+    /// OPTIONS of a foreign table, or of one of its columns.
+    ForeignOptions(Option<Ident>, Vec<OptionChange>),
     /// An action without effect here, by its name: SET ACCESS METHOD, SET WITHOUT OIDS.
     Nothing(&'static str),
 

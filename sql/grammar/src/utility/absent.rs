@@ -10,11 +10,8 @@ use crate::words::{Parsed, Words};
 const KINDS: &[&str] = &[
     "ACCESS METHOD",
     "CONVERSION",
-    "FOREIGN DATA WRAPPER",
-    "FOREIGN TABLE",
     "LANGUAGE",
     "OPERATOR FAMILY",
-    "SERVER",
     "TEXT SEARCH PARSER",
     "TEXT SEARCH TEMPLATE",
     "TRANSFORM",

@@ -33,6 +33,7 @@ pub(super) fn object_type(parser: &mut Parser<'_>) -> Parsed<ObjectType> {
         T::Table,
         T::View,
         T::MaterializedView,
+        T::ForeignTable,
         T::Index,
         T::Sequence,
         T::Schema,

@@ -18,6 +18,7 @@ mod domain;
 mod drop;
 pub mod event_trigger;
 mod extension;
+pub mod foreign;
 pub mod function;
 pub mod grant;
 mod grant_target;
@@ -138,6 +139,8 @@ pub enum Utility {
     EventTrigger(event_trigger::EventTriggerCommand),
     /// Tablespaces.
     Tablespace(tablespace::TablespaceCommand),
+    /// Foreign-data wrappers, servers and user mappings.
+    Foreign(Box<foreign::ForeignCommand>),
     /// Publications and subscriptions.
     Replication(replication::ReplicationCommand),
     /// CREATE DATABASE.
@@ -303,6 +306,7 @@ type Reader = fn(&mut Parser<'_>) -> Parsed<Option<Utility>>;
 
 const READERS: &[Reader] = &[
     definition::read,
+    foreign::read,
     role::read,
     grant::read,
     policy::read,

@@ -12,17 +12,13 @@ const KINDS: &[&str] = &[
     "ACCESS METHOD",
     "CONVERSION",
     "DEFAULT CONVERSION",
-    "FOREIGN DATA WRAPPER",
-    "FOREIGN TABLE",
     "LANGUAGE",
     "OPERATOR FAMILY",
     "PROCEDURAL LANGUAGE",
-    "SERVER",
     "STATISTICS",
     "TEXT SEARCH",
     "TRANSFORM",
     "TRUSTED LANGUAGE",
-    "USER MAPPING",
 ];
 
 /// Kinds of objects that have no comments.
@@ -30,12 +26,10 @@ const COMMENTED: &[&str] = &[
     "ACCESS METHOD",
     "CAST",
     "CONVERSION",
-    "FOREIGN",
     "LANGUAGE",
     "OPERATOR",
     "PROCEDURE",
     "ROUTINE",
-    "SERVER",
     "STATISTICS",
     "TEXT SEARCH",
     "TRANSFORM",
@@ -52,7 +46,6 @@ const COMMANDS: &[&str] = &[
     "CREATE OR REPLACE PROCEDURAL LANGUAGE",
     "CREATE OR REPLACE TRUSTED LANGUAGE",
     "CREATE OR REPLACE TRANSFORM",
-    "IMPORT FOREIGN SCHEMA",
     "SECURITY LABEL",
 ];
 

@@ -165,7 +165,7 @@ impl RowLock {
     }
 }
 
-/// Rows made up by the session.
+/// Rows that the session makes up, or fetches from another server.
 #[derive(Clone, Debug)]
 pub struct HostRows {
     /// What they belong to.
@@ -176,6 +176,17 @@ pub struct HostRows {
     pub columns: Vec<(ColId, usize)>,
     /// About how many rows there are.
     pub rows: u64,
+    /// See [`Get::acts_for`].
+    pub acts_for: Option<Oid>,
+}
+
+impl HostRows {
+    pub fn foreign_table(&self) -> Option<&Arc<Table>> {
+        match &self.relation {
+            Relation::Table(table) if table.is_foreign() => Some(table),
+            _ => None,
+        }
+    }
 }
 
 /// A function in FROM.

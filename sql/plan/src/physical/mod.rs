@@ -1,5 +1,6 @@
 //! Physical plans: operators over slots, ready to run. Built once, shared by all executions.
 
+mod foreign_scan;
 mod lock;
 mod partition_lookup;
 mod scan;
@@ -7,6 +8,7 @@ mod scan_method;
 mod tree;
 mod write;
 
+pub use foreign_scan::{ForeignScan, RemoteCondition};
 pub use lock::{LockTarget, Recheck, RecheckedTable};
 pub use partition_lookup::{PartitionLookups, prunable};
 pub use scan::{
@@ -167,6 +169,8 @@ pub enum Op {
         /// The result is the same without rows that repeat earlier ones.
         ignores_duplicates: bool,
     },
+    /// Rows of a foreign table.
+    ForeignScan(Box<ForeignScan>),
     /// VALUES.
     Values { rows: Vec<Vec<Expr>> },
     /// A function in FROM.

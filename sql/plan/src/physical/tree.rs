@@ -10,6 +10,7 @@ impl PhysicalPlan {
             | Op::Empty
             | Op::Scan(_)
             | Op::HostRows { .. }
+            | Op::ForeignScan(_)
             | Op::Values { .. }
             | Op::Function { .. }
             | Op::CteScan { .. } => Vec::new(),

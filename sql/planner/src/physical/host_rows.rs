@@ -25,6 +25,10 @@ impl PhysicalPlanner<'_> {
         needed: &NeededColumns,
         rows: f64,
     ) -> SqlResult<PhysicalPlan> {
+        if let Some(table) = host.foreign_table().cloned() {
+            return self.foreign_scan((table, host), conditions, needed, rows);
+        }
+
         // With these keys the session makes fewer rows.
         let mut equal = keys(&host, conditions);
         for (_, key) in &mut equal {

@@ -9,6 +9,7 @@ mod dynamic_plan;
 mod equality;
 mod expr;
 mod filter;
+mod foreign_scan;
 mod function;
 mod goal;
 mod hinted;

@@ -34,6 +34,8 @@ pub(super) fn find<'v>(
     let is_of_kind = |found: &&Descriptor| match found {
         Descriptor::Database(_) => kind == "database",
         Descriptor::Tablespace(_) => kind == "tablespace",
+        Descriptor::ForeignWrapper(_) => kind == "foreign_data_wrapper",
+        Descriptor::ForeignServer(_) => kind == "server",
         Descriptor::Schema(_) => kind == "schema",
         Descriptor::Function(_) => kind == "function",
         Descriptor::Type(_) => matches!(kind, "type" | "table"),
@@ -74,8 +76,11 @@ fn named(view: &StatementContext, kind: &str, name: &str) -> SqlResult<Option<Oi
         "language" => built_in::language(name),
         "tablespace" => view.catalog.tablespace_named(name).map(|tablespace| tablespace.oid),
         "parameter" => return Ok(None),
-        "server" => None,
-        "foreign_data_wrapper" => return Err(missing_object("foreign-data wrapper", name)),
+        "server" => view.catalog.foreign_server(view.shared.database, name).map(|own| own.oid),
+        "foreign_data_wrapper" => match view.catalog.foreign_wrapper(view.shared.database, name) {
+            Some(wrapper) => Some(wrapper.oid),
+            None => return Err(missing_object("foreign-data wrapper", name)),
+        },
         // All other kinds are relations.
         _ => return relation_named(view, name).map(Some),
     };

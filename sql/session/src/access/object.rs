@@ -10,6 +10,7 @@ pub fn acl_kind(object: &Descriptor) -> Option<AclKind> {
         Descriptor::Table(_) | Descriptor::View(_) => AclKind::Table,
         Descriptor::Database(_) => AclKind::Database,
         Descriptor::Tablespace(_) => AclKind::Tablespace,
+        Descriptor::ForeignWrapper(_) | Descriptor::ForeignServer(_) => AclKind::Foreign,
         Descriptor::Schema(_) => AclKind::Schema,
         Descriptor::Sequence(_) => AclKind::Sequence,
         Descriptor::Type(_) => AclKind::Type,
@@ -29,6 +30,7 @@ pub fn acl_kind(object: &Descriptor) -> Option<AclKind> {
         | Descriptor::PublishedTable(_)
         | Descriptor::PublishedSchema(_)
         | Descriptor::Subscription(_)
+        | Descriptor::UserMapping(_)
         | Descriptor::Unknown(_) => return None,
     })
 }
@@ -49,6 +51,7 @@ pub fn acl_of(object: &Descriptor) -> Cow<'_, [AclItem]> {
 pub fn word(object: &Descriptor) -> &'static str {
     match object {
         Descriptor::Table(table) if table.materialized.is_some() => "materialized view",
+        Descriptor::Table(table) if table.is_foreign() => "foreign table",
         Descriptor::Table(_) => "table",
         Descriptor::View(_) => "view",
         Descriptor::Sequence(_) => "sequence",
@@ -76,6 +79,9 @@ pub fn word(object: &Descriptor) -> &'static str {
         | Descriptor::PublishedTable(_)
         | Descriptor::PublishedSchema(_) => "publication",
         Descriptor::Subscription(_) => "subscription",
+        Descriptor::ForeignWrapper(_) => "foreign-data wrapper",
+        Descriptor::ForeignServer(_) => "foreign server",
+        Descriptor::UserMapping(_) => "user mapping",
         Descriptor::Unknown(_) => "object",
     }
 }

@@ -41,6 +41,7 @@ pub fn default_value(view: &StatementContext, kind: u8, owner: Oid) -> Option<Da
         b'n' => AclKind::Schema,
         b't' => AclKind::Tablespace,
         b'T' => AclKind::Type,
+        b'F' | b'S' => AclKind::Foreign,
         _ => return None,
     };
     Some(acl_value(view, Some(&kind.default(owner))))

@@ -4,11 +4,12 @@
 //! It works on tokens, since the text may be invalid, or code in a string. A secret is
 //!
 //! * the constant behind PASSWORD or CONNECTION, a `passphrase`, an argument of `sharddb.backup`, and the key in a URL,
+//! * a connection string with a password, in a text that names `dblink`,
 //! * what `format` or `||` add to a template: a string that lacks one of these,
 //! * every string that is not code, if the secret cannot be traced: it comes from a variable, or the template is stored.
 
 use crate::monitor::fingerprint::{Kind, token};
-use crate::monitor::statements::redaction::{FUNCTIONS, KEYWORDS};
+use crate::monitor::statements::redaction::{FUNCTIONS, KEYWORDS, LINK};
 use std::borrow::Cow;
 
 const REDACTED: &str = "<REDACTED>";
@@ -60,7 +61,8 @@ impl Redacted<'_> {
 pub(crate) fn redact(sql: &str) -> Redacted<'_> {
     // Few texts are worth cutting into tokens.
     let has_command = first_suspect(sql).is_some() && names_command(sql);
-    let mut redacted = search(sql, Scope { depth: 0, has_command, hides_all: false });
+    let has_link = sql.to_ascii_lowercase().contains(LINK);
+    let mut redacted = search(sql, Scope { depth: 0, has_command, has_link, hides_all: false });
     if let Cow::Owned(text) = &mut redacted.text {
         text.truncate(text.trim_end().trim_end_matches(';').len());
     }
@@ -73,6 +75,8 @@ struct Scope {
     depth: usize,
     /// The whole text has the first words of a command with a secret, wherever that is.
     has_command: bool,
+    /// It names `dblink`.
+    has_link: bool,
     /// The secret cannot be traced.
     hides_all: bool,
 }
@@ -80,7 +84,7 @@ struct Scope {
 /// The place of the first word that may belong to a secret.
 fn first_suspect(text: &str) -> Option<usize> {
     let lower = text.to_ascii_lowercase();
-    let words = KEYWORDS.iter().chain(&FUNCTIONS).chain(&[URL_KEY, PASSPHRASE]);
+    let words = KEYWORDS.iter().chain(&FUNCTIONS).chain(&[URL_KEY, PASSPHRASE, LINK]);
     words.filter_map(|word| lower.find(*word)).min()
 }
 
@@ -207,6 +211,9 @@ fn search(sql: &str, scope: Scope) -> Redacted<'_> {
     out.is_template = mark_keywords(&tokens, scope, &mut is_secret)
         | mark_calls(&tokens, &mut is_secret)
         | sql.split(URL_KEY).skip(1).any(|key| key.is_empty() || key.starts_with('%'));
+    if scope.has_link {
+        mark_links(&tokens, &mut is_secret);
+    }
     let is_untraced = mark_templates(&tokens, &inner, scope, &mut is_secret);
     if scope.hides_all {
         (0..tokens.len()).for_each(|at| is_secret[at] |= !is_code(&tokens, at, &inner[at]));
@@ -377,6 +384,39 @@ fn mark_calls(tokens: &[Token<'_>], is_secret: &mut [bool]) -> bool {
         }
     }
     is_template
+}
+
+/// Marks connection strings with a password, what is added to them, and parameters that may stand for one.
+fn mark_links(tokens: &[Token<'_>], is_secret: &mut [bool]) {
+    for (at, own) in tokens.iter().enumerate() {
+        if own.is_string() && has_password(&own.content(), precedes(tokens, at, &["|"])) {
+            is_secret[at] = true;
+            mark_additions(tokens, at, is_secret);
+        }
+
+        let connects = own.is(&["dblink_connect", "dblink_connect_u"]);
+        if (connects || own.is(&[LINK, "dblink_exec"])) && precedes(tokens, at, &["("]) {
+            let end = end_of(tokens, at + 2, |place| !connects && tokens[place].text == ",");
+
+            // Alone, the argument of the others is a statement.
+            if connects || precedes(tokens, end - 1, &[","]) {
+                (at + 2..end).for_each(|at| is_secret[at] |= tokens[at].parameter().is_some());
+            }
+        }
+    }
+}
+
+/// True for `host=a password=b` and `postgres://a:b@c`, but not for code that has those inside.
+fn has_password(text: &str, is_continued: bool) -> bool {
+    let text = text.trim_start().to_ascii_lowercase();
+    if let Some(rest) = text.strip_prefix("postgres://").or(text.strip_prefix("postgresql://")) {
+        let user = rest.rsplit_once('@').map(|(user, _)| user);
+        return user.map_or(is_continued, |user| user.contains(':')) || rest.contains("password=");
+    }
+
+    let is_assigned = |rest: &str| rest.trim_start().starts_with('=');
+    is_assigned(text.trim_start_matches(|c: char| c.is_ascii_lowercase() || c == '_'))
+        && text.split("password").skip(1).any(is_assigned)
 }
 
 /// Marks what is added to templates. True if the secret may be elsewhere in the text.
@@ -587,6 +627,11 @@ mod tests {
             "ALTER ROLE r SET PASSWORD = 'hush'",
             "ALTER ROLE r SET a.b = 'host=h password=hush'",
             "CREATE FOREIGN TABLE t () SERVER s OPTIONS (password 'hush')",
+            "CREATE USER MAPPING FOR r SERVER s OPTIONS (user 'u', password 'hush')",
+            "SELECT dblink_connect('a', 'host=h password = hush')",
+            "SELECT dblink_exec('host=h' || ' password=' || 'hush', 'VACUUM')",
+            "SELECT dblink_connect(format('host=%s password=%s', 'h', 'hush'))",
+            "DO $$ DECLARE c text := 'postgres://u:hush@h'; BEGIN PERFORM dblink_connect(c); END $$",
             "SELECT restore('s3://a:hush@b')",
             "SELECT follow_backup(u, 'hush')",
         ] {

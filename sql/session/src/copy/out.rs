@@ -169,6 +169,7 @@ fn readable(found: &Relation) -> SqlResult<&Arc<Table>> {
                 .with_hint("Use the REFRESH MATERIALIZED VIEW command."));
         }
         Relation::Table(table) if table.is_partitioned() => "partitioned table",
+        Relation::Table(table) if table.is_foreign() => "foreign table",
         Relation::Table(table) => return Ok(table),
         Relation::View(_) => "view",
         Relation::Sequence(_) => {

@@ -1,6 +1,6 @@
 //! Objects by names that do not depend on the search path, for `pg_identify_object` and event triggers.
 
-use crate::depend::describe::statistics_object;
+use crate::depend::describe::{foreign_object, mapping_names, statistics_object};
 use crate::depend::{
     Address, CAST, CONSTRAINT, DEFAULT, EVENT_TRIGGER, EXTENSION, FUNCTION, OPERATOR,
     OPERATOR_CLASS, POLICY, PUBLICATION, RELATION, RULE, SCHEMA, STATISTICS, SUBSCRIPTION, TRIGGER,
@@ -63,6 +63,17 @@ pub fn identify(view: &StatementContext, address: Address) -> Option<Identity> {
         }
         PUBLICATION => Some(plain(view, "publication", catalog.object(address.oid)?.name())),
         SUBSCRIPTION => Some(plain(view, "subscription", catalog.object(address.oid)?.name())),
+        crate::depend::FOREIGN_WRAPPER | crate::depend::FOREIGN_SERVER => {
+            foreign_object(view, address, str::to_owned)
+                .map(|(kind, name)| plain(view, kind, &name))
+        }
+        crate::depend::USER_MAPPING => {
+            let (kind, identity) = foreign_object(view, address, |name| view.quoted(name))?;
+            let (role, server) =
+                mapping_names(view, catalog.get::<catalog::UserMapping>(address.oid)?)?;
+            let (names, arguments) = (vec![role], vec![server]);
+            Some(Identity { kind, identity, names, arguments, ..Identity::default() })
+        }
         _ => part(view, address),
     }
 }
@@ -163,6 +174,7 @@ fn column_of(relation: &Relation, number: i16) -> Option<(&'static str, String)>
             let column = table.columns.iter().find(|column| column.attnum == number)?;
             let kind = match table.materialized.is_some() {
                 true => "materialized view column",
+                false if table.is_foreign() => "foreign table column",
                 false => "table column",
             };
             Some((kind, column.name.to_string()))

@@ -43,6 +43,11 @@ pub fn describe(view: &StatementContext, graph: &Graph, address: Address) -> Opt
         }
         PUBLICATION => Some(format!("publication {}", view.catalog.object(address.oid)?.name())),
         SUBSCRIPTION => Some(format!("subscription {}", view.catalog.object(address.oid)?.name())),
+        super::FOREIGN_WRAPPER | super::FOREIGN_SERVER | super::USER_MAPPING => {
+            let (kind, name) = foreign_object(view, address, str::to_owned)?;
+            let word = if address.class == super::USER_MAPPING { " for" } else { "" };
+            Some(format!("{kind}{word} {name}"))
+        }
         PUBLISHED_TABLE | PUBLISHED_SCHEMA => published(view, address.oid),
         EXTENSION => Some(format!("extension {}", view.catalog.object(address.oid)?.name())),
         SCHEMA => Some(format!("schema {}", view.catalog.schema(address.oid)?.name)),
@@ -55,6 +60,32 @@ pub fn describe(view: &StatementContext, graph: &Graph, address: Address) -> Opt
         STATISTICS => statistics(view, address.oid),
         _ => None,
     }
+}
+
+/// The kind and the name of a wrapper, a server or a user mapping: `alice on server s`.
+pub(crate) fn foreign_object(
+    view: &StatementContext,
+    address: Address,
+    shown: impl Fn(&str) -> String,
+) -> Option<(&'static str, String)> {
+    match view.catalog.object(address.oid).filter(|own| own.class() == address.class)? {
+        Descriptor::ForeignWrapper(own) => Some(("foreign-data wrapper", shown(&own.name))),
+        Descriptor::ForeignServer(own) => Some(("server", shown(&own.name))),
+        Descriptor::UserMapping(own) => {
+            let (role, server) = mapping_names(view, own)?;
+            Some(("user mapping", format!("{} on server {server}", shown(&role))))
+        }
+        _ => None,
+    }
+}
+
+/// The names of its role and of its server.
+pub fn mapping_names(
+    view: &StatementContext,
+    mapping: &catalog::UserMapping,
+) -> Option<(String, String)> {
+    let role = if mapping.owner == 0 { "public".to_owned() } else { view.role_name(mapping.owner) };
+    Some((role, view.catalog.object(mapping.server)?.name().to_owned()))
 }
 
 /// `publication of table t in publication p`.

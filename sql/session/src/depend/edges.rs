@@ -32,7 +32,18 @@ impl Edges<'_> {
         }
 
         match object {
-            Descriptor::Table(table) => self.table(table),
+            Descriptor::Table(table) => {
+                self.table(table);
+                if let Some(source) = &table.foreign {
+                    self.uses(own, super::FOREIGN_SERVER, source.server);
+                }
+            }
+            Descriptor::ForeignWrapper(wrapper) => {
+                self.calls(own, wrapper.handler);
+                self.calls(own, wrapper.validator);
+            }
+            Descriptor::ForeignServer(it) => self.uses(own, super::FOREIGN_WRAPPER, it.wrapper),
+            Descriptor::UserMapping(it) => self.uses(own, super::FOREIGN_SERVER, it.server),
             Descriptor::View(view) => self.view(view),
             Descriptor::Sequence(sequence) => self.sequence(sequence),
             Descriptor::Type(ty) => self.data_type(ty),

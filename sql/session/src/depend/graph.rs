@@ -118,13 +118,15 @@ impl Graph {
 
     fn is_in(&self, database: Oid, object: &Descriptor) -> bool {
         // These are in no schema.
-        if matches!(
-            object,
-            Descriptor::Cast(_)
-                | Descriptor::Schema(_)
-                | Descriptor::PublishedTable(_)
-                | Descriptor::PublishedSchema(_)
-        ) {
+        if object.is_foreign_object()
+            || matches!(
+                object,
+                Descriptor::Cast(_)
+                    | Descriptor::Schema(_)
+                    | Descriptor::PublishedTable(_)
+                    | Descriptor::PublishedSchema(_)
+            )
+        {
             return self.catalog.database_of(object) == Some(database);
         }
         let schema = self.catalog.schema(object.header().schema);

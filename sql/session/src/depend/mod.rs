@@ -69,6 +69,11 @@ pub const PUBLISHED_SCHEMA: Oid = 6237;
 /// `pg_subscription`.
 pub const SUBSCRIPTION: Oid = 6100;
 
+/// `pg_foreign_data_wrapper`, `pg_foreign_server`, `pg_user_mapping`.
+pub const FOREIGN_WRAPPER: Oid = 2328;
+pub const FOREIGN_SERVER: Oid = 1417;
+pub const USER_MAPPING: Oid = 1418;
+
 /// `pg_trigger`.
 pub const TRIGGER: Oid = 2620;
 /// Kinds of objects that only a newer program knows.

@@ -6,6 +6,7 @@ use catalog::{Descriptor, Oid, Relation, Rule, Trigger};
 pub fn relation_word(relation: &Relation) -> &'static str {
     match relation {
         Relation::Table(table) if table.materialized.is_some() => "materialized view",
+        Relation::Table(table) if table.is_foreign() => "foreign table",
         Relation::Table(_) => "table",
         Relation::View(_) => "view",
         Relation::Sequence(_) => "sequence",

@@ -29,6 +29,7 @@ pub(crate) struct RetryPoint {
     statements: usize,
     portal: u64,
     is_read_only: bool,
+    remote_effects: u64,
 }
 
 impl RetryPoint {
@@ -51,6 +52,7 @@ impl RetryPoint {
             statements,
             portal: shared.portals.last(),
             is_read_only: shared.modes.lock().is_read_only,
+            remote_effects: shared.remotes.effects(),
         }
     }
 
@@ -63,6 +65,9 @@ impl RetryPoint {
         savepoint: SavepointId,
         error: &SqlError,
     ) -> SqlResult<bool> {
+        if shared.remotes.effects() != self.remote_effects {
+            return Err(crate::foreign::not_repeated(error.clone()));
+        }
         shared.close_cursors_since(self.portal);
         let undone = undo_attempt(&mut transaction.txn, savepoint, error).await;
         let keeps_locks =

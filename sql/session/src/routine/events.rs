@@ -369,6 +369,8 @@ fn creation(object: &Descriptor, tag: &str) -> String {
     match object {
         Descriptor::Table(table) if table.materialized.is_some() => tag.to_owned(),
         Descriptor::Table(_) if matches!(tag, "CREATE TABLE AS" | "SELECT INTO") => tag.to_owned(),
+        Descriptor::Table(table) if table.is_foreign() => "CREATE FOREIGN TABLE".to_owned(),
+        Descriptor::ForeignWrapper(_) => "CREATE FOREIGN DATA WRAPPER".to_owned(),
         Descriptor::Table(_) => "CREATE TABLE".to_owned(),
         Descriptor::View(_) => "CREATE VIEW".to_owned(),
         Descriptor::Sequence(_) => "CREATE SEQUENCE".to_owned(),

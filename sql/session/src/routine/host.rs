@@ -146,6 +146,14 @@ impl Host for StatementContext {
         })
     }
 
+    fn open_foreign<'a>(
+        &'a self,
+        scan: &'a plan::physical::ForeignScan,
+        operands: &'a [executor::host::RemoteOperands],
+    ) -> BoxFuture<'a, SqlResult<Box<dyn executor::host::ForeignCursor>>> {
+        Box::pin(crate::foreign::scan::open(self, scan, operands))
+    }
+
     fn ranges<'a>(&'a self, span: &'a Span) -> BoxFuture<'a, Vec<(RangeId, NodeId)>> {
         Box::pin(async move {
             let routes = self.shared.engine.client().router().ranges(span).await;

@@ -108,8 +108,8 @@ impl Session {
         let (mark, notices) = (sink.mark(), self.shared.notices.lock().len());
         let locks = self.shared.transaction.advisory.lock().mark();
         let (audited, portal) = (self.shared.audit.mark(), self.shared.portals.last());
-        let mut backoff = BACKOFF_MIN;
-        let mut attempt = 1;
+        let (mut backoff, mut attempt) = (BACKOFF_MIN, 1);
+        let remote_effects = self.shared.remotes.effects();
         loop {
             let mut transaction = self.new_transaction();
             let deadline = self.shared.cancel.transaction_deadline();
@@ -146,6 +146,10 @@ impl Session {
 
             // Of its cursors only those stay that a procedure has committed.
             self.shared.portals.retain(|own| own.number <= portal || is_continued && own.is_held);
+
+            if errors::is_retryable(&error) && self.shared.remotes.effects() != remote_effects {
+                return Err(crate::foreign::not_repeated(error));
+            }
 
             // The catalog may have changed, so the next attempt plans again.
             job.plan_again();

@@ -235,12 +235,14 @@ impl SessionState {
     pub(crate) fn commit_settings(&self) {
         self.cancel.set_transaction_deadline(None);
         self.guc.lock().commit();
+        self.remotes.end_transaction();
     }
 
     /// The transaction was rolled back: its timer stops, and what it has set is undone.
     pub(crate) fn roll_back_settings(&self) {
         self.cancel.set_transaction_deadline(None);
         self.guc.lock().rollback();
+        self.remotes.end_transaction();
     }
 }
 

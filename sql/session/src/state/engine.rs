@@ -27,10 +27,11 @@ use catalog::{Catalog, CatalogBroadcast, CatalogSnapshot, Counters, OID_BLOCK, O
 use executor::spill::TempSpace;
 use jobs::Runner;
 use parking_lot::Mutex;
+use replication::remote::Servers;
 use replication::subscription::Publishers;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, OnceLock};
 use txn::TxnClient;
 use types::{SqlError, SqlResult, sqlstate};
@@ -92,6 +93,9 @@ pub struct Engine {
     jobs: Arc<Runner>,
     pub(crate) stores: OnceLock<Arc<dyn Stores>>,
     publishers: OnceLock<Arc<dyn Publishers>>,
+    pub servers: OnceLock<&'static dyn Servers>,
+    /// How many connections its sessions have to them.
+    pub(crate) remote_connections: Arc<AtomicUsize>,
     temp: Arc<dyn TempSpace>,
     pub(crate) ddl: &'static dyn DdlRunner,
     pub(crate) system_views: &'static dyn SystemViews,
@@ -100,6 +104,10 @@ pub struct Engine {
     pub search_files: OnceLock<SearchFiles>,
     pub memory_account: OnceLock<MemoryAccount>,
     pub log_losses: OnceLock<&'static LogLosses>,
+}
+
+fn without_network() -> SqlError {
+    SqlError::not_supported("this process cannot reach other servers")
 }
 
 type CleanupPause = Box<dyn Fn(base::MonoTime) -> base::BoxFuture<'static, ()> + Send + Sync>;
@@ -129,6 +137,8 @@ impl Engine {
             statement_statistics: StatementStatistics::default(),
             ddl_log: DdlLog::default(),
             publishers: OnceLock::new(),
+            servers: OnceLock::new(),
+            remote_connections: Arc::default(),
             log_losses: OnceLock::new(),
             client: env.client,
             clock: env.clock,
@@ -230,9 +240,11 @@ impl Engine {
     }
 
     pub fn publishers(&self) -> SqlResult<&Arc<dyn Publishers>> {
-        self.publishers
-            .get()
-            .ok_or_else(|| SqlError::not_supported("this process cannot reach other servers"))
+        self.publishers.get().ok_or_else(without_network)
+    }
+
+    pub(crate) fn servers(&self) -> SqlResult<&'static dyn Servers> {
+        self.servers.get().copied().ok_or_else(without_network)
     }
 
     /// Runs the jobs of this process.

@@ -39,6 +39,9 @@ pub fn name_taken(kind: NameKind, name: &str) -> SqlError {
         NameKind::SearchConfiguration => (sqlstate::DUPLICATE_OBJECT, "text search configuration"),
         NameKind::SearchDictionary => (sqlstate::DUPLICATE_OBJECT, "text search dictionary"),
         NameKind::Tablespace => (sqlstate::DUPLICATE_OBJECT, "tablespace"),
+        NameKind::ForeignWrapper => (sqlstate::DUPLICATE_OBJECT, "foreign-data wrapper"),
+        NameKind::ForeignServer => (sqlstate::DUPLICATE_OBJECT, "server"),
+        NameKind::UserMapping => (sqlstate::DUPLICATE_OBJECT, "user mapping for role"),
         NameKind::Cast => (sqlstate::DUPLICATE_OBJECT, "cast"),
         NameKind::OperatorClass => (sqlstate::DUPLICATE_OBJECT, "operator class"),
         // Several functions may have this name, with other arguments.

@@ -113,6 +113,7 @@ pub struct SessionState {
     pub(crate) copy_checkpoint: Mutex<Option<CopyCheckpoint>>,
     /// Its writes commit only while this job has not changed hands.
     pub(crate) job: std::sync::OnceLock<jobs::Claim>,
+    pub remotes: crate::foreign::Remotes,
     /// If it works for a session of another node.
     pub(crate) shadow: Option<Box<Shadow>>,
 }
@@ -341,6 +342,7 @@ impl SessionState {
             borrowed: AtomicU32::new(0),
             copy_checkpoint: Mutex::default(),
             job: Default::default(),
+            remotes: Default::default(),
             shadow: None,
         }
     }

@@ -150,6 +150,14 @@ fn tables_meant(
     for (name, columns) in named {
         let table = find_table(shared, view, &name.name)?;
         check_columns(&table, columns, statement.analyze)?;
+        if table.is_foreign() {
+            let reason = match statement.is_vacuum {
+                true => "cannot vacuum non-tables or special system tables",
+                false => "cannot analyze this foreign table",
+            };
+            warn(shared, sqlstate::WARNING, format!("skipping \"{}\" --- {reason}", table.name));
+            continue;
+        }
         if statement.is_vacuum && name.only && table.is_partitioned() {
             let message =
                 format!("VACUUM ONLY of partitioned table \"{}\" has no effect", table.name);

@@ -16,12 +16,13 @@ source! {
         table_name => text(object.name()),
         table_type => text(match object {
             Descriptor::Table(table) if table.kind == TableKind::Temporary => "LOCAL TEMPORARY",
+            Descriptor::Table(table) if table.is_foreign() => "FOREIGN",
             Descriptor::Table(table) if !is_view(table) => "BASE TABLE",
             _ => "VIEW",
         }),
         is_insertable_into => yes_no(match object {
             Descriptor::View(found) => events(view, found.oid, false) & INSERT != 0,
-            Descriptor::Table(table) => !is_view(table),
+            Descriptor::Table(table) => !is_view(table) && !table.is_foreign(),
             _ => false,
         }),
         user_defined_type_catalog => {

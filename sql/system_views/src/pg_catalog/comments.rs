@@ -97,6 +97,7 @@ pub(crate) fn on(view: &StatementContext, objects: Option<Vec<Oid>>) -> Vec<Comm
         Descriptor::EventTrigger(trigger) => trigger.database == database,
         Descriptor::Publication(publication) => publication.database == database,
         Descriptor::Subscription(subscription) => subscription.database == database,
+        other if other.is_foreign_object() => view.catalog.database_of(other) == Some(database),
         other => own::has(view, other),
     };
     let Some(objects) = objects else {

@@ -24,6 +24,9 @@ mod pg_description;
 mod pg_enum;
 mod pg_event_trigger;
 mod pg_extension;
+mod pg_foreign_data_wrapper;
+mod pg_foreign_server;
+mod pg_foreign_table;
 mod pg_group;
 mod pg_hba_file_rules;
 mod pg_ident_file_mappings;
@@ -96,6 +99,7 @@ mod pg_ts_dict;
 mod pg_ts_template;
 mod pg_type;
 mod pg_user;
+mod pg_user_mapping;
 mod pg_views;
 mod pg_wait_events;
 pub(crate) mod recorded;
@@ -119,6 +123,10 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &pg_cursors::SOURCE,
     &pg_database::SOURCE,
     &pg_event_trigger::SOURCE,
+    &pg_foreign_data_wrapper::SOURCE,
+    &pg_foreign_server::SOURCE,
+    &pg_foreign_table::SOURCE,
+    &pg_user_mapping::SOURCE,
     &pg_db_role_setting::SOURCE,
     &pg_default_acl::SOURCE,
     &pg_depend::SOURCE,

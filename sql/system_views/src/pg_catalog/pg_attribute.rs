@@ -177,6 +177,7 @@ source! {
             })
         }),
         attoptions => texts(attribute.options()),
+        attfdwoptions => texts(&attribute.own().map_or(Vec::new(), |own| own.foreign_options.shown())),
         attmissingval => opt_text(attribute.own().and_then(missing_text)),
     }
 }

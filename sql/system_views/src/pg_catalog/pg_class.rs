@@ -29,7 +29,7 @@ source! {
         }),
         relowner => id(header(relation).owner),
         relam => id(match relation {
-            Relation::Table(table) if table.kind == TableKind::Composite => 0,
+            Relation::Table(table) if table.kind == TableKind::Composite || table.is_foreign() => 0,
             Relation::Table(table) if !is_view(table) && !table.is_partitioned() => HEAP,
             Relation::Index(table, oid) => table.index_by_oid(*oid).map_or(0, |i| i.method.oid()),
             _ => 0,
@@ -63,6 +63,7 @@ source! {
             Relation::Table(table) if is_view(table) => 'v',
             Relation::Table(table) if table.kind == TableKind::Composite => 'c',
             Relation::Table(table) if table.materialized.is_some() => 'm',
+            Relation::Table(table) if table.is_foreign() => 'f',
             Relation::Table(table) if table.is_partitioned() => 'p',
             Relation::Table(table) if table.schema == catalog::PG_TOAST => 't',
             Relation::Table(_) => 'r',
@@ -93,7 +94,7 @@ source! {
             Relation::Table(table) if table.replica_identity != 0 => {
                 char::from(table.replica_identity)
             }
-            Relation::Table(table) if table.kind != TableKind::Virtual => 'd',
+            Relation::Table(table) if table.kind != TableKind::Virtual && !table.is_foreign() => 'd',
             _ => 'n',
         }),
         relhassubclass => yes(match relation {
@@ -273,7 +274,9 @@ fn has_triggers(view: &StatementContext, table: &Table) -> bool {
 pub(crate) fn storage_of(relation: &Relation) -> Oid {
     match relation {
         Relation::Table(table) | Relation::Index(table, _) if table.is_partitioned() => 0,
-        Relation::Table(table) if table.kind != TableKind::Virtual => table.storage_id,
+        Relation::Table(table) if table.kind != TableKind::Virtual && !table.is_foreign() => {
+            table.storage_id
+        }
         Relation::Index(_, oid) => *oid,
         Relation::Sequence(sequence) => sequence.storage_id,
         _ => 0,

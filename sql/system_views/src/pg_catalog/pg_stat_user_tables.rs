@@ -16,6 +16,6 @@ pub(crate) static SOURCE: Relation<Row> = Relation::new(
 pub(super) fn tables(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Arc<Table>> {
     let oids = wanted.oids("relid").or_else(|| own::relations_in(view, wanted, &["relname"]));
     let mut tables = own::tables(view, oids.as_deref());
-    tables.retain(|table| table.kind != TableKind::Virtual);
+    tables.retain(|table| table.kind != TableKind::Virtual && !table.is_foreign());
     tables
 }

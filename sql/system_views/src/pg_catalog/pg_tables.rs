@@ -13,7 +13,7 @@ source! {
     Items::Now(|view, wanted| {
         let named = own::relations_in(view, wanted, &["tablename"]);
         let mut tables = own::tables(view, named.as_deref());
-        tables.retain(|table| !is_view(table) && table.materialized.is_none());
+        tables.retain(|table| !is_view(table) && table.materialized.is_none() && !table.is_foreign());
         tables
     }),
     |table: Arc<Table>, view| {

@@ -57,8 +57,18 @@ pub(crate) struct Address(BTreeMap<String, String>);
 impl Address {
     pub(crate) fn parse(text: &str) -> SqlResult<Address> {
         let url = text.strip_prefix("postgresql://").or_else(|| text.strip_prefix("postgres://"));
+        Address::of_options(url.map_or_else(|| of_words(text), of_url)?)
+    }
+
+    pub(super) fn into_options(self) -> Vec<(String, String)> {
+        self.0.into_iter().collect()
+    }
+
+    pub(super) fn of_options(
+        options: impl IntoIterator<Item = (String, String)>,
+    ) -> SqlResult<Address> {
         let mut address = Address::default();
-        for (name, value) in url.map_or_else(|| of_words(text), of_url)? {
+        for (name, value) in options {
             match OTHERS.iter().find(|other| other.0 == name) {
                 None if OPTIONS.contains(&name.as_str()) => address.set(&name, &value),
                 None => return Err(syntax(&format!("invalid connection option \"{name}\""))),
@@ -73,7 +83,7 @@ impl Address {
         Ok(address)
     }
 
-    /// The same for a command. `PGPASSWORD` counts, and a folder of certificates means `sslmode=verify-full`.
+    /// Reads the string of a command. `PGPASSWORD` counts, and a folder of certificates means `sslmode=verify-full`.
     pub(crate) fn of_command(text: &str, tls_dir: Option<&Path>) -> SqlResult<Address> {
         let mut address = Address::parse(text)?;
         if let (None, Ok(password)) = (address.get("password"), std::env::var("PGPASSWORD")) {
@@ -121,6 +131,11 @@ impl fmt::Display for Address {
             .collect();
         f.write_str(&words.join(" "))
     }
+}
+
+/// True if libpq has an option of this name.
+pub(super) fn is_option(name: &str) -> bool {
+    OPTIONS.contains(&name) || OTHERS.iter().any(|other| other.0 == name)
 }
 
 fn syntax(reason: &str) -> SqlError {

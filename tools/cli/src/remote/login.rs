@@ -8,7 +8,9 @@ use postgres_protocol::authentication::sasl::{
 };
 use postgres_protocol::message::frontend;
 use socket2::{SockRef, TcpKeepalive};
+use std::collections::BTreeMap;
 use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, UnixStream};
 use types::SqlResult;
 
@@ -18,12 +20,37 @@ const CONNECT_SECONDS: u64 = 10;
 /// A server that has vanished is noticed after a few times this long.
 const KEEPALIVE: Duration = Duration::from_secs(20);
 
+/// The code of a CancelRequest.
+const CANCEL_REQUEST: u32 = 80_877_102;
+
+/// Where and how a session has begun.
+#[derive(Clone, Default)]
+pub(super) struct Login {
+    host: String,
+    number: String,
+    port: String,
+    /// BackendKeyData.
+    pub(super) key: Vec<u8>,
+    needs_password: bool,
+    pub(super) has_used_password: bool,
+}
+
 impl Address {
     /// Logs in at the first host that lets it. `name` is the default of `application_name`.
     pub(crate) async fn connect(
         &self,
         parameters: &[(&str, &str)],
         name: &str,
+    ) -> SqlResult<Connection> {
+        self.open(&[&SETTINGS[..], parameters].concat(), name, false).await
+    }
+
+    /// The same without [`SETTINGS`]. `needs_password`: a server that asks for none is left at once, with 2F003.
+    pub(super) async fn open(
+        &self,
+        parameters: &[(&str, &str)],
+        name: &str,
+        needs_password: bool,
     ) -> SqlResult<Connection> {
         let list = |option| {
             self.get(option).map_or(Vec::new(), |list| list.split(',').collect::<Vec<_>>())
@@ -41,9 +68,16 @@ impl Address {
             let port =
                 given(&ports).or(self.get("port").filter(|_| ports.len() == 1)).unwrap_or("5432");
             let attempt = async {
-                let (socket, binding) =
-                    self.socket(host, given(&numbers).unwrap_or(host), port).await?;
-                let mut connection = Connection { socket, input: BytesMut::new() };
+                let number = given(&numbers).unwrap_or(host);
+                let (socket, binding) = self.socket(host, number, port).await?;
+                let [host, number, port] = [host, number, port].map(str::to_owned);
+                let login = Login { host, number, port, needs_password, ..Login::default() };
+                let mut connection = Connection {
+                    socket,
+                    input: BytesMut::new(),
+                    login,
+                    parameters: BTreeMap::new(),
+                };
                 self.log_in(&mut connection, binding, parameters, name).await.map(|()| connection)
             };
 
@@ -63,6 +97,16 @@ impl Address {
         }
         let (codes, reasons): (Vec<_>, Vec<_>) = reasons.into_iter().unzip();
         Err(types::SqlError::new(codes[0], reasons.join("; ")))
+    }
+
+    /// Cancels the query of a session. The server closes the socket once it has passed the request on.
+    pub(super) async fn cancel(&self, login: &Login) -> SqlResult<()> {
+        let (mut socket, _) = self.socket(&login.host, &login.number, &login.port).await?;
+        let head = [8 + login.key.len() as u32, CANCEL_REQUEST].map(u32::to_be_bytes);
+        socket.write_all(&[head.as_flattened(), &login.key].concat()).await.map_err(lost)?;
+        socket.flush().await.map_err(lost)?;
+        _ = socket.read_u8().await;
+        Ok(())
     }
 
     async fn socket(&self, host: &str, number: &str, port: &str) -> SqlResult<tls::Channel> {
@@ -103,7 +147,7 @@ impl Address {
         ];
         let mut all: Vec<(&str, &str)> =
             own.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        all.extend(SETTINGS.iter().chain(parameters));
+        all.extend(parameters);
         connection.send(|out| frontend::startup_message(all, out)).await?;
 
         loop {
@@ -123,6 +167,10 @@ impl Address {
                     return Err(lost(
                         "channel binding is required, but the server did not offer it",
                     ));
+                }
+                0 if connection.login.needs_password && !connection.login.has_used_password => {
+                    let code = types::sqlstate::S_R_E_PROHIBITED_SQL_STATEMENT_ATTEMPTED;
+                    return Err(types::SqlError::new(code, "the server has asked for no password"));
                 }
                 0 => return connection.finish().await.map(drop),
                 3 => send_password(connection, self.password()?).await?,
@@ -147,6 +195,7 @@ impl Address {
                     return Err(lost(format!("authentication method {method} not supported")));
                 }
             }
+            connection.login.has_used_password = true;
         }
     }
 

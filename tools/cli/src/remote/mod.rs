@@ -1,7 +1,8 @@
-//! A client of other servers, for subscriptions and for commands. `tokio-postgres` speaks neither the protocol of
+//! A client of other servers, for subscriptions, foreign data and commands. `tokio-postgres` speaks neither the protocol of
 //! replication nor all of libpq's modes of TLS.
 
 mod address;
+mod link;
 mod login;
 mod tls;
 mod verifier;
@@ -14,6 +15,7 @@ use bytes::{Buf, Bytes, BytesMut};
 use futures::FutureExt;
 use postgres_protocol::message::frontend;
 use replication::subscription::{Publishers, Rows};
+use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -41,6 +43,9 @@ pub const SETTINGS: [(&str, &str); 12] = [
     ("default_transaction_read_only", "off"),
 ];
 
+/// The parameters by which values have to be read.
+const STYLES: [&str; 2] = ["DateStyle", "IntervalStyle"];
+
 trait Socket: AsyncRead + AsyncWrite + Unpin + Send + Sync {}
 
 impl<T: AsyncRead + AsyncWrite + Unpin + Send + Sync> Socket for T {}
@@ -49,6 +54,9 @@ impl<T: AsyncRead + AsyncWrite + Unpin + Send + Sync> Socket for T {}
 pub struct Connection {
     socket: Box<dyn Socket>,
     input: BytesMut,
+    login: login::Login,
+    /// Those of [`STYLES`] that the server has reported.
+    parameters: BTreeMap<String, String>,
 }
 
 impl Connection {
@@ -163,6 +171,7 @@ impl Connection {
                 }
                 (Ok((b'E', body)), Ok(_)) => outcome = Err(error(&body)),
                 (Ok((b'N', body)), _) => notice(&body),
+                (Ok((b'K', key)), _) => self.login.key = key.to_vec(),
                 _ => {}
             }
         }
@@ -205,6 +214,9 @@ impl Connection {
                 }
                 Some(length) if self.input.len() > length => {
                     let frame = self.input.split_to(length + 1).freeze();
+                    if frame[0] == b'S' {
+                        self.note_parameter(frame.slice(5..));
+                    }
                     return Ok((frame[0], frame.slice(5..)));
                 }
                 _ => self.input.reserve(READ_BYTES),
@@ -215,19 +227,19 @@ impl Connection {
         }
     }
 
+    fn note_parameter(&mut self, mut body: Bytes) {
+        let name = link::string(&mut body).filter(|name| STYLES.contains(&name.as_str()));
+        self.parameters.extend(name.zip(link::string(&mut body)));
+    }
+
     fn length(&self) -> Option<usize> {
         Some(self.input.get(1..5)?.get_u32() as usize)
     }
 }
 
-fn row(mut body: Bytes) -> Option<Vec<Option<String>>> {
-    let columns = 0..body.try_get_u16().ok()?;
-    let value = |_| match usize::try_from(body.try_get_i32().ok()?) {
-        Ok(length) => (length <= body.len())
-            .then(|| Some(String::from_utf8_lossy(&body.split_to(length)).into_owned())),
-        Err(_) => Some(None),
-    };
-    columns.map(value).collect()
+fn row(body: Bytes) -> Option<Vec<Option<String>>> {
+    let text = |value: Bytes| String::from_utf8_lossy(&value).into_owned();
+    Some(link::row(body)?.into_iter().map(|value| value.map(text)).collect())
 }
 
 fn error(body: &[u8]) -> SqlError {
@@ -268,7 +280,7 @@ pub fn publisher<'a>(connection: &'a str, name: &'a str) -> BoxFuture<'a, SqlRes
     })
 }
 
-/// How DDL reaches publishers.
+/// How sessions reach publishers and foreign servers.
 pub struct Network;
 
 impl Publishers for Network {

@@ -124,11 +124,6 @@ impl RoleCommand {
 }
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
-    // CREATE USER MAPPING is about foreign servers.
-    if parser.is_ahead(2, "mapping") {
-        return Ok(None);
-    }
-
     let command = if let Some(command) = owner::read(parser)? {
         command
     } else if let Some(can_login) =

@@ -45,6 +45,7 @@ const OBJECTS: &[(&str, (ObjectType, &str))] = &[
     ("alter table", (ObjectType::Table, "ALTER TABLE")),
     ("alter view", (ObjectType::View, "ALTER VIEW")),
     ("alter materialized view", (ObjectType::MaterializedView, "ALTER MATERIALIZED VIEW")),
+    ("alter foreign table", (ObjectType::ForeignTable, "ALTER FOREIGN TABLE")),
     ("alter sequence", (ObjectType::Sequence, "ALTER SEQUENCE")),
     ("alter schema", (ObjectType::Schema, "ALTER SCHEMA")),
     ("alter database", (ObjectType::Database, "ALTER DATABASE")),

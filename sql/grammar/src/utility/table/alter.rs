@@ -13,7 +13,7 @@ use crate::utility::domain::cascade;
 use crate::utility::parameter::{parameters, reset_parameters};
 use crate::utility::pieces::{last_name, renaming};
 use crate::utility::role::role_name;
-use crate::utility::{Utility, any_relation_name, relation_name};
+use crate::utility::{Utility, any_relation_name, foreign, relation_name};
 use crate::words::{Parsed, Words};
 
 pub(in crate::utility) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
@@ -21,6 +21,7 @@ pub(in crate::utility) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility
         ("alter table", ObjectType::Table),
         ("alter view", ObjectType::View),
         ("alter materialized view", ObjectType::MaterializedView),
+        ("alter foreign table", ObjectType::ForeignTable),
     ];
     let Some(kind) = parser.take_one(&kinds) else { return Ok(None) };
     let if_exists = parser.take("if exists");
@@ -45,6 +46,7 @@ fn operation(parser: &mut Parser<'_>) -> Parsed<Op> {
         ("alter", alter_column::read),
         ("rename", rename),
         ("set", set),
+        ("options", |parser| Ok(Op::ForeignOptions(None, foreign::change_list(parser)?))),
         ("reset", |parser| reset_parameters(parser).map(Op::ResetOptions)),
         ("validate constraint", |parser| parser.parse_identifier().map(Op::ValidateConstraint)),
         ("owner to", |parser| role_name(parser).map(Op::OwnerTo)),

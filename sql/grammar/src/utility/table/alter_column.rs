@@ -9,7 +9,7 @@ use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::utility::parameter::parameters;
 use crate::utility::sequence::{self, restart};
-use crate::utility::statistics;
+use crate::utility::{foreign, statistics};
 use crate::words::{Parsed, Words};
 use sqlparser::tokenizer::Token;
 
@@ -25,6 +25,8 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<AlterTableOperation> {
             collation: parser.clause("collate", Words::qualified_name)?,
             using: parser.clause("using", Parser::parse_expr)?,
         })
+    } else if let Some(changes) = parser.clause("options", foreign::change_list)? {
+        AlterTableOperation::ForeignOptions(Some(column_name), changes)
     } else if let Some(op) = operation(parser)? {
         AlterTableOperation::AlterColumn { column_name, op }
     } else if let Some(change) = storage(parser, column_name.clone())? {

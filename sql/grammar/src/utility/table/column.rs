@@ -9,7 +9,7 @@ use crate::ignored;
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
-use crate::utility::{Checked, sequence};
+use crate::utility::{Checked, foreign, sequence};
 use crate::words::{Parsed, Words};
 use sqlparser::tokenizer::Token;
 
@@ -22,6 +22,9 @@ pub(super) fn definition(parser: &mut Parser<'_>, has_type: bool) -> Parsed<Colu
     }
 
     let mut options = Vec::new();
+    if foreign::has_options(parser) {
+        options.push(ColumnOption::Foreign(foreign::options(parser)?));
+    }
     while let Some(option) = option(parser, &name)? {
         options.push(option);
     }

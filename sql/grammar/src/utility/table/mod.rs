@@ -11,8 +11,8 @@ use super::create::Modifiers;
 use super::parameter::with_parameters;
 use super::pieces::possibly_empty_list;
 use crate::ast::{
-    BinaryOperator, ColumnOption, CreateTable, CreateTableAs, Expr, IsTest, NewTable, OnCommit,
-    TableLike, TableSource, UnaryOperator,
+    BinaryOperator, ColumnOption, CreateTable, CreateTableAs, Expr, IsTest, NewTable, ObjectName,
+    OnCommit, TableLike, TableSource, UnaryOperator,
 };
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
@@ -32,15 +32,8 @@ pub(super) fn create(parser: &mut Parser<'_>, modifiers: Modifiers) -> Parsed<Ut
         false => parser.qualified_name()?,
     };
     ignored::table_clauses(parser)?;
-    let table = NewTable {
-        if_not_exists,
-        name,
-        temporary: modifiers.temporary,
-        unlogged: modifiers.unlogged,
-        options: Vec::new(),
-        on_commit: None,
-        tablespace: None,
-    };
+    let Modifiers { temporary, unlogged, .. } = modifiers;
+    let table = NewTable { temporary, unlogged, ..plain_table(name, if_not_exists) };
 
     // Names alone in parentheses are no definitions.
     let has_query = match parser.ahead(0) {
@@ -56,6 +49,29 @@ pub(super) fn create(parser: &mut Parser<'_>, modifiers: Modifiers) -> Parsed<Ut
     }
 }
 
+fn plain_table(name: ObjectName, if_not_exists: bool) -> NewTable {
+    NewTable {
+        if_not_exists,
+        name,
+        temporary: false,
+        unlogged: false,
+        options: Vec::new(),
+        on_commit: None,
+        tablespace: None,
+    }
+}
+
+/// Reads from behind FOREIGN TABLE on.
+pub(super) fn create_foreign(parser: &mut Parser<'_>) -> Parsed<Utility> {
+    let (if_not_exists, name) = (parser.take("if not exists"), parser.qualified_name()?);
+    if *parser.ahead(0) != Token::LParen && !parser.are_ahead(0, "partition of") {
+        return parser.unexpected();
+    }
+    let create = with_columns(parser, plain_table(name, if_not_exists))?;
+    let foreign = Some(super::foreign::server_clause(parser)?);
+    Ok(Utility::CreateTable(CreateTable { foreign, ..create }))
+}
+
 fn filled(parser: &mut Parser<'_>, mut table: NewTable) -> Parsed<CreateTableAs> {
     let columns = parser.optional_list(Words::name)?;
     storage(parser, &mut table)?;
@@ -69,6 +85,14 @@ fn filled(parser: &mut Parser<'_>, mut table: NewTable) -> Parsed<CreateTableAs>
 }
 
 fn defined(parser: &mut Parser<'_>, table: NewTable) -> Parsed<CreateTable> {
+    let mut create = with_columns(parser, table)?;
+    create.partition_by = parser.clause("partition by", partition::key)?;
+    storage(parser, &mut create.table)?;
+    Ok(create)
+}
+
+/// The columns, and where further ones come from.
+fn with_columns(parser: &mut Parser<'_>, table: NewTable) -> Parsed<CreateTable> {
     let mut create = CreateTable {
         table,
         columns: Vec::new(),
@@ -78,6 +102,7 @@ fn defined(parser: &mut Parser<'_>, table: NewTable) -> Parsed<CreateTable> {
         inherits: Vec::new(),
         partition_of: None,
         partition_by: None,
+        foreign: None,
     };
 
     if create.row_type.is_some() {
@@ -91,9 +116,6 @@ fn defined(parser: &mut Parser<'_>, table: NewTable) -> Parsed<CreateTable> {
             create.inherits = parser.parenthesized_list(Words::qualified_name)?;
         }
     }
-
-    create.partition_by = parser.clause("partition by", partition::key)?;
-    storage(parser, &mut create.table)?;
     Ok(create)
 }
 

@@ -7,7 +7,9 @@ use crate::monitor::fingerprint::{Kind, token};
 const DEPTH_MAX: usize = 3;
 
 /// What a secret follows.
-pub(crate) const KEYWORDS: [&str; 2] = ["password", "connection"];
+pub(crate) const KEYWORDS: [&str; 3] = ["password", "sslpassword", "connection"];
+/// How the names of the functions begin that take connection strings.
+pub(crate) const LINK: &str = "dblink";
 pub(crate) const FUNCTIONS: [&str; 4] = ["backup", "schedule_backup", "restore", "follow_backup"];
 
 /// The text, without its constants if one of them may be secret.
@@ -15,13 +17,14 @@ pub(crate) fn redacted(sql: &str) -> String {
     if has_secret(sql) { Fingerprint::of(sql, true).text } else { sql.to_owned() }
 }
 
-/// True for a call of `sharddb.backup` or its kin, a URL with a key, `PASSWORD '…'` and `CONNECTION '…'`. The
+/// True for a call of `sharddb.backup` or its kin, a URL with a key, `dblink` with a password, `PASSWORD '…'` and `CONNECTION '…'`. The
 /// text may be cut or invalid.
 pub(crate) fn has_secret(sql: &str) -> bool {
     // Views ask for every session, and few texts are worth cutting into tokens.
     let lower = sql.to_ascii_lowercase();
     let is_suspect = KEYWORDS.iter().chain(&FUNCTIONS).any(|word| lower.contains(*word));
-    sql.contains("secret_access_key=") || (is_suspect && search(sql, DEPTH_MAX))
+    let has_link = lower.contains(LINK) && (lower.contains("password") || lower.contains("://"));
+    has_link || sql.contains("secret_access_key=") || (is_suspect && search(sql, DEPTH_MAX))
 }
 
 fn search(mut rest: &str, depth: usize) -> bool {
@@ -68,6 +71,9 @@ mod tests {
             "DO $a$ BEGIN EXECUTE 'SELECT sharddb.backup(''hush'')'; END $a$",
             "EXECUTE nightly('s3://b?secret_access_key=hush')",
             "ALTER ROLE r PASSWORD E'hush'",
+            "ALTER USER MAPPING FOR r SERVER s OPTIONS (SET password 'hush')",
+            "SELECT dblink_connect('a', 'host=h password = hush')",
+            "SELECT * FROM dblink('postgres://u:hush@h', 'TABLE t') t (a int)",
             "CREATE SUBSCRIPTION s CONNECTION 'password=hush' PUBLICATION p",
         ] {
             assert!(!redacted(sql).contains("hush"), "{sql}");

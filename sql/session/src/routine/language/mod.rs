@@ -10,8 +10,10 @@ mod columns;
 mod connect_by;
 mod cron;
 mod cursors;
+mod dblink;
 mod enter;
 mod plpgsql;
+mod postgres_fdw;
 mod prepared;
 mod retry;
 mod sql;
@@ -69,9 +71,11 @@ const LANGUAGES: &[(&str, Run)] = &[
     ("sql", |call| Box::pin(sql::run(call))),
     ("plpgsql", |call| Box::pin(plpgsql::run(call))),
     (AGGREGATE, |call| Box::pin(aggregate::run(call))),
-    (EXTENSION, |call| match call.body().starts_with("cron_") {
-        true => Box::pin(cron::run(call)),
-        false => Box::pin(tablefunc::run(call)),
+    (EXTENSION, |call| match call.body() {
+        code if code.starts_with("cron_") => Box::pin(cron::run(call)),
+        code if code.contains("_fdw_") => Box::pin(postgres_fdw::run(call)),
+        code if code.starts_with("dblink_") => Box::pin(dblink::run(call)),
+        _ => Box::pin(tablefunc::run(call)),
     }),
 ];
 

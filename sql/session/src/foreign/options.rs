@@ -1,0 +1,194 @@
+//! Which OPTIONS the wrappers of `postgres_fdw` and `dblink` take.
+
+use crate::access::refused;
+use crate::resolve::statement_context::StatementContext;
+use catalog::{ForeignOptions, ForeignServer, ForeignWrapper, Oid};
+use replication::remote::FILE_OPTIONS;
+use types::{SqlError, SqlResult, sqlstate};
+
+/// The code of the only handler.
+pub const HANDLER: &str = "postgres_fdw_handler";
+
+/// What has options.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Holder {
+    Wrapper,
+    Server,
+    Mapping,
+    Table,
+    Column,
+}
+
+impl Holder {
+    /// By the catalog that lists it.
+    pub(crate) fn of_class(class: Oid) -> Holder {
+        match class {
+            crate::depend::FOREIGN_SERVER => Holder::Server,
+            crate::depend::USER_MAPPING => Holder::Mapping,
+            3118 => Holder::Table,
+            1249 => Holder::Column,
+            _ => Holder::Wrapper,
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+enum Value {
+    Text,
+    Boolean,
+    Count,
+    Cost,
+}
+
+const SERVER: &[Holder] = &[Holder::Server];
+const SERVER_OR_TABLE: &[Holder] = &[Holder::Server, Holder::Table];
+
+/// The options of `postgres_fdw` beside those of libpq, and whether each has an effect here.
+const OWN: &[(&str, &[Holder], Value, bool)] = &[
+    ("schema_name", &[Holder::Table], Value::Text, true),
+    ("table_name", &[Holder::Table], Value::Text, true),
+    ("column_name", &[Holder::Column], Value::Text, true),
+    ("fetch_size", SERVER_OR_TABLE, Value::Count, true),
+    ("keep_connections", SERVER, Value::Boolean, true),
+    ("password_required", &[Holder::Mapping], Value::Boolean, true),
+    ("use_remote_estimate", SERVER_OR_TABLE, Value::Boolean, false),
+    ("fdw_startup_cost", SERVER, Value::Cost, false),
+    ("fdw_tuple_cost", SERVER, Value::Cost, false),
+    ("extensions", SERVER, Value::Text, false),
+    ("updatable", SERVER_OR_TABLE, Value::Boolean, false),
+    ("truncatable", SERVER_OR_TABLE, Value::Boolean, false),
+    ("batch_size", SERVER_OR_TABLE, Value::Count, false),
+    ("async_capable", SERVER_OR_TABLE, Value::Boolean, false),
+    ("parallel_commit", SERVER, Value::Boolean, false),
+];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Validator {
+    PostgresFdw,
+    Dblink,
+}
+
+impl Validator {
+    /// The one that a function stands for.
+    pub fn of(view: &StatementContext, function: Oid) -> Option<Validator> {
+        Validator::of_code(code_of(view, function)?)
+    }
+
+    pub(crate) fn of_code(code: &str) -> Option<Validator> {
+        match code {
+            "postgres_fdw_validator" => Some(Validator::PostgresFdw),
+            "dblink_fdw_validator" => Some(Validator::Dblink),
+            _ => None,
+        }
+    }
+
+    pub fn check(
+        self,
+        view: &StatementContext,
+        holder: Holder,
+        options: &ForeignOptions,
+    ) -> SqlResult<()> {
+        for (name, value) in &options.0 {
+            let own = OWN.iter().find(|own| own.0 == name && own.1.contains(&holder));
+            match own.filter(|_| self == Validator::PostgresFdw) {
+                Some((_, _, kind, _)) => check_value(name, value, *kind)?,
+                None if self.takes_of_libpq(holder, name)
+                    && view.shared.engine.servers()?.has_option(name, value)? => {}
+                None => return Err(self.invalid(name)),
+            }
+
+            if !view.is_superuser && FILE_OPTIONS.contains(&name.as_str()) {
+                return Err(no_files(name));
+            }
+            if !view.is_superuser && name == "password_required" && !is_true(value) {
+                return Err(refused("password_required=false is superuser-only").with_hint(
+                    "User mappings with the password_required option set to false may only be created or modified by the superuser.",
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn takes_of_libpq(self, holder: Holder, name: &str) -> bool {
+        match name {
+            "user" | "password" | "sslpassword" => holder == Holder::Mapping,
+            "sslcert" | "sslkey" if holder == Holder::Mapping => self == Validator::PostgresFdw,
+            "client_encoding" | "replication" => false,
+            _ => holder == Holder::Server,
+        }
+    }
+
+    fn invalid(self, name: &str) -> SqlError {
+        let code = match self {
+            Validator::PostgresFdw => sqlstate::FDW_INVALID_OPTION_NAME,
+            Validator::Dblink => sqlstate::FDW_OPTION_NAME_NOT_FOUND,
+        };
+        SqlError::new(code, format!("invalid option \"{name}\""))
+    }
+}
+
+/// True for an option of `postgres_fdw` that asks for writes, or for plans that are not made here.
+pub fn has_no_effect(name: &str, value: &str) -> bool {
+    OWN.iter().any(|own| own.0 == name && !own.3) && boolean(value) != Some(false)
+}
+
+/// The name of the code that an extension has given a function.
+pub fn code_of(view: &StatementContext, function: Oid) -> Option<&str> {
+    view.catalog.function(function).filter(|own| own.language == "c").map(|own| own.body.as_str())
+}
+
+/// Fails unless the tables of a server can be read.
+pub(super) fn check_handler(view: &StatementContext, server: &ForeignServer) -> SqlResult<()> {
+    match view.catalog.get::<ForeignWrapper>(server.wrapper) {
+        Some(wrapper) if code_of(view, wrapper.handler) != Some(HANDLER) => {
+            let message = format!("foreign-data wrapper \"{}\" has no handler", wrapper.name);
+            Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn check_value(name: &str, value: &str, kind: Value) -> SqlResult<()> {
+    let invalid = |message| Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+    match kind {
+        Value::Text => Ok(()),
+        Value::Boolean => required_boolean(name, value).map(drop),
+        Value::Count => match value.trim().parse::<i32>() {
+            Ok(1..) => Ok(()),
+            Ok(_) => invalid(format!("\"{name}\" must be an integer value greater than zero")),
+            Err(_) => invalid(format!("invalid value for integer option \"{name}\": {value}")),
+        },
+        Value::Cost => match value.trim().parse::<f64>() {
+            Ok(0.0..) => Ok(()),
+            Ok(_) => invalid(format!(
+                "\"{name}\" must be a floating point value greater than or equal to zero"
+            )),
+            Err(_) => {
+                invalid(format!("invalid value for floating point option \"{name}\": {value}"))
+            }
+        },
+    }
+}
+
+fn boolean(value: &str) -> Option<bool> {
+    match value.to_ascii_lowercase().as_str() {
+        "true" | "on" => Some(true),
+        "false" | "off" => Some(false),
+        _ => None,
+    }
+}
+
+pub(super) fn required_boolean(name: &str, value: &str) -> SqlResult<bool> {
+    let message = || format!("{name} requires a Boolean value");
+    boolean(value).ok_or_else(|| SqlError::new(sqlstate::SYNTAX_ERROR, message()))
+}
+
+/// For options that are true unless they say otherwise.
+pub(super) fn is_true(value: &str) -> bool {
+    boolean(value) != Some(false)
+}
+
+pub(super) fn no_files(option: &str) -> SqlError {
+    refused(format!("{option} is superuser-only"))
+        .with_hint("Only superusers may name files of the server.")
+}
