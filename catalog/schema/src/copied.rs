@@ -28,6 +28,7 @@ impl CatalogSnapshot {
             || active < Version::UNICODE_KEYS && has_unicode_keys(&object)
             || active < Version::REGIONS && names_tablespace(&object)
             || active < Version::FOREIGN_DATA && object.is_foreign_object()
+            || active < Version::STORED_EXTENSIONS && is_of_stored_extension(&object)
         {
             return Err(SqlError::not_supported(format!(
                 "\"{}\" has options of a later release: run \"sharddb cluster upgrade\" before it is copied",
@@ -232,6 +233,16 @@ fn names_tablespace(object: &Descriptor) -> bool {
         Descriptor::Table(table) => table.tablespace != 0,
         Descriptor::Database(database) => database.tablespace != 0,
         other => matches!(other, Descriptor::Tablespace(_)),
+    }
+}
+
+fn is_of_stored_extension(object: &Descriptor) -> bool {
+    match object {
+        Descriptor::Extension(extension) => extension.is_stored,
+        Descriptor::StoredExtension(_) => true,
+        other => {
+            other.header().dependencies.iter().any(|own| own.kind == crate::DependencyKind::Member)
+        }
     }
 }
 

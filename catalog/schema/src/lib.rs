@@ -42,15 +42,15 @@ pub use descriptor::{
     CompositeBody, Condition, Database, DbRoleSetting, DdlEvent, DefaultAcl, Dependency,
     DependencyKind, Descriptor, DomainBody, DomainCheck, EnumBody, EventTrigger, Extension,
     ForeignKey, ForeignKeyAction, Function, FunctionKind, FunctionVolatility, Header, Identity,
-    Index, IndexColumn, IndexMethod, IndexState, Label, Locale, Mapping, Materialized, Membership,
-    MovingAggregate, MultirangeBody, NotNull, NotNullConstraint, NotNullSyntax, Object, Oid,
-    OnCommit, Operator, OperatorClass, OwnedBy, PG_DEFAULT, PG_GLOBAL, Parallel, Parameter,
+    Index, IndexColumn, IndexMethod, IndexState, InitialAcl, Label, Locale, Mapping, Materialized,
+    Membership, MovingAggregate, MultirangeBody, NotNull, NotNullConstraint, NotNullSyntax, Object,
+    Oid, OnCommit, Operator, OperatorClass, OwnedBy, PG_DEFAULT, PG_GLOBAL, Parallel, Parameter,
     ParameterMode, PartComment, PartitionBound, PartitionKey, PartitionKeyPart, PartitionStrategy,
     Policy, PolicyCommand, Publication, PublishedSchema, PublishedTable, RangeBody, Role,
     RoleSetting, Rule, RuleEvent, SYSTEM, Schema, SearchConfiguration, SearchDictionary, Sequence,
-    Setting, SourceColumn, StatisticsExpression, StatisticsObject, Subscription, Table, TableKind,
-    Tablespace, Timing, Trigger, TriggerFiring, TriggerTiming, Type, TypeBody, Unknown, View,
-    ViewColumn, ViewSource,
+    Setting, SourceColumn, StatisticsExpression, StatisticsObject, StoredExtension, Subscription,
+    Table, TableKind, Tablespace, Timing, Trigger, TriggerFiring, TriggerTiming, Type, TypeBody,
+    Unknown, View, ViewColumn, ViewSource,
 };
 pub use descriptor::{ForeignOptions, ForeignServer, ForeignSource, ForeignWrapper, UserMapping};
 pub use fence::{Fence, FenceOwner};

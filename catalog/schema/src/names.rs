@@ -51,6 +51,8 @@ pub enum NameKind {
     ForeignServer = 22,
     /// No names, but the OIDs of roles. Parent: the server.
     UserMapping = 23,
+    /// Parent 0.
+    StoredExtension = 24,
 }
 
 /// A name that is taken. Names of one parent stand side by side in their order.

@@ -18,7 +18,7 @@ impl Ddl<'_> {
     fn need_one_of(&mut self, source: Oid, target: Oid) -> SqlResult<()> {
         let view = self.view();
         let owns = |ty: &Oid| owns_type(&view, *ty);
-        if view.is_superuser || self.extension.is_some() || [source, target].iter().any(owns) {
+        if view.is_superuser || self.is_built_in_script() || [source, target].iter().any(owns) {
             return Ok(());
         }
         let (source, target) = (types::sql_name(source), types::sql_name(target));
@@ -47,7 +47,7 @@ impl Ddl<'_> {
             // Function 0 stands for a conversion by way of the text.
             CastMethod::Text => 0,
             // The types of extensions bring the code of these casts along.
-            CastMethod::Same if self.extension.is_some() => 0,
+            CastMethod::Same if self.is_built_in_script() => 0,
             CastMethod::Same => {
                 self.check_relabel(source, target)?;
                 0

@@ -89,12 +89,12 @@ impl Ddl<'_> {
         }
     }
 
-    async fn comment_on(
+    /// A relation that is of exactly this kind.
+    pub(super) fn find_of_kind(
         &mut self,
         kind: ObjectType,
         name: &ObjectName,
-        text: Option<String>,
-    ) -> SqlResult<()> {
+    ) -> SqlResult<Relation> {
         let found = self.find(name)?;
         let actual = match &found {
             Relation::Table(_) if is_materialized_view(&found) => ObjectType::MaterializedView,
@@ -109,8 +109,16 @@ impl Ddl<'_> {
         if actual != kind {
             return Err(not_of_kind(found.name(), &with_article(kind.word())));
         }
+        Ok(found)
+    }
 
-        match &found {
+    async fn comment_on(
+        &mut self,
+        kind: ObjectType,
+        name: &ObjectName,
+        text: Option<String>,
+    ) -> SqlResult<()> {
+        match &self.find_of_kind(kind, name)? {
             Relation::Index(table, index) => self.comment_on_index(table.oid, *index, text).await,
             other => self.set_comment(other.oid(), text).await,
         }

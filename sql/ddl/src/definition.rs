@@ -20,9 +20,13 @@ impl Ddl<'_> {
         match &command.action {
             DefinitionAction::Create { if_not_exists, options } => {
                 let (schema, name) = self.schema_for(name, false).await?;
-                if self.view().catalog.named(namespace(kind).0, schema.oid, &name).is_some() {
-                    return self
-                        .skip_if_not_exists(name_taken(namespace(kind).0, &name), *if_not_exists);
+                if let Some(found) = self.view().catalog.named(namespace(kind).0, schema.oid, &name)
+                {
+                    return self.skip_existing(
+                        found,
+                        name_taken(namespace(kind).0, &name),
+                        *if_not_exists,
+                    );
                 }
 
                 let header = Header::new(self.new_oid().await?, schema.oid, name);

@@ -26,7 +26,7 @@ impl Ddl<'_> {
         let objects = self.dropped_from(named.iter().copied());
         self.fence_dropped(&objects).await?;
 
-        let graph = Graph::new(&self.view().catalog);
+        let graph = self.graph();
         let targets =
             graph.dropped_with(named).map_err(|whole| self.is_part(named, &whole, &graph))?;
 
@@ -34,6 +34,7 @@ impl Ddl<'_> {
         for oid in self.dropped_from(targets.iter().rev().map(|target| target.address)) {
             self.await_fence(oid, TableLock::Dependency).await?;
         }
+        self.check_extension_stays(&targets)?;
         self.report(named, &targets, &graph, cascade)?;
         if let Some(known) = &mut self.tx.named_drops {
             known.extend(named);
@@ -41,9 +42,13 @@ impl Ddl<'_> {
         self.remove_targets(&targets, &graph).await
     }
 
+    fn graph(&mut self) -> Graph {
+        Graph::new(&self.view().catalog).within(self.script.map(|script| script.extension))
+    }
+
     /// Fails as DROP without CASCADE would, and drops nothing.
     pub(super) fn check_unneeded(&mut self, address: Address) -> SqlResult<()> {
-        let (named, graph) = ([address], Graph::new(&self.view().catalog));
+        let (named, graph) = ([address], self.graph());
         let targets =
             graph.dropped_with(&named).map_err(|whole| self.is_part(&named, &whole, &graph))?;
         self.report(&named, &targets, &graph, false)
@@ -56,7 +61,7 @@ impl Ddl<'_> {
         field: &str,
         cascade: bool,
     ) -> SqlResult<()> {
-        let graph = Graph::new(&self.view().catalog);
+        let graph = self.graph();
         let targets =
             graph.dropped_with(readers).map_err(|whole| self.is_part(readers, &whole, &graph))?;
 

@@ -128,7 +128,7 @@ impl Ddl<'_> {
         Ok(function)
     }
 
-    fn event_trigger_named(&mut self, name: &Ident) -> SqlResult<Arc<EventTrigger>> {
+    pub(super) fn event_trigger_named(&mut self, name: &Ident) -> SqlResult<Arc<EventTrigger>> {
         let name = fold(name);
         self.find_event_trigger(&name).ok_or_else(|| no_object("event trigger", &name))
     }

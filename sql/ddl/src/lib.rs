@@ -101,6 +101,7 @@ use catalog::{CatalogSnapshot, Oid, Table};
 use grammar::ast::Expr;
 use sql::resolve::statement_context::{StatementContext, make_view};
 use sql::state::inputs::Inputs;
+use sql::state::running_script::RunningScript;
 use sql::state::session_state::SessionState;
 use sql::transaction::Transaction;
 use std::sync::Arc;
@@ -118,8 +119,8 @@ pub(crate) struct Ddl<'a> {
     view_version: u64,
     /// A schema that names are looked up in first: the one that CREATE SCHEMA fills.
     first_schema: Option<String>,
-    /// The extension whose objects are being made.
-    extension: Option<Oid>,
+    /// The script of an extension that the statement is a part of.
+    script: Option<RunningScript>,
     /// Objects that the statement has locked.
     locked: Vec<Oid>,
     /// The committed catalog when the statement began, or an older one.
@@ -148,7 +149,7 @@ impl<'a> Ddl<'a> {
             view,
             view_version,
             first_schema: None,
-            extension: None,
+            script: shared.running_script(),
             locked: Vec::new(),
             first_catalog,
             is_outdated: false,

@@ -9,7 +9,7 @@ use base::BoxFuture;
 use catalog::{Oid, Table};
 use grammar::ast::{Lock, Statement};
 use sql::depend::{Address, SCHEMA};
-use sql::state::ddl_runner::DdlRunner;
+use sql::state::ddl_runner::{DdlRunner, ExtensionCall};
 use sql::state::inputs::Inputs;
 use sql::state::session_state::SessionState;
 use sql::transaction::Transaction;
@@ -49,6 +49,24 @@ impl DdlRunner for Runner {
         index: Oid,
     ) -> BoxFuture<'a, jobs::JobResult<()>> {
         Box::pin(super::index::job_worker::queue_reindex(engine, table, index))
+    }
+
+    fn change_extensions<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        call: &'a ExtensionCall,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move {
+            let mut ddl = Ddl::new(shared, tx, "");
+            match call {
+                ExtensionCall::Install(files) => ddl.store_extension(files).await,
+                ExtensionCall::Remove(name) => ddl.remove_stored_extension(name).await,
+                ExtensionCall::Dump(relation, condition) => {
+                    ddl.dump_with_extension(*relation, condition).await
+                }
+            }
+        })
     }
 
     fn lock_tables<'a>(

@@ -18,13 +18,21 @@ use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
-    async fn create_schema(&mut self, name: String, if_not_exists: bool) -> SqlResult<()> {
+    pub(super) async fn create_schema(
+        &mut self,
+        name: String,
+        if_not_exists: bool,
+    ) -> SqlResult<()> {
         // PostgreSQL asks for the privilege before it looks for the schema.
         self.view().need_of(self.shared.database, right::CREATE)?;
         check_not_reserved(&name)?;
 
-        if self.view().schema_named(&name).is_some() {
-            return self.skip_if_not_exists(name_taken(NameKind::Schema, &name), if_not_exists);
+        if let Some(found) = self.view().schema_named(&name) {
+            return self.skip_existing(
+                found.oid,
+                name_taken(NameKind::Schema, &name),
+                if_not_exists,
+            );
         }
 
         let header = Header::new(self.new_oid().await?, 0, name);

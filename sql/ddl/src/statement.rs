@@ -2,7 +2,7 @@
 
 use super::Ddl;
 use grammar::Utility;
-use grammar::ast::{Ident, ObjectName, Statement};
+use grammar::ast::{Ident, ObjectName, Statement, TypeDefinition};
 use sql::common::names::fold;
 use sql::prepare::catalog_write::CatalogWrite;
 use types::{SqlError, SqlResult};
@@ -39,6 +39,11 @@ impl Ddl<'_> {
             Utility::Drop(drop) => self.drop_statement(drop).await?,
             Utility::RenameSchema { name, to } => self.rename_schema(&fold(name), fold(to)).await?,
 
+            Utility::CreateType { name, definition: TypeDefinition::Shell }
+                if self.is_built_in_script() =>
+            {
+                self.create_coded_type(name).await?
+            }
             Utility::CreateType { name, definition } => self.create_type(name, definition).await?,
             Utility::RenameType { name, to } => {
                 let ty = self.own_type(name)?;
@@ -66,7 +71,11 @@ impl Ddl<'_> {
                 self.create_filled_schema(names, *if_not_exists, elements).await?;
             }
             Utility::Role(command) => self.role_command(command).await?,
-            Utility::Grant(grant) => self.grant(grant).await?,
+            Utility::Grant(grant) => {
+                let before = self.view();
+                self.grant(grant).await?;
+                self.note_initial_acls(&before.catalog).await?;
+            }
             Utility::Policy(command) => self.policy_command(command).await?,
             Utility::EventTrigger(command) => self.event_trigger(command).await?,
             Utility::Replication(command) => Box::pin(self.replication_command(command)).await?,

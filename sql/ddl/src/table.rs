@@ -313,10 +313,10 @@ impl Ddl<'_> {
         name: &str,
         if_not_exists: bool,
     ) -> SqlResult<bool> {
-        if self.view().catalog.relation(schema, name).is_none() {
+        let Some(found) = self.view().catalog.relation(schema, name).map(|own| own.oid()) else {
             return Ok(false);
-        }
-        self.skip_if_not_exists(name_taken(NameKind::Relation, name), if_not_exists)?;
+        };
+        self.skip_existing(found, name_taken(NameKind::Relation, name), if_not_exists)?;
         Ok(true)
     }
 

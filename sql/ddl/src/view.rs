@@ -200,6 +200,7 @@ impl Ddl<'_> {
         check_replacement(found, &view)?;
         self.check_no_circle(found, &view)?;
         let old = self.lock(found.oid).await?;
+        self.keep_membership(&old, &mut view.header)?;
 
         // PostgreSQL replaces the query alone: the owner, rights and comments stay.
         view.header.oid = found.oid;

@@ -12,6 +12,7 @@ pub mod ast;
 mod body;
 mod code_points;
 mod continued;
+pub mod control;
 mod data_type;
 mod depth;
 mod dialect;

@@ -76,6 +76,9 @@ pub(crate) enum Command {
     Standby(crate::standby::StandbyAction),
     /// Compare indexes with tables and replicas with each other, and check constraints.
     Check(crate::check::CheckArgs),
+    /// Install and remove extensions that are written in plain SQL.
+    #[command(subcommand)]
+    Extension(crate::extension::ExtensionAction),
     /// Move a database of a running PostgreSQL here.
     Import(crate::import::ImportArgs),
     /// Make one stopped node a cluster of its own. See also `cluster recover`.

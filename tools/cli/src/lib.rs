@@ -15,6 +15,7 @@ mod cert;
 mod check;
 mod demo;
 pub mod exit;
+mod extension;
 pub mod import;
 mod migrate;
 pub mod remote;
@@ -90,6 +91,7 @@ fn run(command: &Command, daemon: &dyn Daemon) -> Result<(), Failure> {
         Command::Backup(action) => runtime.block_on(backups::run(action)),
         Command::Standby(action) => runtime.block_on(standby::run(action)),
         Command::Check(args) => runtime.block_on(check::run(args)),
+        Command::Extension(action) => runtime.block_on(extension::run(action)),
         Command::Import(args) => runtime.block_on(import::run(args)),
         Command::Completions { shell } => {
             let mut script = Vec::new();

@@ -61,6 +61,11 @@ impl Header {
         Header { comment: Some(text.into()), ..self }
     }
 
+    /// The extension that the object belongs to.
+    pub fn extension(&self) -> Option<Oid> {
+        self.dependencies.iter().find(|own| own.kind.is_membership()).map(|own| own.object)
+    }
+
     /// True when the object or a part of it depends on another object, or on a part of that.
     pub fn depends_on(&self, object: Oid) -> bool {
         self.dependencies.iter().any(|needed| needed.object == object)
@@ -119,7 +124,16 @@ pub enum DependencyKind {
     Auto,
     /// It is a part of the other one and cannot be dropped alone.
     Internal,
-    /// It belongs to an extension.
+    /// The script of a built-in extension has made it, so its code is ours.
     Extension,
+    /// It belongs to an extension, and its code is a user's. Since [`base::Version::STORED_EXTENSIONS`].
+    Member,
 }
-wire_enum!(DependencyKind { Normal = 1, Auto = 2, Internal = 3, Extension = 4 });
+wire_enum!(DependencyKind { Normal = 1, Auto = 2, Internal = 3, Extension = 4, Member = 5 });
+
+impl DependencyKind {
+    /// True for both ways of belonging to an extension.
+    pub fn is_membership(self) -> bool {
+        matches!(self, DependencyKind::Extension | DependencyKind::Member)
+    }
+}

@@ -28,6 +28,7 @@ mod rule;
 mod schema;
 mod sequence;
 mod statistics;
+mod stored_extension;
 mod subscription;
 mod table;
 mod tablespace;
@@ -48,7 +49,7 @@ pub use data_type::{
 pub use database::{BuiltInAcl, Database};
 pub use db_role_setting::{DbRoleSetting, SYSTEM};
 pub use event_trigger::{DdlEvent, EventTrigger};
-pub use extension::Extension;
+pub use extension::{Extension, InitialAcl};
 pub use foreign::{ForeignOptions, ForeignServer, ForeignSource, ForeignWrapper, UserMapping};
 pub use function::{
     Aggregate, Function, FunctionKind, FunctionVolatility, MovingAggregate, Parallel, Parameter,
@@ -71,6 +72,7 @@ pub use rule::{Rule, RuleEvent};
 pub use schema::Schema;
 pub use sequence::{OwnedBy, Sequence};
 pub use statistics::{StatisticsExpression, StatisticsObject};
+pub use stored_extension::StoredExtension;
 pub use subscription::Subscription;
 pub use table::{OnCommit, PartComment, Table, TableKind};
 pub use tablespace::{PG_DEFAULT, PG_GLOBAL, Tablespace};
@@ -168,6 +170,7 @@ kinds! {
     ForeignWrapper = 23,
     ForeignServer = 24,
     UserMapping = 25,
+    StoredExtension = 26,
 }
 
 #[cfg(test)]

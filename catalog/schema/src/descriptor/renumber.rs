@@ -61,7 +61,16 @@ impl Descriptor {
 
             Descriptor::Schema(schema) => _ = fields!(schema: database),
             Descriptor::DbRoleSetting(setting) => _ = fields!(setting: database, role),
-            Descriptor::Extension(extension) => _ = fields!(extension: database),
+            Descriptor::Extension(extension) => {
+                let own = fields!(extension: database);
+                places
+                    .all(own.requires.iter_mut().chain(own.dumped.iter_mut().map(|(oid, _)| oid)));
+                for initial in &mut own.initial_acls {
+                    places.all([&mut initial.object]);
+                    places.acl(&mut initial.acl);
+                }
+            }
+            Descriptor::StoredExtension(_) => {}
             Descriptor::Operator(operator) => {
                 _ = fields!(operator: left, right, returns, function, commutator, negator, restrict, join);
             }

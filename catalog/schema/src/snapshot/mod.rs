@@ -412,6 +412,16 @@ impl CatalogSnapshot {
         self.get(*self.names.find(order)?)
     }
 
+    /// The files of an extension in plain SQL.
+    pub fn stored_extension(&self, name: &str) -> Option<&Arc<crate::StoredExtension>> {
+        self.get(self.named(NameKind::StoredExtension, 0, name)?)
+    }
+
+    /// The objects that belong to an extension.
+    pub fn extension_members(&self, extension: Oid) -> impl Iterator<Item = &Descriptor> {
+        self.referencing(extension).filter(move |own| own.header().extension() == Some(extension))
+    }
+
     /// An extension of a database.
     pub fn extension(&self, database: Oid, name: &str) -> Option<&Arc<Extension>> {
         self.get(self.named(NameKind::Extension, database, name)?)
@@ -732,6 +742,7 @@ fn concerns_all(old: Option<&Descriptor>, new: Option<&Descriptor>) -> bool {
             | Descriptor::Sequence(_)
             | Descriptor::EventTrigger(_)
             | Descriptor::Subscription(_)
+            | Descriptor::StoredExtension(_)
             | Descriptor::Extension(_),
         )
         | None => false,

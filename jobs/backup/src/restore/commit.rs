@@ -214,6 +214,13 @@ async fn put(
         }
         report.settings.extend(presets::merge(&present, Arc::make_mut(new)));
     }
+
+    // The files that this cluster has for an extension stay.
+    if let Descriptor::StoredExtension(own) = &object
+        && catalog.current().stored_extension(&own.name).is_some()
+    {
+        return Ok(());
+    }
     if !is_there {
         return Ok(store::create(txn, changes, object).await?);
     }

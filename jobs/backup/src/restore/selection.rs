@@ -320,7 +320,7 @@ pub(super) fn system_key(table: u32, index: u16, id: Oid) -> Key {
 pub(super) fn is_of_cluster(object: &Descriptor) -> bool {
     match object {
         Descriptor::DbRoleSetting(setting) => setting.database == 0,
-        other => matches!(other, Descriptor::Role(_)),
+        other => matches!(other, Descriptor::Role(_) | Descriptor::StoredExtension(_)),
     }
 }
 

@@ -46,7 +46,6 @@ impl Ddl<'_> {
         };
 
         let mut inner = Ddl::new(self.shared, self.tx, sql);
-        inner.extension = self.extension;
         Box::pin(inner.create_table(create)).await
     }
 }

@@ -52,8 +52,8 @@ impl Ddl<'_> {
             return Err(invalid("duplicate function body specified"));
         }
 
-        // Only the scripts of extensions name the code of this program directly.
-        let is_symbol = function.language == EXTENSION && self.extension.is_none();
+        // Only the scripts of built-in extensions name the code of this program directly.
+        let is_symbol = function.language == EXTENSION && !self.is_built_in_script();
         function.body = match &create.body {
             None => return Err(invalid("no function body specified")),
             Some(Body::Text(file)) if is_symbol => {

@@ -69,7 +69,7 @@ impl Ddl<'_> {
         self.check_code(&function).await?;
 
         // A quoted body may call it in the place of a dropped function, or of another overload.
-        if existing.is_none() && self.extension.is_none() {
+        if existing.is_none() && !self.is_built_in_script() {
             self.rebuild_partial_indexes(function.oid, Vec::new()).await?;
         }
         Ok(())

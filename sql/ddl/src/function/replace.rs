@@ -2,7 +2,7 @@
 
 use super::invalid;
 use crate::Ddl;
-use catalog::{DependencyKind, Descriptor, Function, FunctionKind, Oid};
+use catalog::{Descriptor, Function, FunctionKind, Oid};
 use sql::deparse::routine::Routine;
 use sql::resolve::statement_context::StatementContext;
 use std::sync::Arc;
@@ -17,10 +17,7 @@ impl Ddl<'_> {
         self.view().need_owner(known.oid)?;
         check_replacement(&self.view(), known, &new)?;
 
-        // The function stays a part of its extension.
-        let of_extension = known.header.dependencies.iter();
-        let of_extension = of_extension.filter(|n| n.kind == DependencyKind::Extension);
-        new.header.dependencies.extend(of_extension.copied());
+        self.keep_membership(&old, &mut new.header)?;
 
         // OR REPLACE leaves the owner, the comment and the privileges as they are.
         new.owner = known.owner;

@@ -26,7 +26,11 @@ impl Ddl<'_> {
         };
         self.shared.engine.require_version(base::Version::C_SYMBOLS, "language \"c\"")?;
 
-        for parsed in grammar::parse(extension.script)? {
+        if let Some(version) = extension.since {
+            self.shared.engine.require_version(version, extension.name)?;
+        }
+
+        for parsed in grammar::parse((extension.script)())? {
             if let Some(Utility::CreateFunction(create)) = parsed.ast.utility()
                 && names.contains(&fold(create.name.last()).as_str())
                 && self.has_arguments(create, function)

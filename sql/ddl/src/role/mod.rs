@@ -6,7 +6,7 @@ mod create;
 mod drop;
 mod find;
 mod members;
-mod needs;
+pub(crate) mod needs;
 mod owned;
 mod owner;
 mod settings;

@@ -99,7 +99,7 @@ fn names(acl: &[AclItem], role: Oid) -> bool {
 }
 
 /// The lists of columns by their numbers.
-fn column_acls(object: &Descriptor) -> Vec<(i16, &Vec<AclItem>)> {
+pub(crate) fn column_acls(object: &Descriptor) -> Vec<(i16, &Vec<AclItem>)> {
     match object {
         Descriptor::Table(table) => {
             table.columns.iter().filter_map(|c| Some((c.attnum, c.acl.as_ref()?))).collect()

@@ -1,7 +1,11 @@
 //! CREATE EXTENSION and ALTER EXTENSION.
 
 use super::Utility;
-use crate::ast::{CreateExtension, Ident};
+use super::cast::{CastTypes, cast_types};
+use super::comment::operator_with_operands;
+use super::definition::DefinedKind;
+use super::function::{FunctionName, RoutineKind, function_name};
+use crate::ast::{CreateExtension, DataType, Ident, ObjectName, ObjectType};
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
@@ -12,6 +16,24 @@ pub enum ExtensionChange {
     /// UPDATE, to a release if one was given.
     Update(Option<String>),
     SetSchema(Ident),
+    Add(Box<ExtensionMember>),
+    Drop(Box<ExtensionMember>),
+}
+
+/// The object that ADD or DROP names.
+#[derive(Clone, Debug, PartialEq)]
+pub enum ExtensionMember {
+    Relation(ObjectType, ObjectName),
+    Schema(Ident),
+    Type(ObjectName),
+    Routine(RoutineKind, FunctionName),
+    Cast(CastTypes),
+    /// With its left and right operand.
+    Operator(ObjectName, Option<DataType>, DataType),
+    /// With its access method.
+    OperatorClass(ObjectName, Ident),
+    Defined(DefinedKind, ObjectName),
+    EventTrigger(Ident),
 }
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
@@ -25,11 +47,63 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         ExtensionChange::Update(Some(release(parser)?))
     } else if parser.take("update") {
         ExtensionChange::Update(None)
+    } else if parser.take("add") {
+        ExtensionChange::Add(Box::new(member(parser)?))
     } else {
-        // ADD and DROP change what belongs to an extension.
-        return parser.not_supported("this form of ALTER EXTENSION is not supported");
+        parser.need("drop")?;
+        ExtensionChange::Drop(Box::new(member(parser)?))
     };
     Ok(Some(Utility::AlterExtension { name, change }))
+}
+
+fn member(parser: &mut Parser<'_>) -> Parsed<ExtensionMember> {
+    use ObjectType::{MaterializedView, Sequence, Table, View};
+    let relations = [Table, View, MaterializedView, Sequence].map(|kind| (kind.word(), kind));
+    let defined = [DefinedKind::Collation, DefinedKind::Configuration, DefinedKind::Dictionary];
+    let routines = [
+        ("function", RoutineKind::Function),
+        ("procedure", RoutineKind::Procedure),
+        ("aggregate", RoutineKind::Aggregate),
+        ("routine", RoutineKind::Routine),
+    ];
+    let others = [
+        "access method",
+        "conversion",
+        "foreign",
+        "language",
+        "operator family",
+        "procedural language",
+        "server",
+        "text search parser",
+        "text search template",
+        "transform",
+    ];
+
+    Ok(if let Some(kind) = parser.take_one(&relations) {
+        ExtensionMember::Relation(kind, parser.qualified_name()?)
+    } else if let Some(kind) = parser.take_one(&routines) {
+        ExtensionMember::Routine(kind, function_name(parser)?)
+    } else if let Some(kind) = parser.take_one(&defined.map(|kind| (kind.words(), kind))) {
+        ExtensionMember::Defined(kind, parser.qualified_name()?)
+    } else if parser.take_any(&others) {
+        return parser.not_supported("ALTER EXTENSION is not supported for this kind of object");
+    } else if parser.take("schema") {
+        ExtensionMember::Schema(parser.name()?)
+    } else if parser.take_any(&["type", "domain"]) {
+        ExtensionMember::Type(parser.qualified_name()?)
+    } else if parser.take("cast") {
+        ExtensionMember::Cast(cast_types(parser)?)
+    } else if parser.take("event trigger") {
+        ExtensionMember::EventTrigger(parser.name()?)
+    } else if parser.take("operator class") {
+        let name = parser.qualified_name()?;
+        parser.need("using")?;
+        ExtensionMember::OperatorClass(name, parser.name()?)
+    } else {
+        parser.need("operator")?;
+        let (name, left, right) = operator_with_operands(parser)?;
+        ExtensionMember::Operator(name, left, right)
+    })
 }
 
 /// `'1.1'`, or a word.

@@ -54,7 +54,7 @@ pub use comment::Commented;
 pub use data_type::TypeChange;
 pub use database::DatabaseOption;
 pub use domain::{DomainChange, DomainCommand, DomainCondition, DomainPart};
-pub use extension::ExtensionChange;
+pub use extension::{ExtensionChange, ExtensionMember};
 pub use index::IndexChange;
 pub use maintain::Vacuum;
 pub(crate) use parameter::option_text;

@@ -19,6 +19,7 @@ pub fn acl_kind(object: &Descriptor) -> Option<AclKind> {
         Descriptor::Role(_)
         | Descriptor::DbRoleSetting(_)
         | Descriptor::Extension(_)
+        | Descriptor::StoredExtension(_)
         | Descriptor::EventTrigger(_)
         | Descriptor::Operator(_)
         | Descriptor::Collation(_)
@@ -67,7 +68,7 @@ pub fn word(object: &Descriptor) -> &'static str {
 
         Descriptor::Role(_) => "role",
         Descriptor::DbRoleSetting(_) => "setting",
-        Descriptor::Extension(_) => "extension",
+        Descriptor::Extension(_) | Descriptor::StoredExtension(_) => "extension",
         Descriptor::EventTrigger(_) => "event trigger",
         Descriptor::Operator(_) => "operator",
         Descriptor::Cast(_) => "cast",

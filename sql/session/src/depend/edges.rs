@@ -25,10 +25,8 @@ impl Edges<'_> {
         let own = Address::new(object.class(), object.oid());
 
         // Only the header tells that an object belongs to an extension.
-        for needed in &object.header().dependencies {
-            if needed.kind == DependencyKind::Extension {
-                self.add(own, Kind::Extension, Address::new(EXTENSION, needed.object));
-            }
+        if let Some(extension) = object.header().extension() {
+            self.add(own, Kind::Extension, Address::new(EXTENSION, extension));
         }
 
         match object {
@@ -67,6 +65,7 @@ impl Edges<'_> {
             }
             Descriptor::Extension(extension) => {
                 self.in_schema(own, extension.schema);
+                extension.requires.iter().for_each(|other| self.uses(own, EXTENSION, *other));
             }
             Descriptor::PublishedTable(entry) => self.published_table(own, entry),
             Descriptor::PublishedSchema(entry) => {
@@ -93,6 +92,7 @@ impl Edges<'_> {
             | Descriptor::Publication(_)
             | Descriptor::Subscription(_)
             | Descriptor::Tablespace(_)
+            | Descriptor::StoredExtension(_)
             | Descriptor::DbRoleSetting(_) => {}
         }
     }

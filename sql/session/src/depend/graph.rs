@@ -7,7 +7,7 @@ use super::{
     Address, CONSTRAINT, DEFAULT, EXTENSION, Edge, POLICY, RELATION, RULE, SCHEMA, STATISTICS,
     TRIGGER, TYPE,
 };
-use catalog::{CatalogSnapshot, Dependency, DependencyKind, Descriptor, Oid};
+use catalog::{CatalogSnapshot, Dependency, Descriptor, Oid};
 use parking_lot::Mutex;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::sync::Arc;
@@ -17,6 +17,8 @@ pub struct Graph {
     catalog: Arc<CatalogSnapshot>,
     /// The edges of objects that were looked at, by OID.
     known: Mutex<FxHashMap<Oid, Arc<[Edge]>>>,
+    /// The extension whose script runs. That may drop its members.
+    pub(super) open_extension: Option<Address>,
 }
 
 /// Something that a DROP takes along.
@@ -61,7 +63,7 @@ pub fn needs(catalog: &CatalogSnapshot, object: &Descriptor) -> Vec<Dependency> 
     if let Descriptor::Function(_) = object {
         return known.clone();
     }
-    let of_extension = known.iter().filter(|needed| needed.kind == DependencyKind::Extension);
+    let of_extension = known.iter().filter(|needed| needed.kind.is_membership());
     let own: FxHashSet<Oid> = object.parts().into_iter().chain([object.oid()]).collect();
 
     // What an object needs of its own parts concerns no other one.
@@ -107,7 +109,12 @@ impl Graph {
 
     /// The graph over the objects of a catalog.
     pub fn new(catalog: &Arc<CatalogSnapshot>) -> Graph {
-        Graph { catalog: catalog.clone(), known: Mutex::default() }
+        Graph { catalog: catalog.clone(), known: Mutex::default(), open_extension: None }
+    }
+
+    /// The same for a DROP in the script of an extension, if one runs.
+    pub fn within(self, extension: Option<Oid>) -> Graph {
+        Graph { open_extension: extension.map(|oid| Address::new(EXTENSION, oid)), ..self }
     }
 
     /// All edges of a database.

@@ -50,7 +50,8 @@ impl Search<'_> {
 
         // A part of something is dropped by dropping the whole.
         let graph = self.graph;
-        for edge in graph.needed_by(address).filter(|edge| edge.kind.is_part()) {
+        let wholes = graph.needed_by(address).filter(|edge| edge.kind.is_part());
+        for edge in wholes.filter(|edge| Some(edge.on) != graph.open_extension) {
             // `DROP INDEX` of the index of a constraint fails, unless the constraint is named as
             // well.
             if path.is_empty() {

@@ -1,24 +1,56 @@
-//! The available extensions: their scripts, and the operator classes that they bring.
+//! The available extensions: the built-in ones with their scripts and operator classes, and those that the cluster stores.
 
 pub mod cron_schedule;
+mod files;
 mod isn;
+mod package;
+mod script_text;
 mod symbols;
 mod updates;
+mod versions;
 
+pub use files::checked_files;
+pub use grammar::control::Control;
+pub use package::{Package, Script};
+pub use script_text::Placeholders;
 pub use symbols::functions_of_symbol;
-pub use updates::Update;
+pub use versions::{Step, check_version_name};
 
+use base::Version;
 use catalog::IndexMethod::{Bloom, Btree, Gin, Gist, Hash, Hnsw, Ivfflat};
 use catalog::{IndexMethod, Oid};
 use types::oid::*;
 
-/// An extension that there is a script for.
+/// A built-in extension.
 pub struct Available {
     pub name: &'static str,
     pub release: &'static str,
     pub comment: &'static str,
-    pub script: &'static str,
+    /// `CREATE TYPE name` without a form, `LANGUAGE c` and casts without a function name code of this program there.
+    pub script: fn() -> &'static str,
+    /// False if only superusers may create it. The script runs as the role that does, in either case.
+    pub is_trusted: bool,
+    /// If false, `@extschema@` in the script stands for its schema.
+    pub is_relocatable: bool,
+    /// The schema that it has to be in.
+    pub schema: Option<&'static str>,
+    pub requires: &'static [&'static str],
+    /// The cluster version that it waits for.
+    pub since: Option<Version>,
 }
+
+/// What holds for most.
+const PLAIN: Available = Available {
+    name: "",
+    release: "",
+    comment: "",
+    script: || "",
+    is_trusted: true,
+    is_relocatable: true,
+    schema: None,
+    requires: &[],
+    since: None,
+};
 
 /// All of them.
 pub const AVAILABLE: &[Available] = &[
@@ -26,151 +58,179 @@ pub const AVAILABLE: &[Available] = &[
         name: "bloom",
         release: "1.0",
         comment: "bloom access method - signature file based index",
-        script: "",
+        ..PLAIN
     },
     Available {
         name: "btree_gin",
         release: "1.3",
         comment: "support for indexing common datatypes in GIN",
-        script: "",
+        ..PLAIN
     },
     Available {
         name: "btree_gist",
         release: "1.7",
         comment: "support for indexing common datatypes in GiST",
-        script: "",
+        ..PLAIN
     },
     Available {
         name: "citext",
         release: "1.6",
         comment: "data type for case-insensitive character strings",
-        script: include_str!("citext.sql"),
+        script: || include_str!("citext.sql"),
+        ..PLAIN
     },
     Available {
         name: "cube",
         release: "1.5",
         comment: "data type for multidimensional cubes",
-        script: include_str!("cube.sql"),
+        script: || include_str!("cube.sql"),
+        ..PLAIN
     },
     Available {
         name: "earthdistance",
         release: "1.1",
         comment: "calculate great-circle distances on the surface of the Earth",
-        script: include_str!("earthdistance.sql"),
+        script: || include_str!("earthdistance.sql"),
+        requires: &["cube"],
+        ..PLAIN
     },
     Available {
         name: "fuzzystrmatch",
         release: "1.1",
         comment: "determine similarities and distance between strings",
-        script: include_str!("fuzzystrmatch.sql"),
+        script: || include_str!("fuzzystrmatch.sql"),
+        ..PLAIN
     },
     Available {
         name: "hstore",
         release: "1.8",
         comment: "data type for storing sets of (key, value) pairs",
-        script: include_str!("hstore.sql"),
+        script: || include_str!("hstore.sql"),
+        ..PLAIN
     },
     Available {
         name: "intarray",
         release: "1.5",
         comment: "functions, operators, and index support for 1-D arrays of integers",
-        script: include_str!("intarray.sql"),
+        script: || include_str!("intarray.sql"),
+        ..PLAIN
     },
     Available {
         name: "isn",
         release: "1.2",
         comment: "data types for international product numbering standards",
-        script: isn::SCRIPT,
+        script: || isn::SCRIPT,
+        since: Some(Version::ISN),
+        ..PLAIN
     },
     Available {
         name: "lo",
         release: "1.1",
         comment: "Large Object maintenance",
-        script: include_str!("lo.sql"),
+        script: || include_str!("lo.sql"),
+        ..PLAIN
     },
     Available {
         name: "ltree",
         release: "1.2",
         comment: "data type for hierarchical tree-like structures",
-        script: include_str!("ltree.sql"),
+        script: || include_str!("ltree.sql"),
+        ..PLAIN
     },
     Available {
         name: "moddatetime",
         release: "1.0",
         comment: "functions for tracking last modification time",
-        script: include_str!("moddatetime.sql"),
+        script: || include_str!("moddatetime.sql"),
+        ..PLAIN
     },
     Available {
         name: "pg_hint_plan",
         release: "1.7.0",
         comment: "optimizer hints for queries, by their identifiers",
-        script: include_str!("pg_hint_plan.sql"),
+        script: || include_str!("pg_hint_plan.sql"),
+        ..PLAIN
     },
     Available {
         name: PG_CRON,
         release: "1.6",
         comment: "Job scheduler for PostgreSQL",
-        script: include_str!("pg_cron.sql"),
+        script: || include_str!("pg_cron.sql"),
+        // The owner of `cron.job` can run anything as any role.
+        is_trusted: false,
+        is_relocatable: false,
+        schema: Some("pg_catalog"),
+        since: Some(Version::SCHEDULED_JOBS),
+        ..PLAIN
     },
     Available {
         name: "pg_stat_statements",
         release: "1.10",
         comment: "track planning and execution statistics of all SQL statements executed",
-        script: include_str!("pg_stat_statements.sql"),
+        script: || include_str!("pg_stat_statements.sql"),
+        ..PLAIN
     },
     Available {
         name: "pg_trgm",
         release: "1.6",
         comment: "text similarity measurement and index searching based on trigrams",
-        script: include_str!("pg_trgm.sql"),
+        script: || include_str!("pg_trgm.sql"),
+        ..PLAIN
     },
     Available {
         name: "pgaudit",
         release: "1.7",
         comment: "provides auditing functionality",
-        script: "",
+        ..PLAIN
     },
     Available {
         name: "pgcrypto",
         release: "1.3",
         comment: "cryptographic functions",
-        script: include_str!("pgcrypto.sql"),
+        script: || include_str!("pgcrypto.sql"),
+        ..PLAIN
     },
     Available {
         name: "pgstattuple",
         release: "1.5",
         comment: "show tuple-level statistics",
-        script: include_str!("pgstattuple.sql"),
+        script: || include_str!("pgstattuple.sql"),
+        ..PLAIN
     },
     Available {
         name: "tablefunc",
         release: "1.0",
         comment: "functions that manipulate whole tables, including crosstab",
-        script: include_str!("tablefunc.sql"),
+        script: || include_str!("tablefunc.sql"),
+        ..PLAIN
     },
     Available {
         name: "tsm_system_rows",
         release: "1.0",
         comment: "TABLESAMPLE method which accepts number of rows as a limit",
-        script: include_str!("tsm_system_rows.sql"),
+        script: || include_str!("tsm_system_rows.sql"),
+        ..PLAIN
     },
     Available {
         name: "unaccent",
         release: "1.1",
         comment: "text search dictionary that removes accents",
-        script: include_str!("unaccent.sql"),
+        script: || include_str!("unaccent.sql"),
+        ..PLAIN
     },
     Available {
         name: "uuid-ossp",
         release: "1.1",
         comment: "generate universally unique identifiers (UUIDs)",
-        script: include_str!("uuid-ossp.sql"),
+        script: || include_str!("uuid-ossp.sql"),
+        ..PLAIN
     },
     Available {
         name: "vector",
         release: "0.8.0",
         comment: "vector data type and ivfflat and hnsw access methods",
-        script: include_str!("vector.sql"),
+        script: || include_str!("vector.sql"),
+        ..PLAIN
     },
 ];
 
@@ -182,7 +242,9 @@ pub const PLPGSQL: Available = Available {
     name: "plpgsql",
     release: "1.0",
     comment: "PL/pgSQL procedural language",
-    script: "",
+    is_relocatable: false,
+    schema: Some("pg_catalog"),
+    ..PLAIN
 };
 
 /// OID of `plpgsql` in `pg_extension`.
@@ -190,6 +252,12 @@ pub const PLPGSQL_OID: Oid = 13_559;
 
 pub fn available_named(name: &str) -> Option<&'static Available> {
     AVAILABLE.iter().find(|available| available.name == name)
+}
+
+/// Whether SET SCHEMA may move an extension of a database.
+pub fn is_relocatable(extension: &catalog::Extension) -> bool {
+    let built_in = available_named(&extension.name).filter(|_| !extension.is_stored);
+    built_in.map_or(extension.is_relocatable, |own| own.is_relocatable)
 }
 
 // Operator classes that extensions bring.

@@ -1,6 +1,6 @@
 //! The symbols of the extensions' libraries, as `LANGUAGE c` names them.
 
-use super::{Available, PG_CRON, available_named};
+use super::{Available, available_named};
 
 /// Library, symbol and function, where the last two differ: `probin`, `prosrc` and `proname` of PostgreSQL 15.
 const RENAMED: &str = include_str!("symbols.txt");
@@ -14,8 +14,8 @@ pub fn functions_of_symbol<'a>(
     let library = library.strip_suffix(".so").unwrap_or(library);
     let extension = available_named(if library == "_int" { "intarray" } else { library });
 
-    // The functions of `pg_cron` rely on the tables of their extension.
-    let extension = extension.filter(|found| found.name != PG_CRON)?;
+    // The functions of the others rely on the objects of their extension.
+    let extension = extension.filter(|found| found.is_relocatable)?;
     let prefix = format!("{library} {symbol} ");
     let names: Vec<&str> = RENAMED.lines().filter_map(|line| line.strip_prefix(&prefix)).collect();
     Some((extension, names.into_iter().chain([symbol]).collect()))

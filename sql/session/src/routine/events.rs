@@ -11,9 +11,7 @@ use crate::depend::{Address, Graph, RELATION, SCHEMA};
 use crate::resolve::statement_context::{StatementContext, make_view};
 use crate::state::session_state::{EventTriggerState, SessionState};
 use crate::transaction::Transaction;
-use catalog::{
-    CatalogSnapshot, DdlEvent, DependencyKind, Descriptor, EventTrigger, Object, Oid, Schema, Table,
-};
+use catalog::{CatalogSnapshot, DdlEvent, Descriptor, EventTrigger, Object, Oid, Schema, Table};
 use grammar::Utility;
 use grammar::ast::Statement;
 use grammar::utility::grant::{GrantKind, GrantTarget};
@@ -83,6 +81,12 @@ impl Watch {
             _ => tx.changes.changed_since(&before.catalog, &after.catalog),
         };
         changed.extend(std::mem::take(&mut tx.changed_apart));
+        // The statements of a script have told of its objects.
+        if matches!(tag, "CREATE EXTENSION" | "ALTER EXTENSION") {
+            changed
+                .retain(|oid| matches!(after.catalog.object(*oid), Some(Descriptor::Extension(_))));
+        }
+
         let named = tx.named_drops.take().unwrap_or_default();
         let dropped = dropped(&before, &after, &changed, &named);
         let mut commands = commands(&before, &after, &changed, tag);
@@ -374,11 +378,6 @@ fn creation(object: &Descriptor, tag: &str) -> String {
         Descriptor::Table(_) => "CREATE TABLE".to_owned(),
         Descriptor::View(_) => "CREATE VIEW".to_owned(),
         Descriptor::Sequence(_) => "CREATE SEQUENCE".to_owned(),
-        // These are the parts of extensions.
-        Descriptor::Type(_) if tag == "CREATE EXTENSION" => "CREATE TYPE".to_owned(),
-        Descriptor::Function(_) if tag == "CREATE EXTENSION" => "CREATE FUNCTION".to_owned(),
-        Descriptor::Operator(_) if tag == "CREATE EXTENSION" => "CREATE OPERATOR".to_owned(),
-        Descriptor::Cast(_) if tag == "CREATE EXTENSION" => "CREATE CAST".to_owned(),
         _ => tag.to_owned(),
     }
 }
@@ -401,11 +400,7 @@ fn command_row(
     tag: &str,
     found: &Identity,
 ) -> Vec<Datum> {
-    let object = view.catalog.object_with(address.oid);
-
-    // The objects of an extension depend on it, which is how they are recognised.
-    let needs = object.map(|object| object.header().dependencies.as_slice()).unwrap_or_default();
-    let in_extension = needs.iter().any(|needed| needed.kind == DependencyKind::Extension);
+    let in_extension = view.shared.running_script().is_some();
     // Parts of a relation have no schema of their own.
     let has_schema = !matches!(found.kind, "trigger" | "policy" | "rule");
     vec![

@@ -1,5 +1,6 @@
 //! The session as the executor sees it: functions with side effects, virtual tables, numbers.
 
+use super::language::extension_functions;
 use super::{
     functions, language, large_objects, row_functions, statistics, transaction_functions,
     user_ordering,
@@ -58,6 +59,9 @@ impl Host for StatementContext {
             false if statistics::has(&function.name) => {
                 Box::pin(async move { statistics::call(self, &function.name, &args, txn).await })
             }
+            false if extension_functions::has(&function.name) => {
+                Box::pin(async move { extension_functions::call(self, function, &args, txn).await })
+            }
             false if row_functions::has(&function.name) => {
                 Box::pin(async move { row_functions::call(self, &function.name, &args, txn).await })
             }
@@ -94,6 +98,9 @@ impl Host for StatementContext {
 
             false if statistics::has(&function.name) => Box::pin(async move {
                 Ok(vec![vec![statistics::call(self, &function.name, &args, txn).await?]])
+            }),
+            false if extension_functions::has(&function.name) => Box::pin(async move {
+                Ok(vec![vec![extension_functions::call(self, function, &args, txn).await?]])
             }),
             false if large_objects::has(&function.name) => Box::pin(async move {
                 Ok(vec![vec![large_objects::call(self, &function.name, &args, txn).await?]])

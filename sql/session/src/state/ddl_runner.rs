@@ -6,7 +6,7 @@ use super::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::codec::Blob;
 use base::{BoxFuture, NodeId};
-use catalog::{Oid, Table};
+use catalog::{Oid, StoredExtension, Table};
 use grammar::ast::{Lock, Statement};
 use std::sync::Arc;
 use types::SqlResult;
@@ -15,6 +15,16 @@ use types::SqlResult;
 pub trait SortPeers: Send + Sync {
     /// The answer; `None` after any failure.
     fn call(&self, node: NodeId, request: Blob) -> BoxFuture<'static, Option<Blob>>;
+}
+
+/// What a function changes about extensions.
+pub enum ExtensionCall {
+    /// `sharddb.install_extension`.
+    Install(Box<StoredExtension>),
+    /// `sharddb.remove_extension`.
+    Remove(String),
+    /// `pg_extension_config_dump`: a relation and its condition.
+    Dump(Oid, String),
 }
 
 /// Changes the catalog in a session's transaction.
@@ -36,6 +46,13 @@ pub trait DdlRunner: Sync {
         table: Oid,
         index: Oid,
     ) -> BoxFuture<'a, jobs::JobResult<()>>;
+
+    fn change_extensions<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        call: &'a ExtensionCall,
+    ) -> BoxFuture<'a, SqlResult<()>>;
 
     /// LOCK TABLE.
     fn lock_tables<'a>(

@@ -28,7 +28,9 @@ pub fn name_taken(kind: NameKind, name: &str) -> SqlError {
         NameKind::Role => (sqlstate::DUPLICATE_OBJECT, "role"),
         NameKind::Type => (sqlstate::DUPLICATE_OBJECT, "type"),
         NameKind::DbRoleSetting => (sqlstate::DUPLICATE_OBJECT, "settings of role"),
-        NameKind::Extension => (sqlstate::DUPLICATE_OBJECT, "extension"),
+        NameKind::Extension | NameKind::StoredExtension => {
+            (sqlstate::DUPLICATE_OBJECT, "extension")
+        }
         NameKind::EventTrigger => (sqlstate::DUPLICATE_OBJECT, "event trigger"),
         NameKind::Operator => (sqlstate::DUPLICATE_FUNCTION, "operator"),
         NameKind::Statistics => (sqlstate::DUPLICATE_OBJECT, "statistics object"),

@@ -18,6 +18,7 @@ mod oid_pool;
 pub(crate) mod past;
 pub(crate) mod prefetch;
 pub(crate) mod restricted;
+pub mod running_script;
 pub mod session_state;
 pub mod system_views;
 pub(crate) mod unattended;

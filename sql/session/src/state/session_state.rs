@@ -9,6 +9,7 @@ use super::listed_session::SessionInfo;
 use super::notify::{Inbox, Pending};
 use super::past::Past;
 use super::prefetch::Prefetch;
+use super::running_script::RunningScript;
 use crate::audit::Trail;
 use crate::delegation::shadow::Shadow;
 use crate::portal::Portals;
@@ -88,6 +89,8 @@ pub struct SessionState {
     pub has_commit_actions: AtomicBool,
     /// How many functions are running, one called by the other.
     pub(crate) code_depth: AtomicU32,
+    /// The script of an extension that runs, and that depth in its own statements.
+    pub(crate) script: Mutex<Option<(RunningScript, u32)>>,
     pub(crate) domain_checks: super::domain_checks::PendingChecks,
     /// Bytes of its temporary files.
     pub(crate) temp_bytes: Arc<AtomicU64>,
@@ -338,6 +341,7 @@ impl SessionState {
             sizes: Mutex::default(),
             has_slots: AtomicBool::new(false),
             is_subscriber: AtomicBool::default(),
+            script: Mutex::default(),
             is_unattended: AtomicBool::default(),
             borrowed: AtomicU32::new(0),
             copy_checkpoint: Mutex::default(),

@@ -1,37 +1,48 @@
 //! `pg_available_extension_versions`.
 
-use super::pg_extension::extensions;
-use crate::cell::{text, yes};
+use super::pg_available_extensions::installed_version;
+use crate::cell::{array_or_null, opt_text, text, yes};
 use crate::source::{Items, source};
-use sql::extensions::{AVAILABLE, PG_CRON, PLPGSQL};
+use sql::extensions::{Control, Package};
+use sql::resolve::statement_context::StatementContext;
+use types::oid::NAME;
 
-/// Name, release, comment, and whether it is in the session's database.
-type VersionRow = (&'static str, &'static str, &'static str, bool);
+/// A version that can be installed.
+pub(crate) struct Installable {
+    name: String,
+    version: String,
+    control: Control,
+}
 
 source! {
     "pg_available_extension_versions",
-    Items::Now(|view, wanted| {
-        let made = extensions(view, wanted);
-        let mut rows = Vec::new();
-        for found in AVAILABLE.iter().chain([&PLPGSQL]) {
-            for release in found.releases(view.version) {
-                let is_made = made.iter().any(|made| made.name == found.name && made.release == release);
-                rows.push((found.name, release, found.comment, is_made));
-            }
-        }
-        rows
-    }),
-    |found: VersionRow, view| {
-        name => text(found.0),
-        version => text(found.1),
-        installed => yes(found.3),
-        superuser => yes(true),
-        trusted => yes(found.0 != PG_CRON),
-        relocatable => yes(![PLPGSQL.name, PG_CRON].contains(&found.0)),
-        schema => match [PLPGSQL.name, PG_CRON].contains(&found.0) {
-            true => text("pg_catalog"),
-            false => types::Datum::Null,
-        },
-        comment => text(found.2),
+    Items::Now(|view, _| Package::all(&view.catalog).flat_map(|own| installable(view, &own)).collect()),
+    |found: Installable, view| {
+        name => text(&found.name),
+        version => text(&found.version),
+        installed => yes(installed_version(view, &found.name) == Some(&found.version)),
+        superuser => yes(found.control.needs_superuser),
+        trusted => yes(found.control.is_trusted),
+        relocatable => yes(found.control.is_relocatable),
+        schema => opt_text(found.control.schema.as_deref()),
+        requires => array_or_null(NAME, found.control.requires.iter().map(|own| text(own)).collect()),
+        comment => opt_text(found.control.comment.as_deref()),
     }
+}
+
+fn installable(view: &StatementContext, package: &Package) -> Vec<Installable> {
+    let versions = package.versions();
+    let row = |(version, first): (&str, &str)| {
+        // Updates change neither the schema nor the comment.
+        let Control { schema, comment, .. } = package.control_of(first, view.version).ok()?;
+        let control =
+            Control { schema, comment, ..package.control_of(version, view.version).ok()? };
+        Some(Installable { name: package.name().to_owned(), version: version.to_owned(), control })
+    };
+    versions
+        .beginnings()
+        .into_iter()
+        .filter(|(own, _)| package.lists(own, view.version))
+        .filter_map(row)
+        .collect()
 }

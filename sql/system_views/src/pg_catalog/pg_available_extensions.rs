@@ -1,32 +1,25 @@
 //! `pg_available_extensions`.
 
-use super::pg_extension::extensions;
 use crate::cell::{opt_text, text};
 use crate::source::{Items, source};
-use catalog::Extension;
-use sql::extensions::{AVAILABLE, PLPGSQL};
-use std::sync::Arc;
-
-/// An extension, and its release in the session's database.
-type ExtensionRow = (&'static str, &'static str, &'static str, Option<String>);
+use sql::extensions::{Control, PLPGSQL, Package};
+use sql::resolve::statement_context::StatementContext;
 
 source! {
     "pg_available_extensions",
-    Items::Now(|view, wanted| {
-        let made: Vec<Arc<Extension>> = extensions(view, wanted);
-        let release = |name: &str| {
-            made.iter().find(|made| made.name == name).map(|made| made.release.clone())
-        };
-        let all = AVAILABLE.iter().chain([&PLPGSQL]);
-        all.map(|found| {
-            (found.name, found.default_release(view.version), found.comment, release(found.name))
-        })
-        .collect()
+    Items::Now(|view, _| {
+        Package::all(&view.catalog).filter_map(|own| Some((own.control(view.version).ok()?, own))).collect()
     }),
-    |found: ExtensionRow, view| {
-        name => text(found.0),
-        default_version => text(found.1),
-        comment => text(found.2),
-        installed_version => opt_text(found.3.as_deref()),
+    |found: (Control, Package), view| {
+        name => text(found.1.name()),
+        default_version => opt_text(found.0.default_version.as_deref()),
+        comment => opt_text(found.0.comment.as_deref()),
+        installed_version => opt_text(installed_version(view, found.1.name())),
     }
+}
+
+/// The version of an extension in the session's database.
+pub(super) fn installed_version<'v>(view: &'v StatementContext, name: &str) -> Option<&'v str> {
+    let made = view.catalog.extension(view.shared.database, name).map(|own| own.release.as_str());
+    made.or((name == PLPGSQL.name).then_some(PLPGSQL.release))
 }

@@ -1,9 +1,9 @@
 //! `pg_extension`.
 
-use crate::cell::{array_or_null, id, text};
+use crate::cell::{array_or_null, id, text, yes};
 use crate::source::{Items, ScanRequest, source};
 use catalog::{Descriptor, Extension, Header, Oid, PG_CATALOG};
-use sql::extensions::{PLPGSQL, PLPGSQL_OID};
+use sql::extensions::{PG_CRON, PLPGSQL, PLPGSQL_OID, is_relocatable};
 use sql::resolve::statement_context::StatementContext;
 use std::sync::Arc;
 use types::oid::{OID, TEXT};
@@ -14,9 +14,10 @@ source! {
         extname => text(&extension.name),
         extowner => id(extension.owner),
         extnamespace => id(extension.schema),
+        extrelocatable => yes(is_relocatable(extension)),
         extversion => text(&extension.release),
-        extconfig => array_or_null(OID, dumped(view, extension).into_iter().map(id).collect()),
-        extcondition => array_or_null(TEXT, vec![text(""); dumped(view, extension).len()]),
+        extconfig => array_or_null(OID, dumped(view, extension).map(|own| id(own.0)).collect()),
+        extcondition => array_or_null(TEXT, dumped(view, extension).map(|own| text(own.1)).collect()),
     }
 }
 
@@ -33,13 +34,20 @@ fn plpgsql(database: Oid) -> Extension {
     Extension { header, database, release: PLPGSQL.release.to_owned(), ..Extension::default() }
 }
 
-/// All tables and sequences of our extensions hold data of users, which `pg_dump` has to save.
-fn dumped(view: &StatementContext, extension: &Extension) -> Vec<Oid> {
-    let members = view.catalog.referencing(extension.oid);
-    let is_member = |object: &&Descriptor| {
-        let mut needs = object.header().dependencies.iter();
-        matches!(object, Descriptor::Table(_) | Descriptor::Sequence(_))
-            && needs.any(|needed| needed.kind == catalog::DependencyKind::Extension)
-    };
-    members.filter(is_member).map(Descriptor::oid).collect()
+/// The relations with data of users, which `pg_dump` has to save, and their conditions.
+fn dumped<'a>(
+    view: &'a StatementContext,
+    extension: &'a Extension,
+) -> impl Iterator<Item = (Oid, &'a str)> {
+    // Its script is older than `pg_extension_config_dump`.
+    let of_cron =
+        (extension.name == PG_CRON).then(|| view.catalog.extension_members(extension.oid));
+    let of_cron = of_cron
+        .into_iter()
+        .flatten()
+        .filter(|own| matches!(own, Descriptor::Table(_) | Descriptor::Sequence(_)));
+
+    let noted =
+        extension.dumped.iter().map(|(relation, condition)| (*relation, condition.as_str()));
+    of_cron.map(|own| (own.oid(), "")).chain(noted)
 }

@@ -5,7 +5,7 @@ use crate::own_columns;
 use crate::shape::shapes;
 use crate::source::{Items, ScanRequest, source};
 use catalog::acl::{AclKind, EVERYBODY, right};
-use catalog::{AclItem, Descriptor, Oid, PG_CATALOG, PUBLIC};
+use catalog::{AclItem, Descriptor, Extension, Oid, PG_CATALOG, PUBLIC};
 use sql::access::acl_value;
 use sql::access::built_in::{FUNCTIONS, RELATIONS, restricted_acl};
 use sql::resolve::statement_context::StatementContext;
@@ -25,7 +25,7 @@ source! {
         objoid => id(initial.object),
         classoid => id(initial.class),
         objsubid => int4(initial.column),
-        privtype => letter(if initial.class == RELATIONS && initial.object > BUILT_IN_MAX { 'e' } else { 'i' }),
+        privtype => letter(if view.catalog.object(initial.object).is_some_and(|own| own.header().extension().is_some()) { 'e' } else { 'i' }),
         initprivs => initial.privileges.clone(),
     }
 }
@@ -71,25 +71,7 @@ fn initial(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<Initial> {
         }));
     }
 
-    // This extension's script alone grants something: all may read its views.
-    if let Some(extension) = view.catalog.extension(view.shared.database, "pg_stat_statements") {
-        for member in view.catalog.referencing(extension.oid) {
-            let Descriptor::View(member) = member else { continue };
-            let mut acl = AclKind::Table.default(member.owner);
-            acl.push(AclItem {
-                grantee: EVERYBODY,
-                grantor: member.owner,
-                privileges: right::SELECT,
-                grant_options: 0,
-            });
-            out.push(Initial {
-                object: member.oid,
-                class: RELATIONS,
-                column: 0,
-                privileges: acl_value(view, Some(&acl)),
-            });
-        }
-    }
+    out.extend(of_extensions(view));
 
     // The schema `public` of a database has an OID of its own.
     let public = catalog::public_schema(PUBLIC, view.shared.database);
@@ -102,6 +84,46 @@ fn initial(view: &StatementContext, _: &ScanRequest<'_>) -> Vec<Initial> {
             column: 0,
             privileges: acl_value(view, acl),
         });
+    }
+    out
+}
+
+/// What the scripts of the database's extensions have granted and revoked.
+fn of_extensions(view: &StatementContext) -> Vec<Initial> {
+    let mut out = Vec::new();
+    let mut add = |object: &Descriptor, column: i16, mut acl: Vec<AclItem>| {
+        let exists = |role: Oid| role == EVERYBODY || view.catalog.role(role).is_some();
+        acl.retain(|item| exists(item.grantee) && exists(item.grantor));
+        let privileges = acl_value(view, Some(&acl));
+        out.push(Initial { object: object.oid(), class: object.class(), column, privileges });
+    };
+
+    for extension in
+        view.catalog.all::<Extension>().filter(|own| own.database == view.shared.database)
+    {
+        for noted in &extension.initial_acls {
+            if let Some(object) = view.catalog.object(noted.object) {
+                add(object, noted.column, noted.acl.clone());
+            }
+        }
+
+        // Earlier releases have noted nothing. This script lets all read its views.
+        if extension.name == "pg_stat_statements" && extension.initial_acls.is_empty() {
+            for member in view
+                .catalog
+                .extension_members(extension.oid)
+                .filter(|own| matches!(own, Descriptor::View(_)))
+            {
+                let grantor = member.header().owner;
+                let read = AclItem {
+                    grantee: EVERYBODY,
+                    grantor,
+                    privileges: right::SELECT,
+                    grant_options: 0,
+                };
+                add(member, 0, [AclKind::Table.default(grantor), vec![read]].concat());
+            }
+        }
     }
     out
 }

@@ -20,6 +20,7 @@ use crate::access::denied;
 use crate::common::values::has_null;
 use crate::logical::functions as slots;
 use crate::resolve::statement_context::StatementContext;
+use crate::routine::language::extension_functions;
 use crate::state::errors::from_job;
 use crate::state::notify;
 use crate::utility::check;
@@ -42,8 +43,8 @@ static FUNCTIONS: LazyLock<Vec<Arc<HostFunction>>> = LazyLock::new(|| {
     let pg =
         |name: &str, args: &[Oid], returns: SqlType| f("pg_catalog", name, args, false, returns);
     let own = |name: &str, args: &[Oid], returns: SqlType| f("sharddb", name, args, false, returns);
-    let declared =
-        backup::all().into_iter().chain(slots::all()).chain(check::declarations()).map(Arc::new);
+    let declared = backup::all().into_iter().chain(slots::all()).chain(check::declarations());
+    let declared = declared.chain(extension_functions::declarations()).map(Arc::new);
 
     let listed = [
         pg("nextval", &[oid::REGCLASS], SqlType::INT8),
@@ -234,6 +235,10 @@ pub(crate) async fn call_rows(
     if function.name == check::NAME {
         return Box::pin(check::run(view, oid_arg(&args, 0).ok())).await;
     }
+    if function.name == extension_functions::UPDATE_PATHS {
+        return extension_functions::update_paths(view, &args);
+    }
+
     let is_leader_of = function.name == leader_of::NAME;
     match is_leader_of || slots::has(&function.name) {
         true if function.strict && has_null(&args) && function.returns_set => Ok(Vec::new()),

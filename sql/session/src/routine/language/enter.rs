@@ -103,6 +103,18 @@ impl Entry<'_> {
         })
     }
 
+    /// The same for code that a command runs, outside of any plan.
+    pub(super) fn enter_in_command<'t>(
+        self,
+        shared: &'t SessionState,
+        tx: &'t mut Transaction,
+    ) -> SqlResult<CallScope<'t>> {
+        self.enter(shared, tx).map_err(|error| match error {
+            ExecError::Sql(error) => error,
+            other => SqlError::internal(other.to_string()),
+        })
+    }
+
     /// The role comes first: it decides which parameters the function may set.
     fn apply_settings(&self, shared: &SessionState) -> SqlResult<()> {
         if let Some(owner) = self.owner {

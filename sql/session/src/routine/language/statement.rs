@@ -98,7 +98,7 @@ impl Cached {
     }
 
     /// The statements of a text, still without plans.
-    fn new(text: &str, statements: Vec<ParsedStatement>) -> Cached {
+    pub(super) fn new(text: &str, statements: Vec<ParsedStatement>) -> Cached {
         let statements = statements.into_iter().map(|parsed| (parsed, Mutex::new(None)));
         Cached {
             text: text.to_owned(),

@@ -185,12 +185,7 @@ pub(crate) async fn fire_event(
         is_fresh: true,
     };
 
-    let entered = entry.enter(shared, tx).map_err(|error| match error {
-        ExecError::Sql(error) => error,
-        other => SqlError::internal(other.to_string()),
-    });
-
-    let mut transaction = entered?;
+    let mut transaction = entry.enter_in_command(shared, tx)?;
     let run = plpgsql::run_event(shared, &mut transaction, &function, event, tag);
     Deep::new(Box::pin(run)).await
 }
