@@ -87,6 +87,15 @@ pub const AVAILABLE: &[Available] = &[
         ..PLAIN
     },
     Available {
+        name: "dblink",
+        release: "1.2",
+        comment: "connect to other PostgreSQL databases from within a database",
+        script: || include_str!("dblink.sql"),
+        is_trusted: false,
+        since: Some(Version::FOREIGN_DATA),
+        ..PLAIN
+    },
+    Available {
         name: "earthdistance",
         release: "1.1",
         comment: "calculate great-circle distances on the surface of the Earth",
@@ -195,6 +204,15 @@ pub const AVAILABLE: &[Available] = &[
         release: "1.5",
         comment: "show tuple-level statistics",
         script: || include_str!("pgstattuple.sql"),
+        ..PLAIN
+    },
+    Available {
+        name: "postgres_fdw",
+        release: "1.1",
+        comment: "foreign-data wrapper for remote PostgreSQL servers",
+        script: || include_str!("postgres_fdw.sql"),
+        is_trusted: false,
+        since: Some(Version::FOREIGN_DATA),
         ..PLAIN
     },
     Available {
