@@ -108,8 +108,8 @@ fn restricts(statement: &str) -> bool {
     let text = masked(statement);
     let words: Vec<&str> = text.split_whitespace().collect();
     match words[..] {
-        // These kinds of objects cannot exist here.
-        _ if ["FOREIGN", "SERVER", "LARGE"].iter().any(|word| words.contains(word)) => false,
+        // Large objects are not imported.
+        _ if words.contains(&"LARGE") => false,
         ["ALTER", "DEFAULT", ..] => words.contains(&"REVOKE"),
         ["REVOKE", ..]
         | ["CREATE", "ROLE", ..]
