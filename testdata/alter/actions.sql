@@ -82,3 +82,7 @@ DETACH PARTITION middle -- num, name
 DETACH PARTITION middle; ALTER TABLE t ATTACH PARTITION middle FOR VALUES IN (1, 2) -- num, name, seen, doc
 NO INHERIT t -- num
 NO INHERIT t; ALTER TABLE leaf INHERIT t -- num
+
+-- Options of foreign tables.
+ALTER num OPTIONS (column_name 'id')
+OPTIONS (ADD fetch_size '2')

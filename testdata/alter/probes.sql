@@ -3,9 +3,9 @@
 SELECT tableoid::regclass::text, t::text FROM t
 
 SELECT relname, attname, format_type(atttypid, atttypmod), attcollation::regcollation::text, attnotnull, attislocal, attinhcount,
-attidentity, attgenerated, attstattarget, attstorage, attcompression, pg_get_expr(adbin, adrelid)
+attidentity, attgenerated, attstattarget, attstorage, attcompression, attfdwoptions, pg_get_expr(adbin, adrelid)
 FROM pg_class c JOIN pg_attribute ON attrelid = c.oid LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
-WHERE relnamespace IN ('s'::regnamespace, pg_my_temp_schema()) AND relkind IN ('r', 'p') AND attnum > 0 AND NOT attisdropped
+WHERE relnamespace IN ('s'::regnamespace, pg_my_temp_schema()) AND relkind IN ('r', 'p', 'f') AND attnum > 0 AND NOT attisdropped
 
 SELECT conrelid::regclass::text, conname, pg_get_constraintdef(oid), conislocal, conparentid <> 0, obj_description(oid, 'pg_constraint')
 FROM pg_constraint WHERE connamespace IN ('s'::regnamespace, pg_my_temp_schema())

@@ -14,6 +14,10 @@ CREATE FUNCTION weight(varchar) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN
 CREATE FUNCTION weight(text) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN ascii($1); END';
 CREATE FUNCTION year_of(timestamp) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN extract(year FROM $1); END';
 CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+CREATE EXTENSION postgres_fdw;
+CREATE SERVER far FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '$PORT', dbname 'postgres', updatable 'false');
+CREATE USER MAPPING FOR PUBLIC SERVER far OPTIONS (user 'postgres');
+CREATE VIEW far_rows AS SELECT g AS id, g / 2 AS k, g * 3 AS num, g::varchar(20) AS name, '2020-01-01'::timestamp AS seen, '{}'::json AS doc FROM generate_series(1, 4) g;
 SET search_path = s, public;
 SET TimeZone = 'UTC';
 SET jit = off;

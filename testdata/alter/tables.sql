@@ -60,3 +60,7 @@ CREATE TABLE t ($COLUMNS);
 CREATE TABLE leaf () INHERITS (t);
 $ROWS
 WITH moved AS (DELETE FROM t WHERE id < 3 RETURNING *) INSERT INTO leaf SELECT * FROM moved;
+
+-- Its rows are PostgreSQL's, on both servers.
+foreign, t, t
+CREATE FOREIGN TABLE t ($COLUMNS) SERVER far OPTIONS (schema_name 'public', table_name 'far_rows');

@@ -20,6 +20,12 @@ CREATE VIEW v AS SELECT {k} AS z FROM t
 TABLE v
 
 CREATE TABLE t (k int)
+CREATE FOREIGN TABLE f (v int) SERVER far OPTIONS (schema_name 'probe', table_name 'closed')
+CREATE VIEW v AS SELECT v FROM f WHERE v <= {1}
+\act
+TABLE v
+
+CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
 \act
 CREATE TABLE u AS SELECT {k} AS z FROM t

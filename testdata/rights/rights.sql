@@ -17,6 +17,8 @@ probe.of_view($K)
 
 probe.of_catalog($K)
 
+probe.of_foreign($K)
+
 -- USAGE on a schema.
 probe.of_schema($K)
 

@@ -60,3 +60,10 @@ ALTER OPERATOR trap.= (int, int) OWNER TO stranger
 ALTER OPERATOR trap.= (varchar, varchar) OWNER TO stranger
 
 CREATE PROCEDURE hide_rows() LANGUAGE plpgsql AS $$DECLARE own regclass; BEGIN FOR own IN SELECT oid FROM pg_class WHERE relnamespace = 'work'::regnamespace AND relkind IN ('r', 'p') LOOP EXECUTE format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY', own); END LOOP; END$$
+
+-- A foreign table that `app` may not read. `$PORT` is PostgreSQL's.
+CREATE EXTENSION postgres_fdw
+CREATE SERVER far FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '$PORT', dbname 'postgres')
+CREATE USER MAPPING FOR PUBLIC SERVER far OPTIONS (user 'postgres', password_required 'false')
+CREATE FOREIGN TABLE far_closed (v int) SERVER far OPTIONS (schema_name 'probe', table_name 'closed')
+CREATE FUNCTION of_foreign(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.far_closed'

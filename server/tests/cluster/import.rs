@@ -16,7 +16,7 @@ const LEFTOVERS: &str =
 
 /// A source with the database `shop`, and a cluster.
 struct Ends {
-    _server: Postgres,
+    server: Postgres,
     cluster: Cluster,
     source: Client,
     from: String,
@@ -38,7 +38,7 @@ impl Ends {
         let (from, to) = (in_database(&server.url(), "shop"), in_database(&cluster.url(0), "shop"));
         let source = connect_to(&from).await.expect("connects");
         run(&source, schema).await;
-        Ends { _server: server, cluster, source, from, to }
+        Ends { server, cluster, source, from, to }
     }
 
     fn args<'a>(&'a self, more: &[&'a str]) -> Vec<&'a str> {
@@ -140,11 +140,11 @@ async fn a_stopped_or_stuck_import_leaves_nothing_at_the_source() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn skipping_widens_no_right() {
-    let schema = "CREATE ROLE staff; CREATE ROLE app IN ROLE staff; CREATE EXTENSION postgres_fdw;
+    let schema = "CREATE ROLE staff; CREATE ROLE app IN ROLE staff; CREATE EXTENSION file_fdw; CREATE EXTENSION seg;
         CREATE FUNCTION who() RETURNS name SECURITY DEFINER LANGUAGE sql AS 'SELECT current_user'; ALTER FUNCTION who OWNER TO staff;
-        CREATE SERVER s FOREIGN DATA WRAPPER postgres_fdw; CREATE FOREIGN TABLE f (a int) SERVER s;
+        CREATE SERVER s FOREIGN DATA WRAPPER file_fdw; CREATE FOREIGN TABLE f (a int) SERVER s OPTIONS (filename 'unread');
         CREATE TABLE t AS SELECT 1 AS a; GRANT SELECT ON t TO app; ALTER TABLE t ENABLE ROW LEVEL SECURITY;
-        CREATE POLICY open ON t USING (true); CREATE POLICY shut ON t AS RESTRICTIVE USING (postgres_fdw_disconnect_all())";
+        CREATE POLICY open ON t USING (true); CREATE POLICY shut ON t AS RESTRICTIVE USING (seg_same('1', '1'))";
     let ends = Ends::start(1, "", schema).await;
     run(&ends.cluster.client(0).await, "CREATE ROLE staff SUPERUSER").await;
 
@@ -157,6 +157,26 @@ async fn skipping_widens_no_right() {
     );
     let rights = "SET ROLE app; SELECT pg_has_role('staff', 'member'), who(), count(*) FROM t";
     assert_eq!(rows(&ends.target().await, rights).await, [["f", "app", "0"]]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn foreign_tables_come_along() {
+    let ends = Ends::start(1, "", "CREATE TABLE t AS SELECT 1 AS a; CREATE ROLE app").await;
+    run(&ends.source, "CREATE EXTENSION postgres_fdw; CREATE EXTENSION dblink").await;
+    let schema = format!(
+        "CREATE SERVER s FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '{}', dbname 'shop');
+        CREATE USER MAPPING FOR postgres SERVER s OPTIONS (password 'hush'); GRANT USAGE ON FOREIGN SERVER s TO app;
+        CREATE FOREIGN TABLE f (b int OPTIONS (column_name 'a')) SERVER s OPTIONS (table_name 't');
+        ALTER FOREIGN TABLE f OWNER TO app; CREATE MATERIALIZED VIEW m AS TABLE f",
+        ends.server.port
+    );
+    run(&ends.source, &schema).await;
+
+    let said = succeeds(&ends.args(&["--cut-over"]));
+    assert!(!said.contains("hush"), "{said}");
+    assert_eq!(rows(&ends.target().await, "TABLE f UNION ALL TABLE m").await, [["1"], ["1"]]);
+    let kept = "SELECT umoptions, srvacl, relowner::regrole FROM pg_user_mapping, pg_foreign_server, pg_class WHERE relname = 'f'";
+    assert_eq!(rows(&ends.target().await, kept).await, rows(&ends.source, kept).await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -37,6 +37,7 @@ mod diagnosis;
 mod disk_full;
 mod fence_batch;
 mod follower_reads;
+mod foreign_data;
 mod foreign_key_requests;
 mod foreign_keys;
 mod founding;

@@ -123,19 +123,19 @@ async fn an_import_names_what_is_lacking_and_then_moves_the_rest() {
     let (from, to) = (in_database(&server.url(), "shop"), in_database(&cluster.url(0), ""));
     let (source, client) = (connect_to(&from).await.expect("connects"), cluster.client(0).await);
     run(&source, SCHEMA).await;
-    run(&source, "CREATE EXTENSION postgres_fdw; SELECT lo_create(1)").await;
+    run(&source, "CREATE EXTENSION file_fdw; SELECT lo_create(1)").await;
 
     let refused = sharddb().args(["import", "--from", &from, "--url", &to]).output().expect("runs");
     let said = String::from_utf8_lossy(&refused.stdout);
     assert!(
         !refused.status.success()
-            && said.contains("postgres_fdw")
+            && said.contains("file_fdw")
             && said.contains("large objects: 1"),
         "{said}"
     );
     assert_eq!(rows(&client, "SELECT datname FROM pg_database WHERE datname = 'shop' UNION SELECT rolname FROM pg_roles WHERE rolname = 'clerk'").await.len(), 0);
 
-    run(&source, "DROP EXTENSION postgres_fdw; SELECT lo_unlink(1)").await;
+    run(&source, "DROP EXTENSION file_fdw; SELECT lo_unlink(1)").await;
     let mut import = sharddb()
         .args(["import", "--from", &from, "--url", &to])
         .stdout(Stdio::null())

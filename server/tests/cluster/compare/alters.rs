@@ -14,7 +14,7 @@ const SAMPLE_STRIDE: usize = 113;
 const SHARED_NAMES: [&str; 7] = ["num", "name", "seen", "doc", "twice", "extra", "dep"];
 
 const CLEAN_UP: &str =
-    "DROP TABLE IF EXISTS t CASCADE; DROP SCHEMA IF EXISTS s CASCADE; CREATE SCHEMA s;";
+    "DROP TABLE IF EXISTS pg_temp.t CASCADE; DROP SCHEMA IF EXISTS s CASCADE; CREATE SCHEMA s;";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_sample_on_one_node() {

@@ -20,7 +20,9 @@ pub(super) async fn compare(
     assert!(reports.is_empty(), "{} differences\n{}", reports.len(), reports.join("\n"));
 }
 
+/// `$PORT` is that of PostgreSQL, which is the foreign server of both.
 pub(super) fn run(servers: &mut Servers, sql: &str) -> Difference {
+    let sql = &sql.replace("$PORT", &servers.ports[0].to_string());
     let postgres = servers.postgres.run(sql).expect("PostgreSQL answers");
     Difference { postgres, sharddb: servers.sharddb.run(sql).expect("ShardDB answers") }
 }

@@ -12,6 +12,7 @@ mod alters;
 mod choices;
 mod connection;
 mod expressions;
+mod foreign;
 mod generated;
 mod known;
 mod pairs;
