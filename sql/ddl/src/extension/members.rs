@@ -31,6 +31,7 @@ fn can_be_member(catalog: &CatalogSnapshot, object: &Descriptor) -> bool {
         | Descriptor::Publication(_)
         | Descriptor::PublishedTable(_)
         | Descriptor::PublishedSchema(_)
+        | Descriptor::UserMapping(_)
         | Descriptor::Subscription(_) => false,
         other => catalog.database_of(other).is_some() && !catalog.is_temporary(other),
     }
@@ -265,6 +266,7 @@ impl Ddl<'_> {
             }
             ExtensionMember::OperatorClass(name, method) => self.existing_class(name, method)?,
             ExtensionMember::Defined(kind, name) => self.find_defined(*kind, name)?,
+            ExtensionMember::Foreign(kind, name) => self.foreign_named(*kind, &fold(name))?,
             ExtensionMember::EventTrigger(name) => self.event_trigger_named(name)?.oid,
         })
     }

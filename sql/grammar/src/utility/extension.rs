@@ -4,6 +4,7 @@ use super::Utility;
 use super::cast::{CastTypes, cast_types};
 use super::comment::operator_with_operands;
 use super::definition::DefinedKind;
+use super::foreign::ForeignKind;
 use super::function::{FunctionName, RoutineKind, function_name};
 use crate::ast::{CreateExtension, DataType, Ident, ObjectName, ObjectType};
 use crate::parser::Parser;
@@ -34,6 +35,7 @@ pub enum ExtensionMember {
     OperatorClass(ObjectName, Ident),
     Defined(DefinedKind, ObjectName),
     EventTrigger(Ident),
+    Foreign(ForeignKind, Ident),
 }
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
@@ -57,8 +59,10 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 }
 
 fn member(parser: &mut Parser<'_>) -> Parsed<ExtensionMember> {
-    use ObjectType::{MaterializedView, Sequence, Table, View};
-    let relations = [Table, View, MaterializedView, Sequence].map(|kind| (kind.word(), kind));
+    use ObjectType::{ForeignTable, MaterializedView, Sequence, Table, View};
+    let relations =
+        [Table, View, MaterializedView, ForeignTable, Sequence].map(|kind| (kind.word(), kind));
+    let foreign = [("foreign data wrapper", ForeignKind::Wrapper), ("server", ForeignKind::Server)];
     let defined = [DefinedKind::Collation, DefinedKind::Configuration, DefinedKind::Dictionary];
     let routines = [
         ("function", RoutineKind::Function),
@@ -69,11 +73,9 @@ fn member(parser: &mut Parser<'_>) -> Parsed<ExtensionMember> {
     let others = [
         "access method",
         "conversion",
-        "foreign",
         "language",
         "operator family",
         "procedural language",
-        "server",
         "text search parser",
         "text search template",
         "transform",
@@ -85,6 +87,8 @@ fn member(parser: &mut Parser<'_>) -> Parsed<ExtensionMember> {
         ExtensionMember::Routine(kind, function_name(parser)?)
     } else if let Some(kind) = parser.take_one(&defined.map(|kind| (kind.words(), kind))) {
         ExtensionMember::Defined(kind, parser.qualified_name()?)
+    } else if let Some(kind) = parser.take_one(&foreign) {
+        ExtensionMember::Foreign(kind, parser.name()?)
     } else if parser.take_any(&others) {
         return parser.not_supported("ALTER EXTENSION is not supported for this kind of object");
     } else if parser.take("schema") {
