@@ -122,6 +122,11 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let view = self.view();
 
+        // The constraints of a foreign table are promises about another server.
+        if tables.iter().filter_map(|oid| view.catalog.table(*oid)).any(|own| own.is_foreign()) {
+            return Ok(());
+        }
+
         // Rows that others have committed since the snapshot can break the constraint as well.
         let row = async {
             let mut latest = ViewScope::latest(&mut *self.tx).await?;

@@ -130,6 +130,10 @@ impl Ddl<'_> {
                 return Err(SqlError::not_supported(message));
             }
 
+            if table.is_foreign() && using.is_some() {
+                return Err(super::messages::not_of_kind(&table.name, "a table"));
+            }
+
             let (ty, collation) = self.wanted_type(table, data_type, collation.as_ref())?;
             types.push(NewType { name, written: data_type, ty, collation, using: using.as_ref() });
         }
@@ -219,6 +223,8 @@ impl Ddl<'_> {
         new: &NewType<'_>,
     ) -> SqlResult<RowExpr> {
         let text = match new.using {
+            // It has no rows here, so any type will do.
+            None if table.is_foreign() => "NULL".to_owned(),
             None => grammar::column_reference(column.attnum),
             Some(expr) => {
                 self.check_expression(expr, Some(table), Stored::Transform, new.ty)?;

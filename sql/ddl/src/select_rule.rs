@@ -65,6 +65,9 @@ impl Ddl<'_> {
         if table.is_partitioned() {
             return wrong(format!("cannot convert partitioned table \"{name}\" to a view"));
         }
+        if table.is_foreign() {
+            return wrong(format!("cannot convert foreign table \"{name}\" to a view"));
+        }
         if table.is_partition() {
             return wrong(format!("cannot convert partition \"{name}\" to a view"));
         }

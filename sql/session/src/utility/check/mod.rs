@@ -87,7 +87,7 @@ pub(crate) async fn run(
         let object = Descriptor::Table(table.clone());
         check.report.begin(&check.view, &object);
         check.dependencies(&object);
-        if table.has_rows() {
+        if table.has_rows() && !table.is_foreign() {
             check.table(&table).await?;
         }
     }
