@@ -8,7 +8,7 @@ use grammar::utility::foreign::{ForeignKind, WrapperDefinition, WrapperFunction}
 use sql::access::refused;
 use sql::common::missing::no_object;
 use sql::common::names::fold;
-use sql::foreign::options::{HANDLER, Holder, Validator, code_of};
+use sql::foreign::options::{BUILT_IN_VALIDATOR, HANDLER, Holder, Validator, code_of};
 use types::{SqlError, SqlResult, oid, sqlstate};
 
 impl Ddl<'_> {
@@ -100,12 +100,18 @@ impl Ddl<'_> {
 
         match named.find(|function| function.argument_types() == arguments) {
             Some(function) if is_known(function.oid) => Ok(function.oid),
-            None if plain != "postgresql_fdw_validator" => {
+            None if plain == "postgresql_fdw_validator"
+                && schema.is_none_or(|own| own == "pg_catalog")
+                && is_known(BUILT_IN_VALIDATOR) =>
+            {
+                Ok(BUILT_IN_VALIDATOR)
+            }
+            None => {
                 let types: Vec<String> = arguments.iter().map(|ty| types::sql_name(*ty)).collect();
                 let message = format!("function {name}({}) does not exist", types.join(", "));
                 Err(SqlError::new(sqlstate::UNDEFINED_FUNCTION, message))
             }
-            _ => Err(SqlError::not_supported(format!(
+            Some(_) => Err(SqlError::not_supported(format!(
                 "function {name} is not supported for a foreign-data wrapper"
             ))
             .with_hint("Use the functions of the extensions postgres_fdw and dblink.")),

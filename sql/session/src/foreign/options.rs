@@ -9,6 +9,12 @@ use types::{SqlError, SqlResult, sqlstate};
 /// The code of the only handler.
 pub const HANDLER: &str = "postgres_fdw_handler";
 
+/// The OID of [`Validator::BuiltIn`].
+pub const BUILT_IN_VALIDATOR: Oid = 2316;
+
+/// What that takes for a server.
+const OLD_OPTIONS: &str = "authtype service connect_timeout dbname host hostaddr port tty options requiressl sslmode gsslib";
+
 /// What has options.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Holder {
@@ -66,12 +72,17 @@ const OWN: &[(&str, &[Holder], Value, bool)] = &[
 pub enum Validator {
     PostgresFdw,
     Dblink,
+    /// `postgresql_fdw_validator`, which knows an old list of libpq's options.
+    BuiltIn,
 }
 
 impl Validator {
     /// The one that a function stands for.
     pub fn of(view: &StatementContext, function: Oid) -> Option<Validator> {
-        Validator::of_code(code_of(view, function)?)
+        match function {
+            BUILT_IN_VALIDATOR => Some(Validator::BuiltIn),
+            _ => Validator::of_code(code_of(view, function)?),
+        }
     }
 
     pub(crate) fn of_code(code: &str) -> Option<Validator> {
@@ -93,7 +104,8 @@ impl Validator {
             match own.filter(|_| self == Validator::PostgresFdw) {
                 Some((_, _, kind, _)) => check_value(name, value, *kind)?,
                 None if self.takes_of_libpq(holder, name)
-                    && view.shared.engine.servers()?.has_option(name, value)? => {}
+                    && (self == Validator::BuiltIn
+                        || view.shared.engine.servers()?.has_option(name, value)?) => {}
                 None => return Err(self.invalid(name)),
             }
 
@@ -111,7 +123,11 @@ impl Validator {
 
     fn takes_of_libpq(self, holder: Holder, name: &str) -> bool {
         match name {
-            "user" | "password" | "sslpassword" => holder == Holder::Mapping,
+            "user" | "password" => holder == Holder::Mapping,
+            _ if self == Validator::BuiltIn => {
+                holder == Holder::Server && OLD_OPTIONS.split(' ').any(|own| own == name)
+            }
+            "sslpassword" => holder == Holder::Mapping,
             "sslcert" | "sslkey" if holder == Holder::Mapping => self == Validator::PostgresFdw,
             "client_encoding" | "replication" => false,
             _ => holder == Holder::Server,
@@ -122,6 +138,7 @@ impl Validator {
         let code = match self {
             Validator::PostgresFdw => sqlstate::FDW_INVALID_OPTION_NAME,
             Validator::Dblink => sqlstate::FDW_OPTION_NAME_NOT_FOUND,
+            Validator::BuiltIn => sqlstate::SYNTAX_ERROR,
         };
         SqlError::new(code, format!("invalid option \"{name}\""))
     }
