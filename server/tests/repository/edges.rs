@@ -27,6 +27,7 @@ const EDGES: &[(&str, &[&str])] = &[
     ("replication", &["spill", "jobs", "catalog", "txn", "types", "base"]),
     ("grammar", &["types"]),
     ("functions", &["grammar", "types"]),
+    ("spatial", &["functions", "types"]),
     ("plan", &["functions", "grammar", "schema", "types", "base"]),
     ("binder", &["plan", "functions", "grammar", "schema", "types", "base"]),
     ("planner", &["plan", "functions", "grammar", "schema", "types", "base"]),
@@ -107,7 +108,7 @@ const EDGES: &[(&str, &[&str])] = &[
             "base",
         ],
     ),
-    ("server", &["daemon"]),
+    ("server", &["daemon", "spatial"]),
     (
         "daemon",
         &[

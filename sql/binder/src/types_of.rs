@@ -125,8 +125,7 @@ fn custom(
     if let Some(oid) = grammar::referenced_object(base) {
         // The type of a relation's rows is known when it is first asked for.
         let oid = catalog.type_named(None, base).unwrap_or(oid);
-        let modifiers = modifier_values(modifiers)?;
-        return Ok(SqlType::with_typmod(oid, types::typmod::encode(oid, &modifiers)?));
+        return modified(oid, modifiers);
     }
     // Serial types make sense only as columns, where CREATE TABLE takes them apart.
     let found = named(schema, base, catalog)?;
@@ -134,8 +133,19 @@ fn custom(
         let name = qualified_name(schema, base);
         return Err(syntax_error(format!("type modifier is not allowed for type \"{name}\"")));
     }
-    let modifiers = modifier_values(modifiers)?;
-    Ok(SqlType::with_typmod(found.oid, types::typmod::encode(found.oid, &modifiers)?))
+    modified(found.oid, modifiers)
+}
+
+fn modified(oid: types::Oid, modifiers: &[TypeModifier]) -> SqlResult<SqlType> {
+    let word = |modifier: &TypeModifier| match modifier {
+        TypeModifier::Number(text) | TypeModifier::String(text) => text.clone(),
+        TypeModifier::Identifier(name) => name.folded().to_string(),
+    };
+    let typmod = match types::typmod::has_words(oid) {
+        true => types::typmod::encode_words(oid, &Vec::from_iter(modifiers.iter().map(word))),
+        false => types::typmod::encode(oid, &modifier_values(modifiers)?),
+    };
+    Ok(SqlType::with_typmod(oid, typmod?))
 }
 
 fn modifier_values(modifiers: &[TypeModifier]) -> SqlResult<Vec<i32>> {

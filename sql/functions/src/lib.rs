@@ -65,6 +65,7 @@ mod xml;
 
 pub use aggregate::collect::{array_of_arrays, weight};
 pub use aggregate::hypothetical::{DESCENDING, NULLS_FIRST};
+pub use aggregate::start as start_aggregate;
 pub use array::{ARRAY_SLICE, NAME_ELEMENT, UNNEST_SEVERAL};
 pub use array_assign::{ARRAY_ASSIGN, ARRAY_ASSIGN_SLICE, POINT_ASSIGN};
 pub use context::{EvalContext, FunctionEnv, NoEnv};
@@ -82,8 +83,9 @@ pub use long_work::{
 pub use partition_hash::{KeyHash, SEED as PARTITION_SEED, has_partition_hash, partition_hash};
 pub use range::{MULTIRANGE, RANGE};
 pub use registry::{
-    aggregates, all_aggregates, all_functions, all_operators, function_by_oid, function_by_source,
-    is_known, lookup, operator, operators, taking_array, with_catalog,
+    Library, aggregates, all_aggregates, all_functions, all_operators, function_by_oid,
+    function_by_source, install_library, is_known, lookup, operator, operators, taking_array,
+    with_catalog,
 };
 pub use sample::{SAMPLE_ROWS, SAMPLE_SEED, SAMPLE_SHARE, SAMPLE_SYSTEM};
 pub use server::COLLATED;

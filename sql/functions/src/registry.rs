@@ -8,8 +8,9 @@ use super::{
     partition_hash, range, series, server, size, snapshot, statistics, system, text, textsearch,
 };
 use std::collections::HashMap;
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 use types::Oid;
+use types::extension::spatial::PREFIX;
 
 /// The families of functions.
 const FUNCTIONS: &[&[&[Function]]] = &[
@@ -146,9 +147,28 @@ static INDEX: LazyLock<Index> = LazyLock::new(|| {
     index
 });
 
+/// Functions and aggregates whose code is in a crate above this one. Their names begin with [`PREFIX`].
+pub trait Library: Sync {
+    fn functions(&self, name: &str) -> &'static [&'static Function];
+    fn aggregates(&self, name: &str) -> &'static [&'static Aggregate];
+}
+
+static LIBRARY: OnceLock<&'static dyn Library> = OnceLock::new();
+
+pub fn install_library(library: &'static dyn Library) {
+    LIBRARY.get_or_init(|| library);
+}
+
+fn library_of(name: &str) -> Option<&'static dyn Library> {
+    LIBRARY.get().copied().filter(|_| name.starts_with(PREFIX))
+}
+
 /// The functions of this name.
 pub fn lookup(name: &str) -> &'static [&'static Function] {
-    INDEX.functions.get(name).map_or(&[], Vec::as_slice)
+    match INDEX.functions.get(name) {
+        Some(found) => found,
+        None => library_of(name).map_or(&[], |library| library.functions(name)),
+    }
 }
 
 /// The function with this OID in `pg_proc`.
@@ -201,7 +221,10 @@ pub fn operator(symbol: &str, left: Oid, right: Oid) -> Option<&'static Operator
 
 /// The aggregates of this name.
 pub fn aggregates(name: &str) -> &'static [&'static Aggregate] {
-    INDEX.aggregates.get(name).map_or(&[], Vec::as_slice)
+    match INDEX.aggregates.get(name) {
+        Some(found) => found,
+        None => library_of(name).map_or(&[], |library| library.aggregates(name)),
+    }
 }
 
 /// Whether a function or an aggregate has this name.

@@ -1,8 +1,8 @@
 //! Binary input and output of every type: the dispatch. The layouts are PostgreSQL's send and
 //! receive functions.
 
-use crate::extension::hstore;
 use crate::extension::{cube, ltree, vector};
+use crate::extension::{hstore, spatial};
 use crate::oid::{self, Oid};
 use crate::{
     Datum, Settings, Shape, SqlError, SqlResult, SqlType, array, bits, datetime, enums, geometry,
@@ -103,6 +103,7 @@ fn decode_special(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
         oid::HSTORE => Datum::Bytea(hstore::decode(input)?.into()),
         oid::VECTOR | oid::HALFVEC => vector::decode(input, ty.oid)?,
         oid::CUBE => cube::decode(input)?,
+        other if spatial::is_spatial(other) => Datum::Bytea(spatial::code()?.decode(other, input)?),
         oid::XML => crate::xml::parse(utf8(input)?, false)?,
         // The layout's own version comes first.
         oid::LTREE | oid::LQUERY | oid::LTXTQUERY => match input.split_first() {

@@ -46,6 +46,7 @@ pub(crate) fn reserve_input(ty: SqlType, bytes: usize) -> SqlResult<Reservation>
         oid::TSVECTOR | oid::TSQUERY | oid::JSONPATH | oid::HSTORE => 100,
         oid::LTREE | oid::LQUERY | oid::LTXTQUERY | oid::QUERY_INT => 100,
         oid::PATH | oid::POLYGON | oid::INT2VECTOR | oid::OIDVECTOR => 20,
+        _ if crate::extension::spatial::is_shape(crate::base_oid(ty.oid)) => 30,
         // Arrays and documents ask again as they grow.
         _ => 2,
     };

@@ -413,6 +413,16 @@ pub const ISSN: Oid = 13_747;
 pub const UPC: Oid = 13_748;
 /// `citext` that ignores the case of all letters; [`CITEXT`] knows those of ASCII.
 pub const UNICODE_CITEXT: Oid = 13_711;
+/// `geometry` of the extension `postgis`.
+pub const GEOMETRY: Oid = 13_712;
+/// `geography` of the extension `postgis`.
+pub const GEOGRAPHY: Oid = 13_713;
+/// `box2d` of the extension `postgis`.
+pub const BOX2D: Oid = 13_714;
+/// `box3d` of the extension `postgis`.
+pub const BOX3D: Oid = 13_715;
+/// `spheroid` of the extension `postgis`.
+pub const SPHEROID: Oid = 13_716;
 
 /// True for both codes of `citext`.
 pub fn is_citext(code: Oid) -> bool {

@@ -1,7 +1,7 @@
 //! Text input and output of every type: the dispatch. The rules are in the type's own file.
 
 use crate::extension::{cube, vector};
-use crate::extension::{hstore, isn, ltree, query_int};
+use crate::extension::{hstore, isn, ltree, query_int, spatial};
 use crate::oid::{self, Oid};
 use crate::{
     Datum, Settings, Shape, SqlError, SqlResult, SqlType, aclitem, array, bits, boolean, bytea,
@@ -81,6 +81,7 @@ fn parse_special(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Dat
         oid::HSTORE => Datum::Bytea(hstore::parse(input)?.into()),
         oid::VECTOR | oid::HALFVEC => vector::parse(input, ty.oid)?,
         oid::CUBE => cube::parse(input)?,
+        other if spatial::is_spatial(other) => Datum::Bytea(spatial::code()?.parse(other, input)?),
         other if isn::is_isn(other) => {
             Datum::Int8(isn::parse(input, other, settings.has_weak_isn)?)
         }
@@ -202,6 +203,11 @@ fn format_stored(value: &[u8], type_oid: Oid, settings: &Settings, out: &mut Str
     match type_oid {
         oid::TID => tid::format(value, settings, out),
         oid::HSTORE => hstore::format(value, out),
+        other if spatial::is_spatial(other) => {
+            if let Some(code) = spatial::installed() {
+                code.format(other, value, out);
+            }
+        }
         oid::INET | oid::CIDR => inet::format(value, type_oid, out),
         oid::MACADDR | oid::MACADDR8 => macaddr::format(value, out),
         oid::TSVECTOR | oid::TSQUERY => textsearch::format(value, type_oid, out),

@@ -1,6 +1,6 @@
 //! Type modifiers: what they mean, how they are applied to a value, how they are printed.
 
-use crate::extension::vector;
+use crate::extension::{spatial, vector};
 use crate::oid;
 use crate::{
     Array, Datum, SqlError, SqlResult, SqlType, bits, datetime, numeric, sqlstate, string,
@@ -40,6 +40,9 @@ pub(crate) fn apply(value: Datum, ty: SqlType, explicit: bool) -> SqlResult<Datu
         (Datum::Bytea(value), own) if is_vector(own) => {
             vector::check_dimensions(&value, crate::code_of(own), ty.typmod)
                 .map(|()| Datum::Bytea(value))
+        }
+        (Datum::Bytea(value), own) if has_words(own) => {
+            spatial::code()?.fit(value, ty.typmod).map(Datum::Bytea)
         }
         (Datum::Array(array), _) => apply_to_elements(array, ty, explicit),
         (value, _) => Ok(value),
@@ -201,6 +204,7 @@ pub fn display(type_oid: u32, typmod: i32) -> Option<(String, &'static str)> {
         oid::TIMETZ | oid::TIMESTAMPTZ => Some((format!("({typmod})"), " with time zone")),
         oid::BIT | oid::VARBIT => Some((format!("({typmod})"), "")),
         _ if is_vector(type_oid) => Some((format!("({typmod})"), "")),
+        _ if has_words(type_oid) => Some((spatial::installed()?.display(typmod), "")),
         oid::INTERVAL => Some((datetime::display_interval_typmod(typmod), "")),
         _ => None,
     }
@@ -208,4 +212,17 @@ pub fn display(type_oid: u32, typmod: i32) -> Option<(String, &'static str)> {
 
 fn is_vector(type_oid: u32) -> bool {
     matches!(crate::code_of(type_oid), oid::VECTOR | oid::HALFVEC)
+}
+
+/// True for a type whose modifiers are not all numbers: `geometry(Point, 4326)`.
+pub fn has_words(type_oid: u32) -> bool {
+    spatial::is_shape(crate::code_of(type_oid))
+}
+
+/// [`encode`] for such a type.
+pub fn encode_words(type_oid: u32, words: &[String]) -> SqlResult<i32> {
+    if words.is_empty() {
+        return Ok(-1);
+    }
+    spatial::code()?.typmod(crate::code_of(type_oid), words)
 }

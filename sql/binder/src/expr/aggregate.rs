@@ -71,7 +71,6 @@ impl Binder<'_> {
             && self.means_user_aggregate(&call, &name, &args, false)
         {
             self.gathering(&name, args.into())
-                .map(|(gathering, function)| (gathering, Some(function)))
         } else if is_built_in {
             self.check_within_group(&call, &name, &[])?;
             self.resolve_aggregate(&name, args, false).map(|aggregate| (aggregate, None))
@@ -146,10 +145,7 @@ impl Binder<'_> {
         let is_written =
             is_written && !is_of_citext && self.means_user_aggregate(call, name, &args, star);
         let ((function, args, ty), over_rows) = match is_written {
-            true => {
-                let (gathering, function) = self.gathering(name, Args { values: args, ..given })?;
-                (gathering, Some(function))
-            }
+            true => self.gathering(name, Args { values: args, ..given })?,
             false => (self.resolve_aggregate(name, args, star)?, None),
         };
         let filter = self.aggregate_filter(call.filter.as_deref(), scope)?;

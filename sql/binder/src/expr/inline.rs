@@ -184,10 +184,11 @@ impl Binder<'_> {
         let once = |at: usize| uses.iter().filter(|used| **used == at).count() == 1;
         let changes = |arg: &Expr| arg.any(&is_volatile);
         let is_bound = |arg: &Expr| body.oid <= types::BUILT_IN_MAX && is_call_of(arg, &OPERAND);
+        let is_guarded = body.strict && !is_strict_call_with(&value, args);
         if args
             .iter()
             .enumerate()
-            .any(|(at, arg)| changes(arg) && !is_bound(arg) && (body.strict || !once(at)))
+            .any(|(at, arg)| changes(arg) && !is_bound(arg) && (is_guarded || !once(at)))
         {
             return Ok(None);
         }
@@ -210,7 +211,7 @@ impl Binder<'_> {
         let value = without_modifier(value, returns);
 
         // A strict function answers NULL for NULL, which most bodies do by themselves.
-        let is_tested = |arg: &&Expr| body.strict && may_be_null(arg) && !passes_null(&value, arg);
+        let is_tested = |arg: &&Expr| is_guarded && may_be_null(arg) && !passes_null(&value, arg);
         let tested: Vec<&Expr> = args.iter().filter(is_tested).collect();
 
         // An argument that is used twice would be there twice, and four times with a call around this one. As in
@@ -311,6 +312,12 @@ fn subqueries(expr: &Expr) -> usize {
     let mut count = 0;
     expr.visit(&mut |part| count += usize::from(matches!(part.kind, ExprKind::Subquery(_))));
     count
+}
+
+/// True for a body that only hands its arguments to a strict function, as most of those of extensions do.
+fn is_strict_call_with(value: &Expr, args: &[Expr]) -> bool {
+    matches!(&value.kind, ExprKind::Call(Callee::Function(function), own)
+        if function.strict && own.len() == args.len() && own.iter().zip(args).all(|(own, arg)| same_expr(own, arg)))
 }
 
 /// Constants other than NULL need no test.

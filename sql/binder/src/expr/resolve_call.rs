@@ -210,7 +210,18 @@ impl Binder<'_> {
             };
             return Err(self.error_at(name.span, sqlstate::WRONG_OBJECT_TYPE, message));
         }
+        if choice == Choice::None && self.is_missing_in_postgis(name) {
+            let message = format!("function {} of PostGIS is not supported", args.shown(name));
+            return Err(self.error_at(name.span, sqlstate::FEATURE_NOT_SUPPORTED, message));
+        }
         Err(self.place(no_function(&args.shown(name), choice), name.span))
+    }
+
+    /// True if the name would be found, were the installed PostGIS complete.
+    fn is_missing_in_postgis(&self, name: &CallName) -> bool {
+        let catalog = self.context.catalog;
+        types::extension::spatial::installed().is_some_and(|own| own.lacks(&name.name))
+            && !catalog.host_functions(name.schema.as_deref(), "postgis_version").is_empty()
     }
 
     /// Arguments in the order of the parameters, with defaults for those that are left out.

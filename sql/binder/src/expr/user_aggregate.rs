@@ -1,7 +1,7 @@
 //! Aggregates that users have made. Their rows are gathered in an array, as `array_agg` does it; over that
 //! the session runs the functions that the aggregate is made of.
 
-use super::aggregate::ResolvedAggregate;
+use super::aggregate::{OverRows, ResolvedAggregate};
 use super::arguments::Args;
 use super::call::{CallName, is_aggregate, is_builtin};
 use super::host_call::{concrete, with_variadic_array};
@@ -12,6 +12,7 @@ use grammar::ast;
 use plan::HostFunction;
 use plan::expr::Expr;
 use std::sync::Arc;
+use types::extension::spatial;
 use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Binder<'_> {
@@ -52,23 +53,30 @@ impl Binder<'_> {
         &mut self,
         name: &CallName,
         args: Args,
-    ) -> SqlResult<(ResolvedAggregate, Arc<HostFunction>)> {
-        let (function, row) = self.gathered_row(name, args)?;
+    ) -> SqlResult<(ResolvedAggregate, OverRows)> {
+        let (function, args) = self.gathered_arguments(name, args)?;
+        if let Some(native) = native_code(&function, args.len()).filter(|_| !self.is_recording()) {
+            self.note_called(function.oid);
+            return Ok(((native, args, function.returns), None));
+        }
+
+        // The functions of the aggregate find the arguments of each row in a record.
+        let row = self.unnamed_record(args);
 
         // `array_agg` has another form for arrays, which would join them. The one that takes any
         // other value is meant.
         let is_general = |aggregate: &&&functions::Aggregate| aggregate.args == [oid::ANYNONARRAY];
         let gather = functions::aggregates("array_agg").iter().find(is_general);
         let gather = gather.ok_or_else(|| SqlError::internal("there is no array_agg"))?;
-        Ok(((*gather, vec![row], SqlType::new(oid::RECORD_ARRAY)), function))
+        Ok(((*gather, vec![row], SqlType::new(oid::RECORD_ARRAY)), Some(function)))
     }
 
-    /// The aggregate that takes these arguments, and the arguments as one row.
-    fn gathered_row(
+    /// The aggregate that takes these arguments, and the arguments in its types.
+    fn gathered_arguments(
         &mut self,
         name: &CallName,
         args: Args,
-    ) -> SqlResult<(Arc<HostFunction>, Expr)> {
+    ) -> SqlResult<(Arc<HostFunction>, Vec<Expr>)> {
         let resolved = match self.resolve_call(name, args)? {
             Meaning::Call(resolved) => resolved,
             Meaning::Cast(_) => return Err(SqlError::internal("an aggregate is no cast")),
@@ -88,9 +96,16 @@ impl Binder<'_> {
         if let Some(array) = args.pop_if(|_| function.variadic && self.is_recording()) {
             args.push(crate::deparse::record::labelled("VARIADIC ".to_owned(), array));
         }
-        let function = concrete(function, &args, &poly);
-
-        // They find the arguments of each row in a record.
-        Ok((function, self.unnamed_record(args)))
+        Ok((concrete(function, &args, &poly), args))
     }
+}
+
+/// The code of an aggregate of PostGIS. The script of the extension names it as the initial state.
+fn native_code(function: &HostFunction, arguments: usize) -> Option<&'static functions::Aggregate> {
+    let name = function.code.as_ref()?.states.as_ref()?.initial.as_deref()?;
+    let native =
+        functions::aggregates(name).first().filter(|_| name.starts_with(spatial::PREFIX))?;
+    let fits =
+        native.args.len() == arguments && native.returns == types::code_of(function.returns.oid);
+    fits.then_some(native)
 }

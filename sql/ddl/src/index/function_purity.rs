@@ -38,9 +38,9 @@ pub(super) fn is_of_extension(object: &Header) -> bool {
 pub(super) fn is_plain(ty: Oid) -> bool {
     use oid::*;
     #[rustfmt::skip]
-    const PLAIN: [Oid; 25] = [
+    const PLAIN: [Oid; 29] = [
         BOOL, INT2, INT4, INT8, NUMERIC, TEXT, VARCHAR, BPCHAR, NAME, CHAR, UUID, JSON, JSONB, JSONPATH, INET, CIDR, MACADDR,
-        BIT, VARBIT, TSVECTOR, TSQUERY, LTREE, HSTORE, VECTOR, HALFVEC,
+        BIT, VARBIT, TSVECTOR, TSQUERY, LTREE, HSTORE, VECTOR, HALFVEC, GEOMETRY, GEOGRAPHY, BOX2D, BOX3D,
     ];
     let ty = types::element_of(ty).unwrap_or(ty);
     let code = types::code_of(ty);

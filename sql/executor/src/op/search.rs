@@ -19,11 +19,11 @@ use plan::eval::values::has_null;
 use plan::eval::{Env, eval_scalars};
 use plan::physical::{IndexSearch, NEAREST, Scan, SearchFor, SearchTest};
 use schema::descriptor::{Index, IndexMethod, Table};
-use schema::search_keys::{class, key_span, range_span, row_key};
+use schema::search_keys::{class, key_span, range_span, row_key, search_key};
 use std::collections::BTreeMap;
 use std::slice::from_ref;
 use txn::TxnScan;
-use types::gin::shape::Origin;
+use types::gin::shape::{Origin, Window};
 use types::gin::{Search, trigram};
 use types::{Datum, SqlError, SqlResult};
 
@@ -79,6 +79,8 @@ enum Rows {
     Behind(Vec<Span>),
     /// The same for a range or a shape, without the spans of empty levels.
     Pruned(Vec<Span>),
+    /// The same for shapes, without those whose keys lie beside the window.
+    Windowed(Vec<Span>, Window),
     /// Those of an ordered index, or the rows themselves.
     Keyed(u16, KeySet),
     /// Those whose vectors are nearest to one.
@@ -97,7 +99,8 @@ enum Rows {
 impl Rows {
     /// True for the entries of a range or a shape, which lie in several spans.
     fn is_spread(&self) -> bool {
-        matches!(self, Rows::Behind(spans) if spans.len() > 1) || matches!(self, Rows::Pruned(_))
+        matches!(self, Rows::Behind(spans) if spans.len() > 1)
+            || matches!(self, Rows::Pruned(_) | Rows::Windowed(..))
     }
 }
 
@@ -214,11 +217,15 @@ impl Resolver<'_> {
             return Ok(Rows::Some(1, Vec::new()));
         }
         let (class, ty) = class(self.table, index, test.place)?;
-        Ok(self.entries(
-            index,
-            test.place,
-            &class.search_typed(test.operator, &operands, ty, test.operands[0].ty),
-        ))
+        let operand = test.operands[0].ty;
+        let Some(window) = class.window(test.operator, &operands, ty, operand) else {
+            let search = class.search_typed(test.operator, &operands, ty, operand);
+            return Ok(self.entries(index, test.place, &search));
+        };
+        Ok(match self.entries(index, test.place, &window.search()) {
+            Rows::Behind(spans) | Rows::Pruned(spans) => Rows::Windowed(spans, window),
+            rows => rows,
+        })
     }
 
     fn nearest(&self, index: &Index, test: &SearchTest, operands: &[Datum]) -> SqlResult<Rows> {
@@ -301,8 +308,13 @@ fn read<'a>(
                 Ok(found.inspect(|_| cx.state.search_round.cut_off(*reach, *limit)))
             }
 
-            Rows::Behind(spans) | Rows::Pruned(spans) => {
-                let found = read_spans(spans, most, cx).await?;
+            Rows::Behind(spans) | Rows::Pruned(spans) | Rows::Windowed(spans, _) => {
+                let mut found = read_spans(spans, most, cx).await?;
+                if let (Rows::Windowed(_, window), Some(entries)) = (rows, &mut found) {
+                    entries.retain(|(entry, _)| {
+                        search_key(entry).is_none_or(|key| window.admits(&key))
+                    });
+                }
                 let malformed = || SqlError::internal("malformed entry of a GIN index").into();
                 row_keys(found, |entry, _| row_key(table, &entry).ok_or_else(malformed))
             }

@@ -21,7 +21,7 @@ mod variance;
 
 use super::Aggregate;
 pub(crate) use states::Many;
-pub(crate) use states::start;
+pub use states::start;
 pub use states::{AggStates, Begin};
 use types::Oid;
 

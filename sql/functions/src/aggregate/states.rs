@@ -15,7 +15,7 @@ pub struct Begin {
 }
 
 /// How states of a type begin.
-pub(crate) fn start<S: AggState + Default + 'static>() -> Begin {
+pub fn start<S: AggState + Default + 'static>() -> Begin {
     Begin { one: || Box::new(S::default()), many: || Box::new(Many::<S>(Vec::new())) }
 }
 

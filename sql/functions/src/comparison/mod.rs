@@ -235,6 +235,8 @@ pub(super) const OPERATORS: &[&[Operator]] = &[
     &six!(VECTOR, VECTOR, Typed<VECTOR>),
     &six!(HALFVEC, HALFVEC, Typed<HALFVEC>),
     &six!(CUBE, CUBE, Typed<CUBE>),
+    &six!(GEOMETRY),
+    &six!(GEOGRAPHY),
     &[
         Operator::test("=", HSTORE, HSTORE, eq::<Same>),
         Operator::test("<>", HSTORE, HSTORE, ne::<Same>),

@@ -49,7 +49,7 @@ impl Function {
     }
 
     /// A strict, immutable set-returning function.
-    pub(crate) const fn set(
+    pub const fn set(
         name: &'static str,
         args: &'static [Oid],
         returns: Oid,
@@ -90,7 +90,7 @@ impl Function {
     }
 
     /// Names the columns of the records that it returns.
-    pub(crate) const fn columns(self, columns: &'static [(&'static str, Oid)]) -> Function {
+    pub const fn columns(self, columns: &'static [(&'static str, Oid)]) -> Function {
         Function { columns, ..self }
     }
 
@@ -100,11 +100,11 @@ impl Function {
     }
 
     /// Calls it for NULL arguments too.
-    pub(crate) const fn null_aware(self) -> Function {
+    pub const fn null_aware(self) -> Function {
         Function { strict: false, ..self }
     }
 
-    pub(crate) const fn stable(self) -> Function {
+    pub const fn stable(self) -> Function {
         Function { volatility: Volatility::Stable, ..self }
     }
 

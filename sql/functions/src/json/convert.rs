@@ -2,6 +2,7 @@
 
 use super::build::is_json;
 use crate::extension::hstore_as_json;
+use types::extension::spatial;
 use types::{
     Array, ArrayDimension, Datum, Jsonb, Numeric, Settings, SqlResult, SqlType, jsonb, numeric, oid,
 };
@@ -31,6 +32,7 @@ pub(crate) fn to_jsonb_value(value: &Datum, ty: SqlType, settings: &Settings) ->
         Datum::Jsonb(value) => (**value).clone(),
         Datum::Text(text) if is_json(ty) => jsonb::parse(text)?,
         Datum::Bytea(_) if is_hstore(ty) => jsonb::parse(&hstore_as_json(value, false)?)?,
+        Datum::Bytea(shape) if is_geometry(ty) => jsonb::parse(&spatial::code()?.json(shape)?)?,
         Datum::Array(array) => array_to_jsonb(array, settings)?,
         Datum::Record(record) => Jsonb::object(
             record
@@ -47,7 +49,12 @@ pub(crate) fn to_jsonb_value(value: &Datum, ty: SqlType, settings: &Settings) ->
     })
 }
 
-/// The one type that has a cast to JSON.
+/// This type has a cast to JSON.
+pub(super) fn is_geometry(ty: SqlType) -> bool {
+    types::base_oid(ty.oid) == oid::GEOMETRY
+}
+
+/// So has this one.
 pub(super) fn is_hstore(ty: SqlType) -> bool {
     types::base_oid(ty.oid) == oid::HSTORE
 }

@@ -1,9 +1,10 @@
 //! SQL values as json text.
 
 use super::build::is_json;
-use super::convert::{is_hstore, is_text, to_jsonb_value};
+use super::convert::{is_geometry, is_hstore, is_text, to_jsonb_value};
 use crate::extension::hstore_as_json;
 use crate::text::check_room;
+use types::extension::spatial;
 use types::{ArrayDimension, Datum, Record, Settings, SqlResult, SqlType, jsonb};
 
 /// Appends a value as json text, as `to_json` makes it: no blanks are added, json stays as it is.
@@ -20,6 +21,7 @@ pub(crate) fn write_json(
         Datum::Text(text) if is_json(ty) => out.push_str(text),
         Datum::Jsonb(value) => jsonb::format(value, out),
         Datum::Bytea(_) if is_hstore(ty) => out.push_str(&hstore_as_json(value, false)?),
+        Datum::Bytea(shape) if is_geometry(ty) => out.push_str(&spatial::code()?.json(shape)?),
         Datum::Array(array) if !is_text(ty) => {
             let element = SqlType::new(array.element_oid);
 

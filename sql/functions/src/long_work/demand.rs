@@ -48,6 +48,7 @@ fn factor(name: &str) -> usize {
         "%" | "<%" | "%>" | "<<%" | "%>>" | "<->" | "<<->" | "<->>" | "<<<->" | "<->>>" => 48,
         _ if name.starts_with("pg_trgm.") => 48,
         _ if name.starts_with("hstore.") => 20,
+        _ if name.starts_with(types::extension::spatial::PREFIX) => 30,
         "translate" | "normalize" | "is_normalized" => 12,
 
         // A result, and its copy in a value.

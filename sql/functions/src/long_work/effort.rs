@@ -2,6 +2,7 @@
 
 use super::size::size;
 use types::Datum;
+use types::extension::spatial;
 use types::size_limits::LARGE_BYTES;
 
 /// Pairs of bytes that a function compares in the time that another takes for one byte.
@@ -30,7 +31,11 @@ pub fn effort(name: &str, args: &[Datum]) -> Effort {
         return Effort::Small;
     }
 
-    match largest.max(pairs(name, args) / PAIRS_PER_BYTE) {
+    let work = match spatial::installed() {
+        Some(own) if name.starts_with(spatial::PREFIX) => own.work(name, args),
+        _ => largest.max(pairs(name, args) / PAIRS_PER_BYTE),
+    };
+    match work {
         ..MEDIUM_BYTES => Effort::Small,
         _ if is_quick(name, args) => Effort::Small,
         MEDIUM_BYTES..LARGE_BYTES => Effort::Medium,

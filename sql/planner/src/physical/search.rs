@@ -14,6 +14,7 @@ use plan::physical::{IndexSearch, NEAREST, SearchFor, SearchTest};
 use schema::descriptor::{Index, IndexMethod};
 use schema::search_keys::class;
 use std::collections::BTreeSet;
+use types::extension::spatial;
 use types::gin::trigram::MEASURES;
 use types::gin::{self, Search};
 use types::{Datum, SqlResult, SqlType};
@@ -209,6 +210,12 @@ impl<'a> Finder<'a> {
                 match (function.name, args.as_slice()) {
                     (NEAREST, [index, operands @ .., column]) => {
                         self.nearest(index, operands, column)
+                    }
+                    (name, [left, right, rest @ ..]) if spatial::is_searched(name) => {
+                        let with =
+                            |other: &Expr| [other].into_iter().chain(rest).cloned().collect();
+                        self.leaf(left, name, with(right))
+                            .or_else(|| self.leaf(right, name, with(left)))
                     }
                     (name, [left, right]) => self.binary(left, operator_of(name)?, right),
                     _ => None,

@@ -17,7 +17,7 @@ pub use symbols::functions_of_symbol;
 pub use versions::{Step, check_version_name};
 
 use base::Version;
-use catalog::IndexMethod::{Bloom, Btree, Gin, Gist, Hash, Hnsw, Ivfflat};
+use catalog::IndexMethod::{Bloom, Brin, Btree, Gin, Gist, Hash, Hnsw, Ivfflat, Spgist};
 use catalog::{IndexMethod, Oid};
 use types::oid::*;
 
@@ -207,6 +207,16 @@ pub const AVAILABLE: &[Available] = &[
         ..PLAIN
     },
     Available {
+        name: "postgis",
+        release: "3.3.2",
+        comment: "PostGIS geometry and geography spatial types and functions",
+        script: || types::extension::spatial::installed().map_or("", |own| own.script()),
+        is_trusted: false,
+        is_relocatable: false,
+        since: Some(Version::POSTGIS),
+        ..PLAIN
+    },
+    Available {
         name: "postgres_fdw",
         release: "1.1",
         comment: "foreign-data wrapper for remote PostgreSQL servers",
@@ -366,5 +376,15 @@ pub(crate) const CLASSES: &[(&str, &[Class])] = &[
         (Btree, "ismn_ops", ISMN, true), (Hash, "ismn_ops", ISMN, true),
         (Btree, "issn_ops", ISSN, true), (Hash, "issn_ops", ISSN, true),
         (Btree, "upc_ops", UPC, true), (Hash, "upc_ops", UPC, true),
+    ]),
+    ("postgis", &[
+        (Btree, "btree_geometry_ops", GEOMETRY, true), (Hash, "hash_geometry_ops", GEOMETRY, true),
+        (Gist, "gist_geometry_ops_2d", GEOMETRY, true), (Gist, "gist_geometry_ops_nd", GEOMETRY, false),
+        (Spgist, "spgist_geometry_ops_2d", GEOMETRY, true), (Spgist, "spgist_geometry_ops_3d", GEOMETRY, false),
+        (Spgist, "spgist_geometry_ops_nd", GEOMETRY, false),
+        (Brin, "brin_geometry_inclusion_ops_2d", GEOMETRY, true), (Brin, "brin_geometry_inclusion_ops_3d", GEOMETRY, false),
+        (Brin, "brin_geometry_inclusion_ops_4d", GEOMETRY, false),
+        (Btree, "btree_geography_ops", GEOGRAPHY, true), (Gist, "gist_geography_ops", GEOGRAPHY, true),
+        (Spgist, "spgist_geography_ops_nd", GEOGRAPHY, true), (Brin, "brin_geography_inclusion_ops", GEOGRAPHY, true),
     ]),
 ];

@@ -107,5 +107,9 @@ pub fn too_many_dimensions(count: usize) -> SqlError {
 /// The character between two elements (`typdelim`). For boxes it is a semicolon, because their text
 /// contains commas.
 pub fn delimiter(element: Oid) -> char {
-    if element == oid::BOX { ';' } else { ',' }
+    match crate::code_of(element) {
+        oid::BOX => ';',
+        oid::GEOMETRY | oid::GEOGRAPHY => ':',
+        _ => ',',
+    }
 }

@@ -7,6 +7,7 @@ pub mod isn;
 pub mod ltree;
 pub mod quantizer;
 pub mod query_int;
+pub mod spatial;
 pub mod vector;
 
 use crate::{Oid, oid};

@@ -20,6 +20,7 @@ pub mod trigram;
 
 pub use search::Search;
 
+use crate::extension::spatial;
 use crate::{Datum, Oid, SqlType, oid};
 
 /// OID of the operator class `jsonb_path_ops`.
@@ -52,15 +53,29 @@ pub trait Class: Sync {
     /// type of the column.
     fn search(&self, operator: &str, operands: &[Datum], ty: SqlType) -> Search;
 
-    /// The same, given the type of the first operand too.
+    /// For a class of shapes: the area that a shape's box meets if the condition holds. `operand` is the type of the first one.
+    fn window(
+        &self,
+        _operator: &str,
+        _operands: &[Datum],
+        _ty: SqlType,
+        _operand: SqlType,
+    ) -> Option<shape::Window> {
+        None
+    }
+
+    /// [`Class::search`], given the type of the first operand too.
     fn search_typed(
         &self,
         operator: &str,
         operands: &[Datum],
         ty: SqlType,
-        _operand: SqlType,
+        operand: SqlType,
     ) -> Search {
-        self.search(operator, operands, ty)
+        match self.window(operator, operands, ty, operand) {
+            Some(window) => window.search(),
+            None => self.search(operator, operands, ty),
+        }
     }
 }
 
@@ -98,6 +113,7 @@ pub fn tree_class(own: Oid, column: SqlType) -> &'static dyn Class {
             &interval::Intervals
         }
         _ if shape::is_shape(ty) => &shape::Shapes,
+        _ if spatial::is_shape(ty) => spatial::installed().map_or(&Opaque, |own| own.class()),
         oid::LTREE => &path::Paths,
         oid::TSQUERY | oid::CUBE => &Opaque,
         _ => class(0, column),

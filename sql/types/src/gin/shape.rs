@@ -1,10 +1,11 @@
-//! Points, boxes, polygons and circles in GiST and SP-GiST indexes.
+//! Points, boxes, polygons, circles and the shapes of PostGIS in GiST and SP-GiST indexes.
 //!
 //! The key of a shape is the order of magnitude of its bounding box, and then the box's low corner along a Z-order curve.
 //! A search covers its own box with a few cells of that curve, for each magnitude.
 
 use super::interval::{LEVEL_MAX, level_of, reach};
 use super::{Class, Search};
+use crate::extension::spatial;
 use crate::geometry::{Circle, Point, Polygon, Rectangle, Shape};
 use crate::{Datum, Oid, SqlType, oid};
 
@@ -21,6 +22,22 @@ const EVEN_BELOW: f64 = 256.0;
 
 /// Low and high end, for x and for y.
 type Bounds = [(u64, u64); 2];
+
+/// The same as coordinates. None is NaN.
+pub type Extent = [(f64, f64); 2];
+
+fn bounds_of(extent: Extent) -> Bounds {
+    extent.map(|(low, high)| (number(low), number(high)))
+}
+
+/// The key of a shape with this bounding box.
+pub fn key_of(extent: Extent) -> Vec<u8> {
+    key_of_bounds(bounds_of(extent))
+}
+
+fn key_of_bounds([x, y]: Bounds) -> Vec<u8> {
+    key(level_of((x.1 - x.0).max(y.1 - y.0)).max(LEVEL_MIN), x.0, y.0)
+}
 
 /// A number that does not fall when the coordinate rises. Near zero its steps are even, unlike those of floats.
 fn number(coordinate: f64) -> u64 {
@@ -134,29 +151,55 @@ impl Class for Shapes {
     }
 
     fn keys(&self, value: &Datum, ty: SqlType, out: &mut Vec<Vec<u8>>) {
-        let [x, y] = bounds(value, crate::base_oid(ty.oid), 0.0);
-        out.push(key(level_of((x.1 - x.0).max(y.1 - y.0)).max(LEVEL_MIN), x.0, y.0));
+        out.push(key_of_bounds(bounds(value, crate::base_oid(ty.oid), 0.0)));
     }
 
-    fn search_typed(&self, _: &str, operands: &[Datum], ty: SqlType, operand: SqlType) -> Search {
-        let area = bounds(&operands[0], crate::base_oid(operand.oid), TOLERANCE);
-        let is_point = crate::base_oid(ty.oid) == oid::POINT;
-        let levels = (LEVEL_MIN..LEVEL_MAX).filter(|level| !is_point || *level == LEVEL_MIN);
-
-        // The low corner of a box that meets the area lies in it, or at most the box's size before it.
-        let corners = |level| {
-            area.map(|(low, high)| {
-                (low.saturating_sub(if is_point { 0 } else { reach(level) }), high)
-            })
-        };
-        let found =
-            levels.flat_map(|level| cells(level, corners(level), if is_point { 16 } else { 4 }));
-        Search::Some(1, found.chain([Search::Range(vec![LEVEL_MAX], None)]).collect())
+    fn window(&self, _: &str, operands: &[Datum], ty: SqlType, operand: SqlType) -> Option<Window> {
+        let areas = vec![bounds(&operands[0], crate::base_oid(operand.oid), TOLERANCE)];
+        Some(Window { areas, has_only_points: crate::base_oid(ty.oid) == oid::POINT })
     }
 
     /// The bytes of a shape do not tell its type.
     fn search(&self, _: &str, _: &[Datum], _: SqlType) -> Search {
         Search::Everything
+    }
+}
+
+/// Areas, one of which the box of each wanted shape meets.
+pub struct Window {
+    areas: Vec<Bounds>,
+    has_only_points: bool,
+}
+
+impl Window {
+    /// `has_only_points`: the column has no other shapes.
+    pub fn new(areas: impl IntoIterator<Item = Extent>, has_only_points: bool) -> Window {
+        Window { areas: areas.into_iter().map(bounds_of).collect(), has_only_points }
+    }
+
+    /// The low corner of a box that meets an area lies in it, or at most the box's size before it.
+    fn corners(&self, level: u8) -> impl Iterator<Item = Bounds> {
+        let size = if self.has_only_points { 0 } else { reach(level) };
+        self.areas.iter().map(move |area| area.map(|(low, high)| (low.saturating_sub(size), high)))
+    }
+
+    /// The cells that cover the areas.
+    pub fn search(&self) -> Search {
+        let (end, most) = if self.has_only_points { (LEVEL_MIN + 1, 9) } else { (LEVEL_MAX, 4) };
+        let found = (LEVEL_MIN..end).flat_map(|level| {
+            self.corners(level).flat_map(move |corners| cells(level, corners, most))
+        });
+        Search::Some(1, found.chain([Search::Range(vec![LEVEL_MAX], None)]).collect())
+    }
+
+    /// False for a key that lies in a cell of the search, but beside the areas. Its row need not be read.
+    pub fn admits(&self, key: &[u8]) -> bool {
+        let Some(cell) = Cell::of_key(key).filter(|cell| cell.level < LEVEL_MAX) else {
+            return true;
+        };
+        let (x, y) = (contract(cell.first >> 1), contract(cell.first));
+        self.corners(cell.level)
+            .any(|[xs, ys]| (xs.0..=xs.1).contains(&x) && (ys.0..=ys.1).contains(&y))
     }
 }
 
@@ -200,28 +243,41 @@ impl Cell {
     }
 }
 
-/// The shape from which distances are measured.
-pub struct Origin(Bounds);
+/// The shape from which distances are measured: it tells a distance that no point of an area falls short of.
+pub struct Origin(pub Box<dyn Fn(Extent) -> f64 + Send + Sync>);
 
 impl Origin {
     pub fn new(value: &Datum, ty: SqlType) -> Origin {
-        Origin(bounds(value, crate::base_oid(ty.oid), TOLERANCE))
+        let code = crate::base_oid(ty.oid);
+        match (value, spatial::installed()) {
+            (Datum::Bytea(shape), Some(own)) if spatial::is_shape(code) => own.origin(code, shape),
+            _ => Origin::planar(
+                bounds(value, code, TOLERANCE)
+                    .map(|(low, high)| (coordinate(low), coordinate(high))),
+            ),
+        }
+    }
+
+    /// For a shape in the plane, with this bounding box.
+    pub fn planar(own: Extent) -> Origin {
+        Origin(Box::new(move |area| {
+            let [x, y] =
+                [0, 1].map(|at| (area[at].0 - own[at].1).max(own[at].0 - area[at].1).max(0.0));
+            // `f64::hypot` would make the binary need glibc 2.35.
+            crate::geometry::real::hypot(x, y).unwrap_or(x.max(y)) * (1.0 - 1e-12)
+        }))
     }
 
     /// No shape with a key in the cell is nearer than this. Never negative, and never NaN.
     pub fn least_distance(&self, cell: Cell) -> f64 {
-        let gap = |(from, to): (u64, u64), shift: u32| {
+        let ends = |shift: u32| {
             let along = |place: u128| contract(place >> shift);
             // One step more for what `number` has rounded.
-            let low = coordinate(along(cell.first).saturating_sub(1));
-            let high =
-                coordinate(along(cell.last).saturating_add(reach(cell.level)).saturating_add(1));
-            (low - coordinate(to)).max(coordinate(from) - high).max(0.0)
+            let high = along(cell.last).saturating_add(reach(cell.level)).saturating_add(1);
+            (coordinate(along(cell.first).saturating_sub(1)), coordinate(high))
         };
-
-        // `f64::hypot` would make the binary need glibc 2.35.
-        let (x, y) = (gap(self.0[0], 1), gap(self.0[1], 0));
-        crate::geometry::real::hypot(x, y).unwrap_or(x.max(y)) * (1.0 - 1e-12)
+        let distance = (self.0)([ends(1), ends(0)]);
+        if distance > 0.0 { distance } else { 0.0 }
     }
 }
 

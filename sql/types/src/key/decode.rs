@@ -125,7 +125,12 @@ fn read_other(type_oid: Oid, reader: &mut KeyReader<'_>, depth: u32) -> Result<D
             // The key does not say which types the fields have.
             return Err(CodecError("key: a record is not read back"));
         }
-        other if crate::geometry::is_geometric(other) => Datum::Bytea(reader.bytes()?.into()),
+        other
+            if crate::geometry::is_geometric(other)
+                || crate::extension::spatial::is_spatial(other) =>
+        {
+            Datum::Bytea(reader.bytes()?.into())
+        }
         other if crate::subtype_of(other).is_some() => {
             Datum::Range(Arc::new(read_range(other, reader, depth)?))
         }

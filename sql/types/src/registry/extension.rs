@@ -20,6 +20,11 @@ const TYPES: &[TypeInfo] = &[
     row(oid::HALFVEC, "halfvec", "halfvec", -1, false, Base, 'U', false, 'i', 'e', 0, 0, 0),
     row(oid::CUBE, "cube", "cube", -1, false, Base, 'U', false, 'd', 'p', 0, 0, 0),
     row(oid::UNICODE_CITEXT, "citext", "citext", -1, false, Base, 'S', false, 'i', 'x', 0, 0, 100),
+    row(oid::GEOMETRY, "geometry", "geometry", -1, false, Base, 'U', false, 'd', 'm', 0, 0, 0),
+    row(oid::GEOGRAPHY, "geography", "geography", -1, false, Base, 'U', false, 'd', 'm', 0, 0, 0),
+    row(oid::BOX2D, "box2d", "box2d", -1, false, Base, 'U', false, 'd', 'p', 0, 0, 0),
+    row(oid::BOX3D, "box3d", "box3d", -1, false, Base, 'U', false, 'd', 'p', 0, 0, 0),
+    row(oid::SPHEROID, "spheroid", "spheroid", -1, false, Base, 'U', false, 'd', 'p', 0, 0, 0),
     row(oid::EAN13, "ean13", "ean13", 8, true, Base, 'U', false, 'd', 'p', 0, 0, 0),
     row(oid::ISBN13, "isbn13", "isbn13", 8, true, Base, 'U', false, 'd', 'p', 0, 0, 0),
     row(oid::ISMN13, "ismn13", "ismn13", 8, true, Base, 'U', false, 'd', 'p', 0, 0, 0),
@@ -36,8 +41,7 @@ pub(super) fn find(oid: Oid) -> Option<&'static TypeInfo> {
 
 /// True for the code of an extension's types: no catalog shows it.
 pub fn is_extension_code(type_oid: Oid) -> bool {
-    (oid::CITEXT..=oid::UNICODE_CITEXT).contains(&type_oid)
-        || crate::extension::isn::is_isn(type_oid)
+    (oid::CITEXT..=oid::SPHEROID).contains(&type_oid) || crate::extension::isn::is_isn(type_oid)
 }
 
 /// The code of a type that the script of an extension makes, by the type's name.

@@ -223,6 +223,7 @@ fn is_extension_match(condition: &Expr) -> bool {
     let calls = |expr: &Expr, extensions: &[&str]| match &expr.kind {
         ExprKind::Call(Callee::Function(function), _) => {
             function.name.split_once('.').is_some_and(|(own, _)| extensions.contains(&own))
+                || types::extension::spatial::is_searched(function.name)
         }
         _ => false,
     };

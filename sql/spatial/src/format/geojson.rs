@@ -1,0 +1,170 @@
+//! GeoJSON (RFC 7946), with the member `crs` of its predecessor.
+
+use super::{joined, number};
+use crate::errors::{failed, too_deep};
+use crate::model::{Body, Coord, DEPTH_MAX, Frame, Kind, Shape};
+use crate::systems;
+use std::fmt::Write;
+use types::{Jsonb, SqlError, SqlResult, jsonb, numeric};
+
+/// The options of `ST_AsGeoJSON`.
+const WITH_BOX: i32 = 1;
+pub(crate) const SHORT_CRS: i32 = 2;
+const LONG_CRS: i32 = 4;
+const SHORT_CRS_UNLESS_WGS84: i32 = 8;
+
+fn malformed(what: &str) -> SqlError {
+    failed(format!("invalid GeoJSON representation: {what}"))
+}
+
+fn member<'a>(object: &'a Jsonb, name: &str) -> Option<&'a Jsonb> {
+    let Jsonb::Object(members) = object else { return None };
+    members.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
+}
+
+fn text<'a>(object: &'a Jsonb, name: &str) -> Option<&'a str> {
+    if let Jsonb::String(text) = member(object, name)? { Some(text) } else { None }
+}
+
+fn elements(value: Option<&Jsonb>) -> SqlResult<&[Jsonb]> {
+    match value {
+        Some(Jsonb::Array(elements)) => Ok(elements),
+        _ => Err(malformed("an array is missing")),
+    }
+}
+
+#[derive(Default)]
+struct Reader {
+    has_z: bool,
+}
+
+impl Reader {
+    fn coord(&mut self, position: &Jsonb) -> SqlResult<Option<Coord>> {
+        let number = |value: &Jsonb| match value {
+            Jsonb::Number(number) => numeric::to_f64(number).ok_or_else(super::wkb::not_finite),
+            _ => Err(malformed("a coordinate is not a number")),
+        };
+        Ok(Some(match elements(Some(position))? {
+            [] => return Ok(None),
+            [_] => return Err(malformed("a position has too few numbers")),
+            [x, y] => Coord::new(number(x)?, number(y)?),
+            [x, y, z, ..] => {
+                self.has_z = true;
+                Coord { z: number(z)?, ..Coord::new(number(x)?, number(y)?) }
+            }
+        }))
+    }
+
+    fn path(&mut self, positions: &Jsonb) -> SqlResult<Vec<Coord>> {
+        elements(Some(positions))?.iter().filter_map(|own| self.coord(own).transpose()).collect()
+    }
+
+    fn body(&mut self, kind: Kind, value: &Jsonb) -> SqlResult<Body> {
+        let parts = elements(Some(value))?.iter();
+        Ok(match (kind, kind.member()) {
+            (_, Some(own)) => {
+                Body::Many(kind, parts.map(|part| self.body(own, part)).collect::<SqlResult<_>>()?)
+            }
+            (Kind::Point, _) => Body::Point(self.coord(value)?),
+            (Kind::Line, _) => Body::Line(self.path(value)?),
+            _ => {
+                let rings = parts.map(|ring| self.path(ring)).collect::<SqlResult<_>>()?;
+                Body::Polygon(rings).with_paths(&mut |ring, _| Ok(ring.to_vec()))?
+            }
+        })
+    }
+
+    fn object(&mut self, object: &Jsonb, depth: usize) -> SqlResult<Body> {
+        match text(object, "type").and_then(Kind::named) {
+            None => Err(malformed("the type is not one of a geometry")),
+            Some(_) if depth > DEPTH_MAX => Err(too_deep()),
+            Some(Kind::Collection) => {
+                let members = elements(member(object, "geometries"))?.iter();
+                let members = members.map(|own| self.object(own, depth + 1));
+                Ok(Body::Many(Kind::Collection, members.collect::<SqlResult<_>>()?))
+            }
+            Some(kind) => self.body(kind, member(object, "coordinates").unwrap_or(&Jsonb::Null)),
+        }
+    }
+}
+
+/// `srid` holds unless the text names a system.
+pub(crate) fn read(source: &str, srid: i32) -> SqlResult<Shape> {
+    let object = jsonb::parse(source).map_err(|error| match error.code {
+        types::sqlstate::INVALID_TEXT_REPRESENTATION => malformed("it is not JSON"),
+        _ => error,
+    })?;
+    let mut reader = Reader::default();
+    let body = reader.object(&object, 0)?;
+
+    let name = member(&object, "crs").and_then(|crs| text(member(crs, "properties")?, "name"));
+    let srid = name.map_or(srid, |name| systems::named(name).unwrap_or(0));
+    Ok(Frame { srid, has_z: reader.has_z, has_m: false }.with(body))
+}
+
+struct Writer {
+    frame: Frame,
+    decimals: i32,
+}
+
+fn array<T>(out: &mut String, items: &[T], write: impl FnMut(&mut String, &T)) {
+    out.push('[');
+    joined(out, items, ",", write);
+    out.push(']');
+}
+
+impl Writer {
+    fn coord(&self, out: &mut String, at: &Coord) {
+        out.push('[');
+        number::write_all(out, self.frame.ordinates(*at), ",", self.decimals);
+        out.push(']');
+    }
+
+    fn path(&self, out: &mut String, path: &[Coord]) {
+        array(out, path, |out, at| self.coord(out, at));
+    }
+
+    fn coordinates(&self, out: &mut String, body: &Body) {
+        match body {
+            Body::Point(Some(at)) => self.coord(out, at),
+            Body::Line(line) => self.path(out, line),
+            _ if body.is_empty() => out.push_str("[]"),
+            Body::Polygon(rings) => array(out, rings, |out, ring| self.path(out, ring)),
+            _ => array(out, body.members(), |out, member| self.coordinates(out, member)),
+        }
+    }
+
+    fn object(&self, out: &mut String, body: &Body, extras: &str) {
+        let _ = write!(out, r#"{{"type":"{}",{extras}"#, body.kind().name());
+        if body.kind() == Kind::Collection {
+            out.push_str(r#""geometries":"#);
+            let members = if body.is_empty() { &[] } else { body.members() };
+            array(out, members, |out, member| self.object(out, member, ""));
+        } else {
+            out.push_str(r#""coordinates":"#);
+            self.coordinates(out, body);
+        }
+        out.push('}');
+    }
+}
+
+pub(crate) fn write(shape: &Shape, decimals: i32, options: i32) -> String {
+    let (frame, mut extras) = (shape.frame.without_m(), String::new());
+    let is_short = options & SHORT_CRS != 0
+        || options & SHORT_CRS_UNLESS_WGS84 != 0 && frame.srid != systems::WGS84;
+    if (is_short || options & LONG_CRS != 0)
+        && let Some(name) = systems::name(frame.srid, !is_short)
+    {
+        let _ = write!(extras, r#""crs":{{"type":"name","properties":{{"name":"{name}"}}}},"#);
+    }
+    if let Some(rect) = shape.body.rect().filter(|_| options & WITH_BOX != 0) {
+        let decimals = decimals.clamp(0, 400) as usize;
+        let ends = frame.ordinates(rect.low).chain(frame.ordinates(rect.high));
+        let ends: Vec<String> = ends.map(|value| format!("{value:.decimals$}")).collect();
+        let _ = write!(extras, r#""bbox":[{}],"#, ends.join(","));
+    }
+
+    let mut out = String::new();
+    Writer { frame, decimals }.object(&mut out, &shape.body, &extras);
+    out
+}

@@ -1,0 +1,124 @@
+//! The operator class of `geometry` and `geography`: a value's key is its bounding box. The keys are a stored form.
+
+use super::{short_name, typmod};
+use crate::format::wkb;
+use crate::model::{Coord, Kind};
+use crate::prepared::{self, Operand, Prepared};
+use crate::sphere::Spheroid;
+use crate::sphere::bounds::Cap;
+use types::gin::shape::{Extent, Origin, Window, key_of};
+use types::gin::{Class, Search};
+use types::{Datum, Oid, SqlType, oid};
+
+/// Empty shapes are equal to each other, and further away than all others.
+const NOWHERE: Extent = [(f64::MAX, f64::MAX); 2];
+
+/// True for a function that holds only if its first two arguments meet, or lie within its third.
+pub(super) fn is_searched(native: &str) -> bool {
+    matches!(
+        short_name(native),
+        "geometry_overlaps"
+            | "geometry_contains"
+            | "geometry_within"
+            | "geometry_same"
+            | "geometry_overlaps_nd"
+            | "geography_overlaps"
+            | "st_intersects"
+            | "st_contains"
+            | "st_containsproperly"
+            | "st_within"
+            | "st_covers"
+            | "st_coveredby"
+            | "st_crosses"
+            | "st_touches"
+            | "st_overlaps"
+            | "st_equals"
+            | "st_orderingequals"
+            | "st_dwithin"
+            | "st_dfullywithin"
+            | "st_3ddwithin"
+            | "st_3dintersects"
+    )
+}
+
+fn prepare(value: &Datum) -> Option<Operand> {
+    if let Datum::Bytea(value) = value { prepared::prepare(value).ok() } else { None }
+}
+
+fn is_geography(ty: Oid) -> bool {
+    types::base_oid(ty) == oid::GEOGRAPHY
+}
+
+fn planar_window(own: &Prepared, distance: f64) -> Option<Vec<Extent>> {
+    // The operators round both boxes outwards, each by less than 2^-23 of its coordinates.
+    let rect = own.rect?.expanded(Coord::new(distance, distance));
+    let widened = |(low, high): (f64, f64)| {
+        (low - (low.abs() * 4e-7 + 1e-37), high + (high.abs() * 4e-7 + 1e-37))
+    };
+    let is_in_range = rect.magnitude() < 1e38;
+    Some(vec![if is_in_range { rect.extent().map(widened) } else { [(f64::MIN, f64::MAX); 2] }])
+}
+
+fn spherical_window(own: &Prepared, distance: f64) -> Option<Vec<Extent>> {
+    let radius =
+        Spheroid::of(own.shape.frame.srid, true).map_or(f64::MIN_POSITIVE, |own| own.radii().0);
+    Some(Cap::of(own)?.window(distance / radius))
+}
+
+pub(super) struct Boxes;
+
+impl Class for Boxes {
+    fn finds(&self, operator: &str, column: Oid, operand: Oid) -> bool {
+        is_searched(operator) && types::base_oid(column) == types::base_oid(operand)
+    }
+
+    fn measures(&self, name: &str, _: Oid) -> bool {
+        matches!(short_name(name), "geometry_distance_centroid" | "geography_distance_knn")
+    }
+
+    fn has_levels(&self) -> bool {
+        true
+    }
+
+    fn keys(&self, value: &Datum, ty: SqlType, out: &mut Vec<Vec<u8>>) {
+        let shape = if let Datum::Bytea(value) = value { wkb::read(value).ok() } else { None };
+        let extent = shape.map(Prepared::new).and_then(|own| match is_geography(ty.oid) {
+            true => Cap::of(&own).map(|cap| cap.key()),
+            false => own.rect.map(|rect| rect.extent()),
+        });
+        out.push(key_of(extent.unwrap_or(NOWHERE)));
+    }
+
+    fn search(&self, _: &str, _: &[Datum], _: SqlType) -> Search {
+        Search::Everything
+    }
+
+    fn window(&self, _: &str, operands: &[Datum], ty: SqlType, _: SqlType) -> Option<Window> {
+        let own = prepare(operands.first()?)?;
+        let distance = if let Some(Datum::Float8(distance)) = operands.get(1) {
+            distance.max(0.0)
+        } else {
+            0.0
+        };
+        let areas = if is_geography(ty.oid) {
+            spherical_window(&own, distance)
+        } else {
+            planar_window(&own, distance)
+        };
+        Some(Window::new(
+            areas.unwrap_or(vec![NOWHERE]),
+            typmod::decode(ty.typmod).0 == Some(Kind::Point),
+        ))
+    }
+}
+
+/// Nothing is known of the distances from an empty shape.
+pub(super) fn origin(code: Oid, value: &[u8]) -> Origin {
+    let origin = wkb::read(value).ok().map(Prepared::new).and_then(|own| match code {
+        oid::GEOGRAPHY => {
+            Some(Cap::of(&own)?.origin(&Spheroid::of(own.shape.frame.srid, false).ok()?))
+        }
+        _ => Some(Origin::planar(own.rect?.extent())),
+    });
+    origin.unwrap_or_else(|| Origin(Box::new(|_| 0.0)))
+}

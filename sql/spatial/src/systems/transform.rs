@@ -1,0 +1,147 @@
+//! From one coordinate system into another. Longitude comes first, whatever EPSG says.
+
+use super::{find, named};
+use crate::errors::{Pulse, failed};
+use crate::model::{Coord, Shape};
+use proj4rs::Proj;
+use proj4rs::adaptors::transform_xyz;
+use std::cell::RefCell;
+use std::rc::Rc;
+use types::{SqlError, SqlResult};
+
+const KEPT_MAX: usize = 16;
+const DEFINITION_BYTES_MAX: usize = 2048;
+
+thread_local! {
+    /// The last few that were parsed, by their PROJ strings.
+    static KEPT: RefCell<Vec<(String, Rc<Projection>)>> = const { RefCell::new(Vec::new()) };
+}
+
+struct Projection {
+    bound: Proj,
+    /// Without its shift to WGS 84.
+    bare: Proj,
+    has_shift: bool,
+}
+
+impl Projection {
+    fn parse(text: &str) -> SqlResult<Projection> {
+        // These parameters name files.
+        let words = || text.split_whitespace().map(|word| word.trim_start_matches('+'));
+        let is_file = |word: &str| {
+            word.contains("grids") && word != "nadgrids=@null" || word.starts_with("init")
+        };
+        if text.len() > DEFINITION_BYTES_MAX
+            || words().any(is_file)
+            || !words().any(|word| word.starts_with("proj="))
+        {
+            return Err(SqlError::not_supported(
+                "a coordinate system must be built in, or be a PROJ string that names no file",
+            ));
+        }
+
+        let parse = |is_bound: bool| {
+            let own = words().filter(|word| is_bound || !word.starts_with("towgs84="));
+            let own = own.map(|word| {
+                if word == "datum=NAD27" { "ellps=clrk66 +towgs84=-8,160,176" } else { word }
+            });
+            let own: Vec<String> = own.map(|word| format!("+{word}")).collect();
+            Proj::from_proj_string(&own.join(" ")).map_err(|error| {
+                SqlError::not_supported(format!(
+                    "coordinate system \"{text}\" is not supported: {error}"
+                ))
+            })
+        };
+        let has_shift = words().any(|word| {
+            ["towgs84=", "datum=", "nadgrids="].iter().any(|own| word.starts_with(own))
+        });
+        Ok(Projection { bound: parse(true)?, bare: parse(false)?, has_shift })
+    }
+
+    fn of(text: &str) -> SqlResult<Rc<Projection>> {
+        KEPT.with_borrow_mut(|kept| {
+            if let Some((_, found)) = kept.iter().find(|(own, _)| own == text) {
+                return Ok(found.clone());
+            }
+            let projection = Rc::new(Projection::parse(text)?);
+            kept.insert(0, (text.to_owned(), projection.clone()));
+            kept.truncate(KEPT_MAX);
+            Ok(projection)
+        })
+    }
+}
+
+/// One end of a transformation.
+pub(crate) struct End {
+    projection: Rc<Projection>,
+    /// Known for a built-in system.
+    datum: Option<&'static str>,
+}
+
+impl End {
+    /// `None` unless the system is built in.
+    pub(crate) fn built_in(srid: i32) -> SqlResult<Option<End>> {
+        match find(srid) {
+            None => Ok(None),
+            Some(own) if own.definition.is_empty() => Err(SqlError::not_supported(format!(
+                "the coordinate system with SRID {srid} is not supported"
+            ))),
+            Some(own) => Ok(Some(End {
+                projection: Projection::of(own.definition)?,
+                datum: Some(own.datum),
+            })),
+        }
+    }
+
+    /// From a PROJ string, or a name such as `EPSG:4326`.
+    pub(crate) fn parse(text: &str) -> SqlResult<End> {
+        match named(text.trim().trim_start_matches("+init="))
+            .map(End::built_in)
+            .transpose()?
+            .flatten()
+        {
+            Some(end) => Ok(end),
+            None => Ok(End { projection: Projection::of(text)?, datum: None }),
+        }
+    }
+}
+
+/// The major and minor radius of a built-in system of longitude and latitude.
+pub(crate) fn axes(srid: i32) -> SqlResult<Option<(f64, f64)>> {
+    let end = End::built_in(srid)?.filter(|own| own.projection.bare.is_latlong());
+    Ok(end.map(|own| own.projection.bare.ellipse_parameters()))
+}
+
+/// The result has this SRID. Heights change only to and from geocentric systems.
+pub(crate) fn transform(mut shape: Shape, from: &End, to: &End, srid: i32) -> SqlResult<Shape> {
+    let (source, target) = match from.datum.zip(to.datum) {
+        Some((own, other)) if own == other => (&from.projection.bare, &to.projection.bare),
+        Some(_) if !from.projection.has_shift || !to.projection.has_shift => {
+            return Err(SqlError::not_supported(
+                "no shift is known between the datums of these coordinate systems",
+            ));
+        }
+        _ => (&from.projection.bound, &to.projection.bound),
+    };
+    let is_spatial = source.is_geocent() || target.is_geocent();
+
+    let moved = |at: Coord| {
+        if source.is_latlong() && at.y.abs() > 90.0 {
+            return Err(failed("transform: the latitude is out of range"));
+        }
+        let (x, y) =
+            if source.is_latlong() { (at.x.to_radians(), at.y.to_radians()) } else { (at.x, at.y) };
+        let result = transform_xyz(source, target, x, y, if is_spatial { at.z } else { 0.0 });
+        let (x, y, z) = result.map_err(|error| failed(format!("transform: {error}")))?;
+        let (x, y) = if target.is_latlong() { (x.to_degrees(), y.to_degrees()) } else { (x, y) };
+        Ok(Coord { x, y, z: if is_spatial { z } else { at.z }, m: at.m })
+    };
+
+    let (mut outcome, mut pulse) = (Ok(()), Pulse::default());
+    shape.body.each_coord_mut(&mut |at| {
+        if outcome.is_ok() {
+            outcome = pulse.beat(16).and_then(|()| moved(*at)).map(|own| *at = own);
+        }
+    });
+    outcome.map(|()| shape.with_srid(srid))
+}
