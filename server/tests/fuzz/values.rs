@@ -40,6 +40,7 @@ fn type_named(name: &str) -> Option<SqlType> {
 /// The inputs whose answers are recorded from PostgreSQL.
 fn recorded() -> Vec<Input> {
     define_pair();
+    spatial::install();
     let sample = |line: &str| {
         let mut fields = line.split('\t');
         let name = fields.next().filter(|name| type_named(name).is_some())?;

@@ -353,7 +353,7 @@ impl Frame {
     pub(crate) fn shared(self, other: Frame) -> SqlResult<Frame> {
         if self.srid != other.srid {
             let (own, other) = (self.srid, other.srid);
-            return Err(failed(format!("operation on mixed SRID geometries ({own} != {other})")));
+            return Err(failed(format!("the shapes have different SRIDs: {own} and {other}")));
         }
         Ok(Frame { has_z: self.has_z || other.has_z, has_m: self.has_m || other.has_m, ..self })
     }

@@ -14,7 +14,7 @@ const LONG_CRS: i32 = 4;
 const SHORT_CRS_UNLESS_WGS84: i32 = 8;
 
 fn malformed(what: &str) -> SqlError {
-    failed(format!("invalid GeoJSON representation: {what}"))
+    failed(format!("invalid GeoJSON: {what}"))
 }
 
 fn member<'a>(object: &'a Jsonb, name: &str) -> Option<&'a Jsonb> {

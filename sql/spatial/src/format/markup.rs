@@ -158,7 +158,7 @@ pub(crate) fn gml(shape: &Shape, style: &Gml<'_>) -> SqlResult<Option<String>> {
     let (dialect, options) = match style.version {
         2 => (Dialect::Gml2, style.options & !LATITUDE_FIRST),
         3 => (Dialect::Gml3, style.options),
-        _ => return Err(failed("only GML 2 and GML 3 are supported")),
+        _ => return Err(failed("the version of GML must be 2 or 3")),
     };
     let (frame, prefix) = (shape.frame.without_m(), prefixed(style.prefix)?);
     let writer = Writer { dialect, frame, decimals: style.decimals, options, prefix };

@@ -21,7 +21,7 @@ pub(crate) fn parse(text: &str) -> SqlResult<Shape> {
         Some((head, rest)) if head.eq_ignore_ascii_case("SRID=") => {
             let parts = rest.split_once(';');
             let parts = parts.and_then(|(srid, rest)| Some((srid.trim().parse().ok()?, rest)));
-            let (srid, rest) = parts.ok_or_else(|| failed("parse error - invalid geometry"))?;
+            let (srid, rest) = parts.ok_or_else(|| failed("invalid input syntax for a shape"))?;
             (Some(srid), rest)
         }
         _ => (None, text),

@@ -114,7 +114,7 @@ impl Reader<'_> {
             return Err(failed(format!("a {} cannot contain a {}", outer.name(), kind.name())));
         }
         if (own.has_z, own.has_m) != (frame.has_z, frame.has_m) {
-            return Err(failed("cannot mix dimensionality in a geometry"));
+            return Err(failed("all parts of a shape must have the same dimensions"));
         }
         self.body(kind, frame, depth + 1)
     }
@@ -135,10 +135,10 @@ pub(crate) fn read(bytes: &[u8]) -> SqlResult<Shape> {
 pub(crate) fn checked(shape: Shape) -> SqlResult<Shape> {
     let rings = || shape.body.polygons().into_iter().flatten();
     if shape.body.lines().iter().any(|line| line.len() < 2) || rings().any(|ring| ring.len() < 4) {
-        return Err(failed("geometry requires more points"));
+        return Err(failed("a line needs two points, and a ring four"));
     }
     if rings().any(|ring| !is_closed(ring)) {
-        return Err(failed("geometry contains non-closed rings"));
+        return Err(failed("a ring must end at its first point"));
     }
     Ok(shape)
 }

@@ -38,7 +38,7 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     fn error(&self) -> SqlError {
         let at = self.text.len() - self.rest.len();
-        failed("parse error - invalid geometry")
+        failed("invalid input syntax for a shape")
             .with_hint(format!("The error is at byte {at} of the text."))
     }
 
@@ -70,7 +70,7 @@ impl<'a> Reader<'a> {
     fn settle(&mut self, has: (bool, bool)) -> SqlResult<()> {
         match *self.has.get_or_insert(has) == has {
             true => Ok(()),
-            false => Err(failed("cannot mix dimensionality in a geometry")),
+            false => Err(failed("all parts of a shape must have the same dimensions")),
         }
     }
 

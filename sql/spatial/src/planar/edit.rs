@@ -16,7 +16,7 @@ pub(crate) fn common_frame(shapes: &[Shape]) -> SqlResult<Option<Frame>> {
 pub(crate) fn collect(shapes: Vec<Shape>) -> SqlResult<Option<Shape>> {
     let Some(frame) = common_frame(&shapes)? else { return Ok(None) };
     if shapes.iter().any(|own| own.frame != frame) {
-        return Err(failed("cannot mix dimensionality in a geometry"));
+        return Err(failed("all parts of a shape must have the same dimensions"));
     }
     Ok(Some(frame.with(Body::collection(shapes.into_iter().map(|own| own.body).collect()))))
 }

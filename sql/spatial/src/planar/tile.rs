@@ -15,13 +15,13 @@ pub(crate) fn envelope(world: Rect, zoom: i32, [x, y]: [i32; 2], margin: f64) ->
     if world.width() <= 0.0 || world.height() <= 0.0 {
         return Err(failed("the bounds of the tiles have no area"));
     } else if !(0..32).contains(&zoom) {
-        return Err(failed(format!("invalid tile zoom value, {zoom}")));
+        return Err(failed(format!("zoom level {zoom} is not between 0 and 31")));
     } else if margin < -0.5 {
         return Err(failed("the margin must not be less than -50%"));
     }
     let tiles = f64::from(1_u32 << zoom);
     if let Some(own) = [x, y].into_iter().find(|own| !(0.0..tiles).contains(&f64::from(*own))) {
-        return Err(failed(format!("invalid tile number, {own}")));
+        return Err(failed(format!("there is no tile {own} at this zoom level")));
     }
 
     let (x, y, width, height) =

@@ -79,11 +79,7 @@ pub(super) fn both<T>(
 }
 
 fn tolerance(a: &Arguments<'_>) -> SqlResult<f64> {
-    if a.float(2) < 0.0 {
-        Err(failed("tolerance cannot be less than zero"))
-    } else {
-        Ok(a.float(2))
-    }
+    if a.float(2) < 0.0 { Err(failed("the distance must not be negative")) } else { Ok(a.float(2)) }
 }
 
 /// SRIDs do not count. `if_empty` is the answer for two empty shapes.

@@ -28,7 +28,7 @@ pub(super) fn encode(code: Oid, words: &[String]) -> SqlResult<i32> {
         None if wkt::CURVED.iter().any(|own| own.eq_ignore_ascii_case(name)) => {
             return Err(not_linear());
         }
-        None => return Err(invalid(format!("invalid geometry type modifier: {word}"))),
+        None => return Err(invalid(format!("there is no kind of shape named {word}"))),
     };
 
     let mut srid = srid.ok_or_else(|| invalid("an SRID is an integer"))?;
@@ -60,7 +60,7 @@ pub(super) fn fit(value: Bytes, typmod: i32) -> SqlResult<Bytes> {
     let ((wanted, column), (kind, frame)) = (decode(typmod), wkb::header(&value)?);
     if column.srid != 0 && frame.srid != 0 && column.srid != frame.srid {
         return Err(invalid(format!(
-            "Geometry SRID ({}) does not match column SRID ({})",
+            "the shape has SRID {}, and the column {}",
             frame.srid, column.srid
         )));
     }
@@ -68,7 +68,7 @@ pub(super) fn fit(value: Bytes, typmod: i32) -> SqlResult<Bytes> {
         wanted == Some(Kind::Point) && kind == Kind::MultiPoint && wkb::rect(&value)?.is_none();
     if let Some(wanted) = wanted.filter(|own| *own != kind && !is_no_point) {
         return Err(invalid(format!(
-            "Geometry type ({}) does not match column type ({})",
+            "the shape is a {}, and the column takes a {}",
             kind.name(),
             wanted.name()
         )));
@@ -77,9 +77,8 @@ pub(super) fn fit(value: Bytes, typmod: i32) -> SqlResult<Bytes> {
         [('Z', column.has_z, frame.has_z), ('M', column.has_m, frame.has_m)]
     {
         if is_wanted != is_there {
-            let (has, lacks) =
-                if is_wanted { ("Column", "geometry") } else { ("Geometry", "column") };
-            return Err(invalid(format!("{has} has {letter} dimension but {lacks} does not")));
+            let (has, lacks) = if is_wanted { ("column", "shape") } else { ("shape", "column") };
+            return Err(invalid(format!("the {has} has {letter}, and the {lacks} has not")));
         }
     }
 
