@@ -25,6 +25,7 @@ mod subscription;
 mod systemd;
 mod time_slices;
 mod timers;
+mod traces;
 
 use ::cli::{self, exit, import, remote, signals, stores, tls};
 use cli::{

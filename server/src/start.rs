@@ -15,6 +15,7 @@ use crate::security::Security;
 use crate::settings::Settings;
 use crate::signals::{self, StopSignal};
 use crate::tls::ExpiryMetric;
+use crate::traces::{self, SpanCounts};
 use node::{Node, PanicPolicy, Readiness, Supervisor};
 use rustix::fs::Mode;
 use std::sync::Arc;
@@ -112,6 +113,7 @@ struct Services {
     sessions: Handle,
     supervisor: Arc<Supervisor>,
     observed: Arc<Observed>,
+    spans: SpanCounts,
     /// Tells SQL connections to end.
     stop: watch::Sender<bool>,
 }
@@ -125,6 +127,8 @@ impl Services {
             Supervisor::new(Arc::new(RealClock::new(Handle::current())), PanicPolicy::Restart);
         let mut metrics = Metrics::new();
         metrics.show_loops(supervisor.clone());
+        let spans = SpanCounts::default();
+        metrics.show_spans(&spans);
         if let Some(certificates) = &security.certificates {
             metrics.show_expiry(ExpiryMetric(certificates.clone()));
         }
@@ -132,7 +136,7 @@ impl Services {
         let observed =
             Arc::new(Observed::new(Arc::new(metrics), &settings, security.certificates.clone()));
         let stop = watch::Sender::new(false);
-        Services { settings, security, files, sessions, supervisor, observed, stop }
+        Services { settings, security, files, sessions, supervisor, observed, spans, stop }
     }
 
     /// HTTP answers during the start, so that it can be observed. The start may also wait for new certificates.
@@ -187,6 +191,7 @@ impl Services {
     /// Lets clients in.
     fn serve(&self, process: &Process, sql: Option<Listeners>) -> Option<Serving> {
         let server = process.node.engine.clone().map(|engine| {
+            traces::start(&engine, &self.settings, self.spans.clone(), &self.supervisor);
             let (security, metrics) = (self.security.clone(), self.observed.metrics.clone());
             Arc::new(PgServer::new(engine, &self.settings, security, self.files, metrics))
         });

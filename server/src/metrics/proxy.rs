@@ -41,6 +41,20 @@ impl Metrics {
         self.proxy.login_failures.get_or_create(&LoginLabels { reason }).inc();
     }
 
+    pub(crate) fn show_spans(&mut self, counts: &crate::traces::SpanCounts) {
+        let registry = role(&mut self.registry, "proxy");
+        registry.register(
+            "spans_sent",
+            "Spans that the collector of traces has taken",
+            counts.sent.clone(),
+        );
+        registry.register(
+            "spans_dropped",
+            "Spans that found the queue full, or were not taken",
+            counts.dropped.clone(),
+        );
+    }
+
     /// Adds the end of the node's certificate.
     pub(crate) fn show_expiry(&mut self, expiry: ExpiryMetric) {
         role(&mut self.registry, "node").register_collector(Box::new(expiry));

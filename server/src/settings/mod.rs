@@ -118,6 +118,10 @@ pub(crate) struct Settings {
     pub upgrade_after_s: u64,
     /// Bearer token that opens the debug endpoints to other addresses than those of `sql_trust`; empty: none.
     pub http_token: String,
+    /// Where spans are posted, by OTLP over HTTP; empty: nothing is traced.
+    pub traces_url: String,
+    /// The bearer token for that address; empty: none.
+    pub traces_token: Secret,
     /// For tests: the moment of a commit at which the process ends; empty: none.
     pub failpoint: String,
     /// Names of variables that begin like those of settings, but are none.
@@ -335,6 +339,11 @@ impl Settings {
         for (name, address) in addresses.into_iter().chain(self.join.iter().map(|a| ("join", a))) {
             check_address(name, address)?;
         }
+
+        if !self.traces_url.is_empty() {
+            crate::traces::collector(&self.traces_url)
+                .map_err(|wrong| SettingsError(wrong.into()))?;
+        }
         Ok(())
     }
 
@@ -428,6 +437,8 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("version_max", "0"),
     ("upgrade_after_s", "86400"),
     ("http_token", ""),
+    ("traces_url", ""),
+    ("traces_token", ""),
     ("failpoint", ""),
 ];
 

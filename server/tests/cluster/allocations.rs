@@ -18,7 +18,7 @@ const LIMITS: [(&str, u64, u64); 5] = [
 /// A run of this length shows what connecting and planning cost.
 const WARM_UP: u64 = 20;
 
-fn counter(cluster: &Cluster) -> u64 {
+pub(crate) fn counter(cluster: &Cluster) -> u64 {
     let text = crate::http::ask(cluster.nodes[0].http, "GET /metrics", "").1;
     let line = text.lines().find(|line| line.starts_with("sharddb_memory_allocations_total"));
     line.and_then(|line| line.rsplit(' ').next()?.parse().ok()).expect("the metric")

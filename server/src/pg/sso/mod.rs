@@ -49,7 +49,7 @@ pub(super) struct Identity {
 }
 
 /// The clients of LDAP and HTTP take their cryptography from the process.
-fn install_tls_provider() {
+pub(crate) fn install_tls_provider() {
     // It fails if there is one already.
     let _ = Arc::unwrap_or_clone(::cli::tls::provider()).install_default();
 }

@@ -7,6 +7,7 @@ pub(crate) mod events;
 pub(crate) mod fingerprint;
 pub mod sessions;
 pub mod statements;
+pub mod traces;
 
 pub(crate) use fingerprint::Fingerprint;
 pub use sessions::SessionReport;

@@ -188,6 +188,8 @@ pub struct Statement {
     pub(crate) declared: Vec<Oid>,
     /// Made by PREPARE, for `pg_prepared_statements`.
     pub is_from_sql: bool,
+    /// Its text asks for spans, in a comment that the shared part may lack.
+    pub(crate) is_sampled: bool,
     /// When it got its name, microseconds since 2000.
     pub prepared: i64,
     /// The `types_key` of the session at its Parse message.
@@ -248,6 +250,7 @@ impl Statement {
             text,
             declared,
             is_from_sql: false,
+            is_sampled: false,
             prepared: 0,
             parsed_under: None,
             fields: OnceLock::new(),

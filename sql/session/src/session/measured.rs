@@ -1,4 +1,4 @@
-//! What `pg_stat_statements` and the log learn of a statement.
+//! What `pg_stat_statements`, the log and traces learn of a statement.
 
 use super::Session;
 use crate::audit::{Scope, redact};
@@ -9,6 +9,7 @@ use crate::monitor::ddl_log::DdlEntry;
 use crate::monitor::sessions::{self, Wait};
 use crate::monitor::statements::Measurement;
 use crate::monitor::statements::redaction::redacted;
+use crate::monitor::traces::{Span, Traced};
 use crate::prepare::classify::Class;
 use crate::prepare::prepared::{SharedStatement, Statement};
 use crate::state::guc::{Identity, LogStatement, Logging};
@@ -158,16 +159,57 @@ impl Session {
             }
 
             let measurement = Measurement { millis, rows: self.rows, costs: begun.costs, failure };
+            let span = self
+                .engine()
+                .spans
+                .get()
+                .and_then(|_| self.span(begun.role, took, statement, &measurement));
             match &mut self.shadowing {
                 Some(own) => {
-                    own.measured.push((begun.role, statement.shared().clone(), measurement))
+                    own.measured.push((begun.role, statement.shared().clone(), measurement, span))
                 }
                 None => {
+                    self.export(span);
                     let sample = statement.sample().and(Some(&*statement.text));
                     self.record(begun.role, statement, sample, measurement);
                     self.engine().statement_statistics.count_reads(begun.costs.reads);
                 }
             }
+        }
+    }
+
+    /// The span of a statement that has just ended, if its client has asked for one.
+    #[inline(never)]
+    fn span(
+        &self,
+        role: catalog::Oid,
+        took: Duration,
+        statement: &Statement,
+        measurement: &Measurement,
+    ) -> Option<Box<Span>> {
+        let parent = Traced::of(&self.info.activity.lock().query)?.parent?;
+        let (fingerprint, catalog) = (statement.fingerprint(), self.engine().catalog().current());
+        Some(Box::new(Span {
+            parent,
+            begun: self.clock().wall_micros().saturating_sub(took.as_micros() as u64),
+            took,
+            operation: statement.ast.as_ref()?.tag(),
+            text: redacted(&fingerprint.text),
+            query_id: fingerprint.id,
+            database: self.shared.database_name.clone(),
+            role: catalog.role(role).map(|own| own.name.clone()).unwrap_or_default(),
+            rows: measurement.rows,
+            costs: measurement.costs,
+            failure: measurement.failure,
+            is_delegated: self.shadowing.is_some(),
+        }))
+    }
+
+    pub(super) fn export(&self, span: Option<Box<Span>>) {
+        if let Some(span) = span
+            && let Some(sink) = self.engine().spans.get()
+        {
+            sink(*span);
         }
     }
 

@@ -3,6 +3,7 @@
 use super::Session;
 use crate::common::api::StatementDescription;
 use crate::common::sink::Field;
+use crate::monitor::traces::Traced;
 use crate::prepare::classify::Class;
 use crate::prepare::planning::{CachedPlan, plan_single};
 use crate::prepare::prepared::{Statement, inner_query};
@@ -49,18 +50,42 @@ impl Session {
         self.check_new(name, params)?;
 
         let sql = self.standard_text(sql)?;
+        let Some(traced) = Traced::of(&sql) else {
+            return self.read_statement(name, &sql, params).await.map(Arc::new);
+        };
 
+        // The positions of errors and the audit log need the client's own text, and only plans are cached.
+        let mut plain = None;
+        if !self.shared.identity().is_audited {
+            let read =
+                Box::pin(self.read_statement(name, &sql.slice_ref(traced.sql), params)).await;
+            plain = read.ok().filter(|statement| statement.class == Class::Plan);
+        }
+        let mut statement = match plain {
+            Some(statement) => statement,
+            None => Box::pin(self.read_statement(name, &sql, params)).await?,
+        };
+        (statement.is_sampled, statement.text) = (traced.parent.is_some(), sql.clone());
+        Ok(Arc::new(statement))
+    }
+
+    async fn read_statement(
+        &mut self,
+        name: &str,
+        sql: &ByteString,
+        params: &[Oid],
+    ) -> SqlResult<Statement> {
         // `pg_prepared_statements` shows the time. The unnamed statement is not listed there.
         let prepared = if name.is_empty() { 0 } else { self.now_micros() };
         let parsed_under = Some(self.shared.guc.lock().derived().types_key);
 
         // A text that was prepared before, in whatever session, is not parsed again.
-        if let Some(mut known) = self.known_text(&sql, params) {
+        if let Some(mut known) = self.known_text(sql, params) {
             (known.prepared, known.parsed_under) = (prepared, parsed_under);
-            return Ok(Arc::new(known));
+            return Ok(known);
         }
 
-        let mut parsed = self.parse_text(&sql).await?;
+        let mut parsed = self.parse_text(sql).await?;
         if parsed.len() > 1 {
             return Err(SqlError::new(
                 sqlstate::SYNTAX_ERROR,
@@ -79,8 +104,8 @@ impl Session {
         // After an error, a block takes only the statements that end it.
         self.check_not_failed(&statement)?;
 
-        self.plan_new(&sql, params, &mut statement)?;
-        Ok(Arc::new(statement.into_inner()))
+        self.plan_new(sql, params, &mut statement)?;
+        Ok(statement.into_inner())
     }
 
     /// Whether a statement can get this name, and its parameters these types.

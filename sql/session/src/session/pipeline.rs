@@ -205,7 +205,11 @@ impl Session {
         check_result_formats(&bind.result_formats, fields.as_deref()).ok()?;
 
         let step = Step {
-            sql: Blob(statement.sql.as_bytes().clone()),
+            sql: Blob(
+                if statement.is_sampled { &statement.text } else { &statement.sql }
+                    .as_bytes()
+                    .clone(),
+            ),
             declared: statement.declared.clone(),
             signature: signature(&types, fields.as_deref()),
             formats: bind.param_formats.clone(),

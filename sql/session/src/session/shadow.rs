@@ -8,6 +8,7 @@ use crate::delegation::shadow::{Run, Shadow};
 use crate::delegation::{Decline, Request, RequestId, Response, reserve};
 use crate::execute::ending::begin_transaction;
 use crate::monitor::statements::Measurement;
+use crate::monitor::traces::Span;
 use crate::prepare::classify::{Class, classify};
 use crate::prepare::prepared::{SharedStatement, Statement};
 use crate::routine::functions::sequence;
@@ -75,8 +76,11 @@ pub(super) struct Shadowing {
     path: Vec<Oid>,
     timeout: Option<Duration>,
     /// For `sharddb.statements`, unless the gateway runs them again.
-    pub(super) measured: Vec<(Oid, Arc<SharedStatement>, Measurement)>,
+    pub(super) measured: Vec<Measured>,
 }
+
+/// A statement with its role.
+type Measured = (Oid, Arc<SharedStatement>, Measurement, Option<Box<Span>>);
 
 /// Lists a request as running until it is dropped.
 struct Running<'a>(&'a Shadows, RequestId);
@@ -388,11 +392,12 @@ impl ShadowSession {
 
         // The first statement has waited for the request itself.
         let mut hop = 1;
-        for (role, statement, mut measure) in
+        for (role, statement, mut measure, span) in
             session.shadowing.take().into_iter().flat_map(|own| own.measured)
         {
             measure.costs.round_trips += std::mem::take(&mut hop);
             measure.costs.reads = measure.costs.reads.delegated();
+            session.export(span.map(|own| Box::new(Span { costs: measure.costs, ..*own })));
             session.record(role, &statement, statement.sample(), measure);
         }
         shared.engine.unregister(shared.session_id);

@@ -4,6 +4,7 @@
 use super::Session;
 use crate::common::sink::RowSink;
 use crate::execute::job::Output;
+use crate::monitor::traces::Traced;
 use crate::prepare::classify::Class;
 use crate::prepare::prepared::Statement;
 use crate::prepare::text::missing_parameter;
@@ -72,7 +73,8 @@ impl Session {
         self.follow_read_at().await;
 
         // The same statement may have a plan already, with other constants.
-        if let Some((statement, params)) = self.known_shape(&sql) {
+        let plain = Traced::of(&sql).map_or(&*sql, |traced| traced.sql);
+        if let Some((statement, params)) = self.known_shape(plain) {
             let alone = self.is_idle();
             self.run(&statement, &params, Output::SIMPLE, alone, sink).await?;
             return sink.ready().await;

@@ -104,6 +104,8 @@ pub struct Engine {
     pub search_files: OnceLock<SearchFiles>,
     pub memory_account: OnceLock<MemoryAccount>,
     pub log_losses: OnceLock<&'static LogLosses>,
+    /// Set if statements are traced.
+    pub spans: OnceLock<crate::monitor::traces::SpanSink>,
 }
 
 fn without_network() -> SqlError {
@@ -140,6 +142,7 @@ impl Engine {
             servers: OnceLock::new(),
             remote_connections: Arc::default(),
             log_losses: OnceLock::new(),
+            spans: OnceLock::new(),
             client: env.client,
             clock: env.clock,
             node: env.node,
