@@ -215,17 +215,6 @@ EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF, SUMMARY OFF) CREATE TABLE t AS SELECT 1
 --   PostgreSQL: Result (actual rows=1 loops=1)
 --   ShardDB:    ERROR:  0A000
 
--- | what event triggers are told of CREATE EXTENSION | a command for each of its objects | one command with all of them |
-CREATE TABLE told (tag text);
-CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO public.told VALUES (TG_TAG); END $$;
-CREATE EVENT TRIGGER note ON ddl_command_end EXECUTE FUNCTION note(); CREATE EXTENSION lo; DROP EVENT TRIGGER note;
-SELECT tag FROM told ORDER BY 1;
---   PostgreSQL: CREATE DOMAIN
---   PostgreSQL: CREATE EXTENSION
---   PostgreSQL: CREATE FUNCTION
---   PostgreSQL: CREATE FUNCTION
---   ShardDB:    CREATE EXTENSION
-
 -- | a child's generated column after the parent's has gone with a column that the child keeps; after `ALTER TABLE ONLY parent DROP` also a check | still counts as inherited | is the child's own |
 CREATE TABLE t (a int, b int GENERATED ALWAYS AS (a) STORED); CREATE TABLE child () INHERITS (t); SET client_min_messages = warning; ALTER TABLE ONLY t DROP a CASCADE;
 SELECT attislocal FROM pg_attribute WHERE attrelid = 'child'::regclass AND attname = 'b';

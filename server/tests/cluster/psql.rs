@@ -68,7 +68,7 @@ fn fresh_database(url: &str, name: &str) -> String {
 }
 
 /// Fails with the first lines that differ from the recorded ones.
-fn compare(url: &str, name: &str) {
+pub(crate) fn compare(url: &str, name: &str) {
     let expected = std::fs::read_to_string(path(&format!("{name}.out"))).expect("recorded");
     let shown = session(&fresh_database(url, name), name);
     let differs = expected.lines().zip(shown.lines()).position(|(a, b)| a != b);
@@ -110,7 +110,11 @@ fn record() {
     let newer = Postgres::start_18();
     let sessions = SESSIONS.into_iter().map(|name| (name, &postgres));
     for (name, postgres) in sessions.chain(newer.iter().map(|newer| (NEWER, newer))) {
-        let shown = session(&fresh_database(&postgres.url(), name), name);
-        std::fs::write(path(&format!("{name}.out")), shown).expect("recorded");
+        record_from(postgres, name);
     }
+}
+
+pub(crate) fn record_from(postgres: &Postgres, name: &str) {
+    let shown = session(&fresh_database(&postgres.url(), name), name);
+    std::fs::write(path(&format!("{name}.out")), shown).expect("recorded");
 }

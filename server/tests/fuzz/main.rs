@@ -5,6 +5,7 @@
 
 mod allocator;
 mod backups;
+mod extensions;
 mod input;
 mod messages;
 mod mutator;

@@ -138,6 +138,37 @@ fn the_layout_of_a_schema_is_kept() {
     assert_eq!(Descriptor::Schema(sample_schema().into()).encode(), expected);
 }
 
+#[test]
+fn the_layouts_of_extensions_are_kept() {
+    use crate::record::assert_kept_bytes;
+    let header = Header { name: "e".into(), ..Header::default() };
+    let extension = Extension {
+        header: header.clone(),
+        is_stored: true,
+        is_relocatable: true,
+        requires: vec![7],
+        dumped: vec![(8, "w".into())],
+        initial_acls: vec![InitialAcl { object: 9, ..InitialAcl::default() }],
+        ..Extension::default()
+    };
+    let fields = b"\x04\x01\x01\x05\x01\x01\x06\x02\x01\x07\x07\x04\x01\x08\x01w\x08\x05\x01\x01\x01\x09\0\0";
+    assert_kept_bytes(&extension, &[b"\x01\x05\x03\x02\x01e\0", &fields[..]].concat());
+
+    // A frame of zstd with one raw block.
+    let archive = b"\x28\xb5\x2f\xfd\x20\x03\x19\0\0\x01\x01;";
+    let (controls, scripts) = (vec![("c".into(), "t".into())], vec!["s".into()]);
+    let stored = StoredExtension {
+        header,
+        controls,
+        scripts,
+        archive: archive[..].into(),
+        ..StoredExtension::default()
+    };
+    let fields = b"\x01\x05\x03\x02\x01e\0\x02\x05\x01\x01c\x01t\x03\x03\x01\x01s\x04\x0d\x0c";
+    assert_kept_bytes(&stored, &[&fields[..], archive, b"\0"].concat());
+    assert_eq!(stored.unpack().unwrap(), [";"]);
+}
+
 /// What a newer program has added survives a change by this one, in the object itself and in its
 /// parts.
 #[test]

@@ -115,7 +115,10 @@ impl Ddl<'_> {
     async fn create_server(&mut self, create: &CreateServer) -> SqlResult<()> {
         let name = match self.free_foreign_name(ForeignKind::Server, &create.name) {
             Ok(name) => name,
-            Err(taken) => return self.skip_if_not_exists(taken, create.if_not_exists),
+            Err(taken) => {
+                let existing = self.foreign_named(ForeignKind::Server, &fold(&create.name))?;
+                return self.skip_existing(existing, taken, create.if_not_exists);
+            }
         };
         let wrapper = self.foreign_named(ForeignKind::Wrapper, &fold(&create.wrapper))?;
         self.view().need_of(wrapper, right::USAGE)?;

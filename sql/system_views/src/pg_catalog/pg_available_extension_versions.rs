@@ -25,7 +25,7 @@ source! {
         trusted => yes(found.control.is_trusted),
         relocatable => yes(found.control.is_relocatable),
         schema => opt_text(found.control.schema.as_deref()),
-        requires => array_or_null(NAME, found.control.requires.iter().map(|own| text(own)).collect()),
+        requires => array_or_null(NAME, found.control.requires.iter().map(text).collect()),
         comment => opt_text(found.control.comment.as_deref()),
     }
 }

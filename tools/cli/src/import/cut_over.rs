@@ -27,6 +27,10 @@ impl Import {
             )));
         }
 
+        self.target.query("BEGIN; SET LOCAL session_replication_role = replica").await?;
+        self.copy_extension_rows().await?;
+        self.target.query("COMMIT").await?;
+
         let sequences = self.set_sequences().await?;
         for view in self.filled_views().await? {
             match self.refresh(&view).await {
@@ -122,22 +126,22 @@ impl Import {
             .await?;
 
         for name in &sequences {
-            let [value, is_called] = self
-                .source
-                .rows(&format!("SELECT last_value, is_called FROM {name}"))
-                .await?
-                .pop()
-                .unwrap_or_default();
-            self.target
-                .query(&format!(
-                    "SELECT setval({}, {}, {})",
-                    literal(name),
-                    literal(&value),
-                    literal(&is_called)
-                ))
-                .await?;
+            self.set_sequence(name).await?;
         }
         Ok(sequences.len())
+    }
+
+    pub(super) async fn set_sequence(&mut self, name: &str) -> SqlResult<()> {
+        let state =
+            self.source.rows(&format!("SELECT last_value, is_called FROM {name}")).await?.pop();
+        let [value, is_called] = state.unwrap_or_default();
+        let set = format!(
+            "SELECT setval({}, {}, {})",
+            literal(name),
+            literal(&value),
+            literal(&is_called)
+        );
+        self.target.query(&set).await.map(drop)
     }
 
     /// `pg_dump` has made each view after those that it reads.

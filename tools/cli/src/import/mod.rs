@@ -8,6 +8,7 @@ mod cut_over;
 mod database;
 mod definitions;
 mod dump;
+mod extensions;
 mod rehearsal;
 mod roles;
 mod source;

@@ -43,6 +43,7 @@ impl Import {
             })?;
         }
 
+        self.copy_extension_rows().await?;
         if let Some(line) = self.compare().await?.1.first() {
             return Err(Failure::new(format!("rows would change in the move: {line}")));
         }

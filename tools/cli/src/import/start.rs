@@ -80,7 +80,10 @@ impl Import {
         let mut lacking = roles.unsupported;
         self.target.query("BEGIN; SAVEPOINT trial").await?;
         self.set_version().await?;
+        self.install_extensions().await?;
+        self.keep_extension_versions(&mut schema).await?;
         lacking.extend(self.define(&[roles.before, schema, roles.after].concat(), false).await?);
+        lacking.extend(self.missing_extension_tables().await?);
         self.pin_search_paths(true).await?;
 
         self.target.query("RELEASE trial; SAVEPOINT later; SAVEPOINT trial").await?;

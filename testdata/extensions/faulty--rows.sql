@@ -1,0 +1,2 @@
+CREATE TABLE half (k int PRIMARY KEY);
+INSERT INTO half VALUES (1), (1);

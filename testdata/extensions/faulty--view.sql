@@ -1,0 +1,1 @@
+CREATE OR REPLACE VIEW planted_view AS SELECT 1 AS a;

@@ -1,0 +1,5 @@
+CREATE TEMPORARY TABLE kept AS TABLE history;
+CREATE TABLE IF NOT EXISTS note ();
+DROP FUNCTION unchecked;
+INSERT INTO history SELECT '1.1', count(*) FROM kept;
+DROP TABLE kept;

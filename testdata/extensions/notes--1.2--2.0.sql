@@ -1,0 +1,2 @@
+ALTER TABLE note ADD title citext;
+INSERT INTO history VALUES ('2.0', 'by way of 1.2');
