@@ -102,7 +102,7 @@ async fn the_command_takes_only_plain_sql_and_only_from_superusers() {
     );
     for (names, texts, code) in [
         ("{e.control}", "'', ''", "22023"),
-        ("{e.control}", "''", "22023"),
+        ("{e.control}", "''", "58P01"),
         ("{e--1.sql}", "''", "58P01"),
         ("{e.control,f--1.sql}", "'', ''", "22023"),
         (both, "'include other', ''", "42601"),

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// The cluster takes less than this of one extension.
-const READ_BYTES_MAX: u64 = 64 << 20;
+const READ_BYTES_MAX: u64 = 33 << 20;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ExtensionAction {
@@ -18,7 +18,7 @@ pub(crate) enum ExtensionAction {
     Install {
         /// The folder with the control files, such as /usr/share/postgresql/15/extension.
         dir: PathBuf,
-        /// Only these extensions [default: all that are neither built in nor written in C].
+        /// Only these extensions [default: all there that the cluster can take].
         names: Vec<String>,
         #[command(flatten)]
         server: ServerArgs,
@@ -57,10 +57,8 @@ async fn install(connection: &mut Connection, dir: &Path, named: &[String]) -> R
 
     let (mut installed, mut failures) = (0, Vec::new());
     for name in names {
-        let stored =
-            async { connection.query(&install_statement(name, &read_files(dir, name)?)).await };
-        match stored.await {
-            Ok(_) => {
+        match store(connection, dir, name).await {
+            Ok(()) => {
                 installed += 1;
                 print_line(&format!("installed {name}"));
             }
@@ -80,9 +78,26 @@ async fn install(connection: &mut Connection, dir: &Path, named: &[String]) -> R
     if failures.is_empty() { Ok(()) } else { Err(Failure::new(failures.join("; "))) }
 }
 
-/// True if an extension is built in or needs C.
+async fn store(connection: &mut Connection, dir: &Path, name: &str) -> SqlResult<()> {
+    let mut files = read_files(dir, name);
+
+    // Without files the cluster still tells if it has the extension built in.
+    if files.as_ref().is_err_and(|error| error.code == sqlstate::PROGRAM_LIMIT_EXCEEDED)
+        && let Err(error) = connection.query(&install_statement(name, &[])).await
+        && error.code == sqlstate::DUPLICATE_OBJECT
+    {
+        files = Err(error);
+    }
+    connection.query(&install_statement(name, &files?)).await.map(drop)
+}
+
+/// True if an extension is built in, needs C, is too large, or has no script that installs it.
 fn is_of_another_kind(error: &SqlError) -> bool {
-    [sqlstate::DUPLICATE_OBJECT, sqlstate::FEATURE_NOT_SUPPORTED].contains(&error.code)
+    use sqlstate::{
+        DUPLICATE_OBJECT, FEATURE_NOT_SUPPORTED, PROGRAM_LIMIT_EXCEEDED, UNDEFINED_FILE,
+    };
+    [DUPLICATE_OBJECT, FEATURE_NOT_SUPPORTED, PROGRAM_LIMIT_EXCEEDED, UNDEFINED_FILE]
+        .contains(&error.code)
 }
 
 async fn remove(connection: &mut Connection, names: &[String]) -> Result<(), Failure> {
@@ -98,7 +113,7 @@ pub(crate) fn install_statement(name: &str, files: &[(String, String)]) -> Strin
     let (names, texts): (Vec<String>, Vec<String>) =
         files.iter().map(|(file, text)| (literal(file), literal(text))).unzip();
     format!(
-        "SELECT sharddb.install_extension({}, ARRAY[{}], ARRAY[{}])",
+        "SELECT sharddb.install_extension({}, ARRAY[{}]::text[], ARRAY[{}]::text[])",
         literal(name),
         names.join(", "),
         texts.join(", ")
@@ -141,9 +156,10 @@ fn read_text(path: &Path, left: &mut u64) -> SqlResult<String> {
     let read =
         std::fs::File::open(path).and_then(|file| file.take(*left + 1).read_to_end(&mut bytes));
     let read = read.map_err(|error| unreadable(path, error))?;
-    *left = left
-        .checked_sub(read as u64)
-        .ok_or_else(|| unreadable(path, "the extension's files are too large"))?;
+    *left = left.checked_sub(read as u64).ok_or_else(|| {
+        let message = format!("{}: the files of this extension are too large", path.display());
+        SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, message)
+    })?;
 
     let text = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
     text.ok_or_else(|| unreadable(path, "it is no text in UTF-8"))

@@ -2,7 +2,7 @@
 
 use super::{Request, wanted_version};
 use crate::Ddl;
-use catalog::{Descriptor, Extension, Oid};
+use catalog::{DependencyKind, Descriptor, Extension, Oid};
 use grammar::ast::Ident;
 use grammar::utility::ExtensionChange;
 use sql::common::missing::no_object;
@@ -126,6 +126,11 @@ impl Ddl<'_> {
         for member in view.catalog.extension_members(extension.oid) {
             let schema = member.header().schema;
             if schema == extension.schema {
+                // The members of a built-in script follow their extension.
+                if member.header().dependencies.iter().any(|own| own.kind == DependencyKind::Member)
+                {
+                    view.need_owner(member.oid())?;
+                }
                 moved.insert(member.oid());
                 moved.extend(self.sequences_of(member.oid()));
             } else if schema != 0 && extension.is_stored {

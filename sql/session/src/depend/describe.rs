@@ -21,7 +21,7 @@ pub fn describe(view: &StatementContext, graph: &Graph, address: Address) -> Opt
             let function = routine::find(view, address.oid)?;
             Some(format!("function {}", function.signature(view)))
         }
-        OPERATOR => Some(operator(view.catalog.get::<Operator>(address.oid)?)),
+        OPERATOR => Some(operator(view, view.catalog.get::<Operator>(address.oid)?)),
         OPERATOR_CLASS | super::OPERATOR_FAMILY => {
             let found = view.operator_class(address.oid)?;
             let kind = if address.class == OPERATOR_CLASS { "class" } else { "family" };
@@ -106,10 +106,17 @@ fn published(view: &StatementContext, entry: Oid) -> Option<String> {
 }
 
 /// `operator +(integer,integer)`.
-fn operator(operator: &Operator) -> String {
+fn operator(view: &StatementContext, operator: &Operator) -> String {
     // A prefix operator has no left operand.
     let shown = |ty: Oid| if ty == 0 { "NONE".to_owned() } else { types::sql_name(ty) };
-    format!("operator {}({},{})", operator.name, shown(operator.left), shown(operator.right))
+    let schema = view.catalog.schema(operator.schema).filter(|own| !view.path.contains(&own.oid));
+    let schema = schema.map(|own| format!("{}.", view.quoted(&own.name))).unwrap_or_default();
+    format!(
+        "operator {schema}{}({},{})",
+        operator.name,
+        shown(operator.left),
+        shown(operator.right)
+    )
 }
 
 fn cast(cast: &Cast) -> String {

@@ -23,8 +23,11 @@ pub(crate) fn sending_notices<T>(
     let mut due: Option<BoxFuture<'static, ()>> = None;
     poll_fn(move |cx| {
         let polled = work.as_mut().poll(cx);
+
+        // The script of an extension has its own `client_min_messages`, which is not for earlier notices.
         while polled.is_pending()
             && shared.notices.lock().len() > shared.notices_sent.load(Ordering::Relaxed)
+            && shared.running_script().is_none()
         {
             if due
                 .get_or_insert_with(|| shared.engine.clock().sleep(DELAY))

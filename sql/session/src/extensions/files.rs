@@ -43,7 +43,8 @@ pub fn checked_files(name: &str, files: Vec<(String, String)>) -> SqlResult<Stor
         .collect();
     if installing.is_empty() {
         let version = default.map(|own| format!(" for version \"{own}\"")).unwrap_or_default();
-        return Err(invalid(format!("extension \"{name}\" has no installation script{version}")));
+        let message = format!("extension \"{name}\" has no installation script{version}");
+        return Err(SqlError::new(sqlstate::UNDEFINED_FILE, message));
     }
 
     let installing: Vec<String> = installing.into_keys().collect();
