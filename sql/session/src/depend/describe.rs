@@ -7,8 +7,9 @@ use super::{
     STATISTICS, SUBSCRIPTION, TRIGGER, TYPE, UNKNOWN,
 };
 use crate::deparse::routine;
+use crate::resolve::reg;
 use crate::resolve::statement_context::StatementContext;
-use catalog::{Cast, Descriptor, Oid, Operator, Relation, StatisticsObject, Table, Type, TypeBody};
+use catalog::{Cast, Descriptor, Oid, Relation, StatisticsObject, Table, Type, TypeBody};
 use grammar::utility::definition::DefinedKind;
 
 /// `column a of table t`, `constraint c on table t`, `view v`.
@@ -21,7 +22,9 @@ pub fn describe(view: &StatementContext, graph: &Graph, address: Address) -> Opt
             let function = routine::find(view, address.oid)?;
             Some(format!("function {}", function.signature(view)))
         }
-        OPERATOR => Some(operator(view, view.catalog.get::<Operator>(address.oid)?)),
+        OPERATOR => {
+            Some(format!("operator {}", reg::name(view, types::oid::REGOPERATOR, address.oid)?))
+        }
         OPERATOR_CLASS | super::OPERATOR_FAMILY => {
             let found = view.operator_class(address.oid)?;
             let kind = if address.class == OPERATOR_CLASS { "class" } else { "family" };
@@ -106,19 +109,6 @@ fn published(view: &StatementContext, entry: Oid) -> Option<String> {
 }
 
 /// `operator +(integer,integer)`.
-fn operator(view: &StatementContext, operator: &Operator) -> String {
-    // A prefix operator has no left operand.
-    let shown = |ty: Oid| if ty == 0 { "NONE".to_owned() } else { types::sql_name(ty) };
-    let schema = view.catalog.schema(operator.schema).filter(|own| !view.path.contains(&own.oid));
-    let schema = schema.map(|own| format!("{}.", view.quoted(&own.name))).unwrap_or_default();
-    format!(
-        "operator {schema}{}({},{})",
-        operator.name,
-        shown(operator.left),
-        shown(operator.right)
-    )
-}
-
 fn cast(cast: &Cast) -> String {
     format!("cast from {} to {}", types::sql_name(cast.source), types::sql_name(cast.target))
 }
