@@ -258,6 +258,7 @@ impl Ddl<'_> {
                 TypeLookup::Type(ty) => ty.oid,
                 TypeLookup::Other(oid) => oid,
             },
+
             ExtensionMember::Routine(kind, name) => self.function_named(*kind, name)?.oid,
             ExtensionMember::Cast(types) => self.cast_of(types)?.oid,
             ExtensionMember::Operator(name, left, right) => {

@@ -189,6 +189,7 @@ impl Session {
     ) -> Option<Box<Span>> {
         let parent = Traced::of(&self.info.activity.lock().query)?.parent?;
         let (fingerprint, catalog) = (statement.fingerprint(), self.engine().catalog().current());
+
         Some(Box::new(Span {
             parent,
             begun: self.clock().wall_micros().saturating_sub(took.as_micros() as u64),
