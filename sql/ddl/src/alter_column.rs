@@ -121,7 +121,7 @@ impl Ddl<'_> {
     /// Gives every row the value of a new column, which is the last one. `old`: the table without it. Triggers and
     /// rules have no part in this.
     pub(super) async fn fill_rows(&mut self, old: &Arc<Table>, new: &Arc<Table>) -> SqlResult<()> {
-        let Some(column) = new.columns.last() else { return Ok(()) };
+        let Some(column) = new.columns.last().filter(|_| !new.is_foreign()) else { return Ok(()) };
         if column.is_virtual {
             return self.validate_not_null(new, column).await;
         }

@@ -193,7 +193,9 @@ impl Ddl<'_> {
                     == view.effective_collation(wanted.collation, wanted.ty.oid);
 
             check_using(column, wanted.using)?;
-            let value = self.new_value(&old, column, wanted)?;
+            // A foreign table has no rows here, so any type will do.
+            let value = (!old.is_foreign()).then(|| self.new_value(&old, column, wanted));
+            let value = value.transpose()?;
             if column.ty.oid != wanted.ty.oid || wanted.using.is_some() || !keeps_meaning {
                 self.check_rows_not_stored(&old)?;
             }
@@ -202,7 +204,7 @@ impl Ddl<'_> {
             let active = self.shared.engine.client().active_version();
             retype(&mut new.columns[position], wanted, conversion, active)?;
             if conversion >= Conversion::Retagged && !column.is_virtual {
-                values.push((position, value));
+                values.extend(value.map(|value| (position, value)));
             }
             retyped.push(Retyped { id: column.id, conversion, keeps_meaning });
         }
@@ -223,8 +225,6 @@ impl Ddl<'_> {
         new: &NewType<'_>,
     ) -> SqlResult<RowExpr> {
         let text = match new.using {
-            // It has no rows here, so any type will do.
-            None if table.is_foreign() => "NULL".to_owned(),
             None => grammar::column_reference(column.attnum),
             Some(expr) => {
                 self.check_expression(expr, Some(table), Stored::Transform, new.ty)?;
@@ -501,7 +501,8 @@ impl Ddl<'_> {
 
         // Another collation gives other keys. Other sessions read the old rows until the commit, so the new ones get
         // storage of their own.
-        let is_rewritten = self.reorder_keys(&mut new)? || retyped.iter().any(has_new_values);
+        let is_rewritten =
+            self.reorder_keys(&mut new)? || !old.is_foreign() && retyped.iter().any(has_new_values);
         match is_rewritten {
             true => self.move_storage(&mut new).await?,
             false => self.abandon_entries(&old, &indexes),

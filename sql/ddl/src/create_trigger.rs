@@ -170,6 +170,18 @@ fn check_relation(relation: &Relation, create: &CreateTrigger) -> SqlResult<()> 
         Relation::Table(table) if table.kind == catalog::TableKind::Virtual => {
             return Err(system_catalog(name));
         }
+        Relation::Table(table)
+            if table.is_foreign()
+                && (is_instead
+                    || create.is_constraint
+                    || !create.tables.is_empty()
+                    || create.events.contains(&Event::Truncate)) =>
+        {
+            (
+                format!("\"{name}\" is a foreign table"),
+                "Foreign tables cannot have INSTEAD OF, constraint or TRUNCATE triggers, nor transition tables.",
+            )
+        }
         Relation::Table(_) if is_instead => {
             (format!("\"{name}\" is a table"), "Tables cannot have INSTEAD OF triggers.")
         }

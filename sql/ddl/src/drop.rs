@@ -219,7 +219,7 @@ impl Ddl<'_> {
             // PostgreSQL has a code of its own for missing tables, but none for missing indexes.
             Err(error) if error.code == sqlstate::UNDEFINED_TABLE => {
                 let code = match kind {
-                    ObjectType::Index => sqlstate::UNDEFINED_OBJECT,
+                    ObjectType::Index | ObjectType::ForeignTable => sqlstate::UNDEFINED_OBJECT,
                     _ => sqlstate::UNDEFINED_TABLE,
                 };
                 let message = format!("{word} \"{relation}\" does not exist");

@@ -229,8 +229,9 @@ impl Ddl<'_> {
 
     fn reindex_table(&mut self, reindex: &Reindex) -> SqlResult<()> {
         let found = self.find_any(reindex)?;
-        let Relation::Table(table) = &found else {
-            return Err(not_of_kind(found.name(), "a table or materialized view"));
+        let table = match &found {
+            Relation::Table(table) if !table.is_foreign() => table,
+            _ => return Err(not_of_kind(found.name(), "a table or materialized view")),
         };
         self.view().need_maintain(table.oid)?;
 

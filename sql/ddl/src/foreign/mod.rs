@@ -7,7 +7,7 @@ mod table;
 mod wrapper;
 
 pub(crate) use options::changed;
-pub(crate) use table::{check_foreign, is_refused};
+pub(crate) use table::{check_foreign, is_refused, no_indexes};
 
 use super::Ddl;
 use catalog::acl::right;

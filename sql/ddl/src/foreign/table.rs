@@ -69,6 +69,10 @@ pub(crate) fn is_refused(operation: &AlterTableOperation) -> bool {
     )
 }
 
+pub(crate) fn no_indexes(table: &Table) -> SqlError {
+    unsupported_for(KINDS, format!("cannot create index on relation \"{}\"", table.name))
+}
+
 /// Fails for what a foreign table cannot have, whichever statement has added it.
 pub(crate) fn check_foreign(view: &StatementContext, table: &Table) -> SqlResult<()> {
     let mut options = table.visible_columns().map(|own| &own.foreign_options);
@@ -92,7 +96,7 @@ pub(crate) fn check_foreign(view: &StatementContext, table: &Table) -> SqlResult
         return Err(SqlError::not_supported(format!("{what} are not supported on {KINDS}")));
     }
     if table.all_indexes().next().is_some() {
-        return Err(unsupported_for(KINDS, format!("cannot create index on relation \"{name}\"")));
+        return Err(no_indexes(table));
     }
     if !table.policies.is_empty() {
         return Err(crate::messages::not_of_kind(name, "a table"));

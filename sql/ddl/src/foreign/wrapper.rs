@@ -111,6 +111,12 @@ impl Ddl<'_> {
                 let message = format!("function {name}({}) does not exist", types.join(", "));
                 Err(SqlError::new(sqlstate::UNDEFINED_FUNCTION, message))
             }
+            Some(function)
+                if arguments.is_empty() && types::sql_name(function.returns) != "fdw_handler" =>
+            {
+                let message = format!("function {name} must return type fdw_handler");
+                Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message))
+            }
             Some(_) => Err(SqlError::not_supported(format!(
                 "function {name} is not supported for a foreign-data wrapper"
             ))

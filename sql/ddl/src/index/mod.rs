@@ -55,6 +55,9 @@ impl Ddl<'_> {
         check_abilities(method, create)?;
         let found = self.find_owned_stored(&create.table.name)?;
         self.view().need_of(found.schema, right::CREATE)?;
+        if found.is_foreign() {
+            return Err(crate::foreign::no_indexes(&found));
+        }
         if create.concurrently && found.is_partitioned() {
             let message =
                 format!("cannot create index on partitioned table \"{}\" concurrently", found.name);

@@ -2,7 +2,7 @@
 
 use super::connection::text_of;
 use super::mapped::Mapped;
-use super::options::required_boolean;
+use super::options::{check_handler, required_boolean};
 use super::{literal, quoted};
 use crate::resolve::statement_context::StatementContext;
 use catalog::{ForeignOptions, ForeignServer};
@@ -41,6 +41,7 @@ struct Parts {
 impl Import<'_> {
     /// The name and the definition of each table.
     pub async fn statements(&self, view: &StatementContext) -> SqlResult<Vec<(String, String)>> {
+        check_handler(view, self.server)?;
         let (parts, schema) = (self.parts()?, literal(self.remote));
         let mapped = Mapped::of(view, self.server, view.role).await?;
         let found = format!("SELECT 1 FROM pg_namespace WHERE nspname = {schema}");

@@ -19,8 +19,6 @@ const NODE_CONNECTIONS_MAX: usize = 256;
 #[derive(Clone)]
 pub(crate) struct Login {
     pub(super) options: Options,
-    /// The user where the options name none.
-    role: String,
     pub(super) needs_password: bool,
     /// The server's name, if `postgres_fdw` connects.
     server: Option<String>,
@@ -42,14 +40,18 @@ pub(super) fn mapping_of<'v>(
 impl Login {
     fn new(view: &StatementContext, role: Oid, options: Options) -> Login {
         let is_superuser = view.catalog.role(role).is_some_and(|role| role.is_superuser);
-        Login { options, role: view.role_name(role), needs_password: !is_superuser, server: None }
+        Login { options, needs_password: !is_superuser, server: None }
     }
 
     /// For `dblink`: by the name of a server, or by a connection string.
     pub(crate) fn of_text(view: &StatementContext, text: &str) -> SqlResult<Login> {
         let Some(server) = view.catalog.foreign_server(view.shared.database, text) else {
-            let options = view.shared.engine.servers()?.parse(text);
-            let login = Login::new(view, view.role, options.map_err(|e| not_connected(None, &e))?);
+            let options = match view.shared.engine.servers()?.parse(text) {
+                // As in PostgreSQL, the name of a closed connection is a string without a password.
+                Err(_) if !view.is_superuser && !text.contains(['=', ':']) => Options::new(),
+                options => options.map_err(|error| not_connected(None, &error))?,
+            };
+            let login = Login::new(view, view.role, options);
             return login.check_files().map(|()| login);
         };
         let mapping = mapping_of(view, server, view.role)?;
@@ -118,10 +120,8 @@ impl Login {
             Counted::within(&shared.remotes.connections, SESSION_CONNECTIONS_MAX, "session")?,
             Counted::within(&engine.remote_connections, NODE_CONNECTIONS_MAX, "node")?,
         ];
-        let user = ("user".to_owned(), self.role.clone());
-        let options: Options = std::iter::once(user).chain(self.options.iter().cloned()).collect();
 
-        let error = match engine.servers()?.connect(&options, self.needs_password).await {
+        let error = match engine.servers()?.connect(&self.options, self.needs_password).await {
             Ok(link) => return Ok(Connection::new(link, counted)),
             Err(error) => error,
         };

@@ -218,7 +218,7 @@ fn with_children(view: &StatementContext, tables: Vec<(Arc<Table>, bool)>) -> Ve
             let own = children.filter(|child| !plan::CatalogView::is_anothers(view, child));
             left.extend(own.map(|child| (child.clone(), false)));
         }
-        if seen.insert(table.oid) {
+        if !table.is_foreign() && seen.insert(table.oid) {
             all.push(table);
         }
     }
