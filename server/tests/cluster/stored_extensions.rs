@@ -91,9 +91,15 @@ async fn the_command_takes_only_plain_sql_and_only_from_superusers() {
     run(&client, "CREATE ROLE app LOGIN CREATEDB CREATEROLE").await;
     let of_app = url.replace("postgres@", "app@");
     one_line(&refusal(OWN, "units", &of_app), "permission denied");
-    let printed = succeeds(&["extension", "install", DEBIAN, "--url", &url]);
+
+    let mixed = tempfile::tempdir().expect("a folder");
+    for file in ["pgtap.control", "pgtap--1.2.0.sql", "tcn.control", "tcn--1.0.sql", "lo.control"] {
+        symlink(Path::new(DEBIAN).join(file), mixed.path().join(file)).expect("linked");
+    }
+    let printed =
+        succeeds(&["extension", "install", &mixed.path().to_string_lossy(), "--url", &url]);
     assert!(printed.contains("installed pgtap\n"), "{printed}");
-    assert!(printed.contains("skipped: extension \"seg\" needs code in C\n"), "{printed}");
+    assert!(printed.contains("skipped: extension \"tcn\" needs code in C\n"), "{printed}");
     one_line(&fails(&["extension", "remove", "pgtap", "--url", &of_app]).1, "permission denied");
 
     let (both, random) = (
