@@ -2,14 +2,18 @@
 
 use crate::errors::ExecResult;
 use base::chunks::{has_references, total_bytes};
+use base::codec::CodecError;
 use base::layout::table_of;
 use base::{BoxFuture, Key, Span};
 use bytes::Bytes;
 use futures::future::{Either, Ready, ready};
 use plan::batch::add_slots;
 use plan::physical::{Scan, WriteTarget};
-use schema::large_values::{chunks_of, inline, references, with_placeholders};
+use schema::large_values::{
+    chunks_of, inline, references, with_deferred_values, with_placeholders,
+};
 use schema::{ColumnId, stored_columns};
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use txn::{Txn, TxnScan, TxnScanPage};
 
@@ -101,6 +105,20 @@ pub(crate) fn portion(rows: &[(Key, Bytes)], columns: &[ColumnId]) -> ExecResult
 
 pub fn values_of(rows: &mut [(Key, Bytes)]) -> impl Iterator<Item = &mut Bytes> {
     rows.iter_mut().map(|(_, value)| value)
+}
+
+/// A row without references in the unread and the deferred columns.
+pub(crate) fn masked<'r>(
+    storage: u32,
+    row: &'r [u8],
+    unread: &[ColumnId],
+    deferred: &[ColumnId],
+) -> Result<Cow<'r, [u8]>, CodecError> {
+    let row = match unread {
+        [] => Cow::Borrowed(row),
+        _ => with_placeholders(row, |id| unread.contains(&id))?,
+    };
+    if deferred.is_empty() { Ok(row) } else { with_deferred_values(storage, row, deferred) }
 }
 
 /// The columns whose values a scan needs.

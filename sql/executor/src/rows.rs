@@ -1,5 +1,6 @@
 //! Stored rows: decoding the wanted columns into batches.
 
+use crate::large_values::masked;
 use crate::pushdown::Reader;
 use crate::reuse::BatchPool;
 use base::Key;
@@ -9,7 +10,6 @@ use functions::vector::Vector;
 use plan::Batch;
 use plan::expr::Expr;
 use plan::physical::{Scan, ScanColumn};
-use schema::large_values::{with_deferred_values, with_placeholders};
 use types::{Datum, SqlResult, SqlType, tuple};
 
 /// Decodes rows of one table into slots.
@@ -102,8 +102,7 @@ impl BatchDecoder {
         for (key, value) in rows {
             let row = value.as_ref();
             if has_references(row) {
-                let row = with_placeholders(row, |id| self.unread.contains(&id))?;
-                let row = with_deferred_values(self.deferred.1, row, &self.deferred.0)?;
+                let row = masked(self.deferred.1, row, &self.unread, &self.deferred.0)?;
                 self.reader.push(&[], &row, &mut self.columns)?;
             } else {
                 self.reader.push(&[], row, &mut self.columns)?;

@@ -11,6 +11,7 @@ use super::sample::Sample;
 use super::stored::{Reader, ShapedRows};
 use super::top::TopState;
 use super::wire::encode_batch;
+use crate::large_values::masked;
 use base::chunks::Chunk;
 use base::codec::CodecError;
 use base::layout::split_key;
@@ -23,9 +24,7 @@ use plan::batch::null_column;
 use plan::batch::{BATCH_ROWS, add_slots};
 use plan::eval::{Env, SearchedArrays, filter_batch};
 use plan::expr::Expr;
-use schema::large_values::{
-    chunks_of, inline, references, with_deferred_values, with_placeholders,
-};
+use schema::large_values::{inline, references, with_placeholders};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -258,8 +257,7 @@ impl Run {
         if self.unread.is_empty() && self.deferred.is_empty() {
             return Ok(Cow::Borrowed(row));
         }
-        let row = with_placeholders(row, |id| self.unread.contains(&id)).map_err(damaged)?;
-        with_deferred_values(storage_of(key), row, &self.deferred).map_err(damaged)
+        masked(storage_of(key), row, &self.unread, &self.deferred).map_err(damaged)
     }
 
     /// True if a condition that needs none of a masked row's large values rejects it.
@@ -359,11 +357,17 @@ impl FragmentRun for Run {
     }
 
     fn chunks_of(&mut self, key: &[u8], value: &[u8]) -> KvResult<Option<Vec<Chunk>>> {
-        let value = &*self.masked(key, value)?;
-        let chunks = chunks_of(storage_of(key), value, &self.ids).map_err(damaged)?;
+        let is_fetched = |id| !self.unread.contains(id) && !self.deferred.contains(id);
+        let mut wanted = references(value).map_err(damaged)?;
+        wanted.retain(|own| self.ids.iter().any(|id| *id == own.column && is_fetched(id)));
+        if wanted.is_empty() {
+            return Ok(Some(Vec::new()));
+        }
 
         // An error of the filter comes again when it is this row's turn.
-        Ok((chunks.is_empty() || !self.rejects(key, value).unwrap_or(false)).then_some(chunks))
+        let is_rejected = self.rejects(key, &self.masked(key, value)?).unwrap_or(false);
+        let chunks = wanted.iter().flat_map(|own| own.chunks(storage_of(key)));
+        Ok((!is_rejected).then(|| chunks.collect()))
     }
 
     fn push_resolved(&mut self, key: &[u8], value: &[u8], chunks: &[Bytes]) -> KvResult<RowFlow> {
