@@ -51,6 +51,7 @@ mod names;
 mod notices;
 mod object_lock;
 mod operator;
+mod pages;
 mod passes;
 mod places;
 mod policy;

@@ -9,7 +9,6 @@ use catalog::layout::{RowReader, row_span};
 use executor::{ExecError, ExecResult, RowExpr, RowOrigin, TxnOwner};
 use sql::monitor::sessions::LongCommand;
 use std::sync::Arc;
-use txn::TxnScan;
 use types::{Datum, SqlError, SqlResult};
 
 /// About how many bytes are read, and written in one transaction, at a time.
@@ -54,14 +53,11 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let reader = RowReader::new(old)?;
         let schema = self.schema_name(new);
-        let mut fresh = self.fresh_reader(old);
         let mut writer = fill_writer(&self.view(), new, RowOrigin::Stored, |_| true)?;
         let mut load = self.sorted_load();
-        let mut next = Some(row_span(old));
+        let mut pages = self.pages(old, &reader, row_span(old));
 
-        while let Some(span) = next {
-            let request = TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) };
-            let page = self.read_page(&mut fresh, &reader, request).await?;
+        while let Some(page) = pages.next(self).await? {
             if let Some(command) = change.command() {
                 self.shared.advance(command, old.oid, page.rows.len() as u64, 0);
             }
@@ -77,7 +73,6 @@ impl Ddl<'_> {
 
             // The store may say only later that two rows have the same key.
             self.send_sorted(&mut load, new, None).await?;
-            next = page.resume;
         }
         self.finish_sorted(load, new, None).await
     }

@@ -144,7 +144,9 @@ impl Load {
         self.has_begun = true;
         for part in self.parts.iter_mut().filter(|part| part.bytes >= least) {
             part.bytes = 0;
-            let writes = std::mem::take(&mut part.writes);
+            // The next ones are about as many.
+            let room = Vec::with_capacity(if least > 1 { part.writes.len() + 1 } else { 0 });
+            let writes = std::mem::replace(&mut part.writes, room);
             match self.mode {
                 LoadMode::Inside => pour(writes, txn),
                 LoadMode::Spilled => txn.spill(writes).await?,
