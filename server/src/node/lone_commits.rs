@@ -124,7 +124,9 @@ pub(crate) async fn session<F: Future>(id: u64, session: F) -> F::Output {
         let cx = &mut Context::from_waker(&waker);
         let mut polled = session.as_mut().poll(cx);
         for round in 0..ROUNDS_MAX {
-            let owed = polled.is_pending().then(|| BORROWED.with_borrow_mut(Vec::pop));
+            // A task that a round wakes waits for this thread, so none may serve a second writer.
+            let goes_on = polled.is_pending() && LAST.load(Relaxed) == id;
+            let owed = goes_on.then(|| BORROWED.with_borrow_mut(Vec::pop));
             let Some(thread) = owed.flatten() else { break };
 
             // Another thread has to poll the sockets during the sync. The runtime keeps one new task for this thread, and wakes another for the second.
