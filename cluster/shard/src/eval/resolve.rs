@@ -10,6 +10,7 @@ use crate::sequencer::latches::LatchSpans;
 use base::api::TxnStatus;
 use base::api::gc::GcResponse;
 use base::api::resolve::{ResolvePageRequest, ResolveRequest};
+use base::layout::{CHUNK_INDEX, split_key};
 use base::{Key, KvError, KvResult, Span, Timestamp, TxnId, Version};
 use std::ops::ControlFlow;
 use std::slice::from_ref;
@@ -89,7 +90,8 @@ async fn first_inside(
         }
 
         // A smaller commit is resolved at once: among the intents of the next one it would have to go key by key.
-        if is_spilled {
+        // For large values their writer waits.
+        if is_spilled && split_key(&span.start).is_none_or(|(_, index, _)| index != CHUNK_INDEX) {
             crate::admission::pause(call, begun).await;
         }
     }

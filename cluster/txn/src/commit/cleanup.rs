@@ -15,6 +15,7 @@
 
 use super::batches;
 use super::job::CommitJob;
+use super::large_values::{ChunkWaiter, is_chunk};
 use crate::backoff::Backoff;
 use crate::client::{Core, fate};
 use crate::meta_client::mismatch;
@@ -76,12 +77,18 @@ impl CommitJob {
     /// intent releases the lock on its key.
     pub(super) fn finish_in_background(&self, record: Record, keys: Vec<Key>, verdict: Verdict) {
         self.release_in_background(self.locks.keys_besides(&keys));
-        finish_later(&self.core, record, keys, verdict);
+        finish_later(&self.core, record, keys, verdict, self.chunk_waiter.clone());
     }
 }
 
 /// Cleans up in the background, under all these sorted keys.
-pub(super) fn finish_later(core: &Arc<Core>, record: Record, keys: Vec<Key>, verdict: Verdict) {
+pub(super) fn finish_later(
+    core: &Arc<Core>,
+    record: Record,
+    keys: Vec<Key>,
+    verdict: Verdict,
+    waiter: Option<ChunkWaiter>,
+) {
     let (own_core, txn) = (core.clone(), record.anchor.txn);
     let is_long = keys.len() >= MANY_KEYS || !record.spans.is_empty();
     if let Verdict::Commit(ts) | Verdict::Committed(ts) = verdict {
@@ -92,10 +99,10 @@ pub(super) fn finish_later(core: &Arc<Core>, record: Record, keys: Vec<Key>, ver
         let is_known = own_core.env.transport.active_version() >= Version::INTEGRITY;
         let finished = match verdict {
             Verdict::Commit(ts) | Verdict::Committed(ts) if is_known && !is_long => {
-                let cleanup = finish_announced(&own_core, record, &keys, verdict);
+                let cleanup = finish_announced(&own_core, record, &keys, verdict, waiter);
                 join(announce(&own_core, txn, &keys, ts), cleanup).await.1
             }
-            _ => finish(&own_core, record, &keys, verdict).await,
+            _ => finish(&own_core, record, &keys, verdict, waiter).await,
         };
         own_core.unresolved.lock().remove(&txn);
         if let Err(error) = finished {
@@ -116,12 +123,13 @@ async fn announce(core: &Core, txn: TxnId, keys: &[Key], ts: Timestamp) {
     core.scatter(keys.to_vec(), sending, make).await;
 }
 
-/// Cleans up after a commit for which nobody waits.
+/// Cleans up after a commit for which no lock waits.
 async fn finish_announced(
     core: &Arc<Core>,
     record: Record,
     keys: &[Key],
     verdict: Verdict,
+    waiter: Option<ChunkWaiter>,
 ) -> KvResult<()> {
     if keys.len() <= FEW_KEYS && !Bug::ResolveBeforeRecord.is_planted() {
         let begun = core.env.clock.now();
@@ -134,7 +142,7 @@ async fn finish_announced(
             }
         }
     }
-    Box::pin(finish(core, record, keys, verdict)).await
+    Box::pin(finish(core, record, keys, verdict, waiter)).await
 }
 
 /// The short way for a small transaction that has committed. `None` if a step is left: all can be repeated.
@@ -171,6 +179,7 @@ async fn finish(
     mut record: Record,
     keys: &[Key],
     verdict: Verdict,
+    waiter: Option<ChunkWaiter>,
 ) -> KvResult<()> {
     let action = match verdict {
         Verdict::Commit(ts) => Some(commit(core, &record, ts, keys)),
@@ -219,6 +228,11 @@ async fn finish(
         }
     }
     resolve(core, record.anchor.txn, &single, status).await?;
+
+    if let Some(_waiter) = waiter {
+        let spans = record.spans.extract_if(.., |span| is_chunk(&span.start)).collect();
+        resolve_spans(core, &Record { spans, ..record.clone() }, status, Duration::ZERO).await?;
+    }
     resolve_spans(core, &record, status, pause).await?;
 
     // No intent refers to the record any more.

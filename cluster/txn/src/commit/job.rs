@@ -1,6 +1,7 @@
 //! One run of a commit: draws a commit timestamp, checks that all reads are still valid at it, and
 //! sends the writes.
 
+use super::large_values::ChunkWaiter;
 use super::one_phase::CommitTime;
 use super::spill::Spilled;
 use super::stage::Stage;
@@ -148,6 +149,8 @@ pub(super) struct CommitJob {
     pub(super) is_prewritten: bool,
     /// Others have made short commits while it ran. The next ones would wait behind a large command.
     pub(super) gives_way: bool,
+    /// The client waits for the resolution of its large values.
+    pub(super) chunk_waiter: Option<ChunkWaiter>,
 }
 
 impl CommitJob {

@@ -163,6 +163,7 @@ impl TxnClient {
             receipt: None,
             is_prewritten: false,
             gives_way: false,
+            chunk_waiter: None,
         }
     }
 }

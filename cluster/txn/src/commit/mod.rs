@@ -20,6 +20,7 @@ mod cleanup;
 mod commit_ids;
 mod heartbeats;
 mod job;
+mod large_values;
 mod load;
 mod one_phase;
 mod packed;
@@ -41,6 +42,7 @@ pub(crate) use batches::Batches;
 pub(crate) use commit_ids::CommitIds;
 use futures::future::{Either, join, select};
 use job::{CommitJob, Done, Next};
+use large_values::{ChunkWait, is_chunk};
 pub use prepared::PreparedTxn;
 pub(crate) use samples::CommitSamples;
 pub(crate) use spill::Spilled;
@@ -205,19 +207,26 @@ impl Txn {
     async fn run_commit(
         &mut self,
         txn: TxnId,
-        interrupt: Pin<&mut impl Future<Output = ()>>,
+        mut interrupt: Pin<&mut impl Future<Output = ()>>,
     ) -> KvResult<Done> {
-        let _leases = self.omit_cached_checks();
+        let leases = self.omit_cached_checks();
         let locks = std::mem::take(&mut self.locks);
 
         let is_exact = self.isolation == Isolation::Serializable && !self.reads.is_empty();
         let spilled = self.spilled.take();
         let stage = Arc::new(Stage::default());
 
+        let writes = locks.add_checks(self.buffer.writes());
+        let chunks = writes.iter().filter(|write| is_chunk(&write.key));
+        let chunk_bytes = chunks.map(|write| write.op.value_len()).sum::<usize>()
+            + spilled.as_ref().map_or(0, |spilled| spilled.chunk_bytes);
+        let (chunk_wait, chunk_waiter) =
+            (chunk_bytes > self.core.env.config.command_bytes_max).then(ChunkWait::new).unzip();
+
         let job = CommitJob {
             core: self.core.clone(),
             txn,
-            writes: locks.add_checks(self.buffer.writes()),
+            writes,
             reads: if is_exact { self.reads.checked() } else { ReadSet::default() },
             read_ts: self.view.ts().unwrap_or(Timestamp::ZERO),
             is_exact,
@@ -236,6 +245,7 @@ impl Txn {
             receipt: self.receipt.clone(),
             is_prewritten: false,
             gives_way: self.core.short_commits.load(Ordering::Relaxed) != self.short_commits_before,
+            chunk_waiter,
         };
 
         self.core.note_key_checks(&job.writes);
@@ -244,17 +254,23 @@ impl Txn {
         let running = RunToEnd::new(clock, job.run());
         let outcome = OpenOutcome::new(&self.core, &stage);
 
-        let done = match select(running, interrupt).await {
-            Either::Left((done, _)) => Ok(done),
+        // An interrupt that has come must not be polled again.
+        let (done, chunk_wait) = match select(running, interrupt.as_mut()).await {
+            Either::Left((done, _)) => (Ok(done), chunk_wait),
             // Dropping the running job moves it to the background. It has not sent anything yet,
             // and sees that it must not.
-            Either::Right(_) if stage.give_up() => Err(KvError::Cancelled),
-            Either::Right(((), running)) => self.leave(txn, running).await,
+            Either::Right(_) if stage.give_up() => (Err(KvError::Cancelled), None),
+            Either::Right(((), running)) => (self.leave(txn, running).await, None),
         };
 
         let error = done.as_ref().map_or_else(Some, |done| done.result.as_ref().err());
         if !error.is_some_and(KvError::is_ambiguous) {
             outcome.close();
+        }
+        drop(leases);
+
+        if let Some(wait) = chunk_wait.filter(|_| error.is_none()) {
+            Box::pin(wait.run(&*self.core.env.clock, interrupt)).await;
         }
         done
     }

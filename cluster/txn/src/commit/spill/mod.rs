@@ -18,10 +18,12 @@ pub use write_scan::{WriteProgress, WriteScan};
 
 use super::cleanup::{Record, Verdict, finish_later};
 use super::heartbeats::{HeartbeatFailure, spawn_heartbeats};
+use super::large_values::is_chunk;
 use super::load::in_order;
 use crate::client::Core;
 use crate::locks::HeldLock;
 use crate::meta_client::mismatch;
+use crate::scatter::Routed;
 use crate::sender::SendOptions;
 use crate::snapshots::PinnedSnapshot;
 use crate::spawned::Spawned;
@@ -64,6 +66,8 @@ pub(crate) struct Spilled {
     /// By the sequence number of a savepoint: what was written or locked between it and the next one.
     undoable: BTreeMap<u64, Cover>,
     large: LargeIntents,
+    /// The size of the large values among its writes.
+    pub(super) chunk_bytes: usize,
     pending: VecDeque<Pending>,
     rollbacks: Vec<Rollback>,
     /// How many batches may be under way.
@@ -409,6 +413,7 @@ impl Txn {
             newest: 0,
             undoable: BTreeMap::new(),
             large: LargeIntents::default(),
+            chunk_bytes: 0,
             pending: VecDeque::new(),
             rollbacks: Vec::new(),
             at_once: Arc::new(AtomicUsize::new(AT_ONCE_MAX)),
@@ -489,7 +494,7 @@ impl Txn {
     /// Removes what was spilled. Does not wait for that.
     pub(crate) fn abandon_spilled(&mut self) {
         if let Some(spilled) = self.spilled.take() {
-            finish_later(&self.core, spilled.record(), Vec::new(), Verdict::Abort);
+            finish_later(&self.core, spilled.record(), Vec::new(), Verdict::Abort, None);
         }
     }
 }
@@ -537,6 +542,8 @@ impl Spilled {
         // Before any wait: the cleanup releases the locks in the cover.
         let cover = Cover::of(&entries.iter().map(|entry| &entry.key).collect::<Vec<_>>());
         self.cover.add(&cover);
+        let chunks = entries.iter().filter(|entry| is_chunk(&entry.key));
+        self.chunk_bytes += chunks.map(|entry| entry.size()).sum::<usize>();
 
         let batch = Arc::new(Batch {
             core: self.core.clone(),
