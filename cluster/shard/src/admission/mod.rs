@@ -1,7 +1,8 @@
 //! Admission: bulk commands take turns while short commits arrive (`docs/design/replication.md#flow-control`).
 //!
 //! A commit waits behind whatever its applier has been given. So beside short commits **each applier has about
-//! [`PAGE_KEYS`] keys of bulk work at a time**. Without them bulk work runs at full speed.
+//! [`PAGE_KEYS`] keys of bulk work at a time**. Without them bulk work runs at full speed. On few cores the commit also waits for
+//! a processor, so there a rest lies between two pages of writes.
 //!
 //! **A request waits for a bounded time**, and before it takes latches. So the wait cannot be part of a deadlock: for
 //! the protocol it is a slow network.
@@ -32,6 +33,9 @@ const BULK_BYTES: usize = 128 << 10;
 
 /// For so long after a short commit another one is expected.
 const EXPECTED_FOR: Duration = Duration::from_secs(1);
+
+/// Rests are taken only for so long after a short commit. Rarer ones would gain little for their cost.
+const RESTS_FOR: Duration = Duration::from_millis(50);
 
 /// A turn is waited for this long, and for as long as its bytes take at this pace. It may be stuck behind a lock.
 const TURN_TIME: Duration = Duration::from_millis(20);
@@ -91,6 +95,13 @@ impl Admission {
         now.0 < self.expected_until.load(Relaxed)
     }
 
+    /// The rest before a command of this size. `of_page`: that before a whole page.
+    fn rest(&self, now: MonoTime, of_page: Duration, keys: usize) -> Duration {
+        let is_due =
+            keys >= PAGE_KEYS / 2 && self.expects_commits(now + (EXPECTED_FOR - RESTS_FOR));
+        if is_due { of_page } else { Duration::ZERO }
+    }
+
     /// How many keys a range may have under way. Those that are crossing to another region delay no applier.
     fn room(&self, range: &RangeDescriptor) -> usize {
         let known = self.distances.lock();
@@ -112,7 +123,7 @@ impl Admission {
         bytes: usize,
     ) -> (Turn, Option<(oneshot::Receiver<()>, Duration)>) {
         let queue = self.queues.lock().entry(applier).or_default().clone();
-        let (mut open, keys) = (queue.lock(), keys.max(bytes * BULK_KEYS / BULK_BYTES));
+        let (mut open, keys) = (queue.lock(), weight(keys, bytes));
 
         let mut together = keys;
         let mut earlier = open.values_mut().rev().skip_while(|turn| {
@@ -139,6 +150,11 @@ impl crate::Store {
     pub fn set_distances(&self, distances: BTreeMap<NodeId, Duration>) {
         *self.ranges.env.admission.distances.lock() = distances;
     }
+}
+
+/// The size of a command in keys.
+fn weight(keys: usize, bytes: usize) -> usize {
+    keys.max(bytes * BULK_KEYS / BULK_BYTES)
 }
 
 /// True for a small command that commits rows of users.
@@ -174,9 +190,17 @@ pub(crate) async fn admit(call: &Call, keys: usize, bytes: usize) -> Option<Turn
     Some(turn)
 }
 
-/// [`admit`] for a command with these writes.
+/// [`admit`] for a command with these writes. Only these rest: a resolution has to keep up with them.
 pub(crate) async fn admit_writes(call: &Call, writes: &[Write]) -> Option<Turn> {
-    admit(call, writes.len(), bytes_of(writes)).await
+    let (keys, bytes) = (writes.len(), bytes_of(writes));
+    let turn = admit(call, keys, bytes).await?;
+
+    let admission = &call.replica.env.admission;
+    let rest = admission.rest(call.now(), call.config().bulk_rest, weight(keys, bytes));
+    if !rest.is_zero() {
+        Box::pin(call.within(rest, std::future::pending::<()>())).await;
+    }
+    Some(turn)
 }
 
 /// The keys of the next page of bulk work, which has `usual` ones if it delays nobody.
@@ -222,6 +246,16 @@ mod tests {
 
         admission.note_applied(&commit(FIRST_USER_OID, 1), || at(0));
         assert_eq!([999, 1_000].map(|now| admission.expects_commits(at(now))), [true, false]);
+    }
+
+    #[test]
+    fn pages_rest_only_right_after_a_short_commit() {
+        let (admission, of_page) = (Admission::default(), Duration::from_millis(2));
+        let rest = |now, keys| admission.rest(at(now), of_page, keys).as_millis();
+        assert_eq!(rest(100, PAGE_KEYS), 0);
+
+        admission.note_applied(&commit(FIRST_USER_OID, 1), || at(100));
+        assert_eq!([rest(149, PAGE_KEYS), rest(150, PAGE_KEYS), rest(149, BULK_KEYS)], [2, 0, 0]);
     }
 
     #[test]
