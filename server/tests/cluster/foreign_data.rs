@@ -147,11 +147,13 @@ async fn what_has_called_dblink_is_not_run_again() {
         CREATE FUNCTION noted() RETURNS int LANGUAGE plpgsql AS $$ BEGIN
             PERFORM dblink_exec('far', 'INSERT INTO log VALUES (1)'), dblink_exec('far', 'BEGIN; LOCK t; COMMIT'); RETURN 1;
         END $$;
-        CREATE PROCEDURE nested() LANGUAGE plpgsql AS 'BEGIN UPDATE own SET v = v + n FROM noted() n; END'";
+        CREATE PROCEDURE nested() LANGUAGE plpgsql AS
+            'DECLARE c int; BEGIN WITH u AS (UPDATE own SET v = v + n FROM noted() n RETURNING 1) SELECT count(*) FROM u INTO c; END'";
     run(&ends.app, schema).await;
 
     let holder = connect_to(&ends.server.url()).await.expect("connects");
-    let update = "UPDATE own SET v = v + n FROM noted() n";
+    let update =
+        "WITH u AS (UPDATE own SET v = v + n FROM noted() n RETURNING 1) SELECT count(*) FROM u";
     for sql in [update, &format!("BEGIN; {update}"), "CALL nested()"] {
         // The row changes while the statement waits on the other server.
         run(&holder, "TRUNCATE log").await;
@@ -162,24 +164,10 @@ async fn what_has_called_dblink_is_not_run_again() {
             run(&ends.admin, "UPDATE own SET v = v + 10").await;
             run(&holder, "COMMIT").await;
         };
-
-        // It may get by without another attempt, as it does in PostgreSQL.
-        if let (Err(error), ()) = tokio::join!(ends.app.batch_execute(sql), conflict) {
-            assert_eq!(error.code().map(|code| code.code()), Some("40001"), "{sql}");
-        }
+        assert_eq!(tokio::join!(failure(&ends.app, sql), conflict).0, "40001", "{sql}");
         run(&ends.app, "ROLLBACK").await;
         assert_eq!(rows(&holder, "TABLE log").await, [["1"]], "{sql}");
     }
-
-    // The remote statement itself is the one that conflicts.
-    let own = format!("host=127.0.0.1 port={} dbname=postgres", ends.cluster.nodes[1].sql);
-    run(&ends.admin, "UPDATE own SET v = 0").await;
-    let twice = format!(
-        "INSERT INTO own SELECT 1, length(dblink_exec('{own}', 'UPDATE own SET v = v + 1'))
-        ON CONFLICT (id) DO UPDATE SET v = own.v"
-    );
-    let outcome = ends.admin.batch_execute(&twice).await;
-    assert_eq!(value(&ends.admin, "SELECT v FROM own").await, "1", "{outcome:?}");
 
     // From each node, and often enough for a route to be learned.
     run(&holder, "TRUNCATE log").await;

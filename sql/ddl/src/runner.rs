@@ -32,6 +32,7 @@ impl DdlRunner for Runner {
             let (changes_version, mut runs) = (tx.changes_version, 1);
             let mut ddl = Ddl { inputs, ..Ddl::new(shared, tx, sql) };
             let remote_effects = shared.remotes.effects();
+
             loop {
                 match ddl.statement(statement).await {
                     done if shared.remotes.effects() != remote_effects => return done,

@@ -103,6 +103,7 @@ impl Ddl<'_> {
                     false => "Must be superuser to change owner of a foreign-data wrapper.",
                 }))
             }
+
             Some(Descriptor::ForeignServer(own)) if !view.is_superuser && own.owner != to.oid => {
                 view.need_owner(oid)?;
                 view.need_membership(to.oid)?;

@@ -170,6 +170,7 @@ fn check_value(name: &str, value: &str, kind: Value) -> SqlResult<()> {
     match kind {
         Value::Text => Ok(()),
         Value::Boolean => required_boolean(name, value).map(drop),
+
         Value::Count => match value.trim().parse::<i32>() {
             Ok(1..) => Ok(()),
             Ok(_) => invalid(format!("\"{name}\" must be an integer value greater than zero")),

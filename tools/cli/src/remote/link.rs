@@ -36,6 +36,7 @@ impl Servers for Network {
             let address = Address::of_options(options.iter().cloned())?;
             let connection =
                 address.open(&[("client_encoding", "UTF8")], "", needs_password).await?;
+
             Ok(Box::new(Session {
                 connection: Some(connection),
                 address,

@@ -221,6 +221,7 @@ impl Connection {
                 }
                 _ => self.input.reserve(READ_BYTES),
             }
+
             if self.socket.read_buf(&mut self.input).await.map_err(lost)? == 0 {
                 return Err(lost("server closed the connection unexpectedly"));
             }

@@ -97,7 +97,8 @@ pub(super) async fn statement(call: &mut Call<'_>) -> SqlResult<Rows> {
     }
 
     let (source, target) = (constants(call, 3, key.len(), "source")?, target?);
-    let sql = format!("SELECT * FROM {name} WHERE {} LIMIT 2", condition(&names, &key, &source));
+    let found = format!("SELECT * FROM {name} WHERE {} LIMIT 2", condition(&names, &key, &source));
+    let sql = format!("SELECT *, pg_catalog.count(*) OVER () FROM ({found}) found");
     let mut values = only_row(call, &sql).await?;
     for (at, value) in key.iter().zip(&target) {
         values[*at] = value.clone().unwrap_or("NULL".to_owned());
@@ -113,10 +114,10 @@ pub(super) async fn statement(call: &mut Call<'_>) -> SqlResult<Rows> {
     Ok(text(&format!("UPDATE {name} SET {} WHERE {condition}", set.join(", "))))
 }
 
-/// Its values as constants.
+/// Its values as constants. A function for one value gets only the first row, so the last column counts them.
 async fn only_row(call: &mut Call<'_>, sql: &str) -> SqlResult<Vec<String>> {
     let ((types, rows), settings) = (query(call, sql).await?, call.shared.settings());
-    let [row] = rows.as_slice() else {
+    let Some([row @ .., Datum::Int8(1)]) = rows.first().map(Vec::as_slice) else {
         let message = match rows.is_empty() {
             true => "source row not found",
             false => "source criteria matched more than one record",
