@@ -196,7 +196,11 @@ fn edges(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<Edge> {
 fn is_own(view: &StatementContext, object: &Descriptor) -> bool {
     match object {
         // These are in no schema.
-        Descriptor::Cast(_) | Descriptor::Schema(_) => {
+        Descriptor::Cast(_)
+        | Descriptor::Schema(_)
+        | Descriptor::ForeignWrapper(_)
+        | Descriptor::ForeignServer(_)
+        | Descriptor::UserMapping(_) => {
             view.catalog.database_of(object) == Some(view.shared.database)
         }
         other => own::has(view, other),
