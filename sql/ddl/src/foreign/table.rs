@@ -65,6 +65,9 @@ pub(crate) fn is_refused(operation: &AlterTableOperation) -> bool {
             | Op::ResetOptions(_)
             | Op::SetTablespace(_)
             | Op::RowType(_)
+            | Op::AlterConstraint { .. }
+            | Op::AttachPartition { .. }
+            | Op::DetachPartition { .. }
             | Op::Storage(StorageChange::Cluster(_) | StorageChange::Compression(..))
     )
 }
