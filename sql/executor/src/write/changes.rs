@@ -56,7 +56,7 @@ pub(super) struct Changes {
     /// The database and the changed rows, if the table is published.
     logged: Option<(Oid, Vec<LoggedChange>)>,
     exclusions: ExclusionOrder,
-    /// A published row violates an exclusion constraint until a later row has changed.
+    /// A row waits for a later one: that still has its new key, or it is published and violates an exclusion constraint.
     pub(super) is_held: bool,
 }
 
@@ -463,13 +463,22 @@ impl Changes {
     }
 
     /// Hands over rows that keep their keys, so that triggers of the next row see them. Others wait
-    /// for the end: rows may swap their unique values.
+    /// for [`Changes::may_show`].
     pub(super) fn apply_kept(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
         if self.keeps_keys() { self.apply(cx) } else { Ok(()) }
     }
 
+    /// True if the transaction may get them now, for the code of the next row to see. Once a new key is taken, all
+    /// wait for the end: rows may swap their unique values.
+    pub(super) async fn may_show(&mut self, cx: &mut Cx<'_>) -> ExecResult<bool> {
+        if !self.is_held && !self.keeps_keys() {
+            self.is_held = !self.are_new_keys_free(cx).await?;
+        }
+        Ok(!self.is_held)
+    }
+
     /// True if no change may have to wait for that of a later row.
-    pub(super) fn keeps_keys(&self) -> bool {
+    fn keeps_keys(&self) -> bool {
         let is_kept =
             |new: &NewEntry| !matches!(new, NewEntry::Insert(..) | NewEntry::Numbered(..));
         !self.is_held && self.new.iter().all(is_kept)
@@ -517,6 +526,17 @@ impl Changes {
             return Ok(false);
         }
 
+        if !self.are_new_keys_free(cx).await? {
+            return Ok(false);
+        }
+
+        // The scan must not meet a row again under its new key.
+        spilling::track_writes(cx);
+        Ok(true)
+    }
+
+    /// Locks the new unique keys, up to one that another row has.
+    async fn are_new_keys_free(&self, cx: &mut Cx<'_>) -> ExecResult<bool> {
         for keys in self.keys_from_elsewhere().chunks(BATCH_ROWS) {
             let found =
                 cx.txn.lock_rows(RowLockRequest::insertion(keys, None, LockWait::Block)).await?;
@@ -524,9 +544,6 @@ impl Changes {
                 return Ok(false);
             }
         }
-
-        // The scan must not meet a row again under its new key.
-        spilling::track_writes(cx);
         Ok(true)
     }
 

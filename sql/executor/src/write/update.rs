@@ -170,6 +170,11 @@ impl Work<'_> {
         while let Some(batch) = found.next(cx).await? {
             for at in 0..batch.rows {
                 cx.state.env().go_on(at)?;
+
+                // Before a row, so that a single one costs no request.
+                if self.at_once && self.has_unseen_rows() {
+                    Box::pin(self.show_rows(cx)).await?;
+                }
                 // Before a row, so that a single one spills nothing.
                 if self.buffers.changes.is_spill_due(cx)
                     || spilling::is_large(self.in_order.len() * MOVED_ROW_BYTES, cx)
@@ -214,6 +219,11 @@ impl Work<'_> {
                 }
             }
             cx.state.pool.recycle(batch);
+
+            // The input calls functions too.
+            if cx.state.plan.row_by_row && self.has_unseen_rows() {
+                Box::pin(self.show_rows(cx)).await?;
+            }
 
             // Locks that have become intents cannot be given up while their upgrade waits.
             if cx.txn.memory().has_many_locks {
@@ -342,6 +352,32 @@ impl Work<'_> {
         Ok(())
     }
 
+    /// True if rows with new keys or in other partitions have not reached the transaction, and need not wait.
+    fn has_unseen_rows(&self) -> bool {
+        let changes = &self.buffers.changes;
+        !changes.is_held && (!changes.is_applied() || !self.left.leaving.is_empty())
+    }
+
+    /// Writes them, since the triggers and functions of the next row may look for them.
+    async fn show_rows(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        if self.buffers.changes.may_show(cx).await? {
+            self.buffers.changes.lock_freed(cx).await?;
+            self.write_rows(cx).await?;
+        }
+        Ok(())
+    }
+
+    /// Hands the changes to the transaction, and the rows that have left to their new partitions.
+    async fn write_rows(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let plan = self.plan;
+        self.buffers.changes.recall(cx).await?;
+        self.buffers.changes.apply(cx)?;
+        if let Some(routes) = plan.moves.as_ref().filter(|_| !self.left.leaving.is_empty()) {
+            Box::pin(self.move_rows(routes, cx)).await?;
+        }
+        Ok(())
+    }
+
     /// Lets the rows so far leave memory.
     async fn spill(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
         let plan = self.plan;
@@ -349,11 +385,7 @@ impl Work<'_> {
             return Ok(());
         }
         self.buffers.changes.upgrade_locks(cx).await?;
-        self.buffers.changes.recall(cx).await?;
-        self.buffers.changes.apply(cx)?;
-        if let Some(routes) = plan.moves.as_ref().filter(|_| !self.left.leaving.is_empty()) {
-            Box::pin(self.move_rows(routes, cx)).await?;
-        }
+        self.write_rows(cx).await?;
         self.note_portion(cx).await?;
         spilling::spill(cx).await
     }
@@ -380,11 +412,7 @@ impl Work<'_> {
     async fn finish(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
         let plan = self.plan;
         self.buffers.changes.lock_freed(cx).await?;
-        self.buffers.changes.recall(cx).await?;
-        self.buffers.changes.apply(cx)?;
-        if let Some(routes) = plan.moves.as_ref().filter(|_| !self.left.leaving.is_empty()) {
-            Box::pin(self.move_rows(routes, cx)).await?;
-        }
+        self.write_rows(cx).await?;
 
         cx.state.affected += self.count;
         let rows = self.note_changed(cx)?;

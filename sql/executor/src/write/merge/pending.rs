@@ -29,11 +29,18 @@ impl MergeWriter<'_> {
     pub(super) async fn show_changes(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
         let is_due = match cx.state.plan.row_by_row {
             true => !self.tables.iter().any(|own| own.changes.is_held),
-            false => {
-                self.has_triggers_before && self.tables.iter().all(|own| own.changes.keeps_keys())
-            }
+            false => self.has_triggers_before && Box::pin(self.may_show(cx)).await?,
         };
         if is_due { Box::pin(self.write(cx)).await } else { Ok(()) }
+    }
+
+    async fn may_show(&mut self, cx: &mut Cx<'_>) -> ExecResult<bool> {
+        for table in &mut self.tables {
+            if !table.changes.may_show(cx).await? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Hands the changes so far to the transaction.
