@@ -89,6 +89,22 @@ async fn next_batch(
     transaction: &mut Transaction,
     run: &mut Run,
 ) -> SqlResult<Option<Batch>> {
+    // The plan would go on with the old definition of a table that one of its functions has changed.
+    let outer = transaction.firing.len();
+    if run.planned.plan.row_by_row {
+        transaction.firing.extend_from_slice(&run.planned.targets);
+    }
+
+    let batch = pull_batch(shared, transaction, run).await;
+    transaction.firing.truncate(outer);
+    batch
+}
+
+async fn pull_batch(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    run: &mut Run,
+) -> SqlResult<Option<Batch>> {
     if std::mem::take(&mut run.may_read_ahead)
         && transaction.txn.allows(Shortcut::OptimisticSnapshot)
     {

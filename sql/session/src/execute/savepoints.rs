@@ -35,6 +35,8 @@ impl Savepoint {
             pending: shared.pending.lock().mark(),
             modes: *shared.modes.lock(),
             portal: shared.portals.last(),
+            firing: transaction.firing.len(),
+            transition: transaction.transition.clone(),
         }
     }
 
@@ -49,6 +51,8 @@ impl Savepoint {
         undone.map_err(|e| errors::from_kv(e, &shared.engine.catalog().current()))?;
         transaction.changes = self.changes.clone();
         transaction.deferred = self.deferred.clone();
+        transaction.firing.truncate(self.firing);
+        transaction.transition.clone_from(&self.transition);
         *shared.constraints.lock() = self.constraints.clone();
         shared.pending.lock().truncate(self.pending);
         shared.guc.lock().rollback_to(&self.guc);

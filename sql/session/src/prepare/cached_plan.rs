@@ -54,6 +54,8 @@ pub struct PlannedStatement {
     pub runs: Command,
     /// Tables that it writes to.
     pub written: Vec<Oid>,
+    /// Those that it writes itself, without referential actions.
+    pub(crate) targets: Vec<Oid>,
     /// Tables that it reads, and how it locks them.
     pub read: Vec<(Oid, TableLock)>,
     /// The indexes of the temporary ones among all these, each with its schema.
@@ -508,6 +510,12 @@ fn inherits(view: &StatementContext, table: &Table, ancestors: &[Oid]) -> bool {
     !ancestors.is_empty()
         && parents
             .any(|parent| ancestors.contains(&parent.oid) || inherits(view, parent, ancestors))
+}
+
+pub(super) fn target_tables(rel: &LogicalPlan) -> Vec<Oid> {
+    let mut out = Vec::new();
+    rel.visit(&mut |node| out.extend(node.targets().iter().map(|target| target.table.oid)));
+    out
 }
 
 pub(super) fn written_tables(view: &StatementContext, rel: &LogicalPlan) -> Vec<Oid> {

@@ -2,7 +2,9 @@
 
 pub use super::cached_plan::CachedPlan;
 pub(crate) use super::cached_plan::{PlannedStatement, Run};
-use super::cached_plan::{has_slow_start, locked_tables, read_tables, runs_code, written_tables};
+use super::cached_plan::{
+    has_slow_start, locked_tables, read_tables, runs_code, target_tables, written_tables,
+};
 use super::executed::{explained, explains_execute};
 use super::literals::LiteralInput;
 use super::options::{Source, options};
@@ -283,6 +285,7 @@ pub(super) fn plan_expanded(
     // EXPLAIN without ANALYZE writes nothing.
     let is_explain = bound.explain.is_some_and(|options| !options.analyze);
     let written = if is_explain { Vec::new() } else { written_tables(view, &bound.rel) };
+    let targets = target_tables(&bound.rel);
     let read = read_tables(view, &bound.rel);
     let locked = if is_explain { Vec::new() } else { locked_tables(&bound.rel) };
     let runs_code = runs_code(&bound.rel);
@@ -318,6 +321,7 @@ pub(super) fn plan_expanded(
         runs,
         temporary: temporary_spans(view, read.iter().map(|(table, _)| table).chain(&written)),
         written,
+        targets,
         read,
         locked,
         runs_code,

@@ -115,7 +115,7 @@ pub struct Transaction {
     pub(crate) transition: Option<Arc<Transition>>,
     /// What a command has named to be dropped, while event triggers wait for its end.
     pub named_drops: Option<Vec<Address>>,
-    /// Tables whose triggers are running.
+    /// Tables whose triggers are running, or whose writer calls functions. No DDL may change them.
     pub firing: Vec<Oid>,
     /// The code that runs in it.
     pub calls: CodeStack,
@@ -152,6 +152,9 @@ pub(crate) struct Savepoint {
     pub modes: Modes,
     /// Number of the session's newest portal when it was set.
     pub portal: u64,
+    /// The length of [`Transaction::firing`], and the tables of the running trigger. A cancelled statement leaves its own.
+    pub firing: usize,
+    pub transition: Option<Arc<Transition>>,
 }
 
 /// Where a session stands between statements.
