@@ -22,8 +22,14 @@ SELECT statement FROM (
     SELECT 2, format('INSERT INTO assigned_%s VALUES (%L) RETURNING value', name, literal)
     FROM types, unnest(ARRAY['1', '12.3456', '{1.55}', '2001-02-03 04:05:06.789']) literal
     UNION ALL
+    -- So are the arguments of EXECUTE.
+    SELECT 3, format('PREPARE assign_%s AS INSERT INTO assigned_%1$s VALUES ($1) RETURNING value', name) FROM types
+    UNION ALL
+    SELECT 4, format('EXECUTE assign_%s (%L)', name, literal)
+    FROM types, unnest(ARRAY['101', '12.3456', '{1.55}']) literal
+    UNION ALL
     -- An output column is repeated in each kind of clause.
-    SELECT 3, format(form, key, name, relation)
+    SELECT 5, format(form, key, name, relation)
     FROM keys, unnest(ARRAY[
         'SELECT %s, count(%I) FROM %s GROUP BY %1$s',
         'SELECT %s, count(%I) FROM %s GROUP BY CUBE (%1$s, %2$I)',

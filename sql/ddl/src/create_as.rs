@@ -13,18 +13,25 @@ use sql::prepare::planning::{CachedPlan, FillingPlan, plan_filling};
 use sql::resolve::statement_context::statement_view;
 use sql::state::inputs::Inputs;
 use std::sync::Arc;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, Oid, SqlError, SqlResult, sqlstate};
+
+struct PreparedQuery {
+    query: Box<Query>,
+    types: Vec<Oid>,
+    values: Vec<Datum>,
+}
 
 impl Ddl<'_> {
     pub(super) async fn create_table_as(&mut self, statement: &CreateTableAs) -> SqlResult<String> {
         let CreateTableAs { table: create, columns, source, with_data } = statement;
 
         // `CREATE TABLE t AS EXECUTE q (1)` takes the query of a prepared statement.
+        let prepared;
         let query = match source {
-            TableSource::Query(query) => query,
+            TableSource::Query(query) => (&**query, self.inputs),
             TableSource::Execute(execute) => {
-                self.inputs = Inputs::NONE;
-                &self.prepared_query(execute)?
+                prepared = self.prepared_query(execute).await?;
+                (&*prepared.query, Inputs::Parameters(&prepared.types, &prepared.values))
             }
         };
         let (schema, name) = self.schema_for(&create.name, create.temporary).await?;
@@ -46,16 +53,19 @@ impl Ddl<'_> {
         })
     }
 
-    /// The query of a prepared statement with the arguments of EXECUTE in it.
-    fn prepared_query(&mut self, execute: &Execute) -> SqlResult<Box<Query>> {
+    /// The query of a prepared statement. Each argument of EXECUTE is computed once.
+    async fn prepared_query(&mut self, execute: &Execute) -> SqlResult<PreparedQuery> {
         let view = Arc::new(statement_view(self.shared, Some(self.tx)));
-        match executed(&view, &execute.name, &execute.arguments)? {
-            Statement::Query(query) => Ok(query),
-            _ => {
-                let message = "prepared statement is not a SELECT";
-                Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message))
-            }
-        }
+        let (statement, types, arguments) = executed(&view, &execute.name, &execute.arguments)?;
+        let Statement::Query(query) = statement else {
+            let message = "prepared statement is not a SELECT";
+            return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message));
+        };
+
+        let mut run = Arc::new(arguments).start(Arc::new([]), self.shared.settings())?;
+        let rows = internal::next_rows(self.shared, self.tx, &mut run).await?;
+        let values = rows.and_then(|mut rows| rows.pop_front()).unwrap_or_default();
+        Ok(PreparedQuery { query, types, values })
     }
 
     pub(super) async fn select_into(&mut self, query: &Query) -> SqlResult<String> {
@@ -68,14 +78,14 @@ impl Ddl<'_> {
         let mut empty = self.empty_table(schema.oid, name, into.temporary).await?;
         empty.is_unlogged = into.unlogged;
         self.choose_tablespace(&mut empty, None, None)?;
-        let count = self.fill_from_query(empty, &query, &[], true).await?;
+        let count = self.fill_from_query(empty, (&query, self.inputs), &[], true).await?;
         Ok(format!("SELECT {count}"))
     }
 
     async fn fill_from_query(
         &mut self,
         mut table: Table,
-        query: &Query,
+        (query, inputs): (&Query, Inputs<'_>),
         names: &[Ident],
         with_data: bool,
     ) -> SqlResult<u64> {
@@ -83,7 +93,7 @@ impl Ddl<'_> {
         let settings = self.shared.settings();
         let view = Arc::new(statement_view(self.shared, Some(self.tx)));
         let FillingPlan { planned, params, collations } =
-            plan_filling(&view, &statement, self.sql, self.inputs, &settings)?;
+            plan_filling(&view, &statement, self.sql, inputs, &settings)?;
         let fields = planned.fields.clone().unwrap_or_else(|| Arc::new([]));
         if names.len() > fields.len() {
             return Err(SqlError::new(

@@ -1,6 +1,6 @@
 //! EXECUTE inside of another statement: CREATE TABLE AS EXECUTE, EXPLAIN EXECUTE.
 
-use super::planning::plan_single;
+use super::planning::{CachedPlan, plan_single};
 use super::prepared::Statement as Prepared;
 use crate::common::names::fold;
 use crate::resolve::statement_context::StatementContext;
@@ -11,16 +11,17 @@ use grammar::ast::{
 };
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType};
+use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
 
-/// A prepared statement with the arguments of EXECUTE in the place of its parameters.
+/// A prepared statement, the types of its parameters, and the query whose row has their values.
 pub fn executed(
     view: &Arc<StatementContext>,
     name: &Ident,
     arguments: &[Expr],
-) -> SqlResult<Statement> {
-    let (statement, _, values) = with_arguments(view, name, arguments)?;
-    Ok(with_values(tree_of(&statement)?, &values))
+) -> SqlResult<(Statement, Vec<Oid>, CachedPlan)> {
+    let (statement, types, values) = with_arguments(view, name, arguments)?;
+    let values = plan_single(view, &select_of(&values), "", &[], &view.shared.settings())?;
+    Ok((tree_of(&statement)?.clone(), types.iter().map(|ty| ty.oid).collect(), values))
 }
 
 /// A prepared statement, the types of its parameters, and the arguments of EXECUTE as values of these types.
@@ -41,7 +42,7 @@ pub(crate) fn with_arguments(
         return Err(errors::wrong_parameter_count(&name, types.len(), arguments.len()));
     }
     let values: SqlResult<Vec<Expr>> =
-        types.iter().zip(arguments).map(|(ty, argument)| value_of(*ty, argument)).collect();
+        types.iter().zip(arguments).map(|(ty, argument)| value_of(view, *ty, argument)).collect();
     let values = values?;
     Ok((prepared, types, values))
 }
@@ -65,7 +66,7 @@ pub(crate) fn select_of(values: &[Expr]) -> Statement {
     Statement::Query(Box::new(Select { projection, ..Select::default() }.into()))
 }
 
-/// The statement becomes a part of another one (EXPLAIN, CREATE TABLE AS), which has no parameters.
+/// The statement becomes a part of EXPLAIN, which has no parameters.
 /// So their values take their places.
 fn with_values(statement: &Statement, values: &[Expr]) -> Statement {
     let mut statement = statement.clone();
@@ -86,8 +87,28 @@ fn parameter_index(expr: &Expr) -> Option<usize> {
 }
 
 /// An argument as a value of its parameter's type.
-fn value_of(ty: SqlType, argument: &Expr) -> SqlResult<Expr> {
+fn value_of(view: &Arc<StatementContext>, ty: SqlType, argument: &Expr) -> SqlResult<Expr> {
+    if let Some(text) = assigned(view, ty, argument) {
+        return grammar::parse_expression(&text);
+    }
     Ok(argument.clone().cast(grammar::parse_data_type(&types::format_type(ty.oid, ty.typmod))?))
+}
+
+/// An argument as it is assigned to a parameter, if a written cast to that type may cut it: `bit` means `bit(1)`, and
+/// domains and fields have lengths. What cannot be assigned is left to the cast, which releases have accepted.
+pub(crate) fn assigned(
+    view: &Arc<StatementContext>,
+    ty: SqlType,
+    argument: &Expr,
+) -> Option<String> {
+    if ty.oid <= types::BUILT_IN_MAX && !matches!(ty.oid, oid::BIT | oid::BIT_ARRAY) {
+        return None;
+    }
+
+    let text = grammar::assignment_reference(&argument.to_string(), ty.oid, ty.typmod);
+    let query = select_of(&[grammar::parse_expression(&text).ok()?]);
+    let planned = plan_single(view, &query, "", &[], &view.shared.settings());
+    (!planned.is_err_and(|error| error.code == sqlstate::DATATYPE_MISMATCH)).then_some(text)
 }
 
 /// The cast of an argument is not written, so its error is about the parameter with this number.
@@ -96,7 +117,7 @@ pub(crate) fn about_parameter(error: SqlError, number: usize) -> SqlError {
     let Some((from, to)) = names.and_then(|names| names.split_once(" to ")) else { return error };
     let message =
         format!("parameter ${number} of type {from} cannot be coerced to the expected type {to}");
-    SqlError::new(types::sqlstate::DATATYPE_MISMATCH, message)
+    SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
         .with_hint("You will need to rewrite or cast the expression.")
 }
 
