@@ -69,7 +69,7 @@ impl Interpreter<'_> {
                 // The domain may refuse NULL, which the assignment finds out.
                 (None, None) => (Datum::Null, SqlType::UNKNOWN),
             };
-            self.assign(&Place::Variable(*number), value, from)?;
+            self.cast_and_assign(&Place::Variable(*number), value, from).await?;
         }
 
         // Later errors are at the place of the block again, not at that of a declaration.
@@ -110,7 +110,8 @@ impl Interpreter<'_> {
         match action {
             Action::Assign { place, steps, value } => {
                 if let Some((new, from)) = self.calculate(value).transpose()? {
-                    self.assign(place, new, from)
+                    self.cast_and_assign(place, new, from)
+                        .await
                         .map_err(|error| self.in_assignment(error, value))?;
                     return Ok(Flow::Next);
                 }
@@ -125,7 +126,8 @@ impl Interpreter<'_> {
                     (planned, new.map(|new| (prepared, new)))
                 })?;
                 if let Some(new) = self.change_array(&prepared, new)? {
-                    self.assign(place, new, from)
+                    self.cast_and_assign(place, new, from)
+                        .await
                         .map_err(|error| self.in_assignment(error, value))?;
                 }
             }
@@ -230,6 +232,18 @@ impl Interpreter<'_> {
             None => Err(SqlError::new(sqlstate::CASE_NOT_FOUND, "case not found")
                 .with_hint("CASE statement is missing ELSE part.")),
         }
+    }
+
+    /// [`Interpreter::assign`] for a value of the code, which a user's cast may convert.
+    pub(super) async fn cast_and_assign(
+        &mut self,
+        place: &Place,
+        value: Datum,
+        from: SqlType,
+    ) -> SqlResult<()> {
+        let to = self.type_of(place).unwrap_or(from);
+        let (value, from) = self.cast_by_user((value, from), to).await?;
+        self.assign(place, value, from)
     }
 
     /// Gives a variable, or a field of one, a new value.

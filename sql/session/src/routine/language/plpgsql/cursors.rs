@@ -157,7 +157,7 @@ impl Interpreter<'_> {
         // One query computes all arguments.
         let answer = self.run_sql(arguments, 1).await?;
         for (parameter, (value, from)) in parameters.iter().zip(answer.into_first_row()) {
-            self.assign(&Place::Variable(*parameter), value, from)?;
+            self.cast_and_assign(&Place::Variable(*parameter), value, from).await?;
         }
         Ok(())
     }
@@ -193,7 +193,7 @@ impl Interpreter<'_> {
 
             // The keys for WHERE CURRENT OF are not for the target.
             row.iter_mut().for_each(|row| row.truncate(columns.len()));
-            self.put(target, &columns, row)?;
+            self.put(target, &columns, row).await?;
         }
         self.note_count(moved.count);
         Ok(())

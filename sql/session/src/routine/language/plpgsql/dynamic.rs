@@ -39,7 +39,7 @@ impl Interpreter<'_> {
         // FOUND stays as it was.
         self.row_count = answer.count.unwrap_or_default();
         match into {
-            Some(into) => self.store(answer, into, &Source::Text(told.flatten())),
+            Some(into) => self.store(answer, into, &Source::Text(told.flatten())).await,
             None => Ok(()),
         }
     }

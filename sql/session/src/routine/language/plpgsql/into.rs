@@ -44,7 +44,7 @@ impl Interpreter<'_> {
         }
 
         match into {
-            Some(into) => self.store(answer, into, &Source::Code(sql)),
+            Some(into) => self.store(answer, into, &Source::Code(sql)).await,
             None if answer.columns.is_some() => Err(no_destination(answer.is_select)),
             None => Ok(()),
         }
@@ -68,7 +68,7 @@ impl Interpreter<'_> {
             self.note_count(count);
         }
         if prepared.array_change.is_none() || answer.rows.is_empty() {
-            return self.store(answer, into, &Source::Code(sql));
+            return self.store(answer, into, &Source::Code(sql)).await;
         }
 
         // A statement that fails leaves the array as it was.
@@ -76,14 +76,14 @@ impl Interpreter<'_> {
         let operands = first_value(std::mem::take(&mut answer.rows));
         match self.change_array(&prepared, operands)? {
             Some(new) => {
-                self.put(&into.target, &answer.columns.unwrap_or_default(), Some(vec![new]))
+                self.put(&into.target, &answer.columns.unwrap_or_default(), Some(vec![new])).await
             }
             None => Ok(()),
         }
     }
 
     /// Stores the first row where INTO says.
-    pub(super) fn store(
+    pub(super) async fn store(
         &mut self,
         answer: StatementResult,
         into: &Into,
@@ -95,7 +95,7 @@ impl Interpreter<'_> {
         }
         self.check_count(&answer, into, source)?;
         let row = answer.rows.into_iter().next();
-        self.put(&into.target, &answer.columns.unwrap_or_default(), row)
+        self.put(&into.target, &answer.columns.unwrap_or_default(), row).await
     }
 
     /// Whether there are as many rows as INTO wants.
@@ -137,11 +137,11 @@ impl Interpreter<'_> {
     }
 
     /// Stores a row; NULLs without one.
-    pub(super) fn put(
+    pub(super) async fn put(
         &mut self,
         target: &Target,
         columns: &Columns,
-        row: Option<Vec<Datum>>,
+        mut row: Option<Vec<Datum>>,
     ) -> SqlResult<()> {
         let check = self.shared.extra_checks().strict_multi_assignment;
 
@@ -161,7 +161,9 @@ impl Interpreter<'_> {
             }
         }
 
-        let code = &self.program.code;
+        let values = row.as_deref_mut().unwrap_or_default();
+        let cast = self.cast_row_by_user(target, columns, values).await?;
+        let (code, columns) = (&self.program.code, cast.as_ref().unwrap_or(columns));
         self.frame.assign_row(code, target, columns, row, &self.settings)
     }
 

@@ -153,7 +153,7 @@ impl Interpreter<'_> {
             (self.line, self.doing) = place;
             let Some(row) = self.next_of(&mut rows).await? else { break };
             found = true;
-            self.put(target, &rows.columns, Some(row))?;
+            self.put(target, &rows.columns, Some(row)).await?;
             if let Some(end) = self.steps(body).await?.after_round(label) {
                 flow = end;
                 break;
@@ -162,7 +162,7 @@ impl Interpreter<'_> {
 
         // PostgreSQL sets the target to NULL if there were no rows.
         if !found {
-            self.put(target, &rows.columns, None)?;
+            self.put(target, &rows.columns, None).await?;
         }
         self.note_found(found);
         Ok(flow)

@@ -32,6 +32,7 @@ mod run;
 mod session_program;
 mod statement_name;
 mod trigger;
+mod user_casts;
 mod value;
 
 pub(super) use check::check;

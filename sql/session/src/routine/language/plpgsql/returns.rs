@@ -17,7 +17,8 @@ impl Interpreter<'_> {
     /// The value of RETURN.
     pub(super) async fn returned(&mut self, value: Option<&Sql>) -> SqlResult<Returned> {
         let Some(sql) = value else { return Ok((Datum::Null, SqlType::UNKNOWN)) };
-        let (value, from) = self.value(sql).await?;
+        let value = self.value(sql).await?;
+        let (value, from) = self.cast_by_user(value, self.wanted.ty).await?;
         let wants_row = is_row(self.wanted.ty) && !matches!(value, Datum::Null);
         if wants_row && !is_row(from) {
             return Err(not_composite());
@@ -33,7 +34,8 @@ impl Interpreter<'_> {
             return Ok(());
         };
 
-        let (value, from) = self.value(sql).await?;
+        let value = self.value(sql).await?;
+        let (value, from) = self.cast_by_user(value, self.wanted.ty).await?;
         let row = match value {
             value if self.wanted.columns.is_empty() => {
                 vec![converted(value, from, self.wanted.ty, &self.settings)?]

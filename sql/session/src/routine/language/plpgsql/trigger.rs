@@ -1,6 +1,6 @@
 //! Trigger functions: what they know, and the row that they return.
 
-use super::frame::Frame;
+use super::frame::{Frame, converted};
 use super::returns::{other_type, other_width};
 use super::{Interpreter, SessionProgram, current_view};
 use crate::resolve::statement_context::StatementContext;
@@ -11,7 +11,7 @@ use catalog::{Function, Trigger, TriggerTiming};
 use executor::{ExecError, Firing, TriggerEvent};
 use plan::{CatalogView, HostFunction};
 use std::sync::Arc;
-use types::{Array, Datum, Record, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{Array, Datum, Record, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Places of the variables: `found` comes first.
 const NEW: usize = 1;
@@ -71,7 +71,8 @@ async fn returned_row(
             interpreter.doing = "during function exit";
             interpreter.line = 0;
             check(&record, wanted).map_err(|error| interpreter.told(error))?;
-            Ok(Some(record))
+            let fitted = fitted(&record, wanted, &interpreter.settings);
+            fitted.map(Some).map_err(|error| interpreter.told(error))
         }
         _ => Ok(None),
     }
@@ -236,4 +237,22 @@ fn check(record: &Record, wanted: &Arc<types::RowType>) -> SqlResult<()> {
         Some((at, (found, wanted))) => error.with_detail(other_type(found.ty, wanted.ty, at + 1)),
         None => error,
     })
+}
+
+/// A row of the right types with the lengths and precisions of the table's columns.
+fn fitted(
+    record: &Arc<Record>,
+    wanted: &Arc<types::RowType>,
+    settings: &Settings,
+) -> SqlResult<Arc<Record>> {
+    if Arc::ptr_eq(&record.row_type, wanted) {
+        return Ok(record.clone());
+    }
+
+    let fields = record.fields().zip(&wanted.fields);
+    let values = fields.map(|((from, value), to)| match from.ty == to.ty {
+        true => Ok(value.clone()),
+        false => converted(value.clone(), from.ty, to.ty, settings),
+    });
+    Ok(Arc::new(Record { row_type: wanted.clone(), values: values.collect::<SqlResult<_>>()? }))
 }

@@ -93,7 +93,8 @@ impl Interpreter<'_> {
 
     /// The value as another type; NULL stays.
     pub(super) async fn value_as(&mut self, sql: &Sql, to: SqlType) -> SqlResult<Datum> {
-        let (value, from) = self.value(sql).await?;
+        let value = self.value(sql).await?;
+        let (value, from) = self.cast_by_user(value, to).await?;
         converted(value, from, to, &self.settings)
     }
 
