@@ -176,9 +176,15 @@ impl Session {
 
         // Cursors WITH HOLD read their remaining rows while the transaction is open.
         let held = match self.state {
-            State::Block(_) => self.finish_held_cursors().await?,
-            _ => Vec::new(),
+            State::Block(_) => self.finish_held_cursors().await,
+            _ => Ok(Vec::new()),
         };
+
+        // A COMMIT that fails ends the block too.
+        if held.is_err() {
+            Box::pin(self.roll_back_open()).await;
+        }
+        let held = held?;
 
         let outcome = match std::mem::take(&mut self.state) {
             State::Idle => {
