@@ -174,6 +174,12 @@ fn goes_with_another(address: Address, dropped: &FxHashSet<Address>, graph: &Gra
     if table != address && dropped.contains(&table) {
         return true;
     }
+
+    // The table in FROM of a constraint trigger does not hold the trigger.
+    if address.class == TRIGGER {
+        return false;
+    }
+
     // The descriptor of a partition is another one than that of the table above.
     let is_inside = |edge: &Edge| !matches!(edge.kind, Kind::Normal | Kind::Partition);
     let mut wholes = graph.needed_by(address).filter(is_inside);

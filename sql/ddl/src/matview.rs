@@ -29,6 +29,11 @@ impl Ddl<'_> {
 
         self.refuse_parameters(&create.query)?;
         let (query, bound) = self.bind_view(&create.query)?;
+        if self.reads_temporary(&bound) {
+            let message = "materialized views must not use temporary tables or views";
+            return Err(SqlError::not_supported(message));
+        }
+
         let mut table = self.empty_table(schema.oid, name, false).await?;
         self.set_table_options(&mut table, &create.options)?;
         self.choose_tablespace(&mut table, create.tablespace.as_ref(), None)?;

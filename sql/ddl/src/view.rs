@@ -81,7 +81,7 @@ impl Ddl<'_> {
         }
     }
 
-    fn reads_temporary(&mut self, bound: &BoundView) -> bool {
+    pub(super) fn reads_temporary(&mut self, bound: &BoundView) -> bool {
         let view = self.view();
         let Some(temporary) = view.schema_named("pg_temp") else { return false };
         let schema_of = |oid| view.catalog.relation_by_oid(oid).map(|found| found.schema());

@@ -417,9 +417,14 @@ impl<'b, 'a> Grouping<'b, 'a> {
             })
         });
 
-        // A view that relies on the key depends on its constraint.
+        // What relies on the key depends on its constraint. Only a view has a list for that.
         if is_grouped {
             self.binder.note_key(key.constraint_oid);
+            self.binder.note_binding(|| grammar::Binding::Object {
+                name: String::new(),
+                reg_type: 0,
+                oid: key.oid,
+            });
         }
         is_grouped
     }

@@ -7,6 +7,7 @@ use grammar::ast::{LabelPosition, NewLabel};
 use sql::common::names::NAME_BYTES_MAX;
 use sql::depend::{Address, TYPE};
 use sql::resolve::statement_context::StatementContext;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, first_keys, key_between, sqlstate};
 
@@ -162,7 +163,7 @@ impl Ddl<'_> {
         }
 
         let view = self.view();
-        for user in users_of(&view, Address::new(TYPE, ty.oid)) {
+        for user in users_at_any_depth(&view, ty) {
             if with_new_labels(&view, &user, name)? != user {
                 // Another session may have changed the object meanwhile.
                 let old = self.lock(user.oid()).await?;
@@ -178,6 +179,22 @@ impl Ddl<'_> {
         })
         .await
     }
+}
+
+/// A literal of a composite type or of a table's row may have a label in one of its fields.
+fn users_at_any_depth(view: &StatementContext, ty: &Type) -> Vec<Descriptor> {
+    let (mut out, mut known) = (Vec::new(), BTreeSet::new());
+    let mut holders = vec![Address::new(TYPE, ty.oid)];
+
+    while let Some(holder) = holders.pop() {
+        for user in users_of(view, holder).into_iter().filter(|user| known.insert(user.oid())) {
+            if matches!(user, Descriptor::Type(_) | Descriptor::Table(_)) && user.oid() != ty.oid {
+                holders.push(Address::new(user.class(), user.oid()));
+            }
+            out.push(user);
+        }
+    }
+    out
 }
 
 /// An object whose texts call all labels as these are called now. `name`: the former name that has to go.

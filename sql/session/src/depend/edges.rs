@@ -9,9 +9,9 @@ use crate::resolve::operator_class::{extension_of, index_classes};
 use catalog::{
     CatalogSnapshot, Check, Column, ColumnId, Dependency, DependencyKind, Descriptor, ForeignKey,
     Function, Index, Oid, Operator, PartitionKeyPart, Policy, PublishedTable, Rule, Sequence,
-    Table, Trigger, Type, TypeBody, Unknown, View, ViewSource,
+    StatisticsObject, Table, Trigger, Type, TypeBody, Unknown, View, ViewSource,
 };
-use grammar::References;
+use grammar::{Binding, Bindings, References};
 use types::{BUILT_IN_MAX, SqlType};
 
 /// Collects the edges of one object.
@@ -178,14 +178,34 @@ impl Edges<'_> {
 
             self.add(own, Normal, Address { class: needed.class, oid: needed.object, part });
         }
-        let (_, bindings) = grammar::Bindings::split(&function.body);
-        for cast in bindings.iter().flat_map(grammar::Bindings::cast_functions) {
+        let (_, bindings) = Bindings::split(&function.body);
+        for cast in bindings.iter().flat_map(Bindings::cast_functions) {
             self.calls(own, cast);
         }
         for parameter in &function.parameters {
             self.column_type(own, parameter.ty);
         }
         self.column_type(own, SqlType::new(function.returns));
+        self.function_parts(function);
+    }
+
+    /// What a function needs besides the names in its body.
+    pub(super) fn function_parts(&mut self, function: &Function) {
+        let own = Address::new(FUNCTION, function.oid);
+        for default in function.parameters.iter().filter_map(|own| own.default.as_deref()) {
+            let mut found = References::of(default);
+            found.functions.retain(|oid| *oid != function.oid);
+            self.named_in(own, &found);
+        }
+
+        if let Some(parts) = &function.aggregate {
+            for part in [parts.combine, parts.serialize, parts.deserialize] {
+                self.calls(own, part);
+            }
+        }
+        if function.is_sql_body {
+            self.keys_in(own, &function.body);
+        }
     }
 
     fn operator(&mut self, operator: &Operator) {
@@ -228,7 +248,11 @@ impl Edges<'_> {
                     self.column_type(Address { part: field.attnum(), ..own }, field.ty);
                 }
             }
-            TypeBody::Range(body) => self.column_type(own, SqlType::new(body.subtype)),
+            TypeBody::Range(body) => {
+                self.column_type(own, SqlType::new(body.subtype));
+                self.calls(own, body.difference);
+                self.uses(own, super::COLLATION, body.collation);
+            }
             // A multirange is a part of its range.
             TypeBody::Multirange(body) => self.add(own, Internal, Address::new(TYPE, body.range)),
         }
@@ -336,11 +360,8 @@ impl Edges<'_> {
             self.policy(table.oid, policy);
         }
 
-        // All other statistics objects go with the table or its schema.
-        for object in table.statistics.iter().filter(|object| object.schema != table.schema) {
-            let own = Address::new(STATISTICS, object.oid);
-            self.add(own, Auto, Address::relation(table.oid));
-            self.in_schema(own, object.schema);
+        for object in &table.statistics {
+            self.statistics(table, object);
         }
 
         // REFRESH runs the query again, so it needs its tables for good.
@@ -355,6 +376,21 @@ impl Edges<'_> {
                 self.add(own, Internal, relation);
             }
             self.query(own, &materialized.sources, &materialized.query);
+        }
+    }
+
+    fn statistics(&mut self, table: &Table, object: &StatisticsObject) {
+        let (own, before) = (Address::new(STATISTICS, object.oid), self.out.len());
+        for expression in &object.expressions {
+            self.named_in(own, &References::of(&expression.text));
+        }
+        if object.schema != table.schema {
+            self.in_schema(own, object.schema);
+        }
+
+        // Without other needs it goes with the table or its schema anyway.
+        if self.out.len() > before {
+            self.add(own, Auto, Address::relation(table.oid));
         }
     }
 
@@ -542,6 +578,10 @@ impl Edges<'_> {
         for trigger in triggers {
             let own = Address::new(TRIGGER, trigger.oid);
             self.add(own, Auto, Address::relation(relation));
+            if ![0, relation].contains(&trigger.references) {
+                self.add(own, Auto, Address::relation(trigger.references));
+            }
+
             self.calls(own, trigger.function);
             let columns = table.into_iter().flat_map(|table| table.visible_columns());
             for column in columns.filter(|column| names_column(trigger, column)) {
@@ -606,6 +646,20 @@ impl Edges<'_> {
     fn query(&mut self, dependent: Address, sources: &[ViewSource], text: &str) {
         self.sources(dependent, sources);
         self.named_in(dependent, &References::of(text));
+        self.keys_in(dependent, text);
+    }
+
+    /// The constraints that ON CONFLICT names, and the primary keys that make a GROUP BY enough.
+    fn keys_in(&mut self, dependent: Address, text: &str) {
+        let (_, bindings) = Bindings::split(text);
+        for binding in bindings.iter().flat_map(Bindings::iter) {
+            if let Binding::Object { reg_type: 0, oid, .. } = binding
+                && let Some((_, index)) = self.catalog.index(*oid)
+                && index.is_constraint
+            {
+                self.add(dependent, Normal, Address::new(CONSTRAINT, index.constraint_oid));
+            }
+        }
     }
 
     /// The relations that a query reads, with those of their columns that it uses.

@@ -60,9 +60,17 @@ fn edges_of(catalog: &CatalogSnapshot, object: &Descriptor) -> Vec<Edge> {
 /// to them. A function's needs come from its body, which is read when the function is made.
 pub fn needs(catalog: &CatalogSnapshot, object: &Descriptor) -> Vec<Dependency> {
     let known = &object.header().dependencies;
-    if let Descriptor::Function(_) = object {
-        return known.clone();
+    if let Descriptor::Function(function) = object {
+        let (mut out, mut edges) = (known.clone(), Edges { catalog, out: Vec::new() });
+        edges.function_parts(function);
+        for needed in edges.out.iter().map(|edge| Dependency::on(edge.on.class, edge.on.oid)) {
+            if !out.contains(&needed) {
+                out.push(needed);
+            }
+        }
+        return out;
     }
+
     let of_extension = known.iter().filter(|needed| needed.kind.is_membership());
     let own: FxHashSet<Oid> = object.parts().into_iter().chain([object.oid()]).collect();
 
