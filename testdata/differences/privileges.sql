@@ -7,7 +7,7 @@ SELECT count(tableoid) FROM t;
 --   PostgreSQL: ERROR:  42501
 --   ShardDB:    0
 
--- | USAGE on the schema of a type in a cast, or of a name in a `regproc` constant | is needed | is not checked |
+-- | USAGE on the schema of a type in a cast, or of a name in a `regproc` or `regclass` constant, as in `nextval` | is needed | is not checked |
 CREATE SCHEMA closed; CREATE TYPE closed.mood AS ENUM ('calm'); CREATE ROLE outsider; SET ROLE outsider;
 SELECT 'calm'::closed.mood;
 --   PostgreSQL: ERROR:  42501
@@ -84,13 +84,6 @@ CREATE ROLE by_default; ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT O
 SELECT count(*) FROM pg_shdepend WHERE refobjid = 'by_default'::regrole;
 --   PostgreSQL: 1
 --   ShardDB:    0
-
--- | a role that owns large objects | cannot be dropped | can be dropped |
-CREATE ROLE object_owner; SELECT lo_create(4711); ALTER LARGE OBJECT 4711 OWNER TO object_owner;
---   both: 4711
-DROP ROLE object_owner;
---   PostgreSQL: ERROR:  2BP01
---   ShardDB:    (no output)
 
 -- | files and logs of the server: COPY with a file or PROGRAM, `pg_read_file`, `pg_ls_dir`, `pg_ls_waldir`, `pg_log_backend_memory_contexts` | for superusers | are refused (0A000, COPY with 42501): a table is on several nodes. psql's `\copy` works |
 SELECT pg_read_file('PG_VERSION', 0, 2);

@@ -194,6 +194,7 @@ fn roles_of(object: &Descriptor) -> Vec<Oid> {
         Descriptor::Table(table) => {
             lists.extend(table.columns.iter().map(|column| &column.acl));
             roles.extend(table.policies.iter().flat_map(|policy| &policy.roles));
+            roles.extend(table.statistics.iter().map(|own| own.owner));
         }
         Descriptor::View(view) => lists.extend(view.columns.iter().map(|column| &column.acl)),
         Descriptor::Role(role) => roles.extend(role.memberships.iter().map(|own| own.role)),

@@ -23,6 +23,16 @@ impl Ddl<'_> {
         name: String,
         if_not_exists: bool,
     ) -> SqlResult<()> {
+        let owner = self.view().role;
+        self.create_schema_of(owner, name, if_not_exists).await
+    }
+
+    async fn create_schema_of(
+        &mut self,
+        owner: Oid,
+        name: String,
+        if_not_exists: bool,
+    ) -> SqlResult<()> {
         // PostgreSQL asks for the privilege before it looks for the schema.
         self.view().need_of(self.shared.database, right::CREATE)?;
         check_not_reserved(&name)?;
@@ -35,9 +45,12 @@ impl Ddl<'_> {
             );
         }
 
-        let header = Header::new(self.new_oid().await?, 0, name);
-        self.create(Schema { header, database: self.shared.database, ..Schema::default() }.into())
-            .await
+        // The default privileges of its owner count, whoever makes it.
+        let header = Header::new(self.new_oid().await?, 0, name).owned_by(owner);
+        let mut schema: Descriptor =
+            Schema { header, database: self.shared.database, ..Schema::default() }.into();
+        schema.header_mut().acl = self.first_acl(&schema);
+        self.create_owned(schema).await
     }
 
     pub(super) async fn rename_schema(&mut self, name: &str, to: String) -> SqlResult<()> {
@@ -126,17 +139,13 @@ impl Ddl<'_> {
             ));
         }
 
-        self.create_schema(name.clone(), if_not_exists).await?;
-
         // Without AUTHORIZATION, the session's role makes the elements.
-        let Some(owner) = owner else { return self.fill_schema(name, elements).await };
+        let Some(owner) = owner else {
+            self.create_schema(name.clone(), if_not_exists).await?;
+            return self.fill_schema(name, elements).await;
+        };
 
-        // With IF NOT EXISTS an older schema may have been found; it keeps its owner.
-        let made = self.view().schema_named(&name).map(|schema| schema.oid);
-        if let Some(made) = made.filter(|made| self.is_own(*made)) {
-            self.give(made, owner.oid).await?;
-        }
-
+        self.create_schema_of(owner.oid, name.clone(), if_not_exists).await?;
         self.fill_as(owner.oid, name, elements).await
     }
 

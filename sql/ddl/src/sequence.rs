@@ -349,9 +349,12 @@ impl Ddl<'_> {
         let table = sequence.owned_by.and_then(|owned| view.catalog.table(owned.table));
         let Some(table) = table else { return Ok(()) };
 
-        // A new sequence gets the owner of its table.
-        let is_new = view.catalog.sequence(sequence.oid).is_none();
-        let what = if !is_new && table.owner != sequence.owner {
+        // A new sequence gets the owner of its table, so the role has to have that one's rights.
+        let has_same_owner = match view.catalog.sequence(sequence.oid) {
+            Some(_) => table.owner == sequence.owner,
+            None => view.current().has(table.owner),
+        };
+        let what = if !has_same_owner {
             "have same owner as"
         } else if table.schema != sequence.schema {
             "be in same schema as"

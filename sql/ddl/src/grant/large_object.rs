@@ -4,6 +4,7 @@
 use super::super::Ddl;
 use super::change::Change;
 use super::wanted::PrivilegeSet;
+use crate::role::needs::names;
 use catalog::acl::{self, AclKind};
 use catalog::large_objects::{self as store, Address, LargeObject};
 use catalog::{CatalogError, Oid};
@@ -78,6 +79,38 @@ impl Ddl<'_> {
         let mut object = self.owned_large_object(oid).await?;
         object.comment = text;
         self.save_large_object(oid, &object);
+        Ok(())
+    }
+
+    /// Those of a database that a role owns, or whose privileges name it.
+    pub(crate) async fn large_objects_naming(
+        &mut self,
+        database: Oid,
+        role: Oid,
+    ) -> SqlResult<Vec<(Address, LargeObject)>> {
+        let all = store::all(&mut self.tx.txn, database).await;
+        let all = all.map_err(|error| self.catalog_error(error))?;
+        let found = all.into_iter().filter(|(_, object)| {
+            object.owner == role || object.acl.as_ref().is_some_and(|acl| names(acl, role))
+        });
+        Ok(found.map(|(oid, object)| (Address { database, oid }, object)).collect())
+    }
+
+    /// Changes those of this database that name a role, and removes those for which `keep` is false.
+    pub(crate) async fn retain_large_objects(
+        &mut self,
+        role: Oid,
+        keep: impl Fn(&mut LargeObject) -> bool,
+    ) -> SqlResult<()> {
+        for (at, _) in self.large_objects_naming(self.shared.database, role).await? {
+            let found = store::lock(&mut self.tx.txn, at).await;
+            if let Some(mut object) = found.map_err(|error| self.catalog_error(error))? {
+                match keep(&mut object) {
+                    true => store::save(&mut self.tx.txn, at, &object),
+                    false => store::remove(&mut self.tx.txn, at, &object),
+                }
+            }
+        }
         Ok(())
     }
 

@@ -4,7 +4,7 @@ use super::super::Ddl;
 use super::find::no_role;
 use super::needs::needs_of;
 use crate::messages::required_by_system;
-use catalog::Role;
+use catalog::{Oid, Role};
 use grammar::utility::role::RoleName;
 use sql::common::names::fold;
 use std::sync::Arc;
@@ -37,7 +37,7 @@ impl Ddl<'_> {
         }
 
         for role in &dropped {
-            self.check_not_needed(role)?;
+            self.check_not_needed(role).await?;
             let old = self.lock(role.oid).await?;
             self.remove(&old);
         }
@@ -86,8 +86,14 @@ impl Ddl<'_> {
     }
 
     /// A role that owns something, or has privileges, stays.
-    fn check_not_needed(&mut self, role: &Role) -> SqlResult<()> {
-        let needs = needs_of(&self.view(), role.oid);
+    async fn check_not_needed(&mut self, role: &Role) -> SqlResult<()> {
+        let databases: Vec<Oid> = self.view().catalog.databases().map(|own| own.oid).collect();
+        let mut large = Vec::new();
+        for database in databases {
+            large.extend(self.large_objects_naming(database, role.oid).await?);
+        }
+
+        let needs = needs_of(&self.view(), role.oid, &large);
         if needs.is_empty() {
             return Ok(());
         }

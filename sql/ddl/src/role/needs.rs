@@ -1,16 +1,22 @@
 //! Why a role cannot be dropped: what it owns and what it may use.
 
+use catalog::large_objects::{self, LargeObject};
 use catalog::{AclItem, BuiltInAcl, DefaultAcl, Descriptor, Oid, Role};
 use sql::access::built_in::{COLUMNS, RELATIONS};
-use sql::depend::{Address, Graph, POLICY, describe};
+use sql::access::owner_of;
+use sql::depend::{Address, Graph, POLICY, STATISTICS, describe};
 use sql::resolve::statement_context::StatementContext;
 use std::collections::BTreeMap;
 
 /// A line, and what it is sorted by: PostgreSQL sorts by the objects' OIDs.
 type Line = ((Oid, i16), String);
 
-/// `owner of table t`, `privileges for schema s`: what rests on a role.
-pub(super) fn needs_of(view: &StatementContext, role: Oid) -> Vec<String> {
+/// `owner of table t`, `privileges for schema s`: what rests on a role. `large`: the large objects that name it.
+pub(super) fn needs_of(
+    view: &StatementContext,
+    role: Oid,
+    large: &[(large_objects::Address, LargeObject)],
+) -> Vec<String> {
     let graph = Graph::new(&view.catalog);
     let mut elsewhere: BTreeMap<Oid, usize> = BTreeMap::new();
     let mut lines: Vec<Line> = Vec::new();
@@ -51,6 +57,15 @@ pub(super) fn needs_of(view: &StatementContext, role: Oid) -> Vec<String> {
         }
     }
 
+    for (at, object) in large {
+        if at.database == view.shared.database {
+            let reason = if object.owner == role { "owner of" } else { "privileges for" };
+            lines.push(((at.oid, 0), format!("{reason} large object {}", at.oid)));
+        } else {
+            *elsewhere.entry(at.database).or_default() += 1;
+        }
+    }
+
     // Default privileges are kept with the roles.
     lines.extend(view.catalog.roles().flat_map(|other| of_defaults(view, other, role)));
     lines.extend(view.catalog.roles().flat_map(|member| of_grants(view, member, role)));
@@ -72,7 +87,7 @@ pub(super) fn reasons(object: &Descriptor, role: Oid) -> Vec<(&'static str, Addr
     let mut out = Vec::new();
 
     // The privileges of an owner follow from the ownership, so they have no line of their own.
-    if header.owner == role {
+    if owner_of(object) == Some(role) {
         out.push(("owner of", whole));
     } else if header.acl.as_ref().is_some_and(|acl| names(acl, role)) {
         out.push(("privileges for", whole));
@@ -90,11 +105,13 @@ pub(super) fn reasons(object: &Descriptor, role: Oid) -> Vec<(&'static str, Addr
     if let Descriptor::Table(table) = object {
         let policies = table.policies.iter().filter(|policy| policy.roles.contains(&role));
         out.extend(policies.map(|policy| ("target of", Address::new(POLICY, policy.oid))));
+        let statistics = table.statistics.iter().filter(|own| own.owner == role);
+        out.extend(statistics.map(|own| ("owner of", Address::new(STATISTICS, own.oid))));
     }
     out
 }
 
-fn names(acl: &[AclItem], role: Oid) -> bool {
+pub(crate) fn names(acl: &[AclItem], role: Oid) -> bool {
     acl.iter().any(|item| item.grantee == role || item.grantor == role)
 }
 

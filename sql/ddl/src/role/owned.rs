@@ -3,11 +3,11 @@
 use super::super::Ddl;
 use super::needs::{database_of, reasons};
 use crate::grant::is_usual;
-use catalog::acl::{AclChange, changed};
+use catalog::acl::{AclChange, changed, with_owner};
 use catalog::{AclItem, Descriptor, Oid, Role};
 use grammar::utility::role::RoleName;
-use sql::access::refused;
-use sql::depend::Address;
+use sql::access::{owner_of, refused};
+use sql::depend::{Address, STATISTICS};
 use std::sync::Arc;
 use types::SqlResult;
 
@@ -31,7 +31,46 @@ impl Ddl<'_> {
                 self.give(oid, to.oid).await?;
             }
         }
+
+        for role in &from {
+            self.reassign_statistics(role.oid, to.oid).await?;
+            self.retain_large_objects(role.oid, |object| {
+                if object.owner == role.oid && role.oid != to.oid {
+                    object.acl = object.acl.as_ref().map(|acl| with_owner(acl, role.oid, to.oid));
+                    object.owner = to.oid;
+                }
+                true
+            })
+            .await?;
+        }
         Ok(())
+    }
+
+    async fn reassign_statistics(&mut self, from: Oid, to: Oid) -> SqlResult<()> {
+        for (table, _) in self.statistics_owned_by(from) {
+            let old = self.lock_table(table).await?;
+            let mut new = (*old).clone();
+            for object in new.statistics.iter_mut().filter(|own| own.owner == from) {
+                object.owner = to;
+            }
+            self.replace_table(&old, new).await?;
+        }
+        Ok(())
+    }
+
+    /// The statistics objects of a role in this database, each behind its table.
+    fn statistics_owned_by(&mut self, role: Oid) -> Vec<(Oid, Oid)> {
+        let view = self.view();
+        let mut out = Vec::new();
+        for table in view.catalog.tables() {
+            let owned = table.statistics.iter().filter(|own| own.owner == role);
+            out.extend(owned.map(|own| (table.oid, own.oid)));
+        }
+        out.retain(|(table, _)| {
+            let database = view.catalog.object(*table).and_then(|own| database_of(&view, own));
+            database == Some(view.shared.database)
+        });
+        out
     }
 
     /// DROP OWNED: drops what roles own in this database, and takes their privileges.
@@ -42,6 +81,11 @@ impl Ddl<'_> {
             self.take_privileges(role.oid).await?;
             self.revoke_grants_by(role.oid).await?;
             self.take_built_in_privileges(role.oid).await?;
+            self.retain_large_objects(role.oid, |object| {
+                object.acl = object.acl.as_ref().map(|acl| without(acl, object.owner, role.oid));
+                object.owner != role.oid
+            })
+            .await?;
         }
 
         // DROP OWNED leaves databases alone.
@@ -49,8 +93,14 @@ impl Ddl<'_> {
         let catalog = self.view().catalog.clone();
         let objects = owned.iter().filter_map(|oid| catalog.object(*oid));
         let alone = objects.filter(|object| !goes_with_table(object, &owned));
-        let named: Vec<Address> =
+        let mut named: Vec<Address> =
             alone.map(|object| Address::new(object.class(), object.oid())).collect();
+
+        for role in &roles {
+            let statistics = self.statistics_owned_by(role.oid).into_iter();
+            let alone = statistics.filter(|(table, _)| !owned.contains(table));
+            named.extend(alone.map(|(_, oid)| Address::new(STATISTICS, oid)));
+        }
         self.drop_with_dependents(&named, cascade).await
     }
 
@@ -66,7 +116,7 @@ impl Ddl<'_> {
     fn owned_by(&mut self, roles: &[Arc<Role>], databases: bool) -> Vec<Oid> {
         let view = self.view();
         let is_owned = |object: &&Descriptor| {
-            roles.iter().any(|role| role.oid == object.header().owner)
+            roles.iter().any(|role| Some(role.oid) == owner_of(object))
                 && match database_of(&view, object) {
                     None => {
                         databases

@@ -3,7 +3,7 @@
 
 use super::Check;
 use super::report::Problem;
-use crate::access::word;
+use crate::access::{owner_of, word};
 use crate::depend::{
     self, Address, COLLATION, CONFIGURATION, CONSTRAINT, DICTIONARY, Graph, RELATION, SCHEMA,
     describe,
@@ -188,6 +188,7 @@ pub(super) fn roles_of(object: &Descriptor) -> impl Iterator<Item = Oid> {
         Descriptor::Table(table) => {
             items.extend(table.visible_columns().flat_map(|own| own.acl.iter().flatten()));
             targets.extend(table.policies.iter().flat_map(|policy| &policy.roles));
+            targets.extend(table.statistics.iter().map(|own| &own.owner));
         }
         Descriptor::View(view) => {
             items.extend(view.columns.iter().flat_map(|own| own.acl.iter().flatten()));
@@ -196,5 +197,5 @@ pub(super) fn roles_of(object: &Descriptor) -> impl Iterator<Item = Oid> {
     }
 
     let named = items.into_iter().flat_map(|item| [item.grantee, item.grantor]);
-    named.chain(targets).chain([header.owner])
+    named.chain(targets).chain(owner_of(object))
 }
