@@ -148,12 +148,11 @@ async fn what_has_called_dblink_is_not_run_again() {
             PERFORM dblink_exec('far', 'INSERT INTO log VALUES (1)'), dblink_exec('far', 'BEGIN; LOCK t; COMMIT'); RETURN 1;
         END $$;
         CREATE PROCEDURE nested() LANGUAGE plpgsql AS
-            'DECLARE c int; BEGIN WITH u AS (UPDATE own SET v = v + n FROM noted() n RETURNING 1) SELECT count(*) FROM u INTO c; END'";
+            'DECLARE c int; BEGIN WITH u AS (UPDATE own SET v = v + n FROM noted() n WHERE id = 1 RETURNING 1) SELECT count(*) FROM u INTO c; END'";
     run(&ends.app, schema).await;
 
     let holder = connect_to(&ends.server.url()).await.expect("connects");
-    let update =
-        "WITH u AS (UPDATE own SET v = v + n FROM noted() n RETURNING 1) SELECT count(*) FROM u";
+    let update = "WITH u AS (UPDATE own SET v = v + n FROM noted() n WHERE id = 1 RETURNING 1) SELECT count(*) FROM u";
     for sql in [update, &format!("BEGIN; {update}"), "CALL nested()"] {
         // The row changes while the statement waits on the other server.
         run(&holder, "TRUNCATE log").await;
