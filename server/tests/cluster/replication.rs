@@ -128,9 +128,7 @@ async fn an_import_names_what_is_lacking_and_then_moves_the_rest() {
     let refused = sharddb().args(["import", "--from", &from, "--url", &to]).output().expect("runs");
     let said = String::from_utf8_lossy(&refused.stdout);
     assert!(
-        !refused.status.success()
-            && said.contains("file_fdw")
-            && said.contains("large objects: 1"),
+        !refused.status.success() && said.contains("file_fdw") && said.contains("large objects: 1"),
         "{said}"
     );
     assert_eq!(rows(&client, "SELECT datname FROM pg_database WHERE datname = 'shop' UNION SELECT rolname FROM pg_roles WHERE rolname = 'clerk'").await.len(), 0);
