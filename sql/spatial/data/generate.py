@@ -102,7 +102,9 @@ def well_known_text(system: osr.SpatialReference) -> str:
     try:
         return str(system.ExportToWkt())
     except RuntimeError:
-        return str(system.ExportToWkt(["FORMAT=WKT2_2019", "MULTILINE=NO"]))
+        # With the area of use it can be longer than its column.
+        text = system.ExportToWkt(["FORMAT=WKT2_2019", "MULTILINE=NO"])
+        return re.sub(r",USAGE\[SCOPE\[.*?BBOX\[[^]]*\]\]", "", text)
 
 
 def main() -> None:

@@ -57,7 +57,7 @@ impl Binder<'_> {
         }
 
         if self.is_user_aggregate(&name) {
-            return self.aggregate(call, &name, true, scope);
+            return self.aggregate_or_function(call, &name, scope);
         }
 
         if self.citext_of(&name).is_some() && self.host_functions_named(&name).is_empty() {

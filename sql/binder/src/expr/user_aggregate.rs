@@ -5,9 +5,10 @@ use super::aggregate::{OverRows, ResolvedAggregate};
 use super::arguments::Args;
 use super::call::{CallName, is_aggregate, is_builtin};
 use super::host_call::{concrete, with_variadic_array};
-use super::resolve_call::{AnyFunction, Meaning};
+use super::resolve_call::{AnyFunction, Meaning, ResolvedCall};
 use crate::Binder;
 use crate::make::type_oids;
+use crate::scope::Scope;
 use grammar::ast;
 use plan::HostFunction;
 use plan::expr::Expr;
@@ -19,6 +20,26 @@ impl Binder<'_> {
     /// True when a name is that of such an aggregate.
     pub(crate) fn is_user_aggregate(&self, name: &CallName) -> bool {
         self.host_functions_meant(name).iter().any(|function| function.is_aggregate())
+    }
+
+    /// A call of such a name. Plain functions may have it too, and then the arguments decide:
+    /// `ST_Union(geometry)` is an aggregate, and `ST_Union(geometry[])` is none.
+    pub(super) fn aggregate_or_function(
+        &mut self,
+        call: &ast::Function,
+        name: &CallName,
+        scope: &Scope<'_>,
+    ) -> SqlResult<Expr> {
+        let has_plain = self.host_functions_meant(name).iter().any(|own| !own.is_aggregate());
+        if has_plain && self.check_plain_call(call, name).is_ok() {
+            let args = self.arguments(call, name, scope)?;
+            let is_aggregate = matches!(self.resolve_call(name, args.clone())?,
+                Meaning::Call(ResolvedCall { function: AnyFunction::Host(own), .. }) if own.is_aggregate());
+            if !is_aggregate {
+                return self.call(name, args);
+            }
+        }
+        self.aggregate(call, name, true, scope)
     }
 
     /// Whether a call means such an aggregate, and no built-in one of the same name: people make `min(uuid)`.

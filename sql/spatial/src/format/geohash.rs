@@ -36,12 +36,18 @@ pub(crate) fn write(rect: Rect, letters: i32) -> SqlResult<String> {
         return Err(too_large(format!("a geohash has at most {LETTERS_MAX} letters")));
     }
 
-    let [low, high] = [rect.low, rect.high].map(|corner| of_point(corner, POINT_LETTERS));
-    let shared = low.bytes().zip(high.bytes()).take_while(|(a, b)| a == b).count();
-    Ok(of_point(
-        rect.low.towards(rect.high, 0.5),
-        if letters > 0 { letters as usize } else { shared },
-    ))
+    // Halves are taken for as long as the box stays clear of the cut, on both axes.
+    let (mut ranges, ends) = (WORLD, rect.extent());
+    let mut narrows = |axis: usize| {
+        let middle = (ranges[axis].0 + ranges[axis].1) / 2.0;
+        halve(&mut ranges[axis], |_| ends[axis].0 > middle) || ends[axis].1 < middle
+    };
+    let letters = match letters {
+        1.. => letters as usize,
+        _ if rect.low.meets(rect.high) => POINT_LETTERS,
+        _ => (0..5 * POINT_LETTERS / 2).take_while(|_| narrows(0) && narrows(1)).count() * 2 / 5,
+    };
+    Ok(of_point(rect.low.towards(rect.high, 0.5), letters))
 }
 
 /// A negative number of letters means all.

@@ -131,8 +131,7 @@ impl Network {
 
 /// Joins lines where exactly two of them end.
 pub(crate) fn merge(body: &Body, is_directed: bool) -> Vec<Body> {
-    let mut lines = Vec::new();
-    body.each_path(&mut |path| lines.extend(Some(distinct(path)).filter(|own| own.len() > 1)));
+    let lines = Vec::from_iter(body.lines().into_iter().map(distinct).filter(|own| own.len() > 1));
     let (mut nodes, mut ends) = (FxHashMap::<Place, Vec<Way>>::default(), Vec::new());
     for (own, line) in lines.iter().enumerate() {
         for (at, is_forward) in [(line[0], true), (line[line.len() - 1], false)] {

@@ -221,6 +221,11 @@ pub(crate) fn overlay(a: &Shape, b: &Shape, operation: Operation) -> SqlResult<S
         Operation::Difference => own,
         _ => own.max(other),
     };
+    let are_apart = a.body.rect().zip(b.body.rect()).is_some_and(|(a, b)| !a.meets(&b));
+    if are_apart && operation == Operation::Intersection {
+        return Ok(frame.with(Body::empty(Kind::of_dimension(dimension))));
+    }
+
     let first = Parts::of(&a.body, a.body.kind() == Kind::Collection)?;
     let second = Parts::of(&b.body, b.body.kind() == Kind::Collection)?;
     let body =
@@ -295,7 +300,10 @@ fn halves(body: &Body, rect: Rect) -> [Rect; 2] {
 /// The lines of a shape, split where they meet.
 pub(crate) fn node(shape: &Shape) -> SqlResult<Shape> {
     let lines = Noded::new(&Edges::of(&shape.body))?.lines(&mut |_| true);
-    Ok(with_heights(shape.frame.without_m().with(Body::Many(Kind::MultiLine, lines)), &[shape]))
+    Ok(with_heights(
+        shape.frame.without_m().with(Body::gathered(lines, Kind::Collection)),
+        &[shape],
+    ))
 }
 
 /// Drops repeated points from a list, and keeps its order.

@@ -4,6 +4,7 @@ use super::edges::{Contact, Edge, Edges};
 use crate::errors::Pulse;
 use crate::model::{Body, Coord, Frame, Kind, is_closed};
 use crate::rect::Rect;
+use rustc_hash::FxHashSet;
 use types::SqlResult;
 
 /// Splits that peel off one vertex each take quadratic time. Past this depth a section is halved instead.
@@ -45,10 +46,12 @@ pub(crate) fn douglas_peucker(path: &[Coord], tolerance: f64, least: usize) -> V
     kept(path, tolerance, least, &mut |_, _| true).into_iter().map(|at| path[at]).collect()
 }
 
-/// Lines and rings that collapse are dropped, unless they are to be kept.
+/// Holes that collapse are dropped. So are lines and shells, unless they are to be kept.
 pub(crate) fn simplify(body: &Body, tolerance: f64, keeps_collapsed: bool) -> SqlResult<Body> {
+    let shells: FxHashSet<_> = body.polygons().into_iter().map(|rings| rings[0].as_ptr()).collect();
     body.with_paths(&mut |path, is_ring| {
         let least = if is_ring { 4 } else { 2 };
+        let keeps_collapsed = keeps_collapsed && (!is_ring || shells.contains(&path.as_ptr()));
         let own = douglas_peucker(path, tolerance, if keeps_collapsed { least } else { 0 });
         let has_collapsed =
             own.len() < least || own.len() == 2 && is_closed(&own) && !keeps_collapsed;
@@ -155,7 +158,11 @@ fn without_repetitions(path: &[Coord], tolerance: f64, least: usize) -> Vec<Coor
 pub(crate) fn remove_repeated(body: &Body, tolerance: f64) -> SqlResult<Body> {
     match body {
         Body::Many(Kind::MultiPoint, _) => {
-            let (edges, mut pulse) = (Edges::of(body), Pulse::default());
+            let (mut points, mut edges, mut pulse) =
+                (body.points(), Edges::default(), Pulse::default());
+            points.sort_by(Coord::order);
+            points.iter().for_each(|at| edges.add_path(&[*at], None));
+
             let mut is_kept = vec![true; edges.list.len()];
             for (own, edge) in edges.list.iter().enumerate() {
                 let reach =

@@ -65,7 +65,8 @@ pub(super) const FUNCTIONS: &[Declaration] = declare! {
         None => a.shape(0)?,
     };
     "st_boundingdiagonal(geom geometry, fits boolean = false) geometry" => |a| a.changed(&|own| {
-        Ok(Body::Line(own.rect().iter().flat_map(|rect: &Rect| [rect.low, rect.high]).collect()))
+        let rect = own.rect().map(|rect| if a.flag_or(1, false) { rect } else { Rect::coarse(rect) });
+        Ok(Body::Line(rect.iter().flat_map(|rect| [rect.low, rect.high]).collect()))
     })?;
 };
 

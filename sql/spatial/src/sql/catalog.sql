@@ -167,16 +167,23 @@ AS $$ SELECT @extschema@.updategeometrysrid('', $1, $2, $3, $4) $$;
 CREATE FUNCTION updategeometrysrid(varchar, varchar, integer) RETURNS text STRICT LANGUAGE sql
 AS $$ SELECT @extschema@.updategeometrysrid('', '', $1, $2, $3) $$;
 
--- From a sample of about 30,000 rows, read with the caller's rights.
+-- ANALYZE keeps the extent in place of a histogram. Without one, a sample of the table is read.
 CREATE FUNCTION st_estimatedextent(text, text, text, boolean) RETURNS box2d STABLE STRICT LANGUAGE plpgsql AS $$
 DECLARE
-    id regclass := (@extschema@._postgis_table($1, $2)).id;
-    sample text := (SELECT format('TABLESAMPLE SYSTEM (%s)', 3e6 / reltuples) FROM pg_catalog.pg_class
-        WHERE oid = id AND reltuples > 30000 AND relkind IN ('r', 'm', 'p'));
+    own record := @extschema@._postgis_table($1, $2);
+    bounds text := (SELECT histogram_bounds::text FROM pg_catalog.pg_stats
+        WHERE schemaname = own.nspname AND tablename = $2::name AND attname = $3::name AND NOT (inherited AND $4)
+        ORDER BY inherited DESC LIMIT 1);
     extent @extschema@.box2d;
 BEGIN
+    IF bounds IS NOT NULL THEN
+        RETURN (SELECT @extschema@.st_extent(shape[1]::@extschema@.geometry) FROM regexp_matches(bounds, '[0-9A-F]+', 'g') shape);
+    END IF;
+
     EXECUTE format($sql$SELECT @extschema@.st_extent(%I::@extschema@.geometry) FROM %s %s %s$sql$,
-        $3, CASE WHEN $4 THEN 'ONLY' END, id, sample) INTO extent;
+        $3, CASE WHEN $4 THEN 'ONLY' END, own.id,
+        (SELECT format('TABLESAMPLE SYSTEM (%s)', 3e6 / reltuples) FROM pg_catalog.pg_class
+            WHERE oid = own.id AND reltuples > 30000 AND relkind IN ('r', 'm', 'p'))) INTO extent;
     RETURN extent;
 END $$;
 CREATE FUNCTION st_estimatedextent(text, text, text) RETURNS box2d STABLE STRICT LANGUAGE sql

@@ -108,7 +108,7 @@ fn oriented(a: &Arguments<'_>, is_clockwise: bool) -> SqlResult<Shape> {
 
 fn extracted(a: &Arguments<'_>) -> SqlResult<Shape> {
     a.changed(&|own| match a.int(1) {
-        0 if own.is_empty() => Ok(own),
+        0 if own.members().is_empty() => Ok(Body::empty(Kind::Collection)),
         0 => Ok(edit::extract(&own, Kind::of_dimension(own.dimension()))),
         number @ 1..=3 => Ok(edit::extract(&own, Kind::of_dimension(number as usize - 1))),
         _ => Err(failed("only points (1), lines (2) and polygons (3) can be extracted")),

@@ -65,6 +65,25 @@ fn spherical_window(own: &Prepared, distance: f64) -> Option<Vec<Extent>> {
     Some(Cap::of(own)?.window(distance / radius))
 }
 
+/// An index covers an area with a few squares, so a long and narrow one is cut across. One around a pole is such.
+fn pieces(area: Extent, most: f64) -> impl Iterator<Item = Extent> {
+    let [width, height] = area.map(|(low, high)| high - low);
+    let (axis, ratio) = if width > height { (0, width / height) } else { (1, height / width) };
+    let (low, high) = area[axis];
+    // The margin for rounding makes the area of a point narrow too.
+    let is_long = ratio > 8.0 && ratio.is_finite() && high - low > 1e-5 * low.abs();
+    let count = if is_long { (ratio / 4.0).min(most) as usize } else { 1 };
+    let cut = move |at: usize| {
+        if at == count { high } else { low + (high - low) / count as f64 * at as f64 }
+    };
+
+    (0..count).map(move |at| {
+        let mut piece = area;
+        piece[axis] = (if at == 0 { low } else { cut(at) }, cut(at + 1));
+        piece
+    })
+}
+
 pub(super) struct Boxes;
 
 impl Class for Boxes {
@@ -105,10 +124,12 @@ impl Class for Boxes {
         } else {
             planar_window(&own, distance)
         };
-        Some(Window::new(
-            areas.unwrap_or(vec![NOWHERE]),
-            typmod::decode(ty.typmod).0 == Some(Kind::Point),
-        ))
+
+        // Other shapes than points have spans for each level.
+        let has_only_points = typmod::decode(ty.typmod).0 == Some(Kind::Point);
+        let most = if has_only_points { 64.0 } else { 8.0 };
+        let areas = areas.unwrap_or(vec![NOWHERE]).into_iter().flat_map(|own| pieces(own, most));
+        Some(Window::new(areas, has_only_points))
     }
 }
 

@@ -16,7 +16,12 @@ pub(super) const FUNCTIONS: &[Declaration] = declare! {
     "st_perimeter|st_perimeter2d(geometry) float8" => |a| measure::perimeter(&a.body()?, &Coord::distance);
     "st_3dperimeter(geometry) float8" => |a| measure::perimeter(&a.body()?, &Coord::distance_3d);
     "st_centroid(geometry) geometry" => |a| a.frame()?.flat().with(Body::Point(measure::centroid(&a.body()?)));
-    "st_pointonsurface(geometry) geometry" => |a| a.frame()?.flat().with(Body::Point(measure::point_on_surface(&a.body()?)));
+    "st_pointonsurface(geometry) geometry" => |a| {
+        // Of points and lines it is a vertex.
+        let Shape { frame, body } = a.shape(0)?;
+        let frame = if body.dimension() < 2 { frame.without_m() } else { frame.flat() };
+        frame.with(Body::Point(measure::point_on_surface(&body)))
+    };
     "st_azimuth(geom1 geometry, geom2 geometry) float8" => |a| {
         a.pair()?;
         a.point(0)?.zip(a.point(1)?).and_then(|(from, to)| measure::azimuth(from, to))

@@ -37,7 +37,12 @@ pub(super) const FUNCTIONS: &[Declaration] = declare! {
     };
     "st_linemerge(geometry) geometry" => |a| merged(a)?;
     "st_linemerge(geometry, boolean) geometry" => |a| merged(a)?;
-    "st_simplifypreservetopology(geometry, float8) geometry" => |a| without_m(a, &|own| simplify::simplify_preserving_topology(own, a.float(1)))?;
+    "st_simplifypreservetopology(geometry, float8) geometry" => |a| without_m(a, &|own| {
+        Ok(match simplify::simplify_preserving_topology(own, a.float(1))? {
+            Body::Many(kind, members) if kind != Kind::Collection => Body::gathered(members, kind),
+            body => body,
+        })
+    })?;
     "st_convexhull(geometry) geometry" => |a| without_m(a, &|own| Ok(hull::convex(own)))?;
     "st_minimumboundingcircle(inputgeom geometry, segs_per_quarter integer = 48) geometry" => |a| {
         let corners = usize::try_from(a.int(1)).ok().filter(|own| *own > 0).ok_or_else(|| failed("a quarter has at least one segment"))? * 4;
@@ -83,7 +88,8 @@ pub(super) fn union(mut shapes: Vec<Shape>) -> SqlResult<Option<Shape>> {
 pub(super) fn buffered(shape: &Shape, a: &Arguments<'_>) -> SqlResult<Shape> {
     let style =
         if a.text(2).is_empty() { Style::round(a.int_or(2, 8)) } else { Style::parse(a.text(2))? };
-    Ok(shape.frame.flat().with(buffer::buffer(&shape.body, a.float(1), style)?))
+    let frame = if a.float(1) == 0.0 { shape.frame.without_m() } else { shape.frame.flat() };
+    Ok(overlay::with_heights(frame.with(buffer::buffer(&shape.body, a.float(1), style)?), &[shape]))
 }
 
 /// An empty shape stays as it is.

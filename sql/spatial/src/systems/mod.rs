@@ -7,9 +7,6 @@ use miniz_oxide::inflate::decompress_to_vec_zlib;
 use std::sync::LazyLock;
 
 pub(crate) const WGS84: i32 = 4326;
-const WEB_MERCATOR: i32 = 3857;
-/// The number that Web Mercator had before EPSG gave it one.
-const OLD_WEB_MERCATOR: i32 = 900_913;
 
 #[derive(Clone, Copy)]
 pub(crate) struct System {
@@ -18,8 +15,6 @@ pub(crate) struct System {
     datum: &'static str,
     /// A PROJ string; empty if the system has none.
     pub(crate) definition: &'static str,
-    /// Its line in both files.
-    line: usize,
 }
 
 fn inflated(bytes: &[u8]) -> String {
@@ -32,7 +27,7 @@ static DEFINITIONS: LazyLock<String> =
 
 /// By SRID.
 static SYSTEMS: LazyLock<Vec<System>> = LazyLock::new(|| {
-    let system = |(line, text): (usize, &'static str)| {
+    let system = |text: &'static str| {
         let mut fields = text.split('\t');
         let srid = fields.next()?.parse().ok()?;
         Some(System {
@@ -40,13 +35,9 @@ static SYSTEMS: LazyLock<Vec<System>> = LazyLock::new(|| {
             authority: fields.next()?,
             datum: fields.next()?,
             definition: fields.next()?,
-            line,
         })
     };
-    let mut all: Vec<System> = DEFINITIONS.lines().enumerate().filter_map(system).collect();
-    let mercator = all.iter().copied().find(|own| own.srid == WEB_MERCATOR);
-    all.extend(mercator.map(|own| System { srid: OLD_WEB_MERCATOR, ..own }));
-    all
+    DEFINITIONS.lines().filter_map(system).collect()
 });
 
 pub(crate) fn find(srid: i32) -> Option<&'static System> {
@@ -56,8 +47,7 @@ pub(crate) fn find(srid: i32) -> Option<&'static System> {
 /// Each with its WKT.
 pub(crate) fn all() -> Vec<(&'static System, String)> {
     let texts = inflated(include_bytes!("../../data/texts.z"));
-    let texts: Vec<&str> = texts.lines().collect();
-    SYSTEMS.iter().map(|own| (own, texts[own.line].to_owned())).collect()
+    SYSTEMS.iter().zip(texts.lines().map(str::to_owned)).collect()
 }
 
 /// `EPSG:4326`, or the same as a URN.

@@ -1,7 +1,10 @@
 //! What a sample tells of one column or expression, by PostgreSQL's rules: plans are to be alike.
 
+mod extent;
+
 use super::collapse::Collapsed;
 use catalog::{ColumnStatistics, CommonValue, sampled_keys};
+use extent::Extent;
 use rustc_hash::{FxHashMap, FxHashSet, FxHasher};
 use std::hash::{DefaultHasher, Hasher};
 use types::{Datum, Direction, SqlType};
@@ -34,13 +37,24 @@ pub(super) struct Values {
     key: Vec<u8>,
     /// A reservoir sample of whole values, if their type has search keys.
     reservoir: Option<Vec<Datum>>,
+    extent: Option<Extent>,
 }
 
 impl Values {
     pub(super) fn new(ty: SqlType) -> Values {
         let (numbers, counts, rows, block_ends, key) = Default::default();
         let reservoir = (!sampled_keys::classes(ty).is_empty()).then(Vec::new);
-        Values { ty, numbers, counts, rows, block_ends, large: 0, key, reservoir }
+        Values {
+            ty,
+            numbers,
+            counts,
+            rows,
+            block_ends,
+            large: 0,
+            key,
+            reservoir,
+            extent: Extent::of(ty),
+        }
     }
 
     pub(super) fn end_block(&mut self) {
@@ -54,6 +68,10 @@ impl Values {
             Some(digest) => self.key.extend(UNREAD.iter().chain(digest)),
             None => types::key::put(value, self.ty, Direction::Asc, &mut self.key),
         }
+
+        // A large shape that was not read may lie anywhere.
+        self.extent = self.extent.take().filter(|_| !self.key.starts_with(&UNREAD));
+        self.extent.iter_mut().for_each(|extent| extent.add(value));
 
         let is_long = self.key.len() > SAMPLED_BYTES_MAX || self.key.starts_with(&UNREAD);
         self.sample(if is_long { &Datum::Null } else { value });
@@ -135,7 +153,10 @@ impl Values {
         // The others are spread between the bounds.
         let taken: FxHashSet<&Vec<u8>> = frequent.iter().map(|(key, _)| *key).collect();
         values.retain(|(key, _)| !taken.contains(key) && !key.starts_with(&UNREAD));
-        let bounds = bounds(&values, target);
+        let bounds = match Extent::of(self.ty) {
+            Some(_) => self.extent.as_ref().and_then(|own| own.bounds(self.ty)).unwrap_or_default(),
+            None => bounds(&values, target),
+        };
         let known = ColumnStatistics::of_distinct(column, distinct as u64);
         let sample = self.reservoir.as_deref().filter(|_| rows >= SEARCHED_ROWS_MIN);
         let search_keys = sampled_keys::collect(sample.unwrap_or_default(), self.ty);
