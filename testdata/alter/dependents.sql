@@ -15,6 +15,8 @@ CREATE INDEX ON t USING hash (name)
 CREATE INDEX ON t USING gin (name gin_trgm_ops)
 CREATE INDEX ON t USING brin (num)
 CREATE INDEX ON t USING gist (seen)
+CREATE INDEX ON t USING gist (public.st_point(num, k))
+ALTER TABLE t ADD at public.geometry(Point, 4326) GENERATED ALWAYS AS (public.st_point(num, k, 4326)) STORED; CREATE INDEX ON t USING gist (at)
 CREATE UNIQUE INDEX ON t (seen, k)
 CREATE INDEX ON ONLY t (num)
 CREATE UNIQUE INDEX ON $L (lower(name))
@@ -83,3 +85,7 @@ CREATE POLICY po ON $L USING (num > 0)
 CREATE RULE ru AS ON DELETE TO t WHERE OLD.num = 2 DO INSTEAD NOTHING
 CREATE FUNCTION total() RETURNS bigint BEGIN ATOMIC SELECT sum(num) FROM t; END
 CREATE TABLE other AS SELECT l AS whole, num FROM $L l
+
+-- Extensions.
+CREATE EXTENSION tsm_system_rows SCHEMA s; ALTER EXTENSION tsm_system_rows ADD TABLE s.t; CREATE INDEX ON t (num, name)
+CREATE EXTENSION tsm_system_rows SCHEMA s; CREATE VIEW s.member AS SELECT id, num, name FROM t; ALTER EXTENSION tsm_system_rows ADD VIEW member

@@ -21,3 +21,4 @@ CREATE VIEW far_rows AS SELECT g AS id, g / 2 AS k, g * 3 AS num, g::varchar(20)
 SET search_path = s, public;
 SET TimeZone = 'UTC';
 SET jit = off;
+CREATE EXTENSION postgis;

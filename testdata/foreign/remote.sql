@@ -13,6 +13,8 @@ CREATE VIEW remote.failing AS SELECT 1 / (g - 500) AS a FROM generate_series(1, 
 
 CREATE SCHEMA typed
 CREATE TABLE typed.feeling AS SELECT 'glad'::remote.mood AS mood
+CREATE VIEW typed.gaps AS SELECT NULL::text AS a
+CREATE VIEW typed.long AS SELECT generate_series(1, 5000) AS id
 CREATE ROLE reader LOGIN
 GRANT USAGE ON SCHEMA remote TO reader
 GRANT SELECT ON remote.nothing TO reader

@@ -119,6 +119,16 @@ SELECT count(*) FROM nothing
 ! SELECT id FROM item
 RESET ROLE
 
+-- A NULL meets the constraints of its domain.
+CREATE DOMAIN given AS text NOT NULL; CREATE FOREIGN TABLE gaps (a given) SERVER far OPTIONS (schema_name 'typed')
+! TABLE gaps
+
+-- A loop that commits reads all its rows.
+CREATE FOREIGN TABLE long (id int) SERVER far OPTIONS (schema_name 'typed'); CREATE TABLE done (id int)
+DO $$ DECLARE r record; BEGIN FOR r IN TABLE long LOOP CONTINUE WHEN r.id % 100 > 0; INSERT INTO done VALUES (r.id); COMMIT; END LOOP; END $$
+DO $$ DECLARE c CURSOR FOR TABLE long; BEGIN FOR r IN c LOOP CONTINUE WHEN r.id % 100 > 0; INSERT INTO done VALUES (r.id); COMMIT; END LOOP; END $$
+SELECT count(*), sum(id) FROM done
+
 -- Connections.
 SELECT postgres_fdw_disconnect_all()
 SELECT postgres_fdw_disconnect('far')

@@ -111,6 +111,11 @@ CREATE EXTENSION homebound SCHEMA app;
 CREATE SCHEMA home;
 CREATE EVENT TRIGGER tell ON ddl_command_end EXECUTE FUNCTION tell();
 CREATE EXTENSION homebound;
+ALTER EVENT TRIGGER tell DISABLE;
+ALTER EXTENSION homebound ADD EVENT TRIGGER tell;
+SELECT classid::regclass FROM pg_depend WHERE deptype = 'e' AND refobjid = (SELECT oid FROM pg_extension WHERE extname = 'homebound')
+  AND classid = 'pg_event_trigger'::regclass;
+ALTER EXTENSION homebound DROP EVENT TRIGGER tell;
 DROP EVENT TRIGGER tell;
 DROP SCHEMA home CASCADE;
 CREATE EXTENSION homebound;

@@ -17,6 +17,8 @@ probe.of_view($K)
 
 probe.of_catalog($K)
 
+probe.of_member($K)
+
 probe.of_foreign($K)
 
 -- USAGE on a schema.
@@ -47,6 +49,8 @@ probe.of_definer($K)
 (ROW($K)::probe.amount::int)
 
 lcm($K, 1000)
+
+(probe.st_y(probe.st_point(0, $K + 1000))::int)
 
 probe.of_sleep($K)
 

@@ -42,6 +42,8 @@ CREATE TYPE amount AS (v int)
 CREATE FUNCTION of_amount(amount) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN ($1).v + 1000; END'
 CREATE CAST (amount AS int) WITH FUNCTION of_amount
 REVOKE EXECUTE ON FUNCTION definer, inlined, of_amount, pg_sleep, lcm(int, int) FROM PUBLIC
+CREATE EXTENSION postgis SCHEMA probe
+REVOKE EXECUTE ON FUNCTION st_y FROM PUBLIC
 
 -- Operators and functions that a search path may put in the place of the built-in ones. All of them fail.
 CREATE SCHEMA trap
@@ -58,6 +60,12 @@ CREATE OPERATOR trap.>= (LEFTARG = varchar, RIGHTARG = varchar, FUNCTION = trap.
 CREATE ROLE stranger
 ALTER OPERATOR trap.= (int, int) OWNER TO stranger
 ALTER OPERATOR trap.= (varchar, varchar) OWNER TO stranger
+
+-- Joining an extension makes no code trusted.
+CREATE EXTENSION tsm_system_rows SCHEMA probe
+CREATE FUNCTION of_member(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.closed'
+ALTER EXTENSION tsm_system_rows ADD FUNCTION of_member
+ALTER EXTENSION tsm_system_rows ADD OPERATOR trap.= (int, int)
 
 CREATE PROCEDURE hide_rows() LANGUAGE plpgsql AS $$DECLARE own regclass; BEGIN FOR own IN SELECT oid FROM pg_class WHERE relnamespace = 'work'::regnamespace AND relkind IN ('r', 'p') LOOP EXECUTE format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY', own); END LOOP; END$$
 

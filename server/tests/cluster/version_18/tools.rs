@@ -24,7 +24,7 @@ pub(crate) fn read(file: &str) -> String {
 pub(crate) struct Tools(PathBuf);
 
 impl Tools {
-    fn of_15() -> Tools {
+    pub(crate) fn of_15() -> Tools {
         Tools(programs().expect("PostgreSQL 15 is installed (see .ci/install)"))
     }
 
@@ -33,7 +33,7 @@ impl Tools {
     }
 
     /// What a program prints, which must succeed.
-    fn run(&self, program: &str, url: &str, args: &[&str]) -> String {
+    pub(crate) fn run(&self, program: &str, url: &str, args: &[&str]) -> String {
         let mut command = Command::new(self.0.join(program));
         command.envs([("LC_ALL", "C"), ("PGTZ", "UTC"), ("PGCLIENTENCODING", "UTF8")]);
         let output = command.args(["-d", url]).args(args).output().expect("runs");

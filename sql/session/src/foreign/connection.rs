@@ -278,5 +278,9 @@ pub(super) fn text_of(bytes: &[u8]) -> SqlResult<&str> {
 
 /// A remote value in a local type.
 pub(crate) fn value_of(bytes: Option<&[u8]>, ty: SqlType, settings: &Settings) -> SqlResult<Datum> {
-    bytes.map_or(Ok(Datum::Null), |bytes| types::text::parse(ty, text_of(bytes)?, settings))
+    match bytes {
+        Some(bytes) => types::text::parse(ty, text_of(bytes)?, settings),
+        // A domain may refuse NULL.
+        None => types::null_of(ty, settings),
+    }
 }

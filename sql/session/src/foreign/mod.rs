@@ -39,6 +39,11 @@ impl Remotes {
         self.effects.fetch_add(1, Ordering::Relaxed);
     }
 
+    /// True if a scan may have a remote cursor, which ends with the transaction.
+    pub(crate) fn is_in_transaction(&self) -> bool {
+        self.mapped.lock().values().any(|own| own.is_in_use())
+    }
+
     /// The transaction has ended, and so do its remote ones.
     pub(crate) fn end_transaction(&self) {
         if self.has_read.load(Ordering::Relaxed) {

@@ -6,6 +6,7 @@ use crate::common::sink::RowSink;
 use crate::execute::job::Output;
 use crate::monitor::counters::Counter;
 use crate::monitor::ddl_log::DdlEntry;
+use crate::monitor::fingerprint::Fingerprint;
 use crate::monitor::sessions::{self, Wait};
 use crate::monitor::statements::Measurement;
 use crate::monitor::statements::redaction::redacted;
@@ -187,6 +188,11 @@ impl Session {
         statement: &Statement,
         measurement: &Measurement,
     ) -> Option<Box<Span>> {
+        // The prepared statement has the span.
+        if matches!(statement.ast, Some(Ast::Session(ast::SessionCommand::Execute(_)))) {
+            return None;
+        }
+
         let parent = Traced::of(&self.info.activity.lock().query)?.parent?;
         let (fingerprint, catalog) = (statement.fingerprint(), self.engine().catalog().current());
 
@@ -195,7 +201,8 @@ impl Session {
             begun: self.clock().wall_micros().saturating_sub(took.as_micros() as u64),
             took,
             operation: statement.ast.as_ref()?.tag(),
-            text: redacted(&fingerprint.text),
+            // The body of a function or of DO has constants too.
+            text: Fingerprint::of(&fingerprint.text, true).text,
             query_id: fingerprint.id,
             database: self.shared.database_name.clone(),
             role: catalog.role(role).map(|own| own.name.clone()).unwrap_or_default(),

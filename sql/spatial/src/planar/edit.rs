@@ -156,6 +156,7 @@ pub(crate) fn dump(body: &Body, what: Dumped, path: &[i32], out: &mut Vec<(Vec<i
                 .zip(1..)
                 .for_each(|(ring, at)| dump(&Body::Line(ring.clone()), what, &below(at), out));
         }
+
         _ if what == Dumped::Points => out.extend(
             body.coords().into_iter().zip(1..).map(|(own, at)| (below(at), Body::point(own))),
         ),

@@ -26,6 +26,7 @@ fn kept(
 ) -> Vec<usize> {
     let mut open = vec![(0, path.len() - 1, 0)];
     let (mut kept, mut count) = (vec![0], 2);
+
     while let Some((from, to, depth)) = open.pop() {
         let (at, distance) = furthest(path, from, to);
         if to <= from + 1 || distance <= tolerance && count >= least && may_cut(from, to) {

@@ -66,7 +66,7 @@ impl Rings {
             let (a, b) = (&self.edges.list[first], &self.edges.list[second]);
             let are_neighbours =
                 second == first + 1 || self.spans[a.path as usize] == (first, second);
-            flaw = match contact {
+            let found = match contact {
                 Contact::Crossing(at) | Contact::Overlap(at, _) => Some((CROSSING, at)),
                 Contact::Touch(at) if a.path == b.path => {
                     (!are_neighbours).then_some(("Ring Self-intersection", at))
@@ -84,7 +84,11 @@ impl Rings {
                     .1
                     .extend([a.path, b.path]);
             }
-            flaw.is_some()
+
+            // A crossing goes before a ring that only touches itself.
+            let is_crossing = found.is_some_and(|own| own.0 == CROSSING);
+            flaw = if is_crossing { found } else { flaw.or(found) };
+            is_crossing
         })?;
         Ok(flaw.map_or(Ok(touches), Err))
     }

@@ -7,7 +7,7 @@ use crate::model::{Body, Coord};
 use crate::prepared::Prepared;
 use std::f64::consts::PI;
 use types::SqlResult;
-use types::gin::shape::{Extent, Origin};
+use types::gin::shape::{Extent, LeastDistance};
 
 /// More than single precision adds to a box.
 const ROUNDING: f64 = 1e-6;
@@ -109,9 +109,9 @@ impl Cap {
     }
 
     /// For `<->`, which measures on this sphere.
-    pub(crate) fn origin(self, sphere: &Spheroid) -> Origin {
+    pub(crate) fn origin(self, sphere: &Spheroid) -> LeastDistance {
         let radius = sphere.mean_radius();
-        Origin(Box::new(move |[xs, ys]| {
+        Box::new(move |[xs, ys]| {
             let Coord { x, y, .. } = self.centre;
             let (south, north) = (ys.0.clamp(-90.0, 90.0), ys.1.clamp(-90.0, 90.0));
             let gap = |x: f64| (xs.0.max(-180.0) - x).max(x - xs.1.min(180.0)).max(0.0);
@@ -123,6 +123,6 @@ impl Cap {
             let least =
                 haversine((south - y).max(y - north).max(0.0)) + narrowing * haversine(across);
             (2.0 * least.sqrt().min(1.0).asin() * (1.0 - 1e-7) - self.angle - 1e-12) * radius
-        }))
+        })
     }
 }

@@ -6,7 +6,7 @@ use crate::model::{Coord, Kind};
 use crate::prepared::{self, Operand, Prepared};
 use crate::sphere::Spheroid;
 use crate::sphere::bounds::Cap;
-use types::gin::shape::{Extent, Origin, Window, key_of};
+use types::gin::shape::{Extent, LeastDistance, Window, key_of, planar_distance};
 use types::gin::{Class, Search};
 use types::{Datum, Oid, SqlType, oid};
 
@@ -23,6 +23,7 @@ pub(super) fn is_searched(native: &str) -> bool {
             | "geometry_same"
             | "geometry_overlaps_nd"
             | "geography_overlaps"
+            // The exact tests.
             | "st_intersects"
             | "st_contains"
             | "st_containsproperly"
@@ -134,12 +135,37 @@ impl Class for Boxes {
 }
 
 /// Nothing is known of the distances from an empty shape.
-pub(super) fn origin(code: Oid, value: &[u8]) -> Origin {
+pub(super) fn origin(code: Oid, value: &[u8]) -> LeastDistance {
     let origin = wkb::read(value).ok().map(Prepared::new).and_then(|own| match code {
         oid::GEOGRAPHY => {
             Some(Cap::of(&own)?.origin(&Spheroid::of(own.shape.frame.srid, false).ok()?))
         }
-        _ => Some(Origin::planar(own.rect?.extent())),
+        _ => Some(planar_distance(own.rect?.extent())),
     });
-    origin.unwrap_or_else(|| Origin(Box::new(|_| 0.0)))
+    origin.unwrap_or_else(|| Box::new(|_| 0.0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::format;
+
+    #[test]
+    fn keys_stay_as_they_are_stored() {
+        for (text, code, expected) in [
+            ("POINT(13.5 -52.25)", oid::GEOMETRY, "059555555555439F400000000000000000"),
+            ("POINT(13.5 -52.25)", oid::GEOGRAPHY, "059555555555439F400000000000000000"),
+            (
+                "LINESTRING(-500 6700000,500 6700001)",
+                oid::GEOMETRY,
+                "0C6AFAFABFB55280000000000000000000",
+            ),
+        ] {
+            let value = Datum::Bytea(wkb::stored(&format::parse(text).unwrap()).unwrap());
+            let (mut keys, mut shown) = (Vec::new(), String::new());
+            Boxes.keys(&value, SqlType::new(code), &mut keys);
+            format::hex(&keys.concat(), &mut shown);
+            assert_eq!(shown, expected, "{text}");
+        }
+    }
 }

@@ -22,7 +22,7 @@ use crate::{prepared, sphere};
 use bytes::Bytes;
 use types::extension::spatial::{PREFIX, Spatial};
 use types::gin::Class;
-use types::gin::shape::Origin;
+use types::gin::shape::LeastDistance;
 use types::{Datum, Oid, SqlResult, oid};
 
 pub(crate) struct Postgis;
@@ -83,7 +83,7 @@ impl Spatial for Postgis {
         &index::Boxes
     }
 
-    fn origin(&self, code: Oid, value: &[u8]) -> Origin {
+    fn origin(&self, code: Oid, value: &[u8]) -> LeastDistance {
         index::origin(code, value)
     }
 

@@ -61,6 +61,7 @@ fn aggregate(out: &mut String, own: &Signature, name: &str, made: &mut BTreeSet<
             let _ = writeln!(out, "CREATE FUNCTION {support};");
         }
     }
+
     let _ = writeln!(
         out,
         "CREATE AGGREGATE {name}({parameters}) (SFUNC = postgis_aggregate_step, STYPE = text, \

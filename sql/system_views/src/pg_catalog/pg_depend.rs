@@ -198,6 +198,8 @@ fn is_own(view: &StatementContext, object: &Descriptor) -> bool {
         // These are in no schema.
         Descriptor::Cast(_)
         | Descriptor::Schema(_)
+        | Descriptor::EventTrigger(_)
+        | Descriptor::Publication(_)
         | Descriptor::ForeignWrapper(_)
         | Descriptor::ForeignServer(_)
         | Descriptor::UserMapping(_) => {

@@ -2,7 +2,7 @@
 //! when it starts. All values are kept as bytes.
 
 use crate::gin::Class;
-use crate::gin::shape::Origin;
+use crate::gin::shape::LeastDistance;
 use crate::{Datum, Oid, SqlError, SqlResult, oid};
 use bytes::Bytes;
 use std::sync::OnceLock;
@@ -27,7 +27,7 @@ pub trait Spatial: Sync {
 
     /// The operator class of GiST, SP-GiST and BRIN indexes.
     fn class(&self) -> &'static dyn Class;
-    fn origin(&self, code: Oid, value: &[u8]) -> Origin;
+    fn origin(&self, code: Oid, value: &[u8]) -> LeastDistance;
     /// True for a function that holds only if its first two arguments are near each other.
     fn is_searched(&self, function: &str) -> bool;
     /// How much work a call is, in bytes of a text that is as much work.

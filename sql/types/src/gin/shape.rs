@@ -26,17 +26,43 @@ type Bounds = [(u64, u64); 2];
 /// The same as coordinates. None is NaN.
 pub type Extent = [(f64, f64); 2];
 
+/// The level of the smallest boxes of PostGIS, whose numbers are [`even_number`]s.
+const EVEN_LEVEL_MIN: u8 = 5;
+
+/// Metres of any map projection lie below this.
+const EVEN_END: f64 = (1u64 << 25) as f64;
+const EVEN_STEPS: f64 = (1u64 << 37) as f64;
+
+/// [`number`] for PostGIS. Its steps are even on the whole map, so that cells are square wherever the origin is.
+fn even_number(coordinate: f64) -> u64 {
+    let distance = match coordinate.abs() {
+        own if own <= EVEN_END => (own * EVEN_STEPS) as u64,
+        own => (1 << 62) + (own.to_bits() - EVEN_END.to_bits()),
+    };
+    if coordinate < 0.0 { (1 << 63) - distance } else { (1 << 63) + distance }
+}
+
+/// The inverse of [`even_number`].
+fn even_coordinate(number: u64) -> f64 {
+    let steps = number.abs_diff(1 << 63);
+    let distance = match steps.checked_sub(1 << 62) {
+        None => steps as f64 / EVEN_STEPS,
+        Some(rest) => f64::from_bits((rest + EVEN_END.to_bits()).min(f64::INFINITY.to_bits())),
+    };
+    if number < 1 << 63 { -distance } else { distance }
+}
+
 fn bounds_of(extent: Extent) -> Bounds {
-    extent.map(|(low, high)| (number(low), number(high)))
+    extent.map(|(low, high)| (even_number(low), even_number(high)))
 }
 
-/// The key of a shape with this bounding box.
+/// The key of a shape of PostGIS with this bounding box.
 pub fn key_of(extent: Extent) -> Vec<u8> {
-    key_of_bounds(bounds_of(extent))
+    key_of_bounds(bounds_of(extent), EVEN_LEVEL_MIN)
 }
 
-fn key_of_bounds([x, y]: Bounds) -> Vec<u8> {
-    key(level_of((x.1 - x.0).max(y.1 - y.0)).max(LEVEL_MIN), x.0, y.0)
+fn key_of_bounds([x, y]: Bounds, least: u8) -> Vec<u8> {
+    key(level_of((x.1 - x.0).max(y.1 - y.0)).max(least), x.0, y.0)
 }
 
 /// A number that does not fall when the coordinate rises. Near zero its steps are even, unlike those of floats.
@@ -151,12 +177,16 @@ impl Class for Shapes {
     }
 
     fn keys(&self, value: &Datum, ty: SqlType, out: &mut Vec<Vec<u8>>) {
-        out.push(key_of_bounds(bounds(value, crate::base_oid(ty.oid), 0.0)));
+        out.push(key_of_bounds(bounds(value, crate::base_oid(ty.oid), 0.0), LEVEL_MIN));
     }
 
     fn window(&self, _: &str, operands: &[Datum], ty: SqlType, operand: SqlType) -> Option<Window> {
         let areas = vec![bounds(&operands[0], crate::base_oid(operand.oid), TOLERANCE)];
-        Some(Window { areas, has_only_points: crate::base_oid(ty.oid) == oid::POINT })
+        Some(Window {
+            areas,
+            least: LEVEL_MIN,
+            has_only_points: crate::base_oid(ty.oid) == oid::POINT,
+        })
     }
 
     /// The bytes of a shape do not tell its type.
@@ -168,13 +198,19 @@ impl Class for Shapes {
 /// Areas, one of which the box of each wanted shape meets.
 pub struct Window {
     areas: Vec<Bounds>,
+    /// The lowest level.
+    least: u8,
     has_only_points: bool,
 }
 
 impl Window {
-    /// `has_only_points`: the column has no other shapes.
+    /// For shapes of PostGIS. `has_only_points`: the column has no other shapes.
     pub fn new(areas: impl IntoIterator<Item = Extent>, has_only_points: bool) -> Window {
-        Window { areas: areas.into_iter().map(bounds_of).collect(), has_only_points }
+        Window {
+            areas: areas.into_iter().map(bounds_of).collect(),
+            least: EVEN_LEVEL_MIN,
+            has_only_points,
+        }
     }
 
     /// The low corner of a box that meets an area lies in it, or at most the box's size before it.
@@ -185,8 +221,8 @@ impl Window {
 
     /// The cells that cover the areas.
     pub fn search(&self) -> Search {
-        let (end, most) = if self.has_only_points { (LEVEL_MIN + 1, 9) } else { (LEVEL_MAX, 4) };
-        let found = (LEVEL_MIN..end).flat_map(|level| {
+        let (end, most) = if self.has_only_points { (self.least + 1, 9) } else { (LEVEL_MAX, 4) };
+        let found = (self.least..end).flat_map(|level| {
             self.corners(level).flat_map(move |corners| cells(level, corners, most))
         });
         Search::Some(1, found.chain([Search::Range(vec![LEVEL_MAX], None)]).collect())
@@ -243,29 +279,38 @@ impl Cell {
     }
 }
 
-/// The shape from which distances are measured: it tells a distance that no point of an area falls short of.
-pub struct Origin(pub Box<dyn Fn(Extent) -> f64 + Send + Sync>);
+/// Tells a distance from one shape that no point of an area falls short of.
+pub type LeastDistance = Box<dyn Fn(Extent) -> f64 + Send + Sync>;
+
+/// For a shape in the plane, with this bounding box.
+pub fn planar_distance(own: Extent) -> LeastDistance {
+    Box::new(move |area| {
+        let [x, y] = [0, 1].map(|at| (area[at].0 - own[at].1).max(own[at].0 - area[at].1).max(0.0));
+        crate::geometry::real::hypot(x, y).unwrap_or(x.max(y)) * (1.0 - 1e-12)
+    })
+}
+
+/// The shape from which distances are measured.
+pub struct Origin {
+    least: LeastDistance,
+    /// What the numbers of keys stand for.
+    coordinate: fn(u64) -> f64,
+}
 
 impl Origin {
     pub fn new(value: &Datum, ty: SqlType) -> Origin {
         let code = crate::base_oid(ty.oid);
         match (value, spatial::installed()) {
-            (Datum::Bytea(shape), Some(own)) if spatial::is_shape(code) => own.origin(code, shape),
-            _ => Origin::planar(
-                bounds(value, code, TOLERANCE)
-                    .map(|(low, high)| (coordinate(low), coordinate(high))),
-            ),
+            (Datum::Bytea(shape), Some(own)) if spatial::is_shape(code) => {
+                Origin { least: own.origin(code, shape), coordinate: even_coordinate }
+            }
+            _ => {
+                let own = bounds(value, code, TOLERANCE);
+                let least =
+                    planar_distance(own.map(|(low, high)| (coordinate(low), coordinate(high))));
+                Origin { least, coordinate }
+            }
         }
-    }
-
-    /// For a shape in the plane, with this bounding box.
-    pub fn planar(own: Extent) -> Origin {
-        Origin(Box::new(move |area| {
-            let [x, y] =
-                [0, 1].map(|at| (area[at].0 - own[at].1).max(own[at].0 - area[at].1).max(0.0));
-            // `f64::hypot` would make the binary need glibc 2.35.
-            crate::geometry::real::hypot(x, y).unwrap_or(x.max(y)) * (1.0 - 1e-12)
-        }))
     }
 
     /// No shape with a key in the cell is nearer than this. Never negative, and never NaN.
@@ -274,9 +319,9 @@ impl Origin {
             let along = |place: u128| contract(place >> shift);
             // One step more for what `number` has rounded.
             let high = along(cell.last).saturating_add(reach(cell.level)).saturating_add(1);
-            (coordinate(along(cell.first).saturating_sub(1)), coordinate(high))
+            ((self.coordinate)(along(cell.first).saturating_sub(1)), (self.coordinate)(high))
         };
-        let distance = (self.0)([ends(1), ends(0)]);
+        let distance = (self.least)([ends(1), ends(0)]);
         if distance > 0.0 { distance } else { 0.0 }
     }
 }

@@ -210,11 +210,13 @@ impl Interpreter<'_> {
                     moves: None,
                 });
                 let rows = Rows::known(columns, waiting.into());
-                if is_cursor || self.is_atomic || !self.transaction.txn.has_spilled() {
+                let is_bound =
+                    self.transaction.txn.has_spilled() || self.shared.remotes.is_in_transaction();
+                if is_cursor || self.is_atomic || !is_bound {
                     return Ok(Rows { reading: Some(reading), ..rows });
                 }
 
-                // It reads intents, so it has to end before a COMMIT in the loop resolves them.
+                // It reads intents or a remote cursor, so it has to end before a COMMIT in the loop.
                 let query = Arc::new(LoopQuery::new(reading));
                 self.transaction.calls.add_query(&query);
                 return Ok(Rows { query: Some((query, true)), ..rows });
