@@ -60,7 +60,7 @@ const SHOP: &str = "CREATE SCHEMA gis; CREATE EXTENSION postgis SCHEMA gis; SET 
     CREATE INDEX ON shop USING gist (at gist_geometry_ops_nd); CREATE INDEX ON shop USING gist ((at::geography));
     CREATE INDEX ON shop USING gist (ST_Transform(at, 3857)); CREATE UNIQUE INDEX ON shop (near);
     CREATE VIEW near AS SELECT ST_Union(ST_Buffer(at, 1)) AS land, ST_Extent(at) FROM shop
-        WHERE at && ST_MakeEnvelope(0, 0, 50, 50, 4326) AND ST_DWithin(near, near, 5)";
+        WHERE at && ST_MakeEnvelope(0, 0, 50, 50, 4326) AND ST_DWithin(near, near, 5) AND at = way AND near >= near";
 
 #[tokio::test]
 async fn dumps_load_in_both_directions() {

@@ -96,11 +96,15 @@ async fn each_sampled_statement_has_one_span_without_its_values() {
         ]);
     }
 
-    run(&client, "SET sharddb.delegation = off; PREPARE p (text) AS SELECT $1").await;
+    run(&client, "SET sharddb.delegation = off").await;
+    run(&client, "PREPARE p (text) AS SELECT $1").await;
     run(&client, &format!("DO $$BEGIN PERFORM 'secret'; END$$ {}", comment(31, "01"))).await;
     run(&client, &format!("EXECUTE p ('secret') {}", comment(32, "01"))).await;
     expected.push(format!("{:032x} DO: DO $1; rows 0, delegated false ", 31));
-    expected.push(format!("{:032x} SELECT: SELECT $1; rows 1, delegated false ", 32));
+    expected.push(format!(
+        "{:032x} SELECT: PREPARE p (text) AS SELECT $1; rows 1, delegated false ",
+        32
+    ));
 
     eventually("all spans", async || spans.lock().len() >= expected.len()).await;
     let mut shown: Vec<String> = spans.lock().iter().map(shown).collect();

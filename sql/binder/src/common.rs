@@ -2,6 +2,7 @@
 
 use crate::Binder;
 use crate::coerce::{can_coerce, category, is_preferred};
+use crate::resolve::UserCasts;
 use grammar::ast::Span;
 use plan::expr::Expr;
 use types::cast::CastContext::Implicit;
@@ -14,6 +15,11 @@ pub(crate) fn plain(ty: Oid) -> Oid {
 
 /// PostgreSQL's choice among several types; `None` when two of them cannot be reconciled (which).
 pub(crate) fn common_type(types: &[Oid]) -> Result<Oid, (Oid, Oid)> {
+    common_type_by(types, &|from, to| can_coerce(from, to, Implicit))
+}
+
+/// The same, given which types become others implicitly.
+fn common_type_by(types: &[Oid], casts: UserCasts<'_>) -> Result<Oid, (Oid, Oid)> {
     let mut known = types.iter().copied().filter(|&t| t != oid::UNKNOWN);
     let Some(mut chosen) = known.next() else { return Ok(oid::TEXT) };
     if known.clone().all(|next| next == chosen) {
@@ -30,19 +36,17 @@ pub(crate) fn common_type(types: &[Oid]) -> Result<Oid, (Oid, Oid)> {
             return Err((chosen, next));
         }
 
-        if gives_way(chosen, next) {
+        if gives_way(chosen, next, casts) {
             chosen = next;
         }
     }
     Ok(chosen)
 }
 
-fn gives_way(chosen: Oid, next: Oid) -> bool {
+fn gives_way(chosen: Oid, next: Oid, casts: UserCasts<'_>) -> bool {
     // A type gives way to another one that all its values can become, unless it is the
     // preferred type of its category.
-    !is_preferred(chosen)
-        && can_coerce(chosen, next, Implicit)
-        && !can_coerce(next, chosen, Implicit)
+    !is_preferred(chosen) && casts(chosen, next) && !casts(next, chosen)
 }
 
 /// The modifier that the common type of these expressions has.
@@ -57,9 +61,16 @@ impl Binder<'_> {
     /// The common type of expressions, with the error PostgreSQL gives for `what`.
     pub fn common_of(&self, exprs: &[&Expr], what: &str) -> SqlResult<SqlType> {
         let types: Vec<Oid> = exprs.iter().map(|e| e.ty.oid).collect();
-        let chosen = common_type(&types).map_err(|(a, b)| mismatch(what, a, b))?;
-        if let Some(&bad) = types.iter().find(|&&t| !can_coerce(t, chosen, Implicit)) {
-            return Err(mismatch_conversion(what, bad, chosen));
+        let mut chosen = common_type(&types).map_err(|(a, b)| mismatch(what, a, b))?;
+
+        // Casts of users count second, so that a stored definition keeps its types.
+        if !types.iter().all(|own| can_coerce(*own, chosen, Implicit)) {
+            let casts =
+                |from, to| can_coerce(from, to, Implicit) || self.casts_implicitly(plain(from), to);
+            chosen = common_type_by(&types, &casts).unwrap_or(chosen);
+            if let Some(&bad) = types.iter().find(|own| !casts(**own, chosen)) {
+                return Err(mismatch_conversion(what, bad, chosen));
+            }
         }
         Ok(SqlType { oid: chosen, typmod: common_typmod(exprs, chosen) })
     }

@@ -89,6 +89,9 @@ def definition(system: osr.SpatialReference, candidates: list[Shift]) -> str:
     except RuntimeError:
         return ""
     text = re.sub(r" \+(towgs84|geoidgrids|geoid_crs)=\S+", "", text)
+    # Datums on GRS 80 and its like are geocentric, and so within about a metre of WGS 84.
+    if text and not candidates and re.search(r"ellps=(GRS80|WGS84)", text) and "+nadgrids=" not in text:
+        return text.replace(" +no_defs", " +towgs84=0,0,0,0,0,0,0 +no_defs")
     if not text or not candidates or "+datum=" in text or "+nadgrids=" in text:
         return text
 
@@ -99,16 +102,14 @@ def definition(system: osr.SpatialReference, candidates: list[Shift]) -> str:
 
 
 def well_known_text(system: osr.SpatialReference) -> str:
-    try:
-        return str(system.ExportToWkt())
-    except RuntimeError:
-        # With the area of use it can be longer than its column.
-        text = system.ExportToWkt(["FORMAT=WKT2_2019", "MULTILINE=NO"])
-        return re.sub(r",USAGE\[SCOPE\[.*?BBOX\[[^]]*\]\]", "", text)
+    """WKT 2 where WKT 1 cannot tell the system. With its area of use it could be longer than its column."""
+    return re.sub(r",USAGE\[SCOPE\[.*?BBOX\[[^]]*\]\]", "", system.ExportToWkt())
 
 
 def main() -> None:
     osr.UseExceptions()
+    # Otherwise a deprecated code gets the definition of its successor.
+    gdal.SetConfigOption("OSR_USE_NON_DEPRECATED", "NO")
     gdal.PushErrorHandler("CPLQuietErrorHandler")
     codes = DATABASE.execute("""SELECT CAST(code AS integer), auth_name FROM crs_view
         WHERE auth_name IN ('EPSG', 'ESRI') AND type <> 'vertical' ORDER BY 1, 2 DESC""")

@@ -38,6 +38,25 @@ pub(crate) fn charge(vertices: f64) -> SqlResult<()> {
 #[derive(Default)]
 pub(crate) struct Pulse(usize);
 
+/// The first item that passes a test, which may be a search itself.
+pub(crate) fn find<T: Copy>(items: &[T], test: impl Fn(T) -> bool) -> SqlResult<Option<T>> {
+    let mut pulse = Pulse::default();
+    for item in items {
+        if test(*item) {
+            return Ok(Some(*item));
+        }
+        pulse.beat(256)?;
+    }
+    Ok(None)
+}
+
+/// All such items.
+pub(crate) fn filter<T: Copy>(items: &[T], test: impl Fn(T) -> bool) -> SqlResult<Vec<T>> {
+    let mut pulse = Pulse::default();
+    let passing = items.iter().map(|item| pulse.beat(256).map(|()| test(*item).then_some(*item)));
+    passing.filter_map(Result::transpose).collect()
+}
+
 impl Pulse {
     pub(crate) fn beat(&mut self, steps: usize) -> SqlResult<()> {
         self.0 += steps;

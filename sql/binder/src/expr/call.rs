@@ -9,6 +9,7 @@ use crate::deparse::tree::Form;
 use crate::errors::{sets_not_allowed, too_many_dots, unsupported_argument};
 use crate::make::{function_call, type_oids};
 use crate::polymorphic::{Polymorphic, check_known, polymorphic};
+use crate::query::Clause;
 use crate::resolve::{self, Choice, Signature};
 use crate::scope::{Scope, fold};
 use functions::{Body, Function};
@@ -480,6 +481,11 @@ impl Binder<'_> {
             }
             _ => ty,
         };
+
+        if self.clause() == Clause::AggregateArgument {
+            let message = "aggregate function calls cannot contain set-returning function calls";
+            return Err(SqlError::not_supported(message));
+        }
 
         // Equal calls are one column, so that they go through their values together.
         if let Some(known) = self.known_set(&function, &args) {

@@ -42,6 +42,10 @@ impl Reader {
     fn coord(&mut self, position: &Jsonb) -> SqlResult<Option<Coord>> {
         let number = |value: &Jsonb| match value {
             Jsonb::Number(number) => numeric::to_f64(number).ok_or_else(super::wkb::not_finite),
+            Jsonb::Null => Ok(0.0),
+            Jsonb::String(text) => {
+                text.trim().parse().map_err(|_| malformed("a coordinate is not a number"))
+            }
             _ => Err(malformed("a coordinate is not a number")),
         };
         Ok(Some(match elements(Some(position))? {

@@ -30,7 +30,7 @@ enum Join {
 #[derive(Clone, Copy)]
 pub(crate) struct Style {
     /// Segments of a quarter circle.
-    quarter: i32,
+    pub(crate) quarter: i32,
     cap: Cap,
     join: Join,
     mitre_limit: f64,

@@ -2,7 +2,7 @@
 
 use super::edges::{Contact, Edge, Edges, Location};
 use super::hull;
-use crate::errors::Pulse;
+use crate::errors::{Pulse, find};
 use crate::model::{Body, Coord};
 use crate::prepared::Prepared;
 use crate::rect::Rect;
@@ -40,10 +40,9 @@ pub(crate) fn nearest(a: &Prepared, b: &Prepared, enough: f64) -> SqlResult<Opti
         return Ok(a.zip(*b));
     }
     let (a, b) = (a.edges(), b.edges());
-    let inside = |own: &Edges, other: &Edges| {
-        own.starts.iter().copied().find(|at| other.locate(*at) != Location::Outside)
-    };
-    if let Some(at) = inside(a, b).or_else(|| inside(b, a)) {
+    let inside =
+        |own: &Edges, other: &Edges| find(&own.starts, |at| other.locate(at) != Location::Outside);
+    if let Some(at) = inside(a, b)?.or(inside(b, a)?) {
         return Ok(Some((at, at)));
     }
 

@@ -4,7 +4,7 @@
 use super::areas::{self, FillRule, OverlayRule, Ring};
 use super::edges::{Edges, Location};
 use super::noding::{Noded, Piece};
-use crate::errors::Pulse;
+use crate::errors::{Pulse, filter};
 use crate::model::{Body, Coord, Kind, Place, Shape};
 use crate::rect::Rect;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -39,8 +39,7 @@ impl Parts<'_> {
         lines.iter().for_each(|line| edges.add_path(line, None));
         polygons.iter().for_each(|rings| edges.add_polygon(rings));
 
-        let mut points = body.points();
-        points.retain(|at| !edges.holds(*at));
+        let mut points = filter(&body.points(), |at| !edges.holds(at))?;
         points.sort_by(Coord::order);
         points.dedup_by(|a, b| a.meets(*b));
         Ok(Parts { points, lines, polygons, edges })
@@ -157,12 +156,12 @@ fn parts_of_result(a: &Parts<'_>, b: &Parts<'_>, operation: Operation) -> SqlRes
 
     let mut points = if is_intersection { nodes } else { Vec::new() };
     for (own, other, is_first) in [(a, b, true), (b, a, false)] {
-        points.extend(own.points.iter().filter(|at| match operation {
-            Operation::Intersection => other.holds(**at),
-            Operation::Union => !other.edges.holds(**at),
-            Operation::Difference => is_first && !other.holds(**at),
-            Operation::SymmetricDifference => !other.holds(**at),
-        }));
+        points.extend(filter(&own.points, |at| match operation {
+            Operation::Intersection => other.holds(at),
+            Operation::Union => !other.edges.holds(at),
+            Operation::Difference => is_first && !other.holds(at),
+            Operation::SymmetricDifference => !other.holds(at),
+        })?);
     }
     points.sort_by(Coord::order);
     points.dedup_by(|a, b| a.meets(*b));

@@ -2,7 +2,7 @@
 
 use super::edges::{Edges, Location, xy};
 use super::{areas, edit, overlay};
-use crate::errors::{Pulse, failed};
+use crate::errors::{Pulse, failed, find};
 use crate::model::{Body, Coord, Kind, distinct};
 use crate::prepared::Prepared;
 use geo::Relate;
@@ -30,8 +30,8 @@ pub(crate) fn boxes_meet(a: &Prepared, b: &Prepared) -> bool {
 }
 
 /// True if a path of `own` begins in a polygon of `other`.
-fn begins_in(own: &Edges, other: &Edges) -> bool {
-    own.starts.iter().any(|at| other.locate(*at) != Location::Outside)
+fn begins_in(own: &Edges, other: &Edges) -> SqlResult<bool> {
+    Ok(find(&own.starts, |at| other.locate(at) != Location::Outside)?.is_some())
 }
 
 pub(crate) fn intersects(a: &Prepared, b: &Prepared) -> SqlResult<bool> {
@@ -40,8 +40,8 @@ pub(crate) fn intersects(a: &Prepared, b: &Prepared) -> SqlResult<bool> {
         (Body::Point(Some(at)), _) => b.edges().holds(*at),
         (_, Body::Point(Some(at))) => a.edges().holds(*at),
         _ => {
-            begins_in(a.edges(), b.edges())
-                || begins_in(b.edges(), a.edges())
+            begins_in(a.edges(), b.edges())?
+                || begins_in(b.edges(), a.edges())?
                 || edges_meet(a.edges(), b.edges())?
         }
     })
@@ -69,11 +69,11 @@ pub(crate) fn encloses(outer: &Prepared, inner: &Prepared, allowed: OnBoundary) 
             return Ok(location == Location::Inside
                 || location == Location::Border && allowed == OnBoundary::All);
         }
-        if inner.edges().starts.iter().any(|at| edges.locate(*at) == Location::Outside) {
+        if find(&inner.edges().starts, |at| edges.locate(at) == Location::Outside)?.is_some() {
             return Ok(false);
         }
         if !edges_meet(edges, inner.edges())? {
-            return Ok(!begins_in(edges, inner.edges()));
+            return Ok(!begins_in(edges, inner.edges())?);
         }
     }
 

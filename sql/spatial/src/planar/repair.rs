@@ -4,8 +4,9 @@ use super::areas::{self, FillRule, Ring};
 use super::edges::{Edges, Location};
 use super::noding::Noded;
 use super::{overlay, validity};
+use crate::errors::filter;
 use crate::model::{Body, Kind, Shape, distinct};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use types::SqlResult;
 
 /// A point is inside if a ray from it crosses an odd number of edges.
@@ -23,11 +24,13 @@ fn polygons(body: &Body) -> SqlResult<Body> {
     let edges = Edges::of(body);
     let (noded, mut is_odd) = (Noded::new(&edges)?, FxHashMap::<_, bool>::default());
     noded.pieces.iter().for_each(|piece| *is_odd.entry(piece.key()).or_default() ^= true);
-    let lines = noded.lines(&mut |piece| {
-        !is_odd[&piece.key()] && result.locate(piece.middle()) == Location::Outside
-    });
-    let points =
-        edges.list.iter().filter(|own| own.is_point() && !result.holds(own.a)).map(|own| own.a);
+    let pieces = Vec::from_iter(noded.pieces.iter().filter(|piece| !is_odd[&piece.key()]));
+    let outside = filter(&pieces, |piece| result.locate(piece.middle()) == Location::Outside)?;
+    let outside: FxHashSet<_> = outside.into_iter().map(|piece| piece.key()).collect();
+    let lines = noded.lines(&mut |piece| outside.contains(&piece.key()));
+    let points = filter(&edges.list, |own| own.is_point() && !result.holds(own.a))?
+        .into_iter()
+        .map(|own| own.a);
     let points: Vec<Body> = overlay::unique(points).into_iter().map(Body::point).collect();
 
     let groups = [filled.into_iter().map(Body::Polygon).collect(), lines, points];

@@ -1,7 +1,7 @@
 //! The edges of a `geography`: which points they enclose, and where two shapes are nearest.
 
 use super::vector::Vector;
-use crate::errors::{Pulse, failed};
+use crate::errors::{Pulse, failed, find};
 use crate::model::{Body, Coord, is_closed, segments};
 use std::ops::Range;
 use types::SqlResult;
@@ -195,9 +195,8 @@ impl Arcs {
 
     /// The nearest points of two shapes, which are equal if the shapes meet. `None` if one is empty.
     pub(crate) fn nearest(&self, other: &Arcs) -> SqlResult<Option<(Coord, Coord)>> {
-        let inside =
-            |own: &Arcs, other: &Arcs| own.starts.iter().copied().find(|at| other.encloses(*at));
-        let pair = match inside(self, other).or_else(|| inside(other, self)) {
+        let inside = |own: &Arcs, other: &Arcs| find(&own.starts, |at| other.encloses(at));
+        let pair = match inside(self, other)?.or(inside(other, self)?) {
             Some(at) => Some((at, at)),
             None => self.nearest_edges(other, TOLERANCE)?,
         };
@@ -232,8 +231,8 @@ impl Arcs {
         }
 
         // A hole of the outer shape may lie wholly in a polygon of the inner one.
-        let is_in_inner = |at: &Vector| inner.encloses(*at) && !inner.borders(*at);
+        let is_in_inner = |at: Vector| inner.encloses(at) && !inner.borders(at);
         let has_dimension = inner.polygons.is_empty() || !self.polygons.is_empty();
-        Ok(!inner.list.is_empty() && has_dimension && !self.starts.iter().any(is_in_inner))
+        Ok(!inner.list.is_empty() && has_dimension && find(&self.starts, is_in_inner)?.is_none())
     }
 }

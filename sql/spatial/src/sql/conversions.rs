@@ -12,7 +12,7 @@ use crate::systems::{self, System};
 use types::{Datum, SqlError, SqlResult, oid};
 
 pub(super) const FUNCTIONS: &[Declaration] = declare! {
-    "bytea|geometry_send|st_asewkb(geometry) bytea" => |a| a.values[0].clone();
+    "bytea|geometry_send|st_asewkb(geometry) bytea" => |a| Datum::Bytea(a.bytes(0)?.clone());
     "text(geometry) text" => |a| {
         let mut out = String::new();
         format::hex(a.bytes(0)?, &mut out);

@@ -21,8 +21,8 @@ pub(super) const FUNCTIONS: &[Declaration] = declare! {
     "st_collectionextract(geometry) geometry" => |a| extracted(a)?;
     "st_collectionextract(geometry, integer) geometry" => |a| extracted(a)?;
     // Every shape is linear, and none keeps a box.
-    "st_curvetoline(geom geometry, tol float8 = 32, toltype integer = 0, flags integer = 0) geometry" => |a| a.values[0].clone();
-    "st_forcesfs|postgis_noop|postgis_addbbox|postgis_dropbbox(geometry) geometry" => |a| a.values[0].clone();
+    "st_curvetoline(geom geometry, tol float8 = 32, toltype integer = 0, flags integer = 0) geometry" => |a| a.shape(0)?;
+    "st_forcesfs|postgis_noop|postgis_addbbox|postgis_dropbbox(geometry) geometry" => |a| a.shape(0)?;
 
     "st_reverse(geometry) geometry" => |a| {
         let mut shape = a.shape(0)?;

@@ -21,8 +21,8 @@ pub(super) const FUNCTIONS: &[Declaration] = declare! {
     "geography(geometry) geography" => |a| geography(a, a.shape(0)?)?;
     "geography|st_geogfromwkb(bytea) geography" => |a| geography(a, a.shape(0)?)?;
     "st_geogfromtext|st_geographyfromtext(text) geography" => |a| geography(a, format::parse(a.text(0))?)?;
-    "geometry(geography) geometry" => |a| a.values[0].clone();
-    "bytea|geography_send(geography) bytea" => |a| a.values[0].clone();
+    "geometry(geography) geometry" => |a| a.shape(0)?;
+    "bytea|geography_send(geography) bytea" => |a| types::Datum::Bytea(a.bytes(0)?.clone());
     "st_srid(geog geography) integer" => |a| a.frame()?.srid;
     "st_setsrid(geog geography, srid integer) geography" => |a| geography(a, a.shape(0)?.with_srid(a.int(1)))?;
 

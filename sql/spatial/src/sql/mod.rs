@@ -100,6 +100,8 @@ impl Spatial for Postgis {
         if ["st_segmentize", "st_lineinterpolatepoints", "st_minimumboundingcircle"].contains(&name)
         {
             return total.max(types::size_limits::LARGE_BYTES / 8);
+        } else if let Some(fineness) = overlays::fineness(args).filter(|_| name == "st_buffer") {
+            return total.saturating_mul(fineness);
         } else if total < 256 {
             return total;
         }

@@ -7,7 +7,7 @@ use crate::model::{Body, Kind, Shape};
 use crate::planar::buffer::{self, Style};
 use crate::planar::overlay::{self, Operation};
 use crate::planar::{edit, hull, linear, repair, simplify};
-use types::{SqlError, SqlResult};
+use types::{Datum, SqlError, SqlResult};
 
 pub(super) const FUNCTIONS: &[Declaration] = declare! {
     "st_intersection(geom1 geometry, geom2 geometry, gridsize float8 = -1) geometry" => |a| of_two(a, Operation::Intersection)?;
@@ -56,6 +56,16 @@ pub(super) fn has(name: &str) -> bool {
     FUNCTIONS
         .iter()
         .any(|own| own.0.strip_prefix(name).is_some_and(|rest| rest.starts_with(['(', '|'])))
+}
+
+/// The segments of a quarter circle in a call of `ST_Buffer`, if they are unusually many.
+pub(super) fn fineness(args: &[Datum]) -> Option<usize> {
+    let quarter = match args.get(2)? {
+        Datum::Int4(quarter) => *quarter,
+        Datum::Text(options) => Style::parse(options).ok()?.quarter,
+        _ => return None,
+    };
+    usize::try_from(quarter).ok().filter(|own| *own > 32)
 }
 
 pub(super) fn refuse_grid(size: f64) -> SqlResult<()> {

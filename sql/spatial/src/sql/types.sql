@@ -1,4 +1,4 @@
--- The composite types, casts and operators. Comparisons belong to the types themselves.
+-- The composite types, casts and operators.
 CREATE TYPE geometry_dump AS (path integer[], geom geometry);
 CREATE TYPE valid_detail AS (valid boolean, reason varchar, location geometry);
 
@@ -87,3 +87,35 @@ CREATE OPERATOR <-> (LEFTARG = geometry, RIGHTARG = geometry, FUNCTION = geometr
 CREATE OPERATOR <#> (LEFTARG = geometry, RIGHTARG = geometry, FUNCTION = geometry_distance_box);
 CREATE OPERATOR && (LEFTARG = geography, RIGHTARG = geography, FUNCTION = geography_overlaps);
 CREATE OPERATOR <-> (LEFTARG = geography, RIGHTARG = geography, FUNCTION = geography_distance_knn);
+
+-- The comparisons stand for those of the types, which go by the bytes.
+CREATE FUNCTION geometry_eq(geometry, geometry) RETURNS boolean IMMUTABLE STRICT PARALLEL SAFE LANGUAGE sql
+AS $$ SELECT @extschema@.bytea($1) OPERATOR(pg_catalog.=) @extschema@.bytea($2) $$;
+CREATE OPERATOR = (LEFTARG = geometry, RIGHTARG = geometry, FUNCTION = geometry_eq, HASHES, MERGES);
+CREATE FUNCTION geometry_lt(geometry, geometry) RETURNS boolean IMMUTABLE STRICT PARALLEL SAFE LANGUAGE sql
+AS $$ SELECT @extschema@.bytea($1) OPERATOR(pg_catalog.<) @extschema@.bytea($2) $$;
+CREATE OPERATOR < (LEFTARG = geometry, RIGHTARG = geometry, FUNCTION = geometry_lt);
+CREATE FUNCTION geometry_le(geometry, geometry) RETURNS boolean IMMUTABLE STRICT PARALLEL SAFE LANGUAGE sql
+AS $$ SELECT @extschema@.bytea($1) OPERATOR(pg_catalog.<=) @extschema@.bytea($2) $$;
+CREATE OPERATOR <= (LEFTARG = geometry, RIGHTARG = geometry, FUNCTION = geometry_le);
+CREATE FUNCTION geometry_gt(geometry, geometry) RETURNS boolean IMMUTABLE STRICT PARALLEL SAFE LANGUAGE sql
+AS $$ SELECT @extschema@.bytea($1) OPERATOR(pg_catalog.>) @extschema@.bytea($2) $$;
+CREATE OPERATOR > (LEFTARG = geometry, RIGHTARG = geometry, FUNCTION = geometry_gt);
+CREATE FUNCTION geometry_ge(geometry, geometry) RETURNS boolean IMMUTABLE STRICT PARALLEL SAFE LANGUAGE sql
+AS $$ SELECT @extschema@.bytea($1) OPERATOR(pg_catalog.>=) @extschema@.bytea($2) $$;
+CREATE OPERATOR >= (LEFTARG = geometry, RIGHTARG = geometry, FUNCTION = geometry_ge);
+CREATE FUNCTION geography_eq(geography, geography) RETURNS boolean IMMUTABLE STRICT PARALLEL SAFE LANGUAGE sql
+AS $$ SELECT @extschema@.bytea($1) OPERATOR(pg_catalog.=) @extschema@.bytea($2) $$;
+CREATE OPERATOR = (LEFTARG = geography, RIGHTARG = geography, FUNCTION = geography_eq, HASHES, MERGES);
+CREATE FUNCTION geography_lt(geography, geography) RETURNS boolean IMMUTABLE STRICT PARALLEL SAFE LANGUAGE sql
+AS $$ SELECT @extschema@.bytea($1) OPERATOR(pg_catalog.<) @extschema@.bytea($2) $$;
+CREATE OPERATOR < (LEFTARG = geography, RIGHTARG = geography, FUNCTION = geography_lt);
+CREATE FUNCTION geography_le(geography, geography) RETURNS boolean IMMUTABLE STRICT PARALLEL SAFE LANGUAGE sql
+AS $$ SELECT @extschema@.bytea($1) OPERATOR(pg_catalog.<=) @extschema@.bytea($2) $$;
+CREATE OPERATOR <= (LEFTARG = geography, RIGHTARG = geography, FUNCTION = geography_le);
+CREATE FUNCTION geography_gt(geography, geography) RETURNS boolean IMMUTABLE STRICT PARALLEL SAFE LANGUAGE sql
+AS $$ SELECT @extschema@.bytea($1) OPERATOR(pg_catalog.>) @extschema@.bytea($2) $$;
+CREATE OPERATOR > (LEFTARG = geography, RIGHTARG = geography, FUNCTION = geography_gt);
+CREATE FUNCTION geography_ge(geography, geography) RETURNS boolean IMMUTABLE STRICT PARALLEL SAFE LANGUAGE sql
+AS $$ SELECT @extschema@.bytea($1) OPERATOR(pg_catalog.>=) @extschema@.bytea($2) $$;
+CREATE OPERATOR >= (LEFTARG = geography, RIGHTARG = geography, FUNCTION = geography_ge);

@@ -9,6 +9,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use types::{SqlError, SqlResult};
 
+const NEAR_POLE: f64 = 89.999_999_9;
 const KEPT_MAX: usize = 16;
 const DEFINITION_BYTES_MAX: usize = 2048;
 
@@ -112,6 +113,13 @@ pub(crate) fn axes(srid: i32) -> SqlResult<Option<(f64, f64)>> {
     Ok(end.map(|own| own.projection.bare.ellipse_parameters()))
 }
 
+/// `proj4rs` refuses the poles in Mercator, but maps of the world have them. Y goes on as it does just before.
+fn at_pole(at: Coord, moved: &dyn Fn(Coord) -> SqlResult<Coord>) -> SqlResult<Coord> {
+    let [near, nearer] = [89.99, 89.999].map(|y: f64| Coord { y: y.copysign(at.y), ..at });
+    let [from, to, own] = [near, nearer, at].map(|own| own.y.to_radians().tan().asinh());
+    Ok(moved(near)?.towards(moved(nearer)?, (own - from) / (to - from)))
+}
+
 /// The result has this SRID. Heights change only to and from geocentric systems.
 pub(crate) fn transform(mut shape: Shape, from: &End, to: &End, srid: i32) -> SqlResult<Shape> {
     let (source, target) = match from.datum.zip(to.datum) {
@@ -135,6 +143,15 @@ pub(crate) fn transform(mut shape: Shape, from: &End, to: &End, srid: i32) -> Sq
         let (x, y, z) = result.map_err(|error| failed(format!("transform: {error}")))?;
         let (x, y) = if target.is_latlong() { (x.to_degrees(), y.to_degrees()) } else { (x, y) };
         Ok(Coord { x, y, z: if is_spatial { z } else { at.z }, m: at.m })
+    };
+
+    let is_mercator = source.is_latlong() && target.projname() == "merc";
+    let moved = |at: Coord| {
+        if is_mercator && at.y.abs() > NEAR_POLE && at.y.abs() <= 90.0 {
+            at_pole(at, &moved)
+        } else {
+            moved(at)
+        }
     };
 
     let (mut outcome, mut pulse) = (Ok(()), Pulse::default());

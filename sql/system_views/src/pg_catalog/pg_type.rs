@@ -133,7 +133,7 @@ source! {
         }),
         typispreferred => yes(found.info().is_some_and(|info| info.preferred)),
         typisdefined => yes(types::own_base_type(found.oid).is_none_or(|base| base.code != 0)),
-        typdelim => letter(types::array::delimiter(found.oid)),
+        typdelim => letter(types::array::delimiter(types::element_of(found.oid).unwrap_or(found.oid))),
         typrelid => id(match &found.object {
             _ if found.is_array => 0,
             Descriptor::Type(ty) => match &ty.body {
