@@ -39,7 +39,14 @@ impl Binder<'_> {
                 return self.call(name, args);
             }
         }
-        self.aggregate(call, name, true, scope)
+
+        // If the arguments mean a plain function, the error tells what only an aggregate may have.
+        self.aggregate(call, name, true, scope).map_err(|error| {
+            match has_plain && error.code == sqlstate::WRONG_OBJECT_TYPE {
+                true => self.check_plain_call(call, name).err().unwrap_or(error),
+                false => error,
+            }
+        })
     }
 
     /// Whether a call means such an aggregate, and no built-in one of the same name: people make `min(uuid)`.

@@ -18,6 +18,9 @@ use types::{SqlError, SqlResult};
 /// A cell with more entries is divided.
 const CELL_ENTRIES: usize = 48;
 
+/// How often a search divides a cell around its origin without reading it.
+const UNREAD_MAX: u32 = 8;
+
 pub(super) struct ShapeSearch {
     pub index: u16,
     pub place: usize,
@@ -51,7 +54,9 @@ impl ShapeSearch {
         }
 
         // The bits of numbers that are not negative are in their order.
+        let queued = |cell, item| Reverse((self.origin.least_distance(cell).to_bits(), item));
         let (mut queue, mut found) = (BinaryHeap::from([Reverse((0u64, Item::Root))]), Vec::new());
+        let (mut full, mut unread) = (u32::MAX, 0);
         while let Some(Reverse((distance, item))) = queue.pop() {
             if found.len() >= wanted {
                 cx.state.search_round.cut_off(f64::from_bits(distance), self.limit);
@@ -67,14 +72,28 @@ impl ShapeSearch {
                 Item::Root => range_span(table, index, self.place, &[], None),
                 Item::Cell(cell) => {
                     let [first, last] = cell.keys();
+
+                    // It is far larger than one that was full, so reading it would only tell to divide it.
+                    if distance == 0
+                        && unread < UNREAD_MAX
+                        && bits_apart(&first, &last).saturating_sub(2) > full
+                    {
+                        let ends =
+                            Cell::of_key(&first).zip(Cell::of_key(&last)).ok_or_else(damaged)?;
+                        queue.extend(
+                            Cell::between(ends.0, ends.1)
+                                .into_iter()
+                                .map(|own| queued(own, Item::Cell(own))),
+                        );
+                        unread += 1;
+                        continue;
+                    }
                     range_span(table, index, self.place, &first, Some(&last[..]))
                 }
             };
-            let items = open(span, most, cx).await?;
+            let items = open(span, most, &mut full, cx).await?;
             let Some(items) = items.filter(|_| queue.len() <= CANDIDATES_MAX) else { break };
-            for (cell, item) in items {
-                queue.push(Reverse((self.origin.least_distance(cell).to_bits(), item)));
-            }
+            queue.extend(items.into_iter().map(|(cell, item)| queued(cell, item)));
             cx.state.pause().await?;
         }
         Ok(None)
@@ -82,9 +101,18 @@ impl ShapeSearch {
 }
 
 /// The entries of a cell, or smaller cells; `None` if more than `most` entries have the same key.
-async fn open(span: Span, most: usize, cx: &mut Cx<'_>) -> ExecResult<Option<Vec<(Cell, Item)>>> {
+/// `full` learns the size of a cell that has about [`CELL_ENTRIES`], by [`bits_apart`].
+async fn open(
+    span: Span,
+    most: usize,
+    full: &mut u32,
+    cx: &mut Cx<'_>,
+) -> ExecResult<Option<Vec<(Cell, Item)>>> {
     let mut entries = first_keys(&span, false, CELL_ENTRIES + 1, cx).await?;
     if entries.len() > CELL_ENTRIES {
+        let key = |at: usize| search_key(&entries[at * CELL_ENTRIES / 2]).unwrap_or_default();
+        *full = bits_apart(&key(0), &key(1)).min(bits_apart(&key(1), &key(2)));
+
         let last = first_keys(&span, true, 1, cx).await?.pop().ok_or_else(damaged)?;
         let (first, last) = (cell_of(&entries[0])?, cell_of(&last)?);
         if first != last {
@@ -116,6 +144,13 @@ async fn first_keys(
     }
     keys.truncate(count);
     Ok(keys)
+}
+
+/// How many bits of two keys follow their common beginning.
+fn bits_apart(a: &[u8], b: &[u8]) -> u32 {
+    let differing = a.iter().zip(b).enumerate().find(|(_, (a, b))| a != b);
+    differing
+        .map_or(0, |(at, (own, other))| (a.len() - at) as u32 * 8 - (own ^ other).leading_zeros())
 }
 
 fn cell_of(entry: &Key) -> SqlResult<Cell> {

@@ -22,7 +22,7 @@ pub(super) fn find_table(
         Some(Relation::Table(table)) if table.materialized.is_some() => {
             wrong(format!("cannot copy to materialized view \"{relation}\""))
         }
-        Some(Relation::Table(table)) if table.is_foreign() => Err(binder::foreign_write(&table)),
+        Some(Relation::Table(table)) if table.is_foreign() => Err(binder::foreign_write(table)),
         Some(Relation::Table(table)) if table.kind != TableKind::Virtual => Ok(table.clone()),
         Some(Relation::View(_)) => {
             let message = format!("cannot copy to view \"{relation}\"");

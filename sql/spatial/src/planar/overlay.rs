@@ -221,8 +221,14 @@ pub(crate) fn overlay(a: &Shape, b: &Shape, operation: Operation) -> SqlResult<S
         _ => own.max(other),
     };
     let are_apart = a.body.rect().zip(b.body.rect()).is_some_and(|(a, b)| !a.meets(&b));
-    if are_apart && operation == Operation::Intersection {
-        return Ok(frame.with(Body::empty(Kind::of_dimension(dimension))));
+    if are_apart && operation != Operation::Difference {
+        let parts = match operation {
+            Operation::Intersection => Vec::new(),
+            _ => [a.body.leaves(), b.body.leaves()].concat(),
+        };
+        let body =
+            Body::gathered(parts.into_iter().cloned().collect(), Kind::of_dimension(dimension));
+        return Ok(with_heights(frame.with(body), &[a, b]));
     }
 
     let first = Parts::of(&a.body, a.body.kind() == Kind::Collection)?;

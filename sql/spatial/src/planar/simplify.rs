@@ -161,7 +161,7 @@ pub(crate) fn remove_repeated(body: &Body, tolerance: f64) -> SqlResult<Body> {
         Body::Many(Kind::MultiPoint, _) => {
             let (mut points, mut edges, mut pulse) =
                 (body.points(), Edges::default(), Pulse::default());
-            points.sort_by(Coord::order);
+            points.sort_by(|a, b| a.y.total_cmp(&b.y).then(a.order(b)));
             points.iter().for_each(|at| edges.add_path(&[*at], None));
 
             let mut is_kept = vec![true; edges.list.len()];

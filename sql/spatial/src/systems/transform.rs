@@ -56,7 +56,12 @@ impl Projection {
         let has_shift = words().any(|word| {
             ["towgs84=", "datum=", "nadgrids="].iter().any(|own| word.starts_with(own))
         });
-        Ok(Projection { bound: parse(true)?, bare: parse(false)?, has_shift })
+
+        // A sphere stands for the Earth with the degrees of WGS 84.
+        let bare = parse(false)?;
+        let (major, minor) = bare.ellipse_parameters();
+        let is_globe = major == minor && (6.3e6..6.4e6).contains(&major);
+        Ok(Projection { bound: parse(true)?, bare, has_shift: has_shift || is_globe })
     }
 
     fn of(text: &str) -> SqlResult<Rc<Projection>> {
