@@ -14,9 +14,10 @@ use std::process::Command;
 const SHOWN_MAX: usize = 12;
 
 /// The kind and name of each relation of a user that has rows. Its columns are sorted: a dump may reorder inherited ones.
+/// The views of PostGIS have one with the name of the database.
 const RELATIONS: &str = "
     SELECT relkind, c.oid::regclass, (SELECT coalesce(string_agg(quote_ident(attname), ', ' ORDER BY attname), '')
-        FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)
+        FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attname <> 'f_table_catalog')
     FROM pg_class c WHERE c.oid >= 16384 AND relkind IN ('r', 'p', 'v', 'm') AND relpersistence <> 't' AND NOT relispartition
         AND relnamespace::regnamespace::text NOT IN ('sharddb', 'pg_catalog', 'information_schema')
         AND relname NOT LIKE 'pg\\_stat\\_statements%'";
