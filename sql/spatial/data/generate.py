@@ -11,7 +11,7 @@ import zlib
 from pathlib import Path
 from typing import NamedTuple
 
-from osgeo import gdal, osr
+from osgeo import gdal, osr  # type: ignore[import-not-found]
 
 DATABASE = sqlite3.connect("file:/usr/share/proj/proj.db?mode=ro", uri=True)
 
