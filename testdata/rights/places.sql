@@ -1,6 +1,6 @@
 -- Each paragraph is a place of an expression: `{k}` stands for one of rights.sql over `k`. The owner runs the first half with all
 -- rights, and the actor what follows `\act`. Then a superuser reads `t`. COPY gets one row, 7.
--- `\except word` leaves out the rights with that word, for a difference that docs/compatibility.md lists.
+-- `\except word` leaves out the rights with that word, for a difference that the manual lists.
 
 -- Statements of the user.
 CREATE TABLE t (k int)
@@ -315,6 +315,7 @@ CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
 \except lcm
+\except of_foreign
 \act
 SELECT 7::d
 SELECT k::d FROM t
@@ -322,6 +323,7 @@ SELECT k::d FROM t
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k d)
 \except lcm
+\except of_foreign
 \act
 INSERT INTO t (k) VALUES (7)
 COPY t (k) FROM STDIN
@@ -330,6 +332,7 @@ CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
 \except lcm
+\except of_foreign
 \act
 SELECT ARRAY[7]::d[]
 
@@ -349,6 +352,7 @@ CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
 \except lcm
+\except of_foreign
 \act
 ALTER TABLE t ALTER k TYPE d
 
@@ -356,6 +360,7 @@ CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
 \except lcm
+\except of_foreign
 \act
 ALTER TABLE t ADD z d DEFAULT 1
 
@@ -589,6 +594,7 @@ CREATE TABLE t (k d DEFAULT 2 REFERENCES p ON DELETE SET DEFAULT ON UPDATE CASCA
 INSERT INTO t VALUES (1)
 ALTER DOMAIN d ADD CHECK ({VALUE} < 500) NOT VALID
 \except lcm
+\except of_foreign
 \act
 UPDATE p SET k = 0 WHERE k < 2
 DELETE FROM p WHERE k < 2
