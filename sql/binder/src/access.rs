@@ -56,7 +56,7 @@ pub(crate) fn is_on(view: &View, option: &str) -> bool {
 }
 
 /// The role that a view's text is looked at as.
-pub(crate) fn role_of(view: &View) -> Option<Oid> {
+pub fn role_of(view: &View) -> Option<Oid> {
     (!is_on(view, "security_invoker")).then_some(view.owner)
 }
 

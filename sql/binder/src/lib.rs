@@ -53,6 +53,7 @@ mod variables;
 mod virtual_columns;
 mod written_key;
 
+pub use access::role_of;
 pub use bindings::literal_bindings;
 pub use coerce::can_coerce;
 pub use collations::collation_of_stored;

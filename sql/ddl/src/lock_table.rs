@@ -6,10 +6,11 @@
 use super::Ddl;
 use super::messages::unsupported_for;
 use catalog::acl::right;
-use catalog::{Fence, Relation, Table, TableKind, TableLock};
+use catalog::{Descriptor, Fence, Relation, Table, TableKind, TableLock, View};
 use futures::future::{Either, select};
 use grammar::ast::{Lock, LockMode};
 use plan::CatalogView;
+use sql::access::{denied, word};
 use sql::execute::pins;
 use sql::resolve::statement_context::StatementContext;
 use sql::state::session_state::SessionState;
@@ -70,8 +71,8 @@ fn mode_of(mode: LockMode) -> TableLock {
     }
 }
 
-/// A table, or those that a view reads.
-fn tables_of(view: &StatementContext, found: Relation) -> SqlResult<Vec<Arc<Table>>> {
+/// A table, or those that a view reads. The view's owner needs one of these privileges for each relation in it.
+fn tables_of(view: &StatementContext, found: Relation, needed: u32) -> SqlResult<Vec<Arc<Table>>> {
     let refusal =
         |kind: &str, name: &str| unsupported_for(kind, format!("cannot lock relation \"{name}\""));
 
@@ -81,15 +82,35 @@ fn tables_of(view: &StatementContext, found: Relation) -> SqlResult<Vec<Arc<Tabl
         match &next {
             _ if !seen.insert(next.oid()) => {}
             Relation::Table(table) => tables.push(table.clone()),
-            Relation::View(of) => {
-                let sources = of.sources.iter().rev();
-                open.extend(sources.filter_map(|source| view.catalog.relation_by_oid(source.oid)));
-            }
+            Relation::View(of) => open.extend(lockable_in(view, of, needed)?.into_iter().rev()),
             Relation::Sequence(_) => return Err(refusal("sequences", next.name())),
             Relation::Index(..) => return Err(refusal("indexes", next.name())),
         }
     }
     Ok(tables)
+}
+
+/// The tables and views that a view names.
+fn lockable_in(view: &StatementContext, of: &View, needed: u32) -> SqlResult<Vec<Relation>> {
+    let acting = binder::role_of(of).map_or_else(|| view.current().clone(), |own| view.acting(own));
+    let mut found = Vec::new();
+
+    // A source without a name is only the row type of a function.
+    let named = of.sources.iter().filter(|source| !source.name.is_empty());
+    for object in named.filter_map(|source| view.catalog.object(source.oid)) {
+        let relation = match object {
+            Descriptor::Table(table) if table.materialized.is_none() && !table.is_foreign() => {
+                Relation::Table(table.clone())
+            }
+            Descriptor::View(inner) => Relation::View(inner.clone()),
+            _ => continue,
+        };
+        if view.held(&acting, object, needed) == 0 {
+            return Err(denied(word(object), object.name()));
+        }
+        found.push(relation);
+    }
+    Ok(found)
 }
 
 impl Ddl<'_> {
@@ -101,7 +122,7 @@ impl Ddl<'_> {
 
             // For a view, these are the tables that it reads. Nobody can change those of the past.
             let is_in_past = self.shared.is_in_past();
-            for table in tables_of(&self.view, found)?.into_iter().filter(|_| !is_in_past) {
+            for table in tables_of(&self.view, found, needed)?.into_iter().filter(|_| !is_in_past) {
                 self.lock_in_mode(&table, mode, lock.nowait).await?;
                 if !target.only {
                     self.lock_below(&table, mode, lock.nowait).await?;
