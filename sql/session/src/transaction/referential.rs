@@ -313,8 +313,10 @@ pub(crate) async fn check(
 
     let context = view.execution_context(shared.settings());
     due.check(transaction, context).await.map_err(|error| match error {
-        ExecError::Sql(error) => error,
-        ExecError::Kv(error) => errors::from_kv(error, &view.catalog),
+        ExecError::Sql(error) => errors::without_values(error, &view),
+        ExecError::Kv(error) => {
+            errors::without_values(errors::from_kv(error, &view.catalog), &view)
+        }
         ExecError::Restart => errors::concurrent_update(),
     })
 }
