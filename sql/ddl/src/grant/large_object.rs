@@ -53,7 +53,11 @@ impl Ddl<'_> {
             self.allowed(change, wanted.is_all, privileges, &grantor, holds_any, &oid.to_string());
         let allowed = allowed.ok_or_else(|| refused(format!("permission denied for {name}")))?;
 
-        object.acl = Some(change.applied(&acl, object.owner, grantor.role, allowed)?);
+        let changed = change.applied(&acl, object.owner, grantor.role, allowed)?;
+        for role in changed.iter().map(|item| item.grantee).filter(|role| !names(&acl, *role)) {
+            self.pin_dependency(role).await?;
+        }
+        object.acl = Some(changed);
         self.save_large_object(oid, &object);
         Ok(())
     }
@@ -63,6 +67,7 @@ impl Ddl<'_> {
         let owner = self.role_named(owner)?.oid;
         let mut object = self.owned_large_object(oid).await?;
         self.view().need_membership(owner)?;
+        self.pin_dependency(owner).await?;
 
         // What the old owner has granted counts as granted by the new one.
         object.acl = object.acl.map(|acl| acl::with_owner(&acl, object.owner, owner));

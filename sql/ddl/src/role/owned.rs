@@ -204,18 +204,22 @@ fn forget(object: &mut Descriptor, owner: Oid, role: Oid) {
     take(&mut object.header_mut().acl);
     take(&mut object.header_mut().row_type_acl);
 
-    // Columns have lists of their own.
+    // Columns have lists of their own, which are never empty.
+    let take_of_column = |acl: &mut Option<Vec<AclItem>>| {
+        take(acl);
+        acl.take_if(|acl| acl.is_empty());
+    };
     match object {
         Descriptor::Table(table) => {
             let table = Arc::make_mut(table);
-            table.columns.iter_mut().for_each(|c| take(&mut c.acl));
+            table.columns.iter_mut().for_each(|c| take_of_column(&mut c.acl));
 
             // A policy for this role alone goes.
             table.policies.retain(|policy| policy.roles != [role]);
             table.policies.iter_mut().for_each(|p| p.roles.retain(|r| *r != role));
         }
         Descriptor::View(view) => {
-            Arc::make_mut(view).columns.iter_mut().for_each(|c| take(&mut c.acl));
+            Arc::make_mut(view).columns.iter_mut().for_each(|c| take_of_column(&mut c.acl));
         }
         _ => {}
     }

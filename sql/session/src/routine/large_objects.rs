@@ -4,6 +4,7 @@
 use super::functions::{int_arg, text_arg, void};
 use crate::access::{has_large_object_privilege, history, refused};
 use crate::common::values::has_null;
+use crate::execute::pins;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::state::session_state::OpenLargeObject;
@@ -310,7 +311,24 @@ impl Objects<'_> {
         result.map_err(|error| errors::from_catalog(error, &self.view.catalog))
     }
 
+    /// Makes DROP ROLE wait for a transaction in which the role becomes an owner.
+    async fn pin_role(&mut self) -> SqlResult<()> {
+        let (shared, role) = (&self.view.shared, self.view.role);
+        if role < base::layout::FIRST_USER_OID || self.transaction.changes.has_changed(role) {
+            return Ok(());
+        }
+        let lock = pins::dependency_lock(shared);
+        Box::pin(pins::pin_after_ddl(shared, self.transaction, role, lock)).await?;
+
+        if shared.engine.catalog().current().role(role).is_none() {
+            let message = format!("role {role} was concurrently dropped");
+            return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message));
+        }
+        Ok(())
+    }
+
     async fn create(&mut self, wanted: Oid) -> SqlResult<Oid> {
+        self.pin_role().await?;
         let oid = match wanted {
             0 => self.view.shared.engine.new_oid(&self.view.catalog).await?,
             wanted => wanted,
