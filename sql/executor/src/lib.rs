@@ -144,6 +144,11 @@ impl Execution {
         self.state.pool.recycle(batch);
     }
 
+    /// The session as further rows see it.
+    pub fn set_host(&mut self, host: Arc<dyn Surroundings>) {
+        self.state.host = host;
+    }
+
     /// The reader may stop at any row: no effect happens for a row before that is asked for.
     pub fn read_lazily(&mut self) {
         self.state.is_read_lazily = true;

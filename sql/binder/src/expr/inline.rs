@@ -97,7 +97,9 @@ impl Binder<'_> {
         let reads = self.accesses.get_mut().count() > before.relations;
 
         // An index may have the call of an immutable function, which has to be recognised.
-        let may_read = function.volatility != Volatility::Immutable && self.may_inline_reads();
+        let may_read = function.volatility != Volatility::Immutable
+            && self.may_inline_reads()
+            && !self.context.catalog.is_for_other_readers();
         let value = value.unwrap_or(None).filter(|_| !reads || may_read);
         if value.is_none() {
             self.accesses.get_mut().forget_since(before);

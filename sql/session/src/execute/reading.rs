@@ -15,7 +15,7 @@ use plan::{Batch, Plan};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use txn::{CursorView, Isolation, MoveWatch, Shortcut, Txn, ViewScope};
-use types::{Datum, SqlResult};
+use types::{Datum, Oid, SqlResult};
 
 /// A plan between two batches. It sees the snapshot of its first statement and the writes up to then, whatever its
 /// transaction does in between.
@@ -24,6 +24,8 @@ pub(crate) struct Reading {
     pub access: Access,
     /// For WHERE CURRENT OF, until the portal of a cursor takes it.
     pub moves: Option<MoveWatch>,
+    /// The session's role at the last fetch.
+    role: Oid,
 }
 
 /// How it gets at its rows.
@@ -51,6 +53,22 @@ fn goes_on_cheaply(plan: &Plan) -> bool {
 type Rows = VecDeque<Vec<Datum>>;
 
 impl Reading {
+    pub(crate) fn new(run: Run, access: Access, moves: Option<MoveWatch>) -> Box<Reading> {
+        let role = run.planned.view.shared.guc.lock().derived().identity.current;
+        Box::new(Reading { run, access, moves, role })
+    }
+
+    /// As in PostgreSQL, the privileges for relations are those of the role that has opened it, and functions run for the
+    /// one that fetches.
+    fn follow_role(&mut self) {
+        let view = &self.run.planned.view;
+        let role = view.shared.guc.lock().derived().identity.current;
+        let is_other = std::mem::replace(&mut self.role, role) != role;
+        if is_other && view.security.is_none() && view.lent.is_none() {
+            self.run.execution.set_host(Arc::new(view.of_role(role)));
+        }
+    }
+
     /// Takes the snapshot. Nothing runs yet.
     pub(crate) async fn open(
         shared: &Arc<SessionState>,
@@ -84,7 +102,7 @@ impl Reading {
             let ahead = if goes_on_cheaply(run.execution.plan()) { ROWS_AHEAD } else { 0 };
             read_ahead(shared, transaction, &mut run, wanted.saturating_add(ahead)).await?;
             if run.execution.is_done() {
-                return Ok(Box::new(Reading { run, access: Access::Ended, moves: None }));
+                return Ok(Reading::new(run, Access::Ended, None));
             }
         }
 
@@ -107,7 +125,7 @@ impl Reading {
             && shared.engine.client().active_version() >= Version::INTEGRITY;
         run.execution.hold_rows(planned.has_locks() && !goes_on);
         let moves = has_ctid.then(|| transaction.txn.watch_moves());
-        Ok(Box::new(Reading { run, access, moves }))
+        Ok(Reading::new(run, access, moves))
     }
 
     /// Its cursor may go back. Rows that it has locked are only met once.
@@ -125,6 +143,7 @@ impl Reading {
         wanted: u64,
     ) -> BoxFuture<'a, SqlResult<Rows>> {
         Box::pin(async move {
+            self.follow_role();
             let Reading { run, access, .. } = self;
             let may_restart = run.rows_sent == 0
                 && run.planned.has_locks()

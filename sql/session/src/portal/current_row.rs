@@ -164,7 +164,7 @@ impl CursorRow {
     }
 
     /// For a cursor that has no hidden columns.
-    pub(super) fn without_tables() -> CursorRow {
+    pub(crate) fn without_tables() -> CursorRow {
         CursorRow::over(Vec::new(), None)
     }
 

@@ -272,6 +272,7 @@ impl CatalogView for StatementContext {
             view = StatementContext { lent: self.lent, ..view.for_owner(self.role) };
         }
         view.is_referential = self.is_referential;
+        view.has_other_readers = self.has_other_readers;
         view.notes.clone_from(&self.notes);
         Arc::new(view)
     }

@@ -42,6 +42,8 @@ pub struct StatementContext {
     pub row_security: bool,
     /// It serves a foreign key: FORCE ROW LEVEL SECURITY does not count.
     pub(crate) is_referential: bool,
+    /// It plans the cursor of a definer, which its caller may fetch from.
+    pub(crate) has_other_readers: bool,
     pub(crate) planner: Option<Arc<PlannerSettings>>,
     pub(crate) is_audited: bool,
     /// The same role with all that it may act for, once that was asked.
@@ -128,6 +130,7 @@ impl StatementContext {
             security: None,
             row_security: identity.row_security,
             is_referential: identity.is_referential,
+            has_other_readers: false,
             planner,
             is_audited: identity.is_audited,
             acting,
@@ -151,6 +154,14 @@ impl StatementContext {
         let mut view = self.without_notes();
         view.new_relations.push((relation.schema, relation.name.clone(), relation.oid));
         view
+    }
+
+    /// The view for the query of a cursor that outlasts the running function.
+    pub(crate) fn for_cursor(self: Arc<Self>) -> Arc<StatementContext> {
+        if !self.shared.guc.lock().derived().identity.is_definer {
+            return self;
+        }
+        Arc::new(StatementContext { has_other_readers: true, ..self.without_notes() })
     }
 
     /// The catalog that its relations show.
@@ -191,6 +202,7 @@ impl StatementContext {
             security: self.security.clone(),
             row_security: self.row_security,
             is_referential: self.is_referential,
+            has_other_readers: self.has_other_readers,
             planner: self.planner.clone(),
             is_audited: self.is_audited,
             acting: self.acting.clone(),

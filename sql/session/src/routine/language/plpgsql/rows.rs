@@ -12,6 +12,7 @@ use crate::portal::current_row::{CursorRow, with_row_keys};
 use crate::prepare::executed::{as_execute, with_arguments};
 use crate::prepare::planning::{CachedPlan, plan_in_code, plan_single};
 use crate::prepare::text::parse_dynamic;
+use crate::resolve::statement_context::StatementContext;
 use crate::routine::language::NestedReader;
 use crate::routine::language::columns::Columns;
 use crate::routine::language::retry::with_current_plan;
@@ -142,7 +143,7 @@ impl Interpreter<'_> {
 
         let rows = with_current_plan!(self, {
             // The code may have made the tables of the query just before.
-            let view = super::current_view(self.shared, self.transaction);
+            let view = self.view_for(consumer);
             let planned = plan_single(&view, &parsed.ast, text, types, &self.settings)?;
             let planned = Arc::new(planned.with_origin(audit::Origin::Statement(text.into())));
             let rows = Box::pin(self.start(&planned, params.clone(), consumer)).await;
@@ -161,10 +162,10 @@ impl Interpreter<'_> {
     ) -> SqlResult<Rows> {
         let columns = columns_of(planned).unwrap_or_default();
 
-        // Effects happen as the rows are fetched.
+        // Effects happen as the rows are fetched, and functions run for the role that does so.
         let is_cursor = consumer == Consumer::Cursor;
-        if planned.has_effects_by_row() || is_cursor && planned.is_query() && planned.has_effects()
-        {
+        let waits = planned.has_effects() || planned.view.has_other_readers;
+        if planned.has_effects_by_row() || is_cursor && planned.is_query() && waits {
             self.transaction.txn.next_in_function(self.is_fresh);
             let reading =
                 Reading::open(self.shared, self.transaction, planned, &params.into()).await?;
@@ -204,11 +205,7 @@ impl Interpreter<'_> {
                 // reader of its own.
                 let reader = self.transaction.txn.reader().await;
                 let reader = reader.map_err(|e| errors::from_kv(e, &planned.view.catalog))?;
-                let reading = Box::new(Reading {
-                    run,
-                    access: Access::Reader(Box::new(reader)),
-                    moves: None,
-                });
+                let reading = Reading::new(run, Access::Reader(Box::new(reader)), None);
                 let rows = Rows::known(columns, waiting.into());
                 let is_bound =
                     self.transaction.txn.has_spilled() || self.shared.remotes.is_in_transaction();
@@ -254,7 +251,7 @@ impl Interpreter<'_> {
     /// The rows of a cursor's query, with their keys if it can tell them.
     pub(super) async fn start_cursor(&mut self, sql: &Sql, consumer: Consumer) -> SqlResult<Rows> {
         let (mut rows, current) = with_current_plan!(self, {
-            let Some((prepared, planned, params, current)) = self.with_keys(sql) else {
+            let Some((prepared, planned, params, current)) = self.with_keys(sql, consumer) else {
                 return self.start_rows(sql, consumer).await;
             };
             self.note_place(prepared.context.clone());
@@ -273,14 +270,24 @@ impl Interpreter<'_> {
         Ok(rows)
     }
 
+    fn view_for(&mut self, consumer: Consumer) -> Arc<StatementContext> {
+        let view = super::current_view(self.shared, self.transaction);
+        if consumer == Consumer::Cursor { view.for_cursor() } else { view }
+    }
+
     /// `None` for a query that has to be planned as it is written.
     fn with_keys(
         &mut self,
         sql: &Sql,
+        consumer: Consumer,
     ) -> Option<(Prepared, Arc<CachedPlan>, Vec<Datum>, CursorRow)> {
         let ast::Statement::Query(query) = &sql.parsed.ast else { return None };
-        let view = super::current_view(self.shared, self.transaction);
-        let (query, current) = with_row_keys(query, &view, &self.shared.database_name)?;
+        let view = self.view_for(consumer);
+
+        // The cached plan of the text is one for its own role.
+        let plain = || ((**query).clone(), CursorRow::without_tables());
+        let (query, current) = with_row_keys(query, &view, &self.shared.database_name)
+            .or_else(|| view.has_other_readers.then(plain))?;
 
         let in_sight = self.in_sight(sql);
         let statement = ast::Statement::Query(Box::new(query));
