@@ -7,7 +7,7 @@ SELECT count(tableoid) FROM t;
 --   PostgreSQL: ERROR:  42501
 --   ShardDB:    0
 
--- | USAGE on the schema of a type in a cast, or of a name in a `regproc` or `regclass` constant, as in `nextval` | is needed | is not checked |
+-- | USAGE on the schema of a collation, or of a type in a cast or declaration | is needed | is not checked |
 CREATE SCHEMA closed; CREATE TYPE closed.mood AS ENUM ('calm'); CREATE ROLE outsider; SET ROLE outsider;
 SELECT 'calm'::closed.mood;
 --   PostgreSQL: ERROR:  42501

@@ -192,6 +192,7 @@ impl Binder<'_> {
         if let ExprKind::Const(Datum::Text(text)) = &expr.kind
             && is_reg(to.oid)
             && !self.is_recording()
+            && self.context.catalog.check_reg_schemas(to.oid, text).is_ok()
             && let Ok(value) = resolve_reg_constant(self.context.catalog, to.oid, text)
         {
             return Ok(Expr::constant(value, to));

@@ -131,6 +131,14 @@ fn shown_name(reg_type: Oid, text: &str) -> String {
 }
 
 impl Binder<'_> {
+    /// The object that a literal names. Its schema needs USAGE, except in a stored definition.
+    pub(crate) fn reg_literal(&self, reg_type: Oid, text: &str) -> SqlResult<Datum> {
+        if self.is_new_text() {
+            self.context.catalog.check_reg_schemas(reg_type, text)?;
+        }
+        resolve_reg_constant(self.context.catalog, reg_type, text)
+    }
+
     /// Notes a constant that names an object of a user, by its OID where that is possible.
     pub(crate) fn note_object(&self, text: &str, object: Oid, ty: SqlType) {
         let Some(span) = self.literal_span(text).filter(|_| self.notes.is_some()) else { return };
@@ -191,7 +199,7 @@ impl Binder<'_> {
             if let Datum::Text(name) = value {
                 let object = match self.bound_object(name, element) {
                     Some(object) => Datum::Oid(object),
-                    None => resolve_reg_constant(self.context.catalog, element, name)?,
+                    None => self.reg_literal(element, name)?,
                 };
                 if let Datum::Oid(oid) = object {
                     self.note_binding(|| Binding::Object {

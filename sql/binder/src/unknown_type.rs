@@ -3,7 +3,6 @@
 use crate::Binder;
 use crate::coerce::is_polymorphic;
 use crate::make::cast_expr;
-use crate::reg_constant::resolve_reg_constant;
 use plan::expr::{Expr, ExprKind};
 use types::cast::{self, CastContext};
 use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType, is_reg, oid, sqlstate};
@@ -53,7 +52,7 @@ impl Binder<'_> {
 
     fn literal(&mut self, text: &str, to: SqlType, context: CastContext) -> SqlResult<Expr> {
         if is_reg(to.oid) {
-            let value = resolve_reg_constant(self.context.catalog, to.oid, text)?;
+            let value = self.reg_literal(to.oid, text)?;
 
             // A kept text has to mean the same relation when that gets another name.
             match (to.oid, &value) {

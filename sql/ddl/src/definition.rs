@@ -95,6 +95,12 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         // Each index keeps the version of its own sort keys.
         if matches!(change, DefinitionAction::RefreshVersion) {
+            let view = self.view();
+            view.need_owner(object)?;
+            if !view.is_superuser && view.catalog.object(object).is_none() {
+                let name = view.shown_defined(kind, object).unwrap_or_default();
+                return Err(sql::access::not_owner(kind.words(), name.trim_matches('"')));
+            }
             self.notice(sqlstate::SUCCESSFUL_COMPLETION, "version has not changed");
             return Ok(());
         }

@@ -120,6 +120,14 @@ pub trait CatalogView: Send + Sync {
     fn check_schema(&self, _name: &str) -> SqlResult<()> {
         Ok(())
     }
+    /// The same for the schemas in the text of a `regclass` or its kin.
+    fn check_reg_schemas(&self, _reg_type: Oid, _text: &str) -> SqlResult<()> {
+        Ok(())
+    }
+    /// True if the statement's rows may be fetched by another role than the one that plans it.
+    fn is_for_other_readers(&self) -> bool {
+        false
+    }
     /// The policies of a table that count for a role; without one for the role that runs the statement. `None`:
     /// it may see and write all rows.
     fn policies(&self, _table: &Table, _role: Option<Oid>) -> SqlResult<Option<Vec<Policy>>> {

@@ -2,6 +2,7 @@
 //! which tell whether the name alone finds an object.
 
 use super::own;
+use catalog::acl::right;
 use catalog::{Descriptor, Oid, Relation};
 use grammar::utility::definition::DefinedKind;
 use plan::CatalogView;
@@ -34,7 +35,8 @@ pub(super) fn ask(
                     view.shared.notice(sql::common::names::name_too_long(&written, &cut));
                 }
             }
-            Some(Ok(view.reg_oid(reg_type, text).map_or(Datum::Null, Datum::Oid)))
+            let usable = view.check_reg_schemas(reg_type, text);
+            Some(usable.map(|()| view.reg_oid(reg_type, text).map_or(Datum::Null, Datum::Oid)))
         }
         (function, [Datum::Oid(object)]) if function.ends_with("_is_visible") => {
             Some(Ok(is_visible(view, function, *object).map_or(Datum::Null, Datum::Bool)))
@@ -43,6 +45,9 @@ pub(super) fn ask(
         ("pg_get_viewdef", [Datum::Text(text), ..]) => relation(view, text).err().map(Err),
         ("pg_get_serial_sequence", [Datum::Text(text), Datum::Text(column)]) => {
             relation(view, text).and_then(|table| check_column(view, table, column)).err().map(Err)
+        }
+        ("pg_sequence_parameters", [Datum::Oid(sequence)]) => {
+            view.need_of(*sequence, right::SELECT | right::UPDATE | right::USAGE).err().map(Err)
         }
         _ => None,
     }
@@ -68,6 +73,7 @@ fn relation(view: &StatementContext, text: &str) -> SqlResult<Oid> {
     if let Some(problem) = reg::syntax_problem(oid::REGCLASS, text) {
         return Err(problem);
     }
+    view.check_reg_schemas(oid::REGCLASS, text)?;
     view.reg_oid(oid::REGCLASS, text)
         .ok_or_else(|| missing_relation(None, &binder::folded_name(text)))
 }

@@ -47,6 +47,13 @@ impl Binder<'_> {
         self.bindings.is_none() && (is_definition || !self.context.catalog.stores_bindings())
     }
 
+    /// False for a stored definition, whose names were looked up with the privileges of its author.
+    pub(crate) fn is_new_text(&self) -> bool {
+        // Only this setting marks a stored function body that has neither bindings nor tables.
+        let is_body = self.context.settings.reads_former_labels;
+        !is_body && self.bindings.is_none() && !self.has_legacy_resolution()
+    }
+
     /// True while a text is bound that will be stored for nodes of cluster version 7 to read.
     pub(crate) fn is_storing_legacy_text(&self) -> bool {
         self.notes.is_some() && !self.context.catalog.stores_bindings()

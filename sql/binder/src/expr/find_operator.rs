@@ -30,10 +30,7 @@ impl Binder<'_> {
 
     /// A qualified operator needs USAGE on its schema, except in a stored definition.
     pub(super) fn check_operator_schema(&self, schema: Option<&str>) -> SqlResult<()> {
-        // Only this setting marks a stored function body that has neither bindings nor tables.
-        let is_body = self.context.settings.reads_former_labels;
-        let is_new = !is_body && self.bindings.is_none() && !self.has_legacy_resolution();
-        let schema = schema.filter(|own| is_new && *own != "pg_catalog");
+        let schema = schema.filter(|own| self.is_new_text() && *own != "pg_catalog");
         schema.map_or(Ok(()), |schema| self.context.catalog.check_schema(schema))
     }
 

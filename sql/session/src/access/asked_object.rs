@@ -70,8 +70,11 @@ fn named(view: &StatementContext, kind: &str, name: &str) -> SqlResult<Option<Oi
         "schema" => view.schema_named(name).map(|schema| schema.oid),
         "database" => view.catalog.database_named(name).map(|database| database.oid),
         // Functions are named with their arguments: `lower(text)`.
-        "function" => view.reg_oid(oid::REGPROCEDURE, name),
-        "type" => view.reg_oid(oid::REGTYPE, name),
+        "function" | "type" => {
+            let reg_type = if kind == "type" { oid::REGTYPE } else { oid::REGPROCEDURE };
+            view.check_reg_schemas(reg_type, name)?;
+            view.reg_oid(reg_type, name)
+        }
         "language" if matches!(name, "c" | "internal") => return Ok(None),
         "language" => built_in::language(name),
         "tablespace" => view.catalog.tablespace_named(name).map(|tablespace| tablespace.oid),
@@ -88,6 +91,7 @@ fn named(view: &StatementContext, kind: &str, name: &str) -> SqlResult<Option<Oi
 }
 
 fn relation_named(view: &StatementContext, name: &str) -> SqlResult<Oid> {
+    view.check_reg_schemas(oid::REGCLASS, name)?;
     view.reg_oid(oid::REGCLASS, name).ok_or_else(|| {
         let parts = quote::split_qualified(name).unwrap_or_default();
         match &parts[..] {

@@ -163,6 +163,17 @@ impl CatalogView for StatementContext {
         }
     }
 
+    fn check_reg_schemas(&self, reg_type: Oid, text: &str) -> SqlResult<()> {
+        if self.is_superuser || !text.contains('.') {
+            return Ok(());
+        }
+        reg::schemas_in(reg_type, text).iter().try_for_each(|schema| self.check_schema(schema))
+    }
+
+    fn is_for_other_readers(&self) -> bool {
+        self.has_other_readers
+    }
+
     fn schema_name(&self, oid: Oid) -> Option<String> {
         self.catalog.schema(oid).map(|schema| schema.name.clone())
     }

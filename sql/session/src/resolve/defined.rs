@@ -71,7 +71,7 @@ impl StatementContext {
     }
 
     /// As SQL writes it: with its schema, unless the search path finds it.
-    pub(crate) fn shown_defined(&self, kind: DefinedKind, object: Oid) -> Option<String> {
+    pub fn shown_defined(&self, kind: DefinedKind, object: Oid) -> Option<String> {
         let (schema, name) = self.defined_name(kind, object)?;
         let is_on_path = schema == PG_CATALOG || self.path.contains(&schema);
         match is_on_path && self.defined(kind, None, &name) == Some(object) {

@@ -11,7 +11,8 @@ impl types::ObjectNames for StatementContext {
     }
 
     fn object_named(&self, reg_type: Oid, name: &str) -> Option<SqlResult<Datum>> {
-        Some(binder::resolve_reg_constant(self, reg_type, name))
+        let usable = plan::CatalogView::check_reg_schemas(self, reg_type, name);
+        Some(usable.and_then(|()| binder::resolve_reg_constant(self, reg_type, name)))
     }
 
     fn domain_condition(

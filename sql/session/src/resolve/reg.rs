@@ -6,7 +6,7 @@ use crate::deparse::routine;
 use catalog::{Descriptor, Oid, PG_CATALOG, TypeBody};
 use functions::all_operators;
 use functions::postgres::{Proc, newer_procs, proc_in, procs};
-use grammar::ast::Expr;
+use grammar::ast::{Expr, TypeName};
 use std::collections::HashMap;
 use std::sync::LazyLock;
 use types::{SqlError, oid, sqlstate};
@@ -66,6 +66,37 @@ pub(crate) fn name(view: &StatementContext, reg_type: Oid, object: Oid) -> Optio
         oid::REGOPERATOR => name_with_operands(view, object),
         _ if let Some(kind) = super::defined::kind_of(reg_type) => view.shown_defined(kind, object),
         _ => None,
+    }
+}
+
+/// The schemas that the text of a reg type names, also with the types of arguments.
+pub(super) fn schemas_in(reg_type: Oid, text: &str) -> Vec<String> {
+    let last_but = |mut parts: Vec<String>, skipped: usize| {
+        parts.truncate(parts.len().saturating_sub(skipped));
+        Vec::from_iter(parts.pop())
+    };
+
+    match reg_type {
+        oid::REGNAMESPACE | oid::REGROLE => Vec::new(),
+        oid::REGTYPE => {
+            let parsed = crate::common::tokens::parse_within_budget(text, grammar::parse_data_type);
+            match parsed.as_ref().map(|ty| &ty.name) {
+                Ok(TypeName::Named(name)) => last_but(crate::common::names::parts(name), 1),
+                _ => Vec::new(),
+            }
+        }
+        oid::REGPROCEDURE | oid::REGOPERATOR => {
+            let parts = text.trim().strip_suffix(')').and_then(|text| text.split_once('('));
+            let Some((name, types)) = parts else { return Vec::new() };
+            let kind = if reg_type == oid::REGOPERATOR { oid::REGOPER } else { oid::REGPROC };
+            let types = types.split(',').flat_map(|ty| schemas_in(oid::REGTYPE, ty));
+            types.chain(schemas_in(kind, name)).collect()
+        }
+        oid::REGOPER => {
+            let schema = text.rsplit_once('.').and_then(|(own, _)| quote::split_qualified(own));
+            last_but(schema.unwrap_or_default(), 0)
+        }
+        _ => last_but(quote::split_qualified(text).unwrap_or_default(), 1),
     }
 }
 

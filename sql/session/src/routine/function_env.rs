@@ -133,6 +133,7 @@ impl FunctionEnv for StatementContext {
 
     fn reg_lookup(&self, reg_type: Oid, name: &str) -> SqlResult<Option<Oid>> {
         use plan::CatalogView;
+        self.check_reg_schemas(reg_type, name)?;
         match CatalogView::reg_oid(self, reg_type, name) {
             Some(found) => Ok(Some(found)),
             None => crate::resolve::reg::problem(reg_type, name).map_or(Ok(None), Err),

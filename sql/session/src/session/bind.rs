@@ -167,7 +167,9 @@ impl Session {
                 // The name of an object needs the catalog.
                 Some(bytes) if types::is_reg(ty.oid) && format == Format::Text => {
                     let text = text_of(bytes).map_err(in_parameter)?;
-                    binder::resolve_reg_constant(&*self.view(), ty.oid, text)?
+                    let view = self.view();
+                    plan::CatalogView::check_reg_schemas(&*view, ty.oid, text)?;
+                    binder::resolve_reg_constant(&*view, ty.oid, text)?
                 }
                 Some(bytes) => {
                     let text = self.binary_text(*ty, format, bytes).map_err(in_parameter)?;

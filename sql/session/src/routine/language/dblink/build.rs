@@ -15,6 +15,7 @@ use types::{Datum, SqlError, SqlResult, oid, sqlstate};
 /// The table of the first argument, and its name as SQL.
 fn table(call: &mut Call<'_>) -> SqlResult<(Arc<Table>, String)> {
     let (view, name) = (current_view(call.shared, call.transaction), argument(call, 0));
+    view.check_reg_schemas(oid::REGCLASS, &name)?;
     let found = view.reg_oid(oid::REGCLASS, &name).ok_or_else(|| missing_relation(None, &name))?;
     view.need_of(found, right::SELECT)?;
     let table = view.catalog.table(found).ok_or_else(|| {
