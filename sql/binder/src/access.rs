@@ -34,6 +34,12 @@ pub(crate) struct Accesses {
     pub(crate) acts_for: Option<Oid>,
     /// How many expressions of the catalog are being bound: what they read needs no privilege.
     pub(crate) paused: usize,
+    /// For each write through views: the relations from the one that it names to its table.
+    ways: Vec<TargetAccess>,
+    /// Relations of which a system column is read. That needs no privilege, but counts for policies.
+    glimpsed: Vec<usize>,
+    /// The columns that the text reads, where those are wanted.
+    pub(crate) read_columns: Option<Vec<ColId>>,
     /// Conditions of policies on rows that are read.
     pub(crate) security_quals: Vec<SecurityQual>,
 }
@@ -145,9 +151,51 @@ impl Binder<'_> {
             return;
         }
         let accesses = &mut *accesses;
+        accesses.read_columns.iter_mut().for_each(|read| read.push(id));
         for (access, place) in accesses.columns.get(&id).into_iter().flatten() {
             accesses.list[*access].add_read(*place);
+
+            // A column that a view computes is no column of the relations below, but it is made of theirs.
+            for way in accesses.ways.iter().filter(|way| (way.named..way.table).contains(access)) {
+                let below = &mut accesses.list[*access..=way.table];
+                below.iter_mut().for_each(|below| below.privileges |= right::SELECT);
+            }
         }
+    }
+
+    /// A view that is written through uses these columns. They count as read once anything is read through it.
+    pub(crate) fn note_used_below(&mut self, columns: &[ColId]) {
+        let accesses = self.accesses.get_mut();
+        for (access, place) in columns.iter().filter_map(|id| accesses.columns.get(id)).flatten() {
+            accesses.list[*access].read.insert(*place);
+        }
+    }
+
+    /// A system column of the table reference with this first column is read.
+    pub(crate) fn note_glimpsed(&mut self, first: ColId) {
+        let accesses = self.accesses.get_mut();
+        let known = accesses.columns.get(&first).filter(|_| accesses.paused == 0);
+        accesses.glimpsed.extend(known.into_iter().flatten().map(|(access, _)| *access));
+    }
+
+    /// Binds something for the role as which a table reference with these columns is looked at.
+    pub(crate) fn as_reader_of<T>(
+        &mut self,
+        table: Oid,
+        columns: &[(ColId, usize)],
+        bind: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let accesses = self.accesses.get_mut();
+        let (outer, first) = (accesses.acts_for, columns.first().map(|(id, _)| id));
+        let own = first.and_then(|id| accesses.columns.get(id)).into_iter().flatten();
+        let inner = first.and_then(|id| accesses.inner.get(id)).into_iter().flatten();
+        let mut known = own.map(|(access, _)| access).chain(inner).map(|at| &accesses.list[*at]);
+        let reader = known.find(|own| own.relation == table).map_or(outer, |own| own.acts_for);
+
+        accesses.acts_for = reader;
+        let bound = bind(self);
+        self.accesses.get_mut().acts_for = outer;
+        bound
     }
 
     /// The whole row of a table reference is read.
@@ -228,6 +276,7 @@ impl Binder<'_> {
         }
 
         written.access = Some(TargetAccess { named, table });
+        accesses.ways.extend(written.access.filter(|_| named < table));
         self.target = written.access;
     }
 
@@ -353,9 +402,17 @@ impl Binder<'_> {
     }
 
     /// What a statement does with the table that it writes to.
-    pub(crate) fn access_of(&mut self, written: &ResultRelation) -> Option<&Access> {
+    fn access_of(&mut self, written: &ResultRelation) -> Option<&Access> {
         let at = written.access?.table;
         self.accesses.get_mut().list.get(at)
+    }
+
+    /// Whether what is bound so far of a write reads the rows of its target.
+    pub(crate) fn reads_target(&mut self, written: &ResultRelation) -> bool {
+        let Some(TargetAccess { table, .. }) = written.access else { return false };
+        let accesses = self.accesses.get_mut();
+        accesses.glimpsed.contains(&table)
+            || accesses.list.get(table).is_some_and(|own| own.privileges & right::SELECT != 0)
     }
 
     /// From here on relations are looked at as the table is that is written to; answers as whom they

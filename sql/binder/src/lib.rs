@@ -153,6 +153,8 @@ pub struct Binder<'a> {
     target: Option<access::TargetAccess>,
     /// Tables whose policies are being bound, one inside the other.
     guarded: Vec<Oid>,
+    /// A query around this part has FOR UPDATE or the like.
+    locks_rows: bool,
     /// The query is only written down.
     is_definition: bool,
     /// For a statement of a rule: the rows that it is run for.
@@ -225,6 +227,7 @@ impl<'a> Binder<'a> {
             accesses: RefCell::default(),
             target: None,
             guarded: Vec::new(),
+            locks_rows: false,
             is_definition: false,
             given: None,
             followed: Vec::new(),

@@ -15,13 +15,12 @@ use crate::dml::ResultRelation;
 use crate::errors::infinite_recursion;
 use crate::scope::Item;
 use crate::security_quals::SecurityQual;
-use grammar::ast::{self, SelectItem};
+use grammar::ast::{self, Node, Visit, Walk};
 use plan::expr::{ColId, Expr, ExprKind};
-use plan::logical::{MergePolicies, PolicyCheck};
-use schema::acl::right;
+use plan::logical::{LogicalPlan, MergePolicies, PolicyCheck};
 use schema::{Condition, Policy, PolicyCommand, Table};
 use std::sync::Arc;
-use types::{SqlResult, SqlType};
+use types::{SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
     /// True for texts that are written down or printed: they are bound for everybody.
@@ -61,8 +60,11 @@ impl Binder<'_> {
         columns: &[(ColId, usize)],
         is_append: bool,
     ) -> SqlResult<()> {
-        let Some(policies) = self.policies(table)? else { return Ok(()) };
-        self.guard_rows(table, &policies, PolicyCommand::Update, (columns, is_append))
+        // The table may be named in a view, whose owner counts.
+        self.as_reader_of(table.oid, columns, |binder| {
+            let Some(policies) = binder.policies(table)? else { return Ok(()) };
+            binder.guard_rows(table, &policies, PolicyCommand::Update, (columns, is_append))
+        })
     }
 
     /// Only rows that the policies for a command let pass come out of a table reference.
@@ -104,7 +106,14 @@ impl Binder<'_> {
         let (mut restrictive, permissive): (Vec<&Policy>, Vec<&Policy>) =
             policies.iter().filter(counts).partition(|policy| policy.is_restrictive);
 
-        let condition = self.any_policy(table, &permissive, using, columns)?;
+        // A policy without a condition for this purpose lets no row pass. If none is left, the restrictive ones do not matter.
+        let permissive: Vec<Condition> =
+            permissive.into_iter().filter_map(|policy| chosen(policy, using)).collect();
+        if permissive.is_empty() {
+            restrictive.clear();
+        }
+
+        let condition = self.any_policy(table, &permissive, columns)?;
         let mut out = Vec::new();
         if !condition.is_true_const() {
             out.push(PolicyCheck { view: None, policy: None, condition, using });
@@ -126,17 +135,12 @@ impl Binder<'_> {
     fn any_policy(
         &mut self,
         table: &Table,
-        permissive: &[&Policy],
-        using: bool,
+        permissive: &[Condition],
         columns: &[(ColId, usize)],
     ) -> SqlResult<Expr> {
         let mut any = Vec::new();
-        for policy in permissive {
-            match chosen(policy, using) {
-                Some(condition) => any.push(self.policy_condition(table, &condition, columns)?),
-                // Without a condition it lets every row pass.
-                None => any.push(Expr::bool(true)),
-            }
+        for condition in permissive {
+            any.push(self.policy_condition(table, condition, columns)?);
         }
 
         // Without any permissive policy, no row passes.
@@ -154,10 +158,7 @@ impl Binder<'_> {
         condition: &Condition,
         columns: &[(ColId, usize)],
     ) -> SqlResult<Expr> {
-        // A policy that reads its own table would apply to itself without end.
-        if self.guarded.contains(&table.oid) {
-            return Err(infinite_recursion("policy", &table.name));
-        }
+        let depth = self.guarded.iter().filter(|own| **own == table.oid).count();
 
         // The policy knows the columns by number, since they may have other names by now.
         let visible = columns.iter().filter(|(_, at)| table.columns[*at].is_visible());
@@ -167,10 +168,25 @@ impl Binder<'_> {
         // What its subqueries read is read with the rights of the role that reads the table.
         let acts_for = self.accesses.get_mut().acts_for;
         self.kept_condition((condition, "POLICY"), acts_for, |inner, select| {
+            // A policy may read its own table, unless those that apply there go on reading. Inlined functions do so unseen.
+            if depth > 1 || depth == 1 && has_subquery(select) {
+                return Err(infinite_recursion("policy", &table.name));
+            }
             inner.guarded.push(table.oid);
             Ok(vec![inner.named_below(select, &below, &numbers)?])
         })
     }
+}
+
+fn has_subquery(select: &ast::Select) -> bool {
+    use ast::Expr::{ArraySubquery, Exists, Subquery};
+    let mut found = false;
+    let _ = select.selection.walk(&mut |node| {
+        found |= matches!(node, Node::Table(_) | Node::Output(_))
+            || matches!(node, Node::Expr(ArraySubquery { .. } | Exists { .. } | Subquery(_)));
+        if found { Walk::Stop } else { Walk::Descend }
+    });
+    found
 }
 
 /// What a policy asks of a row that is there, or of a new one.
@@ -185,7 +201,7 @@ fn chosen(policy: &Policy, using: bool) -> Option<Condition> {
 // Policies for statements that write: what is asked of the rows that they find, and of new ones.
 
 impl Binder<'_> {
-    /// INSERT: what is asked of new rows. `reads`: RETURNING or the arbiter of ON CONFLICT reads them.
+    /// INSERT: what is asked of new rows. `reads`: the arbiter of ON CONFLICT reads them.
     pub(crate) fn insert_policies(
         &mut self,
         table: &Table,
@@ -222,17 +238,48 @@ impl Binder<'_> {
         command: PolicyCommand,
         old: &[(ColId, usize)],
         new: &[ColId],
-        returning: Option<&ast::Returning>,
     ) -> SqlResult<Vec<PolicyCheck>> {
-        // Policies name the columns of the table that the statement sees, whichever table holds
-        // the row.
         let table: Arc<Table> = written.seen().clone();
-        let seen = |(id, place): &(ColId, usize)| Some((*id, written.seen_place(*place)?));
-        let old: Vec<(ColId, usize)> = old.iter().filter_map(seen).collect();
-        let new: Vec<(ColId, usize)> = with_places(new).iter().filter_map(seen).collect();
-        let reads = returning.is_some_and(reads_rows)
-            || self.access_of(written).is_some_and(|a| a.privileges & right::SELECT != 0);
+        let (old, new) = (as_seen(written, old), as_seen(written, &with_places(new)));
+        let reads = self.reads_target(written);
         self.as_target(written, |binder| binder.write_checks(&table, command, &old, &new, reads))
+    }
+
+    /// Adds the policies for SELECT to a write whose RETURNING has turned out to be the first part that reads its rows.
+    pub(crate) fn guard_returned(
+        &mut self,
+        written: &ResultRelation,
+        rel: &mut LogicalPlan,
+        old: &[(ColId, usize)],
+    ) -> SqlResult<()> {
+        let table: Arc<Table> = written.seen().clone();
+        if !self.reads_target(written) {
+            return Ok(());
+        }
+        let Some(policies) = self.as_target(written, |binder| binder.policies(&table))? else {
+            return Ok(());
+        };
+
+        let write = write_below(rel);
+        let target = match write {
+            LogicalPlan::Insert(insert) => Some(&mut insert.target),
+            LogicalPlan::Update(update) => Some(&mut update.target),
+            LogicalPlan::Delete(_) => None,
+            _ => return Err(SqlError::internal("RETURNING has no write below it")),
+        };
+        self.as_target(written, |binder| -> SqlResult<()> {
+            let old = as_seen(written, old);
+            binder.guard_rows(&table, &policies, PolicyCommand::Select, (&old, false))?;
+            let Some(target) = target else { return Ok(()) };
+
+            // The checks of views come last.
+            let new = as_seen(written, &with_places(&target.new));
+            let at = target.policy_checks.iter().take_while(|own| own.view.is_none()).count();
+            target.policy_checks.splice(at..at, binder.seen(&table, &policies, &new)?);
+            Ok(())
+        })?;
+        self.place_marks(write);
+        Ok(())
     }
 
     fn write_checks(
@@ -310,14 +357,17 @@ impl Binder<'_> {
     }
 }
 
-/// RETURNING reads rows unless it has only constants.
-pub(crate) fn reads_rows(returning: &ast::Returning) -> bool {
-    let is_constant = |item: &SelectItem| {
-        matches!(
-            item,
-            SelectItem::UnnamedExpr(ast::Expr::Value(_))
-                | SelectItem::ExprWithAlias { expr: ast::Expr::Value(_), .. }
-        )
-    };
-    !returning.items.iter().all(is_constant)
+/// Policies name the columns of the table that the statement sees, whichever table holds the row.
+fn as_seen(written: &ResultRelation, columns: &[(ColId, usize)]) -> Vec<(ColId, usize)> {
+    columns.iter().filter_map(|(id, place)| Some((*id, written.seen_place(*place)?))).collect()
+}
+
+/// The write below the operators that compute its RETURNING.
+fn write_below(rel: &mut LogicalPlan) -> &mut LogicalPlan {
+    match rel {
+        LogicalPlan::Project { input, .. } | LogicalPlan::Extend { input, .. } => {
+            write_below(input)
+        }
+        other => other,
+    }
 }

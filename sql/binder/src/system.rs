@@ -61,6 +61,7 @@ impl Binder<'_> {
         if let "ctid" | "xmin" = name {
             self.note_read_row(item);
         }
+        self.note_glimpsed(first);
         if self.clause() == Clause::Trigger(TriggerTiming::Before) && item.name == "new" {
             let message = "BEFORE trigger's WHEN condition cannot reference NEW system columns";
             return Err(SqlError::not_supported(message));

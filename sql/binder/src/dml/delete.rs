@@ -70,15 +70,20 @@ impl Binder<'_> {
             self.in_level(Clause::From, |b| b.delete_parts(delete, rows, item, target, outer))?;
 
         // No new row is written: the policies only decide which rows are found.
-        let returning = delete.returning.as_ref();
-        self.write_policies(written, PolicyCommand::Delete, &found, &[], returning)?;
+        self.write_policies(written, PolicyCommand::Delete, &found, &[])?;
+        let is_read = self.reads_target(written);
         self.target = written.access;
         let (mut target, _) = self.target_of(Write::Delete, &table, &shown)?;
         written.fit(&mut target);
         let rel = LogicalPlan::Delete(Box::new(Delete { target, input, row_key, old }));
-        self.returning(rel, returning, items, |_, items| {
+
+        let mut bound = self.returning(rel, delete.returning.as_ref(), items, |_, items| {
             Ok([RowImage::present(&items[0]), RowImage::absent(&items[0])])
-        })
+        })?;
+        if !is_read {
+            self.guard_returned(written, &mut bound.rel, &found)?;
+        }
+        Ok(bound)
     }
 
     fn delete_parts(

@@ -12,7 +12,6 @@ use crate::columns::with_places;
 use crate::errors::unequal_lists;
 use crate::expr::call::{CallName, call_name};
 use crate::make::with_ctes;
-use crate::policy::reads_rows;
 use crate::query::{BoundQuery, Clause, all_fields_of};
 use crate::scope::{Item, Scope, fold};
 use crate::syntax::width_of;
@@ -59,8 +58,7 @@ impl Binder<'_> {
         let returns = insert.returning.is_some();
         let has_arbiter =
             insert.on_conflict.as_ref().is_some_and(|on| on.conflict_target.is_some());
-        let reads = has_arbiter || insert.returning.as_ref().is_some_and(reads_rows);
-        let (target, item) = self.insert_target(&written, &alias, reads)?;
+        let (target, item) = self.insert_target(&written, &alias, has_arbiter)?;
         let conflict = self.conflict(insert, &written, &alias, &target)?;
 
         // The rows of a partitioned table are stored in its partitions.
@@ -90,6 +88,9 @@ impl Binder<'_> {
                 };
                 Ok([old, RowImage::present(&items[0])])
             })?;
+        if returns && !has_arbiter {
+            self.guard_returned(&written, &mut bound.rel, &[])?;
+        }
         bound.rel = with_ctes(bound.rel, ctes);
         Ok(bound)
     }

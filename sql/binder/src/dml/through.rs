@@ -153,8 +153,12 @@ impl Binder<'_> {
         numbers: &[u32],
     ) -> SqlResult<ViewProjection> {
         let view = &layer.view;
-        let (predicate, outputs) =
-            self.inside_view(view, |inner| inner.shown_parts(verb, layer, below, numbers))?;
+        let ((predicate, outputs), used) = self.inside_view(view, |inner| {
+            inner.accesses.get_mut().read_columns = Some(Vec::new());
+            let parts = inner.shown_parts(verb, layer, below, numbers)?;
+            Ok((parts, inner.accesses.get_mut().read_columns.take().unwrap_or_default()))
+        })?;
+        self.note_used_below(&used);
 
         let (columns, computed) = self.shown_columns(view, outputs);
 

@@ -82,7 +82,8 @@ impl Binder<'_> {
         let moves = self.moves(written, &assignments, routes)?;
         let assigned: Vec<usize> = assignments.iter().map(|(position, _)| *position).collect();
         let write = if moves.is_some() { Write::Any } else { Write::Update(&assigned) };
-        let (target, new_item) = self.update_target((written, write), &shown, &found, returning)?;
+        let (target, new_item) = self.update_target((written, write), &shown, &found)?;
+        let is_read = self.reads_target(written);
         let is_filtered = moves.is_some() && returning.is_some();
 
         // RETURNING has the columns in the order of the parent, which a partition need not share.
@@ -100,9 +101,13 @@ impl Binder<'_> {
 
         // RETURNING sees the new row first, then the tables of FROM.
         let old_item = std::mem::replace(&mut items[0], new_item);
-        self.returning(rel, returning, items, |_, items| {
+        let mut bound = self.returning(rel, returning, items, |_, items| {
             Ok([RowImage::present(&old_item), RowImage::present(&items[0])])
-        })
+        })?;
+        if !is_read {
+            self.guard_returned(written, &mut bound.rel, &found)?;
+        }
+        Ok(bound)
     }
 
     /// What a write to the target has to do for changed rows. `found`: the columns of a row as it
@@ -112,7 +117,6 @@ impl Binder<'_> {
         (written, write): (&ResultRelation, Write<'_>),
         alias: &str,
         found: &[(ColId, usize)],
-        returning: Option<&ast::Returning>,
     ) -> SqlResult<(Target, Item)> {
         let (mut target, new_item) = self.target_of(write, &written.table, alias)?;
         written.fit(&mut target);
@@ -122,8 +126,7 @@ impl Binder<'_> {
         let (view_checks, waiting) = self.view_checks(written, &new_item)?;
         target.view_checks = view_checks;
         let command = PolicyCommand::Update;
-        target.policy_checks =
-            self.write_policies(written, command, found, &target.new, returning)?;
+        target.policy_checks = self.write_policies(written, command, found, &target.new)?;
         target.policy_checks.extend(waiting);
         Ok((target, new_item))
     }

@@ -235,7 +235,9 @@ impl Binder<'_> {
         function: &Arc<HostFunction>,
         args: &[Expr],
     ) -> SqlResult<Option<BoundQuery>> {
+        // FOR UPDATE does not reach the tables of a function.
         let is_plain = is_inlinable(function)
+            && !self.locks_rows
             && self.may_inline_reads()
             && !self.is_recording()
             && !self.needs_call_collation(args)

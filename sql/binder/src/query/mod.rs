@@ -89,7 +89,11 @@ impl Binder<'_> {
             };
 
             self.given = given;
-            let mut bound = self.query_body(query, scope)?;
+            let locks_rows = self.locks_rows;
+            self.locks_rows |= !query.locks.is_empty();
+            let bound = self.query_body(query, scope);
+            self.locks_rows = locks_rows;
+            let mut bound = bound?;
             self.record_with(recorded, query.with.as_ref());
 
             // The names of the WITH clause are known in this query only.

@@ -99,6 +99,7 @@ impl<'a> Binder<'a> {
         inner.followed.clone_from(&self.followed);
         inner.outer_follows_zone = Some(self.follows_session_zone());
         inner.is_definition = self.is_kept();
+        inner.locks_rows = self.locks_rows;
         inner.checks_immutability = self.checks_immutability;
         inner.has_collations.set(self.has_collations.get());
 
