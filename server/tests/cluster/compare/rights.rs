@@ -1,7 +1,7 @@
 //! Each place of an expression, with each kind of right that a role may lack. PostgreSQL judges as whom the expression runs,
 //! what it may read and call, and which rows a constraint is checked against.
 //!
-//! `testdata/rights` has the schema, the rights and the places.
+//! `testdata/rights` has the schema, the rights and the places. Its statements meet each kind of table with each guard.
 
 use super::generated::{Part, compare, paragraphs, prepare, report, run};
 use super::servers::{Difference, Servers};
@@ -58,6 +58,44 @@ fn differences(servers: &mut Servers, (offset, stride): Part) -> Vec<String> {
 
     println!("{count} cases, of which PostgreSQL refuses {refused}");
     assert!(0 < refused && refused < count, "the rights make no difference");
+    reports.extend(guarded_differences(servers, (offset, stride)));
+    reports
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn statements_meet_all_guards() {
+    compare(1, (0, 1), |servers, part| {
+        prepare(servers, "CREATE ROLE app");
+        guarded_differences(servers, part)
+    })
+    .await;
+}
+
+/// Each statement on each kind of table, under each guard.
+fn guarded_differences(servers: &mut Servers, (offset, stride): Part) -> Vec<String> {
+    let (tables, guards) = (paragraphs("rights/tables.sql"), paragraphs("rights/guards.sql"));
+    let (readers, statements) =
+        (paragraphs("rights/readers.sql").concat(), paragraphs("rights/statements.sql").concat());
+    let pairs = tables.iter().flat_map(|table| guards.iter().map(move |guard| (table, guard)));
+    prepare(servers, "CREATE ROLE other; SET search_path = work");
+
+    let mut reports = Vec::new();
+    for (table, guard) in pairs.skip(offset).step_by(stride) {
+        prepare(servers, "CREATE SCHEMA work; GRANT USAGE ON SCHEMA work TO PUBLIC");
+        table.iter().chain(&readers).chain(guard).for_each(|sql| prepare(servers, sql));
+        if guard.iter().any(|sql| sql.contains("POLICY")) {
+            prepare(servers, "ALTER TABLE t ENABLE ROW LEVEL SECURITY");
+        }
+
+        for statement in &statements {
+            prepare(servers, "BEGIN; SET LOCAL ROLE app");
+            let script = [&table[..], &guard[..], std::slice::from_ref(statement)].concat();
+            let mut steps = statement.split("; ").chain(["RESET ROLE", "TABLE t"]);
+            reports.extend(steps.find_map(|sql| report(&script, &run(servers, sql))));
+            prepare(servers, "ROLLBACK");
+        }
+        prepare(servers, "DROP SCHEMA work CASCADE");
+    }
     reports
 }
 
