@@ -13,6 +13,9 @@ use plan::expr::{Callee, ColId, Expr, ExprKind};
 use schema::descriptor::{TableKind, TriggerTiming};
 use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
+/// `ctid` as a cursor keeps it for WHERE CURRENT OF. No client sees it, so it needs no privilege, and no statement can spell it.
+pub const CURSOR_KEY: &str = "ctid\0";
+
 impl Binder<'_> {
     /// A system column by its plain name: of the only table in sight that is stored.
     pub(crate) fn system_column(
@@ -46,6 +49,8 @@ impl Binder<'_> {
             return Ok(None);
         };
 
+        let is_shown = name != CURSOR_KEY;
+        let name = if is_shown { name } else { "ctid" };
         if !is_system_name(name) {
             return Ok(None);
         }
@@ -58,7 +63,7 @@ impl Binder<'_> {
         }
 
         // These are made of the row's values, so they would tell what a role may not read.
-        if let "ctid" | "xmin" = name {
+        if is_shown && matches!(name, "ctid" | "xmin") {
             self.note_read_row(item);
         }
         self.note_glimpsed(first);
