@@ -135,7 +135,7 @@ impl RocksEngine {
         db.damage_log().keep_in(path.join(DAMAGED), is_gone);
 
         let segment_bytes =
-            options.log_segment_bytes.min(Shape::of_store(&db, path).buffer_bytes());
+            options.log_segment_bytes.min(Shape::of_store(&db, path, options).buffer_bytes());
         let log =
             has_log.then(|| Log::open(path, &db, synced.logged, segment_bytes)).transpose()?;
         let sync_mark = SyncMark::open(path, synced, &db)?;
@@ -245,7 +245,8 @@ impl RocksEngine {
 
     pub(crate) fn table_files(&self) -> StorageResult<TableFiles> {
         let number = self.last_incoming.fetch_add(1, Ordering::Relaxed);
-        TableFiles::create(self.path.join(INCOMING).join(number.to_string()))
+        let options = setup::data_file_options(self.shape.lock().metadata);
+        TableFiles::create(self.path.join(INCOMING).join(number.to_string()), options)
     }
 
     pub(crate) fn ingest(&self, files: TableFiles) -> StorageResult<()> {

@@ -53,6 +53,24 @@ pub(super) const ZSTD_LAST_LEVEL: &[(&str, &str)] = &[
     ("bottommost_compression_opts", "{level=1;enabled=true}"),
 ];
 
+/// The form of the index and the filter of new table files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Metadata {
+    /// One block each, which saves a seek two searches. A miss in the block cache reads all of it.
+    Whole,
+    Partitioned,
+}
+
+impl Metadata {
+    /// As a value of `block_based_table_factory`.
+    pub(super) fn option(self) -> &'static str {
+        match self {
+            Metadata::Whole => "{index_type=kBinarySearch;partition_filters=false}",
+            Metadata::Partitioned => "{index_type=kTwoLevelIndexSearch;partition_filters=true}",
+        }
+    }
+}
+
 /// What recovery makes of a damaged record in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BadRecord {
@@ -99,12 +117,12 @@ pub(crate) fn open_read_only(
 }
 
 fn columns(options: &EngineOptions, cache: &Cache) -> Vec<ColumnFamilyDescriptor> {
-    let keyspaces = Keyspace::ALL.map(|keyspace| {
-        ColumnFamilyDescriptor::new(keyspace.name(), keyspace_options(keyspace, options, cache))
-    });
+    let of = |keyspace| keyspace_options(keyspace, options, cache, Metadata::Partitioned);
+    let keyspaces =
+        Keyspace::ALL.map(|keyspace| ColumnFamilyDescriptor::new(keyspace.name(), of(keyspace)));
 
     // It only counts batches, but gets a file with each flush, and must not slow down writes for that.
-    let counts = keyspace_options(Keyspace::Local, options, cache);
+    let counts = of(Keyspace::Local);
     let counts = ColumnFamilyDescriptor::new(rocksdb::DEFAULT_COLUMN_FAMILY_NAME, counts);
     keyspaces.into_iter().chain([counts]).collect()
 }
@@ -155,20 +173,27 @@ fn process_options(options: &EngineOptions, bad_record: BadRecord, bad_table: Ba
 }
 
 /// For files of [`Keyspace::Data`] that are written outside of the store.
-pub(super) fn data_file_options() -> &'static Options {
-    static OPTIONS: OnceLock<Options> = OnceLock::new();
-    let unused = || Cache::new_lru_cache(0);
-    OPTIONS.get_or_init(|| keyspace_options(Keyspace::Data, &EngineOptions::default(), &unused()))
+pub(super) fn data_file_options(metadata: Metadata) -> &'static Options {
+    static OPTIONS: [OnceLock<Options>; 2] = [const { OnceLock::new() }; 2];
+    OPTIONS[metadata as usize].get_or_init(|| {
+        let unused = Cache::new_lru_cache(0);
+        keyspace_options(Keyspace::Data, &EngineOptions::default(), &unused, metadata)
+    })
 }
 
-fn keyspace_options(keyspace: Keyspace, options: &EngineOptions, cache: &Cache) -> Options {
+fn keyspace_options(
+    keyspace: Keyspace,
+    options: &EngineOptions,
+    cache: &Cache,
+    metadata: Metadata,
+) -> Options {
     let mut column = Options::default();
     let mut table = BlockBasedOptions::default();
     table.set_block_cache(cache);
     table.set_block_size(8 << 10);
     table.set_format_version(6);
     table.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
-    partition_metadata(&mut table);
+    cache_metadata(&mut table, metadata);
 
     tune(keyspace, &mut column, &mut table);
     column.set_write_buffer_size(buffer_bytes(keyspace, options));
@@ -180,10 +205,12 @@ fn keyspace_options(keyspace: Keyspace, options: &EngineOptions, cache: &Cache) 
     column
 }
 
-/// Indexes and filters take about a hundredth of the data, so they are read in partitions, through the block cache.
-fn partition_metadata(table: &mut BlockBasedOptions) {
-    table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
-    table.set_partition_filters(true);
+/// Indexes and filters take about a hundredth of the data, so they are read through the block cache.
+fn cache_metadata(table: &mut BlockBasedOptions, metadata: Metadata) {
+    if metadata == Metadata::Partitioned {
+        table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
+        table.set_partition_filters(true);
+    }
     table.set_cache_index_and_filter_blocks(true);
     table.set_cache_index_and_filter_blocks_with_high_priority(true);
     table.set_pin_top_level_index_and_filter(true);

@@ -71,7 +71,8 @@ impl SpoolFiles for RocksEngine {
         self.create_spool_folder().map_err(failure)?;
         // An older file of this name may share its contents with one of the store.
         self.remove_file(name)?;
-        let writer = SstFileWriter::create(setup::data_file_options());
+        // A snapshot may be many times as large as the store that takes it.
+        let writer = SstFileWriter::create(setup::data_file_options(setup::Metadata::Partitioned));
         writer.open(self.spool_path(name)).map_err(write_error)?;
         Ok(Box::new(writer))
     }

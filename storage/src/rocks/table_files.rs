@@ -4,9 +4,8 @@
 //! So RocksDB refuses them where it has any entry, even a deleted one.
 
 use super::errors::write_error;
-use super::setup;
 use crate::{StorageError, StorageResult};
-use rocksdb::{ColumnFamily, DB, IngestExternalFileOptions, SstFileWriter};
+use rocksdb::{ColumnFamily, DB, IngestExternalFileOptions, Options, SstFileWriter};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -16,21 +15,22 @@ const FILE_BYTES_MAX: u64 = 8 << 20;
 /// Some files in a folder of their own.
 pub(crate) struct TableFiles {
     folder: PathBuf,
+    options: &'static Options,
     paths: Vec<PathBuf>,
     open: Option<SstFileWriter<'static>>,
 }
 
 impl TableFiles {
-    pub(super) fn create(folder: PathBuf) -> StorageResult<TableFiles> {
+    pub(super) fn create(folder: PathBuf, options: &'static Options) -> StorageResult<TableFiles> {
         fs::create_dir_all(&folder).map_err(|error| StorageError::Io(error.to_string()))?;
-        Ok(TableFiles { folder, paths: Vec::new(), open: None })
+        Ok(TableFiles { folder, options, paths: Vec::new(), open: None })
     }
 
     pub(crate) fn put(&mut self, key: &[u8], value: &[u8]) -> StorageResult<()> {
         let writer = match &mut self.open {
             Some(writer) => writer,
             none => {
-                let writer = SstFileWriter::create(setup::data_file_options());
+                let writer = SstFileWriter::create(self.options);
                 let path = self.folder.join(format!("{}.sst", self.paths.len()));
                 writer.open(&path).map_err(write_error)?;
                 self.paths.push(path);

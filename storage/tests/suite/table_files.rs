@@ -51,3 +51,30 @@ fn the_block_cache_borrows_what_the_other_caches_leave() {
     engine.balance_caches();
     assert!((3 * own..=4 * own).contains(&capacity()));
 }
+
+#[test]
+fn indexes_are_whole_only_while_they_fit_into_the_block_cache() {
+    let directory = tempfile::tempdir().unwrap();
+    let options = EngineOptions { cache_bytes: 1 << 20, ..EngineOptions::default() };
+    let engine = Engine::open(directory.path(), &options).unwrap();
+    let key = |row: u64| [row.to_be_bytes(), [0; 8]].concat();
+
+    let are_partitioned_with = |rows: u64| {
+        for _ in 0..2 {
+            let mut batch = WriteBatch::new();
+            (0..rows).for_each(|row| batch.put(Keyspace::Data, &key(row), b"value"));
+            engine.write(batch, Durability::Buffered).unwrap();
+            engine.compact(Keyspace::Data, &[], &[u8::MAX]);
+            engine.reclaim();
+        }
+        assert!(engine.get(Keyspace::Data, &key(rows - 1)).unwrap().is_some());
+
+        let files = std::fs::read_dir(directory.path().join("store")).unwrap();
+        let paths = files.map(|file| file.unwrap().path());
+        let tables = paths.filter(|path| path.extension().is_some_and(|own| own == "sst"));
+        let largest = tables.filter_map(|path| std::fs::read(path).ok()).max_by_key(Vec::len);
+        let name = b"partitionedfilter.";
+        largest.unwrap().windows(name.len()).any(|bytes| bytes == name)
+    };
+    assert_eq!([20_000, 200_000].map(are_partitioned_with), [false, true]);
+}

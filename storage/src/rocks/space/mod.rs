@@ -76,7 +76,8 @@ impl RocksEngine {
 
     /// A disk may be enlarged, or shared with other programs.
     pub(super) fn fit_shape(&self) {
-        let (wanted, mut shape) = (Shape::of_store(&self.db, &self.path), self.shape.lock());
+        let (wanted, mut shape) =
+            (Shape::of_store(&self.db, &self.path, &self.options), self.shape.lock());
         if !wanted.is_close_to(*shape) && wanted.apply(&self.db, &self.options) {
             *shape = wanted;
         }

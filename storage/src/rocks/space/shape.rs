@@ -1,10 +1,12 @@
-//! Sizes of files, levels and compactions, in proportion to the disk.
+//! Sizes of files, levels and compactions, in proportion to the disk, and the form of the files' indexes and filters.
 //!
 //! A compaction writes its output before it frees its input. So the largest one has to be a small part of the disk.
 
-use crate::rocks::{column, setup};
+use crate::rocks::column;
+use crate::rocks::setup::{self, Metadata};
 use crate::{EngineOptions, Keyspace};
 use rocksdb::DB;
+use rocksdb::properties::ESTIMATE_NUM_KEYS;
 use std::path::Path;
 
 /// The largest compaction below the first level is this part of the disk.
@@ -18,25 +20,37 @@ pub(super) const COMPACTION_BYTES_MAX: u64 = 25 * FILE_BYTES_MAX;
 const CAPACITY_MIN: u64 = 512 << 20;
 const CAPACITY_MAX: u64 = COMPACTION_SHARE * COMPACTION_BYTES_MAX;
 
+/// Indexes and filters are whole while they take no more than this part of the block cache.
+const WHOLE_METADATA_SHARE: u64 = 4;
+
+/// A whole filter has to fit into a shard of the block cache, also if its file has very short entries.
+const WHOLE_FILE_BYTES_MAX: u64 = 16 << 20;
+
 /// The sizes for one capacity: the bytes that the store has, and those that are free.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::rocks) struct Shape {
     capacity: u64,
+    /// Of [`Keyspace::Data`].
+    pub(in crate::rocks) metadata: Metadata,
 }
 
 impl Shape {
     /// That with which a store is opened.
-    pub(in crate::rocks) const LARGEST: Shape = Shape { capacity: CAPACITY_MAX };
+    pub(in crate::rocks) const LARGEST: Shape =
+        Shape { capacity: CAPACITY_MAX, metadata: Metadata::Partitioned };
 
-    pub(in crate::rocks) fn of_store(db: &DB, path: &Path) -> Shape {
+    pub(in crate::rocks) fn of_store(db: &DB, path: &Path, options: &EngineOptions) -> Shape {
         let capacity =
             super::free_bytes(path).unwrap_or(u64::MAX).saturating_add(super::file_bytes(db));
-        Shape { capacity: capacity.clamp(CAPACITY_MIN, CAPACITY_MAX) }
+        let fits = metadata_bytes(db) <= options.cache_bytes as u64 / WHOLE_METADATA_SHARE;
+        let metadata = if fits { Metadata::Whole } else { Metadata::Partitioned };
+        Shape { capacity: capacity.clamp(CAPACITY_MIN, CAPACITY_MAX), metadata }
     }
 
     /// The capacity varies a little all the time.
     pub(super) fn is_close_to(self, other: Shape) -> bool {
         self.capacity.abs_diff(other.capacity) <= self.capacity / 4
+            && self.metadata == other.metadata
     }
 
     /// The limit of one write buffer, and of one segment of the log.
@@ -46,7 +60,10 @@ impl Shape {
 
     /// The size at which a compaction begins another file.
     pub(super) fn file_bytes(self) -> u64 {
-        (self.capacity / 256).min(FILE_BYTES_MAX)
+        (self.capacity / 256).min(match self.metadata {
+            Metadata::Whole => WHOLE_FILE_BYTES_MAX,
+            Metadata::Partitioned => FILE_BYTES_MAX,
+        })
     }
 
     /// False if RocksDB could not record the options.
@@ -70,8 +87,17 @@ impl Shape {
             let pairs = texts.each_ref().map(|(name, text)| (*name, text.as_str()));
             is_recorded &= db.set_options_cf(column(db, keyspace), &pairs).is_ok();
         }
-        is_recorded
+
+        let table = [("block_based_table_factory", self.metadata.option())];
+        is_recorded && db.set_options_cf(column(db, Keyspace::Data), &table).is_ok()
     }
+}
+
+/// An upper estimate for all indexes and filters of [`Keyspace::Data`].
+fn metadata_bytes(db: &DB) -> u64 {
+    let keys = db.property_int_value_cf(column(db, Keyspace::Data), ESTIMATE_NUM_KEYS);
+    let keys = keys.ok().flatten().unwrap_or(u64::MAX);
+    keys.saturating_mul(2).saturating_add(super::keyspace_bytes(db, Keyspace::Data) / 50)
 }
 
 /// The input of the next compaction of the first level. Its files overlap, so no option limits it.
