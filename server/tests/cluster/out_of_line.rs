@@ -55,6 +55,8 @@ async fn a_value_is_fetched_only_for_the_rows_that_use_it() {
     let rows = "INSERT INTO t SELECT g, g, repeat('a', 9000) FROM generate_series(1, 200) g";
     let others = "CREATE TABLE u AS SELECT g n, g = 7 is_it FROM generate_series(1, 200) g";
     run(&client, &format!("{TABLE}; {rows}; {others}; ANALYZE t, u")).await;
+    let same = "CREATE FUNCTION same(n int) RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN n; END'";
+    run(&client, &format!("{same}; CREATE TABLE v (a text)")).await;
     let chunks = export(&cluster, storage_of(&client, "t").await, CHUNK_INDEX);
     ingest(&cluster, &chunks[0], &json!({ "value": "00" }));
 
@@ -62,6 +64,12 @@ async fn a_value_is_fetched_only_for_the_rows_that_use_it() {
         ("SELECT length(body) FROM (SELECT * FROM t ORDER BY hits DESC LIMIT 1) p", "9000"),
         ("SELECT length(body) FROM (SELECT * FROM t ORDER BY id LIMIT 1 OFFSET 9) p", "9000"),
         ("SELECT length(body) FROM t JOIN u ON n = hits WHERE is_it", "9000"),
+        (
+            "SELECT length(body) FROM (SELECT * FROM t ORDER BY hits DESC LIMIT 1 FOR UPDATE) p",
+            "9000",
+        ),
+        ("SELECT length(body) FROM (SELECT *, same(id) FROM t ORDER BY 4 DESC LIMIT 1) p", "9000"),
+        ("INSERT INTO v SELECT body FROM t ORDER BY hits DESC LIMIT 1 RETURNING length(a)", "9000"),
         ("SELECT count(*) FROM t WHERE body IS NOT NULL", "200"),
         ("SELECT count(*) FROM t WHERE hits = 5 AND body LIKE '%a'", "1"),
     ] {

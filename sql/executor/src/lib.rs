@@ -168,7 +168,9 @@ impl Execution {
     /// That reader is sure to take so many more rows. They are locked together, unless calls could tell.
     pub fn ask_for(&mut self, rows: u64) {
         let mut node = &self.plan.root;
-        while let Op::Project { input, .. } | Op::Limit { input, .. } = &node.op {
+        while let Op::Project { input, .. } | Op::Limit { input, .. } | Op::Fetch { input, .. } =
+            &node.op
+        {
             node = input;
         }
         let locked = match &node.op {

@@ -1,4 +1,4 @@
-//! Moves the fetching of large values above the sorts, limits and joins that only pass them on.
+//! Moves the fetching of large values above the sorts, limits, joins and locks that only pass them on.
 //!
 //! **No operator between a deferred column's scan and its fetch looks at it**, and none copies it.
 
@@ -27,7 +27,7 @@ impl PhysicalPlanner<'_> {
         statistics.is_some_and(|all| all.column(column).is_some_and(|own| own.large > 0))
     }
 
-    /// Only for a plan that neither writes nor locks: its chunks stay as its scans have seen them.
+    /// A fetch lies below the write that it feeds, so it reads what a later page of its scan would.
     pub(super) fn defer_large_values(&mut self, root: &mut PhysicalPlan) {
         self.defer_below(root);
         let mut awaited = std::mem::take(&mut self.awaited);
@@ -58,7 +58,7 @@ impl PhysicalPlanner<'_> {
             }
             _ => {}
         }
-        for input in inputs(node) {
+        for input in node.inputs_mut() {
             deep(|| self.defer_below(input));
         }
 
@@ -102,9 +102,12 @@ impl PhysicalPlanner<'_> {
 
     /// A value that is only tested for NULL is never fetched.
     fn skip_tested(&self, scan: &mut Scan) {
+        if scan.lock.is_some() {
+            return;
+        }
         for at in 0..scan.columns.len() {
             let is_emitted = scan.partial.is_none() && scan.emit.contains(&at);
-            scan.columns[at].is_unread = !is_emitted
+            scan.columns[at].is_unread |= !is_emitted
                 && !looks_at(scan, at)
                 && self.has_large_values(&scan.table, scan.columns[at].id);
         }
@@ -125,27 +128,6 @@ fn only_in_versions(exprs: &[Expr]) -> Vec<usize> {
     }
     arguments.retain(|slot, count| uses(exprs, *slot) == *count);
     arguments.into_keys().collect()
-}
-
-/// The operators below one that are its own.
-fn inputs(node: &mut PhysicalPlan) -> Vec<&mut PhysicalPlan> {
-    match &mut node.op {
-        Op::Filter { input, .. }
-        | Op::Project { input, .. }
-        | Op::Window { input, .. }
-        | Op::ProjectSet { input, .. }
-        | Op::Sort { input, .. }
-        | Op::Limit { input, .. }
-        | Op::Distinct { input, .. }
-        | Op::With { body: input, .. } => vec![input],
-        Op::Aggregate(node) => vec![&mut node.input],
-        Op::HashJoin(join) => vec![&mut join.left, &mut join.right],
-        Op::MergeJoin(join) => vec![&mut join.left, &mut join.right],
-        Op::NestedLoop(join) => vec![&mut join.left, &mut join.right],
-        Op::LookupJoin(join) => vec![&mut join.left],
-        Op::Append { inputs, .. } => inputs.iter_mut().collect(),
-        _ => Vec::new(),
-    }
 }
 
 /// The scans whose column reaches an output slot unseen.
@@ -177,6 +159,11 @@ fn sources(node: &mut PhysicalPlan, slot: usize) -> Vec<Source<'_>> {
             false => inputs.iter_mut().flat_map(|input| sources(input, slot)).collect(),
             true => Vec::new(),
         },
+        Op::Lock { input, emit, recheck, .. } => {
+            let own = emit[slot];
+            let is_copied = recheck.iter().flat_map(|all| &all.copies).any(|(_, it)| *it == own);
+            if is_copied || !is_once(emit, own) { Vec::new() } else { sources(input, own) }
+        }
 
         Op::HashJoin(join) => {
             let both = join.emit[slot];
@@ -215,9 +202,10 @@ fn sources(node: &mut PhysicalPlan, slot: usize) -> Vec<Source<'_>> {
 }
 
 fn emitted(scan: &mut Scan, slot: usize, rows: f64) -> Option<Source<'_>> {
-    let column = *scan.emit.get(slot).filter(|_| scan.partial.is_none())?;
-    let is_unseen =
-        column < scan.columns.len() && is_once(&scan.emit, column) && !looks_at(scan, column);
+    // A locking scan gives versions that the snapshot lacks, and reads no more rows than are wanted.
+    let column = *scan.emit.get(slot).filter(|_| scan.partial.is_none() && scan.lock.is_none())?;
+    let is_read = !scan.columns.get(column)?.is_unread;
+    let is_unseen = is_read && is_once(&scan.emit, column) && !looks_at(scan, column);
     is_unseen.then_some(Source { scan, column, rows, is_held: false })
 }
 

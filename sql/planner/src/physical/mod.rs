@@ -136,7 +136,7 @@ fn plan_with(
     } else {
         lower.arrange(root, &wanted)
     };
-    if lower.reads_large_values && lower.is_read_only {
+    if lower.reads_large_values {
         lower.defer_large_values(&mut root);
     }
     debug_assert_eq!(malformed_operator(&root, &lower.awaited), None);
