@@ -9,10 +9,11 @@ use plan::Relation;
 use plan::eval::values::integer;
 use plan::expr::{Callee, ColId, Expr, ExprKind};
 use plan::logical::{
-    Aggregation, FunctionScan, FunctionSource, HostRows, JoinKind, LogicalPlan, SetOpKind,
+    Aggregation, FunctionScan, FunctionSource, Get, HostRows, JoinKind, LogicalPlan, SetOpKind,
 };
 use schema::{ColumnId, IndexColumn, Table};
 use std::collections::BTreeSet;
+use std::slice::from_ref;
 use types::{Datum, SqlType};
 
 /// Rows of a table that was never analysed.
@@ -158,9 +159,32 @@ fn filtered(input: &LogicalPlan, predicate: &Expr) -> f64 {
     // Statistics tell how the values are spread. Without them, fixed shares have to do.
     let fraction = match input {
         LogicalPlan::Get(get) if get.rows().is_some() => selectivity(get, predicate.and_parts()),
-        _ => default_selectivity(predicate),
+        _ => predicate.and_parts().iter().map(|part| selectivity_above(input, part)).product(),
     };
     whole_rows(estimate(input) * fraction)
+}
+
+/// A condition with a subquery stays above joins, although it may concern a single table.
+fn selectivity_above(input: &LogicalPlan, part: &Expr) -> f64 {
+    let table = part.waits().then(|| only_table(input, &part.columns())).flatten();
+    table.map_or_else(|| default_selectivity(part), |get| selectivity(get, from_ref(part)))
+}
+
+/// The analysed table that has all these columns, unless an outer join may fill them with NULLs.
+fn only_table<'p>(rel: &'p LogicalPlan, columns: &BTreeSet<ColId>) -> Option<&'p Get> {
+    plan::walk::deep(|| match rel {
+        LogicalPlan::Get(get) if get.rows().is_some() && !columns.is_empty() => {
+            Some(get).filter(|_| columns.iter().all(|id| get.has_column(*id)))
+        }
+        LogicalPlan::Filter { input, .. } => only_table(input, columns),
+        LogicalPlan::Join { kind: JoinKind::Inner, left, right, .. } => {
+            only_table(left, columns).or_else(|| only_table(right, columns))
+        }
+        LogicalPlan::Join {
+            kind: JoinKind::Left | JoinKind::Semi | JoinKind::Anti, left, ..
+        } => only_table(left, columns),
+        _ => None,
+    })
 }
 
 /// A number of rows is a whole one, and never 0.

@@ -131,6 +131,10 @@ impl<'a> Variable<'a> {
         }
         let share = match symbol {
             "=" => self.equal_to(value),
+            // A value that a query leaves out is seldom that of most rows, even if the column has no other yet.
+            "<>" if value.is_none() => {
+                (1.0 - self.equal_to(None) - self.nulls()).max((1.0 - self.nulls()) / 2.0)
+            }
             // Rows with a NULL satisfy neither `=` nor `<>`.
             "<>" => 1.0 - self.equal_to(value) - self.nulls(),
             "<" | "<=" | ">" | ">=" => self.beside(symbol, value).unwrap_or(UNKNOWN_BOUND),
