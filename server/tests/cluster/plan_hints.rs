@@ -121,4 +121,8 @@ async fn only_the_plans_that_were_asked_for_are_logged() {
     {
         assert!(plan.contains(part), "{plan}");
     }
+
+    run(&client, "RESET auto_explain.log_format; SELECT k FROM t ORDER BY -k LIMIT 3").await;
+    let counted = plans(&cluster, 0).pop().unwrap();
+    assert!(counted.contains(" rows=3 loops=1") && !counted.contains(" rows=0 loops"), "{counted}");
 }

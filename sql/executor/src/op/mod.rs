@@ -322,7 +322,7 @@ impl Operator for CountingOp {
     }
 
     fn next<'a>(&'a mut self, node: &'a PhysicalPlan, cx: &'a mut Cx<'_>) -> NextRows<'a> {
-        if cx.state.unchecked_calls > 0 {
+        if cx.state.unchecked_calls > 0 && cx.state.stats.is_none() {
             cx.state.unchecked_calls -= 1;
             return self.pull(node, cx);
         }
