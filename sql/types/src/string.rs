@@ -6,6 +6,8 @@ use std::sync::Arc;
 /// Bytes of a `name`, its terminator included.
 pub(crate) const NAME_BYTES: usize = 64;
 
+const SPACES: &str = "                                                                ";
+
 /// The longest prefix that fits a `name`.
 pub fn truncate_name(text: &str) -> &str {
     if text.len() < NAME_BYTES {
@@ -56,7 +58,9 @@ pub(crate) fn fit_bpchar(text: Arc<str>, length: i32, explicit: bool) -> SqlResu
 
     let mut padded = String::with_capacity(text.len() + missing);
     padded.push_str(&text);
-    padded.extend(std::iter::repeat_n(' ', missing));
+    while padded.len() < text.len() + missing {
+        padded.push_str(&SPACES[..SPACES.len().min(text.len() + missing - padded.len())]);
+    }
     Ok(Datum::Text(padded.into()))
 }
 

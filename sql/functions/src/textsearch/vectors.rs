@@ -11,7 +11,7 @@ use types::textsearch::{Lexeme, POSITION_MAX, Position, TsVector, Weight};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 fn length(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Int4(vector_of(&args[0])?.lexemes.len() as i32))
+    Ok(Datum::Int4(TsVector::length_of(super::bytes_of(&args[0])?) as i32))
 }
 
 fn strip(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {

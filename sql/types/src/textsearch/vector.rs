@@ -140,6 +140,11 @@ impl TsVector {
         Ok(out)
     }
 
+    /// The number of lexemes in what [`TsVector::to_bytes`] wrote.
+    pub fn length_of(bytes: &[u8]) -> u32 {
+        bytes.get(4..).and_then(|mut rest| take_u32(&mut rest)).unwrap_or(0)
+    }
+
     /// Reads what [`TsVector::to_bytes`] wrote.
     pub fn from_bytes(mut bytes: &[u8]) -> TsVector {
         let rest = &mut bytes;
