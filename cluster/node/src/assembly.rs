@@ -212,9 +212,9 @@ fn connect_engine(engine: &Arc<sql::Engine>, node: &Arc<Node>) {
 
     let store = node.store.clone();
     engine.cleanup_pause.get_or_init(|| {
-        Box::new(move |begun| {
+        Box::new(move |begun, is_remote| {
             let store = store.clone();
-            Box::pin(async move { store.pause_cleanup(begun).await })
+            Box::pin(async move { store.pause_cleanup(begun, is_remote).await })
         })
     });
 }

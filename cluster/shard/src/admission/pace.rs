@@ -71,11 +71,11 @@ impl CleanupPace {
 }
 
 impl ReplicaSet {
-    /// Pauses after a page of cleanup that has begun at this time.
-    pub(crate) async fn pause_cleanup(&self, begun: MonoTime) {
+    /// Pauses after a page of cleanup that has begun at this time. `is_remote`: on another node, which counts as busy.
+    pub(crate) async fn pause_cleanup(&self, begun: MonoTime, is_remote: bool) {
         let (pace, clock) = (&self.env.admission.pace, &self.env.clock);
         let end = pace.end_of_pause(begun, clock.now());
-        while clock.now() < end && pace.is_busy(clock.now(), || self.requests()) {
+        while clock.now() < end && (is_remote || pace.is_busy(clock.now(), || self.requests())) {
             clock.sleep(end.since(clock.now()).min(WINDOW)).await;
         }
     }
@@ -83,15 +83,15 @@ impl ReplicaSet {
 
 impl Store {
     /// The same for a step of a job.
-    pub async fn pause_cleanup(&self, begun: MonoTime) {
-        self.ranges.pause_cleanup(begun).await;
+    pub async fn pause_cleanup(&self, begun: MonoTime, is_remote: bool) {
+        self.ranges.pause_cleanup(begun, is_remote).await;
     }
 }
 
 /// The same in a request.
 pub(crate) async fn pause(call: &Call, begun: MonoTime) {
     if let Some(store) = call.replica.store.upgrade() {
-        store.pause_cleanup(begun).await;
+        store.pause_cleanup(begun, false).await;
     }
 }
 

@@ -13,7 +13,7 @@ pub use feed::Feed;
 
 use crate::backoff::Backoff;
 use crate::cache::TableCache;
-use crate::commit::{Batches, CommitIds, CommitSamples};
+use crate::commit::{Batches, CommitIds, CommitSamples, SpanResolutions};
 use crate::config::TxnConfig;
 use crate::gateways::CallCounts;
 use crate::ids::{TxnIds, allocate};
@@ -73,6 +73,7 @@ pub(crate) struct Core {
     pub(crate) cache: TableCache,
     pub(crate) batches: Batches,
     pub(crate) commit_samples: CommitSamples,
+    pub(crate) span_resolutions: SpanResolutions,
     /// See [`TxnClient::place_index`].
     new_indexes: Mutex<Vec<Weak<NewIndex>>>,
     regions: regions::Regions,
@@ -122,6 +123,7 @@ impl TxnClient {
             batches: Batches::default(),
             commit_ids: CommitIds::default(),
             commit_samples: CommitSamples::default(),
+            span_resolutions: SpanResolutions::default(),
             new_indexes: Mutex::default(),
             regions: regions::Regions::default(),
             contradicted_commits: AtomicU64::new(0),

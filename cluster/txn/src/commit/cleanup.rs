@@ -95,7 +95,12 @@ pub(super) fn finish_later(
         core.unresolved.lock().insert(txn, ts);
     }
 
+    // What has spilled is resolved at a pace for which nobody should wait.
+    let running = (record.spans.is_empty() && is_resolved_by_span(core, keys.len()))
+        .then(|| core.span_resolutions.begin(&split_runs(core, &keys).1));
+
     let work = Box::pin(async move {
+        let _running = running;
         let is_known = own_core.env.transport.active_version() >= Version::INTEGRITY;
         let finished = match verdict {
             Verdict::Commit(ts) | Verdict::Committed(ts) if is_known && !is_long => {
@@ -215,7 +220,7 @@ async fn finish(
 
     let pause = if record.spans.is_empty() { Duration::ZERO } else { PAUSE_AFTER_LOAD };
     let mut single = Vec::new();
-    if keys.len() < core.env.config.command_intents_max / 2 {
+    if !is_resolved_by_span(core, keys.len()) {
         single.extend_from_slice(keys);
     } else {
         // A span must not reach across ranges in which nothing was written.
@@ -250,12 +255,17 @@ async fn resolve(core: &Arc<Core>, txn: TxnId, keys: &[Key], status: TxnStatus) 
     core.scatter(keys.to_vec(), sending, make).await.complete().map(drop)
 }
 
+/// True for so many keys of one index.
+pub(super) fn is_resolved_by_span(core: &Core, keys: usize) -> bool {
+    keys >= core.env.config.command_intents_max / 2
+}
+
 /// Replaces the sorted keys of each index that has many by a span. Its resolution neither logs nor deletes single keys.
 fn split_runs(core: &Core, keys: &[Key]) -> (Vec<Key>, Vec<Span>) {
     let (mut single, mut runs) = (Vec::new(), Vec::new());
     for run in keys.chunk_by(|a, b| a.get(..INDEX_PREFIX_LEN) == b.get(..INDEX_PREFIX_LEN)) {
         match run {
-            [first, .., last] if run.len() >= core.env.config.command_intents_max / 2 => {
+            [first, .., last] if is_resolved_by_span(core, run.len()) => {
                 runs.push(Span::new(first.clone(), last.after()))
             }
             _ => single.extend_from_slice(run),

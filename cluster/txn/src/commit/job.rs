@@ -175,6 +175,14 @@ impl CommitJob {
 
     /// Tries commit timestamps until one is accepted.
     async fn attempts(&mut self) -> KvResult<Timestamp> {
+        if super::cleanup::is_resolved_by_span(&self.core, self.writes.len()) {
+            let first = |index: &Key| self.writes.partition_point(|write| write.key < *index);
+            let is_written = |index: &Key| {
+                self.writes.get(first(index)).is_some_and(|write| write.key.starts_with(index))
+            };
+            self.core.span_resolutions.wait(&*self.core.env.clock, is_written).await;
+        }
+
         if let Some(Step::Committed(ts)) = self.with_leader_draw().await? {
             return Ok(self.committed(ts));
         }

@@ -16,9 +16,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use types::{Datum, SqlError, sqlstate};
 
-/// A statement for a table that another node leads is followed by a rest of so many times its length.
-const REMOTE_REST_FACTOR: u32 = 4;
-
 /// Pause between two looks at the table's parameters.
 const POLL: Duration = Duration::from_secs(1);
 
@@ -226,14 +223,10 @@ impl Pass<'_> {
         let rows = session.rows_of_text(sql).await;
         session.close().await;
 
-        // This node's pace knows nothing of the load on another.
-        let (client, clock) = (self.engine.client(), self.engine.clock());
-        let took = clock.now().since(begun);
+        let client = self.engine.client();
         let route = client.router().lookup(&base::layout::table_span(target.storage).start).await;
-        if route.is_ok_and(|route| route.leader != Some(client.node())) {
-            clock.sleep(took * REMOTE_REST_FACTOR).await;
-        } else if let Some(pause) = self.engine.cleanup_pause.get() {
-            pause(begun).await;
+        if let Some(pause) = self.engine.cleanup_pause.get() {
+            pause(begun, route.is_ok_and(|route| route.leader != Some(client.node()))).await;
         }
         Ok(rows?)
     }

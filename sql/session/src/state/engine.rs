@@ -88,7 +88,7 @@ pub struct Engine {
     /// That of the first databases, if this process sets up the cluster.
     pub first_locale: OnceLock<catalog::Locale>,
     pub sort_peers: OnceLock<Arc<dyn SortPeers>>,
-    /// Pauses after a step of cleanup that has begun at this time, while the node serves statements.
+    /// Pauses after a step of cleanup that has begun at this time, while the node serves statements, or if the step ran on another.
     pub cleanup_pause: OnceLock<CleanupPause>,
     jobs: Arc<Runner>,
     pub(crate) stores: OnceLock<Arc<dyn Stores>>,
@@ -112,7 +112,7 @@ fn without_network() -> SqlError {
     SqlError::not_supported("this process cannot reach other servers")
 }
 
-type CleanupPause = Box<dyn Fn(base::MonoTime) -> base::BoxFuture<'static, ()> + Send + Sync>;
+type CleanupPause = Box<dyn Fn(base::MonoTime, bool) -> base::BoxFuture<'static, ()> + Send + Sync>;
 
 impl Engine {
     /// Knows nothing of the cluster's catalog until [`Engine::open`].

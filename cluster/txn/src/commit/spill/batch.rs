@@ -8,15 +8,12 @@ use base::api::spill::{Boundaries, Sequencing, SpillRequest};
 use base::api::{RangeOp, RangeResponse, TxnAnchor};
 use base::codec::{Needs, Since};
 use base::{KvError, KvResult, Timestamp};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-/// Most batches of a transaction that are under way at the same time.
+/// Most batches of a transaction that are under way at the same time. Their leaders make them give way to short commits.
 pub(super) const AT_ONCE_MAX: usize = 3;
-
-/// Writes of others wait behind those that are under way. If one batch takes longer than this, fewer are.
-const TIME_MAX: Duration = Duration::from_millis(300);
 
 /// How long one request waits for another transaction's lock before it is sent again.
 const LOCK_WAIT: Duration = Duration::from_secs(10);
@@ -51,30 +48,16 @@ impl Batch {
         }
     }
 
-    /// Writes the intents. Then allows one batch fewer at a time if that has taken long, or one more if it was quick.
-    pub(super) async fn write(self: Arc<Self>, at_once: Arc<AtomicUsize>) -> KvResult<()> {
-        let clock = &self.core.env.clock;
-        let begun = clock.now();
-        let result = self.send().await;
-
-        let (took, now) = (clock.now().since(begun), at_once.load(Ordering::Relaxed));
-        if took > TIME_MAX {
-            at_once.store((now - 1).max(1), Ordering::Relaxed);
-        } else if took < TIME_MAX / 2 {
-            at_once.store((now + 1).min(AT_ONCE_MAX), Ordering::Relaxed);
-        }
-        result
-    }
-
-    async fn send(&self) -> KvResult<()> {
-        let (core, txn) = (&self.core, self.anchor.txn);
+    /// Writes the intents.
+    pub(super) async fn write(self: Arc<Self>) -> KvResult<()> {
+        let (batch, core, txn) = (&*self, &self.core, self.anchor.txn);
         let (begun, mut sent) = (core.env.clock.now(), core.oracle.now().await?);
         let ts = *self.ts.get_or_init(|| sent);
         let sending = SendOptions::new(Some(txn), self.limit.min(LOCK_WAIT));
 
         // What was written in the meantime stays as it is when it is sent again.
         let parts = loop {
-            let make = move |entries: &[&Entry], _| self.request(entries, ts, sent);
+            let make = move |entries: &[&Entry], _| batch.request(entries, ts, sent);
             match core.scatter(self.entries.iter().collect(), sending, make).await.complete() {
                 // The leader is new, or a rollback has passed.
                 Err(KvError::SnapshotTooOld { read_ts, .. })

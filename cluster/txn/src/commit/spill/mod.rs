@@ -43,7 +43,6 @@ use large::LargeIntents;
 use rollback::Rollback;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// Once a transaction has spilled, it does so again at this size at the latest.
 const PORTION_BYTES: usize = 4 << 20;
@@ -70,8 +69,6 @@ pub(crate) struct Spilled {
     pub(super) chunk_bytes: usize,
     pending: VecDeque<Pending>,
     rollbacks: Vec<Rollback>,
-    /// How many batches may be under way.
-    at_once: Arc<AtomicUsize>,
     /// A batch has failed, or nobody waits for it any more.
     is_broken: bool,
     watch: Option<Arc<TxnWatch>>,
@@ -416,7 +413,6 @@ impl Txn {
             chunk_bytes: 0,
             pending: VecDeque::new(),
             rollbacks: Vec::new(),
-            at_once: Arc::new(AtomicUsize::new(AT_ONCE_MAX)),
             is_broken: false,
             watch: self.watch.clone(),
             _heartbeats: spawn_heartbeats(core, &record),
@@ -568,12 +564,12 @@ impl Spilled {
                 self.await_rollbacks(|_| true).await?;
 
                 let next = &self.pending[at];
-                if at >= self.at_once.load(Ordering::Relaxed)
+                if at >= AT_ONCE_MAX
                     || self.pending.range(..at).any(|earlier| earlier.cover.meets(&next.cover))
                 {
                     self.settle_oldest().await?;
                 } else {
-                    let written = Box::pin(next.batch.clone().write(self.at_once.clone()));
+                    let written = Box::pin(next.batch.clone().write());
                     self.pending[at].task = Some(Spawned::begin(&*self.core.env.clock, written));
                 }
             }
