@@ -53,6 +53,7 @@ DROP num CASCADE, ADD num bigint DEFAULT 3
 -- New columns.
 ADD extra int DEFAULT 5 NOT NULL CHECK (extra > 0)
 ADD extra serial, ADD UNIQUE (extra, k)
+ADD extra bigint DEFAULT rows_in('$L')
 ADD extra size DEFAULT 9
 ADD extra interval day DEFAULT '30'
 ADD extra size GENERATED ALWAYS AS (num) STORED

@@ -13,6 +13,7 @@ CREATE FUNCTION weight(bigint) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN 
 CREATE FUNCTION weight(varchar) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN length($1); END';
 CREATE FUNCTION weight(text) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN ascii($1); END';
 CREATE FUNCTION year_of(timestamp) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN extract(year FROM $1); END';
+CREATE FUNCTION rows_in(regclass) RETURNS bigint LANGUAGE plpgsql AS $$ DECLARE n bigint; BEGIN EXECUTE 'SELECT count(*) FROM ONLY ' || $1 INTO n; RETURN n; END $$;
 CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
 CREATE EXTENSION postgres_fdw;
 CREATE SERVER far FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '$PORT', dbname 'postgres', updatable 'false');

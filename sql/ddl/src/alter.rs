@@ -69,13 +69,15 @@ impl Ddl<'_> {
         // These take their own locks, and leave tables alone that merely inherit.
         let all = |holds: fn(&AlterTableOperation) -> bool| changes.iter().all(holds);
         if all(|change| matches!(change, AlterTableOperation::FireTrigger(..))) {
+            self.check_unused("ALTER TABLE", &table)?;
             return self.run_steps(alter, table.oid).await;
         }
 
         if !(all(is_rename) && only_defers_foreign_keys(&table))
             || self.tx.firing.contains(&table.oid)
         {
-            self.check_family_settled(&table, alter.only)?;
+            let check = if all(is_rename) { Ddl::check_settled } else { Ddl::check_unused };
+            self.check_family_settled(&table, alter.only, check)?;
         }
         let lock = match all(lets_others_lock_rows) {
             true => TableLock::ShareRowExclusive,
@@ -156,11 +158,16 @@ impl Ddl<'_> {
     }
 
     /// Fails if statements or deferred constraints are not done with the table or those below it.
-    fn check_family_settled(&mut self, table: &Arc<Table>, is_only: bool) -> SqlResult<()> {
+    fn check_family_settled(
+        &mut self,
+        table: &Arc<Table>,
+        is_only: bool,
+        check: fn(&Self, &str, &Table) -> SqlResult<()>,
+    ) -> SqlResult<()> {
         // Tables that inherit from this one change with it, unless the statement says ONLY.
         let mut changed = vec![table.clone()];
         while let Some(table) = changed.pop() {
-            self.check_settled("ALTER TABLE", &table)?;
+            check(self, "ALTER TABLE", &table)?;
             let view = self.view();
             let below = table.children.iter().filter(|_| !is_only);
             changed.extend(below.filter_map(|oid| view.catalog.table(*oid)).cloned());

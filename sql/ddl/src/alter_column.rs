@@ -130,32 +130,40 @@ impl Ddl<'_> {
         let column = inherited.as_ref().unwrap_or(column);
         let view = self.view();
         let assigned = |text: &str| view.assigned_expression(old, text, column.ty);
-        let mut change = NewColumn(match (&column.generated, &column.default, column.sequence) {
+        let value = match (&column.generated, &column.default, column.sequence) {
             (Some(stored), ..) => assigned(&query_text(&view, stored, old)?)?,
             (None, Some(default), _) => assigned(default)?,
             (None, None, Some(sequence)) => view.identity_expression(old, sequence, column.ty)?,
             (None, None, None) => {
                 assigned(default_of_domain(column.ty.oid).as_deref().unwrap_or("NULL"))?
             }
-        });
+        };
 
         // Other sessions read the old rows until the commit, so the new ones get storage of their own.
         let mut table = (**new).clone();
         self.move_storage(&mut table).await?;
         let table = self.replace_table(new, table).await?;
-        self.rewrite(old, &table, &mut change).await
+        self.rewrite(old, &table, &mut NewColumn { value, unfilled: new.clone() }).await
     }
 }
 
 /// Puts the value of a new column behind the others.
-struct NewColumn(RowExpr);
+struct NewColumn {
+    value: RowExpr,
+    /// The table with the column, and with the old rows. A default may look there for a value that is free.
+    unfilled: Arc<Table>,
+}
 
 impl RowChange for NewColumn {
     fn change<'a>(&'a mut self, mut row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a> {
         Box::pin(async move {
-            row.push(self.0.value(&row, txn).await?);
+            row.push(self.value.value(&row, txn).await?);
             Ok(row)
         })
+    }
+
+    fn readable(&self) -> Option<&Arc<Table>> {
+        Some(&self.unfilled)
     }
 }
 

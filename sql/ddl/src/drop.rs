@@ -97,6 +97,7 @@ impl Ddl<'_> {
         self.keep_writers_out_together(&named, catalog::TableLock::Definition).await?;
         for relation in found {
             if let Relation::Table(table) = relation {
+                self.check_unused("DROP TABLE", table)?;
                 self.fence_ancestors(table).await?;
                 self.keep_writers_out_below(table, catalog::TableLock::Definition).await?;
             }

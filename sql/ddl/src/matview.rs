@@ -1,6 +1,7 @@
 //! Materialised views: tables that keep the rows of a query.
 
 use super::Ddl;
+use super::table_facts::is_unpopulated;
 use super::view::columns_of;
 use catalog::{Column, Index, IndexColumn, Materialized, Oid, Table, View};
 use grammar::ast::{CreateView, ObjectName, Query, Statement};
@@ -113,21 +114,28 @@ impl Ddl<'_> {
             false => self.fence(table.oid).await?,
         }
         let old = self.lock_table(table.oid).await?;
+        self.check_unused("REFRESH MATERIALIZED VIEW", &old)?;
         let mut new = (*old).clone();
         self.move_storage(&mut new).await?;
         if let Some(materialized) = &mut new.materialized {
             materialized.is_populated = with_data;
         }
         let new = self.replace_table(&old, new).await?;
-        if with_data {
-            // PostgreSQL compares the old rows with the new ones here, and has another error for
-            // duplicates.
-            self.fill(&new).await.map_err(|error| match is_concurrent {
-                true => duplicate_rows(&new.name, error),
-                false => error,
-            })?;
+        if !with_data {
+            return Ok(());
         }
-        Ok(())
+
+        // A function in the query may read the view. If that had no data, it is empty now.
+        self.begin_rewrite(if is_unpopulated(&old) { &new } else { &old });
+        let filled = self.fill(&new).await;
+        self.end_rewrite();
+
+        // PostgreSQL compares the old rows with the new ones here, and has another error for
+        // duplicates.
+        filled.map(drop).map_err(|error| match is_concurrent {
+            true => duplicate_rows(&new.name, error),
+            false => error,
+        })
     }
 
     async fn check_concurrent(

@@ -83,16 +83,30 @@ impl Ddl<'_> {
     /// What a statement still writes to, and what deferred constraints have yet to look at, must not
     /// change before they are done.
     pub(crate) fn check_settled(&self, command: &str, table: &Table) -> SqlResult<()> {
-        let reason = if self.tx.firing.contains(&table.oid) {
-            "it is being used by active queries in this session"
+        let is_rewritten = self.tx.rewritten.iter().any(|own| own.oid == table.oid);
+        if is_rewritten || self.tx.firing.contains(&table.oid) {
+            Err(in_use(command, table, IS_QUERIED))
         } else if self.tx.deferred.concerns(table.oid) {
-            "it has pending trigger events"
+            Err(in_use(command, table, "it has pending trigger events"))
         } else {
-            return Ok(());
-        };
-        let message = format!("cannot {command} \"{}\" because {reason}", table.name);
-        Err(SqlError::new(sqlstate::OBJECT_IN_USE, message))
+            Ok(())
+        }
     }
+
+    /// Nor may the table of an open cursor: WHERE CURRENT OF would miss its row.
+    pub(crate) fn check_unused(&self, command: &str, table: &Table) -> SqlResult<()> {
+        match self.shared.has_cursor_on(table.oid) {
+            true => Err(in_use(command, table, IS_QUERIED)),
+            false => self.check_settled(command, table),
+        }
+    }
+}
+
+const IS_QUERIED: &str = "it is being used by active queries in this session";
+
+fn in_use(command: &str, table: &Table, reason: &str) -> SqlError {
+    let message = format!("cannot {command} \"{}\" because {reason}", table.name);
+    SqlError::new(sqlstate::OBJECT_IN_USE, message)
 }
 
 fn unknown_kind(name: &str) -> SqlError {

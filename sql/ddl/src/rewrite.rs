@@ -23,6 +23,11 @@ pub(super) trait RowChange: Send {
     fn command(&self) -> Option<LongCommand> {
         None
     }
+
+    /// The table as functions see it meanwhile, if that is not the old one.
+    fn readable(&self) -> Option<&Arc<Table>> {
+        None
+    }
 }
 
 /// A row on its way.
@@ -46,6 +51,29 @@ impl Ddl<'_> {
     /// Copies all rows of a fenced table into the storage of its new descriptor. The columns of
     /// both are the same by position.
     pub(super) async fn rewrite(
+        &mut self,
+        old: &Arc<Table>,
+        new: &Table,
+        change: &mut dyn RowChange,
+    ) -> SqlResult<()> {
+        self.begin_rewrite(change.readable().unwrap_or(old));
+        let copied = self.copy_changed(old, new, change).await;
+        self.end_rewrite();
+        copied
+    }
+
+    /// Until [`Ddl::end_rewrite`], functions of users read this table in place of the unfinished one, and cannot change it.
+    pub(super) fn begin_rewrite(&mut self, readable: &Arc<Table>) {
+        self.tx.rewritten.push(readable.clone());
+        self.tx.changed();
+    }
+
+    pub(super) fn end_rewrite(&mut self) {
+        self.tx.rewritten.pop();
+        self.tx.changed();
+    }
+
+    async fn copy_changed(
         &mut self,
         old: &Arc<Table>,
         new: &Table,

@@ -14,7 +14,7 @@ use sql::state::inputs::Inputs;
 use sql::state::session_state::SessionState;
 use sql::transaction::Transaction;
 use std::sync::Arc;
-use types::SqlResult;
+use types::{SqlResult, sqlstate};
 
 /// DDL for an [`sql::Engine`].
 pub struct Runner;
@@ -37,6 +37,14 @@ impl DdlRunner for Runner {
                 match ddl.statement(statement).await {
                     done if shared.remotes.effects() != remote_effects => return done,
                     Err(_) if ddl.begin_again(changes_version, runs) => runs += 1,
+                    Err(error)
+                        if error.code == sqlstate::OBJECT_IN_USE
+                            && ddl.tx.changes_version == changes_version =>
+                    {
+                        if !Box::pin(ddl.tx.settle_keys(shared)).await? {
+                            return Err(error);
+                        }
+                    }
                     done => return done,
                 }
             }

@@ -81,3 +81,8 @@ pub(super) fn is_computed_from(table: &Table, key: ColumnId, column: ColumnId) -
     let text = own.and_then(|own| own.generated.as_deref());
     text.is_some_and(|text| columns_in(text, table).contains(&column))
 }
+
+/// True for a materialized view WITH NO DATA, which no query can read.
+pub(crate) fn is_unpopulated(table: &Table) -> bool {
+    table.materialized.as_ref().is_some_and(|own| !own.is_populated)
+}

@@ -39,7 +39,7 @@ impl Ddl<'_> {
     async fn fence_truncated(&mut self, tables: &[Arc<Table>]) -> SqlResult<()> {
         for table in tables {
             // A trigger that still writes to the table, or a deferred check, would lose its rows.
-            self.check_settled("TRUNCATE", table)?;
+            self.check_unused("TRUNCATE", table)?;
         }
         let oids: Vec<Oid> = tables.iter().map(|table| table.oid).collect();
         self.fence_together(&oids, TableLock::AccessExclusive, false).await?;

@@ -68,7 +68,7 @@ impl Ddl<'_> {
             return Ok(());
         }
 
-        self.check_settled("CREATE INDEX", &found)?;
+        self.check_unused("CREATE INDEX", &found)?;
         if create.concurrently && self.can_work_concurrently(&found) {
             return Box::pin(self.create_concurrently(create, found.oid)).await;
         }

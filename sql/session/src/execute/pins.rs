@@ -61,6 +61,7 @@ pub(crate) async fn prepare_write(
     }
     for table in &planned.written {
         refuse_materialized(planned, *table)?;
+        refuse_rewritten(transaction, *table)?;
         pin_table(shared, transaction, known, *table).await?;
     }
     for (table, lock) in &planned.read {
@@ -147,6 +148,15 @@ fn tells_snapshot(planned: &CachedPlan) -> bool {
     planned.plan.awaited.iter().any(|awaited| {
         matches!(awaited, plan::physical::Awaited::Call(function) if function.name.ends_with("_current_snapshot"))
     })
+}
+
+/// The new storage would lack what a function writes to the old one.
+fn refuse_rewritten(transaction: &Transaction, table: Oid) -> SqlResult<()> {
+    let Some(table) = transaction.rewritten.iter().find(|own| own.oid == table) else {
+        return Ok(());
+    };
+    let message = format!("cannot write to \"{}\" because it is being rewritten", table.name);
+    Err(SqlError::new(sqlstate::OBJECT_IN_USE, message))
 }
 
 /// Only REFRESH changes the rows of a materialised view.

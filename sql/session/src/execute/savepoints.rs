@@ -36,6 +36,7 @@ impl Savepoint {
             modes: *shared.modes.lock(),
             portal: shared.portals.last(),
             firing: transaction.firing.len(),
+            rewritten: transaction.rewritten.len(),
             transition: transaction.transition.clone(),
         }
     }
@@ -52,6 +53,7 @@ impl Savepoint {
         transaction.changes = self.changes.clone();
         transaction.deferred = self.deferred.clone();
         transaction.firing.truncate(self.firing);
+        transaction.rewritten.truncate(self.rewritten);
         transaction.transition.clone_from(&self.transition);
         *shared.constraints.lock() = self.constraints.clone();
         shared.pending.lock().truncate(self.pending);

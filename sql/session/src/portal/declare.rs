@@ -118,6 +118,7 @@ impl DeclareContext<'_> {
             position: 0,
             has_failed: false,
             current: Some(current),
+            tables: planned.read_tables(),
         }
     }
 

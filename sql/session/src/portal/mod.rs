@@ -46,6 +46,8 @@ pub(crate) struct Portal {
     pub has_failed: bool,
     /// For cursors, the stored rows behind that one.
     pub current: Option<Arc<CursorRow>>,
+    /// For cursors, the tables that their query reads.
+    pub tables: Vec<types::Oid>,
 }
 
 /// `invalid byte sequence for encoding "UTF8"`, with the offending bytes.

@@ -135,6 +135,10 @@ impl HeldBatches {
 }
 
 impl PlannedStatement {
+    pub(crate) fn read_tables(&self) -> Vec<Oid> {
+        self.read.iter().map(|(table, _)| *table).collect()
+    }
+
     /// True if a cache may hand it to later statements.
     pub(crate) fn is_cacheable(&self) -> bool {
         !self.plan.has_large_constant && !self.uses.has_time_constant

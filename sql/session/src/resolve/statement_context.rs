@@ -407,6 +407,11 @@ pub(crate) fn view_at(
         }
     }
 
+    for table in &transaction.rewritten {
+        let old = Some(catalog::Descriptor::Table(table.clone()));
+        view.catalog = Arc::new(view.catalog.with_changes([(&table.oid, &old)]));
+    }
+
     // Values of row types find their fields by the type alone.
     if snapshot.is_some() && transaction.first_catalog.is_some() {
         transaction.uncommitted_types.follow_snapshot(&transaction.changes, &view.catalog);

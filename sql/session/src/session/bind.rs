@@ -119,6 +119,7 @@ impl Session {
             position: 0,
             has_failed: false,
             current: None,
+            tables: Vec::new(),
         })
     }
 

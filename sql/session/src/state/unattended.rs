@@ -65,6 +65,11 @@ impl SessionState {
         self.portals.retain(|portal| portal.number <= last);
     }
 
+    /// True if a cursor is open whose query reads the table.
+    pub fn has_cursor_on(&self, table: Oid) -> bool {
+        self.portals.any(|own| !own.is_held && !own.has_failed && own.tables.contains(&table))
+    }
+
     fn has_rights(&self, catalog: &CatalogSnapshot, role: Oid, of: Oid) -> bool {
         has_rights(catalog, self.database, role, of)
     }

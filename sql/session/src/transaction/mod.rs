@@ -117,6 +117,8 @@ pub struct Transaction {
     pub named_drops: Option<Vec<Address>>,
     /// Tables whose triggers are running, or whose writer calls functions. No DDL may change them.
     pub firing: Vec<Oid>,
+    /// Tables whose new storage is being filled, with the old one. Functions that run meanwhile read that.
+    pub rewritten: Vec<Arc<catalog::Table>>,
     /// The code that runs in it.
     pub calls: CodeStack,
     /// How many blocks of code that handle errors are open.
@@ -155,6 +157,8 @@ pub(crate) struct Savepoint {
     /// The length of [`Transaction::firing`], and the tables of the running trigger. A cancelled statement leaves its own.
     pub firing: usize,
     pub transition: Option<Arc<Transition>>,
+    /// The length of [`Transaction::rewritten`].
+    pub rewritten: usize,
 }
 
 /// Where a session stands between statements.
@@ -221,6 +225,7 @@ impl Transaction {
             transition: None,
             named_drops: None,
             firing: Vec::new(),
+            rewritten: Vec::new(),
             calls: CodeStack::default(),
             guards: 0,
             functions_running: 0,

@@ -370,6 +370,26 @@ pub(crate) async fn set_constraints(
     Ok(())
 }
 
+impl Transaction {
+    /// Ends the deferred checks of those unique and exclusion constraints that hold now; false if there are none. PostgreSQL
+    /// defers a check only for a row that has met a conflict, so the others must not keep DDL out.
+    pub async fn settle_keys(&mut self, shared: &Arc<SessionState>) -> SqlResult<bool> {
+        let violations = [sqlstate::UNIQUE_VIOLATION, sqlstate::EXCLUSION_VIOLATION];
+        let mut has_settled = false;
+
+        for key in self.deferred.key_constraints() {
+            let due = self.deferred.of(|timing| timing.constraint == key);
+            match check(shared, self, due).await {
+                Err(error) if violations.contains(&error.code) => continue,
+                checked => checked?,
+            }
+            self.deferred = self.deferred.of(|timing| timing.constraint != key);
+            has_settled = true;
+        }
+        Ok(has_settled)
+    }
+}
+
 /// Constraints by name: all of that name in the first schema of the search path that has one.
 fn find(view: &StatementContext, name: &ObjectName) -> SqlResult<Vec<Oid>> {
     let parts = names::parts(name);

@@ -43,6 +43,7 @@ impl Transaction {
             exported,
             id,
             firing,
+            rewritten,
             calls,
             functions,
             uncommitted_types,
@@ -73,6 +74,7 @@ impl Transaction {
             && unlocked_tables.is_empty()
             && exported.is_empty()
             && firing.is_empty()
+            && rewritten.is_empty()
             && id.lock().is_none()
             && txn.try_end_reading();
         if has_ended {

@@ -43,7 +43,7 @@ use parents::RemovedKey;
 use plan::physical::WriteTarget;
 use schema::descriptor::{ColumnId, Index, Timing, Trigger};
 use statement_writes::{StatementWrites, join};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use stored::{Spool, StoredEvents, is_large};
 use txn::Txn;
@@ -361,6 +361,16 @@ impl Deferred {
     /// Whether something waits that concerns this table.
     pub fn concerns(&self, table: Oid) -> bool {
         self.events.iter().any(|event| event.concerns(table))
+    }
+
+    /// The unique and exclusion constraints that have something to look at.
+    pub fn key_constraints(&self) -> BTreeSet<Oid> {
+        let events = self.events.iter().flat_map(|event| match &**event {
+            Event::Stored(stored) => stored.templates().collect(),
+            other => vec![other],
+        });
+        let keys = events.filter(|own| matches!(own, Event::Single { .. } | Event::Apart { .. }));
+        keys.map(|event| event.timing().constraint).collect()
     }
 
     /// Whether something waits that calls user-defined code under `session_replication_role = replica`.

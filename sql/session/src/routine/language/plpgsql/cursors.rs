@@ -124,7 +124,9 @@ impl Interpreter<'_> {
             created: self.shared.now_micros(),
         };
 
+        let tables = reading.as_ref().map(|own| own.run.planned.read_tables()).unwrap_or_default();
         let portal = Portal {
+            tables,
             statement: Arc::new(Statement::new("".into(), parsed, Vec::new())),
             params: Arc::new([]),
             formats: Arc::new([]),
