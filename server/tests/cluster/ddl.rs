@@ -2,6 +2,7 @@
 
 use crate::common::{Cluster, PATIENCE, value};
 use crate::http::ask;
+use crate::past::failure;
 use rustix::process::Signal;
 use std::time::{Duration, Instant};
 use tokio_postgres::Client;
@@ -188,4 +189,26 @@ async fn views_that_read_each_other_can_be_locked_and_dropped() {
 
     run(&a, "BEGIN; LOCK v; DROP VIEW v CASCADE; COMMIT").await;
     assert_eq!(failure(&b, "TABLE w").await, "42P01");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_change_of_a_type_finds_the_column_that_another_node_is_adding() {
+    let cluster = Cluster::start(3).await;
+    let (maker, changer) = (cluster.client(0).await, cluster.client(1).await);
+    let types = "CREATE DOMAIN d AS int; CREATE DOMAIN over_d AS d; CREATE TYPE c AS (a int)";
+    run(&maker, types).await;
+
+    for (ty, row, change, code) in [
+        ("d", "-1", "ALTER DOMAIN d ADD CHECK (VALUE > 0)", "23514"),
+        ("over_d", "NULL", "ALTER DOMAIN d SET NOT NULL", "23502"),
+        ("c[]", "ARRAY[ROW(1)::c]", "ALTER TYPE c ALTER ATTRIBUTE a TYPE text", "0A000"),
+    ] {
+        run(&maker, &format!("BEGIN; CREATE TABLE t (x {ty}); INSERT INTO t VALUES ({row})")).await;
+        let impatient = format!("SET lock_timeout = '200ms'; {change}");
+        assert_eq!(failure(&changer, &impatient).await, "55P03", "{change}");
+
+        run(&maker, "COMMIT").await;
+        assert_eq!(failure(&changer, change).await, code, "{change}");
+        run(&maker, "DROP TABLE t").await;
+    }
 }

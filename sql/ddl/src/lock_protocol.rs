@@ -162,6 +162,23 @@ impl Ddl<'_> {
             .collect()
     }
 
+    /// Before the columns of a type are looked for: waits for transactions that add one, also of a type that is made of it.
+    pub(super) async fn fence_type(&mut self, ty: Oid) -> SqlResult<()> {
+        let (view, mut types, mut at) = (self.view(), vec![ty], 0);
+        while let Some(oid) = types.get(at).copied() {
+            at += 1;
+            let parts = view.catalog.object(oid).into_iter().flat_map(Descriptor::parts);
+            for user in parts.chain([oid]).flat_map(|part| view.catalog.referencing(part)) {
+                if matches!(user, Descriptor::Type(_)) && !types.contains(&user.oid()) {
+                    types.push(user.oid());
+                }
+            }
+        }
+
+        types.retain(|oid| self.is_shared(*oid));
+        self.fence_dropped(&types).await
+    }
+
     /// Waits for all that use these objects or have made something depend on them, and keeps new ones out.
     pub(super) async fn fence_dropped(&mut self, objects: &[Oid]) -> SqlResult<()> {
         self.fence_together(objects, TableLock::Definition, false).await?;

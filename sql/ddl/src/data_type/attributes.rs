@@ -51,6 +51,7 @@ impl Ddl<'_> {
         change: &TypeChange,
         cascade: bool,
     ) -> SqlResult<()> {
+        self.fence_type(ty.oid).await?;
         self.check_typed_tables(ty, cascade)?;
         if let TypeChange::DropAttribute { name, .. } = change {
             let (row, name) = ((ty.oid, Address::new(TYPE, ty.oid)), fold(name));

@@ -6,6 +6,7 @@ use crate::columns::is_made_of;
 use crate::constraints::not_null::beside_type;
 use crate::messages::type_in_use;
 use crate::names::free_name;
+use crate::table_facts::is_unpopulated;
 use crate::type_kinds::default_of_domain;
 use binder::{BindContext, Stored, bind_domain_condition};
 use catalog::{DomainBody, DomainCheck, NotNull, NotNullSyntax, Oid, Table, Type, TypeBody};
@@ -164,7 +165,7 @@ impl Ddl<'_> {
             self.check_domain_name_is_free(&ty.name, body, &own.name)?;
 
             // The values that are there were written without this rule.
-            self.check_columns(ty, "value IS NULL", null_found).await?;
+            self.check_columns(ty, "pg_catalog.num_nulls(value) = 1", null_found).await?;
         }
         self.change_domain(ty, |body| {
             (body.is_not_null, body.not_null) =
@@ -372,6 +373,7 @@ impl Ddl<'_> {
         condition: &str,
         violation: impl Fn(&str, &str) -> SqlError,
     ) -> SqlResult<()> {
+        self.fence_type(ty.oid).await?;
         self.check_not_nested(ty)?;
 
         // Beside a value of the domain, a constant would become one, and have to satisfy the very condition.
@@ -380,18 +382,35 @@ impl Ddl<'_> {
             Some(info) => format!("pg_catalog.{}", quote::identifier(&info.name)),
             None => grammar::type_reference(plain, "type"),
         };
+        let collate = self.collation_of_value(ty);
         for (table, column) in self.columns_of(ty.oid) {
             // No other session may write a value under the old conditions while the rows are read,
             // nor later.
             self.fence(table.oid).await?;
+            if is_unpopulated(&table) {
+                continue;
+            }
+
             let sql = format!(
-                "SELECT 1 FROM (SELECT {}::{plain} AS value FROM {}) rows WHERE {condition} LIMIT 1",
+                "SELECT 1 FROM (SELECT {}::{plain}{collate} AS value FROM {}) rows WHERE {condition} LIMIT 1",
                 quote::identifier(&column),
                 self.quoted_in_schema(&table, &table.name),
             );
             self.expect_no_rows(&[table.oid], &sql, |_| violation(&table.name, &column)).await?;
         }
         Ok(())
+    }
+
+    /// The COLLATE clause for VALUE, which has the collation of the base type, whatever the domain and its columns say.
+    fn collation_of_value(&mut self, ty: &Type) -> String {
+        let (view, TypeBody::Domain(body)) = (self.view(), &ty.body) else { return String::new() };
+        match view.collation_by_oid(view.effective_collation(0, body.base.oid)) {
+            Some(own) if own.oid <= types::BUILT_IN_MAX => {
+                format!(" COLLATE pg_catalog.{}", quote::identifier(&own.name))
+            }
+            Some(own) => format!(" COLLATE {}", grammar::type_reference(own.oid, &own.name)),
+            None => String::new(),
+        }
     }
 
     fn add_domain_condition(
