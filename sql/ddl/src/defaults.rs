@@ -5,7 +5,7 @@ use super::Ddl;
 use super::schema::split_schema;
 use catalog::{Oid, Table};
 use grammar::ast::{Expr, Function, ObjectName, UnaryOperator, Value};
-use grammar::type_reference;
+use grammar::{Binding, Bindings, type_reference, with_bindings};
 use plan::CatalogView;
 use sql::common::names::parts;
 use sql::resolve::statement_context::StatementContext;
@@ -51,7 +51,9 @@ impl Ddl<'_> {
             Some(Constant::Objects(text)) => {
                 Some(self.stored_text(&grammar::parse_expression(&text)?, None, ty)?)
             }
-            Some(Constant::Text(text)) => Some(text),
+            Some(Constant::Text(text)) => {
+                Some(with_casts(text, &self.stored_text(expr, None, ty)?))
+            }
             None => {
                 // A literal that has stayed as it was needs its type, or it would be printed as `text`.
                 let text = self.stored_text(expr, None, ty)?;
@@ -61,6 +63,18 @@ impl Ddl<'_> {
             }
         })
     }
+}
+
+/// Gives a constant the casts of users that a stored text is bound to, so that they outlast DROP CAST.
+fn with_casts(constant: String, stored: &str) -> String {
+    let bindings = Bindings::of(stored).unwrap_or_default();
+    let is_cast = |binding: &&Binding| matches!(binding, Binding::Cast { .. });
+    bindings.iter().filter(is_cast).fold(constant, |constant, cast| {
+        let (text, own) = Bindings::split(&constant);
+        let mut own = own.unwrap_or_default();
+        own.add(cast.clone());
+        with_bindings(text.to_owned(), Some(&own))
+    })
 }
 
 /// A generated column is computed from columns that are stored.

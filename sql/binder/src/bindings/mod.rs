@@ -104,9 +104,11 @@ impl Binder<'_> {
 
     /// The user-defined cast between two types that the text sees.
     pub(crate) fn user_cast(&self, from: Oid, to: Oid) -> Option<UserCast> {
+        // The default of a domain was bound to its base type.
+        let plain = |ty| types::plain_type(types::SqlType::new(ty)).oid;
         let bound = self.each_binding().find_map(|binding| match *binding {
             Binding::Cast { source, target, function, context }
-                if (source, target) == (from, to) =>
+                if source == from && plain(target) == plain(to) =>
             {
                 Some(UserCast {
                     context,

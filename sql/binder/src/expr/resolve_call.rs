@@ -282,7 +282,10 @@ impl Binder<'_> {
         // A default of `1.0` for an integer is one by assignment.
         match is_general(ty) {
             true => Ok((bound, ty)),
-            false => Ok((self.assign(bound, SqlType::new(ty), "default")?, ty)),
+            false => {
+                let assign = |binder: &mut Self| binder.assign(bound, SqlType::new(ty), "default");
+                Ok((self.in_stored(text, assign)?, ty))
+            }
         }
     }
 }
