@@ -7,11 +7,12 @@ use super::sequence::{apply_options, new_sequence};
 use super::type_kinds::is_integer_type;
 use super::{Ddl, places};
 use catalog::acl::right;
-use catalog::{Column, Identity, NotNull, Oid, OwnedBy, Sequence, Table};
+use catalog::{Column, Identity, NotNull, Oid, OwnedBy, Sequence, Table, TableKind};
 use grammar::ast::{
-    ColumnDef, ColumnOption, DataType, Expr, Ident, IdentityDef, SequenceOption, Span,
+    ColumnDef, ColumnOption, DataType, Expr, Ident, IdentityDef, ObjectName, SequenceOption, Span,
     TableConstraint,
 };
+use sql::common::missing::missing_relation;
 use sql::common::names::fold;
 use sql::common::place::placed;
 use sql::resolve::stored::next_value_of;
@@ -336,11 +337,11 @@ impl Ddl<'_> {
 
         // Dumps name the sequence of an identity column.
         let given = options.iter().find_map(|option| match option {
-            SequenceOption::Name(name) => Some(name.last()),
+            SequenceOption::Name(name) => Some(name),
             _ => None,
         });
         let name = match given {
-            Some(name) => fold(name),
+            Some(name) => self.sequence_name(table, name).await?,
             None => free_relation_name(&view.catalog, table.schema, taken, parts),
         };
         taken.insert(name.clone());
@@ -365,6 +366,21 @@ impl Ddl<'_> {
             column.default = Some(next_value_of(oid));
         }
         Ok(sequence)
+    }
+
+    /// SEQUENCE NAME, whose schema has to be that of the table.
+    async fn sequence_name(&mut self, table: &Table, name: &ObjectName) -> SqlResult<String> {
+        if let (None, simple) = self.qualified(name)? {
+            return Ok(simple);
+        }
+
+        let (schema, simple) = self.schema_for(name, table.kind == TableKind::Temporary).await?;
+        match schema.oid == table.schema {
+            true => Ok(simple),
+            // PostgreSQL looks for the table in the sequence's schema.
+            false => Err(missing_relation(Some(&schema.name), &table.name)
+                .with_detail("A sequence must be in the same schema as its table.")),
+        }
     }
 }
 

@@ -117,8 +117,14 @@ impl Ddl<'_> {
         engine.counters().give_back(engine.client(), old).await;
 
         let counted = state(&self.view(), old).await?.concat();
-        if let Some(Datum::Int8(last)) = counted.first() {
-            check_restart(*last, new)?;
+        if let [Datum::Int8(last), _, Datum::Bool(is_called)] = counted[..] {
+            check_restart(last, new)?;
+
+            // Draws could take the counter back to used values, where a rollback would leave it.
+            if (new.increment > 0) != (old.increment > 0) || new.cycle && !old.cycle {
+                (new.storage_id, new.first) = (self.new_oid_in(new.schema).await?, None);
+                return self.set_new_counter(new, last, is_called).await;
+            }
         }
         if new.start != old.start {
             new.first = Some(old.first_value());
@@ -140,15 +146,21 @@ impl Ddl<'_> {
         let at = start.unwrap_or(sequence.start);
         check_restart(at, sequence)?;
 
-        // A new counter begins at the sequence's start by itself. No other session knows its number
-        // yet, so it can be set outside of the transaction.
-        if at != sequence.start {
-            let op = base::api::increment::IncrementOp::Set { value: at, is_called: false };
-            let key = catalog::layout::sequence_key(sequence);
-            let set = self.shared.engine.client().increment(key, op).await;
-            set.map_err(|e| self.kv(e))?;
-        }
-        Ok(())
+        // A new counter begins at the sequence's start by itself.
+        if at == sequence.start { Ok(()) } else { self.set_new_counter(sequence, at, false).await }
+    }
+
+    /// No other session knows its number yet, so it can be set outside of the transaction.
+    async fn set_new_counter(
+        &self,
+        sequence: &Sequence,
+        value: i64,
+        is_called: bool,
+    ) -> SqlResult<()> {
+        let op = base::api::increment::IncrementOp::Set { value, is_called };
+        let key = catalog::layout::sequence_key(sequence);
+        let set = self.shared.engine.client().increment(key, op).await;
+        set.map(drop).map_err(|error| self.kv(error))
     }
 
     fn type_option(&mut self, options: &[SequenceOption]) -> SqlResult<Option<SqlType>> {
