@@ -131,6 +131,8 @@ impl Version {
     pub const POSTGIS: Version = Version(9);
     /// The catalog has foreign-data wrappers, servers, user mappings and foreign tables.
     pub const FOREIGN_DATA: Version = Version(9);
+    /// An aggregate keeps its SORTOP.
+    pub const SORT_OPERATORS: Version = Version(9);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);

@@ -95,6 +95,8 @@ pub struct Aggregate {
     pub modify: String,
     /// Stored from cluster version 7 on.
     pub moving: Option<MovingAggregate>,
+    /// SORTOP, 0 without. Stored from cluster version 9 on.
+    pub sort_operator: Oid,
     pub unknown: UnknownFields,
 }
 record!(Aggregate {
@@ -109,6 +111,7 @@ record!(Aggregate {
     9: deserialize,
     10: modify,
     11: moving,
+    12: sort_operator,
 });
 
 /// The functions of an aggregate for window frames that rows also leave.

@@ -287,7 +287,12 @@ impl Places<'_> {
             self.query(&mut function.body, &mut function.sources);
         }
         if let Some(parts) = &mut function.aggregate {
-            self.all([&mut parts.state, &mut parts.step, &mut parts.last]);
+            self.all([
+                &mut parts.state,
+                &mut parts.step,
+                &mut parts.last,
+                &mut parts.sort_operator,
+            ]);
             self.all([&mut parts.combine, &mut parts.serialize, &mut parts.deserialize]);
             if let Some(moving) = &mut parts.moving {
                 self.all([

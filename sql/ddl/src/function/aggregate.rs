@@ -37,6 +37,7 @@ impl Ddl<'_> {
         let returns = last.as_ref().map_or(state, |last| last.returns);
         let moving = self.moving_parts(&said.moving, &parameters, returns)?;
         let others = self.parallel_parts(&said, state)?;
+        let sort_operator = self.sort_operator(said.sort_operator, &inputs)?;
 
         // What is not supported here comes after all errors that PostgreSQL has, too.
         if let Some(refused) = said.refused {
@@ -64,6 +65,7 @@ impl Ddl<'_> {
                 initial: said.initial.map(str::to_owned),
                 modify: said.modify.map(String::from).unwrap_or_default(),
                 moving,
+                sort_operator,
                 ..others
             }),
             ..Function::default()
@@ -71,6 +73,29 @@ impl Ddl<'_> {
 
         function.header.dependencies = function.aggregate.iter().flat_map(needs_of_parts).collect();
         self.keep_aggregate(function, create.or_replace).await
+    }
+
+    /// The operator of SORTOP. Dumps show it; no plan uses it.
+    fn sort_operator(&mut self, value: Option<&AggregateValue>, inputs: &[Oid]) -> SqlResult<Oid> {
+        let Some(value) = value else { return Ok(0) };
+        let [ty] = *inputs else {
+            return Err(invalid(
+                "sort operator can only be specified for single-argument aggregates",
+            ));
+        };
+
+        let quoted =
+            || ObjectName::from(vec![Ident::new(value.text.as_deref().unwrap_or_default())]);
+        let name = value.operator.clone().unwrap_or_else(quoted);
+        let (schema, symbol) = self.qualified(&name)?;
+        let built_in = functions::operator(&symbol, ty, ty);
+        let oid = match built_in.filter(|_| reaches_built_in(schema.as_deref())) {
+            Some(operator) => operator.oid,
+            None => self.operator_named(&name, (ty, ty))?.oid,
+        };
+
+        let active = self.shared.engine.client().active_version();
+        Ok(if active >= base::Version::SORT_OPERATORS { oid } else { 0 })
     }
 
     /// The options of the statement. Warnings about unknown ones come before any error.
@@ -187,6 +212,7 @@ struct RawOptions<'a> {
     /// FINALFUNC_MODIFY as `aggfinalmodify` has it.
     modify: Option<char>,
     moving: MovingOptions<'a>,
+    sort_operator: Option<&'a AggregateValue>,
     /// FINALFUNC_EXTRA and HYPOTHETICAL, which only ordered-set aggregates of C functions need.
     refused: Option<&'static str>,
 }
@@ -266,8 +292,9 @@ fn said<'a>(
             "msspace" => out.moving.has_space = true,
             "finalfunc_extra" if is_on => out.refused = Some("FINALFUNC_EXTRA"),
             "hypothetical" if is_on => out.refused = Some("HYPOTHETICAL"),
+            "sortop" => out.sort_operator = Some(value),
             // They make it quicker, and change no result.
-            "sortop" | "sspace" | "finalfunc_extra" | "mfinalfunc_extra" | "hypothetical" => {}
+            "sspace" | "finalfunc_extra" | "mfinalfunc_extra" | "hypothetical" => {}
             other => warn(format!("aggregate attribute \"{other}\" not recognized")),
         }
     }

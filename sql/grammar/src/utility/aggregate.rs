@@ -25,6 +25,8 @@ pub struct CreateAggregate {
 pub struct AggregateValue {
     /// As the name of a function.
     pub name: Option<ObjectName>,
+    /// As the name of an operator.
+    pub operator: Option<ObjectName>,
     /// As a type.
     pub ty: Option<DataType>,
     /// As text, without the quotes of a string; nothing if there is no value.
@@ -73,6 +75,7 @@ pub(super) fn option(parser: &mut Parser<'_>) -> Parsed<(Ident, AggregateValue)>
     let mut value = AggregateValue {
         ty: ahead(parser, |parser| parser.parse_data_type())?,
         name: ahead(parser, |parser| parser.function_name())?,
+        operator: ahead(parser, super::operator::qualified)?,
         ..AggregateValue::default()
     };
 

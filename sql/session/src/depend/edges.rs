@@ -202,6 +202,9 @@ impl Edges<'_> {
             for part in [parts.combine, parts.serialize, parts.deserialize] {
                 self.calls(own, part);
             }
+            if parts.sort_operator > types::BUILT_IN_MAX {
+                self.add(own, Normal, Address::new(OPERATOR, parts.sort_operator));
+            }
         }
         if function.is_sql_body {
             self.keys_in(own, &function.body);

@@ -22,6 +22,7 @@ source! {
         aggmfinalmodify => letter(pair.1.moving.as_ref().and_then(|own| own.modify.chars().next()).unwrap_or('r')),
         aggmtranstype => id(pair.1.moving.as_ref().map_or(0, |own| own.state)),
         aggminitval => opt_text(pair.1.moving.as_ref().and_then(|own| own.initial.as_deref())),
+        aggsortop => id(pair.1.sort_operator),
         aggtranstype => id(pair.1.state),
         agginitval => opt_text(pair.1.initial.as_deref()),
     }
