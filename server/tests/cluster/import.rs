@@ -72,6 +72,8 @@ const AWKWARD: &str = "CREATE ROLE app; REVOKE CONNECT ON DATABASE shop FROM PUB
     ALTER TABLE t ADD CONSTRAINT later CHECK (id > 1) NOT VALID; COMMENT ON CONSTRAINT later ON t IS 'new rows';
     ALTER DOMAIN small ADD CHECK (VALUE < 10) NOT VALID;
     CREATE MATERIALIZED VIEW m AS SELECT plus(id) FROM t WHERE id < 3;
+    CREATE FUNCTION total() RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT sum(plus) FROM public.m); END';
+    CREATE MATERIALIZED VIEW earlier AS SELECT total();
     CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int PRIMARY KEY REFERENCES parent) PARTITION BY RANGE (id);
     CREATE TABLE rest PARTITION OF child DEFAULT; INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1);
     CREATE TABLE late (u int UNIQUE DEFERRABLE); CREATE TABLE bare (); INSERT INTO bare DEFAULT VALUES;
@@ -94,7 +96,7 @@ async fn what_the_check_accepts_arrives_unchanged() {
     succeeds(&ends.args(&["--cut-over", "--recopy", "public.derived"]));
 
     assert_eq!(dump(&ends.to), dump(&ends.from));
-    let facts = "SELECT min(v) FROM t; SELECT sum(plus) FROM m; SELECT datconnlimit, datacl FROM pg_database WHERE datname = 'shop'";
+    let facts = "SELECT min(v) FROM t; SELECT sum(plus) FROM m; TABLE earlier; SELECT datconnlimit, datacl FROM pg_database WHERE datname = 'shop'";
     assert_eq!(rows(&ends.target().await, facts).await, rows(&ends.source, facts).await);
     assert_eq!(value(&ends.source, LEFTOVERS).await, "0");
 }

@@ -4,7 +4,7 @@ use super::{Import, NAME, RELATIONS, dump};
 use crate::exit::{Failure, print_line};
 use crate::remote::{identifier, literal};
 use std::collections::BTreeSet;
-use types::SqlResult;
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Import {
     pub(super) async fn cut_over(&mut self) -> Result<(), Failure> {
@@ -32,12 +32,10 @@ impl Import {
         self.target.query("COMMIT").await?;
 
         let sequences = self.set_sequences().await?;
-        for view in self.filled_views().await? {
-            match self.refresh(&view).await {
-                Err(failure) if self.skips_unsupported => {
-                    print_line(&format!("unsupported: {failure}"))
-                }
-                other => other?,
+        for failure in self.refresh_views(false).await? {
+            match self.skips_unsupported {
+                true => print_line(&format!("unsupported: {failure}")),
+                false => return Err(failure),
             }
         }
         self.complete_definitions().await?;
@@ -145,7 +143,7 @@ impl Import {
     }
 
     /// `pg_dump` has made each view after those that it reads.
-    pub(super) async fn filled_views(&mut self) -> SqlResult<Vec<String>> {
+    async fn filled_views(&mut self) -> SqlResult<Vec<String>> {
         let filled = self
             .source
             .column(&format!("SELECT {NAME} FROM {RELATIONS} AND relkind = 'm' AND relispopulated"))
@@ -157,13 +155,48 @@ impl Import {
         Ok(views.into_iter().filter(|name| filled.contains(name)).collect())
     }
 
-    pub(super) async fn refresh(&mut self, view: &str) -> Result<(), Failure> {
+    /// Answers why some materialized views cannot be refreshed. A view may read a later one through a function, so those
+    /// that meet one without data are tried again. `is_in_block`: of a transaction, which an error must not end.
+    pub(super) async fn refresh_views(&mut self, is_in_block: bool) -> SqlResult<Vec<Failure>> {
+        // An earlier cut-over may have left older rows.
+        let (mut views, mut failures) = (self.filled_views().await?, Vec::new());
+        for view in &views {
+            self.target.query(&format!("REFRESH MATERIALIZED VIEW {view} WITH NO DATA")).await?;
+        }
+
+        loop {
+            let (count, mut waiting) = (views.len(), Vec::new());
+            for view in std::mem::take(&mut views) {
+                let Some(error) = self.refresh(&view, is_in_block).await? else { continue };
+                let message =
+                    format!("materialized view {view} cannot be refreshed: {}", error.message);
+                if error.code == sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE {
+                    views.push(view);
+                    waiting.push(Failure::new(message));
+                } else {
+                    failures.push(Failure::new(message));
+                }
+            }
+            if views.len() == count {
+                failures.extend(waiting);
+                return Ok(failures);
+            }
+        }
+    }
+
+    /// Answers the error of REFRESH.
+    async fn refresh(&mut self, view: &str, is_in_block: bool) -> SqlResult<Option<SqlError>> {
         // It runs as the view's owner, to whom policies apply.
         let statement = format!(
             "SET row_security = on; REFRESH MATERIALIZED VIEW {view}; SET row_security = off"
         );
-        self.target.query(&statement).await.map(drop).map_err(|error| {
-            Failure::new(format!("materialized view {view} cannot be refreshed: {}", error.message))
-        })
+        if !is_in_block {
+            return Ok(self.target.query(&statement).await.err());
+        }
+
+        self.target.query("SAVEPOINT trial").await?;
+        let refusal = self.try_out(&statement).await?;
+        self.target.query("RELEASE trial").await?;
+        Ok(refusal)
     }
 }

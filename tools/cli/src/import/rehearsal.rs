@@ -47,8 +47,8 @@ impl Import {
         if let Some(line) = self.compare().await?.1.first() {
             return Err(Failure::new(format!("rows would change in the move: {line}")));
         }
-        for view in self.filled_views().await? {
-            self.refresh(&view).await?;
+        if let Some(failure) = self.refresh_views(true).await?.into_iter().next() {
+            return Err(failure);
         }
         self.source.query("ROLLBACK").await?;
         Ok(())
