@@ -76,6 +76,7 @@ async fn an_ordinary_role_needs_a_password_that_is_asked_for() {
         ("ALTER USER MAPPING FOR app SERVER far OPTIONS (password_required 'false')", "42501"),
         ("ALTER USER MAPPING FOR app SERVER far OPTIONS (SET user 'postgres'); TABLE t", "2F003"),
         ("CREATE FOREIGN DATA WRAPPER own HANDLER postgres_fdw_handler", "42501"),
+        ("BEGIN; TABLE t; PREPARE TRANSACTION 'far'", "0A000"),
     ] {
         assert_eq!(failure(app, sql).await, code, "{sql}");
     }

@@ -23,7 +23,6 @@ use sql::common::quote;
 use sql::depend::{
     Address, FUNCTION, Graph, POLICY, PUBLISHED_TABLE, RELATION, RULE, TRIGGER, describe,
 };
-use sql::resolve::statement_context::StatementContext;
 use sql::resolve::stored;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -326,9 +325,8 @@ impl Ddl<'_> {
                 TRIGGER => "in a trigger definition",
                 POLICY => "in a policy definition",
                 FUNCTION => "by a function or procedure",
-                PUBLISHED_TABLE if has_filter(&view, reader.oid, column) => {
-                    "by a publication WHERE clause"
-                }
+                // PostgreSQL has these words for a list of columns too.
+                PUBLISHED_TABLE => "by a publication WHERE clause",
                 _ => continue,
             };
 
@@ -465,15 +463,6 @@ impl Ddl<'_> {
 pub(super) fn resolves_alike(one: &str, other: &str) -> bool {
     let (one, other) = (References::of(one), References::of(other));
     (one.functions, one.operators) == (other.functions, other.operators)
-}
-
-/// True if the filter of a publication's entry reads the column.
-fn has_filter(view: &StatementContext, entry: Oid, column: &Column) -> bool {
-    let filter = view
-        .catalog
-        .get::<catalog::PublishedTable>(entry)
-        .and_then(|entry| entry.filter.as_deref());
-    filter.is_some_and(|filter| grammar::referenced_columns(filter).contains(&column.attnum))
 }
 
 fn default_not_assignable(column: &Column) -> SqlError {

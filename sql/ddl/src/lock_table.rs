@@ -76,6 +76,10 @@ fn tables_of(view: &StatementContext, found: Relation, needed: u32) -> SqlResult
     let refusal =
         |kind: &str, name: &str| unsupported_for(kind, format!("cannot lock relation \"{name}\""));
 
+    if matches!(&found, Relation::Table(table) if table.is_foreign()) {
+        return Err(refusal("foreign tables", found.name()));
+    }
+
     // Concurrent replacements can make views read each other.
     let (mut open, mut seen, mut tables) = (vec![found], BTreeSet::new(), Vec::new());
     while let Some(next) = open.pop() {

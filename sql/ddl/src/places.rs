@@ -67,6 +67,13 @@ impl Ddl<'_> {
             return Err(SqlError::not_supported(message));
         }
 
+        if let Some(index) =
+            found.and_then(|oid| table.index_by_oid(oid)).filter(|own| !own.is_valid())
+        {
+            let message = format!("cannot cluster on invalid index \"{}\"", index.name);
+            return Err(SqlError::not_supported(message));
+        }
+
         // A table has at most one clustered index.
         table.indexes.iter_mut().for_each(|i| i.is_clustered = found == Some(i.oid));
         Ok(())

@@ -175,6 +175,7 @@ fn check_relation(relation: &Relation) -> SqlResult<()> {
         Relation::Table(table) if table.materialized.is_some() => {
             return Err(SqlError::not_supported("rules on materialized views are not supported"));
         }
+        Relation::Table(table) if table.is_foreign() => "foreign tables",
         Relation::Table(_) | Relation::View(_) => return Ok(()),
         Relation::Sequence(_) => "sequences",
         Relation::Index(..) => "indexes",

@@ -158,6 +158,8 @@ fn check_can_prepare(shared: &Arc<SessionState>, transaction: &Transaction) -> S
         "has operated on temporary objects"
     } else if !cursors::to_hold(shared).is_empty() {
         "has created a cursor WITH HOLD"
+    } else if shared.remotes.has_read() {
+        "has operated on postgres_fdw foreign tables"
     } else if !transaction.exported.is_empty() {
         "has exported snapshots"
     } else if !shared.pending.lock().is_empty() {

@@ -44,6 +44,10 @@ impl Remotes {
         self.mapped.lock().values().any(|own| own.is_in_use())
     }
 
+    pub(crate) fn has_read(&self) -> bool {
+        self.has_read.load(Ordering::Relaxed)
+    }
+
     /// The transaction has ended, and so do its remote ones.
     pub(crate) fn end_transaction(&self) {
         if self.has_read.load(Ordering::Relaxed) {
