@@ -39,6 +39,19 @@ ALTER TABLE t RENAME a TO b;
 --   ShardDB:    ERROR:  55006
 ROLLBACK;
 
+-- | ALTER TABLE, TRUNCATE or DROP in a function or loop, while the calling query only reads the table | is refused (55006) | is done; the query goes on with the old rows |
+CREATE TABLE t AS SELECT 1 AS a;
+DO $$ DECLARE r record; BEGIN FOR r IN SELECT * FROM t LOOP TRUNCATE t; END LOOP; END $$;
+--   PostgreSQL: ERROR:  55006
+--   ShardDB:    (no output)
+
+-- | a write to a table by a function that its rewrite calls | is lost | is refused (55006) |
+CREATE TABLE t AS SELECT 1 AS a;
+CREATE FUNCTION f() RETURNS int LANGUAGE plpgsql AS 'BEGIN INSERT INTO t VALUES (2, 2); RETURN 1; END';
+ALTER TABLE t ADD b int DEFAULT f();
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  55006
+
 -- | the sequence that LIKE … INCLUDING IDENTITY makes | is `bigint` | has the column's type, and the same limits |
 CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY); CREATE TABLE u (LIKE t INCLUDING IDENTITY);
 SELECT data_type, max_value FROM pg_sequences WHERE sequencename = 'u_id_seq';
