@@ -61,9 +61,9 @@ impl Step for ValuesOp {
                 } else {
                     BATCH_ROWS
                 };
-                if most > 1 {
+                if !cx.state.is_paced(node.id) && self.given.is_multiple_of(BATCH_ROWS) {
                     crate::write::expect_values(
-                        rows.iter().skip(self.given).take(most).flatten(),
+                        rows.iter().skip(self.given).take(BATCH_ROWS).flatten(),
                         1,
                         cx,
                     );

@@ -56,7 +56,7 @@ pub struct Plan {
     pub hides_writes: bool,
     /// A WITH query writes, so the plan has to run to its end.
     pub writes_aside: bool,
-    /// It writes, and calls functions of users that see for each row what was done to those before it.
+    /// It writes, and calls functions that see for each row what was done to those before it.
     pub row_by_row: bool,
     /// By the numbers of the operators. Empty if nothing in the plan has an effect.
     pub pace: Vec<Pace>,

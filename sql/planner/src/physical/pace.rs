@@ -176,30 +176,15 @@ impl Pacer<'_> {
 
     fn calls_of(&self, node: &PhysicalPlan) -> Calls {
         let mut found = Calls::default();
-        let exprs: Vec<&Expr> = match &node.op {
-            Op::Scan(scan) => scan.local_filter.iter().collect(),
-            Op::Values { rows } => rows.iter().flatten().collect(),
-            Op::Filter { predicate, .. } => vec![predicate],
-            Op::Project { exprs, .. } => exprs.iter().collect(),
-            Op::Window { calls, .. } => {
-                calls.iter().flat_map(|call| call.args.iter().chain(&call.filter)).collect()
-            }
-            Op::Aggregate(plan) => plan.calls.iter().flat_map(|call| &call.direct).collect(),
-            Op::MergeJoin(join) => join.residual.iter().collect(),
-            Op::NestedLoop(join) => join.on.iter().collect(),
-            Op::LookupJoin(join) => join.right.local_filter.iter().collect(),
-            Op::Function { source, args, .. } => {
-                found.effects += usize::from(is_changing(source));
-                args.iter().collect()
-            }
+        match &node.op {
+            Op::Function { source, .. } => found.effects += usize::from(is_changing(source)),
             Op::ProjectSet { calls, .. } => {
                 found.effects += calls.iter().filter(|(source, _)| is_changing(source)).count();
-                calls.iter().flat_map(|(_, args)| args).collect()
             }
-            _ => Vec::new(),
-        };
+            _ => {}
+        }
 
-        for expr in exprs {
+        for expr in exprs_of(node) {
             expr.visit(&mut |part| match &part.kind {
                 ExprKind::Awaited { at, .. } => {
                     found.effects += usize::from(self.awaited[*at].is_volatile());
@@ -213,5 +198,26 @@ impl Pacer<'_> {
             });
         }
         found
+    }
+}
+
+/// The expressions of an operator that may have effects. Those of writes are not among them.
+pub(super) fn exprs_of(node: &PhysicalPlan) -> Vec<&Expr> {
+    match &node.op {
+        Op::Scan(scan) => scan.local_filter.iter().collect(),
+        Op::Values { rows } => rows.iter().flatten().collect(),
+        Op::Filter { predicate, .. } => vec![predicate],
+        Op::Project { exprs, .. } => exprs.iter().collect(),
+        Op::Window { calls, .. } => {
+            calls.iter().flat_map(|call| call.args.iter().chain(&call.filter)).collect()
+        }
+        Op::Aggregate(plan) => plan.calls.iter().flat_map(|call| &call.direct).collect(),
+
+        Op::MergeJoin(join) => join.residual.iter().collect(),
+        Op::NestedLoop(join) => join.on.iter().collect(),
+        Op::LookupJoin(join) => join.right.local_filter.iter().collect(),
+        Op::Function { args, .. } => args.iter().collect(),
+        Op::ProjectSet { calls, .. } => calls.iter().flat_map(|(_, args)| args).collect(),
+        _ => Vec::new(),
     }
 }
