@@ -63,7 +63,7 @@ pub use deparse::definition::{
 };
 pub use deparse::rule::{print_body_statement, print_rule_text};
 pub use dml::{
-    BoundRule, RuleOf, bind_leaf, bind_rule, rows_of, shown_relation, updatable_columns,
+    BoundRule, RuleOf, bind_leaf, bind_rule, event_of, rows_of, shown_relation, updatable_columns,
 };
 pub use domain::{
     DOMAIN_DEPTH_MAX, bind_domain_condition, check_domain_value, parts_of_domain_condition,

@@ -72,6 +72,7 @@ impl Binder<'_> {
             let assigned = self.assignments(assignments, written, &scope)?;
             let (new, values) = self.changed_row(written, &old, &assigned)?;
             computed = values;
+            self.compute_where_read(&mut computed);
             items = vec![seen_as("old", &old), new];
         }
 

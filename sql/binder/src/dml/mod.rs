@@ -35,6 +35,7 @@ pub(crate) use result_relation::ResultRelation;
 pub(crate) use returning::RowImage;
 pub use routes::bind_leaf;
 pub(crate) use rule::Exception;
+pub use rule::event_of;
 pub(crate) use rule_rows::{RuleRows, for_each_given, given_items, rule_table};
 pub use simple_view::{rows_of, shown_relation, updatable_columns};
 

@@ -499,7 +499,7 @@ fn reads_rows(text: &Condition) -> bool {
 }
 
 /// The event that a statement is for others.
-fn event_of(statement: &Statement) -> Option<RuleEvent> {
+pub fn event_of(statement: &Statement) -> Option<RuleEvent> {
     let dml = match statement {
         Statement::Dml(dml) => dml,
         Statement::Query(query) if let SetExpr::Dml(dml) = &*query.body => dml,

@@ -9,10 +9,12 @@ use crate::Binder;
 use crate::make::with_ctes;
 use crate::query::{cross, with_columns};
 use crate::scope::{Item, Scope};
+use crate::virtual_columns::{Substitutes, substitute};
 use grammar::ast;
 use plan::catalog_view::Relation;
-use plan::expr::ColId;
+use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::LogicalPlan;
+use plan::volatility::has_volatile;
 use schema::{Column, Table};
 use std::sync::Arc;
 use types::SqlResult;
@@ -118,8 +120,27 @@ impl Binder<'_> {
         let (item, ids) = self.new_row(written)?;
 
         // The values become columns, which the action reads as `new`.
-        let rel = with_columns(input, ids.into_iter().zip(values).collect());
+        let mut columns: Vec<_> = ids.into_iter().zip(values).collect();
+        self.compute_where_read(&mut columns);
+        let rel = with_columns(input, columns);
         Ok(RuleRows { rel: with_ctes(rel, ctes), items: vec![item] })
+    }
+
+    /// Makes volatile columns of `new` virtual: an action that does not read `new.id` draws no value for it.
+    pub(super) fn compute_where_read(&mut self, columns: &mut [(ColId, Expr)]) {
+        let is_subquery = |part: &Expr| matches!(part.kind, ExprKind::Subquery(_));
+        let mut volatile = Substitutes::new();
+        for (id, value) in columns {
+            if has_volatile(value) && !value.any(&is_subquery) {
+                let mut value = std::mem::replace(value, Expr::null(value.ty));
+                substitute(&mut value, &self.virtual_columns);
+                volatile.insert(*id, value);
+            }
+        }
+
+        // Generated columns may read them.
+        self.virtual_columns.values_mut().for_each(|value| substitute(value, &volatile));
+        self.virtual_columns.extend(volatile);
     }
 
     /// Columns for the values of a new row, by position; reading them needs no privilege.

@@ -7,7 +7,7 @@ use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use binder::BindContext;
-use catalog::descriptor::{ForeignKey, ForeignKeyAction};
+use catalog::descriptor::{ForeignKey, ForeignKeyAction, RuleEvent};
 use catalog::key_comparison::KeyComparison;
 use catalog::{Descriptor, Index, Object, Oid, Table, Timing, Trigger};
 use executor::host::ConstraintStatement;
@@ -101,6 +101,8 @@ pub(crate) fn action_text(
         None => Err(SqlError::internal(format!("foreign key \"{}\" lacks a column", key.name))),
     };
 
+    check_rules(view, action)?;
+
     // Partitions are checked after pruning.
     if !child.is_partitioned() {
         check_published(view, child.oid, *change != Change::Delete)?;
@@ -155,6 +157,30 @@ pub(crate) fn action_text(
         _ => for_keys(&refers_to, " OR "),
     };
     Ok((format!("{verb} WHERE {condition}"), declared.repeat(*keys)))
+}
+
+/// Fails if rules turn an action into another command, or into none: the rows would stay without their parent.
+fn check_rules(view: &StatementContext, action: &Action<'_>) -> SqlResult<()> {
+    let event = if action.change == Change::Delete { RuleEvent::Delete } else { RuleEvent::Update };
+    let rules = action.child.rules.iter();
+    let mut rules = rules.filter(|rule| {
+        rule.event == event && rule.is_instead && rule.firing.fires(view.is_replica())
+    });
+    let is_replaced = rules.clone().any(|rule| rule.condition.is_none());
+
+    let is_alike = |sql: &str| {
+        grammar::parse_statement(sql).is_ok_and(|own| binder::event_of(&own) == Some(event))
+    };
+    if !is_replaced || rules.any(|rule| rule.actions.iter().any(|own| is_alike(&own.query))) {
+        return Ok(());
+    }
+
+    let message = format!(
+        "referential integrity query on \"{}\" from constraint \"{}\" on \"{}\" gave unexpected result",
+        action.parent.name, action.key.name, action.child.name
+    );
+    let hint = "This is most likely due to a rule having rewritten the query.";
+    Err(SqlError::new(sqlstate::INTERNAL_ERROR, message).with_hint(hint))
 }
 
 /// Operands for the columns of a foreign key, in the types in which it compares them. `=` alone might cast the other side.
