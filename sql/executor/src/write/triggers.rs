@@ -272,13 +272,15 @@ async fn note_each(
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
     let Some(triggers) = &target.triggers else { return Ok(()) };
-    let width = target.table.columns.len();
+    let (width, is_replica) = (target.table.columns.len(), cx.state.host.is_replica());
     for (old, new) in written {
         let system = system_columns::after(target, (old.as_deref(), new.as_deref()), cx)?;
         for (at, trigger, condition) in
             triggers_at(triggers, target, TriggerTiming::After, true, trigger_op)
         {
-            if !holds(trigger, condition, old.as_deref(), new.as_deref(), width, cx).await? {
+            if !trigger.firing.fires(is_replica)
+                || !holds(trigger, condition, old.as_deref(), new.as_deref(), width, cx).await?
+            {
                 continue;
             }
 
@@ -323,7 +325,9 @@ async fn note_statement(
     for (number, trigger, condition) in
         triggers_at(triggers, target, TriggerTiming::After, false, trigger_op)
     {
-        if holds(trigger, condition, None, None, width, cx).await? {
+        if trigger.firing.fires(cx.state.host.is_replica())
+            && holds(trigger, condition, None, None, width, cx).await?
+        {
             let (target, tables) = (target.clone(), tables.clone());
             let (event, old, new, system) = (trigger_op.event, None, None, None);
             let role = queued_role(false, cx);

@@ -103,8 +103,10 @@ pub async fn fire(
     txn: &mut dyn TxnOwner,
 ) -> Result<Option<Arc<Record>>, ExecError> {
     let shared = &view.shared;
-    // The row goes on as if the trigger had returned it.
-    if !firing.trigger.firing.fires(view.is_replica()) {
+    // The row goes on as if the trigger had returned it. For an AFTER trigger, the role at the time of the write has decided.
+    if firing.trigger.timing != catalog::TriggerTiming::After
+        && !firing.trigger.firing.fires(view.is_replica())
+    {
         return Ok(firing.new.clone().or_else(|| firing.old.clone()));
     }
 
