@@ -23,10 +23,6 @@ pub(super) type Field = Option<Vec<u8>>;
 
 impl BinaryRows {
     pub(super) fn push(&mut self, data: &[u8]) -> SqlResult<()> {
-        // Nothing is read behind the trailer.
-        if self.is_ended {
-            return Ok(());
-        }
         self.buffer.drain(..self.start);
         self.start = 0;
         check_length(self.buffer.len() + data.len())?;
@@ -36,6 +32,10 @@ impl BinaryRows {
 
     /// The next whole row, `None` when more data is needed or the trailer was met.
     pub(super) fn next(&mut self, columns: usize, is_last: bool) -> SqlResult<Option<Vec<Field>>> {
+        // Of two files that were joined, the second would be lost.
+        if self.is_ended && self.start < self.buffer.len() {
+            return Err(bad_format("received copy data after EOF marker"));
+        }
         if self.is_ended {
             return Ok(None);
         }
@@ -45,6 +45,7 @@ impl BinaryRows {
 
         // A message of the client may end inside of a row.
         match self.read_row(columns)? {
+            Some(None) => self.next(columns, is_last),
             Some(row) => Ok(row),
             None if is_last && self.start < self.buffer.len() => {
                 Err(bad_format("unexpected EOF in COPY data"))
@@ -97,7 +98,7 @@ impl BinaryRows {
         // The trailer has -1 in the place of the number of fields.
         if count == -1 {
             self.is_ended = true;
-            self.start = self.buffer.len();
+            self.start = at;
             return Ok(Some(None));
         }
 
