@@ -160,9 +160,3 @@ SELECT setseed(0.5);
 SELECT round(random()::numeric, 4);
 --   PostgreSQL: 0.9852
 --   ShardDB:    0.9544
-
--- | `EXCEPTION WHEN query_canceled` | catches a cancel request or a statement timeout | does not: these always end the statement |
-SET statement_timeout = 200;
-DO $$ BEGIN PERFORM pg_sleep(60); EXCEPTION WHEN query_canceled THEN NULL; END $$;
---   PostgreSQL: (no output)
---   ShardDB:    ERROR:  57014

@@ -35,6 +35,12 @@ impl Condition {
         }
     }
 
+    /// Whether it is `query_canceled`, or the class of that.
+    pub fn fits_cancel(&self) -> bool {
+        let fits = |code: &SqlState| matches!(code.0, "57014" | "57000");
+        matches!(self, Condition::Codes(codes) if codes.iter().any(fits))
+    }
+
     /// The condition of a name.
     pub(super) fn named(name: &str) -> SqlResult<Condition> {
         if name == "others" {

@@ -9,7 +9,7 @@ use functions::with_waiter;
 use futures::task::AtomicWaker;
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
-use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU8, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::{Poll, Waker};
 use std::time::Duration;
@@ -45,6 +45,8 @@ pub struct CancelToken {
     next_client_check: AtomicU64,
     /// The intervals of grace that this message has begun.
     grace_used: AtomicU8,
+    /// How many open blocks of code handle 57014.
+    catchers: AtomicU32,
     /// A request holds for all later messages too.
     is_sticky: bool,
 }
@@ -139,6 +141,14 @@ impl CancelToken {
         let _ = self.request.fetch_update(Ordering::AcqRel, Ordering::Acquire, forget);
         self.clear_deadline();
         self.next_client_check.store(0, Ordering::Relaxed);
+    }
+
+    /// A handler has caught the cancel request or the timeout. Each comes only once.
+    pub(crate) fn caught(&self, clock: &dyn Clock) {
+        let _ = self.request.compare_exchange(CANCEL, RUNNING, Ordering::AcqRel, Ordering::Acquire);
+        if self.deadline.load(Ordering::Relaxed) <= clock.now().0 {
+            self.clear_deadline();
+        }
     }
 
     /// The session is over. What has ended its last statement must not end its clean-up.
@@ -271,6 +281,25 @@ pub(crate) async fn interruptible<T>(
     until_cancelled(token, clock, work).await
 }
 
+/// Runs code whose handler catches 57014. A cancel request or a timeout ends this code, and not the whole statement.
+pub(crate) async fn catchable<T>(
+    shared: &SessionState,
+    work: impl Future<Output = SqlResult<T>>,
+) -> SqlResult<T> {
+    struct Catcher<'a>(&'a AtomicU32);
+    impl Drop for Catcher<'_> {
+        fn drop(&mut self) {
+            self.0.fetch_sub(1, Ordering::Relaxed);
+        }
+    }
+
+    // A shadow is cancelled when it declines, and its gateway keeps the time.
+    debug_assert!(shared.shadow.is_none());
+    shared.cancel.catchers.fetch_add(1, Ordering::Relaxed);
+    let _catcher = Catcher(&shared.cancel.catchers);
+    until_cancelled(&shared.cancel, shared.engine.clock(), work).await
+}
+
 /// The error of a statement that is the largest taker of a process without memory.
 pub(super) fn out_of_memory() -> Option<SqlError> {
     types::memory::check().err().map(SqlError::from)
@@ -283,24 +312,26 @@ async fn until_cancelled<T>(
     work: impl Future<Output = SqlResult<T>>,
 ) -> SqlResult<T> {
     let mut work = pin!(work);
-    let mut deadline = token.transaction_deadline();
+    let both = || (token.transaction_deadline(), token.deadline.load(Ordering::Relaxed));
+    let (mut deadlines, catchers) = (both(), token.catchers.load(Ordering::Relaxed));
     let mut timer = token.left(&**clock).map(|left| clock.sleep(left));
     poll_fn(|cx| {
         // The task is registered before the token is checked: a request that comes in between wakes
         // it.
         token.waker.register(cx.waker());
-        if let Some(timer) = &mut timer {
-            // Only to be woken: the deadline itself is checked below.
-            let _ = Pin::new(timer).poll(cx);
-        }
-        if let Some(error) = token.interrupted(&**clock) {
+        // Only to be woken: the deadline itself is checked below.
+        timer.take_if(|timer| Pin::new(timer).poll(cx).is_ready());
+        if let Some(error) = token.interrupted(&**clock)
+            && (error.code != sqlstate::QUERY_CANCELED
+                || token.catchers.load(Ordering::Relaxed) <= catchers)
+        {
             return Poll::Ready(Err(error));
         }
         let polled = work.as_mut().poll(cx);
 
-        // A function may have set the timeout, and a procedure may have begun another transaction.
-        if polled.is_pending() && deadline != token.transaction_deadline() {
-            deadline = token.transaction_deadline();
+        // A function may have set a timeout or caught one, and a procedure may have begun another transaction.
+        if polled.is_pending() && deadlines != both() {
+            deadlines = both();
             timer = token.left(&**clock).map(|left| clock.sleep(left));
             cx.waker().wake_by_ref();
         }

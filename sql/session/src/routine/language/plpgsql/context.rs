@@ -17,6 +17,14 @@ pub struct CodeStack {
     sql_calls: Vec<SqlCall>,
 }
 
+/// How deep a [`CodeStack`] was.
+#[derive(Clone, Copy)]
+pub(super) struct CodeMark {
+    levels: usize,
+    sql_calls: usize,
+    writing_loops: u32,
+}
+
 /// A running statement of an SQL function.
 struct SqlCall {
     /// How many calls of PL/pgSQL are around it.
@@ -51,6 +59,20 @@ impl CodeStack {
 
     pub(super) fn leave(&mut self) {
         self.levels.pop();
+    }
+
+    pub(super) fn mark(&self) -> CodeMark {
+        let writing_loops = self.levels.last().map_or(0, |level| level.writing_loops);
+        CodeMark { levels: self.levels.len(), sql_calls: self.sql_calls.len(), writing_loops }
+    }
+
+    /// Forgets the calls and loops that were left without an end since then.
+    pub(super) fn return_to(&mut self, mark: CodeMark) {
+        self.levels.truncate(mark.levels);
+        self.sql_calls.truncate(mark.sql_calls);
+        if let Some(level) = self.levels.last_mut() {
+            level.writing_loops = mark.writing_loops;
+        }
     }
 
     /// A loop begins; `writes`: the statement that gives it rows does more than read.

@@ -3,21 +3,36 @@
 use super::control::Flow;
 use super::{Interpreter, settings_of};
 use crate::execute::read_ahead::before_effect;
+use crate::state::cancel::catchable;
 use crate::state::errors;
 use crate::transaction::Savepoint;
-use grammar::plpgsql::{Block, Handlers};
+use grammar::plpgsql::{Block, Condition, Handlers, Step};
+use std::sync::atomic::Ordering;
 use txn::Isolation;
-use types::{SqlError, SqlResult};
+use types::{SqlError, SqlResult, sqlstate};
 
 impl Interpreter<'_> {
     /// A block whose errors are handled: what it has done is undone first.
     pub(super) async fn guarded(&mut self, block: &Block, handlers: &Handlers) -> SqlResult<Flow> {
         self.settle_domains().await?;
 
+        let catches_cancel = handlers
+            .list
+            .iter()
+            .flat_map(|handler| &handler.conditions)
+            .any(Condition::fits_cancel);
+        if catches_cancel {
+            self.shared.require_gateway()?;
+            before_effect(self.shared, self.transaction).await?;
+        }
+
         // After an error, everything is undone that the block has done since here.
         let savepoint = Savepoint::set(self.shared, self.transaction, String::new());
         self.transaction.guards += 1;
-        let mut result = self.steps(&block.body).await;
+        let mut result = match catches_cancel {
+            true => Box::pin(self.catchable_steps(&block.body)).await,
+            false => self.steps(&block.body).await,
+        };
         if result.is_ok() {
             result = self.settle_domains().await.and(result);
         }
@@ -37,6 +52,10 @@ impl Interpreter<'_> {
             .iter()
             .find(|handler| handler.conditions.iter().any(|condition| condition.fits(&error)));
 
+        if catches_cancel && error.code == sqlstate::QUERY_CANCELED && !error.is_raised {
+            self.shared.cancel.caught(&**self.shared.engine.clock());
+        }
+
         // Errors that end or repeat the client's whole statement are not for handlers.
         let handler = handler.filter(|_| !self.restarts(&error) && !self.is_ended());
         let Some(handler) = handler else {
@@ -45,9 +64,7 @@ impl Interpreter<'_> {
             return Err(error);
         };
 
-        self.shared
-            .domain_checks
-            .discard(self.shared.code_depth.load(std::sync::atomic::Ordering::Relaxed));
+        self.shared.domain_checks.discard(self.shared.code_depth.load(Ordering::Relaxed));
         before_effect(self.shared, self.transaction).await?;
         savepoint.restore(self.shared, self.transaction).await?;
         self.shared.sequences.lock().expire_prefetches();
@@ -65,6 +82,21 @@ impl Interpreter<'_> {
         self.handled.push(error);
         let result = self.steps(&handler.body).await;
         self.handled.pop();
+        result
+    }
+
+    /// A cancel request drops the steps where they wait, so what they have begun is ended here.
+    async fn catchable_steps(&mut self, steps: &[Step]) -> SqlResult<Flow> {
+        let shared = self.shared;
+        let (calls, guards) = (self.transaction.calls.mark(), self.transaction.guards);
+        let (handled, triggers) =
+            (self.handled.len(), shared.trigger_depth.load(Ordering::Relaxed));
+        let result = catchable(shared, self.steps(steps)).await;
+
+        self.transaction.calls.return_to(calls);
+        self.transaction.guards = guards;
+        self.handled.truncate(handled);
+        shared.trigger_depth.store(triggers, Ordering::Relaxed);
         result
     }
 
