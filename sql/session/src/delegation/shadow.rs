@@ -176,9 +176,8 @@ impl Shadow {
         };
 
         let has_settings = shared.guc.lock().differs_from(&settings, !is_in_block);
-        let has_cursors = shared
-            .portals
-            .any(|portal| portal.wants_hold || (is_in_block && portal.listing.is_some()));
+        let has_cursors =
+            shared.portals.any(|portal| portal.wants_hold || (is_in_block && portal.is_declared));
         let needs_aliases = shared.drafts.tid_aliases().take_refusal();
         let is_seeded = shared.random.lock().is_seeded();
         if declined.is_some() || has_settings || has_cursors || needs_aliases || is_seeded {

@@ -159,12 +159,13 @@ pub(crate) async fn finish_spills(
 }
 
 /// Runs a job in an open transaction, again after conflicts as far as that is allowed. `attempt` counts how often
-/// the statement has been begun.
+/// the statement has been begun. `is_alone`: the transaction is its own.
 pub(crate) async fn run_with_retries(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     job: &mut Job<'_>,
     attempt: &mut u32,
+    is_alone: bool,
     sink: &mut dyn RowSink,
 ) -> SqlResult<JobResult> {
     // A statement that was interrupted may have left these as they were.
@@ -176,7 +177,6 @@ pub(crate) async fn run_with_retries(
     let mark = sink.mark();
     let savepoint = (!matches!(job, Job::Part { .. })).then(|| transaction.txn.savepoint());
     let (before, changes) = (RetryPoint::of(shared, transaction), transaction.changes.clone());
-    let is_alone = transaction.can_end;
     let (mut backoff, mut has_kept) = (BACKOFF_MIN, false);
 
     loop {

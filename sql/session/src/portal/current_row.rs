@@ -26,7 +26,10 @@ use parking_lot::Mutex;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::sync::{Arc, Weak};
 use txn::{MoveWatch, Txn};
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
+
+/// A portal whose first Execute asks for so many rows is a driver's stream, and runs its cached plan without the keys.
+pub(crate) const STREAMED_ROWS: u64 = 10;
 
 /// The cursors of a session by their names. They go with their portals.
 #[derive(Default)]
@@ -68,7 +71,15 @@ pub(crate) async fn cursor_row(
 ) -> SqlResult<Datum> {
     let [Datum::Text(cursor), Datum::Oid(table)] = args else { return Ok(Datum::Null) };
     let row = view.shared.current_rows.lock().0.get(&**cursor).and_then(Weak::upgrade);
-    let row = row.ok_or_else(|| cursors::missing(cursor))?;
+    let row = row.ok_or_else(|| match view.shared.portals.contains(cursor) {
+        true => {
+            SqlError::not_supported(format!("portal \"{cursor}\" does not keep track of its row"))
+                .with_hint(format!(
+                    "Use DECLARE, or ask for fewer than {STREAMED_ROWS} rows in its first Execute."
+                ))
+        }
+        false => cursors::missing(cursor),
+    })?;
     let name = view.catalog.table(*table).map_or("", |table| table.name.as_str());
 
     let moves = row.moves.lock().clone();
@@ -141,6 +152,28 @@ impl Portal {
     pub(crate) fn stands_on(&self, row: Option<&[Datum]>) {
         let Some(current) = &self.current else { return };
         current.stands_on(row.map(|row| row[self.columns().min(row.len())..].to_vec()));
+    }
+
+    /// Gives a portal of the protocol, whose query has not begun, the keys of its rows.
+    pub(crate) fn track_rows(
+        &mut self,
+        name: &str,
+        view: &Arc<StatementContext>,
+        settings: &Settings,
+    ) {
+        let Some(ast::Statement::Query(query)) = &self.statement.ast else { return };
+        let mut current = CursorRow::without_tables();
+        if let Some((query, keyed)) = with_row_keys(query, view, &view.shared.database_name) {
+            let query = ast::Statement::Query(Box::new(query));
+            let statement = self.statement.inner(query, self.statement.param_types());
+            if statement.plan(view, settings).is_ok() {
+                (self.statement, current) = (Arc::new(statement), keyed);
+            }
+        }
+
+        let current = Arc::new(current);
+        view.shared.current_rows.lock().add(name, &current);
+        self.current = Some(current);
     }
 
     /// The transaction of the cursor ends, and the cursor stays.

@@ -85,8 +85,7 @@ pub(crate) async fn fetched<R: Advances>(
 pub(crate) fn close(shared: &SessionState, cursor: Option<&Ident>) -> SqlResult<()> {
     match cursor {
         None => {
-            // Portals that the client has bound by the protocol are not listed, and stay open.
-            shared.portals.retain(|portal| portal.listing.is_none());
+            shared.portals.retain(|_| false);
             Ok(())
         }
         Some(name) => {

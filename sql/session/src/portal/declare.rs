@@ -111,6 +111,7 @@ impl DeclareContext<'_> {
             number,
             is_held: false,
             wants_hold,
+            is_declared: true,
             listing: Some(self.shared.cursors.add(number, listed)),
             kept: (wants_hold || can_scroll).then(|| CursorRows::new(self.shared.limits())),
             keeps_all: wants_hold || declare.scroll == Some(true),

@@ -32,7 +32,9 @@ pub(crate) struct Portal {
     pub is_held: bool,
     /// WITH HOLD.
     pub wants_hold: bool,
-    /// Its place in `pg_cursors`, if DECLARE has made it.
+    /// DECLARE or OPEN has made it, and not Bind.
+    pub is_declared: bool,
+    /// Its place in `pg_cursors`, if it has a name.
     pub listing: Option<Listing>,
     /// Rows read so far, of cursors that can move back or outlive their transaction.
     pub kept: Option<CursorRows>,

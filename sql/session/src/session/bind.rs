@@ -8,6 +8,7 @@ use crate::portal::{Portal, invalid_utf8};
 use crate::prepare::classify::Class;
 use crate::prepare::planning::PlannedStatement;
 use crate::prepare::prepared::{SentValues, Statement};
+use crate::state::listed_cursors::ListedCursor;
 use crate::state::{errors, offload};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -102,6 +103,20 @@ impl Session {
             self.kept.formats = bind.result_formats[..].into();
         }
 
+        let number = self.shared.portals.next();
+        let listing = (!name.is_empty()).then(|| {
+            let listed = ListedCursor {
+                name: name.to_owned(),
+                statement: statement.text.clone(),
+                is_holdable: false,
+                is_binary: false,
+                is_scrollable: false,
+                created: self.shared.now_micros(),
+            };
+            self.shared.cursors.add(number, listed)
+        });
+        self.kept.has_fresh_portals |= listing.is_some();
+
         // Nothing runs before Execute.
         Ok(Portal {
             statement,
@@ -109,10 +124,11 @@ impl Session {
             formats: self.kept.formats.clone(),
             fields,
             progress: Progress::Fresh,
-            number: self.shared.portals.next(),
+            number,
             is_held: false,
             wants_hold: false,
-            listing: None,
+            is_declared: false,
+            listing,
             kept: None,
             keeps_all: false,
             is_one_way: true,

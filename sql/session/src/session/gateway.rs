@@ -113,7 +113,7 @@ impl Session {
             || view.is_audited && shared.engine.client().active_version() < base::Version::AUDIT
             || shared.is_in_past()
             || !shared.transaction.advisory.lock().held().is_empty()
-            || shared.portals.any(|portal| portal.listing.is_some())
+            || shared.portals.any(|portal| portal.is_declared)
             || shared.random.lock().is_seeded()
             || shared.drafts.tid_aliases().is_used()
             || shared.sequences.lock().current.len() > SEQUENCES_MAX

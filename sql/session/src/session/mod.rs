@@ -141,6 +141,8 @@ struct Kept {
     params: Vec<Datum>,
     /// Those of the last Bind message.
     formats: Arc<[Format]>,
+    /// A named portal may be bound that has not begun.
+    has_fresh_portals: bool,
     functions: FunctionCache,
     /// One that has ended, and still has its functions.
     transaction: Option<Box<Transaction>>,

@@ -6,6 +6,7 @@ use crate::common::sink::{NoSink, RowKeeper, RowSink};
 use crate::execute::job::{Job, JobResult, Output};
 use crate::execute::reading::Reading;
 use crate::portal::Portal;
+use crate::portal::current_row::STREAMED_ROWS;
 use crate::portal::cursors::{Fetched, fetched, finish_held};
 use crate::portal::declare::{DeclareContext, Declared};
 use crate::portal::suspended::{Advances, Batch, Progress, Sender, Suspended, advance};
@@ -15,6 +16,7 @@ use crate::prepare::prepared::Statement;
 use crate::state::errors;
 use crate::transaction::State;
 use base::BoxFuture;
+use grammar::Utility;
 use grammar::ast::{self, FetchDirection, Statement as Ast};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, sqlstate};
@@ -82,31 +84,40 @@ impl Session {
             return Ok(());
         }
 
-        self.check_not_failed(&statement)?;
+        // A savepoint may bring its transaction back.
+        if let Err(error) = self.check_not_failed(&statement) {
+            self.shared.portals.put(name, portal);
+            return Err(error);
+        }
         self.begin_activity(&statement.text);
 
         let has_rows = portal.fields.is_some();
         let result = match portal.progress {
+            _ if portal.is_declared => {
+                self.shared.portals.put(name, portal);
+                let result = Box::pin(self.execute_cursor(name, max_rows, sink)).await;
+                self.end_activity();
+                return result;
+            }
             // A command without rows runs once.
             Progress::Done if !has_rows => Err(errors::portal_cannot_run(name)),
             Progress::Fresh if max_rows == 0 || !has_rows => {
                 let output = Output { announce: false, formats: &portal.formats };
 
-                // With Sync as the next message the statement is a transaction by itself.
-                let is_idle = self.is_idle();
-                let alone = sync_follows && is_idle;
+                // With Sync as the next message the statement is a transaction by itself, and so is one like VACUUM.
+                let needs_no_block =
+                    || statement.ast.as_ref().and_then(Ast::needs_no_block).is_some();
+                let alone = self.is_idle() && (sync_follows || needs_no_block());
+                let may_end = !alone && self.join_pipeline(&statement);
 
-                // SET LOCAL counts up to Sync.
-                if is_idle
-                    && !sync_follows
-                    && matches!(&statement.ast, Some(Ast::Session(command)) if command.tag() == "SET")
-                {
-                    self.state = State::Implicit(self.new_transaction());
-                }
                 portal.progress = Progress::Done;
-                self.run(&statement, &portal.params, output, alone, sink).await
+                let result = self.run(&statement, &portal.params, output, alone, sink).await;
+                if may_end && let State::Implicit(open) = &mut self.state {
+                    (open.can_end, open.endings) = (false, 0);
+                }
+                result
             }
-            _ => self.execute_part(&mut portal, max_rows, sink).await,
+            _ => self.execute_part(name, &mut portal, max_rows, sink).await,
         };
 
         self.end_activity();
@@ -117,10 +128,92 @@ impl Session {
         result
     }
 
+    /// Before a statement that is no transaction by itself. True if it may end that of its pipeline, as a procedure may.
+    fn join_pipeline(&mut self, statement: &Statement) -> bool {
+        let Some(ast) = &statement.ast else { return false };
+        let is_code =
+            matches!(ast, Ast::Call(_)) || matches!(ast.utility(), Some(Utility::Do { .. }));
+
+        // SET LOCAL counts up to Sync.
+        let is_set = matches!(ast, Ast::Session(command) if command.tag() == "SET");
+        if self.is_idle() && (is_code || is_set) {
+            self.state = State::Implicit(self.new_transaction());
+        }
+
+        let State::Implicit(open) = &mut self.state else { return false };
+        open.can_end = is_code;
+        is_code
+    }
+
+    /// Execute of a cursor moves it as FETCH does.
+    async fn execute_cursor(
+        &mut self,
+        name: &str,
+        max_rows: u64,
+        sink: &mut dyn RowSink,
+    ) -> SqlResult<()> {
+        self.start_statement();
+        let direction = match i64::try_from(max_rows) {
+            Ok(count @ 1..) => FetchDirection::Forward(count),
+            _ => FetchDirection::ForwardAll,
+        };
+        let shared = self.shared.clone();
+        let found = fetched(self, &shared, name, &direction, false).await?;
+        self.send_fetched(&found, Output { announce: false, formats: &found.formats }, sink)
+            .await?;
+
+        match found.moved.count {
+            count if count == max_rows && count > 0 => sink.suspended(),
+            count => sink.complete(&format!("SELECT {count}")),
+        }
+        Ok(())
+    }
+
+    /// Queries that were bound earlier get their snapshots, so that they do not see what the next statement does.
+    #[inline(never)]
+    pub(super) fn open_fresh_portals(&mut self) -> BoxFuture<'_, SqlResult<()>> {
+        Box::pin(async move {
+            self.kept.has_fresh_portals = false;
+            if self.is_idle() {
+                return Ok(());
+            }
+
+            let is_fresh =
+                |own: &Portal| own.listing.is_some() && matches!(own.progress, Progress::Fresh);
+            for name in self.shared.portals.names(is_fresh) {
+                let Some(mut portal) = self.shared.portals.take(&name) else { continue };
+                self.open_as_cursor(&name, &mut portal).await?;
+                self.shared.portals.put(&name, portal);
+            }
+            Ok(())
+        })
+    }
+
+    /// Begins the query of a portal that Bind has made, as DECLARE would. Other statements wait for their Execute.
+    async fn open_as_cursor(&mut self, name: &str, portal: &mut Portal) -> SqlResult<()> {
+        if portal.is_declared || portal.statement.class != Class::Plan {
+            return Ok(());
+        }
+        let (view, settings) = (self.view(), self.settings());
+        let planned = portal.statement.plan(&view, &settings)?;
+        if !planned.is_query() || !can_pause(&planned) && !planned.has_locks() {
+            return Ok(());
+        }
+
+        portal.track_rows(name, &view, &settings);
+        let planned = Some(portal.statement.plan(&view, &settings)?);
+        let open =
+            Job::Open { statement: &portal.statement, planned, params: &portal.params, wanted: 0 };
+        let (reading, _) = self.read_batch(open).await?;
+        portal.open(reading);
+        Ok(())
+    }
+
     /// Runs a query for some rows and keeps the rest for later.
     #[inline(never)]
     fn execute_part<'a>(
         &'a mut self,
+        name: &'a str,
         portal: &'a mut Portal,
         max_rows: u64,
         sink: &'a mut dyn RowSink,
@@ -131,8 +224,9 @@ impl Session {
                 self.check_settings()?;
             }
             // What writes is run, and measured, as a whole.
-            let is_first =
-                matches!(portal.progress, Progress::Fresh) && portal.statement.class == Class::Plan;
+            let is_first = portal.position == 0
+                && !matches!(portal.progress, Progress::Done)
+                && portal.statement.class == Class::Plan;
             let is_measured =
                 is_first && can_pause(&*portal.statement.plan(&self.view(), &self.settings())?);
             let begun =
@@ -160,7 +254,13 @@ impl Session {
             };
             let mut costs = txn::Costs::default();
             let result = {
-                let work = std::pin::pin!(advance(self, portal, limit, &mut sent, &mut sender));
+                let work = std::pin::pin!(async {
+                    let is_fresh = matches!(portal.progress, Progress::Fresh);
+                    if is_fresh && limit < STREAMED_ROWS && !name.is_empty() {
+                        self.open_as_cursor(name, portal).await?;
+                    }
+                    advance(self, portal, limit, &mut sent, &mut sender).await
+                });
                 let work = std::pin::pin!(shared.info.transaction.rows.observe(work));
                 costs.measure(work).await
             };
@@ -171,6 +271,7 @@ impl Session {
             }
 
             let (tag, is_done) = result?;
+            portal.position += sent + u64::from(is_done);
             if is_done {
                 self.send_reports(sink);
                 sink.complete(&tag);
@@ -275,27 +376,35 @@ impl Session {
         sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
         let shared = self.shared.clone();
-        let Fetched { moved, fields, formats, columns } =
-            fetched(self, &shared, name, direction, is_move).await?;
+        let found = fetched(self, &shared, name, direction, is_move).await?;
         if is_move {
-            sink.complete(&format!("MOVE {}", moved.count));
+            sink.complete(&format!("MOVE {}", found.moved.count));
             return Ok(());
         }
 
-        if let Some(fields) = &fields {
-            let settings = self.output_settings();
+        // BINARY counts in the simple protocol; the other one says what it wants.
+        let formats = if output.announce { &*found.formats } else { output.formats };
+        self.send_fetched(&found, Output { formats, ..output }, sink).await?;
+        sink.complete(&format!("FETCH {}", found.moved.count));
+        Ok(())
+    }
 
-            // BINARY counts in the simple protocol; the other one says what it wants.
-            let formats = if output.announce { &*formats } else { output.formats };
-            sink.begin_rows(fields, formats, &settings, output.announce);
+    async fn send_fetched(
+        &mut self,
+        found: &Fetched,
+        output: Output<'_>,
+        sink: &mut dyn RowSink,
+    ) -> SqlResult<()> {
+        let Fetched { moved, fields, columns, .. } = found;
+        if let Some(fields) = fields {
+            sink.begin_rows(fields, output.formats, &self.output_settings(), output.announce);
         }
         for row in &moved.rows {
             // The keys behind the columns are not for the client.
-            sink.row(&row[..columns.min(row.len())])?;
+            sink.row(&row[..row.len().min(*columns)])?;
             sink.ready().await?;
         }
         self.send_reports(sink);
-        sink.complete(&format!("FETCH {}", moved.count));
         Ok(())
     }
 

@@ -119,8 +119,14 @@ impl Session {
             transaction.can_end = true;
             let result = if job.retries_in_place(attempt) {
                 // Others may change its rows all the time: from now on it keeps the locks that it has got.
-                let work =
-                    run_with_retries(&self.shared, &mut transaction, &mut job, &mut attempt, sink);
+                let work = run_with_retries(
+                    &self.shared,
+                    &mut transaction,
+                    &mut job,
+                    &mut attempt,
+                    true,
+                    sink,
+                );
                 Box::pin(work).await
             } else {
                 let work = pin!(work(&self.shared, &mut transaction, &mut job, true, sink));
@@ -207,7 +213,8 @@ impl Session {
             transaction.first_catalog = Some(shared.engine.catalog().current());
         }
         transaction.has_run = true;
-        let result = run_with_retries(&shared, &mut transaction, &mut job, &mut 1, sink).await;
+        let result =
+            run_with_retries(&shared, &mut transaction, &mut job, &mut 1, false, sink).await;
         self.state =
             if is_block { State::Block(transaction) } else { State::Implicit(transaction) };
         result

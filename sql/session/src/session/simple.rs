@@ -153,6 +153,10 @@ impl Session {
             return Ok(());
         }
 
+        if self.kept.has_fresh_portals && statement.class != Class::Transaction {
+            self.open_fresh_portals().await?;
+        }
+
         match &statement.ast {
             // The futures of these commands are large, so they do not lie inside of that of every
             // query.

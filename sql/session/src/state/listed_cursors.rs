@@ -11,7 +11,7 @@ pub struct ListedCursors {
     cursors: Mutex<BTreeMap<u64, Arc<ListedCursor>>>,
 }
 
-/// What DECLARE has said of a cursor.
+/// What DECLARE or Bind has said of a cursor.
 pub struct ListedCursor {
     pub name: String,
     pub statement: ByteString,

@@ -125,7 +125,7 @@ pub struct Transaction {
     pub(crate) guards: u32,
     /// How many functions are running, procedures aside.
     pub(crate) functions_running: u32,
-    /// A procedure may end it: its statement is a transaction of its own.
+    /// A procedure may end it: its statement is a transaction of its own, or part of a pipeline.
     pub can_end: bool,
     /// How many transactions its statement has ended before: it cannot be run again then.
     pub endings: u32,

@@ -133,6 +133,7 @@ impl Interpreter<'_> {
             fields: Some(fields),
             progress: Progress::Suspended(Box::new(Suspended { reading, waiting, tag })),
             number,
+            is_declared: true,
             listing: Some(self.shared.cursors.add(number, listed)),
             is_held: false,
             wants_hold: false,
