@@ -11,7 +11,7 @@ const FIRST_MADE: u32 = 16384;
 /// What COPY FROM STDIN gets.
 const COPIED_ROW: &[u8] = b"7\n";
 
-/// One session, in the simple query protocol.
+/// One session.
 pub(super) struct Connection {
     stream: BufReader<TcpStream>,
 }
@@ -51,6 +51,45 @@ impl Connection {
         self.answer()
     }
 
+    /// Sends messages at once, and answers the rows, tags, SQLSTATEs and states in their order. ` | ` separates them:
+    /// `Q text`, `B portal text` (Parse and Bind), `E portal rows`, `X text` (all three, unnamed) and `S` (Sync).
+    pub(super) fn exchange(&mut self, line: &str) -> Result<Vec<String>> {
+        let messages: Vec<_> = line.split(" | ").flat_map(messages_of).collect();
+        let mut bytes = Vec::new();
+        for (kind, payload) in &messages {
+            bytes.push(*kind);
+            bytes.extend((payload.len() as u32 + 4).to_be_bytes());
+            bytes.extend(payload);
+        }
+        self.stream.get_mut().write_all(&bytes)?;
+
+        let mut ends = messages.iter().filter(|(kind, _)| matches!(kind, b'Q' | b'S')).count();
+        let mut said = Vec::new();
+        while ends > 0 {
+            let (kind, payload) = self.receive()?;
+            let mut fields = Fields(&payload);
+            ends -= usize::from(kind == b'Z');
+            said.push(match kind {
+                b'D' => format!("{:?}", fields.row()?),
+                b'C' => fields.text()?,
+                b'E' => format!("E {}", fields.error()?.0),
+                b's' => "suspended".to_owned(),
+                b'Z' => format!("Z {}", char::from(payload[0])),
+                _ => continue,
+            });
+        }
+        Ok(said)
+    }
+
+    fn receive(&mut self) -> Result<(u8, Vec<u8>)> {
+        let mut head = [0; 5];
+        self.stream.read_exact(&mut head)?;
+        let length = u32::from_be_bytes([head[1], head[2], head[3], head[4]]);
+        let mut payload = vec![0; length as usize - 4];
+        self.stream.read_exact(&mut payload)?;
+        Ok((head[0], payload))
+    }
+
     fn send(&mut self, kind: Option<u8>, payload: &[u8]) -> Result<()> {
         let mut message: Vec<u8> = kind.into_iter().collect();
         message.extend((payload.len() as u32 + 4).to_be_bytes());
@@ -62,13 +101,9 @@ impl Connection {
     fn answer(&mut self) -> Result<Answer> {
         let mut answer = Answer::default();
         loop {
-            let mut head = [0; 5];
-            self.stream.read_exact(&mut head)?;
-            let length = u32::from_be_bytes([head[1], head[2], head[3], head[4]]);
-            let mut payload = vec![0; length as usize - 4];
-            self.stream.read_exact(&mut payload)?;
+            let (kind, payload) = self.receive()?;
             let mut fields = Fields(&payload);
-            match head[0] {
+            match kind {
                 b'T' => answer.columns = fields.columns()?,
                 b'D' => answer.rows.push(fields.row()?),
                 b'C' => answer.tag = fields.text()?,
@@ -84,6 +119,25 @@ impl Connection {
                 _ => {}
             }
         }
+    }
+}
+
+/// The types and payloads that a part of [`Connection::exchange`]'s line stands for.
+fn messages_of(part: &str) -> Vec<(u8, Vec<u8>)> {
+    let (kind, rest) = part.split_once(' ').unwrap_or((part, ""));
+    let (portal, last) = rest.split_once(' ').unwrap_or((rest, ""));
+    let parse = |sql: &str| (b'P', format!("\0{sql}\0\0\0").into_bytes());
+    let bind = |portal: &str| (b'B', [portal.as_bytes(), &[0; 8]].concat());
+    let execute =
+        |portal: &str, rows: u32| (b'E', [portal.as_bytes(), &[0], &rows.to_be_bytes()].concat());
+
+    match kind {
+        "Q" => vec![(b'Q', format!("{rest}\0").into_bytes())],
+        "B" => vec![parse(last), bind(portal)],
+        "E" => vec![execute(portal, last.parse().expect("a number of rows"))],
+        "X" => vec![parse(rest), bind(""), execute("", 0)],
+        "S" => vec![(b'S', Vec::new())],
+        _ => panic!("unknown message: {part}"),
     }
 }
 

@@ -15,6 +15,7 @@ mod expressions;
 mod foreign;
 mod generated;
 mod known;
+mod order;
 mod pairs;
 mod queries;
 mod rights;
