@@ -33,6 +33,15 @@ CREATE TABLE t (a text); INSERT INTO t VALUES ('é'); SET client_encoding = 'LAT
 --   PostgreSQL:  e9 ff ff
 --   ShardDB:     c3 a9 ff ff
 
+-- | WHERE CURRENT OF a portal of the protocol | works | needs a named portal whose first Execute asks for fewer than 10 rows; is refused otherwise (0A000) |
+-- Not shown: it needs the extended protocol.
+
+-- | the unnamed portal in `pg_cursors` | is listed | is not |
+-- Not shown: it needs the extended protocol.
+
+-- | the snapshot of a portal | is taken by Bind | is taken by its first Execute, or before the next statement of its transaction if it has a name |
+-- Not shown: it needs the extended protocol.
+
 -- | a cursor declared without SCROLL | goes back if its plan can | the same, over its first 10,000 rows |
 BEGIN; DECLARE c CURSOR FOR SELECT * FROM generate_series(1, 20000); MOVE 15000 IN c;
 FETCH PRIOR FROM c;

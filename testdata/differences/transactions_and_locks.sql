@@ -65,6 +65,11 @@ SELECT f();
 --   PostgreSQL: ERROR:  0A000
 --   ShardDB:    1
 
+-- | `nextval` of one sequence in both the rows and the DO UPDATE of an upsert | draws row by row | draws for a batch of proposed rows first |
+CREATE TABLE t (id int PRIMARY KEY, version serial);
+INSERT INTO t VALUES (1), (2);
+INSERT INTO t VALUES (1), (2) ON CONFLICT (id) DO UPDATE SET version = DEFAULT RETURNING version;
+
 -- | volatile functions in RETURNING | run after each row is written | run as often, after all rows are written |
 CREATE TABLE t (a int);
 CREATE FUNCTION written() RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN RETURN (SELECT count(*) FROM t); END $$;
