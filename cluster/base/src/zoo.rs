@@ -206,6 +206,8 @@ pub enum Bug {
     RecheckSkipped,
     /// A lock that was taken again hides that another transaction has held it meanwhile.
     RetakenLockIgnoresMarks,
+    /// A commit does not ask what has passed an exclusive lock while that was lost.
+    GapOfLockIgnored,
     /// The list of locks lacks those that have become intents.
     IntentsNotListed,
     /// An exclusive lock does not wait for a foreign key check that is being replicated.

@@ -84,6 +84,7 @@ impl Store {
             resolving: Mutex::default(),
             commits: Commits::default(),
             announced: Default::default(),
+            checked_keys: Default::default(),
             leases: Default::default(),
             fragment_rows: Default::default(),
             admission: Admission::default(),

@@ -12,7 +12,9 @@ use crate::view::View;
 use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::api::{RangeOp, RangeResponse};
-use base::{BoxFuture, FingerMap, Key, KvError, KvResult, Span, SpanSet, Timestamp, TxnId};
+use base::{
+    BoxFuture, FingerMap, Key, KvError, KvResult, Span, SpanSet, Timestamp, TxnId, Version,
+};
 use bytes::Bytes;
 
 /// Keys that are locked between two pauses: some milliseconds of work.
@@ -434,6 +436,7 @@ impl Txn {
             watch.order.lock().note_locks(keys, strength, values, since);
         }
 
+        let tells_gaps = self.core.env.transport.active_version() >= Version::RETAKEN_LOCKS;
         for (key, value) in keys.iter().zip(values) {
             self.locks.settle(key);
             if let LockedValue::Held { value, observed } = value {
@@ -445,6 +448,8 @@ impl Txn {
                     strength,
                     is_needed: false,
                     is_retaken: false,
+                    is_passed: false,
+                    tells_gaps,
                 };
                 self.locks.grant(key.clone(), lock);
                 match value {

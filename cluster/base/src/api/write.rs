@@ -60,15 +60,33 @@ pub enum WriteCondition {
     /// `Held`, for a lock that was lost and taken again. As for `Locked`, nobody has locked the row and committed
     /// after `since`.
     Retaken { observed: Timestamp, since: Timestamp, needs: Needs<{ Version::RETAKEN_LOCKS.0 }> },
+    /// `Locked`, for a lock that keeps out key checks too. With `is_needed` it is also `Held`, and without a gap from
+    /// `since` on: a later statement may have taken it again.
+    Exclusive {
+        observed: Timestamp,
+        since: Timestamp,
+        is_needed: bool,
+        needs: Needs<{ Version::RETAKEN_LOCKS.0 }>,
+    },
 }
 
 impl WriteCondition {
+    /// The same with `Locked` in the place of an `Exclusive` that may have been lost.
+    pub fn as_locked(self) -> WriteCondition {
+        match self {
+            WriteCondition::Exclusive { observed, since, is_needed: false, .. } => {
+                WriteCondition::Locked { observed, since, is_shared: false }
+            }
+            other => other,
+        }
+    }
+
     /// The version that must be the newest, if the writer must also hold its lock.
     pub fn held(self) -> Option<Timestamp> {
         match self {
-            WriteCondition::Held(observed) | WriteCondition::Retaken { observed, .. } => {
-                Some(observed)
-            }
+            WriteCondition::Held(observed)
+            | WriteCondition::Retaken { observed, .. }
+            | WriteCondition::Exclusive { observed, is_needed: true, .. } => Some(observed),
             _ => None,
         }
     }

@@ -200,6 +200,7 @@ fn earlier_commit(
         let before_commit = match write.condition {
             WriteCondition::Locked { observed, .. }
             | WriteCondition::Held(observed)
+            | WriteCondition::Exclusive { observed, .. }
             | WriteCondition::Retaken { observed, .. } => observed.max(id),
             _ => id,
         };
@@ -385,7 +386,7 @@ fn replaced(call: &Call, writes: &[Write]) -> Vec<(Key, Blob)> {
     if writes.len() > PASSING_WRITES_MAX || call.replica.changes_members() {
         return Vec::new();
     }
-    let replaced = |write: &Write| match (&write.op, write.condition) {
+    let replaced = |write: &Write| match (&write.op, write.condition.as_locked()) {
         (WriteOp::Put(value), WriteCondition::Locked { .. }) => {
             Some((write.key.clone(), value.clone()))
         }

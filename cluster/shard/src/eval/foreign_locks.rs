@@ -72,7 +72,7 @@ pub(super) async fn wait_for(
 
 /// The lock that protects a key against this write.
 fn strength(write: &Write) -> LockStrength {
-    match (&write.op, write.condition) {
+    match (&write.op, write.condition.as_locked()) {
         // Whatever else it changes in the row, it does not change the key.
         (WriteOp::Put(_), _) => LockStrength::NoKeyExclusive,
         (WriteOp::Delete, _) => LockStrength::Exclusive,

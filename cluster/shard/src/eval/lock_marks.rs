@@ -13,6 +13,7 @@ use super::write::conflict;
 use crate::call::{Call, View};
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, replicate};
+use base::api::lock::LockStrength;
 use base::api::{TxnAnchor, TxnStatus, Write, WriteCondition, WriteOp};
 use base::zoo::Bug;
 use base::{Key, KvResult, NodeId, Timestamp, TxnId};
@@ -31,7 +32,7 @@ pub(super) fn is_mark(anchor: &TxnAnchor) -> bool {
 /// The timestamp for the marks of writes at `ts`, whose latches the caller holds. If a lock was lost, another
 /// transaction may have got it after `ts` was drawn, and the mark has to be younger than that lock too.
 pub(super) async fn timestamp(call: &Call, writes: &[Write], ts: Timestamp) -> KvResult<Timestamp> {
-    let is_lost = |write: &Write| match (&write.op, write.condition, call.txn) {
+    let is_lost = |write: &Write| match (&write.op, write.condition.as_locked(), call.txn) {
         (WriteOp::Check, WriteCondition::Locked { since, .. }, Some(txn)) => {
             !call.replica.locks().has_held(&write.key, txn, since)
         }
@@ -54,7 +55,9 @@ pub(super) fn leave<'a>(
         let is_shared = match write.condition {
             _ if Bug::NoLockMark.is_planted() => continue,
             WriteCondition::Locked { is_shared, .. } => is_shared,
-            WriteCondition::Held(_) | WriteCondition::Retaken { .. } => false,
+            WriteCondition::Held(_)
+            | WriteCondition::Retaken { .. }
+            | WriteCondition::Exclusive { .. } => false,
             // A foreign key check: whoever deletes the row must still hold its lock.
             _ => continue,
         };
@@ -84,6 +87,19 @@ pub(super) fn check<'a>(
             WriteCondition::Retaken { since, .. } if !Bug::RetakenLockIgnoresMarks.is_planted() => {
                 (since, false)
             }
+            WriteCondition::Exclusive { observed, since, is_needed, .. } => {
+                let is_in_doubt = match is_needed {
+                    true => !Bug::HeldLockNotChecked.is_planted(),
+                    false => call.replica.may_have_key_check(&write.key, since),
+                };
+                if is_in_doubt && !Bug::GapOfLockIgnored.is_planted() {
+                    match has_held(call, &write.key, since) {
+                        true => continue,
+                        false => return Err(conflict(write, observed)),
+                    }
+                }
+                (since, false)
+            }
             _ => continue,
         };
 
@@ -93,19 +109,30 @@ pub(super) fn check<'a>(
         }
         for of_shared in [false, true].into_iter().filter(|of_shared| !(is_shared && *of_shared)) {
             let found = mvcc::record(&view.snapshot, &mark(&write.key, of_shared))?;
-            if let Some(found) = found.filter(|found| found.heartbeat > since) {
+            if let Some(found) = found.filter(|found| found.heartbeat > since)
+                && !(of_shared && was_shared(call, &write.key, since))
+            {
                 return Err(conflict(write, found.heartbeat));
             }
         }
 
         // A mark of that age may have been collected, so only the lock itself can tell. One that was lost and
         // taken again does not.
-        let has_held = |txn| call.replica.locks().has_held(&write.key, txn, since);
-        if since < call.replica.safe_point() && !call.txn.is_some_and(has_held) {
+        if since < call.replica.safe_point() && !has_held(call, &write.key, since) {
             return Err(conflict(write, since));
         }
     }
     Ok(())
+}
+
+fn has_held(call: &Call, key: &Key, since: Timestamp) -> bool {
+    call.txn.is_some_and(|txn| call.replica.locks().has_held(key, txn, since))
+}
+
+/// True if a lock was never lost and is not shared now. Then others can have shared it only before it was made stronger.
+fn was_shared(call: &Call, key: &Key, since: Timestamp) -> bool {
+    let strength = call.txn.and_then(|txn| call.replica.locks().strength_of(key, txn));
+    strength > Some(LockStrength::Shared) && has_held(call, key, since)
 }
 
 /// Removes those of these sorted marks that lie below the safe point, with one command.

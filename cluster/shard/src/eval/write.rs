@@ -158,7 +158,7 @@ pub(super) fn strength(write: &Write) -> LockStrength {
 /// Checks the condition of a write against the newest committed version.
 pub(super) fn check(call: &Call, write: &Write, newest: Option<&Newest>) -> KvResult<()> {
     let newest_ts = newest.map(|newest| newest.ts).unwrap_or_default();
-    let is_met = match write.condition {
+    let is_met = match write.condition.as_locked() {
         WriteCondition::NotNewerThan(observed) => newest_ts <= observed,
         WriteCondition::UnchangedSince(ts, _) => {
             newest_ts <= ts && (newest.is_some() || ts >= call.replica.safe_point())
@@ -166,13 +166,17 @@ pub(super) fn check(call: &Call, write: &Write, newest: Option<&Newest>) -> KvRe
         WriteCondition::Locked { .. } if Bug::LockedRowsNotChecked.is_planted() => true,
         WriteCondition::Locked { observed, .. }
         | WriteCondition::Held(observed)
+        | WriteCondition::Exclusive { observed, .. }
         | WriteCondition::Retaken { observed, .. } => newest_ts == observed,
         // A deleted row has left a tombstone, which counts as absent.
         WriteCondition::Absent if newest.is_some_and(|newest| newest.is_row) => {
             return Err(KvError::KeyExists { key: write.key.clone() });
         }
         WriteCondition::Absent => true,
-        WriteCondition::Present => newest.is_some_and(|newest| newest.is_row),
+        WriteCondition::Present => {
+            call.replica.note_key_check(&write.key);
+            newest.is_some_and(|newest| newest.is_row)
+        }
     };
 
     if is_met { Ok(()) } else { Err(conflict(write, newest_ts)) }

@@ -2,6 +2,7 @@
 //! [`crate::raft`] holds the other half, the replicated log.
 
 pub(crate) mod check_index;
+pub(crate) mod checked_keys;
 pub(crate) mod garbage;
 pub(crate) mod handover;
 pub(crate) mod heartbeats;
@@ -54,6 +55,7 @@ pub(crate) struct Env {
     /// Committed transactions whose intents reads have met.
     pub(crate) commits: Commits,
     pub(crate) announced: Announced,
+    pub(crate) checked_keys: checked_keys::CheckedKeys,
     pub(crate) leases: crate::read_lease::NodeLeases,
     /// Rows that writing fragments have reported.
     pub(crate) fragment_rows: AtomicU64,

@@ -83,6 +83,8 @@ impl Txn {
                 strength,
                 is_needed: false,
                 is_retaken: false,
+                is_passed: false,
+                tells_gaps: false,
             };
             self.locks.grant(key.clone(), lock);
         }

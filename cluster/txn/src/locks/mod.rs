@@ -27,13 +27,26 @@ pub(crate) struct HeldLock {
     pub(crate) is_needed: bool,
     /// It was needed and lost, and has been taken again ([`crate::commit::Commit::LocksRetaken`]).
     pub(crate) is_retaken: bool,
+    /// A later request has found its row gone, so it was lost.
+    pub(crate) is_passed: bool,
+    /// The cluster's version lets ranges tell whether it has had a gap.
+    pub(crate) tells_gaps: bool,
 }
 
 impl HeldLock {
     /// True if its condition takes the place of that of a write. An insert keeps its own: the lock may be needed for a
     /// deletion that was rolled back, and then the row is still there.
     pub(crate) fn overrides(&self, condition: WriteCondition) -> bool {
-        self.is_needed && condition != WriteCondition::Absent
+        match condition {
+            WriteCondition::Absent => self.is_passed,
+            // It may have become exclusive after the write.
+            WriteCondition::Locked { .. } => self.is_needed || self.keeps_out_key_checks(),
+            _ => self.is_needed,
+        }
+    }
+
+    fn keeps_out_key_checks(&self) -> bool {
+        self.tells_gaps && self.is_live && self.strength == LockStrength::Exclusive
     }
 
     /// The condition that the key must fulfil at COMMIT.
@@ -41,6 +54,10 @@ impl HeldLock {
         match (self.is_needed, self.is_live) {
             (true, _) if self.is_retaken => {
                 WriteCondition::Retaken { observed: self.observed, since: self.since, needs: Needs }
+            }
+            (is_needed, _) if is_needed && self.tells_gaps || self.keeps_out_key_checks() => {
+                let HeldLock { observed, since, .. } = *self;
+                WriteCondition::Exclusive { observed, since, is_needed, needs: Needs }
             }
             (true, _) => WriteCondition::Held(self.observed),
             // Others may have changed the row, but not its key.
@@ -121,9 +138,19 @@ impl LockSet {
                     (held.observed, held.is_live) = (lock.observed, lock.is_live);
                 }
 
-                // Up to now others were free to share the lock.
-                let was_shared =
-                    held.strength <= LockStrength::Shared && lock.strength > held.strength;
+                held.is_passed |= held.is_live
+                    && !lock.is_live
+                    && lock.observed != held.observed
+                    && lock.strength > LockStrength::KeyShared;
+                held.tells_gaps |= lock.tells_gaps;
+
+                // Up to now others were free to share the lock. A range that tells gaps knows them from those who have
+                // passed it.
+                let is_told =
+                    held.tells_gaps && held.is_live && held.strength == LockStrength::Shared;
+                let was_shared = held.strength <= LockStrength::Shared
+                    && lock.strength > held.strength
+                    && !is_told;
                 held.since = if was_shared { lock.since } else { held.since.min(lock.since) };
                 held.strength = held.strength.max(lock.strength);
             }

@@ -12,6 +12,8 @@ fn lock(observed: u64) -> HeldLock {
         strength: LockStrength::Exclusive,
         is_needed: false,
         is_retaken: false,
+        is_passed: false,
+        tells_gaps: false,
     }
 }
 

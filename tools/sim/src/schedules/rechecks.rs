@@ -142,3 +142,85 @@ pub(super) async fn for_update_is_not_retaken(script: Script) -> Verdict {
         commit_late(&script, &mut sessions, &first, "INSERT INTO child VALUES (1, 5)").await;
     require(is_conflict(&outcome), format!("{outcome:?}"))
 }
+
+/// By ascending strength. `#` is the number of a row.
+const LOCKS: [&str; 4] = ["KEY SHARE", "SHARE", "NO KEY UPDATE", "UPDATE"];
+
+/// What a rival does, and the weakest of [`LOCKS`] for which it would wait.
+const RIVALS: [(&str, usize); 9] = [
+    ("INSERT INTO toy VALUES (#, 9, NULL)", 4),
+    ("INSERT INTO toy VALUES (#, #, NULL)", 3),
+    ("INSERT INTO toy VALUES (#, NULL, #)", 3),
+    ("SELECT id FROM parent WHERE id = # FOR KEY SHARE", 3),
+    ("SELECT id FROM parent WHERE id = # FOR SHARE", 2),
+    ("SELECT id FROM parent WHERE id = # FOR NO KEY UPDATE", 1),
+    ("SELECT id FROM parent WHERE id = # FOR UPDATE", 1),
+    ("UPDATE parent SET n = 1 WHERE id = #", 1),
+    ("DELETE FROM parent WHERE id = #", 0),
+];
+
+/// How the holder goes on. All but the first take the lock again.
+const SEQUELS: [&str; 5] = [
+    "SELECT 1",
+    "SELECT id FROM parent WHERE id = # FOR UPDATE",
+    "UPDATE parent SET n = 2 WHERE id = #",
+    "INSERT INTO parent VALUES (#) ON CONFLICT (id) DO UPDATE SET n = 2",
+    "DELETE FROM parent WHERE id = #",
+];
+
+/// A lock is lost, a rival commits, and the holder goes on. It has to fail if the rival should have waited.
+pub(super) async fn each_lock_meets_each_rival(script: Script) -> Verdict {
+    let (mut slow, mut other) = set_up(&script).await;
+    let rows = "ALTER TABLE parent ADD n int, ADD code int UNIQUE;
+        ALTER TABLE toy ADD code int REFERENCES parent (code) ON DELETE CASCADE;
+        INSERT INTO parent SELECT id, 0, id FROM generate_series(100, 300) id";
+    other.run(rows).await.expect("rows");
+
+    let rivals = (0..LOCKS.len()).flat_map(|lock| RIVALS.map(|rival| (lock, rival)));
+    let cases = rivals.flat_map(|case| SEQUELS.map(|sequel| (case, sequel)));
+    let cases: Vec<_> = cases.collect();
+    for (id, ((lock, (rival, weakest)), sequel)) in (100..).zip(cases) {
+        let fill = |sql: &str| sql.replace('#', &format!("{id}"));
+        let first = fill(&format!("SELECT id FROM parent WHERE id = # FOR {}", LOCKS[lock]));
+        for sql in ["BEGIN", &first] {
+            slow.run(sql).await.expect(sql);
+        }
+        lose_locks(&script);
+        let second = fill(&format!("BEGIN; {rival}; INSERT INTO child VALUES (-#); COMMIT"));
+        other.run(&second).await.expect(&second);
+        for sql in [fill(sequel), fill("INSERT INTO child VALUES (#)")] {
+            slow.run(&sql).await.expect(&sql);
+        }
+        let outcome = slow.run("COMMIT").await.map_err(|error| format!("{error:?}"));
+
+        // The loss alone fails a removal after FOR UPDATE. A lock that was made stronger may count as so strong from its start.
+        let must_fail = lock >= weakest || lock == 3 && sequel == SEQUELS[4];
+        let may_fail = lock == 1 && weakest == 2 && sequel != SEQUELS[0]
+            || lock > 0 && weakest == 3 && sequel == SEQUELS[1];
+        let is_right = match outcome {
+            Ok(()) => !must_fail,
+            Err(_) => is_conflict(&outcome) && (must_fail || may_fail),
+        };
+        require(is_right, format!("{first}, {rival}, {sequel}: {outcome:?}"))?;
+    }
+    Ok(())
+}
+
+/// Nothing is lost, so the traces of compatible locks fail no commit.
+pub(super) async fn sharers_precede_a_stronger_lock(script: Script) -> Verdict {
+    let (mut slow, mut other) = set_up(&script).await;
+    for (id, stronger) in [(5, SEQUELS[1]), (6, SEQUELS[4])] {
+        let shared = format!("SELECT id FROM parent WHERE id = {id} FOR SHARE");
+        for sql in ["BEGIN", &shared] {
+            slow.run(sql).await.expect(sql);
+        }
+        let sharer = format!("BEGIN; {shared}; INSERT INTO toy VALUES ({id}, {id}); COMMIT");
+        other.run(&sharer).await.expect(&sharer);
+
+        let stronger = stronger.replace('#', &format!("{id}"));
+        let outcome =
+            slow.run(&format!("{stronger}; INSERT INTO child VALUES ({id}); COMMIT")).await;
+        require(outcome.is_ok(), format!("{stronger}: {outcome:?}"))?;
+    }
+    Ok(())
+}

@@ -481,7 +481,9 @@ impl State {
             {
                 Err(KvError::WriteConflict { key, newer })
             }
-            WriteCondition::Locked { observed: ts, .. } | WriteCondition::Held(ts)
+            WriteCondition::Locked { observed: ts, .. }
+            | WriteCondition::Exclusive { observed: ts, .. }
+            | WriteCondition::Held(ts)
                 if newer != ts =>
             {
                 Err(KvError::WriteConflict { key, newer })

@@ -119,13 +119,15 @@ fn at(at: ReadAt) -> String {
 
 fn writes(writes: &[Write]) -> String {
     let one = |write: &Write| {
-        let condition = match write.condition {
+        let condition = match write.condition.as_locked() {
             WriteCondition::NotNewerThan(Timestamp::MAX) => String::new(),
             WriteCondition::NotNewerThan(ts) | WriteCondition::UnchangedSince(ts, _) => {
                 format!("<={}", ts.0)
             }
             WriteCondition::Locked { observed: ts, .. } => format!("@{}", ts.0),
-            WriteCondition::Held(ts) | WriteCondition::Retaken { observed: ts, .. } => {
+            WriteCondition::Held(ts)
+            | WriteCondition::Exclusive { observed: ts, .. }
+            | WriteCondition::Retaken { observed: ts, .. } => {
                 format!("@{}+lock", ts.0)
             }
             WriteCondition::Absent => "!".into(),
