@@ -7,6 +7,9 @@ use bincode::{Decode, Encode};
 /// Stands for `pg_default`, and for each tablespace without regions.
 pub const DEFAULT_TABLESPACE: u32 = 0;
 
+/// Meta has a setting under this prefix for each region that a node with the role shard has ever had.
+pub const SEEN_REGIONS: &str = ".regions.seen.";
+
 const NAME_BYTES_MAX: usize = 63;
 
 /// True for a word that needs no escaping in a list or a string.
@@ -31,6 +34,11 @@ impl PlacementRule {
     /// The place of a region among those of the voters.
     pub fn rank(&self, region: &str) -> Option<usize> {
         self.regions.iter().position(|own| own == region)
+    }
+
+    /// False if the cluster has never had any of its regions, as on a standby elsewhere. See [`SEEN_REGIONS`].
+    pub fn is_in_force(&self, was_seen: impl Fn(&str) -> bool) -> bool {
+        self.regions.iter().any(|region| was_seen(region))
     }
 
     /// The regions that may have a replica of any kind.

@@ -8,14 +8,12 @@ use crate::state::decimal;
 use base::codec::{Blob, from_message, to_message};
 use base::colocation::TableKeys;
 use base::layout::table_span;
-use base::regions::{DEFAULT_TABLESPACE, PlacementRule, TablespaceReport};
+use base::regions::{DEFAULT_TABLESPACE, PlacementRule, SEEN_REGIONS, TablespaceReport};
 use base::{NodeId, RangeId, Span, SpanSet, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 const REGION: &str = ".region.";
-/// Each region that a node with the role shard has ever had.
-const SEEN: &str = ".regions.seen.";
 const RULE: &str = ".tablespace.rule.";
 const STORAGE: &str = ".tablespace.storage.";
 
@@ -45,7 +43,11 @@ pub(crate) fn region_setting(node: NodeId) -> String {
 }
 
 pub(crate) fn seen_setting(region: &str) -> String {
-    format!("{SEEN}{region}")
+    format!("{SEEN_REGIONS}{region}")
+}
+
+pub(crate) fn is_in_force(settings: &Settings, rule: &PlacementRule) -> bool {
+    rule.is_in_force(|region| settings.contains_key(&seen_setting(region)))
 }
 
 /// Empty for none.
@@ -81,8 +83,7 @@ impl Tablespaces {
     pub(crate) fn stored(settings: &Settings) -> Tablespaces {
         let storages = numbered(settings, STORAGE)
             .filter_map(|(storage, value)| Some((storage as u32, decimal(value)? as u32)));
-        let was_seen = |region: &String| settings.contains_key(&seen_setting(region));
-        let in_force = rules(settings).filter(|rule| rule.regions.iter().any(was_seen));
+        let in_force = rules(settings).filter(|rule| is_in_force(settings, rule));
         Tablespaces {
             in_force: in_force.map(|rule| rule.tablespace).collect(),
             rules: rules(settings).map(|rule| (rule.tablespace, Arc::new(rule))).collect(),

@@ -115,7 +115,7 @@ impl Node {
                 if std::mem::replace(&mut memory.meta_leader, leader) != leader {
                     memory.survey.forget_reports();
                 }
-                Ok(())
+                self.client.learn_seen_regions(&nodes).await
             }
             Ok(_) => Err(KvError::Fatal("meta gave an unexpected answer".into())),
             Err(error) => {

@@ -166,6 +166,48 @@ async fn a_restore_says_what_to_do_without_the_regions() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_promoted_standby_ignores_regions_that_it_has_never_had() {
+    let (folder, cluster) = (tempfile::tempdir().unwrap(), start(&["west"; 3]).await);
+    let (client, place) = (cluster.client(0).await, format!("file://{}", folder.path().display()));
+    run(&client, "CREATE TABLESPACE west LOCATION '' WITH (regions = 'west')").await;
+    run(&client, "CREATE TABLE t TABLESPACE west AS SELECT 7 n").await;
+    run(&client, &format!("SELECT sharddb.backup('{place}')")).await;
+
+    let elsewhere = start(&["north"]).await;
+    let standby = elsewhere.client(0).await;
+    run(&standby, &format!("SELECT sharddb.follow_backup('{place}')")).await;
+    wait_for(&standby, "to_regclass('t') IS NOT NULL").await;
+    run(&standby, "SELECT sharddb.promote_for_trial()").await;
+
+    let promoted = elsewhere.client(0).await;
+    run(&promoted, "CREATE TABLE copied TABLESPACE west AS TABLE t").await;
+    run(&promoted, "TRUNCATE t; INSERT INTO t VALUES (1)").await;
+    assert_eq!(value(&promoted, "SELECT t.n + copied.n FROM t, copied").await, "8");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_node_caches_a_table_whose_region_has_lost_its_nodes() {
+    let mut cluster = start(&["east", "west", "west", "west"]).await;
+    let client = cluster.client(0).await;
+    run(&client, "CREATE TABLESPACE west LOCATION '' WITH (regions = 'west')").await;
+    run(&client, "CREATE TABLE pinned (id int PRIMARY KEY) WITH (cached = on) TABLESPACE west")
+        .await;
+    for i in 1..4 {
+        cluster.roll(i, &[PLACES, ("SHARDDB_REGION", "renamed")]).await;
+    }
+    wait_for(&client, "count(*) = 3 FROM sharddb.nodes WHERE region = 'renamed'").await;
+
+    // A node takes its copies in the order of the tables.
+    let copies = |table: &str| format!("FROM sharddb.cached_tables WHERE table_name = '{table}'");
+    for table in ["first", "second"] {
+        run(&client, &format!("CREATE TABLE {table} (id int PRIMARY KEY) WITH (cached = on)"))
+            .await;
+        wait_for(&client, &format!("count(*) = 4 {}", copies(table))).await;
+    }
+    assert_eq!(value(&client, &format!("SELECT count(*) {}", copies("pinned"))).await, "0");
+}
+
 /// Tablespaces belong to no database, so these statements cannot run beside the other scripts.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn tablespaces_are_as_in_postgresql() {

@@ -68,16 +68,20 @@ impl MetaService {
     /// A node that tells none keeps its region: it may not know the cluster's version yet.
     pub(super) async fn note_region(&self, heartbeat: &NodeHeartbeat) -> KvResult<()> {
         let told = heartbeat.condition.0.as_ref().map_or("", |own| &own.region.0);
-        let name = tablespaces::region_setting(heartbeat.node);
-        if told.is_empty() || self.setting(&name).is_some_and(|known| known[..] == *told.as_bytes())
-        {
+        if told.is_empty() {
             return Ok(());
         }
-        let value = Some(Blob::from(told.as_bytes().to_vec()));
-        if self.view.read(|state| state.nodes.get(&heartbeat.node).is_none_or(|own| own.is_shard)) {
-            self.store([(tablespaces::seen_setting(told), value.clone())]).await?;
+
+        // A node may gain the role shard after it has told its region.
+        let is_shard =
+            self.view.read(|state| state.nodes.get(&heartbeat.node).is_none_or(|own| own.is_shard));
+        let seen = is_shard.then(|| tablespaces::seen_setting(told));
+        for name in seen.into_iter().chain([tablespaces::region_setting(heartbeat.node)]) {
+            if self.setting(&name).is_none_or(|known| known[..] != *told.as_bytes()) {
+                self.store([(name, Some(Blob::from(told.as_bytes().to_vec())))]).await?;
+            }
         }
-        self.store([(name, value)]).await
+        Ok(())
     }
 
     /// Adds what is recorded, which is known of dead nodes too.
@@ -159,6 +163,12 @@ impl MetaService {
 
     pub(super) async fn place_storage(&self, term: u64, new: NewStorage) -> KvResult<MetaResponse> {
         let answer = |step| Ok(MetaResponse::StorageStep(step, Needs));
+        let is_in_force =
+            self.view.read(|state| tablespaces::is_in_force(&state.settings, &new.rule));
+        if !is_in_force && !self.awaits_rules() {
+            return answer(StorageStep::Done);
+        }
+
         let nodes = self.nodes(self.clock.now());
         let is_inside =
             |node: &NodeStatus| node.descriptor.is_shard && new.rule.rank(node.region()).is_some();

@@ -7,10 +7,10 @@ use base::codec::Needs;
 use base::layout::{table_of, table_span};
 use base::meta_api::{MetaRequest, MetaResponse, NodeStatus};
 use base::placement::{Action, REPLICATION_FACTOR, Step};
-use base::regions::{NewStorage, PlacementRule, StorageStep};
+use base::regions::{NewStorage, PlacementRule, SEEN_REGIONS, StorageStep};
 use base::{BoxFuture, Key, KvError, KvResult, NodeId, SpanSet};
 use parking_lot::{Mutex, RwLock};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
@@ -31,6 +31,8 @@ pub(crate) struct Regions {
     has_any: AtomicBool,
     /// Of the nodes that have one.
     of_nodes: RwLock<BTreeMap<NodeId, String>>,
+    /// See [`SEEN_REGIONS`]. Until meta has told them, every rule is in force.
+    seen: RwLock<Option<BTreeSet<String>>>,
     rules: OnceLock<Rules>,
     placed: Mutex<Vec<Weak<u32>>>,
 }
@@ -46,8 +48,9 @@ impl Regions {
             return true;
         }
         let Some(rule) = self.rules.get().and_then(|rules| rules(storage)) else { return true };
+        let is_in_force = (self.seen.read().as_ref())
+            .is_none_or(|seen| rule.is_in_force(|region| seen.contains(region)));
         let nodes = self.of_nodes.read();
-        let is_in_force = nodes.values().any(|region| rule.rank(region).is_some());
         !is_in_force || allows(&rule, &|node| nodes.get(&node).cloned().unwrap_or_default())
     }
 }
@@ -72,6 +75,26 @@ impl TxnClient {
         self.core.regions.has_any.store(placed.clone().next().is_some(), Relaxed);
         *self.core.regions.of_nodes.write() =
             placed.map(|node| (node.descriptor.node, node.region().to_owned())).collect();
+    }
+
+    /// Asks meta which regions it has ever had, unless that is known and none of these nodes has a new one.
+    pub async fn learn_seen_regions(&self, nodes: &[NodeStatus]) -> KvResult<()> {
+        let shards = nodes.iter().filter(|node| node.descriptor.is_shard);
+        let mut present = shards.map(NodeStatus::region).filter(|region| !region.is_empty());
+        let is_known = (self.core.regions.seen.read().as_ref())
+            .is_some_and(|seen| present.all(|region| seen.contains(region)));
+        if is_known || !self.has_regions() {
+            return Ok(());
+        }
+
+        *self.core.regions.seen.write() = None;
+        let request = MetaRequest::GetSettings { prefix: SEEN_REGIONS.into() };
+        let MetaResponse::Settings(settings) = self.meta(request).await? else {
+            return Err(mismatch("settings"));
+        };
+        let names = settings.iter().filter_map(|(name, _)| name.strip_prefix(SEEN_REGIONS));
+        *self.core.regions.seen.write() = Some(names.map(str::to_owned).collect());
+        Ok(())
     }
 
     /// True once some node has told a region.
