@@ -16,6 +16,8 @@ const BUSY_JOBS: Duration = Duration::from_millis(250);
 const SCHEDULER: Duration = Duration::from_secs(1);
 /// Time between two looks for abandoned slots.
 const SLOT_CLEANUP: Duration = Duration::from_secs(10);
+/// Time between two looks for temporary schemas without a session.
+const SCHEMA_CLEANUP: Duration = Duration::from_secs(5);
 /// Time between two looks for notifications whose announcement was lost.
 const NOTIFICATIONS: Duration = Duration::from_secs(1);
 
@@ -90,6 +92,7 @@ impl Node {
         self.supervisor.spawn("sweeper", engine.clone(), sweep);
         self.supervisor.spawn("scheduler", engine.clone(), launch_scheduled);
         self.supervisor.spawn("slot_cleanup", engine.clone(), clear_slots);
+        self.supervisor.spawn("schema_cleanup", engine.clone(), drop_schemas);
         self.supervisor.spawn("notifications", engine.clone(), deliver_notifications);
         if let Some(every) = self.intervals.colocation {
             self.supervisor.spawn("colocation", engine.clone(), move |engine, reporter| {
@@ -140,6 +143,13 @@ async fn clear_slots(engine: Arc<Engine>, reporter: Reporter) {
     loop {
         engine.clock().sleep(SLOT_CLEANUP).await;
         reporter.report(engine.clear_abandoned_slots().await);
+    }
+}
+
+async fn drop_schemas(engine: Arc<Engine>, reporter: Reporter) {
+    loop {
+        engine.clock().sleep(SCHEMA_CLEANUP).await;
+        reporter.report(engine.drop_abandoned_schemas().await);
     }
 }
 

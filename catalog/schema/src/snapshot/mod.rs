@@ -291,6 +291,17 @@ impl CatalogSnapshot {
         schema.is_some_and(|schema| schema.name.starts_with("pg_temp_"))
     }
 
+    /// The name of a session's temporary schema.
+    pub fn temporary_schema_name(node: u64, process_id: i64) -> String {
+        format!("pg_temp_{node}_{process_id}")
+    }
+
+    /// The node and the process id in such a name.
+    pub fn temporary_schema_session(name: &str) -> Option<(u64, i64)> {
+        let (node, process_id) = name.strip_prefix("pg_temp_")?.split_once('_')?;
+        node.parse().ok().zip(process_id.parse().ok())
+    }
+
     /// A database.
     pub fn database(&self, oid: Oid) -> Option<&Arc<Database>> {
         self.get(oid)

@@ -67,6 +67,7 @@
 //! This is the top tier: all methods of [`Session`] are here, and only `scheduler` names it too. `run`
 //! executes one statement with retries, and `blocks` is the state machine of transaction blocks.
 
+mod abandoned_schemas;
 mod audited;
 mod bind;
 mod blocks;
@@ -399,7 +400,11 @@ impl Session {
     /// Drops the session's temporary tables.
     async fn drop_temporary_schema(&mut self) -> SqlResult<()> {
         let name = self.shared().temp_schema_name();
-        let Some(schema) = self.view().schema_named(&name).cloned() else { return Ok(()) };
+        self.drop_schema_named(&name).await
+    }
+
+    async fn drop_schema_named(&mut self, name: &str) -> SqlResult<()> {
+        let Some(schema) = self.view().schema_named(name).cloned() else { return Ok(()) };
         let shared = self.shared().clone();
         let mut transaction = self.new_transaction();
         let dropped = shared.engine.ddl.drop_schema(&shared, &mut transaction, schema.oid).await;

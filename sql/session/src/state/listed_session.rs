@@ -9,7 +9,7 @@ use crate::transaction::info::TransactionInfo;
 use crate::transaction::shared_snapshot::Exports;
 use base::NodeId;
 use bytestring::ByteString;
-use catalog::Oid;
+use catalog::{CatalogSnapshot, Oid};
 use parking_lot::Mutex;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -136,13 +136,20 @@ impl Engine {
         database: Oid,
         cancel: Arc<super::cancel::CancelToken>,
     ) -> Arc<SessionInfo> {
+        // A crash leaves temporary schemas behind, and the id in their names would make them this session's.
+        let catalog = self.catalog().current();
+        let has_schema = |process_id: i32| {
+            let name = CatalogSnapshot::temporary_schema_name(self.node().0, process_id.into());
+            catalog.schema_named(database, &name).is_some()
+        };
+
         let mut sessions = self.sessions.lock();
         let (id, process_id) = loop {
             let id = self.next_session.fetch_add(1, Ordering::Relaxed);
             let process_id = first_process_id(self.node()) + (id % PROCESS_IDS as u64) as i32;
-            if id < PROCESS_IDS as u64
-                || sessions.values().all(|other| other.process_id != process_id)
-            {
+            let is_free = id < PROCESS_IDS as u64
+                || sessions.values().all(|other| other.process_id != process_id);
+            if is_free && !has_schema(process_id) {
                 break (id, process_id);
             }
         };

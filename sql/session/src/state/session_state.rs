@@ -477,7 +477,10 @@ impl SessionState {
 
     /// The name of the schema that holds the session's temporary tables.
     pub fn temp_schema_name(&self) -> String {
-        format!("pg_temp_{}_{}", self.engine.node().0, self.process_id)
+        catalog::CatalogSnapshot::temporary_schema_name(
+            self.engine.node().0,
+            self.process_id.into(),
+        )
     }
 }
 
