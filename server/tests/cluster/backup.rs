@@ -5,6 +5,7 @@ mod guarantees;
 mod histories;
 mod object_keys;
 mod retention;
+mod single_database;
 mod standby;
 mod templates;
 

@@ -113,6 +113,7 @@ mod start;
 mod storage_lifetime;
 mod storage_reads;
 mod stored_extensions;
+mod temporary_schemas;
 mod tls;
 mod traces;
 mod tutorial;

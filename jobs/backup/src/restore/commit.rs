@@ -7,6 +7,7 @@ use super::{Progress, Restore, Stage, presets};
 use crate::Env;
 use base::layout::PRIMARY_INDEX;
 use base::{BoxFuture, Span, Version};
+use catalog::descriptor::{DefaultAcl, RoleSetting};
 use catalog::layout::LARGE_OBJECT_TABLE;
 use catalog::wire::Wire;
 use catalog::{
@@ -64,6 +65,8 @@ pub(super) async fn run(
         selection.rebuilt(&contents).into_iter().map(|old| selection.number(old)).collect();
     // The cluster may have given a tablespace fewer regions than it had.
     let restored = changes.over(&env.catalog.current());
+    let is_renumbered = selection.is_renumbered();
+    let has_old_oids = |table| is_renumbered && !restored.columns_naming_objects(table).is_empty();
     for (table, mut found) in contents.statistics {
         if changes.has_created(selection.number(table))
             && selection.numbers.binary_search_by_key(&table, |(old, _)| *old).is_ok()
@@ -71,7 +74,7 @@ pub(super) async fn run(
             found.joint.iter_mut().for_each(|joint| joint.object = selection.number(joint.object));
             if restored
                 .table(selection.number(table))
-                .is_some_and(|own| restored.has_confined_rows(own))
+                .is_some_and(|own| restored.has_confined_rows(own) || has_old_oids(own))
             {
                 found.forget_values();
             }
@@ -145,7 +148,9 @@ fn objects(
         .catalog
         .objects()
         .filter(is_wanted)
-        .chain(contents.objects_in(&selection.databases));
+        .chain(contents.objects_in(&selection.databases))
+        // An earlier release, which has begun the job, chooses no temporary objects.
+        .filter(|own| !contents.catalog.is_temporary(own) || selection.find(own.oid()).is_some());
 
     let adapted = |old: &Descriptor| {
         let mut object = old.clone();
@@ -231,7 +236,7 @@ async fn put(
     };
     if let (Descriptor::Role(old), Descriptor::Role(new)) = (&old, &mut object) {
         *new = Arc::new(match restore.database {
-            None => report.replace(old, merged(new, old, true), &restore.callers),
+            None => report.replace(old, merged(old, new, true), &restore.callers),
             Some(_) => merged(old, new, false),
         });
     }
@@ -239,14 +244,29 @@ async fn put(
     Ok(())
 }
 
-/// A role, with what another one has in single databases, and perhaps with its memberships.
-fn merged(role: &Role, other: &Role, with_memberships: bool) -> Role {
-    let mut merged = role.clone();
-    merged.default_acls.extend(other.default_acls.iter().cloned());
-    merged.settings.extend(other.settings.iter().filter(|own| own.database != 0).cloned());
+/// A role with what both have in single databases: of the same setting the present one, and of the same default
+/// privileges the restored ones. If `is_whole`, it is the restored role otherwise, with the memberships of both.
+fn merged(present: &Role, restored: &Role, is_whole: bool) -> Role {
+    let (mut merged, other) =
+        if is_whole { (restored.clone(), present) } else { (present.clone(), restored) };
+
+    let subject = |own: &DefaultAcl| (own.database, own.schema, own.kind);
+    merged.default_acls.clone_from(&present.default_acls);
+    merged
+        .default_acls
+        .retain(|own| restored.default_acls.iter().all(|new| subject(new) != subject(own)));
+    merged.default_acls.extend(restored.default_acls.iter().cloned());
+
+    let is_unset = |new: &&RoleSetting| {
+        let mut same_database = present.settings.iter().filter(|own| own.database == new.database);
+        !same_database.any(|own| own.name.eq_ignore_ascii_case(&new.name))
+    };
+    let settings = present.settings.iter().chain(restored.settings.iter().filter(is_unset));
+    merged.settings.retain(|own| own.database == 0);
+    merged.settings.extend(settings.filter(|own| own.database != 0).cloned());
 
     let is_new = |added: &&catalog::Membership| {
-        with_memberships && role.memberships.iter().all(|own| own.role != added.role)
+        is_whole && restored.memberships.iter().all(|own| own.role != added.role)
     };
     merged.memberships.extend(other.memberships.iter().filter(is_new).cloned());
     merged

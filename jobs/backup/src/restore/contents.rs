@@ -10,9 +10,12 @@ use base::layout::{PRIMARY_INDEX, index_span, split_key};
 use catalog::large_objects::LargeObject;
 use catalog::layout::{DESCRIPTOR_TABLE, LARGE_OBJECT_TABLE, STATISTICS_TABLE, counter_id};
 use catalog::record::get_field;
-use catalog::{CatalogSnapshot, Descriptor, Malformed, Oid, Statistics};
+use catalog::{CatalogSnapshot, Descriptor, Malformed, Oid, Schema, Statistics};
 use jobs::JobResult;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The temporary schemas of a node that does not exist are dropped.
+const NO_NODE: u64 = 0;
 
 /// All but rows and counters.
 pub(super) struct Contents {
@@ -75,26 +78,45 @@ impl Contents {
         // The backup of a standby restores to a cluster that takes writes.
         descriptors.remove(&catalog::standby::MARKER);
         descriptors.remove(&catalog::DbRoleSetting::OF_STANDBY);
-        Ok(Contents {
-            catalog: CatalogSnapshot::new(descriptors.into_values()),
-            statistics,
-            large_objects,
-        })
+        let catalog = abandon_needed_schemas(CatalogSnapshot::new(descriptors.into_values()));
+        Ok(Contents { catalog, statistics, large_objects })
     }
 
-    /// What belongs to some databases, but for temporary objects.
+    /// What belongs to some databases, but for the temporary objects that no other needs.
     pub(super) fn objects_in<'a>(
         &'a self,
         databases: &'a [Oid],
     ) -> impl Iterator<Item = &'a Descriptor> {
-        let is_temporary =
-            |oid| self.catalog.schema(oid).is_some_and(|schema| schema.name.starts_with("pg_temp"));
+        let is_of_session = |oid| {
+            let name = self.catalog.schema(oid).map_or("", |schema| &schema.name);
+            name.starts_with("pg_temp")
+                && CatalogSnapshot::temporary_schema_session(name)
+                    .is_none_or(|(node, _)| node != NO_NODE)
+        };
         self.catalog.objects().filter(move |object| {
             self.catalog.database_of(object).is_some_and(|database| databases.contains(&database))
-                && !is_temporary(object.oid())
-                && !is_temporary(object.header().schema)
+                && !is_of_session(object.oid())
+                && !is_of_session(object.header().schema)
         })
     }
+}
+
+/// A trigger, default, column or cast may need a temporary object, and goes with it. So that object is restored too, in a
+/// schema without a session.
+fn abandon_needed_schemas(catalog: CatalogSnapshot) -> CatalogSnapshot {
+    let lasting = catalog.objects().filter(|object| !catalog.is_temporary(object));
+    let needed = lasting
+        .flat_map(|object| &object.header().dependencies)
+        .filter_map(|needed| catalog.object_with(needed.object))
+        .filter(|object| catalog.is_temporary(object));
+
+    let mut renamed = BTreeMap::new();
+    for schema in needed.filter_map(|object| catalog.schema(object.header().schema)) {
+        let mut schema = Schema::clone(schema);
+        schema.name = CatalogSnapshot::temporary_schema_name(NO_NODE, schema.oid.into());
+        renamed.insert(schema.oid, Some(Descriptor::Schema(schema.into())));
+    }
+    catalog.with_changes(&renamed)
 }
 
 impl LargeObjects {

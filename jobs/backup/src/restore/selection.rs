@@ -165,6 +165,7 @@ impl Selection {
         );
         let has_defaults = |role: &&std::sync::Arc<catalog::Role>| {
             role.default_acls.iter().any(|own| self.databases.contains(&own.database))
+                || role.settings.iter().any(|own| self.databases.contains(&own.database))
         };
         oids.extend(source.roles().filter(has_defaults).map(|role| role.oid));
 
@@ -181,7 +182,7 @@ impl Selection {
         Ok(oids)
     }
 
-    fn is_renumbered(&self) -> bool {
+    pub(super) fn is_renumbered(&self) -> bool {
         self.numbers.iter().any(|(old, new)| old != new && *old >= FIRST_USER_OID)
     }
 
@@ -190,6 +191,7 @@ impl Selection {
         let is_renumbered = self.is_renumbered();
         let is_rebuilt = |object: &&Descriptor| {
             is_renumbered
+                && !contents.catalog.is_temporary(object)
                 && matches!(object, Descriptor::Table(table) if contents.catalog.needs_rebuild(table))
         };
         contents.objects_in(&self.databases).filter(is_rebuilt).map(Descriptor::oid).collect()
@@ -239,7 +241,7 @@ impl Selection {
         self.find(old).or_else(|| paired(&self.displaced, old)).unwrap_or(old)
     }
 
-    fn find(&self, old: Oid) -> Option<Oid> {
+    pub(super) fn find(&self, old: Oid) -> Option<Oid> {
         paired(&self.numbers, old)
     }
 

@@ -1,0 +1,55 @@
+//! Temporary objects whose session is gone.
+
+use crate::backup::{dump, in_database};
+use crate::common::{Cluster, connect_to, eventually, rows, value};
+use crate::past::run;
+
+const SCHEMAS: &str = "SELECT count(*) FROM pg_namespace WHERE nspname ~ '^pg_temp'";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_crash_leaves_them_to_nobody() {
+    let mut cluster = Cluster::start(3).await;
+    let (lasting, mut crashed) = (cluster.client(0).await, Vec::new());
+    run(&lasting, "CREATE TABLE t AS SELECT 'stored' a; CREATE TEMP TABLE own AS SELECT 7").await;
+    for _ in 0..5 {
+        let client = cluster.client(1).await;
+        run(&client, "CREATE TEMP VIEW v AS TABLE t; CREATE TEMP TABLE t AS SELECT 'stale' a")
+            .await;
+        crashed.push(client);
+    }
+
+    cluster.kill(1);
+    cluster.restart(1);
+    for _ in 0..10 {
+        assert_eq!(value(&cluster.client(1).await, "TABLE t").await, "stored");
+    }
+    eventually("one schema", async || value(&lasting, SCHEMAS).await == "1").await;
+    assert_eq!(value(&lasting, "DROP TABLE t; TABLE own").await, "7");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_needs_them_goes_after_a_restore() {
+    let (cluster, dir) = (Cluster::start(1).await, tempfile::tempdir().expect("a folder"));
+    let (client, place) = (cluster.client(0).await, format!("file://{}", dir.path().display()));
+    run(
+        &client,
+        "CREATE TEMP SEQUENCE s; CREATE TEMP TABLE keyed (r regclass PRIMARY KEY); INSERT INTO keyed VALUES ('s');
+         CREATE TABLE t (a int DEFAULT nextval('s'), b keyed); INSERT INTO t VALUES (7);
+         CREATE FUNCTION pg_temp.fire() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+         CREATE TRIGGER fired BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION pg_temp.fire();
+         CREATE FUNCTION pg_temp.one(keyed) RETURNS int RETURN 1; CREATE CAST (keyed AS int) WITH FUNCTION pg_temp.one(keyed)",
+    )
+    .await;
+    run(&client, &format!("SELECT sharddb.backup('{place}')")).await;
+    run(&client, "DISCARD TEMP").await;
+    let restore =
+        format!("SELECT sharddb.restore('{place}', database => 'postgres', new_name => 'copy')");
+    run(&client, &restore).await;
+
+    let url = in_database(&cluster.url(0), "copy");
+    let copy = connect_to(&url).await.expect("connects");
+    eventually("no schema", async || value(&copy, SCHEMAS).await == "0").await;
+    assert_eq!(dump(&url), dump(&cluster.url(0)));
+    assert_eq!(rows(&copy, "INSERT INTO t DEFAULT VALUES; TABLE t").await, [["7"], ["NULL"]]);
+    assert_eq!(value(&copy, "SELECT count(*) FROM sharddb.check()").await, "0");
+}
