@@ -174,16 +174,17 @@ async fn a_promoted_standby_ignores_regions_that_it_has_never_had() {
     run(&client, "CREATE TABLE t TABLESPACE west AS SELECT 7 n").await;
     run(&client, &format!("SELECT sharddb.backup('{place}')")).await;
 
-    let elsewhere = start(&["north"]).await;
-    let standby = elsewhere.client(0).await;
-    run(&standby, &format!("SELECT sharddb.follow_backup('{place}')")).await;
-    wait_for(&standby, "to_regclass('t') IS NOT NULL").await;
-    run(&standby, "SELECT sharddb.promote_for_trial()").await;
+    for elsewhere in [start(&["north"]).await, Cluster::start(1).await] {
+        let standby = elsewhere.client(0).await;
+        run(&standby, &format!("SELECT sharddb.follow_backup('{place}')")).await;
+        wait_for(&standby, "to_regclass('t') IS NOT NULL").await;
+        run(&standby, "SELECT sharddb.promote_for_trial()").await;
 
-    let promoted = elsewhere.client(0).await;
-    run(&promoted, "CREATE TABLE copied TABLESPACE west AS TABLE t").await;
-    run(&promoted, "TRUNCATE t; INSERT INTO t VALUES (1)").await;
-    assert_eq!(value(&promoted, "SELECT t.n + copied.n FROM t, copied").await, "8");
+        let promoted = elsewhere.client(0).await;
+        run(&promoted, "CREATE TABLE copied TABLESPACE west AS TABLE t").await;
+        run(&promoted, "TRUNCATE t; INSERT INTO t VALUES (1)").await;
+        assert_eq!(value(&promoted, "SELECT t.n + copied.n FROM t, copied").await, "8");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
