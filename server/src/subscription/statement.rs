@@ -7,7 +7,7 @@ use replication::pgoutput::{Relation, Value};
 use replication::publication::identity;
 use sql::{BindParams, Format};
 use std::sync::Arc;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// With its schema, in quotes.
 pub(super) fn name_of(catalog: &CatalogSnapshot, table: &Table) -> String {
@@ -218,10 +218,9 @@ impl Target {
         }
 
         let equal = |at: &usize| {
-            let (name, value) = (
-                identifier(&self.columns[*at].name),
-                statement.parameter(&self.columns[*at], &old[*at]),
-            );
+            let name = identifier(&self.columns[*at].name);
+            let value = statement.parameter(&self.columns[*at], &old[*at]);
+            let value = rounded(value, self.columns[*at].ty);
             let (column, equals) = (self.columns[*at].id, &self.equality[*at]);
             let same_text = format!("{name}::text IS NOT DISTINCT FROM {value}::text");
             let is_indexed = self
@@ -241,6 +240,18 @@ impl Target {
         } else {
             format!("ctid = (SELECT ctid FROM {} WHERE {all} LIMIT 1) AND {all}", self.only())
         })
+    }
+}
+
+/// A value as a column has stored it. The publisher's column may have more digits, or fewer.
+fn rounded(value: String, ty: SqlType) -> String {
+    let rounds = matches!(
+        types::element_of(ty.oid).unwrap_or(ty.oid),
+        oid::NUMERIC | oid::TIMESTAMP | oid::TIMESTAMPTZ | oid::TIME | oid::TIMETZ | oid::INTERVAL
+    );
+    match rounds && ty.typmod >= 0 {
+        true => format!("CAST({value} AS {})", types::format_type(ty.oid, ty.typmod)),
+        false => value,
     }
 }
 

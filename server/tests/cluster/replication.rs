@@ -224,6 +224,60 @@ async fn every_kind_of_change_goes_out() {
     follows(&cluster.client(0).await, &cluster.url(1), &copy).await;
 }
 
+/// Each type of a publisher's column, with a value and the subscriber's type.
+const OTHER_TYPES: [[&str; 3]; 11] = [
+    ["numeric", "1.5", "numeric(8, 2)"],
+    ["numeric", "1.239", "numeric(8, 2)"],
+    ["numeric(8, 4)", "7", "numeric"],
+    ["numeric[]", "{1.25,NULL}", "numeric(4, 1)[]"],
+    ["int", "7", "numeric(8, 2)"],
+    ["timestamp", "2020-01-01 01:01:01.3", "timestamp(0)"],
+    ["timestamptz", "2020-01-01 01:01:01.0006", "timestamptz(3)"],
+    ["time", "01:01:01.7", "time(0)"],
+    ["timetz", "01:01:01.7+01", "timetz(0)"],
+    ["interval", "1 day 01:01:01", "interval day to hour"],
+    ["char(3)", "a", "char(5)"],
+];
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rows_are_found_under_other_types_as_by_postgresql() {
+    let ((server, source), (_other, theirs)) = (postgres().await, postgres().await);
+    let cluster = Cluster::start(1).await;
+    let (ours, mut tables, mut changes) = (cluster.client(0).await, Vec::new(), String::new());
+    for (at, [published, value, subscribed]) in OTHER_TYPES.into_iter().enumerate() {
+        for (kind, key) in [("keyed", "PRIMARY KEY"), ("keyless", "")] {
+            let table = format!("{kind}_{at}");
+            let create = |ty| {
+                format!(
+                    "CREATE TABLE {table} (k {ty} {key}, n int); ALTER TABLE {table} REPLICA IDENTITY FULL"
+                )
+            };
+            run(&source, &create(published)).await;
+            run(&theirs, &create(subscribed)).await;
+            run(&ours, &create(subscribed)).await;
+
+            let insert = format!("INSERT INTO {table} VALUES ('{value}', 0)");
+            changes +=
+                &format!("{insert}; DELETE FROM {table}; {insert}; UPDATE {table} SET n = 1;");
+            tables.push(table);
+        }
+    }
+
+    run(&source, "CREATE PUBLICATION p FOR ALL TABLES").await;
+    for (name, client) in [("theirs", &theirs), ("ours", &ours)] {
+        let subscribe = format!(
+            "CREATE SUBSCRIPTION {name} CONNECTION '{}' PUBLICATION p WITH (copy_data = false)",
+            server.url()
+        );
+        run(client, "SET TimeZone = UTC").await;
+        run(client, &subscribe).await;
+    }
+    run(&source, &changes).await;
+    let applied = "SELECT count(*) FROM keyless_0 WHERE n = 1";
+    eventually("PostgreSQL's rows", async || value(&theirs, applied).await == "1").await;
+    become_equal(&theirs, &ours, &tables.iter().map(String::as_str).collect::<Vec<_>>()).await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_conflict_stops_only_its_transaction_and_can_be_skipped() {
     let ((server, source), cluster) = (postgres().await, Cluster::start(1).await);
