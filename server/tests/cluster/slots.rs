@@ -397,3 +397,33 @@ async fn a_snapshot_and_the_stream_behind_it_have_each_row_once() {
         [0, 86_400_000].map(|millis| types::Snapshot::id_of(base::Timestamp::new(millis, 0).0));
     assert!(tomorrow - today < 1 << 31);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_renamed_publication_loses_no_change() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(&client, "CREATE TABLE t (a int PRIMARY KEY); CREATE PUBLICATION old FOR TABLE t").await;
+    for statement in [
+        CREATE_SLOT,
+        "INSERT INTO t VALUES (1)",
+        "ALTER PUBLICATION old RENAME TO p",
+        "INSERT INTO t VALUES (2), (3)",
+    ] {
+        run(&client, statement).await;
+    }
+    let sent = changes(&client).await;
+    assert_eq!(sent.iter().map(|line| &line[..1]).collect::<String>(), "ICIIC", "{sent:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_slot_goes_with_its_database() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(&client, "CREATE DATABASE gone").await;
+    let url = crate::backup::in_database(&cluster.url(0), "gone");
+    run(&connect_to(&url).await.expect("connects"), CREATE_SLOT).await;
+    run(&client, "DROP DATABASE gone (FORCE)").await;
+
+    assert_eq!(value(&client, "SELECT count(*) FROM pg_replication_slots").await, "0");
+    run(&client, CREATE_SLOT).await;
+}

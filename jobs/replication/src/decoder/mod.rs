@@ -50,7 +50,8 @@ const SAMPLES_AGE: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug, Default)]
 pub struct Options {
     pub database: Oid,
-    pub publications: Vec<String>,
+    /// Each name, with the publication that had it when the consumer asked.
+    pub publications: Vec<(String, Oid)>,
     pub is_binary: bool,
     /// `origin = none`: transactions that a subscription has applied are left out.
     pub skips_replicated: bool,

@@ -29,10 +29,10 @@ pub(super) fn memberships(
     options: &Options,
     table: &Arc<Table>,
 ) -> Vec<Membership> {
-    let named = options
-        .publications
-        .iter()
-        .filter_map(|name| catalog.named(NameKind::Publication, options.database, name));
+    // While no publication has the name, a renamed one stands in: the slot would pass its changes by for good.
+    let named = options.publications.iter().map(|(name, asked)| {
+        catalog.named(NameKind::Publication, options.database, name).unwrap_or(*asked)
+    });
     named
         .filter_map(|oid| Membership::of(catalog, catalog.get::<Publication>(oid)?, table))
         .collect()

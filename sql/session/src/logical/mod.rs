@@ -49,6 +49,7 @@ pub(crate) async fn create_slot(
     (is_temporary, has_failover): (bool, bool),
 ) -> SqlResult<Timestamp> {
     shared.engine.check_primary("logical decoding")?;
+    shared.engine.clear_abandoned_slot(name).await.map_err(errors::from_job)?;
 
     let owner = is_temporary.then(|| session_id(shared));
     shared.has_slots.fetch_or(is_temporary, std::sync::atomic::Ordering::Relaxed);
@@ -133,6 +134,7 @@ fn plugin_options(shared: &SessionState, given: &[(String, String)]) -> SqlResul
     let invalid = |message: String| Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
     let (mut options, mut version) =
         (Options { database: shared.database, ..Options::default() }, 0);
+    let mut publications = Vec::new();
     for (name, value) in given {
         let flag = || {
             crate::state::guc::boolean_option(
@@ -143,7 +145,7 @@ fn plugin_options(shared: &SessionState, given: &[(String, String)]) -> SqlResul
         match name.as_str() {
             "proto_version" => version = value.parse().unwrap_or(0),
             "publication_names" => {
-                options.publications = crate::state::guc::split_names(value).unwrap_or_default()
+                publications = crate::state::guc::split_names(value).unwrap_or_default()
             }
             "binary" => options.is_binary = flag()?,
             "origin" => options.skips_replicated = skips_replicated(value)?,
@@ -167,15 +169,16 @@ fn plugin_options(shared: &SessionState, given: &[(String, String)]) -> SqlResul
             "client sent proto_version={version} but we only support protocol 1 to 4"
         )));
     }
-    if options.publications.is_empty() {
+    if publications.is_empty() {
         return invalid("publication_names parameter missing".into());
     }
     let catalog = shared.engine.catalog().current();
-    let exists = |name: &&String| {
-        publication::of_database(&catalog, shared.database).any(|own| own.name == **name)
-    };
-    match options.publications.iter().find(|name| !exists(name)) {
-        Some(name) => Err(crate::common::missing::missing_object("publication", name)),
-        None => Ok(options),
+    for name in publications {
+        let found =
+            publication::of_database(&catalog, shared.database).find(|own| own.name == name);
+        let found =
+            found.ok_or_else(|| crate::common::missing::missing_object("publication", &name))?;
+        options.publications.push((name, found.oid));
     }
+    Ok(options)
 }

@@ -19,6 +19,17 @@ impl Engine {
         .await
     }
 
+    /// Frees a name at once, such as that of a slot whose database has just been dropped.
+    pub(super) async fn clear_abandoned_slot(&self, name: &str) -> JobResult<()> {
+        let found = slot::list(self.client()).await?.into_iter().find(|slot| slot.name == name);
+        match found {
+            Some(slot) if self.is_abandoned(&slot).await? => {
+                slot::remove_abandoned(self.client(), &slot).await
+            }
+            _ => Ok(()),
+        }
+    }
+
     async fn is_abandoned(&self, slot: &Slot) -> JobResult<bool> {
         if self.catalog().current().database(slot.database).is_none() {
             // The database may be younger than this node's catalog.

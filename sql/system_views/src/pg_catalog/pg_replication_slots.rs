@@ -54,7 +54,10 @@ pub(super) fn slots<'a>(
                 slot.confirmed < safe_point,
             )
         };
-        Ok(slots.into_iter().map(shown).collect())
+
+        // Those of a dropped database are removed later.
+        let has_database = |slot: &Slot| view.catalog.database(slot.database).is_some();
+        Ok(slots.into_iter().filter(has_database).map(shown).collect())
     };
     Box::pin(async { read.await.map_err(from_job) })
 }
