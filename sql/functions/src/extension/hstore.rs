@@ -36,9 +36,12 @@ fn fetch(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 fn fetch_all(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (pairs, keys) = (pairs_of(&args[0])?, array_of(&args[1])?);
     let value = |key: Option<&str>| or_null(key.and_then(|key| find(&pairs, key)?.1));
-    let values = texts(&args[1])?.into_iter().map(value);
-    let dimensions = keys.dimensions.clone();
-    let array = Array { element_oid: TEXT, dimensions, values: values.collect() };
+
+    // A key may come many times, and each time gets a copy of its value.
+    let values =
+        texts(&args[1])?.into_iter().map(|key| types::memory::check().map(|()| value(key)));
+    let (dimensions, values) = (keys.dimensions.clone(), values.collect::<Result<_, _>>()?);
+    let array = Array { element_oid: TEXT, dimensions, values };
     Ok(Datum::Array(Arc::new(array)))
 }
 

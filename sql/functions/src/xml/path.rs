@@ -10,6 +10,9 @@ use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
 const PATH_BYTES_MAX: usize = 4096;
 
+/// What a tag or an attribute takes once it is read.
+const NODE_BYTES: usize = 150;
+
 /// `storage`: for the text, if it has to be changed.
 fn document<'t>(
     text: &'t str,
@@ -21,6 +24,7 @@ fn document<'t>(
 }
 
 fn parse(text: &str) -> SqlResult<roxmltree::Document<'_>> {
+    types::memory::need(text.bytes().filter(|byte| b"<=".contains(byte)).count() * NODE_BYTES)?;
     xml::tree(Declaration::of(text).map_or(text, |(_, rest)| rest)).map_err(|error| {
         SqlError::new(sqlstate::INVALID_XML_DOCUMENT, "could not parse XML document")
             .with_detail(error.to_string())
@@ -148,13 +152,16 @@ impl<'a> Namespaces<'a> {
 }
 
 /// Each node, or the one value, as XML.
-fn items(value: &Value<'_>) -> Vec<String> {
+fn items(value: &Value<'_>) -> SqlResult<Vec<String>> {
+    // Nodes may lie within each other, so their texts can be far longer than the document.
+    let written = |node: &Node<'_>| Ok(types::memory::check().map(|()| as_xml(*node))?);
+
     let mut out = String::new();
     match value {
-        Value::Nodes(nodes) => return nodes.iter().copied().map(as_xml).collect(),
+        Value::Nodes(nodes) => return nodes.iter().map(written).collect(),
         other => escape(&other.string(), false, &mut out),
     }
-    vec![out]
+    Ok(vec![out])
 }
 
 /// The path, the document, and perhaps namespaces.
@@ -162,7 +169,7 @@ fn select(args: Args<'_>) -> SqlResult<Vec<String>> {
     let (namespaces, mut storage) = (Namespaces::of(args.get(2))?, None);
     let (path, document) =
         (namespaces.compile(&args[0])?, document(text_of(&args[1])?, &mut storage)?);
-    Ok(items(&path.evaluate(Node::of(document.root()))?))
+    items(&path.evaluate(Node::of(document.root()))?)
 }
 
 /// Namespaces, the path of the rows and the document. Then for each column its name, its path, its default, which has its type,
@@ -212,7 +219,7 @@ fn table(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
 fn cell(value: &Value<'_>, ty: SqlType) -> SqlResult<Option<String>> {
     Ok(Some(match value {
         Value::Nodes(nodes) if nodes.is_empty() => return Ok(None),
-        _ if ty.oid == XML => items(value).concat(),
+        _ if ty.oid == XML => items(value)?.concat(),
         Value::Nodes(nodes) if nodes.len() > 1 => {
             return Err(SqlError::new(
                 sqlstate::CARDINALITY_VIOLATION,

@@ -19,7 +19,11 @@ pub(super) fn cast_array(
     let values = array
         .values
         .iter()
-        .map(|value| cast(value.clone(), from, element, explicit, settings))
+        .map(|value| {
+            // Padding makes megabytes of a letter.
+            crate::memory::check()?;
+            cast(value.clone(), from, element, explicit, settings)
+        })
         .collect::<SqlResult<Vec<_>>>()?;
 
     // A vector has one dimension, which starts at 0, and no NULL.

@@ -51,6 +51,8 @@ impl Circle {
             return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
         }
 
+        // The points, and their copy in a value.
+        crate::memory::need(corners as usize * 2 * size_of::<Point>())?;
         let step = div(2.0 * PI, f64::from(corners))?;
 
         // As in PostgreSQL, the first corner is on the left, and the others follow clockwise.

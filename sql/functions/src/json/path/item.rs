@@ -33,6 +33,8 @@ impl<'a> Item<'a> {
 
     /// The value as the caller gets it. A moment becomes a text.
     pub(crate) fn into_json(self) -> SqlResult<Jsonb> {
+        // Parts may lie within each other, so their copies can be far larger than the document.
+        types::memory::check()?;
         Ok(match self {
             Item::Part(value) => value.clone(),
             Item::Made(value) => value,

@@ -56,6 +56,7 @@ impl<'a> Search<'a> {
 
         // With the key as a value, a path can filter by it: `$.keyvalue() ? (@.key == "a")`.
         for (key, value) in members {
+            types::memory::check()?;
             out.push(Item::Made(Jsonb::object(vec![
                 ("id".into(), Jsonb::Number(Numeric::from(id))),
                 ("key".into(), Jsonb::String(key.clone())),
