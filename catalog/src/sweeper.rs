@@ -1,6 +1,6 @@
 //! Deletes garbage behind the back of those who have left it.
 //!
-//! Every process sweeps when it starts and after DDL of its own has ended; each sweep takes all
+//! Every process sweeps when it starts and after DDL of its own has ended, and one of them regularly. Each sweep takes all
 //! there is, from any process. Several may be at it at once: deleting twice does no harm.
 //!
 //! A list of garbage is seconds or hours old when its turn comes, so each piece is confirmed just before it is deleted.

@@ -47,6 +47,8 @@ pub struct Intervals {
     pub upgrade_delay: Option<Duration>,
     /// Between updates of the limits of retained logs; `None` retains none.
     pub log_retention: Option<Duration>,
+    /// Between the regular sweeps of the cluster; `None` leaves only those after DDL and starts.
+    pub sweeps: Option<Duration>,
     /// Whether nodes probe each other, to find those that are slow or unreachable.
     pub has_probes: bool,
     /// `None` turns the scrub off.
@@ -65,6 +67,7 @@ impl Default for Intervals {
             colocation: Some(Duration::from_secs(1)),
             upgrade_delay: None,
             log_retention: Some(Duration::from_secs(3)),
+            sweeps: None,
             has_probes: true,
             scrub: None,
         }

@@ -90,6 +90,11 @@ impl Node {
     pub(crate) fn start_sql_loops(self: &Arc<Self>, engine: &Arc<Engine>) {
         self.start_jobs(engine.jobs().clone());
         self.supervisor.spawn("sweeper", engine.clone(), sweep);
+        if let Some(every) = self.intervals.sweeps {
+            self.supervisor.spawn("sweep_timer", engine.clone(), move |engine, reporter| {
+                wake_sweeper(engine, every, reporter)
+            });
+        }
         self.supervisor.spawn("scheduler", engine.clone(), launch_scheduled);
         self.supervisor.spawn("slot_cleanup", engine.clone(), clear_slots);
         self.supervisor.spawn("schema_cleanup", engine.clone(), drop_schemas);
@@ -128,6 +133,20 @@ async fn sweep(engine: Arc<Engine>, reporter: Reporter) {
     sweeper.wake();
     loop {
         reporter.report(sweeper.sweep_when_woken().await);
+    }
+}
+
+/// A sweep may fail, find a table locked, or end with its node. The first live proxy takes up what is left.
+async fn wake_sweeper(engine: Arc<Engine>, every: Duration, reporter: Reporter) {
+    loop {
+        engine.clock().sleep(every).await;
+        let nodes = engine.client().nodes().await;
+        let live = nodes.iter().flatten().filter(|node| node.is_live).map(|node| &node.descriptor);
+        let first = live.filter(|node| !node.sql_addr.is_empty()).map(|node| node.node).min();
+        if first == Some(engine.client().node()) {
+            engine.catalog().sweeper().wake();
+        }
+        reporter.report(nodes.map(drop));
     }
 }
 

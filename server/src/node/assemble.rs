@@ -149,6 +149,7 @@ impl Foundation {
                 scrub: unless_zero(Duration::from_secs(settings.scrub_every_s))
                     .filter(|_| settings.scrub_bytes > 0)
                     .map(|pause| ScrubPace { pause, bytes_per_second: settings.scrub_bytes }),
+                sweeps: Some(Duration::from_secs(10)),
                 ..Intervals::default()
             },
             txn: TxnConfig {

@@ -114,6 +114,7 @@ mod storage_lifetime;
 mod storage_reads;
 mod stored_extensions;
 mod temporary_schemas;
+mod sweeps;
 mod tls;
 mod traces;
 mod tutorial;

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use tokio_postgres::Client;
 
 /// The committed keys of a span, in order.
-fn stored_keys(cluster: &Cluster, span: &Span) -> Vec<Key> {
+pub(crate) fn stored_keys(cluster: &Cluster, span: &Span) -> Vec<Key> {
     let [start, end] = [&span.start, &span.end].map(|key| const_hex::encode(&key[..]));
     let request = format!("GET /debug/export?start={start}&end={end}");
     let (status, body) = http(cluster.nodes[0].http, &request, "").expect("an export");

@@ -261,6 +261,7 @@ fn intervals(themes: Themes) -> Intervals {
         upgrade_delay: None,
         has_probes: themes.has(Theme::Detours),
         scrub: None,
+        sweeps: None,
         // Where replicas do not move, only short logs lead to snapshots.
         log_retention: usual.log_retention.filter(|_| themes.places()),
     }
