@@ -17,10 +17,13 @@ use schema::layout::LARGE_OBJECT_TABLE;
 use schema::record::{get_field, record};
 use schema::wire::Wire;
 use schema::{Malformed, UnknownFields};
-use txn::{Txn, TxnLocked, TxnScan};
+use txn::{Txn, TxnLocked, TxnScan, ViewScope};
 
 /// Bytes of a page.
 const PAGE: u64 = 16 * 1024;
+
+/// So many pages are deleted without a look whether they are there.
+const RUN_PAGES: u64 = 256;
 
 /// Index of the pages.
 const PAGE_INDEX: u16 = layout::PRIMARY_INDEX + 1;
@@ -90,13 +93,35 @@ pub fn save(txn: &mut Txn, at: Address, object: &LargeObject) {
 }
 
 /// Removes a locked object with its bytes.
-pub fn remove(txn: &mut Txn, at: Address, object: &LargeObject) {
+pub async fn remove(txn: &mut Txn, at: Address, object: &LargeObject) -> Result<(), CatalogError> {
     txn.delete(at.key());
+    delete_pages(txn, at, 0, object.size.div_ceil(PAGE)).await
+}
 
-    // Every writer locks the object first, so its pages need no lock.
-    for page in 0..object.size.div_ceil(PAGE) {
-        txn.delete_unconditional(at.page(page));
+/// Every writer locks the object first, so its pages need no lock.
+async fn delete_pages(
+    txn: &mut Txn,
+    at: Address,
+    mut from: u64,
+    end: u64,
+) -> Result<(), CatalogError> {
+    while from < end {
+        let behind = end.min(from + RUN_PAGES);
+        (from..behind).for_each(|page| txn.delete_unconditional(at.page(page)));
+
+        // An object may have terabytes of gaps.
+        let mut next = (behind < end).then(|| Span::new(at.page(behind), at.page(end)));
+        from = end;
+        while let Some(span) = next.take() {
+            let mut latest = ViewScope::latest(&mut *txn).await?;
+            let found = latest.scan(TxnScan { limit_rows: 1, ..TxnScan::forward(span) }).await?;
+            match found.rows.first() {
+                Some((key, _)) => from = page_of(key).ok_or(Malformed("key of a large object"))?,
+                None => next = found.resume,
+            }
+        }
     }
+    Ok(())
 }
 
 /// Reads bytes; fewer than asked for at the object's end.
@@ -117,9 +142,10 @@ pub async fn read(
     let first = from / PAGE;
     let keys: Vec<Key> = (first..end.div_ceil(PAGE)).map(|page| at.page(page)).collect();
     let pages = txn.get(&keys).await?;
-    let all = joined(pages);
-    let start = (from - first * PAGE) as usize;
-    Ok(all[start..start + (end - from) as usize].to_vec())
+    let mut all = joined(pages);
+    all.truncate((end - first * PAGE) as usize);
+    all.drain(..(from - first * PAGE) as usize);
+    Ok(all)
 }
 
 /// Writes bytes into a locked object, which grows if they reach beyond its end.
@@ -165,10 +191,7 @@ pub async fn truncate(
     size: u64,
 ) -> Result<(), CatalogError> {
     if size < object.size {
-        let pages = object.size.div_ceil(PAGE);
-        for page in size.div_ceil(PAGE)..pages {
-            txn.delete_unconditional(at.page(page));
-        }
+        delete_pages(txn, at, size.div_ceil(PAGE), object.size.div_ceil(PAGE)).await?;
 
         // What is behind the end of the last page would come back when the object grows again.
         let rest = (size.div_ceil(PAGE) * PAGE - size).min(object.size - size);
@@ -210,10 +233,15 @@ pub async fn all(txn: &mut Txn, database: Oid) -> Result<Vec<(Oid, LargeObject)>
 }
 
 fn oid_of(key: &Key) -> Option<Oid> {
-    let (_, _, columns) = layout::split_key(key)?;
-    let mut reader = KeyReader::new(columns);
-    reader.present(Direction::Asc).ok()?;
-    reader.i64().ok()?;
-    reader.present(Direction::Asc).ok()?;
-    Oid::try_from(reader.i64().ok()?).ok()
+    Oid::try_from(column_of(key, 1)?).ok()
+}
+
+fn page_of(key: &Key) -> Option<u64> {
+    u64::try_from(column_of(key, 2)?).ok()
+}
+
+fn column_of(key: &Key, position: usize) -> Option<i64> {
+    let mut reader = KeyReader::new(layout::split_key(key)?.2);
+    let next = || reader.present(Direction::Asc).and_then(|_| reader.i64()).ok();
+    std::iter::from_fn(next).nth(position)
 }

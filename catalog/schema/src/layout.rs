@@ -45,8 +45,7 @@ pub const CHANGE_TABLE: u32 = 9;
 pub const STATISTICS_TABLE: u32 = 10;
 /// System table of notifications, by their numbers. Table 11 holds advisory locks.
 pub const NOTIFICATION_TABLE: u32 = 12;
-/// System table of large objects, by database and OID.
-pub const LARGE_OBJECT_TABLE: u32 = 13;
+pub use base::layout::LARGE_OBJECT_TABLE;
 /// System table of jobs, by their ids.
 pub const JOB_TABLE: u32 = 14;
 /// System table of replication slots, by their names.

@@ -20,6 +20,8 @@ pub const FORWARDING_INDEX: u16 = 0;
 pub const CHUNK_INDEX: u16 = u16::MAX;
 /// First OID for objects that users create, as in PostgreSQL.
 pub const FIRST_USER_OID: u32 = 16384;
+/// System table of large objects, by database and OID. Its primary index has their owners and sizes, the next one their bytes.
+pub const LARGE_OBJECT_TABLE: u32 = 13;
 
 /// Longest key. Keys are repeated in intents, records and locks.
 pub const KEY_BYTES_MAX: usize = 64 << 10;

@@ -106,6 +106,7 @@ async fn a_full_disk_refuses_growth_only_and_writes_go_on_when_there_is_space() 
     let refusal = client.simple_query(update).await.expect_err("no space");
     let refusal = refusal.as_db_error().map(|error| (error.code().code(), error.message()));
     assert_eq!(refusal, Some(("53100", "could not write: no space left on device of node 1")));
+    assert_eq!(code(client.simple_query("SELECT lo_from_bytea(0, 'grows')").await), "53100");
     for sql in ["DELETE FROM t WHERE id < 50", "TRUNCATE doomed", "DROP TABLE doomed"] {
         assert_eq!(code(client.simple_query(sql).await), "ok", "{sql}");
     }

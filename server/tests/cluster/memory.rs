@@ -60,6 +60,11 @@ async fn statements_beyond_the_budget_fail_and_their_session_goes_on() {
         "SELECT length(replace(repeat('a', 30000), 'a', repeat('b', 30000)))".into(),
         "SELECT length(string_agg(repeat('x', 100000), '')) FROM generate_series(1, 4500)".into(),
         "SELECT jsonb_array_length(('[' || repeat('0,', 12000000) || '0]')::jsonb)".into(),
+        "SELECT npoints(polygon(2000000000, circle '<(0,0),1>'))".into(),
+        "SELECT cardinality(array_fill('a'::text, ARRAY[2000])::char(10000000)[])".into(),
+        "SELECT jsonb_path_query_array((repeat('[', 400) || repeat('1,', 500000) || '1' || repeat(']', 400))::jsonb, 'strict $.**') IS NULL".into(),
+        "SELECT xpath('/r/b', ('<r>' || repeat('<a/>', 6000000) || '</r>')::xml)".into(),
+        "SELECT lo_put(lo_create(1), 900000000, 'a'); SELECT length(lo_get(1))".into(),
         "DO $$ DECLARE t text := 'x'; BEGIN LOOP t := t || t; END LOOP; END $$".into(),
         gathering(1000, ""),
         format!(
@@ -324,4 +329,26 @@ async fn no_statement_fails_for_the_sum_of_its_large_values() {
 
     run(&client, "CREATE PUBLICATION p FOR TABLE doc").await;
     assert_eq!(client.execute("DELETE FROM doc WHERE owner = 1", &[]).await.expect("deletes"), 300);
+}
+
+#[tokio::test]
+async fn no_transaction_fails_for_the_sum_of_its_large_objects() {
+    let cluster = start(&[None]).await;
+    let client = cluster.client(0).await;
+    run(&client, "CREATE DATABASE source").await;
+    let in_database = async |name: &str| {
+        let url = format!("postgresql://postgres@127.0.0.1:{}/{name}", cluster.nodes[0].sql);
+        crate::common::connect_to(&url).await.expect("connects")
+    };
+
+    let load = "SELECT count(lo_from_bytea(g, repeat(md5(g::text), 32000)::bytea))
+        FROM generate_series(1, 300) g";
+    let source = in_database("source").await;
+    assert_eq!(value(&source, load).await, "300");
+    drop(source);
+
+    run(&client, "CREATE DATABASE copy TEMPLATE source").await;
+    let whole = "SELECT count(*) FROM pg_largeobject_metadata
+        WHERE lo_get(oid, 1023968, 99) = md5(oid::text)::bytea";
+    assert_eq!(value(&in_database("copy").await, whole).await, "300");
 }

@@ -190,7 +190,14 @@ impl Ddl<'_> {
                         new.size,
                         large_objects::read(source, from, &old, new.size, PAGE_BYTES).await?,
                     );
+
+                    // Gaps stay gaps.
+                    if bytes.iter().all(|byte| *byte == 0) {
+                        new.size += bytes.len() as u64;
+                        continue;
+                    }
                     large_objects::write(&mut self.tx.txn, to, &mut new, at, &bytes).await?;
+                    sql::load::spill_large_objects(self.tx).await?;
                 }
                 large_objects::save(&mut self.tx.txn, to, &new);
             }

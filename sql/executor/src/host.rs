@@ -182,6 +182,14 @@ pub trait Host: Send + Sync {
     }
     /// The rows of a virtual table or of a sequence.
     fn rows<'a>(&'a self, wanted: &'a WantedRows<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>;
+    /// The same for a virtual table whose rows the transaction reads. `None` for any other.
+    fn stored_rows<'a>(
+        &'a self,
+        _wanted: &'a WantedRows<'a>,
+        _txn: &'a mut txn::Txn,
+    ) -> Option<BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>>> {
+        None
+    }
     /// Begins the scan of a foreign table. `operands`: those of each of its conditions.
     fn open_foreign<'a>(
         &'a self,

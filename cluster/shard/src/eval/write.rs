@@ -263,6 +263,9 @@ pub(super) fn check_disk<'a>(
 
 /// True if the write adds user data.
 fn grows(write: &Write) -> bool {
-    let is_users = || layout::table_of(&write.key).is_none_or(|table| table >= FIRST_USER_OID);
-    matches!(write.op, WriteOp::Put(_)) && is_users()
+    let is_users = |(table, index, _)| {
+        table >= FIRST_USER_OID
+            || table == layout::LARGE_OBJECT_TABLE && index != layout::PRIMARY_INDEX
+    };
+    matches!(write.op, WriteOp::Put(_)) && layout::split_key(&write.key).is_none_or(is_users)
 }

@@ -112,7 +112,10 @@ impl Ddl<'_> {
             if let Some(mut object) = found.map_err(|error| self.catalog_error(error))? {
                 match keep(&mut object) {
                     true => store::save(&mut self.tx.txn, at, &object),
-                    false => store::remove(&mut self.tx.txn, at, &object),
+                    false => {
+                        let removed = store::remove(&mut self.tx.txn, at, &object).await;
+                        removed.map_err(|error| self.catalog_error(error))?;
+                    }
                 }
             }
         }
@@ -127,7 +130,7 @@ impl Ddl<'_> {
             let at = Address { database, oid };
             let found = store::lock(&mut self.tx.txn, at).await;
             if let Some(object) = found.map_err(to_sql)? {
-                store::remove(&mut self.tx.txn, at, &object);
+                store::remove(&mut self.tx.txn, at, &object).await.map_err(to_sql)?;
             }
         }
         Ok(())

@@ -51,14 +51,16 @@ impl Step for HostRowsOp {
         equal.extend(runtime_filters.map(|(slot, keys)| (columns[slot], keys.to_vec())));
 
         let host = cx.state.host.clone();
-        let rows = host
-            .rows(&WantedRows {
-                relation,
-                columns,
-                equal: &equal,
-                ignores_duplicates: *ignores_duplicates,
-            })
-            .await?;
+        let wanted = WantedRows {
+            relation,
+            columns,
+            equal: &equal,
+            ignores_duplicates: *ignores_duplicates,
+        };
+        let rows = match host.stored_rows(&wanted, cx.as_mut()) {
+            Some(rows) => rows.await?,
+            None => host.rows(&wanted).await?,
+        };
 
         let mut out = BatchBuilder::new(&node.types);
         rows.into_iter().for_each(|row| out.push(row));

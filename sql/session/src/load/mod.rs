@@ -15,7 +15,7 @@ use base::{BoxFuture, KvResult, Timestamp, layout};
 use catalog::Table;
 use catalog::layout::IndexEntry;
 use std::collections::VecDeque;
-use txn::{Isolation, Spawned, Txn, TxnClient};
+use txn::{Isolation, Spawned, Txn, TxnClient, ViewScope};
 
 pub(crate) mod entry_sorter;
 mod sink;
@@ -172,6 +172,20 @@ pub fn spill_if_full(tx: &mut Transaction) -> BoxFuture<'_, KvResult<()>> {
         if tx.is_buffer_full() {
             tx.txn.spill_user_rows().await?;
             tx.txn.settle_spilled().await?;
+        }
+        Ok(())
+    })
+}
+
+/// The same after a write to a large object. Other spills leave those in the buffer, as they do the catalog.
+#[inline(never)]
+pub fn spill_large_objects(tx: &mut Transaction) -> BoxFuture<'_, KvResult<()>> {
+    Box::pin(async move {
+        if tx.txn.can_undo_spills() && tx.txn.is_spill_due(tx.txn.buffered_bytes()) {
+            // To the statement around it, it is like a function whose INSERT spills.
+            let mut scope = ViewScope::function(&mut tx.txn, false);
+            scope.spill_buffer(&layout::table_span(layout::LARGE_OBJECT_TABLE).start).await?;
+            scope.settle_spilled().await?;
         }
         Ok(())
     })

@@ -153,6 +153,19 @@ impl Host for StatementContext {
         })
     }
 
+    fn stored_rows<'a>(
+        &'a self,
+        wanted: &'a WantedRows<'a>,
+        txn: &'a mut txn::Txn,
+    ) -> Option<BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>>> {
+        match wanted.relation {
+            Relation::Table(table) if table.name == "pg_largeobject_metadata" => {
+                Some(Box::pin(large_objects::metadata(self.shown(), wanted.columns, txn)))
+            }
+            _ => None,
+        }
+    }
+
     fn open_foreign<'a>(
         &'a self,
         scan: &'a plan::physical::ForeignScan,

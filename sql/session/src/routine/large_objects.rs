@@ -2,7 +2,7 @@
 //! transaction, under a small number like a file.
 
 use super::functions::{int_arg, text_arg, void};
-use crate::access::{has_large_object_privilege, history, refused};
+use crate::access::{acl_value, has_large_object_privilege, history, refused};
 use crate::common::values::has_null;
 use crate::execute::pins;
 use crate::resolve::statement_context::StatementContext;
@@ -13,7 +13,8 @@ use catalog::acl::{AclKind, held, right};
 use catalog::large_objects::{Address, LargeObject, SIZE_MAX};
 use catalog::{CatalogError, Oid, large_objects as store};
 use executor::{ExecError, TxnOwner};
-use txn::{Isolation, ViewScope};
+use std::sync::Arc;
+use txn::{CursorView, Isolation, Txn, ViewScope};
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// What `lo_open` is asked for.
@@ -52,6 +53,24 @@ pub(super) async fn call(
         false => transaction,
     };
     Ok(Objects { view, transaction }.call(name, args).await?)
+}
+
+/// Some columns of `pg_largeobject_metadata`, as the statement sees them.
+pub(super) async fn metadata(
+    view: &StatementContext,
+    columns: &[usize],
+    txn: &mut Txn,
+) -> Result<Vec<Vec<Datum>>, ExecError> {
+    let all = store::all(txn, view.shared.database).await.map_err(|error| match error {
+        CatalogError::Kv(error) => ExecError::from(error),
+        other => errors::from_catalog(other, &view.catalog).into(),
+    })?;
+
+    let row = |(oid, object): (Oid, LargeObject)| {
+        let row = [Datum::Oid(oid), Datum::Oid(object.owner), acl_value(view, object.acl.as_ref())];
+        columns.iter().map(|at| row.get(*at).cloned().unwrap_or(Datum::Null)).collect()
+    };
+    Ok(all.into_iter().map(row).collect())
 }
 
 struct Objects<'a> {
@@ -202,8 +221,9 @@ fn bytes_arg(args: &[Datum], at: usize) -> SqlResult<&[u8]> {
 // Large objects that are open: reading and writing goes on where the last call has stopped.
 
 impl Objects<'_> {
-    fn close(&self, fd: i64) -> SqlResult<()> {
+    fn close(&mut self, fd: i64) -> SqlResult<()> {
         self.opened(fd)?;
+        self.set_view(fd as usize, None);
 
         // The next `lo_open` may use the number again.
         self.view.shared.large_objects.lock()[fd as usize] = None;
@@ -214,14 +234,36 @@ impl Objects<'_> {
     async fn read_on(&mut self, fd: i64, length: i64) -> SqlResult<Vec<u8>> {
         let open = self.opened(fd)?;
 
-        // `lo_open` has checked the privileges.
-        let object = self.found(open.oid, 0).await?;
-
         // PostgreSQL takes a negative length for 0.
         let length = offset(length.max(0))?;
-        let bytes = self.read(open.oid, &object, open.position, length).await?;
+        let (_, bytes) = self.read_opened(fd, length).await?;
         self.keep(fd, open.moved_on(bytes.len()));
         Ok(bytes)
+    }
+
+    /// The size of an open object, and bytes from where it stands. One that is only read stays as `lo_open` has found it.
+    async fn read_opened(&mut self, fd: i64, length: u64) -> SqlResult<(u64, Vec<u8>)> {
+        let open = self.opened(fd)?;
+        let view = self.transaction.large_object_views.get(fd as usize).cloned().flatten();
+        let mut earlier;
+        let transaction = match &view {
+            Some(view) => {
+                earlier = ViewScope::cursor(&mut *self.transaction, view);
+                &mut *earlier
+            }
+            None => &mut *self.transaction,
+        };
+
+        // `lo_open` has checked the privileges.
+        let mut objects = Objects { view: self.view, transaction };
+        let object = objects.found(open.oid, 0).await?;
+        Ok((object.size, objects.read(open.oid, &object, open.position, length).await?))
+    }
+
+    fn set_view(&mut self, fd: usize, view: Option<CursorView>) {
+        let views = &mut self.transaction.large_object_views;
+        views.resize(views.len().max(fd + 1), None);
+        views[fd] = view.map(Arc::new);
     }
 
     /// Writes where an open object stands, and moves it on.
@@ -242,6 +284,13 @@ impl Objects<'_> {
         // Who writes may read as well.
         let wanted = if may_write { right::SELECT | right::UPDATE } else { right::SELECT };
         self.found(oid, wanted).await?;
+        let view = match may_write {
+            true => None,
+            false => {
+                let view = self.transaction.txn.cursor_view(true).await;
+                Some(self.checked(view.map_err(CatalogError::Kv))?)
+            }
+        };
         let mut all = self.view.shared.large_objects.lock();
 
         // As with files, the smallest free number is used.
@@ -250,6 +299,8 @@ impl Objects<'_> {
             all.push(None);
         }
         all[fd] = Some(OpenLargeObject { oid, may_write, position: 0 });
+        drop(all);
+        self.set_view(fd, view);
         Ok(fd as i32)
     }
 
@@ -275,7 +326,7 @@ impl Objects<'_> {
         let from = match whence {
             0 => 0,
             1 => open.position as i64,
-            2 => self.found(open.oid, 0).await?.size as i64,
+            2 => self.read_opened(fd, 0).await?.0 as i64,
             _ => return Err(invalid(format!("invalid whence setting: {whence}"))),
         };
 
@@ -359,12 +410,12 @@ impl Objects<'_> {
         }
 
         // An object that is gone cannot be read under the numbers that it was opened with.
-        let mut open = self.view.shared.large_objects.lock();
-        open.iter_mut().for_each(|slot| *slot = slot.take().filter(|open| open.oid != oid));
-        drop(open);
+        for slot in self.view.shared.large_objects.lock().iter_mut() {
+            slot.take_if(|open| open.oid == oid);
+        }
         let at = self.address(oid);
-        store::remove(&mut self.transaction.txn, at, &object);
-        Ok(())
+        let removed = store::remove(&mut self.transaction.txn, at, &object).await;
+        self.checked(removed)
     }
 
     /// The object, if the role has these privileges for it.
@@ -409,7 +460,10 @@ impl Objects<'_> {
         length: u64,
     ) -> SqlResult<Vec<u8>> {
         let at = self.address(oid);
-        let length = length.min(READ_MAX);
+        let length = length.min(READ_MAX).min(object.size.saturating_sub(from));
+
+        // The pages, and their copy.
+        let _reserved = types::memory::reserve(2 * length as usize)?;
         let bytes = store::read(&mut self.transaction.txn, at, object, from, length).await;
         self.checked(bytes)
     }
@@ -422,7 +476,10 @@ impl Objects<'_> {
         let mut object = self.locked(oid).await?;
         let at = self.address(oid);
         let written = store::write(&mut self.transaction.txn, at, &mut object, from, bytes).await;
-        self.checked(written)
+        self.checked(written)?;
+
+        let spilled = crate::load::spill_large_objects(self.transaction).await;
+        spilled.map_err(|e| errors::without_values(errors::from_write(e, self.view), self.view))
     }
 }
 

@@ -83,6 +83,8 @@ pub struct Transaction {
     pub(crate) rechecks: Rechecks,
     /// The lines from which COPY has its keys, until these are checked.
     pub(crate) copied_keys: Option<Box<key_lines::KeyLines>>,
+    /// What the large objects show that are open only for reading, by descriptor.
+    pub(crate) large_object_views: Vec<Option<Arc<txn::CursorView>>>,
     /// Its end may leave keys to be deleted.
     pub has_garbage: bool,
     /// See [`txn::TxnClient::place_index`].
@@ -208,6 +210,7 @@ impl Transaction {
             deferred: Deferred::default(),
             rechecks: Rechecks::default(),
             copied_keys: None,
+            large_object_views: Vec::new(),
             has_garbage: false,
             placed_indexes: Vec::new(),
             placed_storages: Vec::new(),

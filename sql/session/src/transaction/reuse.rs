@@ -31,6 +31,7 @@ impl Transaction {
             new_storages,
             drawn_oids,
             freed_oids: _,
+            large_object_views,
             placed_indexes,
             placed_storages,
             fences,
@@ -65,6 +66,7 @@ impl Transaction {
             && written.is_empty()
             && new_storages.is_empty()
             && drawn_oids.is_empty()
+            && large_object_views.is_empty()
             && placed_indexes.is_empty()
             && placed_storages.is_empty()
             && fences.is_empty()

@@ -34,7 +34,6 @@ mod pg_index;
 mod pg_indexes;
 mod pg_inherits;
 mod pg_init_privs;
-mod pg_largeobject_metadata;
 mod pg_locks;
 mod pg_matviews;
 mod pg_namespace;
@@ -139,7 +138,6 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &pg_indexes::SOURCE,
     &pg_inherits::SOURCE,
     &pg_init_privs::SOURCE,
-    &pg_largeobject_metadata::SOURCE,
     &pg_locks::SOURCE,
     &pg_matviews::SOURCE,
     &pg_namespace::SOURCE,
