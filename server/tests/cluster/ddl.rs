@@ -2,7 +2,6 @@
 
 use crate::common::{Cluster, PATIENCE, value};
 use crate::http::ask;
-use crate::past::failure;
 use rustix::process::Signal;
 use std::time::{Duration, Instant};
 use tokio_postgres::Client;
