@@ -14,6 +14,11 @@ WITH columns AS (
     WHERE type IN ('integer', 'text') AND pg_relation_size(relation) = 8192
     ORDER BY relation::oid, name
     LIMIT 1
+), samples AS (
+    SELECT DISTINCT ON (atttypid) relation, name
+    FROM columns
+    WHERE pg_relation_size(relation) = 8192
+    ORDER BY atttypid, relation::oid, name
 )
 SELECT statement FROM (
     -- Literals are assigned to each type that has a modifier or is a user's.
@@ -35,5 +40,9 @@ SELECT statement FROM (
         'SELECT %s, count(%I) FROM %s GROUP BY CUBE (%1$s, %2$I)',
         'SELECT DISTINCT %s, %I IS NULL FROM %s ORDER BY %1$s',
         'SELECT %s, count(%I) OVER (PARTITION BY %1$s) FROM %3$s']) form
+    UNION ALL
+    -- A subquery is tied by the equality of each type, which need not be that of GROUP BY.
+    SELECT 6, format('SELECT sum((SELECT count(*) FROM %s i WHERE i.%I = o.%2$I)) FROM %1$s o', relation, name)
+    FROM samples
 ) statements (pass, statement)
 ORDER BY pass, statement

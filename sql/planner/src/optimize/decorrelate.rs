@@ -13,12 +13,13 @@
 use super::estimate::{estimate, leads_index, table_rows};
 use super::leakproof::leaks;
 use super::unnest::{pull, without_output};
+use crate::physical::finds_one_value;
 use plan::expr::{Callee, ColId, Expr, ExprKind, Subquery, SubqueryKind};
 use plan::logical::{AggregateCall, Aggregation, JoinKind, LogicalPlan};
 use plan::volatility::is_pure;
 use plan::walk::deep;
 use std::collections::{BTreeMap, BTreeSet};
-use types::{Datum, SqlType, oid};
+use types::{Datum, Oid, SqlType, oid};
 
 /// Looking rows up one by one pays when the subquery's rows are this many times more.
 const LOOKUP_GAIN: f64 = 4.0;
@@ -130,11 +131,12 @@ fn decorrelate_aggregate(sub: &Subquery, askers: Askers<'_>, ty: SqlType) -> Opt
     let (rel, ties) = uncorrelated(input.as_ref().clone(), askers)?;
 
     // It runs for values that no row asks for, too, and must not fail there.
-    let mut is_safe = true;
-    rel.visit_exprs(&mut |e| is_safe &= !may_fail(e));
-    if !is_safe {
+    if !is_safe(&rel) {
         return None;
     }
+    let huge: Vec<Expr> =
+        calls.iter().filter_map(|(_, call)| huge_values(call)).flatten().collect();
+    let summed = (!huge.is_empty()).then(|| rel.clone());
 
     let mut keys: BTreeMap<ColId, Expr> = BTreeMap::new();
     for tie in &ties {
@@ -154,8 +156,23 @@ fn decorrelate_aggregate(sub: &Subquery, askers: Askers<'_>, ty: SqlType) -> Opt
     // NULL.
     let (test, otherwise) = (Box::new(Expr::and(ties)), Box::new(over_no_rows(value, whole)));
     let kind = SubqueryKind::Match { test, otherwise };
-    let sub = Subquery { kind, rel, columns };
-    Some(Expr::new(ExprKind::Subquery(Box::new(sub)), ty))
+    let found = Expr::new(ExprKind::Subquery(Box::new(Subquery { kind, rel, columns })), ty);
+    Some(match summed {
+        Some(rows) => unless_any(rows, huge, sub, found),
+        None => found,
+    })
+}
+
+/// Whether no expression of a plan can fail, and no sum in it.
+fn is_safe(rel: &LogicalPlan) -> bool {
+    let mut is_safe = true;
+    rel.visit_exprs(&mut |e| is_safe &= !may_fail(e));
+    rel.visit(&mut |rel| {
+        if let LogicalPlan::Aggregate(inner) = rel {
+            is_safe &= inner.calls.iter().all(|(_, call)| summed_type(call).is_none());
+        }
+    });
+    is_safe
 }
 
 /// An expression over a single aggregate, which alone is looked up.
@@ -257,17 +274,15 @@ fn reads_only_others(expr: &Expr, columns: &BTreeSet<ColId>) -> bool {
     !used.is_empty() && used.is_disjoint(columns)
 }
 
-/// The column in `column = outer value`.
+/// The column in `column = outer value`, if its rows for one outer value make one group.
 fn tied_column(tie: &Expr, outer: &BTreeSet<ColId>) -> Option<(ColId, SqlType)> {
-    let ExprKind::Call(_, args) = &tie.kind else { return None };
-    let mut inner = args.iter().filter(|arg| !arg.columns().is_subset(outer));
-    match (is_equality(tie, outer), inner.next()?) {
-        (true, Expr { kind: ExprKind::Column(id, _), ty }) => Some((*id, *ty)),
-        _ => None,
-    }
+    let (a, b) = tie.as_equality().filter(|_| is_equality(tie, outer))?;
+    let (column, value) = if a.reads_only(outer) { (b, a) } else { (a, b) };
+    finds_one_value(column.ty, value.ty).then_some((column.as_column()?, column.ty))
 }
 
-/// Aggregates of plain columns: computing them for groups that no row asks for raises no error.
+/// Aggregates of plain columns: computing them for groups that no row asks for raises no error, unless
+/// [`huge_values`] finds some.
 fn cannot_fail(call: &AggregateCall) -> bool {
     let is_plain = |e: &Expr| matches!(e.kind, ExprKind::Column(..) | ExprKind::Const(_));
     let name = call.function.name;
@@ -275,6 +290,40 @@ fn cannot_fail(call: &AggregateCall) -> bool {
         && call.args.iter().all(is_plain)
         && call.filter.is_none()
         && call.order.is_empty()
+        && !matches!(summed_type(call), Some(oid::MONEY | oid::INTERVAL))
+}
+
+/// The type of the values that an aggregate adds up, if their sum may not fit.
+fn summed_type(call: &AggregateCall) -> Option<Oid> {
+    let ty = types::base_oid(call.args.first()?.ty.oid);
+    let is_bounded = matches!(ty, oid::FLOAT4 | oid::FLOAT8 | oid::MONEY | oid::INTERVAL);
+    (is_bounded && !matches!(call.function.name, "count" | "min" | "max")).then_some(ty)
+}
+
+/// The conditions for floats that are so large that a sum of them, or of their squares, may overflow.
+fn huge_values(call: &AggregateCall) -> Option<[Expr; 2]> {
+    let ty = summed_type(call)?;
+    let limit = if ty == oid::FLOAT4 { 1e25 } else { 1e140 };
+    let compared = |symbol: &str, bound: f64| {
+        let op = functions::operator(symbol, ty, oid::FLOAT8)?;
+        let bound = Expr::constant(Datum::Float8(bound), SqlType::new(oid::FLOAT8));
+        let args = vec![call.args[0].clone(), bound];
+        Some(Expr::new(ExprKind::Call(Callee::Operator(op), args), SqlType::BOOL))
+    };
+
+    // NaN and the infinities raise no error.
+    let between = |low, high| Some(Expr::and(vec![compared(">", low)?, compared("<", high)?]));
+    Some([between(limit, f64::INFINITY)?, between(f64::NEG_INFINITY, -limit)?])
+}
+
+/// The value that is looked up, or that of the subquery as it was written if one of `rows` passes a test.
+fn unless_any(rows: LogicalPlan, tests: Vec<Expr>, written: &Subquery, found: Expr) -> Expr {
+    let ty = found.ty;
+    let subquery = |sub, ty| Expr::new(ExprKind::Subquery(Box::new(sub)), ty);
+    let rel = rows.filter(Expr::new(ExprKind::Or(tests), SqlType::BOOL));
+    let exists = Subquery { kind: SubqueryKind::Exists, rel, columns: Vec::new() };
+    let whens = vec![(subquery(exists, SqlType::BOOL), subquery(written.clone(), ty))];
+    Expr::new(ExprKind::Case { whens, otherwise: Some(Box::new(found)) }, ty)
 }
 
 /// The value of an expression over aggregates of no rows.

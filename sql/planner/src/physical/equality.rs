@@ -54,6 +54,14 @@ pub(crate) fn is_hashable(op: &Operator) -> bool {
         || functions::operator("=", op.left, op.right).is_some_and(is_known)
 }
 
+/// Whether all values of one type that equal a value of the other are the same key. Two local times can be one instant
+/// where a zone skips some, and geometric values are equal by their size or within a tolerance.
+pub(crate) fn finds_one_value(own: SqlType, other: SqlType) -> bool {
+    let (own, other) = (types::base_oid(own.oid), types::base_oid(other.oid));
+    let is_geometric = types::type_by_oid(own).is_some_and(|info| info.category == 'G');
+    !is_geometric && !matches!((own, other), (DATE | TIMESTAMP, TIMESTAMPTZ))
+}
+
 /// What is hashed for the operands of such an operator. Integers, floats and strings of all widths have the same keys.
 pub(super) fn hash_keys(op: &Operator, a: &Expr, b: &Expr) -> (Expr, Expr) {
     (converted(a, op.left, op.right), converted(b, op.right, op.left))

@@ -44,7 +44,7 @@ mod unstored;
 mod with;
 mod write;
 
-pub(crate) use equality::is_hashable;
+pub(crate) use equality::{finds_one_value, is_hashable};
 pub use restrictions::{Restriction, Test, restrictions};
 pub(crate) use restrictions::{column_of, key_compatible};
 pub use routes::plan_leaf;
