@@ -2,8 +2,10 @@
 
 use crate::Binder;
 use crate::coerce::is_polymorphic;
-use crate::make::cast_expr;
-use plan::expr::{Expr, ExprKind};
+use crate::collations::is_collatable;
+use crate::make::{cast_expr, function_call};
+use functions::COLLATED;
+use plan::expr::{Callee, Expr, ExprKind};
 use types::cast::{self, CastContext};
 use types::{Datum, Oid, Settings, SqlError, SqlResult, SqlType, is_reg, oid, sqlstate};
 
@@ -26,6 +28,18 @@ impl Binder<'_> {
             }
             ExprKind::Param(index) if !is_polymorphic(to.oid) && to.oid != oid::UNKNOWN => {
                 self.coerce_param(index, to, context)
+            }
+            // COLLATE stays around the value if its type has a collation.
+            ExprKind::Call(Callee::Function(function), mut args)
+                if std::ptr::eq(function, &COLLATED) =>
+            {
+                let value = self.coerce_unknown(args.remove(0), to, context)?;
+                let ty = value.ty;
+                if ty.oid != oid::UNKNOWN && !is_collatable(ty) {
+                    return Ok(value);
+                }
+                args.insert(0, value);
+                Ok(function_call(&COLLATED, args, ty))
             }
             // Casts of columns of undecided type (a subquery's 'literal') go through text.
             _ if to.oid == oid::UNKNOWN || is_polymorphic(to.oid) => Ok(expr),

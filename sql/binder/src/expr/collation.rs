@@ -28,7 +28,13 @@ impl Binder<'_> {
         if arg.ty.oid != oid::UNKNOWN && !is_collatable(arg.ty) {
             return Err(place_at(not_collatable(arg.ty), self.operator_position(expr.span())));
         }
-        let (collation, arg) = (self.collation_named(name)?, self.decided(arg)?);
+        let collation = self.collation_named(name)?;
+
+        // As without COLLATE, the place of a literal gives it its type. In definitions it has always been `text`, and
+        // stored rows and index entries may rest on that.
+        let is_definition = self.bindings.is_some() || self.has_legacy_resolution();
+        let stays_open = !is_definition && self.follows_session_zone();
+        let arg = if stays_open { arg } else { self.decided(arg)? };
 
         // The printer has to know the collation.
         if self.is_recording() {
