@@ -1,15 +1,18 @@
 //! Binds a statement as a whole.
 
+use crate::coerce::can_coerce;
 use crate::dml::command_of;
 use crate::expr::Parameters;
 use crate::query::{BoundQuery, TopQuery};
 use crate::scope::Scope;
 use crate::{BindContext, Binder};
 use grammar::ast::Statement;
+use plan::expr::Expr;
 use plan::logical::LogicalPlan;
 use plan::{BoundStatement, Command};
 use schema::ViewSource;
-use types::{SqlError, SqlResult, oid, sqlstate};
+use types::cast::CastContext;
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Binds a query, a data-modifying statement, or EXPLAIN of one.
 pub fn bind_statement(
@@ -62,7 +65,8 @@ impl<'a> Binder<'a> {
         if let Statement::Explain(explain) = statement {
             return self.explain(explain);
         }
-        let TopQuery { mut rel, output, command } = self.plan_of(statement)?;
+        let query = self.plan_of(statement)?;
+        let TopQuery { mut rel, output, command } = self.cast_result(query)?;
 
         // Only now is it known what the whole statement reads.
         self.check_marks()?;
@@ -102,6 +106,45 @@ impl<'a> Binder<'a> {
             }
         };
         Ok(TopQuery { rel: bound.rel, output: bound.output, command })
+    }
+
+    /// Applies the casts of users to the result of a function's body. The session, which converts all other values
+    /// and reports a mismatch, cannot call code for that.
+    fn cast_result(&mut self, mut query: TopQuery) -> SqlResult<TopQuery> {
+        let result = self.parameters.as_mut().and_then(|own| own.result.take());
+        let Some((whole, fields)) = result else { return Ok(query) };
+        let wanted = match &query.output[..] {
+            [(_, only)] if only.ty.oid == whole.oid => return Ok(query),
+            [(_, only)] if self.needs_user_cast(only.ty, whole) => vec![whole],
+            output if output.len() == fields.len() => fields,
+            _ => return Ok(query),
+        };
+
+        let mut exprs = Vec::new();
+        for ((id, column), to) in query.output.iter_mut().zip(wanted) {
+            if self.needs_user_cast(column.ty, to)
+                && let Some(value) =
+                    self.try_coerce(Expr::column(*id, column.ty), to, CastContext::Assignment)?
+            {
+                (*id, *column) = self.new_output(&column.name, value.ty);
+                exprs.push((*id, value));
+            }
+        }
+        if !exprs.is_empty() {
+            query.rel = LogicalPlan::Extend { input: Box::new(query.rel), exprs };
+        }
+        Ok(query)
+    }
+
+    fn needs_user_cast(&self, from: SqlType, to: SqlType) -> bool {
+        let element = |ty: SqlType| types::element_of(ty.oid);
+        let cast = |from, to| self.context.catalog.cast(from, to);
+        let found = cast(from.oid, to.oid).or_else(|| cast(element(from)?, element(to)?));
+        from.oid != to.oid
+            && found.is_some_and(|cast| {
+                let is_built_in = can_coerce(from.oid, to.oid, CastContext::Assignment);
+                cast.context <= CastContext::Assignment && !(cast.is_relabel && is_built_in)
+            })
     }
 
     /// Parameters of which nothing is known are an error; those that are only shown are text.

@@ -69,6 +69,7 @@ impl Binder<'_> {
             values: args.to_vec(),
             collation: 0,
             is_immutable: body.volatility == Volatility::Immutable,
+            result: None,
         };
 
         // A function that calls itself would be replaced without end.

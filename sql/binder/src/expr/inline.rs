@@ -40,6 +40,8 @@ pub struct Parameters {
     pub collation: Oid,
     /// The function is declared IMMUTABLE.
     pub is_immutable: bool,
+    /// For the last statement of a body: the type that the function returns, and those of its columns.
+    pub result: Option<(SqlType, Vec<SqlType>)>,
 }
 
 impl Binder<'_> {

@@ -438,5 +438,12 @@ fn placeholders(function: &Function, types: &[u32]) -> Parameters {
     let names = function.inputs().map(|parameter| parameter.name.clone()).collect();
     let values = types.iter().enumerate().map(value).collect();
     let is_immutable = function.volatility == catalog::FunctionVolatility::Immutable;
-    Parameters { function: function.name.clone(), names, values, collation: 0, is_immutable }
+    Parameters {
+        function: function.name.clone(),
+        names,
+        values,
+        collation: 0,
+        is_immutable,
+        result: None,
+    }
 }

@@ -2,7 +2,9 @@
 //! result.
 
 use super::plpgsql::{added, place_in};
-use super::statement::{Cached, open_statement, parameters, planned_node, run_statement};
+use super::statement::{
+    Cached, open_statement, parameters, parameters_at, planned_node, run_statement,
+};
 use super::{Call, is_pseudo};
 use crate::common::sink::Field;
 use crate::common::values::needs_no_cast;
@@ -370,7 +372,7 @@ fn check_statements(
     let index = TextIndex::new(&function.body);
     let mut last = None;
 
-    for parsed in statements {
+    for (at, parsed) in statements.iter().enumerate() {
         view.interrupted().map_or(Ok(()), Err)?;
         let Some(statement) = planned_node(parsed) else {
             // Only the last statement decides the result.
@@ -378,7 +380,7 @@ fn check_statements(
             continue;
         };
 
-        let parameters = parameters(declared, &args);
+        let parameters = parameters_at(declared, &args, at + 1 == statements.len());
         let settings = view.shared.settings();
         let text = ((function.body.as_str(), Some(&index)), function.sources.as_slice());
         let planned = plan_in_function(view, statement, text, &args, parameters, &settings)?;

@@ -8,7 +8,7 @@ use super::retry::{NestedRun, with_current_plan};
 use crate::audit::Origin;
 use crate::execute::reading::Reading;
 use crate::prepare::classify::{Class, classify};
-use crate::prepare::planning::{CachedPlan, PlannedStatement, Text, plan_in_function};
+use crate::prepare::planning::{CachedPlan, PlannedStatement, plan_in_function};
 use crate::prepare::prepared::SYNTAX_BYTES;
 use crate::prepare::text::parse_body;
 use crate::state::inputs::Inputs;
@@ -46,12 +46,12 @@ type Rows = (Vec<SqlType>, Vec<Vec<Datum>>);
 impl Cached {
     /// The body of the function that is called.
     pub(super) async fn of(call: &mut Call<'_>) -> SqlResult<Arc<Cached>> {
-        // A polymorphic function has other plans for other types of arguments.
+        // A polymorphic function has other plans for other types of arguments, and one of RECORD for other columns.
         let (view, called, text) =
             (current_view(call.shared, call.transaction), call.function, call.body());
         let (types_key, has_tables) =
             (call.shared.guc.lock().derived().types_key, view.transition.is_some());
-        let mode = (has_tables, called.has_inverse());
+        let mode = (has_tables, called.has_inverse(), &called.columns);
         let surroundings = FxBuildHasher.hash_one((&called.args, types_key, view.role, mode));
         let (key, function) =
             ((called.oid, called.collation, surroundings), view.catalog.function(called.oid));
@@ -129,7 +129,7 @@ pub(super) async fn run_statement(
     // Each statement of a VOLATILE function sees what others have committed before it.
     let is_fresh = call.is_volatile();
     call.transaction.txn.next_in_function(is_fresh);
-    let (parsed, planned) = &cached.statements[at];
+    let (parsed, _) = &cached.statements[at];
 
     if let Some(statement) = planned_node(parsed) {
         // The value is in the first row of the last statement.
@@ -137,12 +137,7 @@ pub(super) async fn run_statement(
             && !call.function.returns_set
             && call.function.returns.oid != types::oid::VOID;
         return with_current_plan!(call, {
-            let planned = plan(
-                call,
-                (statement, cached.text_of(parsed)),
-                (&cached.text, Some(&cached.index)),
-                planned,
-            )?;
+            let planned = plan(call, statement, cached, at)?;
             let rows = run_plan(call, &planned, if is_value { 1 } else { usize::MAX }).await;
             (planned, rows)
         });
@@ -177,16 +172,11 @@ pub(super) async fn open_statement(
 ) -> SqlResult<Option<Box<Reading>>> {
     let is_fresh = call.is_volatile();
     call.transaction.txn.next_in_function(is_fresh);
-    let (parsed, known) = &cached.statements[at];
+    let (parsed, _) = &cached.statements[at];
     let Some(statement) = planned_node(parsed) else { return Ok(None) };
 
     with_current_plan!(call, {
-        let planned = plan(
-            call,
-            (statement, cached.text_of(parsed)),
-            (&cached.text, Some(&cached.index)),
-            known,
-        )?;
+        let planned = plan(call, statement, cached, at)?;
         if !planned.has_effects_by_row() {
             return Ok(None);
         }
@@ -203,10 +193,11 @@ pub(super) fn planned_node(parsed: &ParsedStatement) -> Option<&Statement> {
 /// The plan made before, if it still fits.
 fn plan(
     call: &mut Call<'_>,
-    (statement, own_text): (&Statement, &str),
-    text: Text<'_>,
-    known: &Mutex<Option<Arc<PlannedStatement>>>,
+    statement: &Statement,
+    cached: &Cached,
+    at: usize,
 ) -> SqlResult<Arc<CachedPlan>> {
+    let (parsed, known) = &cached.statements[at];
     let view = current_view(call.shared, call.transaction);
     let mut known = known.lock();
     if let Some(planned) = known.as_ref().and_then(|known| known.for_view(&view)) {
@@ -215,7 +206,8 @@ fn plan(
 
     // A statement is planned when its turn comes: the ones before it may have made its tables.
     let function = call.function;
-    let parameters = parameters(function, &function.args);
+    let is_last = at + 1 == cached.len() && cached.function.is_some();
+    let parameters = parameters_at(function, &function.args, is_last);
 
     // A body in SQL itself was bound when it was written.
     let path = function.code.as_ref().and_then(|code| code.search_path.as_deref());
@@ -224,9 +216,9 @@ fn plan(
         _ => view,
     };
     let settings = Settings { reads_former_labels: path.is_some(), ..call.shared.settings() };
-    let text = (text, function.sources());
+    let text = ((cached.text.as_str(), Some(&cached.index)), function.sources());
     let fresh = plan_in_function(&view, statement, text, &function.args, parameters, &settings)?;
-    let fresh = Arc::new(fresh.with_origin(Origin::Statement(own_text.into())));
+    let fresh = Arc::new(fresh.with_origin(Origin::Statement(cached.text_of(parsed).into())));
     call.transaction.functions.make_room(fresh.bytes);
     *known = Some(fresh.statement().clone());
     call.transaction.functions.has_new_bodies = true;
@@ -242,6 +234,19 @@ pub(super) fn parameters(function: &HostFunction, args: &[Oid]) -> Parameters {
         values: args.iter().enumerate().map(value).collect(),
         collation: function.collation,
         is_immutable: function.volatility == functions::Volatility::Immutable,
+        result: None,
+    }
+}
+
+/// The same for a statement of the body. The last one gives the result.
+pub(super) fn parameters_at(function: &HostFunction, args: &[Oid], is_last: bool) -> Parameters {
+    let fields = || match types::fields_of(types::base_oid(function.returns.oid)) {
+        Some(row) if function.columns.is_empty() => row.fields.iter().map(|own| own.ty).collect(),
+        _ => function.columns.iter().map(|(_, ty)| *ty).collect(),
+    };
+    Parameters {
+        result: is_last.then(|| (function.returns, fields())),
+        ..parameters(function, args)
     }
 }
 
