@@ -50,6 +50,16 @@ fn delete_keys(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     jsonb_result(without(jsonb_of(&args[0])?, &names)?)
 }
 
+/// `jsonb_delete(value, name, …)`. A NULL among the names is skipped.
+fn delete_listed(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+    if matches!(args[0], Datum::Null) {
+        return Ok(Datum::Null);
+    }
+    let present = args[1..].iter().filter(|name| !matches!(name, Datum::Null));
+    let names = present.map(text_of).collect::<SqlResult<Vec<&str>>>()?;
+    jsonb_result(without(jsonb_of(&args[0])?, &names)?)
+}
+
 fn delete_place(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     match jsonb_of(&args[0])? {
         Jsonb::Array(values) => {
@@ -94,6 +104,7 @@ fn json_strip_nulls(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[
+    Function::new("jsonb_delete", &[JSONB, TEXT], JSONB, delete_listed).variadic().null_aware(),
     Function::new("jsonb_strip_nulls", &[JSONB], JSONB, strip_nulls),
     Function::new("json_strip_nulls", &[JSON], JSON, json_strip_nulls),
     Function::new("jsonb_strip_nulls", &[JSONB, BOOL], JSONB, strip_nulls),
