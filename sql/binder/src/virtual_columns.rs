@@ -45,7 +45,7 @@ impl Binder<'_> {
             let column = &table.columns[position];
             if let Some(text) = column.generated.as_ref().filter(|_| is_wanted(column)) {
                 let value = self.table_expression(text, &scope)?;
-                values.insert(id, self.assign(value, column.ty, &column.name)?);
+                values.insert(id, self.assign_stored(text, value, column)?);
             }
         }
         Ok(values)

@@ -29,7 +29,7 @@ impl Binder<'_> {
     /// The same for a condition. `what`: the word by which errors call it.
     pub fn table_condition(&mut self, sql: &str, what: &str, scope: &Scope<'_>) -> SqlResult<Expr> {
         let expr = self.table_expression(sql, scope)?;
-        self.boolean(expr, what)
+        self.in_stored(sql, |binder| binder.boolean(expr, what))
     }
 
     /// Binds expressions whose functions PostgreSQL would not call in this statement, so that they need no privilege.
@@ -43,7 +43,17 @@ impl Binder<'_> {
     /// A default that the catalog keeps as text, as a value for this column.
     pub(super) fn stored_default(&mut self, sql: &str, column: &Column) -> SqlResult<Expr> {
         let expr = self.table_expression(sql, &Scope::default())?;
-        self.in_stored(sql, |binder| binder.assign(expr, column.ty, &column.name))
+        self.assign_stored(sql, expr, column)
+    }
+
+    /// Converts the value of a stored text for a column, by the casts that the text was bound to.
+    pub(crate) fn assign_stored(
+        &mut self,
+        sql: &str,
+        value: Expr,
+        column: &Column,
+    ) -> SqlResult<Expr> {
+        self.in_stored(sql, |binder| binder.assign(value, column.ty, &column.name))
     }
 
     /// What is true of the rows in the partial indexes of a table, over its columns in a query.

@@ -90,7 +90,7 @@ impl Binder<'_> {
                         && !assigned.iter().any(is_read) => {}
                 _ => {
                     let expr = self.table_expression(sql, &scope)?;
-                    target.generated.push((position, self.assign(expr, column.ty, &column.name)?));
+                    target.generated.push((position, self.assign_stored(sql, expr, column)?));
                     changed.push(position);
                 }
             }
