@@ -23,6 +23,14 @@ fn is_rename(change: &AlterTableOperation) -> bool {
     matches!(change, Op::Rename(_) | Op::RenameColumn { .. } | Op::RenameConstraint { .. })
 }
 
+/// True if cursors on the tables below do not mind the action.
+fn spares_children(change: &AlterTableOperation) -> bool {
+    use AlterTableOperation as Op;
+    is_rename(change)
+        || leaves_children_alone(change)
+        || matches!(change, Op::AttachPartition { .. } | Op::DetachPartition { .. })
+}
+
 /// A pending check of a plain foreign key needs no names. Other pending events would use the old ones.
 fn only_defers_foreign_keys(table: &Table) -> bool {
     table.children.is_empty()
@@ -76,9 +84,13 @@ impl Ddl<'_> {
         if !(all(is_rename) && only_defers_foreign_keys(&table))
             || self.tx.firing.contains(&table.oid)
         {
-            let check = if all(is_rename) { Ddl::check_settled } else { Ddl::check_unused };
+            let check = if all(spares_children) { Ddl::check_settled } else { Ddl::check_unused };
             self.check_family_settled(&table, alter.only, check)?;
         }
+        if !all(is_rename) {
+            self.check_unused("ALTER TABLE", &table)?;
+        }
+
         let lock = match all(lets_others_lock_rows) {
             true => TableLock::ShareRowExclusive,
             false => TableLock::Definition,

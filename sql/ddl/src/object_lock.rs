@@ -95,7 +95,7 @@ impl Ddl<'_> {
 
     /// Nor may the table of an open cursor: WHERE CURRENT OF would miss its row.
     pub(crate) fn check_unused(&self, command: &str, table: &Table) -> SqlResult<()> {
-        match self.shared.has_cursor_on(table.oid) {
+        match !table.is_partitioned() && self.shared.has_cursor_on(table.oid) {
             true => Err(in_use(command, table, IS_QUERIED)),
             false => self.check_settled(command, table),
         }
