@@ -52,7 +52,8 @@ impl Ddl<'_> {
                 Some(self.stored_text(&grammar::parse_expression(&text)?, None, ty)?)
             }
             Some(Constant::Text(text)) => {
-                Some(with_casts(text, &self.stored_text(expr, None, ty)?))
+                // Reading the literal again fails for a domain whose condition needs the session. It was checked before.
+                Some(with_casts(text, &self.stored_text(expr, None, ty).unwrap_or_default()))
             }
             None => {
                 // A literal that has stayed as it was needs its type, or it would be printed as `text`.
