@@ -96,7 +96,7 @@ INSERT INTO t VALUES (1), (2), (3) RETURNING written();
 -- | DROP of a function or type, and an open transaction that has made something depend on it | does not wait, and leaves a dangling dependency | waits, and finds the dependent |
 -- Not shown: it needs several sessions.
 
--- | ALTER DOMAIN or ALTER TYPE, and an open transaction that has added a column of the type | does not wait, and misses that column | waits if it validates values or changes fields, and finds the column |
+-- | ALTER DOMAIN or ALTER TYPE, and an open transaction that has added a column of the type | does not wait, and misses that column | waits if it validates values or changes the type of a field, and finds the column |
 -- Not shown: it needs several sessions.
 
 -- | a write to a partition by its own name | locks the parent too, the first time in a session | never does, so a later write through the parent may deadlock with DDL on it |

@@ -94,6 +94,19 @@ impl Ddl<'_> {
         new: &'f Descriptor,
     ) -> BoxFuture<'f, SqlResult<()>> {
         Box::pin(async move {
+            // A typed table copies the fields, so it also keeps out changes that other dependents let pass.
+            let type_of = |object: &Descriptor| match object {
+                Descriptor::Table(table) => table.of_type,
+                _ => 0,
+            };
+            let ty = type_of(new);
+            if ty != old.map_or(0, type_of)
+                && self.is_shared(ty)
+                && !self.tx.changes.has_changed(ty)
+            {
+                pin_after_ddl(self.shared, self.tx, ty, TableLock::RowExclusive).await?;
+            }
+
             let view = self.view();
             let wholes = new_dependencies(old, new)
                 .into_iter()

@@ -51,7 +51,12 @@ impl Ddl<'_> {
         change: &TypeChange,
         cascade: bool,
     ) -> SqlResult<()> {
-        self.fence_type(ty.oid).await?;
+        // A new column minds only another type of a field. A new typed table minds every change.
+        if matches!(change, TypeChange::AlterAttribute(_)) {
+            self.fence_type(ty.oid).await?;
+        } else if self.is_shared(ty.oid) {
+            self.fence_as(ty.oid, catalog::TableLock::ShareRowExclusive).await?;
+        }
         self.check_typed_tables(ty, cascade)?;
         if let TypeChange::DropAttribute { name, .. } = change {
             let (row, name) = ((ty.oid, Address::new(TYPE, ty.oid)), fold(name));
