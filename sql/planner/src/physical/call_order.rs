@@ -77,11 +77,7 @@ impl<'p> Write<'p> {
                 (&update.target, &update.input, exprs.collect())
             }
             Op::Delete(delete) => (&delete.target, &delete.input, Vec::new()),
-            Op::Merge(merge) => {
-                let clauses = merge.clauses.iter();
-                let exprs = clauses.flat_map(|own| own.condition.iter().chain(own.action.exprs()));
-                (&merge.target, &merge.input, exprs.collect())
-            }
+            // MERGE reads its whole join first in any case.
             _ => return None,
         };
 

@@ -143,8 +143,9 @@ fn plan_with(
     debug_assert_eq!(malformed_operator(&root, &lower.awaited), None);
 
     // The writes of the statement are known only now that all of it is lowered.
-    let row_by_row = lower.is_row_by_row(&root);
-    let pace = pace::pace(&root, &lower.awaited, lower.node_count);
+    let alternates = lower.writes > 0 && call_order::needs_single_rows(&root, &lower.awaited);
+    let row_by_row = alternates || lower.is_row_by_row();
+    let pace = pace::pace(&root, &lower.awaited, lower.node_count, alternates);
     let may_restart = !lower.is_read_only && row_lock::may_restart(&root, &lower.awaited);
     let hides_writes = row_by_row || lower.reads_while_it_writes();
     let scan_methods = scan_method::choose(&root, &lower.awaited, !wanted.is_empty());
@@ -270,15 +271,13 @@ impl<'a> PhysicalPlanner<'a> {
 }
 
 impl PhysicalPlanner<'_> {
-    /// Functions of users may look for what the statement has written so far, and other calls at what it has drawn or set.
-    fn is_row_by_row(&self, root: &PhysicalPlan) -> bool {
+    /// Functions of users may look for what the statement has written so far.
+    fn is_row_by_row(&self) -> bool {
         let calls = |awaited: &Awaited| match awaited {
             Awaited::Call(call) => filter::may_see_writes(call),
             Awaited::Query(_) => false,
         };
-        self.writes > 0
-            && (self.awaited.iter().any(calls)
-                || call_order::needs_single_rows(root, &self.awaited))
+        self.writes > 0 && self.awaited.iter().any(calls)
     }
 
     /// A plain write has read all its rows before it writes. A subquery may run at any time, and a

@@ -52,14 +52,22 @@ struct Calls {
 struct Pacer<'p> {
     awaited: &'p [Awaited],
     nodes: usize,
+    /// See [`super::call_order`].
+    has_single_row_writes: bool,
     pace: Vec<Pace>,
     /// The most that a reader asks of each WITH query.
     ctes: BTreeMap<usize, Demand>,
 }
 
 /// See [`plan::Plan::pace`].
-pub(super) fn pace(root: &PhysicalPlan, awaited: &[Awaited], nodes: usize) -> Vec<Pace> {
-    let mut pacer = Pacer { awaited, nodes, pace: Vec::new(), ctes: BTreeMap::new() };
+pub(super) fn pace(
+    root: &PhysicalPlan,
+    awaited: &[Awaited],
+    nodes: usize,
+    has_single_row_writes: bool,
+) -> Vec<Pace> {
+    let mut pacer =
+        Pacer { awaited, nodes, has_single_row_writes, pace: Vec::new(), ctes: BTreeMap::new() };
 
     // A subquery stands behind those inside it, so all readers of a WITH query are seen before it.
     for awaited in awaited {
@@ -148,6 +156,10 @@ impl Pacer<'_> {
                     has_effect |= self.visit(&cte.node, asked);
                 }
                 return has_effect;
+            }
+
+            Op::Update(_) | Op::Delete(_) if self.has_single_row_writes => {
+                Demand { calls: Pace::Rows, ..all }
             }
 
             // These read all rows before they give one.
