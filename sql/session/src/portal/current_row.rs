@@ -223,8 +223,8 @@ pub(crate) fn with_row_keys(
     let locks = query.locks.clone();
     let SetExpr::Select(select) = query.body.as_mut() else { return None };
 
-    // A row of DISTINCT stands for several rows of the table.
-    if select.distinct.is_some() {
+    // A row of DISTINCT or GROUP BY stands for several rows of the table.
+    if select.distinct.is_some() || !select.group_by.is_empty() {
         return None;
     }
 
