@@ -69,6 +69,18 @@ SELECT f();
 CREATE TABLE t (id int PRIMARY KEY, version serial);
 INSERT INTO t VALUES (1), (2);
 INSERT INTO t VALUES (1), (2) ON CONFLICT (id) DO UPDATE SET version = DEFAULT RETURNING version;
+--   PostgreSQL: 4
+--   PostgreSQL: 6
+--   ShardDB:    5
+--   ShardDB:    6
+
+-- | volatile functions in the source of a MERGE | alternate with its actions | run for all rows before the first action |
+CREATE TABLE t (id serial, previous bigint);
+INSERT INTO t DEFAULT VALUES;
+MERGE INTO t USING (SELECT lastval() AS n FROM generate_series(1, 2)) s ON false WHEN NOT MATCHED THEN INSERT (previous) VALUES (n);
+SELECT max(previous) FROM t;
+--   PostgreSQL: 2
+--   ShardDB:    1
 
 -- | volatile functions in RETURNING | run after each row is written | run as often, after all rows are written |
 CREATE TABLE t (a int);
