@@ -99,6 +99,7 @@ impl Node {
         self.supervisor.spawn("slot_cleanup", engine.clone(), clear_slots);
         self.supervisor.spawn("schema_cleanup", engine.clone(), drop_schemas);
         self.supervisor.spawn("notifications", engine.clone(), deliver_notifications);
+
         if let Some(every) = self.intervals.colocation {
             self.supervisor.spawn("colocation", engine.clone(), move |engine, reporter| {
                 colocation::run(engine, every, reporter)

@@ -201,10 +201,8 @@ async fn follows(source: &Client, url: &str, copy: &Client) {
         become_equal(source, copy, &["keyed", "keyless", "counted", "parted"]).await;
     }
     assert_eq!(rows(copy, "TABLE part").await, [["2", "b", "NULL"]]);
-    assert_eq!(
-        rows(source, "SELECT application_name, state FROM pg_stat_replication").await,
-        [["s", "streaming"]]
-    );
+    let senders = "SELECT application_name, state FROM pg_stat_replication";
+    eventually("one sender", async || rows(source, senders).await == [["s", "streaming"]]).await;
     run(copy, "DROP SUBSCRIPTION s").await;
     eventually("no slot", async || {
         value(source, "SELECT count(*) FROM pg_replication_slots").await == "0"
