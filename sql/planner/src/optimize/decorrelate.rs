@@ -131,7 +131,9 @@ fn decorrelate_aggregate(sub: &Subquery, askers: Askers<'_>, ty: SqlType) -> Opt
     let (rel, ties) = uncorrelated(input.as_ref().clone(), askers)?;
 
     // It runs for values that no row asks for, too, and must not fail there.
-    if !is_safe(&rel) {
+    let mut is_safe = true;
+    rel.visit_exprs(&mut |e| is_safe &= !may_fail(e));
+    if !is_safe {
         return None;
     }
     let huge: Vec<Expr> =
@@ -163,18 +165,6 @@ fn decorrelate_aggregate(sub: &Subquery, askers: Askers<'_>, ty: SqlType) -> Opt
     })
 }
 
-/// Whether no expression of a plan can fail, and no sum in it.
-fn is_safe(rel: &LogicalPlan) -> bool {
-    let mut is_safe = true;
-    rel.visit_exprs(&mut |e| is_safe &= !may_fail(e));
-    rel.visit(&mut |rel| {
-        if let LogicalPlan::Aggregate(inner) = rel {
-            is_safe &= inner.calls.iter().all(|(_, call)| summed_type(call).is_none());
-        }
-    });
-    is_safe
-}
-
 /// An expression over a single aggregate, which alone is looked up.
 fn decorrelate_value(
     sub: &Subquery,
@@ -187,6 +177,7 @@ fn decorrelate_value(
     let mut plain = sub.clone();
     let exprs = vec![(id, Expr::column(id, ty))];
     plain.rel = LogicalPlan::Project { input: Box::new(source.clone()), exprs };
+    plain.columns = vec![id];
     let found = decorrelate_aggregate(&plain, askers, ty)?;
 
     let mut value = value.clone();
