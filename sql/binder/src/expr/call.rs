@@ -146,6 +146,10 @@ impl Binder<'_> {
         self.note_called(function.proc.map_or(0, |proc| proc.oid));
         if function.name == "pg_collation_for" {
             self.has_collations.set(true);
+            // A literal has a collation only by COLLATE.
+            if matches!(args.first(), Some(Expr { kind: ExprKind::Call(..), .. })) {
+                args[0] = self.decided(args[0].clone())?;
+            }
             if args.first().is_some_and(|arg| arg.ty.oid == oid::UNKNOWN) && !self.is_recording() {
                 return Ok(Expr::null(SqlType::TEXT));
             }
