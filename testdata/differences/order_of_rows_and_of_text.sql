@@ -132,11 +132,30 @@ SELECT array_agg(id ORDER BY id) FROM t TABLESAMPLE BERNOULLI (50) REPEATABLE (1
 -- | TABLESAMPLE SYSTEM | reads only the chosen pages | reads only the chosen [blocks](design/storage.md#sampling), up to 75 %, and so does SYSTEM_ROWS. With REPEATABLE, under a policy, in a backward scan, or after the transaction has written the table, it may read all rows. |
 -- Not shown: it is a matter of time.
 
--- | a hash partition key of `regclass` or its kin | works | is refused (42704); write `(c::oid)` |
+-- | a hash partition key of `regclass` or its kin, `xid8`, a multirange or `citext` | works | is refused (42704); write an expression, such as `(c::oid)` or `(lower(c::text))` |
 CREATE TABLE t (c regclass) PARTITION BY HASH (c);
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  42704
 CREATE TABLE u (c regclass) PARTITION BY HASH ((c::oid));
+
+-- | a literal with COLLATE in a view, a policy, a table's expression or an IMMUTABLE function | takes the type of its place | is `text`, so `citext` and `char(n)` beside it compare as `text`; write `'A'::citext COLLATE "C"` |
+CREATE VIEW padded AS SELECT 'a'::char(2) = 'a ' COLLATE "C";
+SELECT * FROM padded;
+--   PostgreSQL: t
+--   ShardDB:    f
+
+-- | `xid8` values from 2^63 on, which no transaction has | sort last | sort first in indexes and ORDER BY, so an index misses rows for such a bound |
+SELECT x FROM unnest('{1,18446744073709551615}'::xid8[]) x ORDER BY x LIMIT 1;
+--   PostgreSQL: 1
+--   ShardDB:    18446744073709551615
+
+-- | a btree index on `citext` with an operator class of `text` | compares as `text` | compares as `citext`, also if it is unique |
+CREATE EXTENSION citext;
+CREATE TABLE t (c citext);
+CREATE UNIQUE INDEX ON t (c text_ops);
+INSERT INTO t VALUES ('a'), ('A');
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  23505
 
 -- | order of `oidvector` values | shorter ones first | as arrays |
 SELECT '2'::oidvector < '1 1'::oidvector;
