@@ -101,7 +101,7 @@ impl Interpreter<'_> {
         });
         let fields = fields.collect();
 
-        let Rows { mut reading, waiting, current, .. } = rows;
+        let Rows { mut reading, waiting, current, tables, .. } = rows;
         if let Some(reading) = reading.as_mut().filter(|_| scroll != Some(false)) {
             reading.allow_scrolling();
         }
@@ -124,7 +124,7 @@ impl Interpreter<'_> {
             created: self.shared.now_micros(),
         };
 
-        let tables = reading.as_ref().map(|own| own.run.planned.read_tables()).unwrap_or_default();
+        let tables = reading.as_ref().map_or(tables, |own| own.run.planned.read_tables());
         let portal = Portal {
             tables,
             statement: Arc::new(Statement::new("".into(), parsed, Vec::new())),

@@ -50,6 +50,8 @@ pub(super) struct Rows {
     pub(super) current: Option<Arc<CursorRow>>,
     /// The statement does more than read.
     pub(super) writes: bool,
+    /// For a cursor whose rows are all there, the tables that its query has read.
+    pub(super) tables: Vec<types::Oid>,
 }
 
 impl Rows {
@@ -58,6 +60,7 @@ impl Rows {
         Rows {
             columns,
             waiting: rows.into(),
+            tables: Vec::new(),
             reading: None,
             query: None,
             current: None,
@@ -219,7 +222,9 @@ impl Interpreter<'_> {
                 return Ok(Rows { query: Some((query, true)), ..rows });
             }
         }
-        Ok(Rows::known(columns, waiting.into()))
+
+        let tables = if is_cursor { planned.read_tables() } else { Vec::new() };
+        Ok(Rows { tables, ..Rows::known(columns, waiting.into()) })
     }
 
     /// Reads on in cursors.
