@@ -126,7 +126,11 @@ impl Binder<'_> {
                 let Some((_, expr)) = exprs.iter_mut().find(|(c, _)| *c == id) else {
                     return Ok(());
                 };
-                let is_literal = matches!(expr.kind, ExprKind::Const(_) | ExprKind::Param(_));
+                // The call is the COLLATE around one.
+                let is_literal = matches!(
+                    expr.kind,
+                    ExprKind::Const(_) | ExprKind::Param(_) | ExprKind::Call(..)
+                );
                 if expr.ty.oid == oid::UNKNOWN && is_literal {
                     self.convert_in_place(expr, ty)?;
                     self.meta_mut(id).ty = expr.ty;
