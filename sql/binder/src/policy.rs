@@ -328,12 +328,12 @@ impl Binder<'_> {
         Ok((found, made))
     }
 
-    /// MERGE: what is asked of rows that match, and of new ones. Which ones match is decided among those that
-    /// may be seen.
+    /// MERGE: what is asked of rows that match, and of new ones. `reads`: the statement reads its target.
     pub(crate) fn merge_policies(
         &mut self,
         table: &Table,
         new: &[ColId],
+        reads: bool,
         returns: bool,
     ) -> SqlResult<MergePolicies> {
         let Some(policies) = self.policies(table)? else { return Ok(MergePolicies::default()) };
@@ -352,7 +352,9 @@ impl Binder<'_> {
         if returns {
             found.inserted.extend(self.seen(table, &policies, &columns)?);
         }
-        found.changed.extend(self.seen(table, &policies, &columns)?);
+        if reads {
+            found.changed.extend(self.seen(table, &policies, &columns)?);
+        }
         Ok(found)
     }
 }

@@ -48,17 +48,25 @@ impl Binder<'_> {
             merge.table.alias.as_ref().map_or_else(|| written.name.clone(), |a| fold(&a.name));
 
         let is_only = if written.is_view() { written.is_only } else { merge.table.only };
+        let guards = self.accesses.get_mut().security_quals.len();
         let (rows, item, row_key, old, table_oid) = self.merged_rows(&written, &shown, is_only)?;
+        let guarded = self.accesses.get_mut().security_quals[guards..].last().map(|own| own.column);
         let (rows, old_item) = self.through(&written, rows, item, true)?;
         let MergeJoin { input, source_mark, clauses, mut items } = self
             .in_level(Clause::From, |b| b.merge_join(merge, (rows, &old_item), &written, outer))?;
+
+        // The policies for SELECT count only if the statement reads its target.
+        let returns = merge.returning.is_some();
+        let reads = returns || self.reads_target(&written);
+        if !reads {
+            self.accesses.get_mut().security_quals.retain(|own| Some(own.column) != guarded);
+        }
 
         self.target = written.access;
         let assigned = assigned_by(&clauses);
         let write = write_of(&clauses, table_oid.is_none().then_some(&assigned[..]));
         let (mut target, item) = self.target_of(write, &written.table, &shown)?;
-        let policies =
-            self.merge_checks(&written, &mut target, &item, merge.returning.is_some())?;
+        let policies = self.merge_checks(&written, &mut target, &item, (reads, returns))?;
         let holders = table_oid
             .map(|oid| self.merge_holders(&written, &mut target, oid, &clauses))
             .transpose()?;
@@ -87,10 +95,11 @@ impl Binder<'_> {
         written: &ResultRelation,
         target: &mut Target,
         item: &Item,
-        returns: bool,
+        (reads, returns): (bool, bool),
     ) -> SqlResult<MergePolicies> {
-        let mut policies =
-            self.as_target(written, |b| b.merge_policies(&written.table, &target.new, returns))?;
+        let mut policies = self.as_target(written, |b| {
+            b.merge_policies(&written.table, &target.new, reads, returns)
+        })?;
         let (view_checks, waiting) = self.view_checks(written, item)?;
         target.view_checks = view_checks;
         policies.inserted.extend(waiting);
