@@ -24,6 +24,8 @@ probe.of_foreign($K)
 -- USAGE on a schema.
 probe.of_schema($K)
 
+probe.of_type($K)
+
 -- Rows of another table.
 probe.of_policy($K)
 

@@ -18,9 +18,11 @@ GRANT SELECT ON guarded TO app
 CREATE SCHEMA hidden
 CREATE TABLE hidden.open AS TABLE closed
 GRANT SELECT ON hidden.open TO app
+CREATE DOMAIN hidden.number AS int
 
 CREATE FUNCTION low(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT $1 + 0'
 CREATE FUNCTION high(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT $1 + 1000'
+CREATE FUNCTION of_type(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT $1::hidden.number + 0'
 CREATE FUNCTION of_table(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.closed'
 CREATE FUNCTION of_atomic(int) RETURNS int IMMUTABLE RETURN (SELECT max(v) FROM closed) + $1
 CREATE FUNCTION of_code(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT max(v) FROM probe.closed) + $1; END'

@@ -82,7 +82,7 @@ pub use system::CURSOR_KEY;
 pub use trigger::{
     check_trigger_condition, parts_of_condition, print_trigger_condition, trigger_below,
 };
-pub use types_of::{data_type, interval_type};
+pub use types_of::{check_schema_of, data_type, interval_type, written_type};
 pub use user_ordering::{ORDER_KEY, ORDER_VALUE};
 pub use uses::{BoundView, Uses, bind_view, uses_of_statement};
 pub use variables::{Variable, Variables, bind_in_code, bind_part};
@@ -271,7 +271,8 @@ impl<'a> Binder<'a> {
     /// The type that a type name stands for.
     pub fn data_type(&self, ty: &ast::DataType) -> SqlResult<SqlType> {
         self.note_type(ty);
-        self.data_type_of(ty).inspect(|ty| _ = self.declared_collation(0, *ty))
+        let find = if self.is_new_text() { written_type } else { data_type };
+        find(ty, self.context.catalog).inspect(|ty| _ = self.declared_collation(0, *ty))
     }
 
     fn data_type_of(&self, ty: &ast::DataType) -> SqlResult<SqlType> {

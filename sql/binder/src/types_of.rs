@@ -20,6 +20,22 @@ pub fn data_type(ty: &DataType, catalog: &dyn CatalogView) -> SqlResult<SqlType>
     if ty.is_array() { array(element) } else { Ok(element) }
 }
 
+/// The same for a name that a user has just written: its schema needs USAGE.
+pub fn written_type(ty: &DataType, catalog: &dyn CatalogView) -> SqlResult<SqlType> {
+    if let TypeName::Named(name) = &ty.name {
+        check_schema_of(&folded_parts(name), catalog)?;
+    }
+    data_type(ty, catalog)
+}
+
+/// The schema in a qualified name needs USAGE.
+pub fn check_schema_of(parts: &[String], catalog: &dyn CatalogView) -> SqlResult<()> {
+    match parts {
+        [.., schema, _] if schema != "pg_catalog" => catalog.check_schema(schema),
+        _ => Ok(()),
+    }
+}
+
 /// A type that is written with keywords.
 fn standard_type(keyword: TypeKeyword, modifiers: &[i32]) -> SqlResult<SqlType> {
     let modifiers = match (keyword, modifiers) {

@@ -2,7 +2,7 @@
 
 use super::type_kinds::is_string_type;
 use super::{Ddl, is_missing};
-use binder::data_type;
+use binder::written_type;
 use catalog::{Cast, CastApplies, Function, Header, Oid};
 use functions::postgres::recorded;
 use grammar::utility::function::RoutineKind;
@@ -148,7 +148,7 @@ impl Ddl<'_> {
     fn types_of(&mut self, types: &CastTypes) -> SqlResult<(Oid, Oid)> {
         let view = self.view();
         let (source, target) =
-            (data_type(&types.source, &*view)?, data_type(&types.target, &*view)?);
+            (written_type(&types.source, &*view)?, written_type(&types.target, &*view)?);
         Ok((source.oid, target.oid))
     }
 }

@@ -69,7 +69,7 @@ impl Ddl<'_> {
         let serial = serial_type(data_type);
         let ty = match serial {
             Some(ty) => ty,
-            None => binder::data_type(data_type, &*self.view())
+            None => binder::written_type(data_type, &*self.view())
                 .map_err(|e| placed(e, self.sql, |places| places.after(def.name.span)))?,
         };
         check_column_type(&name, ty)?;

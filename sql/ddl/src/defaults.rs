@@ -133,7 +133,9 @@ fn constant(
         // For example `'a'::varchar`. A cast of anything else is kept as an expression.
         Expr::Cast { expr, data_type, .. } => match &**expr {
             Expr::Value(value) => match &value.value {
-                Value::String(text) => literal(text, binder::data_type(data_type, &**view)?, view),
+                Value::String(text) => {
+                    literal(text, binder::written_type(data_type, &**view)?, view)
+                }
                 _ => Ok(None),
             },
             _ => Ok(None),

@@ -56,6 +56,8 @@ impl Ddl<'_> {
                 format!("schema \"{schema}\" does not exist"),
             ));
         }
+
+        binder::check_schema_of(&parts(name), &*view)?;
         view.defined(kind, schema.as_deref(), &plain).ok_or_else(|| match kind {
             DefinedKind::Collation => Collation::missing(&parts(name).join(".")),
             _ => no_object(kind.words(), &parts(name).join(".")),

@@ -149,7 +149,7 @@ impl Ddl<'_> {
     pub(super) fn operand(&mut self, ty: Option<&DataType>) -> SqlResult<Oid> {
         match ty {
             Some(ty) if ty.to_string().eq_ignore_ascii_case("none") => Ok(0),
-            Some(ty) => Ok(binder::data_type(ty, &*self.view())?.oid),
+            Some(ty) => Ok(binder::written_type(ty, &*self.view())?.oid),
             None => Ok(0),
         }
     }

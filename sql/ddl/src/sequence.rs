@@ -166,7 +166,7 @@ impl Ddl<'_> {
     fn type_option(&mut self, options: &[SequenceOption]) -> SqlResult<Option<SqlType>> {
         let view = self.view();
         let ty = options.iter().find_map(|option| match option {
-            SequenceOption::DataType(ty) => Some(binder::data_type(ty, &*view)),
+            SequenceOption::DataType(ty) => Some(binder::written_type(ty, &*view)),
             _ => None,
         });
         ty.transpose()

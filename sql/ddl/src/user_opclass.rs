@@ -24,7 +24,7 @@ impl Ddl<'_> {
         let view = self.view();
         check_may_create(&view, create, method)?;
 
-        let input = binder::data_type(&create.for_type, &*view)?.oid;
+        let input = binder::written_type(&create.for_type, &*view)?.oid;
         let (schema, name) = self.schema_for(&create.name, false).await?;
         if find_in(&view.catalog, schema.oid, method, &name).is_some() {
             return Err(class_exists(method, &name));
@@ -179,7 +179,7 @@ impl Ddl<'_> {
                 support_number, function_name, argument_types, ..
             } => (*support_number, function_name, argument_types),
             OperatorClassItem::Storage { storage_type } => {
-                if binder::data_type(storage_type, &*self.view())?.oid == class.input {
+                if binder::written_type(storage_type, &*self.view())?.oid == class.input {
                     return Ok(());
                 }
                 let method = class.method.name();
@@ -210,7 +210,7 @@ impl Ddl<'_> {
         arguments: &[DataType],
     ) -> SqlResult<Vec<Oid>> {
         let view = self.view();
-        let types = arguments.iter().map(|ty| binder::data_type(ty, &*view).map(|ty| ty.oid));
+        let types = arguments.iter().map(|ty| binder::written_type(ty, &*view).map(|ty| ty.oid));
 
         // Without argument types the function has those that PostgreSQL expects for its number: a
         // value, a value and a seed, or two values.

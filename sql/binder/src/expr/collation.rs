@@ -60,6 +60,10 @@ impl Binder<'_> {
 
     pub(crate) fn collation_named(&self, name: &ast::ObjectName) -> SqlResult<Arc<Collation>> {
         let (catalog, parts) = (self.context.catalog, folded_parts(name));
+        if self.is_new_text() {
+            crate::check_schema_of(&parts, catalog)?;
+        }
+
         let found = match parts.as_slice() {
             [name] if let Some(stored) = grammar::referenced_object(name) => {
                 catalog.collation(stored)

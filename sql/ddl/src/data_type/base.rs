@@ -163,7 +163,7 @@ impl Ddl<'_> {
     /// The type that LIKE names.
     fn like_of(&mut self, said: &RawOptions<'_>) -> SqlResult<Option<TypeRef>> {
         let Some(ty) = said.like.and_then(|like| like.ty.as_ref()) else { return Ok(None) };
-        let like = binder::data_type(ty, &*self.view())?;
+        let like = binder::written_type(ty, &*self.view())?;
         Ok(types::type_by_oid(like.oid))
     }
 

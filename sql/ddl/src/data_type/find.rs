@@ -46,7 +46,7 @@ impl Ddl<'_> {
     /// The type of a part of an object, which the role has to have USAGE on.
     pub(crate) fn part_type(&mut self, written: &DataType) -> SqlResult<SqlType> {
         let view = self.view();
-        let ty = binder::data_type(written, &*view)?;
+        let ty = binder::written_type(written, &*view)?;
         view.need_type(ty.oid)?;
         Ok(ty)
     }

@@ -23,7 +23,7 @@ impl Ddl<'_> {
         for option in options {
             match option {
                 RangeOption::Subtype(ty) => {
-                    subtype = Some(binder::data_type(ty, &*self.view())?.oid);
+                    subtype = Some(binder::written_type(ty, &*self.view())?.oid);
                 }
                 RangeOption::MultirangeTypeName(name) => {
                     let (schema, name) = self.schema_for(name, false).await?;

@@ -3,7 +3,7 @@
 
 use super::{Ddl, invalid};
 use crate::data_type::TypeLookup;
-use binder::data_type;
+use binder::written_type;
 use catalog::Function;
 use grammar::ast::{DataType, TypeDefinition};
 use grammar::utility::function::{CreateFunction, FunctionOption, ParameterType};
@@ -21,7 +21,7 @@ impl Ddl<'_> {
         {
             return Ok(SqlType::new(found.oid));
         }
-        data_type(ty, &*self.view())
+        written_type(ty, &*self.view())
     }
 
     /// An input function may come before the type that it makes: then there is a shell of that from now on.

@@ -235,7 +235,7 @@ impl Reader<'_> {
             return Err(self.mismatch_at(start, message));
         }
 
-        self.host.collation(&name).ok_or_else(|| {
+        self.host.collation(&name)?.ok_or_else(|| {
             let message =
                 format!("collation \"{}\" for encoding \"UTF8\" does not exist", name.join("."));
             self.place(SqlError::new(sqlstate::UNDEFINED_OBJECT, message), start)

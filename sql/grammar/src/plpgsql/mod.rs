@@ -74,7 +74,7 @@ pub trait Host {
     /// The type and collation of `name%TYPE`, or the row of `name%ROWTYPE`. `None` if there is no such thing.
     fn copied(&self, names: &[String], is_row: bool) -> SqlResult<Option<(SqlType, Oid)>>;
     /// The collation of a name.
-    fn collation(&self, names: &[String]) -> Option<Oid>;
+    fn collation(&self, names: &[String]) -> SqlResult<Option<Oid>>;
     /// The error to stop with, once the statement is cancelled or has timed out.
     fn interrupted(&self) -> Option<SqlError>;
     /// Parses a piece of SQL. A host may do that on another thread, so that it can be interrupted.

@@ -19,8 +19,8 @@ impl Host for BuiltIn {
         Ok(None)
     }
 
-    fn collation(&self, _: &[String]) -> Option<Oid> {
-        None
+    fn collation(&self, _: &[String]) -> SqlResult<Option<Oid>> {
+        Ok(None)
     }
 
     fn interrupted(&self) -> Option<SqlError> {

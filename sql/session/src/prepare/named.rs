@@ -76,7 +76,7 @@ fn declared_types(
 ) -> SqlResult<Vec<types::Oid>> {
     let mut declared = Vec::with_capacity(data_types.len());
     for (number, ty) in data_types.iter().enumerate() {
-        let ty = binder::data_type(ty, view).map_err(|error| {
+        let ty = binder::written_type(ty, view).map_err(|error| {
             placed(error, sql, |places| match number {
                 0 => places.nth_after(name.span, 1),
                 _ => None,

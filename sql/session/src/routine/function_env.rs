@@ -7,7 +7,6 @@ use crate::state::identity::set_parameter;
 use crate::state::listed_session::SessionInfo;
 use crate::transaction::modes::NamedMode;
 use ::functions::{FunctionEnv, Waiter};
-use grammar::ast::TypeName;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid};
@@ -143,13 +142,7 @@ impl FunctionEnv for StatementContext {
     fn parse_type(&self, name: &str) -> SqlResult<SqlType> {
         crate::resolve::reg::syntax_problem(oid::REGTYPE, name).map_or(Ok(()), Err)?;
         let parsed = parse_within_budget(name, grammar::parse_data_type);
-        if let Ok(TypeName::Named(name)) = parsed.as_ref().map(|ty| &ty.name)
-            && let [.., schema, _] = crate::common::names::parts(name).as_slice()
-        {
-            plan::CatalogView::check_schema(self, schema)?;
-        }
-
-        parsed.and_then(|ty| binder::data_type(&ty, self)).map_err(|mut error| {
+        parsed.and_then(|ty| binder::written_type(&ty, self)).map_err(|mut error| {
             // It is no position in the statement.
             error.position = None;
             error

@@ -35,7 +35,7 @@ struct CatalogHost<'a>(&'a StatementContext);
 
 impl Host for CatalogHost<'_> {
     fn named(&self, text: &str) -> SqlResult<SqlType> {
-        binder::data_type(&grammar::parse_data_type(text)?, self.0)
+        binder::written_type(&grammar::parse_data_type(text)?, self.0)
     }
 
     fn copied(&self, names: &[String], is_row: bool) -> SqlResult<Option<(SqlType, Oid)>> {
@@ -52,6 +52,7 @@ impl Host for CatalogHost<'_> {
             _ => return Ok(None),
         };
 
+        binder::check_schema_of(path, self.0)?;
         let relation = self.0.relation(schema, name);
         let Some(column) = column else {
             let row = match &relation {
@@ -74,10 +75,11 @@ impl Host for CatalogHost<'_> {
         Ok(found.map(|(ty, collation)| (ty, self.0.effective_collation(collation, ty.oid))))
     }
 
-    fn collation(&self, names: &[String]) -> Option<Oid> {
-        let (name, before) = names.split_last()?;
+    fn collation(&self, names: &[String]) -> SqlResult<Option<Oid>> {
+        let Some((name, before)) = names.split_last() else { return Ok(None) };
+        binder::check_schema_of(names, self.0)?;
         let found = CatalogView::collation_named(self.0, before.last().map(String::as_str), name);
-        found.map(|found| found.oid)
+        Ok(found.map(|found| found.oid))
     }
 
     fn interrupted(&self) -> Option<SqlError> {
