@@ -82,6 +82,15 @@ SELECT max(previous) FROM t;
 --   PostgreSQL: 2
 --   ShardDB:    1
 
+-- | `set_config` in the WHERE of an UPDATE whose SET reads that setting | alternates with the assignments | runs for a batch of rows first |
+CREATE TABLE t (id int PRIMARY KEY, seen text);
+INSERT INTO t VALUES (1), (2);
+UPDATE t SET seen = current_setting('app.n') WHERE set_config('app.n', id::text, true) <> '' RETURNING seen;
+--   PostgreSQL: 1
+--   PostgreSQL: 2
+--   ShardDB:    2
+--   ShardDB:    2
+
 -- | volatile functions in RETURNING | run after each row is written | run as often, after all rows are written |
 CREATE TABLE t (a int);
 CREATE FUNCTION written() RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN RETURN (SELECT count(*) FROM t); END $$;
