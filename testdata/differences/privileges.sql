@@ -7,11 +7,26 @@ SELECT count(tableoid) FROM t;
 --   PostgreSQL: ERROR:  42501
 --   ShardDB:    0
 
--- | USAGE on the schema of a collation, or of a type in a cast or declaration | is needed | is not checked |
-CREATE SCHEMA closed; CREATE TYPE closed.mood AS ENUM ('calm'); CREATE ROLE outsider; SET ROLE outsider;
-SELECT 'calm'::closed.mood;
+-- | EXECUTE on a function in an unread column of a view; privileges for a function or subquery behind a constant that is false | are not needed | are needed |
+CREATE FUNCTION closed(int) RETURNS int LANGUAGE sql STABLE AS 'SELECT $1'; REVOKE ALL ON FUNCTION closed FROM PUBLIC;
+CREATE VIEW v AS SELECT 1 AS a, closed(2) AS b; CREATE ROLE outsider; GRANT SELECT ON v TO outsider; SET ROLE outsider;
+SELECT a FROM v;
+--   PostgreSQL: 1
+--   ShardDB:    ERROR:  42501
+
+-- | `current_user` in the statement that calls `set_config('role', …)` | is the new role | is the old role |
+CREATE ROLE next_role;
+SELECT set_config('role', 'next_role', true), current_user;
+--   PostgreSQL: next_role|next_role
+--   ShardDB:    next_role|postgres
+
+-- | USAGE on the schema of a type in a SQL function that is inlined into a check, an index or another stored expression | is needed | is not checked |
+CREATE SCHEMA closed; CREATE DOMAIN closed.number AS int; CREATE ROLE inliner;
+CREATE FUNCTION same(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT $1::closed.number + 0';
+CREATE DOMAIN small AS int CHECK (same(VALUE) < 9); SET ROLE inliner;
+SELECT 7::small;
 --   PostgreSQL: ERROR:  42501
---   ShardDB:    calm
+--   ShardDB:    7
 
 -- | USAGE on a type that only an expression of a view, default, constraint, index or policy names | is needed in 18 | is not checked |
 -- Not shown: it needs PostgreSQL 18.
