@@ -86,3 +86,4 @@ ALTER INDEX i RESET (fillfactor = 1);
 CREATE FUNCTION kept() RETURNS int LANGUAGE sql SET search_path public SET TIME ZONE TO 'UTC' SET app.list = a, b AS 'SELECT 1';
 CREATE VIEW sorted_twice AS WITH a AS (SELECT 1) (WITH b AS (SELECT 2) SELECT id FROM t ORDER BY a LIMIT 2) ORDER BY id LIMIT 1;
 TABLE sorted_twice;
+WITH w AS (SELECT 1) SELECT * FROM w, generate_series(1, 2) g FOR UPDATE OF w, g;

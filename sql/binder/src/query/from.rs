@@ -65,24 +65,13 @@ impl Binder<'_> {
         factor: &TableFactor,
         scope: &Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Vec<Item>)> {
-        let unlockable = |what, (rel, mut items): (LogicalPlan, Vec<Item>)| {
-            items.iter_mut().for_each(|item| item.unlockable = Some(what));
-            (rel, items)
-        };
-
         match factor {
             TableFactor::Table { table, sample } => {
                 self.relation_item(table, sample.as_deref(), scope)
             }
-            TableFactor::Function(functions) => {
-                Ok(unlockable("a function", self.function_table(functions, scope)?))
-            }
-            TableFactor::XmlTable(table) => {
-                Ok(unlockable("a table function", self.function_table(&table.to_call(), scope)?))
-            }
-            TableFactor::JsonTable(table) => {
-                Ok(unlockable("a table function", self.json_table(table, scope)?))
-            }
+            TableFactor::Function(functions) => self.function_table(functions, scope),
+            TableFactor::XmlTable(table) => self.function_table(&table.to_call(), scope),
+            TableFactor::JsonTable(table) => self.json_table(table, scope),
 
             TableFactor::Derived { lateral, subquery, alias } => {
                 self.derived_table(*lateral, subquery, alias.as_ref(), scope)
@@ -151,7 +140,7 @@ impl Binder<'_> {
             shown.zip(&mut aliases).for_each(|(column, new)| column.name = fold(&new.name));
         }
         let columns = items.into_iter().flat_map(|i| i.columns).filter(|c| !c.merged).collect();
-        Ok(Item { unlockable: Some("a join"), ..Item::new(fold(&alias.name), columns) })
+        Ok(Item::new(fold(&alias.name), columns))
     }
 
     fn derived_table(

@@ -117,12 +117,7 @@ fn kind_of(kind: ast::JoinKind) -> JoinKind {
 
 /// The merged columns of `JOIN … USING (…) AS alias`, where the alias stands in front of them.
 fn named_columns(merged: &Item, alias: &ast::Ident) -> Item {
-    let mut named = Item {
-        name: fold(alias),
-        qualified_only: true,
-        unlockable: Some("a join"),
-        ..merged.clone()
-    };
+    let mut named = Item { name: fold(alias), qualified_only: true, ..merged.clone() };
     named.columns.iter_mut().for_each(|column| column.merged = true);
     named
 }

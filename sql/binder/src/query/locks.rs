@@ -46,22 +46,14 @@ impl Binder<'_> {
         written: Written,
         scope: &'s Scope<'_>,
     ) -> SqlResult<&'s Item> {
-        let (name, clause) = (fold(table), written.name());
+        let name = fold(table);
         let item = scope.items.iter().find(|item| item.name == name);
-        let item = item.ok_or_else(|| {
+        item.ok_or_else(|| {
+            let clause = written.name();
             let message =
                 format!("relation \"{name}\" in {clause} clause not found in FROM clause");
             self.error_at(table.span, sqlstate::UNDEFINED_TABLE, message)
-        })?;
-
-        // Releases have stored such clauses.
-        match item.unlockable.filter(|_| self.is_new_text()) {
-            Some(what) => {
-                let message = format!("{clause} cannot be applied to {what}");
-                Err(self.error_at(table.span, sqlstate::FEATURE_NOT_SUPPORTED, message))
-            }
-            None => Ok(item),
-        }
+        })
     }
 
     /// Locks the rows of tables below; `of`: only those of one item of the FROM clause.

@@ -42,9 +42,9 @@ impl Binder<'_> {
 
         // A WITH query hides a relation of the same name.
         if schema.is_none()
-            && let Some((rel, item)) = self.cte_reference(&table, &shown, alias, span)?
+            && let Some(found) = self.cte_reference(&table, &shown, alias, span)?
         {
-            return Ok((rel, Item { unlockable: Some("a WITH query"), ..item }));
+            return Ok(found);
         }
 
         // The query of a view knows its relations by OID, so they may have other names by now.
