@@ -17,8 +17,8 @@ impl Host for AnyCatalog {
         Ok(Some((SqlType::new(if is_row { oid::RECORD } else { oid::TEXT }), 0)))
     }
 
-    fn collation(&self, _: &[String]) -> Option<Oid> {
-        Some(100)
+    fn collation(&self, _: &[String]) -> SqlResult<Option<Oid>> {
+        Ok(Some(100))
     }
 
     fn interrupted(&self) -> Option<SqlError> {
