@@ -310,6 +310,10 @@ async fn a_snapshot_is_imported_only_while_it_is_exported() {
     run(&cluster.client(2).await, "UPDATE t SET a = 0").await;
     run(&ann, &import(&id)).await;
     assert_eq!(value(&ann, "TABLE t").await, "1");
+
+    // Another level would lose the imported snapshot.
+    run(&ann, &import(&id)).await;
+    assert_eq!(failure(&ann, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE").await, "25001");
     run(&admin, "COMMIT").await;
     assert_eq!(failure(&ann, &import(&id)).await, "22023");
 

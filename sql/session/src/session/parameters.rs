@@ -130,6 +130,7 @@ impl Session {
 
         // From here on it is kept, unless the exporting transaction has ended long ago.
         open.txn.set_snapshot(at);
+        open.has_run = true;
 
         // What an old snapshot needs may have been removed from the store.
         let safe_point = client.meta(MetaRequest::SafePoint).await;
