@@ -117,6 +117,10 @@ async fn pull_batch(
     }
 
     let snapshot = transaction.txn.read_ts();
+    if snapshot.is_none() && run.planned.timing.draws_first(transaction.is_in_stable_function) {
+        let drawn = Box::pin(transaction.txn.snapshot()).await;
+        drawn.map_err(|error| exec_error(error.into(), &run.planned))?;
+    }
     let batch = match run.execution.next_batch(transaction).await {
         Ok(batch) => batch,
         Err(error) => return Err(Box::pin(first_error(error, transaction, &run.planned)).await),

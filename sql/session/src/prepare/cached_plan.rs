@@ -4,6 +4,7 @@ use super::audited::PendingEntries;
 use super::foreign_key_tables;
 use super::literals::LiteralInput;
 use super::planning::state_of;
+use super::snapshot_timing::SnapshotTiming;
 use super::template::Template;
 use crate::access::RequiredPrivileges;
 use crate::audit::Origin;
@@ -64,6 +65,7 @@ pub struct PlannedStatement {
     pub locked: Vec<(Oid, LockStrength)>,
     /// It calls functions that users have written, or those of large objects: they may write.
     pub runs_code: bool,
+    pub(crate) timing: SnapshotTiming,
     /// What it needs privileges for.
     pub(crate) needs: RequiredPrivileges,
     /// For the audit log.

@@ -16,6 +16,7 @@ pub mod planning;
 pub mod prepared;
 mod published;
 pub(crate) mod row_expression;
+mod snapshot_timing;
 pub(crate) mod statement_cache;
 mod template;
 pub(crate) mod text;

@@ -8,6 +8,7 @@ use super::cached_plan::{
 use super::executed::{explained, explains_execute};
 use super::literals::LiteralInput;
 use super::options::{Source, options};
+use super::snapshot_timing::SnapshotTiming;
 use super::template::plan_pruned;
 use super::unbound::{RecordedVariables, Scope, UnboundStatement};
 use crate::access::ServerQuery;
@@ -306,8 +307,15 @@ pub(super) fn plan_expanded(
     // The plan keeps the errors of its constants. An interruption must not stay as one of them.
     plan::CatalogView::interrupted(view).map_or(Ok(()), Err)?;
 
+    // A procedure may commit, and would keep its caller's snapshot from being collected.
+    let timing = match is_explain || runs == Command::Call {
+        true => SnapshotTiming::default(),
+        false => SnapshotTiming::of(&plan, !written.is_empty() || !locked.is_empty()),
+    };
+
     // Other sessions may use this plan too, so it says for whom and for how long it is right.
     Ok(PlannedStatement {
+        timing,
         plan: Arc::new(plan),
         bound: kept,
         template: None,
