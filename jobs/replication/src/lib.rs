@@ -14,7 +14,7 @@ pub mod slot;
 pub mod stream;
 pub mod subscription;
 
-pub use decoder::{Decoder, DecoderHost, Options};
+pub use decoder::{Asked, Decoder, DecoderHost, Options};
 
 use base::Timestamp;
 use std::fmt;

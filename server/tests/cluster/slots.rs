@@ -427,3 +427,50 @@ async fn a_slot_goes_with_its_database() {
     assert_eq!(value(&client, "SELECT count(*) FROM pg_replication_slots").await, "0");
     run(&client, CREATE_SLOT).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_change_without_its_publication_stops_the_stream() {
+    const DROP: &str = "DROP PUBLICATION p";
+    const CREATE: &str = "CREATE PUBLICATION p FOR TABLE t";
+    const PEEK: &str = "SELECT count(*) FROM pg_logical_slot_peek_binary_changes('s', NULL, NULL,
+        'proto_version', '1', 'publication_names', 'p') WHERE get_byte(data, 0) = ascii('I')";
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(&client, &format!("CREATE TABLE t (a int); CREATE TABLE other (a int); {CREATE}")).await;
+
+    run(&client, "ALTER ROLE postgres SET sharddb.postgres_version = 18").await;
+    let newer = cluster.client(0).await;
+
+    let at_once = format!("{DROP}; INSERT INTO t VALUES (2); {CREATE}");
+    let harmless = format!("{DROP}; {CREATE}");
+    for (statements, stops) in [
+        (&[DROP, "INSERT INTO t VALUES (2)", CREATE][..], true),
+        (&[DROP, "INSERT INTO t VALUES (2), (3)", CREATE], true),
+        (&[DROP, "TRUNCATE t", CREATE], true),
+        (&[at_once.as_str()], true),
+        (&[harmless.as_str()], false),
+        (&[DROP, "INSERT INTO other VALUES (2)", CREATE], false),
+        (&[DROP, "CREATE TABLE new (a int)", "CREATE PUBLICATION p FOR TABLE t, new"], false),
+    ] {
+        for statement in [&[CREATE_SLOT], statements, &["INSERT INTO t VALUES (1)"]].concat() {
+            run(&client, statement).await;
+        }
+        if stops {
+            assert_eq!(failure(&client, PEEK).await, "42704", "{statements:?}");
+        }
+        let consumer = if stops { &newer } else { &client };
+        assert_eq!(value(consumer, PEEK).await, "1", "{statements:?}");
+        run(&client, "SELECT pg_drop_replication_slot('s')").await;
+    }
+
+    // One that joins another publication of the consumer counts from its creation.
+    for statement in [
+        CREATE_SLOT,
+        "INSERT INTO other VALUES (1)",
+        "CREATE PUBLICATION added FOR TABLE other",
+        "INSERT INTO other VALUES (2)",
+    ] {
+        run(&client, statement).await;
+    }
+    assert_eq!(value(&client, &PEEK.replace("'p'", "'p,added'")).await, "1");
+}

@@ -1,7 +1,7 @@
 //! The versions of the catalog within a window.
 
 use super::Options;
-use super::route::memberships;
+use super::route::is_watched;
 use base::layout::{FIRST_USER_OID, PRIMARY_INDEX, index_span};
 use base::{Span, Timestamp};
 use catalog::layout::{DESCRIPTOR_TABLE, counter_id, row_span};
@@ -65,7 +65,7 @@ impl Catalogs {
                   tables: &mut dyn Iterator<Item = &Arc<Table>>|
          -> Vec<Span> {
             tables
-                .filter(|table| !memberships(catalog, options, table).is_empty())
+                .filter(|table| is_watched(catalog, options, table))
                 .map(|table| row_span(table))
                 .collect()
         };

@@ -6,6 +6,7 @@
 //! **Nothing is sent of a window before all of it is known**, and the changes and positions of a transaction do not depend
 //! on the bounds of its window.
 
+mod asked;
 mod catalogs;
 mod large_values;
 mod log;
@@ -14,6 +15,8 @@ mod output;
 mod route;
 mod sorter;
 mod unique;
+
+pub use asked::Asked;
 
 use crate::pgoutput::Message;
 use crate::slot::SlotStatistics;
@@ -50,8 +53,9 @@ const SAMPLES_AGE: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug, Default)]
 pub struct Options {
     pub database: Oid,
-    /// Each name, with the publication that had it when the consumer asked.
-    pub publications: Vec<(String, Oid)>,
+    pub publications: Vec<Asked>,
+    /// As in PostgreSQL 15, a change that was made without its publication stops the stream.
+    pub needs_publications: bool,
     pub is_binary: bool,
     /// `origin = none`: transactions that a subscription has applied are left out.
     pub skips_replicated: bool,
@@ -165,6 +169,7 @@ impl Decoder {
             .commits()
             .for_each(|ts| sorter.push(Record::new(ts, Step::Catalog, 0, None, None)));
 
+        self.output.options.meet(&self.output.catalog);
         let mut spans = catalogs.spans(&self.output.options, &mut self.output.published);
         spans.push(log_span(self.output.options.database));
         let feed = Some(self.client.feed(spans, self.position, upto).with_previous());

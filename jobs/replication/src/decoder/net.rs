@@ -5,7 +5,7 @@
 
 use super::Options;
 use super::catalogs::{Catalogs, types_of};
-use super::route::memberships;
+use super::route::is_watched;
 use super::sorter::{Record, Sorter, Step};
 use super::unique::UniqueKeys;
 use base::Timestamp;
@@ -52,7 +52,7 @@ impl NetChanges {
 
         // Positions rest on the counts, so those must not depend on what else the window reads.
         let is_published = self.is_published.entry((catalog.id(), table.oid));
-        if !*is_published.or_insert_with(|| !memberships(catalog, options, table).is_empty())
+        if !*is_published.or_insert_with(|| is_watched(catalog, options, table))
             || self.logged.get(&ts).is_some_and(|unlogged| !unlogged.contains(&table.oid))
         {
             return Ok(());

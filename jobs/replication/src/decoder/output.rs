@@ -152,7 +152,7 @@ impl Output {
     }
 
     pub(super) fn is_published(&self, table: &Arc<Table>) -> bool {
-        !super::route::memberships(&self.catalog, &self.options, table).is_empty()
+        super::route::is_watched(&self.catalog, &self.options, table)
     }
 
     /// Sends a TRUNCATE, as far as it is published.
@@ -193,6 +193,10 @@ impl Output {
     }
 
     pub(super) fn sends_insertions(&mut self, table: &Arc<Table>) -> SqlResult<bool> {
+        // Only a row stops the stream.
+        if self.options.missing(&self.catalog, table).is_some() {
+            return Ok(true);
+        }
         Ok(self
             .route(table)?
             .is_some_and(|route| route.memberships.iter().any(|own| own.actions.insert)))

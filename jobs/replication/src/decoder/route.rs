@@ -5,7 +5,7 @@ use crate::pgoutput::{Column, Message, Relation};
 use crate::publication::{Membership, identity};
 use base::layout::FIRST_USER_OID;
 use catalog::layout::RowReader;
-use catalog::{CatalogSnapshot, NameKind, Publication, Table};
+use catalog::{CatalogSnapshot, Table};
 use std::sync::Arc;
 use types::{SqlError, SqlResult};
 
@@ -29,13 +29,13 @@ pub(super) fn memberships(
     options: &Options,
     table: &Arc<Table>,
 ) -> Vec<Membership> {
-    // While no publication has the name, a renamed one stands in: the slot would pass its changes by for good.
-    let named = options.publications.iter().map(|(name, asked)| {
-        catalog.named(NameKind::Publication, options.database, name).unwrap_or(*asked)
-    });
-    named
-        .filter_map(|oid| Membership::of(catalog, catalog.get::<Publication>(oid)?, table))
-        .collect()
+    let named = options.publications.iter().filter_map(|own| own.find(catalog, options.database));
+    named.filter_map(|publication| Membership::of(catalog, publication, table)).collect()
+}
+
+/// True if the changes of a table are sent, or stop the stream.
+pub(super) fn is_watched(catalog: &CatalogSnapshot, options: &Options, table: &Arc<Table>) -> bool {
+    !memberships(catalog, options, table).is_empty() || options.missing(catalog, table).is_some()
 }
 
 impl Route {
@@ -55,6 +55,7 @@ impl Route {
         options: &Options,
         table: &Arc<Table>,
     ) -> SqlResult<Option<Route>> {
+        options.check_present(catalog, table)?;
         let memberships = memberships(catalog, options, table);
         let depth = |own: &&Membership| {
             let above = |below: &&Arc<Table>| {

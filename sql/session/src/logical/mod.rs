@@ -178,7 +178,8 @@ fn plugin_options(shared: &SessionState, given: &[(String, String)]) -> SqlResul
             publication::of_database(&catalog, shared.database).find(|own| own.name == name);
         let found =
             found.ok_or_else(|| crate::common::missing::missing_object("publication", &name))?;
-        options.publications.push((name, found.oid));
+        options.publications.push(replication::Asked::new(&catalog, found));
     }
+    options.needs_publications = !shared.postgres_version().is_18();
     Ok(options)
 }
