@@ -296,3 +296,28 @@ async fn no_order_of_two_steps_deletes_rows_at_once() {
     assert!(said.contains("will be deleted if \"at\" is 1 hour ago"), "{said}");
     empties(&client, "t0").await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_partition_or_child_keeps_its_rows_for_its_own_longer_time() {
+    const DAY: &str = "WITH (expire_column = at, expire_after = '1 day', expire_every = '1 s')";
+    let cluster = Cluster::start(1).await;
+    run(&cluster.client(0).await, "CREATE USER app; GRANT ALL ON SCHEMA public TO app").await;
+    let app = client_of(&cluster, 0, "app").await;
+    run(&app, &format!("CREATE TABLE t (k int, at timestamptz) PARTITION BY LIST (k) {DAY};
+        CREATE TABLE plain PARTITION OF t FOR VALUES IN (1);
+        CREATE TABLE shorter PARTITION OF t FOR VALUES IN (2) WITH (expire_after = '1 hour');
+        CREATE TABLE longer PARTITION OF t FOR VALUES IN (3) WITH (expire_column = at, expire_after = '1 week', expire_every = '1 s');
+        CREATE TABLE held PARTITION OF t FOR VALUES IN (4) PARTITION BY LIST (k) WITH (expire_after = '7 years');
+        CREATE TABLE below PARTITION OF held DEFAULT;
+        INSERT INTO t SELECT k, now() - '3 days'::interval FROM generate_series(1, 4) k;
+        INSERT INTO t VALUES (3, now() - '8 days'::interval);
+        CREATE TABLE parent (k int, at timestamptz) {DAY};
+        CREATE TABLE child () INHERITS (parent) WITH (expire_after = '1 week');
+        INSERT INTO parent VALUES (1, now() - '3 days'::interval);
+        INSERT INTO child VALUES (2, now() - '3 days'::interval)")).await;
+
+    until(&app, "SELECT k FROM t ORDER BY 1", "3|4").await;
+    until(&app, "SELECT k FROM parent", "2").await;
+    run(&app, "ALTER TABLE held RESET (expire_after)").await;
+    until(&app, "SELECT k FROM t", "3").await;
+}

@@ -1,7 +1,8 @@
 //! The storage parameters by which the rows of a table expire (`docs/scheduling.md#row-expiry`).
 
 use super::quote::{identifier, literal};
-use catalog::{Table, TableKind};
+use catalog::{CatalogSnapshot, Table, TableKind};
+use std::collections::BTreeSet;
 use types::{Datum, Settings, Severity, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 const COLUMN: &str = "expire_column=";
@@ -89,6 +90,31 @@ impl Expiry {
         );
         let batch_rows = option(table, "expire_batch_rows=").and_then(|rows| rows.parse().ok());
         Ok(Some(Expiry { condition, after, period, batch_rows: batch_rows.unwrap_or(BATCH_ROWS) }))
+    }
+
+    /// Leaves out the partitions and children with a longer `expire_after`, and all below them.
+    pub(crate) fn sparing(mut self, catalog: &CatalogSnapshot, table: &Table) -> Expiry {
+        let is_longer = |table: &Table| {
+            let after = option(table, AFTER).and_then(|text| micros("expire_after", text).ok());
+            after.is_some_and(|after| after > self.after)
+        };
+        let mut open: Vec<_> = table.children.iter().map(|oid| (*oid, false)).collect();
+        let mut spared = BTreeSet::new();
+        while let Some((oid, is_below_spared)) = open.pop() {
+            let Some(child) = catalog.table(oid) else { continue };
+            let is_spared = is_below_spared || is_longer(child);
+            spared.extend(is_spared.then_some(oid));
+            open.extend(child.children.iter().map(|oid| (*oid, is_spared)));
+        }
+
+        if !spared.is_empty() {
+            let oids: Vec<String> = spared.iter().map(ToString::to_string).collect();
+            self.condition += &format!(
+                " AND tableoid OPERATOR(pg_catalog.<>) ALL ('{{{}}}'::pg_catalog.oid[])",
+                oids.join(",")
+            );
+        }
+        self
     }
 
     /// Puts expiry off after a change of the parameters by which more rows go, and answers what the client has to be told.

@@ -66,7 +66,7 @@ impl Target {
             storage: table.storage_id,
             name: qualified(&schema.name, &table.name),
             owner: catalog.role(table.owner)?.clone(),
-            expiry: Expiry::of(table).ok()??,
+            expiry: Expiry::of(table).ok()??.sparing(catalog, table),
             expires_from: table.expires_from,
             is_enabled: !database.is_closed && system::is_on(catalog, system::ROW_EXPIRY),
             database,
