@@ -23,6 +23,8 @@ pub struct Progress {
     pub apply_errors: u64,
     pub sync_errors: u64,
     pub stats_reset: u64,
+    /// It was restored without its tables, so its stream would be discarded. Since [`base::Version::AWAITED_REFRESH`].
+    pub awaits_refresh: bool,
     pub unknown: UnknownFields,
 }
 record!(Progress {
@@ -31,7 +33,8 @@ record!(Progress {
     3: heard,
     4: apply_errors,
     5: sync_errors,
-    6: stats_reset
+    6: stats_reset,
+    7: awaits_refresh
 });
 
 /// Rows of an answer, as text.

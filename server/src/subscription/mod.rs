@@ -21,7 +21,7 @@ use replication::subscription::Progress;
 use sql::{ConnectParams, Engine, Session};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
-use types::{SqlError, SqlResult};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// Pause after an error that may pass, and after one that needs someone's help.
 const RETRY: Duration = Duration::from_secs(1);
@@ -68,12 +68,22 @@ async fn work(engine: Arc<Engine>, claim: Claim) -> JobResult<()> {
         .unwrap_or_default();
     drop(catalog);
 
+    // The slot keeps the changes meanwhile. Each ALTER begins another run.
+    if claim.job.checkpoint::<Progress>()?.awaits_refresh {
+        let message = "a restored subscription has no tables until ALTER SUBSCRIPTION ... REFRESH PUBLICATION";
+        let error = JobError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
+        claim.save(|job| job.note(&error)).await?;
+        return std::future::pending().await;
+    }
+
     let mut run =
         Run { engine, claim, subscription, database, careful_upto: Lsn(0), failure: None };
     loop {
+        run.wait_while_demoted().await?;
         let was_careful = run.careful_upto;
         let error = match memory::statement(Box::pin(run.attempt())).await {
             Err(JobError::Lost) => return Err(JobError::Lost),
+            Err(_) if run.engine.catalog().is_standby() => continue,
             Err(error) if run.careful_upto == was_careful => error,
             _ => continue,
         };
@@ -99,7 +109,23 @@ fn count_error(job: &mut jobs::Job, error: &JobError) {
     }
 }
 
+fn demoted() -> JobError {
+    let message = "a subscription does not run on a demoted cluster";
+    JobError::new(sqlstate::READ_ONLY_SQL_TRANSACTION, message)
+}
+
 impl Run {
+    /// Leaves the publisher's slot to the promoted standby.
+    async fn wait_while_demoted(&self) -> JobResult<()> {
+        if self.engine.catalog().is_standby() {
+            self.claim.save(|job| job.note(&demoted())).await?;
+        }
+        while self.engine.catalog().is_standby() {
+            tokio::time::sleep(RETRY).await;
+        }
+        Ok(())
+    }
+
     async fn attempt(&mut self) -> JobResult<()> {
         // The write excludes an earlier commit whose outcome is open.
         let (mut checkpoint, failure) = (Ok(Progress::default()), self.failure.take());

@@ -1,7 +1,7 @@
 //! Applies the publisher's transactions. Those that have arrived together commit together.
 
 use super::statement::{Statement, Target};
-use super::{Attempt, told, truncate};
+use super::{Attempt, demoted, told, truncate};
 use crate::node::own_session::OwnClient;
 use crate::remote::{self, Connection, lost};
 use catalog::wire::Wire;
@@ -80,9 +80,10 @@ impl Attempt<'_> {
             heard: now,
             reported: now,
         };
-        loop {
+        while !stream.attempt.run.engine.catalog().is_standby() {
             stream.step().await?;
         }
+        Err(demoted())
     }
 }
 

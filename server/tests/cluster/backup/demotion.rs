@@ -129,3 +129,34 @@ async fn a_promotion_warns_of_a_primary_that_still_writes() {
     run(&primary, &backup).await;
     assert_eq!(failure(&primary, "CREATE TABLE t ()").await, "25006");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_subscription_goes_over_to_the_promoted_standby_with_all_changes() {
+    let (first, second, source) =
+        tokio::join!(Cluster::start(1), Cluster::start(1), Cluster::start(1));
+    let dir = tempfile::tempdir().expect("a folder");
+    let (old, new, publisher) = tokio::join!(first.client(0), second.client(0), source.client(0));
+    let place = url_of(dir.path());
+    run(&publisher, "CREATE TABLE t (a int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE t").await;
+    run(&old, "CREATE TABLE t (a int PRIMARY KEY)").await;
+    let from = format!("host=127.0.0.1 port={} user=postgres dbname=postgres", source.nodes[0].sql);
+    run(&old, &format!("CREATE SUBSCRIPTION s CONNECTION '{from}' PUBLICATION p")).await;
+    crate::replication::are_copied(&old).await;
+    succeeds(&["backup", "create", &place, "--continuous", "--url", &first.url(0)]);
+    succeeds(&["standby", "start", &place, "--url", &second.url(0)]);
+
+    let says = async |client: &Client, pattern: &str| {
+        let error = "SELECT error FROM sharddb.jobs WHERE kind = 'subscription'";
+        eventually(pattern, async || value(client, error).await.contains(pattern)).await;
+    };
+    promote(&second, &[]);
+    says(&old, "demoted").await;
+    let is_active = "SELECT active FROM pg_replication_slots WHERE slot_name = 's'";
+    eventually("a free slot", async || value(&publisher, is_active).await == "f").await;
+
+    run(&publisher, "INSERT INTO t VALUES (1)").await;
+    run(&new, "ALTER SUBSCRIPTION s SET (slot_name = 's'); ALTER SUBSCRIPTION s ENABLE").await;
+    says(&new, "REFRESH").await;
+    run(&new, "ALTER SUBSCRIPTION s REFRESH PUBLICATION WITH (copy_data = false)").await;
+    eventually("the row", async || rows(&new, "SELECT a FROM t").await == [["1"]]).await;
+}

@@ -308,6 +308,11 @@ impl Ddl<'_> {
             )?;
         }
 
+        // Only a restore or a standby leaves a subscription without a job.
+        let is_restored = subscription.job == 0
+            && self.view().catalog.object(subscription.oid).is_some()
+            && self.shared.engine.client().active_version() >= base::Version::AWAITED_REFRESH;
+
         let (client, txn) = (self.shared.engine.client(), &mut self.tx.txn);
         let description = format!("{}, {}", subscription.name, self.shared.database_name);
         let change = |job: &mut Job| {
@@ -320,7 +325,11 @@ impl Ddl<'_> {
                     .into_iter()
                     .map(|table| known(table).unwrap_or((table, (!copies).then_some(0))))
                     .collect();
+                progress.awaits_refresh = false;
                 job.checkpoint = progress.to_bytes();
+            } else if is_restored {
+                job.checkpoint =
+                    Progress { awaits_refresh: true, ..Progress::default() }.to_bytes();
             }
             Ok(())
         };
