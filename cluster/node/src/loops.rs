@@ -153,8 +153,15 @@ async fn wake_sweeper(engine: Arc<Engine>, every: Duration, reporter: Reporter) 
 
 async fn launch_scheduled(engine: Arc<Engine>, reporter: Reporter) {
     let mut launcher = sql::Launcher::new(&engine);
+    let mut was_standby = false;
     loop {
         engine.clock().sleep(SCHEDULER).await;
+
+        // A promotion may follow the last replay at once.
+        let is_standby = engine.catalog().is_standby();
+        if std::mem::replace(&mut was_standby, is_standby) || is_standby {
+            engine.end_sessions_without_database();
+        }
         reporter.report(launcher.round().await);
     }
 }

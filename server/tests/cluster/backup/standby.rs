@@ -273,3 +273,20 @@ async fn the_switches_of_a_standby_outlast_replay_and_promotion() {
     let has_run = format!("SELECT count(*) > {runs} FROM runs");
     eventually("the job runs", async || value(&standby, &has_run).await == "t").await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_replayed_drop_of_a_database_ends_its_sessions() {
+    let (first, second) = tokio::join!(Cluster::start(1), Cluster::start(1));
+    let dir = tempfile::tempdir().expect("a folder");
+    let (place, primary, standby) =
+        (url_of(dir.path()), first.client(0).await, second.client(0).await);
+    run(&primary, "CREATE DATABASE gone").await;
+    run(&primary, &format!("SELECT sharddb.backup('{place}')")).await;
+    run(&standby, &format!("SELECT sharddb.follow_backup('{place}')")).await;
+    let url = super::in_database(&second.url(0), "gone");
+    let inside = crate::common::connect_to(&url).await.expect("connects");
+
+    run(&primary, "DROP DATABASE gone").await;
+    ship(&primary, &standby, &place).await;
+    eventually("the session's end", async || inside.is_closed()).await;
+}

@@ -8,6 +8,7 @@ use crate::monitor::sessions::Progress;
 use crate::transaction::info::TransactionInfo;
 use crate::transaction::shared_snapshot::Exports;
 use base::NodeId;
+use base::layout::FIRST_USER_OID;
 use bytestring::ByteString;
 use catalog::{CatalogSnapshot, Oid};
 use parking_lot::Mutex;
@@ -127,6 +128,16 @@ impl Engine {
             sessions.iter().for_each(|session| session.cancel.terminate());
         }
         sessions.len()
+    }
+
+    /// A standby replays DROP DATABASE whoever is connected. Those who set it up may stay in the first database.
+    pub fn end_sessions_without_database(&self) {
+        // The catalog is not older than any of their logins.
+        let (sessions, catalog) = (self.sessions(), self.catalog().current());
+        let is_gone = |oid: Oid| oid >= FIRST_USER_OID && catalog.database(oid).is_none();
+        for session in sessions.iter().filter(|session| is_gone(session.database)) {
+            session.cancel.terminate();
+        }
     }
 
     pub(crate) fn register(
