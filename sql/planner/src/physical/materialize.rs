@@ -7,7 +7,7 @@
 //!
 //! It does not hold for volatile expressions, for what locks rows, and for WITH queries that begin anew.
 
-use super::nearest::has_open_search;
+use super::nearest::{has_open_search, is_search};
 use super::probe::POINT_ROWS;
 use super::scan::best_access;
 use super::subquery::read_ctes;
@@ -117,9 +117,10 @@ impl PhysicalPlanner<'_> {
         }
 
         // With few runs, it costs less to look up some rows each time than to read the whole table.
-        let most = match self.has_tied_key(get, parts, needed) {
-            true => TABLE_ROWS_MAX.min(runs * POINT_ROWS),
-            false => TABLE_ROWS_MAX,
+        let most = match self.tied_access(get, parts, needed) {
+            Some(TiedAccess::Search) => SEARCHED_ROWS_MAX.min(runs * POINT_ROWS),
+            Some(TiedAccess::Key) => TABLE_ROWS_MAX.min(runs * POINT_ROWS),
+            None => TABLE_ROWS_MAX,
         };
         if table_rows(get.rows()) > most || !get.allows(Methods::SEQ_SCAN) {
             return None;
@@ -132,15 +133,29 @@ impl PhysicalPlanner<'_> {
         self.is_worth_keeping(&rel).then_some((rel, rest))
     }
 
-    /// Whether an index leads from the rows around a table to those that are wanted.
-    fn has_tied_key(&self, get: &Get, parts: &[Expr], needed: &NeededColumns) -> bool {
+    /// How an index leads from the rows around a table to those that are wanted.
+    fn tied_access(&self, get: &Get, parts: &[Expr], needed: &NeededColumns) -> Option<TiedAccess> {
         let mut get = get.clone();
         self.keep_usable(&mut get, parts);
         let (access, search) = best_access(&get, parts, &with_read(needed, parts));
-        let searched = search.iter().flat_map(|search| &search.tests).flat_map(|(_, used)| used);
-        access.found.used.iter().chain(searched).any(|at| is_tied(&parts[*at], &get))
+        let mut searched =
+            search.iter().flat_map(|search| &search.tests).flat_map(|(_, used)| used);
+
+        let leads = |at: &usize| is_tied(&parts[*at], &get);
+        if searched.any(leads) || parts.iter().any(|part| is_search(part) && is_tied(part, &get)) {
+            return Some(TiedAccess::Search);
+        }
+        access.found.used.iter().any(leads).then_some(TiedAccess::Key)
     }
 }
+
+enum TiedAccess {
+    Key,
+    Search,
+}
+
+/// The conditions of a search cost much for each kept row, and each run checks all of those.
+const SEARCHED_ROWS_MAX: f64 = 100.0;
 
 /// Whether a condition on a table depends on more than its row.
 fn is_tied(part: &Expr, get: &Get) -> bool {
