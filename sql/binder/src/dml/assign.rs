@@ -149,7 +149,7 @@ impl Binder<'_> {
 
         // The defaults of the table's columns are not those of the view's.
         match written.named_default(position) {
-            Some(default) => self.stored_default(default, column),
+            Some(default) => self.stored_default(&default, column),
             None => Ok(Expr::null(column.ty)),
         }
     }

@@ -597,6 +597,6 @@ impl Binder<'_> {
         };
         // It is a value like any other.
         self.check_generated(None, &written.table, position)?;
-        self.stored_default(default, column)
+        self.stored_default(&default, column)
     }
 }

@@ -58,9 +58,13 @@ pub(super) struct Layer {
 }
 
 impl Layer {
-    /// The default that the view has for a column of the table.
-    fn default_of(&self, position: usize) -> Option<&str> {
-        self.view.columns.get(self.place_of(position)?)?.default.as_deref()
+    /// The default that the view has for a column of the table: its own, or else that of the column's domain.
+    fn default_of(&self, table: &Table, position: usize) -> Option<String> {
+        let shown = self.view.columns.get(self.place_of(position)?)?;
+        shown.default.clone().or_else(|| {
+            let column = table.columns.get(position).filter(|own| own.generated.is_none())?;
+            types::domain_of(column.ty.oid)?.default.clone()
+        })
     }
 
     /// The place in the view of a column of the table.
@@ -142,13 +146,13 @@ impl ResultRelation {
 
     /// The default that INSERT through views gives a column of the table: that of the outermost view that has
     /// one.
-    pub(super) fn shown_default(&self, position: usize) -> Option<&str> {
-        self.layers.iter().rev().find_map(|layer| layer.default_of(position))
+    pub(super) fn shown_default(&self, position: usize) -> Option<String> {
+        self.layers.iter().rev().find_map(|layer| layer.default_of(&self.table, position))
     }
 
     /// The default of the column in the view that the statement names.
-    pub(super) fn named_default(&self, position: usize) -> Option<&str> {
-        self.layers.last()?.default_of(position)
+    pub(super) fn named_default(&self, position: usize) -> Option<String> {
+        self.layers.last()?.default_of(&self.table, position)
     }
 
     /// True when the statement names a view.
