@@ -200,10 +200,10 @@ CREATE TRIGGER take INSTEAD OF INSERT ON v FOR EACH ROW EXECUTE FUNCTION take();
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  42809
 
--- | ON CONFLICT through a view WITH CHECK OPTION | checks the row that is written | also checks the proposed row, if the condition has a subquery or the table is partitioned |
+-- | a row that breaks both a unique constraint and a check option | 23505 | may be 44000 |
 CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 1); CREATE VIEW v AS SELECT * FROM t WHERE n IN (SELECT 1) WITH CHECK OPTION;
-INSERT INTO v VALUES (1, 2) ON CONFLICT (id) DO UPDATE SET n = 1;
---   PostgreSQL: (no output)
+INSERT INTO v VALUES (1, 2);
+--   PostgreSQL: ERROR:  23505
 --   ShardDB:    ERROR:  44000
 
 -- | the count of a DELETE with RETURNING that a rule turns into an UPDATE | 0 | the updated rows |

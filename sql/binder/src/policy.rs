@@ -116,7 +116,7 @@ impl Binder<'_> {
         let condition = self.any_policy(table, &permissive, columns)?;
         let mut out = Vec::new();
         if !condition.is_true_const() {
-            out.push(PolicyCheck { view: None, policy: None, condition, using });
+            out.push(PolicyCheck { policy: None, condition, using });
         }
 
         // Every restrictive policy has to let it pass. Errors name the one that does not.
@@ -125,7 +125,7 @@ impl Binder<'_> {
             if let Some(condition) = chosen(policy, using) {
                 let condition = self.policy_condition(table, &condition, columns)?;
                 let policy = Some(policy.name.clone());
-                out.push(PolicyCheck { view: None, policy, condition, using });
+                out.push(PolicyCheck { policy, condition, using });
             }
         }
         Ok(out)
@@ -272,10 +272,8 @@ impl Binder<'_> {
             binder.guard_rows(&table, &policies, PolicyCommand::Select, (&old, false))?;
             let Some(target) = target else { return Ok(()) };
 
-            // The checks of views come last.
             let new = as_seen(written, &with_places(&target.new));
-            let at = target.policy_checks.iter().take_while(|own| own.view.is_none()).count();
-            target.policy_checks.splice(at..at, binder.seen(&table, &policies, &new)?);
+            target.policy_checks.extend(binder.seen(&table, &policies, &new)?);
             Ok(())
         })?;
         self.place_marks(write);

@@ -126,13 +126,11 @@ impl Binder<'_> {
         let (mut target, item) = self.write_target(table, alias)?;
 
         // WITH CHECK OPTION: the new row has to be visible in the view.
-        let (view_checks, waiting) = self.view_checks(written, &item)?;
-        target.view_checks = view_checks;
+        self.add_view_checks(written, &mut target, &item, table.is_partitioned())?;
 
         // Through a view, policies count for the role that the view acts as.
         target.policy_checks =
             self.as_target(written, |binder| binder.insert_policies(table, &target.new, reads))?;
-        target.policy_checks.extend(waiting);
         Ok((target, item))
     }
 

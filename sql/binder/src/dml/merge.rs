@@ -97,13 +97,11 @@ impl Binder<'_> {
         item: &Item,
         (reads, returns): (bool, bool),
     ) -> SqlResult<MergePolicies> {
-        let mut policies = self.as_target(written, |b| {
+        let policies = self.as_target(written, |b| {
             b.merge_policies(&written.table, &target.new, reads, returns)
         })?;
-        let (view_checks, waiting) = self.view_checks(written, item)?;
-        target.view_checks = view_checks;
-        policies.inserted.extend(waiting);
-        policies.changed.extend(self.view_checks(written, item)?.1);
+        let is_routed = written.table.is_partitioned() || !written.table.children.is_empty();
+        self.add_view_checks(written, target, item, is_routed)?;
         Ok(policies)
     }
 

@@ -1,7 +1,7 @@
 //! INSERT … ON CONFLICT.
 
 use super::result_relation::ResultRelation;
-use super::through::{spell_out, view_check};
+use super::through::spell_out;
 use crate::Binder;
 use crate::columns::sorted_once;
 use crate::errors::{syntax_error, undefined_column};
@@ -11,7 +11,7 @@ use crate::stamps::Stamp;
 use grammar::ast;
 use plan::expr::equal::same_expr;
 use plan::expr::{ColId, Expr};
-use plan::logical::{Conflict, ConflictUpdate, PolicyCheck, Target};
+use plan::logical::{Conflict, ConflictUpdate, Target};
 use plan::simplify::{fold_expr, is_implied_by};
 use schema::descriptor::{ColumnId, Index, IndexColumn, Table};
 use types::{Oid, SqlError, SqlResult, SqlType, sqlstate};
@@ -42,8 +42,7 @@ impl Binder<'_> {
             return Err(needs_target());
         }
 
-        let mut update = self.conflict_update(update, written, alias, &target.new)?;
-        update.new_policies.extend(asked_by_views(target));
+        let update = self.conflict_update(update, written, alias, &target.new)?;
         Ok(Some(Conflict { indexes, update: Some(update) }))
     }
 
@@ -117,18 +116,6 @@ impl Binder<'_> {
         let scope = self.write_scope(vec![old_item, excluded_item]);
         Ok((scope, computed, [old, excluded]))
     }
-}
-
-/// What views WITH CHECK OPTION ask of a row that DO UPDATE has changed, besides what is asked of each row that is
-/// written to the target.
-fn asked_by_views(target: &Target) -> Vec<PolicyCheck> {
-    // Conditions with subqueries stand among the policies for new rows.
-    let waiting = target.policy_checks.iter().filter(|check| check.view.is_some()).cloned();
-
-    // The rows of a partitioned table are written to its partitions, which do not know the view.
-    let routed = target.view_checks.iter().filter(|_| target.table.is_partitioned());
-    let routed = routed.map(|(view, condition)| view_check(view.clone(), condition.clone()));
-    waiting.chain(routed).collect()
 }
 
 fn needs_target() -> SqlError {

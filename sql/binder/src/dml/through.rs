@@ -11,9 +11,9 @@ use crate::syntax::first_table;
 use grammar::ast;
 use plan::expr::parts::{nodes_after, replace};
 use plan::expr::{ColId, Expr, ExprKind};
-use plan::logical::{LogicalPlan, PolicyCheck};
+use plan::logical::{LogicalPlan, Target};
 use schema::{CheckOption, View, ViewSource};
-use types::{SqlError, SqlResult};
+use types::{SqlError, SqlResult, SqlType};
 
 /// Nodes of the largest expression that views may compute of each other.
 const NODES_MAX: usize = 100_000;
@@ -104,15 +104,23 @@ impl Binder<'_> {
         Ok((written.as_then(item, &numbers), computed))
     }
 
-    /// What views WITH CHECK OPTION ask of new rows, those of inner views first, and apart from them what
-    /// needs subqueries. `item` has the columns of the new row.
-    pub(super) fn view_checks(
+    /// Adds what views WITH CHECK OPTION ask of written rows. `item` has the columns of the new row; with `is_routed`,
+    /// another table than the target may hold it.
+    pub(super) fn add_view_checks(
         &mut self,
         written: &ResultRelation,
+        target: &mut Target,
         item: &Item,
-    ) -> SqlResult<(Vec<(String, Expr)>, Vec<PolicyCheck>)> {
+        is_routed: bool,
+    ) -> SqlResult<()> {
+        let placed = self.facts.placed.len();
+        if is_routed && written.is_view() {
+            let holder = self.new_column("tableoid", SqlType::OID);
+            self.facts.placed.extend(target.new.iter().map(|column| (*column, holder)));
+            target.holder = Some(holder);
+        }
+
         // An inner view's condition is checked before that of the view around it.
-        let (mut out, mut waiting) = (Vec::new(), Vec::new());
         let marks = self.marks.len();
         let mut computed: Vec<(ColId, Expr)> = Vec::new();
         let mut item = written.as_seen(item.clone());
@@ -124,14 +132,8 @@ impl Binder<'_> {
             spell_out(&mut shown.predicate, &computed)?;
             shown.spell_out_computed(&computed)?;
 
-            let is_checked = is_checked(&written.layers[at..]);
-            let view = layer.view.name.clone();
-
-            // Only the checks of policies can run subqueries, so such a condition joins them.
-            if is_checked && shown.predicate.has_subquery() {
-                waiting.push(view_check(view, shown.predicate));
-            } else if is_checked && !shown.predicate.is_true_const() {
-                out.push((view, shown.predicate));
+            if is_checked(&written.layers[at..]) && !shown.predicate.is_true_const() {
+                target.view_checks.push((layer.view.name.clone(), shown.predicate));
             }
 
             computed.extend(shown.computed);
@@ -140,7 +142,8 @@ impl Binder<'_> {
         }
         // Computed columns that no condition names need nothing of the row.
         self.marks.truncate(marks);
-        Ok((out, waiting))
+        self.facts.placed.truncate(placed);
+        Ok(())
     }
 
     /// Rows of a relation as the view over it shows them. `numbers`: how the view knows the
@@ -259,11 +262,6 @@ fn is_checked(layers: &[Layer]) -> bool {
     let is_cascaded = |outer: &Layer| outer.view.check_option == Some(CheckOption::Cascaded);
     layers.first().is_some_and(|layer| layer.view.check_option.is_some())
         || layers.iter().any(is_cascaded)
-}
-
-/// The condition of a view WITH CHECK OPTION, to be checked among the policies for new rows.
-pub(super) fn view_check(view: String, condition: Expr) -> PolicyCheck {
-    PolicyCheck { view: Some(view), policy: None, condition, using: false }
 }
 
 /// The columns of a relation by the names of the time when the view over it was made.

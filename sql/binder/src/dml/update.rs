@@ -123,11 +123,9 @@ impl Binder<'_> {
         self.use_named_expressions(written, &target.new)?;
 
         // WITH CHECK OPTION: the new row has to stay visible in the view.
-        let (view_checks, waiting) = self.view_checks(written, &new_item)?;
-        target.view_checks = view_checks;
+        self.add_view_checks(written, &mut target, &new_item, matches!(write, Write::Any))?;
         let command = PolicyCommand::Update;
         target.policy_checks = self.write_policies(written, command, found, &target.new)?;
-        target.policy_checks.extend(waiting);
         Ok((target, new_item))
     }
 

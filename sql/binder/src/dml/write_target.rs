@@ -140,6 +140,7 @@ impl Binder<'_> {
             checks: Vec::new(),
             memberships: Vec::new(),
             view_checks: Vec::new(),
+            holder: None,
             policy_checks: Vec::new(),
             predicates: Vec::new(),
             parents: Vec::new(),

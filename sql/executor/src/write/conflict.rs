@@ -4,8 +4,7 @@ use super::changes::Changes;
 use super::foreign::{self, ExclusionCheck};
 use super::inserter::Inserter;
 use super::row::{
-    belongs, check_policies, check_shown, complete, is_member, know_entries, know_replaced,
-    leave_former_key,
+    belongs, check_policies, complete, is_member, know_entries, know_replaced, leave_former_key,
 };
 use super::stored_row::with_values;
 use super::triggers::{self, TriggerOp, TriggerRow};
@@ -217,10 +216,7 @@ impl Arbitration<'_> {
             let (written, replaced) = match decision {
                 Decision::Nothing => continue,
                 Decision::Insert if self.is_refused(&apart, &row, cx).await? => continue,
-                Decision::Insert => {
-                    check_shown(self.plan.target, &row, cx).await?;
-                    (Some(self.insert(own, row, &apart, changes, cx)?), None)
-                }
+                Decision::Insert => (Some(self.insert(own, row, &apart, changes, cx)?), None),
                 Decision::Update(key, old) => {
                     let change = self.changed.len();
                     (self.update((key, old), row, changes, cx).await?, Some(change))

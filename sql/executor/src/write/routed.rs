@@ -1,7 +1,5 @@
 //! Rows on their way to the partitions of the table that a statement names.
 
-use super::has_triggers_before_rows;
-use super::row::{check_row_conditions, has_row_conditions};
 use super::row_writer::{Destination, RowWriter};
 use crate::errors::{ExecError, ExecResult, shown};
 use crate::state::Cx;
@@ -11,14 +9,16 @@ use plan::routes::{LeafNode, RoutesNode, RoutingKey};
 use schema::Table;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
-/// Inserts rows of the partitioned table; answers what was written, in the order of the given rows and with
+/// Inserts rows of the partitioned table that have `left` a partition; answers what was written, in the order of the given rows and with
 /// their places. Triggers may leave some out. Behind each stands the OID of its partition.
 async fn insert(
+    left: &WriteTarget,
     routes: &RoutesNode,
     rows: Vec<Vec<Datum>>,
     cx: &mut Cx<'_>,
 ) -> ExecResult<Vec<(usize, Vec<Datum>)>> {
-    let to = Destination { named: None, routes: Some(routes), tells_place: true };
+    let left = Some((left, positions_in_root(left, routes)));
+    let to = Destination { named: None, routes: Some(routes), tells_place: true, left };
     Box::pin(RowWriter::write_all(&to, rows, cx)).await
 }
 
@@ -44,12 +44,10 @@ pub(super) async fn move_rows(
 
     // To the statement's triggers they are rows that were updated, not inserted.
     let seen = std::mem::take(&mut cx.state.seen);
-    let moved = insert(routes, rows, cx).await?;
+    let moved = insert(&plan.target, routes, rows, cx).await?;
     cx.state.seen = seen;
 
     let from = positions_in_root(&plan.target, routes);
-    let checks_again = has_row_conditions(&plan.target)
-        && routes.samples.iter().any(|leaf| has_triggers_before_rows(&leaf.target));
     for (at, mut row) in moved {
         let (place, old, behind) = &mut left[at];
 
@@ -60,11 +58,7 @@ pub(super) async fn move_rows(
         }
 
         // RETURNING expects the columns as the old partition has them.
-        let value = |position: &Option<usize>| position.map_or(Datum::Null, |at| row[at].clone());
-        let mut returned: Vec<Datum> = from.iter().map(value).collect();
-        if checks_again {
-            check_row_conditions(&plan.target, &returned, cx).await?;
-        }
+        let mut returned = from_root(from, &row);
         returned.append(behind);
         returned.extend(partition.filter(|_| plan.tells_place));
         out[*place] = returned;
@@ -75,6 +69,11 @@ pub(super) async fn move_rows(
 /// A row of a partition as the partitioned table has it.
 pub(super) fn to_root(target: &WriteTarget, routes: &RoutesNode, row: &[Datum]) -> Vec<Datum> {
     own_leaf(target, routes).map_or_else(Vec::new, |leaf| leaf.from.row(row))
+}
+
+/// A row of the partitioned table with the columns of a partition, which have these positions in it.
+pub(super) fn from_root(positions: &[Option<usize>], row: &[Datum]) -> Vec<Datum> {
+    positions.iter().map(|at| at.map_or(Datum::Null, |at| row[at].clone())).collect()
 }
 
 fn positions_in_root<'r>(target: &WriteTarget, routes: &'r RoutesNode) -> &'r [Option<usize>] {

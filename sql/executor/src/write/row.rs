@@ -9,7 +9,7 @@ use plan::logical::PolicyCheck;
 use plan::physical::WriteTarget;
 use schema::descriptor::{Index, Table};
 use schema::layout::is_stored_alike;
-use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
+use types::{Datum, Oid, Settings, SqlError, SqlResult, sqlstate};
 
 /// Computes generated columns and checks everything that depends on the row alone. Its expressions may call
 /// functions of users, which the session runs.
@@ -18,8 +18,15 @@ pub(super) async fn complete(
     row: &mut [Datum],
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
-    complete_proposed(target, row, cx).await?;
-    check_shown(target, row, cx).await
+    if cx.state.plan.awaited.is_empty() {
+        return Ok(completed(target, row, &cx.state.env())?);
+    }
+    cx.evaluate(|env| {
+        completed(target, row, env)?;
+        // What comes behind does not wait, so it finds these answers.
+        predicates(target, row, env)
+    })
+    .await
 }
 
 /// The same for the successor of a row.
@@ -34,7 +41,7 @@ pub(super) async fn complete_changed(
     } else {
         cx.evaluate(|env| complete_from(target, Some(old), new, env)).await?;
     }
-    check_shown(target, new, cx).await
+    Ok(())
 }
 
 /// Gives a row an id if an update takes it away from its [former key](schema::former_key), where another row may be.
@@ -54,23 +61,6 @@ pub(super) async fn leave_former_key(
         new[at] = Datum::Int8(cx.state.host.row_ids(table, 1).await?);
     }
     Ok(())
-}
-
-/// [`complete`] for a row that another one may be in the way of. Views ask only about rows that are written.
-pub(super) async fn complete_proposed(
-    target: &WriteTarget,
-    row: &mut [Datum],
-    cx: &mut Cx<'_>,
-) -> ExecResult<()> {
-    if cx.state.plan.awaited.is_empty() {
-        return Ok(completed(target, row, &cx.state.env())?);
-    }
-    cx.evaluate(|env| {
-        completed(target, row, env)?;
-        // What comes behind does not wait, so it finds these answers.
-        predicates(target, row, env)
-    })
-    .await
 }
 
 /// Expressions and conditions of indexes may call functions of users, too. What finds the entries of a row does not wait, so
@@ -151,58 +141,20 @@ fn complete_from(
     Ok(())
 }
 
-/// Fails if a view WITH CHECK OPTION would not show a complete row.
+/// Fails if a view WITH CHECK OPTION would not show a row as it was written to the table `holder`.
 pub(super) async fn check_shown(
     target: &WriteTarget,
-    row: &[Datum],
+    mut row: Vec<Datum>,
+    holder: Oid,
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
-    if target.view_checks.is_empty() {
-        return Ok(());
-    }
-    cx.evaluate(|env| check_views(target, row, env)).await
-}
-
-fn check_views(target: &WriteTarget, row: &[Datum], env: &Env<'_>) -> SqlResult<()> {
+    row.push(Datum::Oid(holder));
     for (view, check) in &target.view_checks {
-        if !eval_condition(check, row, env)? {
-            return Err(outside_view(target, view, row, env.settings));
+        if !cx.evaluate(|env| eval_condition(check, row.as_slice(), env)).await? {
+            return Err(outside_view(target, view, &row, cx.state.env().settings).into());
         }
     }
     Ok(())
-}
-
-/// The same for a row of a partitioned table on its way to a partition.
-pub(super) async fn check_routed(
-    target: &WriteTarget,
-    row: &[Datum],
-    cx: &mut Cx<'_>,
-) -> ExecResult<()> {
-    if target.view_checks.is_empty() {
-        return Ok(());
-    }
-    let mut row = row.to_vec();
-    cx.evaluate(|env| {
-        // The condition of the view may read generated columns, which the row does not have yet.
-        generate(target, &mut row, env)?;
-        check_views(target, &row, env)
-    })
-    .await
-}
-
-/// True if policies or views ask something of new rows.
-pub(super) fn has_row_conditions(target: &WriteTarget) -> bool {
-    !target.policy_checks.is_empty() || !target.view_checks.is_empty()
-}
-
-/// Asks both about a row as the triggers of its partition have left it.
-pub(super) async fn check_row_conditions(
-    target: &WriteTarget,
-    row: &[Datum],
-    cx: &mut Cx<'_>,
-) -> ExecResult<()> {
-    check_policies(target, &target.policy_checks, row, cx).await?;
-    check_routed(target, row, cx).await
 }
 
 fn outside_view(target: &WriteTarget, view: &str, row: &[Datum], settings: &Settings) -> SqlError {
@@ -211,19 +163,8 @@ fn outside_view(target: &WriteTarget, view: &str, row: &[Datum], settings: &Sett
         .with_detail(failing_row(target, row, settings))
 }
 
-/// Fails if a policy, or the condition of a view with a subquery, does not let a row pass. New rows come before their generated columns are computed.
+/// Fails if a policy does not let a row of this table pass.
 pub(super) async fn check_policies(
-    target: &WriteTarget,
-    checks: &[PolicyCheck],
-    row: &[Datum],
-    cx: &mut Cx<'_>,
-) -> ExecResult<()> {
-    check_policies_of("new", target, checks, row, cx).await
-}
-
-/// The same for a row that messages call `new` or `target`.
-pub(super) async fn check_policies_of(
-    word: &str,
     target: &WriteTarget,
     checks: &[PolicyCheck],
     row: &[Datum],
@@ -232,17 +173,31 @@ pub(super) async fn check_policies_of(
     if checks.is_empty() {
         return Ok(());
     }
+    let row = with_generated(target, row, cx).await?;
+    check_policies_of("new", target, checks, &row, cx).await
+}
 
-    // Policies may read generated columns, which are computed only later.
+/// A row as policies read it: they come before [`complete`], and a partition may generate other values than its table.
+pub(super) async fn with_generated(
+    holder: &WriteTarget,
+    row: &[Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<Vec<Datum>> {
     let mut row = row.to_vec();
-    cx.evaluate(|env| generate(target, &mut row, env)).await?;
+    cx.evaluate(|env| generate(holder, &mut row, env)).await?;
+    Ok(row)
+}
 
+/// [`check_policies`] for a row [`with_generated`] columns, which messages call `new` or `target`.
+pub(super) async fn check_policies_of(
+    word: &str,
+    target: &WriteTarget,
+    checks: &[PolicyCheck],
+    row: &[Datum],
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
     for check in checks {
-        if !cx.evaluate(|env| eval_condition(&check.condition, row.as_slice(), env)).await? {
-            // A view whose condition has a subquery is checked here too.
-            if let Some(view) = &check.view {
-                return Err(outside_view(target, view, &row, cx.state.env().settings).into());
-            }
+        if !cx.evaluate(|env| eval_condition(&check.condition, row, env)).await? {
             return Err(violation(word, target, check).into());
         }
     }

@@ -9,9 +9,7 @@ use super::conflict::Arbiter;
 use super::inherited_write::tell;
 use super::inserter::Inserter;
 use super::returning::ReturningRows;
-use super::row::{
-    check_policies, check_row_conditions, complete, complete_proposed, has_row_conditions,
-};
+use super::row::{check_policies_of, check_shown, complete, with_generated};
 use super::triggers::{self, TriggerOp, TriggerRow};
 use super::{ENTRY_BYTES, borrowed, foreign, is_instead, routed};
 use crate::errors::ExecResult;
@@ -21,7 +19,7 @@ use crate::portions::{Portion, Portions};
 use crate::reuse;
 use crate::state::Cx;
 use functions::vector::datum_memory;
-use plan::physical::InsertNode;
+use plan::physical::{InsertNode, WriteTarget};
 use plan::routes::{LeafNode, RoutesNode};
 use schema::TriggerTiming;
 use std::collections::btree_map::{BTreeMap, Entry};
@@ -44,16 +42,37 @@ pub(super) struct Destination<'a> {
     pub(super) routes: Option<&'a RoutesNode>,
     /// Behind each returned row stands the OID of its partition.
     pub(super) tells_place: bool,
+    /// The partition that an UPDATE moves the rows out of, and the positions of its columns in the named table.
+    pub(super) left: Option<(&'a WriteTarget, &'a [Option<usize>])>,
 }
 
 impl<'a> Destination<'a> {
     pub(super) fn of(plan: &'a InsertNode) -> Destination<'a> {
         let (routes, tells_place) = (plan.routes.as_deref(), plan.tells_place);
-        Destination { named: Some(Inserter::of(plan)), routes, tells_place }
+        Destination { named: Some(Inserter::of(plan)), routes, tells_place, left: None }
     }
 
     pub(super) fn table(table: Inserter<'a>) -> Destination<'a> {
-        Destination { named: Some(table), routes: None, tells_place: false }
+        Destination { named: Some(table), routes: None, tells_place: false, left: None }
+    }
+
+    /// The target that knows what policies and views ask of the rows. Partitions that rows are routed to do not.
+    fn judge(&self) -> Option<&'a WriteTarget> {
+        self.left.map(|(target, _)| target).or(self.named.map(|named| &**named.target))
+    }
+
+    /// A row of a partition, or else of the table, with the columns of [`Destination::judge`].
+    fn as_judged(&self, leaf: Option<&Arc<LeafNode>>, row: &[Datum]) -> Vec<Datum> {
+        let named = leaf.map_or_else(|| row.to_vec(), |leaf| leaf.from.row(row));
+        match self.left {
+            Some((_, positions)) => routed::from_root(positions, &named),
+            None => named,
+        }
+    }
+
+    /// The judge, if views WITH CHECK OPTION ask about written rows.
+    fn viewed(&self) -> Option<&'a WriteTarget> {
+        self.judge().filter(|judge| !judge.view_checks.is_empty())
     }
 
     /// The way into a partition; without one, into the table.
@@ -176,24 +195,21 @@ impl RowWriter {
         }
 
         // Policies are about the row that the triggers have made.
-        if !target.policy_checks.is_empty() {
-            check_policies(target, &target.policy_checks, &self.row, cx).await?;
-        }
-        if let (Some(leaf), Some(Inserter { target: named, .. })) = (&opened, to.named)
-            && has_row_conditions(named)
-        {
-            Box::pin(check_row_conditions(named, &leaf.from.row(&self.row), cx)).await?;
+        if let Some(judge) = to.judge().filter(|judge| !judge.policy_checks.is_empty()) {
+            let row = to.as_judged(opened.as_ref(), &with_generated(target, &self.row, cx).await?);
+            check_policies_of("new", judge, &judge.policy_checks, &row, cx).await?;
         }
 
         let table = &mut self.tables[self.current];
         let at_once = table.has_triggers_before || cx.state.plan.row_by_row && !self.is_unwatched;
         let ends_portion = table.is_checked_singly || at_once && way.conflict.is_some();
+        complete(target, &mut self.row, cx).await?;
+        let mut shown = None;
         if way.conflict.is_some() {
-            complete_proposed(target, &mut self.row, cx).await?;
             self.pending += ENTRY_BYTES + self.row.iter().map(datum_memory).sum::<usize>();
             table.proposed.push((self.given - 1, take(&mut self.row)));
         } else {
-            complete(target, &mut self.row, cx).await?;
+            shown = to.viewed().map(|judge| (judge, to.as_judged(opened.as_ref(), &self.row)));
             self.store(to, &way, cx)?;
         }
 
@@ -201,6 +217,11 @@ impl RowWriter {
             Box::pin(self.flush(to, cx)).await?;
         } else if at_once {
             self.changes.apply(cx)?;
+        }
+
+        // A function in the condition of a view finds the row.
+        if let Some((judge, row)) = shown {
+            Box::pin(check_shown(judge, row, target.table.oid, cx)).await?;
         }
         Ok(())
     }
@@ -390,6 +411,14 @@ impl RowWriter {
             to.way(self.leaves.get(&leaf)).note_upserted(row, cx).await?;
         }
         self.decided.sort_unstable_by_key(|(place, ..)| *place);
+        if let Some(judge) = to.viewed() {
+            for (_, leaf, row) in &self.decided {
+                let leaf = self.leaves.get(leaf);
+                let table = &to.way(leaf).target.table;
+                let row = to.as_judged(leaf, &row[..table.columns.len()]);
+                Box::pin(check_shown(judge, row, table.oid, cx)).await?;
+            }
+        }
         for (place, leaf, row) in self.decided.drain(..) {
             self.output.push(to, self.leaves.get(&leaf), place, &row);
             self.row = row;

@@ -4,7 +4,7 @@ use super::changes::Changes;
 use super::inherited_write::tell;
 use super::returning::ReturningRows;
 use super::row::{
-    check_policies, check_routed, complete_changed, is_member, know_entries, know_replaced,
+    check_policies, check_shown, complete_changed, is_member, know_entries, know_replaced,
     leave_former_key,
 };
 use super::stored_row::{FoundRow, with_values};
@@ -151,8 +151,8 @@ struct Left {
     leaving: Vec<(usize, Vec<Datum>, Vec<Datum>)>,
     /// What triggers are told.
     gone: Vec<TriggerRow>,
-    /// Old and new rows, for foreign keys to the partition.
-    moved: Vec<(Vec<Datum>, Vec<Datum>)>,
+    /// Their places again and the old rows, if foreign keys refer to the partition.
+    referenced: Vec<(usize, Vec<Datum>)>,
 }
 
 impl Work<'_> {
@@ -270,15 +270,15 @@ impl Work<'_> {
             spilling::recall(&key, cx).await?;
         }
         triggers::check_untouched(&key, self.trigger_op, cx)?;
-        check_policies(target, &target.policy_checks, new, cx).await?;
 
         // A row that no longer fits its partition is deleted here, and inserted into another
-        // one at the end.
+        // one at the end. Policies and views are asked there.
         if let Some(routes) = &plan.moves
             && !is_member(target, new, cx).await?
         {
             return Box::pin(self.take_out(routes, (key, previous), cx)).await;
         }
+        check_policies(target, &target.policy_checks, new, cx).await?;
         self.replace((key, previous), cx).await
     }
 
@@ -298,9 +298,6 @@ impl Work<'_> {
             return Ok(());
         }
 
-        // The other partition does not know what views ask of the row.
-        check_routed(target, &new, cx).await?;
-
         know_entries(target, &old, cx).await?;
         self.buffers.changes.move_out(target, row, &old, &cx.state.env())?;
         let (before, after) =
@@ -308,10 +305,10 @@ impl Work<'_> {
 
         // RETURNING keeps this place for the row, which gets its new columns once it has moved.
         self.left.leaving.push((self.in_order.len(), before, after));
-        self.in_order.push(take(&mut self.buffers.found));
         if !target.children.is_empty() {
-            self.left.moved.push((old.clone(), new));
+            self.left.referenced.push((self.in_order.len(), old.clone()));
         }
+        self.in_order.push(take(&mut self.buffers.found));
         self.left.gone.push((Some(old), None));
         Ok(())
     }
@@ -340,6 +337,8 @@ impl Work<'_> {
             self.changed.push((take(old), new.clone()));
         }
 
+        let shown = (!target.view_checks.is_empty()).then(|| new.clone());
+
         // RETURNING may read the new row and the tables of FROM.
         let place = self.plan.tells_place.then_some(Datum::Oid(target.table.oid));
         let row = new.drain(..).chain(found.drain(..)).chain(place);
@@ -349,7 +348,13 @@ impl Work<'_> {
         } else {
             self.in_order.push(row.collect());
         }
-        Ok(())
+
+        // A function in the condition of a view finds the row.
+        let Some(shown) = shown else { return Ok(()) };
+        if cx.state.plan.row_by_row && self.has_unseen_rows() {
+            Box::pin(self.show_rows(cx)).await?;
+        }
+        Box::pin(check_shown(target, shown, target.table.oid, cx)).await
     }
 
     /// True if rows with new keys or in other partitions have not reached the transaction, and need not wait.
@@ -427,11 +432,21 @@ impl Work<'_> {
         triggers::note_after(target, &[(TriggerOp::DELETE, &left.gone)], cx).await?;
         routed::move_rows(self.plan, routes, left.leaving, &mut self.in_order, cx).await?;
 
+        // Triggers and generated columns of the new partition have a say in the key that children follow.
+        let (mut moved, mut deleted) = (Vec::new(), Vec::new());
+        for (place, old) in left.referenced {
+            match self.in_order[place].get(..old.len()) {
+                Some(new) => moved.push((old, new.to_vec())),
+                None => deleted.push(old),
+            }
+        }
+        foreign::note_deleted(target, &deleted, cx);
+
         // A trigger of the new partition may have left a row out.
         for row in self.in_order.drain(..).filter(|row| !row.is_empty()) {
             self.count += 1;
             self.buffers.returned.push(row);
         }
-        foreign::note_moved(target, routes, &left.moved, cx)
+        foreign::note_moved(target, routes, &moved, cx)
     }
 }

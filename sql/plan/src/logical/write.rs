@@ -23,8 +23,10 @@ pub struct Target {
     pub checks: Vec<(String, Expr)>,
     /// For a partition: the partitioned tables above it, which say what rows it may hold.
     pub memberships: Vec<Membership>,
-    /// What views WITH CHECK OPTION ask of new rows, over `new`, by the view's name.
+    /// What views WITH CHECK OPTION ask of written rows, over `new` and `holder`, by the view's name.
     pub view_checks: Vec<(String, Expr)>,
+    /// What they read as `tableoid`, if that differs from row to row.
+    pub holder: Option<ColId>,
     /// What policies ask of new rows, over `new`.
     pub policy_checks: Vec<PolicyCheck>,
     /// Predicates of partial indexes over `new`, by index number.
@@ -47,11 +49,9 @@ pub struct Triggers {
     pub list: Vec<(schema::descriptor::Trigger, Option<Expr>)>,
 }
 
-/// What a policy asks of a row, or a view WITH CHECK OPTION whose condition has subqueries.
+/// What a policy asks of a row.
 #[derive(Clone, Debug)]
 pub struct PolicyCheck {
-    /// The view.
-    pub view: Option<String>,
     /// The restrictive policy; `None`: one of all others is enough.
     pub policy: Option<String>,
     /// Has to be true.

@@ -24,6 +24,11 @@ pub(super) fn of_upsert(insert: &Insert, returned: &NeededColumns) -> UnreadColu
     let Some(update) = insert.conflict.as_ref().and_then(|own| own.update.as_ref()) else {
         return UnreadColumns::default();
     };
+
+    // The error of a view quotes the row, when the stored one is no longer at hand.
+    if !insert.target.view_checks.is_empty() {
+        return UnreadColumns::default();
+    }
     let policies = update.old_policies.iter().chain(&update.new_policies);
     let read = read_by(policies.map(|check| &check.condition).chain(&update.filter));
     let rows = (&LogicalPlan::Unit, &update.old[..]);
@@ -100,6 +105,7 @@ pub(super) fn columns(
         checks,
         memberships,
         view_checks,
+        holder: _,
         policy_checks,
         predicates,
         parents,

@@ -259,7 +259,8 @@ impl PhysicalPlanner<'_> {
         let memberships = self.memberships(target.memberships, &layout)?;
 
         // WITH CHECK OPTION: a row that is written through a view has to fit the view's condition.
-        let view_checks = self.with_exprs(target.view_checks, &layout)?;
+        let written: Vec<ColId> = layout.iter().copied().chain(target.holder).collect();
+        let view_checks = self.with_exprs(target.view_checks, &written)?;
 
         // A partial index has entries only for rows that fit its condition.
         let predicates = self.with_exprs(target.predicates, &layout)?;

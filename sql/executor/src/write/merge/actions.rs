@@ -6,8 +6,8 @@ use crate::op::mismatch;
 use crate::state::Cx;
 use crate::write::changes::Changes;
 use crate::write::row::{
-    check_policies_of, check_routed, complete, is_member, know_entries, know_replaced,
-    leave_former_key,
+    check_policies_of, check_shown, complete, is_member, know_entries, know_replaced,
+    leave_former_key, with_generated,
 };
 use crate::write::row_writer::IDS_MAX;
 use crate::write::stored_row::with_values;
@@ -224,13 +224,16 @@ impl<'p> MergeWriter<'p> {
             }
             (MergeAction::Delete, Some(row)) => {
                 self.touch(row, TriggerOp::DELETE, &plan.policies.deleted, cx).await?;
-                ("DELETE", TriggerEvent::Delete, self.delete(row, None, cx).await?)
+                ("DELETE", TriggerEvent::Delete, self.delete(row, false, cx).await?)
             }
             _ => return mismatch(),
         };
         self.show_changes(cx).await?;
 
         let Some((at, mut row)) = written else { return Ok(None) };
+        if event != TriggerEvent::Delete && !plan.target.view_checks.is_empty() {
+            Box::pin(self.check_shown(at, row.clone(), matched.as_ref(), cx)).await?;
+        }
         self.affected += 1;
         let target = &self.tables[at].target;
         if target.seen_by.is_some() {
@@ -246,6 +249,24 @@ impl<'p> MergeWriter<'p> {
             Datum::Oid(is_replaced.into()),
         ]);
         Ok(Some(row.into_iter()))
+    }
+
+    /// Asks views about a row that the table at this place has got, in place of the `matched` one.
+    async fn check_shown(
+        &mut self,
+        at: usize,
+        row: Vec<Datum>,
+        matched: Option<&MatchedRow>,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let holder = self.tables[at].target.table.oid;
+        match (check_shown(&self.plan.target, row, holder, cx).await, matched) {
+            (Err(error), Some(old)) => {
+                let table = &self.tables[old.table].target.table;
+                Err(with_values(error, table, old.previous.as_ref(), cx).await?)
+            }
+            (result, _) => result,
+        }
     }
 
     /// Fails if the statement has written the row already, or if policies do not let it.
@@ -293,7 +314,8 @@ impl<'p> MergeWriter<'p> {
         if checks.is_empty() {
             return Ok(());
         }
-        let row = self.tables[at].as_named(row);
+        let row = with_generated(&self.tables[at].target, row, cx).await?;
+        let row = self.tables[at].as_named(&row);
         check_policies_of(word, &self.plan.target, checks, &row, cx).await
     }
 
@@ -307,11 +329,7 @@ impl<'p> MergeWriter<'p> {
     ) -> ExecResult<WrittenRow> {
         self.check_policies("new", checks, at, row, cx).await?;
         complete(&self.tables[at].target, row, cx).await?;
-        let named = self.tables[at].as_named(row);
-        if self.plan.spread.is_some() {
-            check_routed(&self.plan.target, &named, cx).await?;
-        }
-        Ok((at, named))
+        Ok((at, self.tables[at].as_named(row)))
     }
 
     fn note_event(
@@ -408,11 +426,7 @@ impl<'p> MergeWriter<'p> {
 
         // For the triggers of partitions, a row that moves is deleted and inserted.
         if self.routes.is_some() && !is_member(target, &new, cx).await? {
-            let named = self.tables[at].as_named(&new);
-            if Box::pin(self.delete(row, Some(new), cx)).await?.is_none() {
-                return Ok(None);
-            }
-            return Box::pin(self.insert(named, &plan.policies.changed, cx)).await;
+            return Box::pin(self.move_row(row, &new, cx)).await;
         }
 
         // RETURNING needs the id before the row is complete, and a generated key column changes only then.
@@ -445,11 +459,36 @@ impl<'p> MergeWriter<'p> {
         Ok(Some(written))
     }
 
-    /// `moved`: what the row becomes in another partition.
+    /// Takes a row to another partition. `new` has the columns of the one that it leaves.
+    async fn move_row(
+        &mut self,
+        row: &MatchedRow,
+        new: &[Datum],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<WrittenRow>> {
+        let (plan, named) = (self.plan, self.tables[row.table].as_named(new));
+        if self.delete(row, true, cx).await?.is_none() {
+            return Ok(None);
+        }
+        let written = self.insert(named, &plan.policies.changed, cx).await?;
+
+        // Triggers and generated columns of the new partition have a say in the key that children follow.
+        let TableChanges { place, unchecked, .. } = &mut self.tables[row.table];
+        match (&written, place) {
+            (Some((_, named)), Some(place)) => {
+                unchecked.moved.push((row.old.clone(), routed::from_root(&place.positions, named)));
+            }
+            (Some(_), None) => return mismatch(),
+            (None, _) => unchecked.deleted.push(row.old.clone()),
+        }
+        Ok(written)
+    }
+
+    /// `is_moved`: the row goes to another partition.
     async fn delete(
         &mut self,
         row: &MatchedRow,
-        moved: Option<Vec<Datum>>,
+        is_moved: bool,
         cx: &mut Cx<'_>,
     ) -> ExecResult<Option<WrittenRow>> {
         let (at, old, target) = (row.table, &row.old[..], &self.tables[row.table].target.clone());
@@ -462,14 +501,13 @@ impl<'p> MergeWriter<'p> {
             know_entries(target, old, cx).await?;
             self.note_event(at, TriggerEvent::Delete, Some(old), None);
             let TableChanges { changes, unchecked, .. } = &mut self.tables[at];
-            if let Some(new) = moved {
+            if is_moved {
                 changes.move_out(
                     target,
                     (row.key.clone(), row.previous.as_ref()),
                     old,
                     &cx.state.env(),
                 )?;
-                unchecked.moved.push((old.to_vec(), new));
             } else {
                 changes.note_upgrade(row.key.clone());
                 changes.delete(
