@@ -117,7 +117,7 @@ impl Arbiter {
         rows: &[(usize, Vec<Datum>)],
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        if spilling::may_forget(self.held.len(), cx) {
+        if spilling::may_free_keys(cx) || spilling::may_forget(self.held.len(), cx) {
             self.held.clear();
         }
 

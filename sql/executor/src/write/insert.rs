@@ -34,6 +34,7 @@ impl Step for InsertOp {
         if !self.is_written {
             tracing::trace!(target: "statement", "InsertOp::step");
             let outer = begin_statement(plan, cx).await?;
+            spilling::track_upsert(node, cx);
             self.writer.output.returned.begin(node);
             self.write_input(node, plan, cx).await?;
             end_statement(&mut self.writer, plan, outer, cx).await?;

@@ -21,6 +21,8 @@ pub(crate) struct Spilling {
     has_begun: bool,
     /// Writes are hidden although the plan does not ask for that.
     is_tracking: bool,
+    /// Triggers run between the rows of an upsert, and the transaction knows which ones it has written.
+    has_triggers: bool,
 }
 
 /// True if so many bytes are too many to keep, and the statement may spill.
@@ -49,6 +51,25 @@ pub(super) fn track_writes(cx: &mut Cx<'_>) {
         cx.txn.hide_later_writes();
         cx.state.spilling.is_tracking = true;
     }
+}
+
+/// Before the first row of an upsert: see [`may_free_keys`].
+pub(super) fn track_upsert(node: &PhysicalPlan, cx: &mut Cx<'_>) {
+    let Op::Insert(insert) = &node.op else { return };
+    let mut leaves = insert.routes.iter().flat_map(|routes| &routes.samples);
+    if insert.conflict.is_some()
+        && !matches!(insert.input.op, Op::Unit)
+        && (has_triggers_before_rows(&insert.target)
+            || leaves.any(|leaf| has_triggers_before_rows(&leaf.target)))
+    {
+        track_writes(cx);
+        cx.state.spilling.has_triggers = cx.txn.can_undo_spills();
+    }
+}
+
+/// True if a trigger or function may change the earlier rows of an upsert. `Txn::is_hidden` tells those.
+pub(super) fn may_free_keys(cx: &Cx<'_>) -> bool {
+    cx.state.plan.row_by_row || cx.state.spilling.has_triggers
 }
 
 /// True if a set of so many rows that the transaction has got should be dropped: `Txn::is_hidden` tells them.
