@@ -16,7 +16,7 @@
 -- | FOR UPDATE of a changed row under IN or EXISTS, if its table has a policy or the subquery is joined by more than equalities | the row has to match the same row of the subquery as before | any row of the subquery will do |
 -- Not shown: it needs several sessions.
 
--- | a write at READ COMMITTED that waited for a row behind a join, a sort, or a condition with a subquery or a user-defined function | goes on with the row as it is now, and with what its subqueries gave before | runs again as a whole, with a newer snapshot; in a function, only that statement does. Parameters and advisory locks are restored first. Sequences may get a gap |
+-- | a write at READ COMMITTED that waited for a row behind a join, a sort, or a condition with a subquery or a user-defined function | goes on with the row as it is now, and with what its subqueries gave before | runs again as a whole, with a newer snapshot; in a function, only that statement does. Parameters, advisory locks, deferred checks, `currval` and open large objects are restored first. Sequences may get a gap. It fails with 40001 if it has moved or closed an older cursor, or has run DDL after a procedure's COMMIT |
 -- Not shown: it needs several sessions.
 
 -- | a write or FOR UPDATE by one value of a unique key, whose other conditions are false | never locks the row | holds a free row for a moment, which NOWAIT or SKIP LOCKED may meet |

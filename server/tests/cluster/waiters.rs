@@ -1,6 +1,7 @@
 //! Statements at READ COMMITTED that wait for a row in the midst of a large result, on three nodes.
 
 use crate::common::{Cluster, eventually, rows, value};
+use tokio_postgres::error::SqlState;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_large_result_has_each_row_once_after_a_wait() {
@@ -39,5 +40,40 @@ async fn a_large_result_has_each_row_once_after_a_wait() {
         names.sort_unstable();
         assert!(names.into_iter().eq(1..=3000), "{statement}");
         assert!(found.iter().any(|row| row[0] == format!("-{name}")), "{statement}");
+    }
+}
+
+/// PostgreSQL goes on with the changed row. Another attempt would skip a row of the cursor, or miss the cursor.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_write_that_has_used_an_older_cursor_does_not_run_again() {
+    let cluster = Cluster::start(3).await;
+    let (writer, waiter) = (cluster.client(0).await, cluster.client(1).await);
+    let setup = "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0);
+        CREATE FUNCTION used(command text) RETURNS int LANGUAGE plpgsql AS 'BEGIN EXECUTE command; RETURN 1; END'";
+    rows(&writer, setup).await;
+    let pid = value(&waiter, "SELECT pg_backend_pid()").await;
+    let is_waiting = format!("SELECT cardinality(pg_blocking_pids({pid})) > 0");
+
+    for (opening, command) in [
+        ("BEGIN; DECLARE c CURSOR FOR SELECT generate_series(1, 9)", "FETCH c"),
+        ("BEGIN; DECLARE c CURSOR FOR SELECT generate_series(1, 9)", "CLOSE c"),
+        ("DECLARE c CURSOR WITH HOLD FOR SELECT generate_series(1, 9)", "MOVE c"),
+    ] {
+        rows(&writer, "BEGIN; UPDATE t SET v = v + 1").await;
+        let commit = async {
+            eventually(command, async || value(&writer, &is_waiting).await == "t").await;
+            rows(&writer, "COMMIT").await;
+        };
+
+        rows(&waiter, opening).await;
+        let update = format!("UPDATE t SET v = v + 1 WHERE id = (SELECT used('{command}'))");
+        let (result, ()) = tokio::join!(waiter.batch_execute(&update), commit);
+        let error = result.expect_err(command);
+        assert_eq!(
+            error.code(),
+            Some(&SqlState::T_R_SERIALIZATION_FAILURE),
+            "{command}: {error:?}"
+        );
+        rows(&waiter, "ROLLBACK").await;
     }
 }

@@ -38,7 +38,9 @@ pub use copy::CopyWriter;
 pub(crate) use defaults::expect_values;
 pub(crate) use delete::DeleteOp;
 pub use fill::{FillWriter, RowOrigin};
-pub use foreign::{Action, Change, Deferred, PeriodQuery, Rechecks, References, empty_period};
+pub use foreign::{
+    Action, Change, Deferred, DeferredMark, PeriodQuery, Rechecks, References, empty_period,
+};
 pub(crate) use foreign::{ParentChecks, check_references};
 pub(crate) use inherited_write::{InheritedRows, InheritedWriteOp};
 pub(crate) use insert::InsertOp;

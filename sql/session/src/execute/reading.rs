@@ -195,9 +195,14 @@ async fn first_locked(
     let (mut result, mut has_kept) = (resume(transaction, run, view, wanted).await, false);
     for _ in 1..ATTEMPTS_MAX {
         let Err(error) = &result else { break };
-        let has_new_catalog =
-            errors::is_catalog_changed(error) || transaction.changes_version != catalog;
-        if has_new_catalog || !may_pass(error, has_kept) || transaction.txn.is_doomed() {
+        if errors::is_catalog_changed(error)
+            || !may_pass(error, has_kept)
+            || transaction.txn.is_doomed()
+        {
+            break;
+        }
+        if transaction.changes_version != catalog {
+            result = Err(errors::not_undone(error.clone()));
             break;
         }
 
@@ -213,5 +218,6 @@ async fn first_locked(
         shared.sequences.lock().forget_unused();
     }
     transaction.txn.release(savepoint);
+    before.release(&shared);
     result
 }

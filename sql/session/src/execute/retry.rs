@@ -9,51 +9,77 @@ use crate::resolve::statement_context::statement_view;
 use crate::state::cancel::run_statement;
 use crate::state::errors::{self, is_catalog_changed};
 use crate::state::guc::GucMark;
-use crate::state::session_state::SessionState;
+use crate::state::session_state::{CurrentMark, OpenLargeObject, Random, SessionState};
 use crate::transaction::Transaction;
+use crate::transaction::referential::ConstraintModes;
 use base::KvResult;
+use executor::DeferredMark;
 use std::pin::pin;
 use std::sync::Arc;
-use txn::{Isolation, SavepointId, Txn};
+use txn::{CursorView, Isolation, SavepointId, Txn};
 use types::{SqlError, SqlResult};
 
 /// What a rollback in the store does not undo, as it was before a statement. Changes of the catalog are the caller's.
 pub(crate) struct RetryPoint {
-    deferred: usize,
+    deferred: DeferredMark,
+    constraints: ConstraintModes,
+    large_objects: Vec<Option<OpenLargeObject>>,
+    large_object_views: Vec<Option<Arc<CursorView>>>,
     pending: (usize, usize),
     notices: usize,
     audit: TrailMark,
     guc: GucMark,
     advisory: u64,
     sequences: usize,
+    current: CurrentMark,
+    random: Random,
     statements: usize,
     portal: u64,
+    cursors: (usize, u64),
     is_read_only: bool,
     remote_effects: u64,
 }
 
 impl RetryPoint {
-    pub(crate) fn of(shared: &SessionState, transaction: &Transaction) -> RetryPoint {
+    pub(crate) fn of(shared: &SessionState, transaction: &mut Transaction) -> RetryPoint {
         // One lock at a time.
         let pending = shared.pending.lock().mark();
         let notices = shared.notices.lock().len();
         let guc = shared.guc.lock().mark();
         let advisory = shared.transaction.advisory.lock().mark();
-        let sequences = shared.sequences.lock().mark();
+        let (sequences, current) = {
+            let mut sequences = shared.sequences.lock();
+            (sequences.mark(), sequences.mark_current())
+        };
+        let random = *shared.random.lock();
+        let constraints = shared.constraints.lock().clone();
+        let large_objects = shared.large_objects.lock().clone();
         let statements = shared.former_statements.lock().len();
+
         RetryPoint {
-            deferred: transaction.deferred.len(),
+            deferred: transaction.deferred.mark(),
+            constraints,
+            large_objects,
+            large_object_views: transaction.large_object_views.clone(),
             pending,
             notices,
             audit: shared.audit.mark(),
             guc,
             advisory,
             sequences,
+            current,
+            random,
             statements,
             portal: shared.portals.last(),
+            cursors: shared.portals.usage(|_| true),
             is_read_only: shared.modes.lock().is_read_only,
             remote_effects: shared.remotes.effects(),
         }
+    }
+
+    /// A statement inside another one has ended.
+    pub(crate) fn release(&self, shared: &SessionState) {
+        shared.sequences.lock().release_current(self.current);
     }
 
     /// Undoes an attempt to run the statement, which has ended with this error. Answers whether the next one begins
@@ -68,6 +94,10 @@ impl RetryPoint {
         if shared.remotes.effects() != self.remote_effects {
             return Err(crate::foreign::not_repeated(error.clone()));
         }
+        if shared.portals.usage(|own| own.number <= self.portal) != self.cursors {
+            return Err(errors::not_undone(error.clone()));
+        }
+
         shared.close_cursors_since(self.portal);
         let undone = undo_attempt(&mut transaction.txn, savepoint, error).await;
         let keeps_locks =
@@ -86,7 +116,12 @@ impl RetryPoint {
         }
 
         // The store has forgotten the attempt, and so must everything else.
-        transaction.deferred.truncate(self.deferred);
+        transaction.deferred.return_to(&self.deferred);
+        shared.constraints.lock().clone_from(&self.constraints);
+        shared.large_objects.lock().clone_from(&self.large_objects);
+        transaction.large_object_views.clone_from(&self.large_object_views);
+        shared.sequences.lock().restore_current(self.current);
+        shared.random.lock().return_to(self.random);
         named::undo_since(shared, self.statements);
         shared.pending.lock().truncate(self.pending);
         shared.notices.lock().truncate(self.notices);
@@ -96,6 +131,46 @@ impl RetryPoint {
             guc.rollback_to(&self.guc);
         }
         Ok(keeps_locks)
+    }
+}
+
+/// What outlives transactions, as it was before a statement that runs again in a new one.
+pub(crate) struct SessionMark {
+    current: CurrentMark,
+    random: Random,
+    held_cursors: (usize, u64),
+    remote_effects: u64,
+}
+
+impl SessionMark {
+    pub(crate) fn of(shared: &SessionState) -> SessionMark {
+        let current = shared.sequences.lock().mark_current();
+        let random = *shared.random.lock();
+        let held_cursors = shared.portals.usage(|own| own.is_held);
+        SessionMark { current, random, held_cursors, remote_effects: shared.remotes.effects() }
+    }
+
+    /// Fails with the conflict if the attempt has done what cannot be undone. `portal`: the newest one before it.
+    pub(crate) fn check_repeatable(
+        &self,
+        shared: &SessionState,
+        portal: u64,
+        error: &SqlError,
+    ) -> SqlResult<()> {
+        if shared.remotes.effects() != self.remote_effects {
+            return Err(crate::foreign::not_repeated(error.clone()));
+        }
+        if shared.portals.usage(|own| own.is_held && own.number <= portal) != self.held_cursors {
+            return Err(errors::not_undone(error.clone()));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn restore(&self, shared: &SessionState) {
+        shared.random.lock().return_to(self.random);
+        let mut sequences = shared.sequences.lock();
+        sequences.forget_unused();
+        sequences.restore_current(self.current);
     }
 }
 

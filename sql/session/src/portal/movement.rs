@@ -185,6 +185,7 @@ pub(crate) async fn move_cursor<R: Advances>(
     movement: Movement,
     is_move: bool,
 ) -> SqlResult<FetchResult> {
+    portal.moves += 1;
     portal.forget_many();
     if portal.scrolling().is_some() {
         return Box::pin(scroll(reader, portal, movement, is_move)).await;

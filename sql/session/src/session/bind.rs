@@ -133,6 +133,7 @@ impl Session {
             keeps_all: false,
             is_one_way: true,
             position: 0,
+            moves: 0,
             has_failed: false,
             current: None,
             tables: Vec::new(),

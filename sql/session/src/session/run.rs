@@ -3,7 +3,7 @@
 use super::Session;
 use crate::common::sink::RowSink;
 use crate::execute::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN, Job, JobResult, Output, work};
-use crate::execute::retry::run_with_retries;
+use crate::execute::retry::{SessionMark, run_with_retries};
 use crate::locks::advisory;
 use crate::prepare::classify::Class;
 use crate::prepare::named;
@@ -109,7 +109,7 @@ impl Session {
         let locks = self.shared.transaction.advisory.lock().mark();
         let (audited, portal) = (self.shared.audit.mark(), self.shared.portals.last());
         let (mut backoff, mut attempt) = (BACKOFF_MIN, 1);
-        let remote_effects = self.shared.remotes.effects();
+        let before = SessionMark::of(&self.shared);
         loop {
             let mut transaction = self.new_transaction();
             let deadline = self.shared.cancel.transaction_deadline();
@@ -153,8 +153,8 @@ impl Session {
             // Of its cursors only those stay that a procedure has committed.
             self.shared.portals.retain(|own| own.number <= portal || is_continued && own.is_held);
 
-            if errors::is_retryable(&error) && self.shared.remotes.effects() != remote_effects {
-                return Err(crate::foreign::not_repeated(error));
+            if errors::is_retryable(&error) {
+                before.check_repeatable(&self.shared, portal, &error)?;
             }
 
             // The catalog may have changed, so the next attempt plans again.
@@ -178,7 +178,7 @@ impl Session {
             // The next attempt sends its notices again.
             self.shared.notices.lock().truncate(notices);
             self.shared.audit.retry_from(audited);
-            self.shared.sequences.lock().forget_unused();
+            before.restore(&self.shared);
             named::undo_since(&self.shared, 0);
             self.clock().sleep(backoff).await;
             backoff = (backoff * 2).min(BACKOFF_MAX);

@@ -96,6 +96,19 @@ pub(crate) fn is_aborted(error: &SqlError) -> bool {
     error.message == ABORTED
 }
 
+const NOT_UNDONE: &str =
+    "The statement has run DDL, or has moved or closed an older cursor, so it was not run again.";
+
+/// Marks a conflict of an attempt that only a statement around it can undo.
+pub(crate) fn not_undone(error: SqlError) -> SqlError {
+    if is_retryable(&error) { error.with_hint(NOT_UNDONE) } else { error }
+}
+
+/// See [`not_undone`].
+pub(crate) fn is_not_undone(error: &SqlError) -> bool {
+    is_retryable(error) && error.hint.as_deref() == Some(NOT_UNDONE)
+}
+
 /// True if transactions wait for each other.
 pub fn is_deadlock(error: &SqlError) -> bool {
     error.code == sqlstate::T_R_DEADLOCK_DETECTED && !error.is_raised

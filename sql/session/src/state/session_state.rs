@@ -143,6 +143,7 @@ pub(crate) struct Modes {
 }
 
 /// Numbers for `random()`: splitmix64, each session on a sequence of its own.
+#[derive(Clone, Copy)]
 pub(crate) struct Random {
     state: u64,
     step: u64,
@@ -165,6 +166,13 @@ impl Random {
         self.step == STEP
     }
 
+    /// After `setseed`, the next attempt of a statement gets the same numbers.
+    pub(crate) fn return_to(&mut self, former: Random) {
+        if self.is_seeded() {
+            *self = former;
+        }
+    }
+
     /// The next 64 bits.
     pub(crate) fn next(&mut self) -> u64 {
         self.state = self.state.wrapping_add(self.step);
@@ -182,6 +190,10 @@ pub(crate) struct SessionSequences {
     pub current: FxHashMap<Oid, i64>,
     /// The sequence of the last nextval.
     pub last: Option<Oid>,
+    /// What `current` had before the first change behind each mark of the present statement.
+    former: Vec<(Oid, Option<i64>)>,
+    /// Where those behind the innermost mark begin.
+    former_start: usize,
     /// How many values the present statement has taken, by counter.
     taken: FxHashMap<u32, i64>,
     /// The sequences of which it has taken many.
@@ -194,15 +206,59 @@ pub(crate) struct SessionSequences {
     prefetches: FxHashMap<(u32, u64), Prefetch>,
 }
 
+/// What `currval` and `lastval` have answered before a statement.
+#[derive(Clone, Copy)]
+pub(crate) struct CurrentMark {
+    start: usize,
+    outer_start: usize,
+    last: Option<Oid>,
+}
+
 /// A statement that has drawn more values leaves a gap when it runs again.
 const DRAWN_KEPT: usize = 16_384;
 
 impl SessionSequences {
     pub(crate) fn note_value(&mut self, sequence: &Sequence, value: i64) {
-        self.current.insert(sequence.oid, value);
+        self.set_current(sequence.oid, value);
         self.last = Some(sequence.oid);
         if self.drawn.len() < DRAWN_KEPT {
             self.drawn.push((sequence.storage_id, value));
+        }
+    }
+
+    pub(crate) fn set_current(&mut self, sequence: Oid, value: i64) {
+        let former = self.current.insert(sequence, value);
+        if !self.former[self.former_start..].iter().any(|(oid, _)| *oid == sequence) {
+            self.former.push((sequence, former));
+        }
+    }
+
+    pub(crate) fn mark_current(&mut self) -> CurrentMark {
+        let start = self.former.len();
+        let outer_start = std::mem::replace(&mut self.former_start, start);
+        CurrentMark { start, outer_start, last: self.last }
+    }
+
+    /// `currval` and `lastval` answer as at the mark, which stays.
+    pub(crate) fn restore_current(&mut self, mark: CurrentMark) {
+        self.former_start = mark.start.min(self.former.len());
+        for (oid, former) in self.former.drain(self.former_start..).rev() {
+            match former {
+                Some(value) => self.current.insert(oid, value),
+                None => self.current.remove(&oid),
+            };
+        }
+        self.last = mark.last;
+    }
+
+    /// Keeps only what the marks around this one need, so that a loop of statements adds nothing.
+    pub(crate) fn release_current(&mut self, mark: CurrentMark) {
+        self.former_start = mark.outer_start.min(self.former.len());
+        for at in (mark.start..self.former.len()).rev() {
+            let sequence = self.former[at].0;
+            if self.former[self.former_start..at].iter().any(|(oid, _)| *oid == sequence) {
+                self.former.remove(at);
+            }
         }
     }
 
@@ -253,6 +309,8 @@ impl SessionSequences {
 
     /// Returns the sequences of which the statement has taken many values or left some, and how many it has taken.
     pub(crate) fn end_statement(&mut self, engine: &Engine) -> Vec<(Arc<Sequence>, i64)> {
+        self.former.clear();
+        self.former_start = 0;
         if self.taken.is_empty()
             && self.prefetches.is_empty()
             && self.drawn.is_empty()

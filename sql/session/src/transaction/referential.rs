@@ -392,7 +392,7 @@ pub(crate) async fn set_constraints(
     check(shared, transaction, due).await?;
 
     // What was looked at now need not be looked at again by COMMIT.
-    transaction.deferred = transaction.deferred.of(|timing| modes.is_deferred(timing));
+    transaction.deferred.retain(|timing| modes.is_deferred(timing));
     Ok(())
 }
 
@@ -409,7 +409,7 @@ impl Transaction {
                 Err(error) if violations.contains(&error.code) => continue,
                 checked => checked?,
             }
-            self.deferred = self.deferred.of(|timing| timing.constraint != key);
+            self.deferred.retain(|timing| timing.constraint != key);
             has_settled = true;
         }
         Ok(has_settled)

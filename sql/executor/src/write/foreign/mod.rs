@@ -44,7 +44,7 @@ use plan::physical::WriteTarget;
 use schema::descriptor::{ColumnId, Index, Timing, Trigger};
 use statement_writes::{StatementWrites, join};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use stored::{Spool, StoredEvents, is_large};
 use txn::Txn;
 use types::{Datum, Oid, Record, Settings, SqlResult};
@@ -225,6 +225,14 @@ pub struct Deferred {
     /// With those in blocks, so that a spill moves no mark.
     count: usize,
     spool: Spool,
+    /// Shared with the marks. It gets the list before events are taken out of it.
+    former: Option<Arc<OnceLock<Deferred>>>,
+}
+
+/// A place for [`Deferred::return_to`].
+pub struct DeferredMark {
+    count: usize,
+    former: Option<Arc<OnceLock<Deferred>>>,
 }
 
 impl References {
@@ -297,13 +305,36 @@ impl Deferred {
         self.events.is_empty()
     }
 
-    /// How much waits: a mark for [`Deferred::truncate`].
-    pub fn len(&self) -> usize {
-        self.count
+    /// Marks what waits now, without copying it.
+    pub fn mark(&mut self) -> DeferredMark {
+        if self.is_empty() {
+            return DeferredMark { count: 0, former: None };
+        }
+
+        // The copy of a savepoint may share one that was filled since.
+        self.former.take_if(|former| former.get().is_some());
+        let former = self.former.get_or_insert_default().clone();
+        DeferredMark { count: self.count, former: Some(former) }
     }
 
-    /// Forgets what came after a mark.
-    pub fn truncate(&mut self, mark: usize) {
+    /// Forgets what came after a mark, and brings back what was taken out since.
+    pub fn return_to(&mut self, mark: &DeferredMark) {
+        if let Some(former) = mark.former.as_ref().and_then(|former| former.get()) {
+            *self = former.clone();
+        }
+        self.truncate(mark.count);
+    }
+
+    /// Keeps only what some constraints have to say.
+    pub fn retain(&mut self, stays: impl Fn(Timing) -> bool) {
+        let (kept, shared) = (self.of(stays), self.former.take());
+        let former = std::mem::replace(self, kept);
+        if let Some(shared) = shared {
+            shared.get_or_init(|| former);
+        }
+    }
+
+    fn truncate(&mut self, mark: usize) {
         while self.count > mark
             && let Some(last) = self.events.pop()
         {

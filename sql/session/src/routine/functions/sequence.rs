@@ -190,7 +190,7 @@ pub(super) async fn setval(
 
     // `currval` answers with this value from now on, unless it is still to be used.
     if is_called {
-        view.shared.sequences.lock().current.insert(oid, value);
+        view.shared.sequences.lock().set_current(oid, value);
     }
     Ok(Datum::Int8(value))
 }

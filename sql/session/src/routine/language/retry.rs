@@ -7,7 +7,7 @@ use crate::execute::key_queries;
 use crate::execute::query::next_rows;
 use crate::execute::retry::{RetryPoint, finish_spills, may_pass, needs_spill};
 use crate::prepare::planning::CachedPlan;
-use crate::state::errors::is_catalog_changed;
+use crate::state::errors::{is_catalog_changed, not_undone};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use executor::{Frame, FrameFuture};
@@ -111,7 +111,7 @@ impl<'a> NestedRun<'a> {
             };
             // Only the client's statement can undo DDL.
             if self.transaction.changes_version != catalog && !is_catalog_changed(&error) {
-                break Err(error);
+                break Err(not_undone(error));
             }
 
             has_kept =
@@ -130,6 +130,7 @@ impl<'a> NestedRun<'a> {
         };
 
         self.transaction.txn.release(savepoint);
+        before.release(self.shared);
         if attempts > 1 {
             self.shared.sequences.lock().forget_unused();
         }

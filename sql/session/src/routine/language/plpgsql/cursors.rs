@@ -141,6 +141,7 @@ impl Interpreter<'_> {
             kept: (scroll != Some(false)).then(|| CursorRows::new(self.shared.limits())),
             keeps_all: scroll == Some(true),
             is_one_way: scroll == Some(false),
+            moves: 0,
             has_failed: false,
             current,
             position: 0,

@@ -111,8 +111,8 @@ impl Interpreter<'_> {
     /// Whether the whole statement of the client is to run again, at a fresh snapshot or with a new plan.
     fn restarts(&self, error: &SqlError) -> bool {
         let is_alike = self.transaction.isolation == Isolation::ReadCommitted && !self.is_fresh;
-        is_alike && errors::is_retryable(error)
-            || errors::is_catalog_changed(error) && self.transaction.endings == 0
+        let is_for_outer = errors::is_catalog_changed(error) || errors::is_not_undone(error);
+        is_alike && errors::is_retryable(error) || is_for_outer && self.transaction.endings == 0
     }
 
     /// Whether the statement was cancelled or timed out, or the session ends.
