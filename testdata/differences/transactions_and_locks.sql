@@ -105,6 +105,13 @@ INSERT INTO t VALUES (1), (2), (3) RETURNING written();
 -- | SERIALIZABLE | SSI | timestamp cache and read refresh at COMMIT; 40001 for the same histories or more, and at COMMIT where PostgreSQL may fail an earlier statement |
 -- Not shown: it needs several sessions.
 
+-- | SET TRANSACTION ISOLATION LEVEL after LOCK, LISTEN, NOTIFY, SET CONSTRAINTS or CHECKPOINT | works, since these take no snapshot | fails (25001) |
+CREATE TABLE t (a int);
+BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_isolation;
+--   PostgreSQL: serializable
+--   ShardDB:    ERROR:  25001
+--   ShardDB:    ERROR:  25P02
+
 -- | SERIALIZABLE READ ONLY DEFERRABLE | waits for a snapshot that no other transaction can spoil | begins at once; a writer that would spoil its snapshot fails |
 -- Not shown: it needs several sessions.
 
@@ -191,12 +198,6 @@ INSERT INTO t VALUES (1), (2), (3) RETURNING written();
 
 -- | an UPDATE that keeps the values of a deferred unique or exclusion constraint | is checked again if it changes an indexed column, and may wait | is not checked |
 -- Not shown: it needs several sessions.
-
--- | FOR UPDATE OF a WITH query | is refused (0A000) | locks nothing |
-CREATE TABLE t (a int); INSERT INTO t VALUES (1);
-WITH w AS (SELECT * FROM t) SELECT * FROM w FOR UPDATE OF w;
---   PostgreSQL: ERROR:  0A000
---   ShardDB:    1
 
 -- | FOR UPDATE of the side of an outer join that may be missing | is refused | locks the rows that are there |
 CREATE TABLE t (a int); CREATE TABLE u (a int); INSERT INTO t VALUES (1);
