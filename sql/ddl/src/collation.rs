@@ -17,6 +17,9 @@ fn invalid(message: impl Into<String>) -> SqlError {
     SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message.into())
 }
 
+/// The collation "C".
+pub(crate) const BYTEWISE: Oid = 950;
+
 impl Ddl<'_> {
     pub(super) fn new_collation(
         &mut self,

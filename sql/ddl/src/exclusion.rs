@@ -3,7 +3,6 @@
 use super::alter::shown_values;
 use super::constraints::{IndexPlan, column_names, include_columns, named_in_key};
 use super::index::method_lacks;
-use super::inherit::check_covers_partition_key;
 use super::table_facts::joined_names;
 use super::{Ddl, storage_options};
 use binder::Stored;
@@ -34,7 +33,7 @@ impl Ddl<'_> {
 
         let (columns, classes) = self.index_columns(table, &keys, method)?;
         let exclusion = self.exclusion_operators(table, constraint, &columns, method)?;
-        check_covers_partition_key(table, &columns, &exclusion, "EXCLUDE")?;
+        self.check_covers_partition_key(table, &columns, &exclusion, "EXCLUDE")?;
 
         // `EXCLUDE … WHERE (is_active)`: other rows conflict with none.
         let predicate = self.stored_predicate(table, constraint.predicate.as_ref())?;

@@ -10,7 +10,7 @@ use super::table_facts::{find_check, has_primary_key};
 use catalog::acl::right;
 use catalog::{
     Check, Column, ColumnId, Index, IndexColumn, NotNull, PartComment, Relation, Sequence,
-    StatisticsObject, Table,
+    StatisticsObject, Table, View,
 };
 use grammar::ast::ObjectName;
 use sql::resolve::stored::expression_text;
@@ -21,7 +21,7 @@ use types::{SqlError, SqlResult, SqlType, sqlstate};
 impl Ddl<'_> {
     /// The table that LIKE names. A view or a composite type is like a table without anything but columns.
     pub(super) fn like_source(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
-        let columns: Vec<(String, SqlType)> = match self.find(name) {
+        let columns: Vec<Column> = match self.find(name) {
             Ok(Relation::Table(source)) => {
                 // PostgreSQL asks for SELECT, though LIKE reads no rows.
                 self.view().need_of(source.oid, right::SELECT)?;
@@ -29,7 +29,7 @@ impl Ddl<'_> {
             }
             Ok(Relation::View(view)) => {
                 self.view().need_of(view.oid, right::SELECT)?;
-                view.columns.iter().map(|column| (column.name.clone(), column.ty)).collect()
+                self.columns_like(&view)?
             }
             Ok(other) => {
                 let message = format!("relation \"{}\" is invalid in LIKE clause", other.name());
@@ -42,16 +42,32 @@ impl Ddl<'_> {
                     _ => None,
                 };
                 let found = found.ok_or(missing)?;
-                found.fields.iter().map(|field| (field.name.to_string(), field.ty)).collect()
+                found.fields.iter().map(|field| Column::new(0, 0, &field.name, field.ty)).collect()
             }
         };
 
         // This table is stored nowhere: the caller reads its columns.
         let mut table = Table::default();
-        for (name, ty) in columns {
-            self.place_column(&mut table, Column::new(0, 0, &name, ty))?;
+        for column in columns {
+            self.place_column(&mut table, column)?;
         }
         Ok(Arc::new(table))
+    }
+
+    /// The columns of a view as those of a table.
+    fn columns_like(&mut self, view: &View) -> SqlResult<Vec<Column>> {
+        let collations = self.view_collations(view).unwrap_or_default();
+        let mut out = Vec::with_capacity(view.columns.len());
+        for (own, place) in view.columns.iter().zip(1..) {
+            let column = Column {
+                default: own.default.clone(),
+                comment: PartComment::find(&view.column_comments, place).map(str::to_owned),
+                ..Column::new(0, 0, &own.name, own.ty)
+            };
+            let collation = collations.get(out.len()).copied().filter(|found| *found != 0);
+            out.push(self.with_collation(column, collation)?);
+        }
+        Ok(out)
     }
 
     /// Names and types of its columns, and what of them is `included`.
@@ -297,6 +313,8 @@ impl Ddl<'_> {
         if index.is_primary && has_primary_key(table) {
             return Err(second_key(table));
         }
+        self.check_copy_covers_partition_key(table, &columns, index)?;
+
         let names = column_names(table, &columns, &include);
         let name = self.name_of_copy(table, index, &names, taken)?;
         if index.can_store_rows() {

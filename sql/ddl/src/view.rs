@@ -1,5 +1,6 @@
 //! CREATE VIEW and ALTER VIEW.
 
+use super::collation::BYTEWISE;
 use super::messages::{column_named_twice, not_of_kind};
 use super::stored::relation_constant;
 use super::type_kinds::column_type_for;
@@ -8,7 +9,7 @@ use binder::notes::{Meaning, spliced};
 use binder::{BindContext, BoundView, Stored};
 use catalog::{Descriptor, Header, NameKind, Oid, View, ViewColumn};
 use grammar::ast::{CreateView, Expr, Query, Statement};
-use plan::Command;
+use plan::{CatalogView, Command};
 use sql::common::missing::missing_relation;
 use sql::common::names::fold;
 use sql::common::place::unplaced;
@@ -18,7 +19,8 @@ use sql::depend::{Address, Graph, RELATION};
 use sql::state::errors::name_taken;
 use std::ops::Range;
 use std::sync::Arc;
-use types::{SqlError, SqlResult, sqlstate};
+use types::collation::DEFAULT;
+use types::{Settings, SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn create_view(&mut self, create: &CreateView) -> SqlResult<()> {
@@ -198,6 +200,7 @@ impl Ddl<'_> {
     async fn replace_view(&mut self, found: &View, mut view: View) -> SqlResult<()> {
         self.view().need_owner(found.oid)?;
         check_replacement(found, &view)?;
+        self.check_same_collations(found, &view)?;
         self.check_no_circle(found, &view)?;
         let old = self.lock(found.oid).await?;
         self.keep_membership(&old, &mut view.header)?;
@@ -223,6 +226,54 @@ impl Ddl<'_> {
             column.acl.clone_from(&known.acl);
         }
         self.replace(&old, Descriptor::View(Arc::new(view))).await
+    }
+
+    /// The collation of each column, 0 for a type without one. They are not stored, so the query is bound;
+    /// `None` if it means nothing any more.
+    pub(super) fn view_collations(&mut self, of: &View) -> Option<Vec<Oid>> {
+        let view = self.view();
+        if of.columns.iter().all(|column| view.effective_collation(0, column.ty.oid) == 0) {
+            return Some(vec![0; of.columns.len()]);
+        }
+
+        let Statement::Query(query) = grammar::parse_statement(&of.query).ok()? else {
+            return None;
+        };
+        let (catalog, settings) = (view.with_search_path(&of.search_path), Settings::default());
+        let context = BindContext::new(&of.query, &*catalog, &settings);
+        let bound = binder::bind_view(&query, &of.sources, &context).ok()?;
+
+        let effective = |(column, found): (&ViewColumn, Option<Oid>)| match view
+            .effective_collation(0, column.ty.oid)
+        {
+            0 => 0,
+            own => found.filter(|found| *found != 0).unwrap_or(own),
+        };
+        Some(of.columns.iter().zip(bound.collations).map(effective).collect())
+    }
+
+    /// Views over this one compare and sort by the collations of its columns.
+    fn check_same_collations(&mut self, old: &View, new: &View) -> SqlResult<()> {
+        let before = self.view_collations(old).unwrap_or_default();
+        let after = self.view_collations(new).unwrap_or_default();
+
+        // In PostgreSQL a text that is made of a `name` has "C", and here the default. Its dumps have to load.
+        let is_changed = |(old, new): (&Oid, &Oid)| {
+            old != new && ![old, new].iter().all(|own| [BYTEWISE, DEFAULT].contains(own))
+        };
+        let Some(at) = before.iter().zip(&after).position(is_changed) else {
+            return Ok(());
+        };
+
+        let view = self.view();
+        let name = |oid| view.collation_by_oid(oid).map(|own| own.name.clone()).unwrap_or_default();
+        let message = format!(
+            "cannot change collation of view column \"{}\" from \"{}\" to \"{}\"",
+            old.columns[at].name,
+            name(before[at]),
+            name(after[at])
+        );
+        Err(SqlError::new(sqlstate::INVALID_TABLE_DEFINITION, message))
     }
 
     /// A view must not read itself.

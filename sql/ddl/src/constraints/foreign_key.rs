@@ -274,7 +274,7 @@ fn check_has_key(parent: &Table, ids: &[catalog::ColumnId], has_period: bool) ->
 
 /// What a foreign key without a list of columns refers to.
 fn primary_key_of(parent: &Table) -> SqlResult<Vec<catalog::ColumnId>> {
-    let key = parent.indexes.iter().find(|index| index.is_primary);
+    let key = parent.indexes.iter().find(|index| index.is_primary && !index.lacks_partitions);
     let key = key.ok_or_else(|| no_key(parent, sqlstate::UNDEFINED_OBJECT, "primary key"))?;
 
     // Rows may share a deferrable key until the end of a transaction, so no key can refer to
@@ -337,6 +337,7 @@ fn keeps_unique(index: &Index, ids: &[catalog::ColumnId]) -> bool {
     // The order of the columns does not matter.
     index.is_key()
         && index.is_valid()
+        && !index.lacks_partitions
         && index.predicate.is_none()
         && index.columns.len() == ids.len()
         && ids.iter().all(|id| index.has_column(*id))

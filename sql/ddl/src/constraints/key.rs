@@ -2,7 +2,6 @@
 
 use super::index_plan::{IndexPlan, column_names};
 use crate::columns::is_system_column;
-use crate::inherit::check_covers_partition_key;
 use crate::table_facts::has_primary_key;
 use crate::{Ddl, storage_options};
 use base::codec::Direction;
@@ -32,7 +31,7 @@ impl Ddl<'_> {
         }
 
         // The index of a partition finds duplicates in this partition only.
-        check_covers_partition_key(table, &columns, &[], "PRIMARY KEY")?;
+        self.check_covers_partition_key(table, &columns, &[], "PRIMARY KEY")?;
         let given = key.name.as_ref();
 
         // The name of a primary key has no columns in it: `t_pkey`.
@@ -72,7 +71,7 @@ impl Ddl<'_> {
         if unique.has_period {
             return self.add_temporal_key(table, unique, columns, false, taken).await;
         }
-        check_covers_partition_key(table, &columns, &[], "UNIQUE")?;
+        self.check_covers_partition_key(table, &columns, &[], "UNIQUE")?;
         let given = unique.name.as_ref();
         let include = include_columns(table, &unique.include)?;
         let names = column_names(table, &columns, &include);

@@ -2,7 +2,6 @@
 
 use super::index_plan::{IndexPlan, column_names};
 use super::key::include_columns;
-use crate::inherit::check_covers_partition_key;
 use crate::{Ddl, storage_options};
 use catalog::{Column, Index, IndexColumn, IndexMethod, Table};
 use grammar::ast::{ForeignKeyConstraint, KeyConstraint, ReferentialAction};
@@ -32,7 +31,7 @@ impl Ddl<'_> {
             true => ("PRIMARY KEY", "pkey", Vec::new()),
             false => ("UNIQUE", "key", column_names(table, &columns, &include)),
         };
-        check_covers_partition_key(table, &columns, &exclusion, word)?;
+        self.check_covers_partition_key(table, &columns, &exclusion, word)?;
         if is_primary {
             self.require_values(table, &columns)?;
         }

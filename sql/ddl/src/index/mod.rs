@@ -20,7 +20,6 @@ use super::columns::is_system_column;
 use super::constraints::{
     IndexPlan, KEY_COLUMNS_MAX, column_names, include_columns, missing_key_column, too_many_columns,
 };
-use super::inherit::check_covers_partition_key;
 use super::messages::not_of_kind;
 use super::rename::missing_column;
 use super::rewrite::{Changed, RowChange};
@@ -152,7 +151,7 @@ impl Ddl<'_> {
 
         // The index of a partition finds duplicates in this partition only.
         if plan.is_unique {
-            check_covers_partition_key(table, &plan.columns, &[], "UNIQUE")?;
+            self.check_covers_partition_key(table, &plan.columns, &[], "UNIQUE")?;
             self.check_unique_order(table, &plan.columns)?;
         }
         Ok(plan)

@@ -229,6 +229,11 @@ impl Ddl<'_> {
                 return Err(taken::<Trigger>(&own.name, &Relation::Table(child.clone())));
             }
         }
+
+        let view = self.view();
+        for below in child.children.iter().filter_map(|oid| view.catalog.table(*oid)) {
+            self.check_trigger_names(parent, below)?;
+        }
         Ok(())
     }
 }

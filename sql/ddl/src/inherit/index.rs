@@ -73,14 +73,7 @@ impl Ddl<'_> {
         let old = self.lock_table(child).await?;
         let mut table = (*old).clone();
         let wanted = self.counterpart(&mut table, parent, index)?;
-        if index.is_key() || index.is_exclusion() {
-            let word = match index.is_key() {
-                true if index.is_primary => "PRIMARY KEY",
-                true => "UNIQUE",
-                false => "EXCLUDE",
-            };
-            check_covers_partition_key(&table, &wanted.columns, &index.exclusion, word)?;
-        }
+        self.check_copy_covers_partition_key(&table, &wanted.columns, index)?;
 
         // An index that says the same becomes the counterpart.
         let is_same = |own: &&mut Index| {
@@ -241,35 +234,63 @@ impl Ddl<'_> {
 
 // Unique keys of a partitioned table hold its partition key.
 
-/// Rows are unique within their partition. So a unique key of the whole table has to hold what tells the
-/// partition. An exclusion constraint has to compare that by `=` in its `operators`. `word`: the kind of constraint.
-pub(crate) fn check_covers_partition_key(
-    table: &Table,
-    columns: &[IndexColumn],
-    operators: &[String],
-    word: &str,
-) -> SqlResult<()> {
-    for part in table.partition_key.iter().flat_map(|key| &key.parts) {
-        // An expression in the partition key has no column.
-        let Some(column) = table.column(part.column) else {
-            return Err(key_has_expression(word));
+impl Ddl<'_> {
+    /// For the copy of another table's index, over these columns.
+    pub(crate) fn check_copy_covers_partition_key(
+        &mut self,
+        table: &Table,
+        columns: &[IndexColumn],
+        index: &Index,
+    ) -> SqlResult<()> {
+        let word = match index.is_key() {
+            true if index.is_primary => "PRIMARY KEY",
+            true => "UNIQUE",
+            false if index.is_exclusion() => "EXCLUDE",
+            false => return Ok(()),
         };
-        if let Some(at) = columns.iter().position(|key| key.column == column.id) {
-            let Some(operator) = operators.get(at).filter(|own| *own != "=") else { continue };
-            return Err(SqlError::not_supported(format!(
-                "cannot match partition key to index on column \"{}\" using non-equal operator \"{operator}\"",
-                column.name
-            )));
-        }
-        let message =
-            "unique constraint on partitioned table must include all partitioning columns";
-        let detail = format!(
-            "{word} constraint on table \"{}\" lacks column \"{}\" which is part of the partition key.",
-            table.name, column.name
-        );
-        return Err(SqlError::not_supported(message).with_detail(detail));
+        self.check_covers_partition_key(table, columns, &index.exclusion, word)
     }
-    Ok(())
+
+    /// Rows are unique within their partition. So a unique key of the whole table has to hold what tells the
+    /// partition. An exclusion constraint has to compare that by `=` in its `operators`. `word`: the kind of constraint.
+    pub(crate) fn check_covers_partition_key(
+        &mut self,
+        table: &Table,
+        columns: &[IndexColumn],
+        operators: &[String],
+        word: &str,
+    ) -> SqlResult<()> {
+        let view = self.view();
+        for part in table.partition_key.iter().flat_map(|key| &key.parts) {
+            // An expression in the partition key has no column.
+            let Some(column) = table.column(part.column) else {
+                return Err(key_has_expression(word));
+            };
+
+            // Values that the key takes for equal have to go to one partition.
+            let is_part = |key: &IndexColumn| {
+                key.column == column.id
+                    && view
+                        .order_of(key.collation, column.ty)
+                        .is_none_or(|rules| rules.is_deterministic() || rules.oid() == part.order)
+            };
+            if let Some(at) = columns.iter().position(is_part) {
+                let Some(operator) = operators.get(at).filter(|own| *own != "=") else { continue };
+                return Err(SqlError::not_supported(format!(
+                    "cannot match partition key to index on column \"{}\" using non-equal operator \"{operator}\"",
+                    column.name
+                )));
+            }
+            let message =
+                "unique constraint on partitioned table must include all partitioning columns";
+            let detail = format!(
+                "{word} constraint on table \"{}\" lacks column \"{}\" which is part of the partition key.",
+                table.name, column.name
+            );
+            return Err(SqlError::not_supported(message).with_detail(detail));
+        }
+        Ok(())
+    }
 }
 
 fn key_has_expression(word: &str) -> SqlError {

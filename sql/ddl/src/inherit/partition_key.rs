@@ -2,6 +2,7 @@
 
 use crate::Ddl;
 use crate::alter_column::type_text;
+use crate::collation::BYTEWISE;
 use crate::columns::is_system_column;
 use crate::index::collated;
 use binder::Stored;
@@ -60,6 +61,15 @@ impl Ddl<'_> {
                 _ => IndexMethod::Btree,
             };
             self.set_class(&mut part, method, element.operator_class.as_ref())?;
+
+            // The key keeps no class. "C" orders as those for patterns do, also after a dump.
+            let class = element
+                .operator_class
+                .as_ref()
+                .and_then(|name| sql::common::names::parts(name).pop());
+            if part.order != 0 && class.is_some_and(|name| name.ends_with("_pattern_ops")) {
+                (part.collation, part.order) = (BYTEWISE, 0);
+            }
 
             parts.push(part);
         }
