@@ -11,7 +11,7 @@ mod find;
 mod labels;
 mod layout;
 mod range;
-mod texts;
+pub(super) mod texts;
 mod users;
 
 pub(super) use find::TypeLookup;

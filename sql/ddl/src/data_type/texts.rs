@@ -20,10 +20,10 @@ use std::sync::Arc;
 use types::{Settings, SqlResult, SqlType};
 
 /// One text.
-pub(super) struct Text<'a> {
+pub(crate) struct Text<'a> {
     /// What a DROP takes along when the text cannot stay.
     pub(super) owners: Vec<Address>,
-    pub(super) text: &'a mut String,
+    pub(crate) text: &'a mut String,
     over: NameScope,
 }
 
@@ -55,7 +55,7 @@ enum NameScope {
 }
 
 /// The objects that need a type or a relation, those first that others need: nothing else can read a field of it.
-pub(super) fn users_of(view: &StatementContext, of: Address) -> Vec<Descriptor> {
+pub(crate) fn users_of(view: &StatementContext, of: Address) -> Vec<Descriptor> {
     let graph = Graph::new(&view.catalog);
     let users = graph.dropped_with(&[of]).unwrap_or_default();
 
@@ -71,7 +71,7 @@ pub(super) fn users_of(view: &StatementContext, of: Address) -> Vec<Descriptor> 
 }
 
 /// The texts of an object.
-pub(super) fn texts_of(object: &mut Descriptor) -> Vec<Text<'_>> {
+pub(crate) fn texts_of(object: &mut Descriptor) -> Vec<Text<'_>> {
     match object {
         Descriptor::Table(table) => of_table(table),
         Descriptor::View(view) => of_view(view),
@@ -216,7 +216,8 @@ impl Text<'_> {
         Ok(spliced(self.text, &edits))
     }
 
-    fn bound_places(&self, view: &StatementContext) -> SqlResult<Places> {
+    /// What the names in the text stand for under this catalog.
+    pub(crate) fn bound_places(&self, view: &StatementContext) -> SqlResult<Places> {
         // Names in queries mean what they meant when these were made.
         let path = match &self.over {
             NameScope::Query(query) => &query.search_path,

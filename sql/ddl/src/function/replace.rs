@@ -1,12 +1,17 @@
 //! OR REPLACE: what another function of the same name and arguments may change.
 
 use super::invalid;
+use super::polymorphic::FAMILIES;
 use crate::Ddl;
-use catalog::{Descriptor, Function, FunctionKind, Oid};
+use crate::data_type::texts::{texts_of, users_of};
+use binder::Stored;
+use binder::kept_places::Places;
+use catalog::{Descriptor, Function, FunctionKind, Oid, ParameterMode};
 use sql::deparse::routine::Routine;
+use sql::depend::{Address, FUNCTION};
 use sql::resolve::statement_context::StatementContext;
 use std::sync::Arc;
-use types::{SqlError, SqlResult, oid, sqlstate};
+use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn replace_function(&mut self, mut new: Function) -> SqlResult<()> {
@@ -16,6 +21,8 @@ impl Ddl<'_> {
         };
         self.view().need_owner(known.oid)?;
         check_replacement(&self.view(), known, &new)?;
+        self.check_default_types(known, &new)?;
+        check_variadic(&self.view(), known, &new)?;
 
         self.keep_membership(&old, &mut new.header)?;
 
@@ -23,8 +30,95 @@ impl Ddl<'_> {
         new.owner = known.owner;
         new.comment.clone_from(&known.comment);
         new.acl.clone_from(&known.acl);
+
+        let old = self.rename_result(&old, known, &new).await?;
         self.replace(&old, Descriptor::Function(Arc::new(new))).await
     }
+
+    /// Stored queries find the column of a call in FROM by its name, so another name must not change what they mean.
+    /// Answers the function as the catalog has it then.
+    async fn rename_result(
+        &mut self,
+        old: &Descriptor,
+        known: &Function,
+        new: &Function,
+    ) -> SqlResult<Descriptor> {
+        let is_renamed = columns(known) != columns(new);
+        let mut users = if is_renamed { other_users(&self.view(), known) } else { Vec::new() };
+        if users.is_empty() {
+            return Ok(old.clone());
+        }
+        let before: Vec<_> = users.iter_mut().map(|user| meanings(&self.view(), user)).collect();
+
+        // The body stays for now: inlining another one would give the columns of a query other numbers.
+        let renamed = Function { parameters: new.parameters.clone(), ..known.clone() };
+        let renamed = self.write_over(old, Descriptor::Function(Arc::new(renamed))).await?;
+
+        for (user, before) in users.iter_mut().zip(before) {
+            let mut texts = before.into_iter().zip(meanings(&self.view(), user));
+            if texts.any(|(old, new)| old.is_some() && old != new) || joins_by_names(user, known) {
+                return Err(relied_on("the name of the result column", known, user));
+            }
+        }
+        Ok(renamed)
+    }
+
+    /// Calls that leave out a polymorphic argument have the type of its default.
+    fn check_default_types(&mut self, old: &Function, new: &Function) -> SqlResult<()> {
+        for (before, after) in old.inputs().zip(new.inputs()) {
+            if FAMILIES.iter().any(|family| family.contains(&before.ty.oid))
+                && let Some(was) = self.type_of_default(before.default.as_deref())
+                && self.type_of_default(after.default.as_deref()).is_some_and(|ty| ty != was)
+            {
+                return Err(invalid("cannot change data type of existing parameter default value"));
+            }
+        }
+        Ok(())
+    }
+
+    fn type_of_default(&mut self, stored: Option<&str>) -> Option<Oid> {
+        let value = grammar::parse_expression(stored?).ok()?;
+        self.check_expression(&value, None, Stored::Default, SqlType::UNKNOWN).ok().map(|ty| ty.oid)
+    }
+}
+
+/// The objects that depend on a function.
+fn other_users(view: &StatementContext, function: &Function) -> Vec<Descriptor> {
+    let mut users = users_of(view, Address::new(FUNCTION, function.oid));
+    users.retain(|user| user.oid() != function.oid);
+    users
+}
+
+/// What the names in each text of an object stand for; `None` for a text that means nothing.
+fn meanings(view: &StatementContext, object: &mut Descriptor) -> Vec<Option<Places>> {
+    texts_of(object).iter().map(|text| text.bound_places(view).ok()).collect()
+}
+
+/// NATURAL JOIN goes by names that the text does not show.
+fn joins_by_names(object: &mut Descriptor, function: &Function) -> bool {
+    texts_of(object).iter().any(|own| {
+        own.text.contains(" NATURAL ")
+            && grammar::References::of(own.text).functions.contains(&function.oid)
+    })
+}
+
+/// A stored call does not say whether its last arguments are to be packed into an array.
+fn check_variadic(view: &StatementContext, old: &Function, new: &Function) -> SqlResult<()> {
+    let packs = |own: &Function| own.inputs().any(|input| input.mode == ParameterMode::Variadic);
+    if packs(old) != packs(new)
+        && let Some(user) = other_users(view, old).first()
+    {
+        return Err(relied_on("VARIADIC", old, user));
+    }
+    Ok(())
+}
+
+fn relied_on(what: &str, function: &Function, user: &Descriptor) -> SqlError {
+    let (name, user) = (&function.name, user.name());
+    SqlError::not_supported(format!(
+        "cannot change {what} of function \"{name}\" because \"{user}\" depends on it"
+    ))
+    .with_hint("Drop what uses the function, and create it again afterwards.")
 }
 
 /// CREATE OR REPLACE keeps what others rely on.

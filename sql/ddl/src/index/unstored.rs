@@ -6,7 +6,7 @@ use super::function_purity::{Body, is_plain, is_printer, is_text_search};
 use super::redefinition::definitions_of;
 use crate::Ddl;
 use base::{BoxFuture, Version};
-use catalog::{Column, Oid, Table, TableKind};
+use catalog::{Column, FunctionVolatility, Oid, Table, TableKind};
 use functions::Volatility;
 use grammar::ast::CreateIndex;
 use plan::expr::{Callee, Expr, ExprKind};
@@ -126,6 +126,14 @@ impl Ddl<'_> {
         if table.kind == TableKind::Temporary && !definitions.is_empty() {
             return false;
         }
+
+        // OR REPLACE may have taken IMMUTABLE away, and writers cannot repeat such a call.
+        let called = grammar::References::of(text).functions;
+        let mut called = called.iter().filter_map(|oid| view.catalog.function(*oid));
+        if called.any(|own| own.volatility != FunctionVolatility::Immutable) {
+            return false;
+        }
+
         let functions = definitions.iter().filter_map(|oid| view.catalog.function(*oid));
         let bodies = functions.map(|own| {
             Body::new(&view.catalog, self.shared.database, own).filter(Body::is_self_contained)
