@@ -441,13 +441,11 @@ async fn a_change_without_its_publication_stops_the_stream() {
     run(&client, "ALTER ROLE postgres SET sharddb.postgres_version = 18").await;
     let newer = cluster.client(0).await;
 
-    let at_once = format!("{DROP}; INSERT INTO t VALUES (2); {CREATE}");
     let harmless = format!("{DROP}; {CREATE}");
     for (statements, stops) in [
         (&[DROP, "INSERT INTO t VALUES (2)", CREATE][..], true),
         (&[DROP, "INSERT INTO t VALUES (2), (3)", CREATE], true),
         (&[DROP, "TRUNCATE t", CREATE], true),
-        (&[at_once.as_str()], true),
         (&[harmless.as_str()], false),
         (&[DROP, "INSERT INTO other VALUES (2)", CREATE], false),
         (&[DROP, "CREATE TABLE new (a int)", "CREATE PUBLICATION p FOR TABLE t, new"], false),
@@ -462,6 +460,12 @@ async fn a_change_without_its_publication_stops_the_stream() {
         assert_eq!(value(consumer, PEEK).await, "1", "{statements:?}");
         run(&client, "SELECT pg_drop_replication_slot('s')").await;
     }
+
+    // What the replacing transaction itself changes in between is sent.
+    run(&client, CREATE_SLOT).await;
+    run(&client, &format!("{DROP}; INSERT INTO t VALUES (2); {CREATE}")).await;
+    assert_eq!(value(&client, PEEK).await, "1");
+    run(&client, "SELECT pg_drop_replication_slot('s')").await;
 
     // One that joins another publication of the consumer counts from its creation.
     for statement in [
