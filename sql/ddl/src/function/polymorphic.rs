@@ -4,7 +4,7 @@ use catalog::{Oid, Parameter};
 use types::{SqlError, SqlResult, oid};
 
 /// Types that stand for any others, in two families: those of one family are decided together.
-pub(super) const FAMILIES: [&[Oid]; 2] = [
+const FAMILIES: [&[Oid]; 2] = [
     &[
         oid::ANYELEMENT,
         oid::ANYARRAY,

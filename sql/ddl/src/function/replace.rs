@@ -1,17 +1,15 @@
 //! OR REPLACE: what another function of the same name and arguments may change.
 
 use super::invalid;
-use super::polymorphic::FAMILIES;
 use crate::Ddl;
 use crate::data_type::texts::{texts_of, users_of};
-use binder::Stored;
 use binder::kept_places::Places;
 use catalog::{Descriptor, Function, FunctionKind, Oid, ParameterMode};
 use sql::deparse::routine::Routine;
 use sql::depend::{Address, FUNCTION};
 use sql::resolve::statement_context::StatementContext;
 use std::sync::Arc;
-use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{SqlError, SqlResult, oid, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn replace_function(&mut self, mut new: Function) -> SqlResult<()> {
@@ -21,7 +19,6 @@ impl Ddl<'_> {
         };
         self.view().need_owner(known.oid)?;
         check_replacement(&self.view(), known, &new)?;
-        self.check_default_types(known, &new)?;
         check_variadic(&self.view(), known, &new)?;
 
         self.keep_membership(&old, &mut new.header)?;
@@ -61,24 +58,6 @@ impl Ddl<'_> {
             }
         }
         Ok(renamed)
-    }
-
-    /// Calls that leave out a polymorphic argument have the type of its default.
-    fn check_default_types(&mut self, old: &Function, new: &Function) -> SqlResult<()> {
-        for (before, after) in old.inputs().zip(new.inputs()) {
-            if FAMILIES.iter().any(|family| family.contains(&before.ty.oid))
-                && let Some(was) = self.type_of_default(before.default.as_deref())
-                && self.type_of_default(after.default.as_deref()).is_some_and(|ty| ty != was)
-            {
-                return Err(invalid("cannot change data type of existing parameter default value"));
-            }
-        }
-        Ok(())
-    }
-
-    fn type_of_default(&mut self, stored: Option<&str>) -> Option<Oid> {
-        let value = grammar::parse_expression(stored?).ok()?;
-        self.check_expression(&value, None, Stored::Default, SqlType::UNKNOWN).ok().map(|ty| ty.oid)
     }
 }
 
