@@ -113,12 +113,9 @@ impl Binder<'_> {
         item: &Item,
         is_routed: bool,
     ) -> SqlResult<()> {
-        let placed = self.facts.placed.len();
-        if is_routed && written.is_view() {
-            let holder = self.new_column("tableoid", SqlType::OID);
-            self.facts.placed.extend(target.new.iter().map(|column| (*column, holder)));
-            target.holder = Some(holder);
-        }
+        target.holder =
+            (is_routed && written.is_view()).then(|| self.new_column("tableoid", SqlType::OID));
+        let holder = target.holder;
 
         // An inner view's condition is checked before that of the view around it.
         let marks = self.marks.len();
@@ -126,7 +123,7 @@ impl Binder<'_> {
         let mut item = written.as_seen(item.clone());
         let mut numbers = column_numbers(written.seen());
         for (at, layer) in written.layers.iter().enumerate() {
-            let mut shown = self.layer(written.verb, layer, &item, &numbers)?;
+            let mut shown = self.layer_in(written.verb, layer, &item, &numbers, holder)?;
 
             // Columns that the view below computes are none of the row.
             spell_out(&mut shown.predicate, &computed)?;
@@ -142,7 +139,6 @@ impl Binder<'_> {
         }
         // Computed columns that no condition names need nothing of the row.
         self.marks.truncate(marks);
-        self.facts.placed.truncate(placed);
         Ok(())
     }
 
@@ -155,8 +151,22 @@ impl Binder<'_> {
         below: &Item,
         numbers: &[u32],
     ) -> SqlResult<ViewProjection> {
+        self.layer_in(verb, layer, below, numbers, None)
+    }
+
+    /// The same for rows whose `tableoid` is in the column `holder`.
+    fn layer_in(
+        &mut self,
+        verb: CommandType,
+        layer: &Layer,
+        below: &Item,
+        numbers: &[u32],
+        holder: Option<ColId>,
+    ) -> SqlResult<ViewProjection> {
         let view = &layer.view;
         let ((predicate, outputs), used) = self.inside_view(view, |inner| {
+            let placed = below.columns.iter().filter_map(|column| Some((column.id, holder?)));
+            inner.facts.placed.extend(placed);
             inner.accesses.get_mut().read_columns = Some(Vec::new());
             let parts = inner.shown_parts(verb, layer, below, numbers)?;
             Ok((parts, inner.accesses.get_mut().read_columns.take().unwrap_or_default()))
