@@ -172,3 +172,9 @@ CREATE EXTENSION cube;
 SELECT '(1),(2)'::cube < '(1,1),(5,2)'::cube;
 --   PostgreSQL: t
 --   ShardDB:    f
+
+-- | a partition key with `text_pattern_ops` or its kin | keeps the operator class | has COLLATE "C" instead, which sorts alike |
+CREATE TABLE t (k text) PARTITION BY RANGE (k text_pattern_ops);
+SELECT pg_get_partkeydef('t'::regclass);
+--   PostgreSQL: RANGE (k text_pattern_ops)
+--   ShardDB:    RANGE (k)
