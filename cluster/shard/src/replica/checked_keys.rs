@@ -4,27 +4,12 @@
 //! Keys share slots, so the trace only counts against a lock that was lost.
 
 use crate::replica::Replica;
+use crate::replica::key_slots::KeySlots;
 use base::Timestamp;
-use rustc_hash::FxBuildHasher;
-use std::hash::BuildHasher;
-use std::sync::atomic::{AtomicU64, Ordering};
-
-const SLOTS: usize = 65_536;
+use std::sync::atomic::Ordering;
 
 /// For the keys of each hash, the newest timestamp that their range had seen at a check.
-pub(crate) struct CheckedKeys(Box<[AtomicU64]>);
-
-impl Default for CheckedKeys {
-    fn default() -> CheckedKeys {
-        CheckedKeys(std::iter::repeat_with(AtomicU64::default).take(SLOTS).collect())
-    }
-}
-
-impl CheckedKeys {
-    fn of(&self, key: &[u8]) -> &AtomicU64 {
-        &self.0[FxBuildHasher.hash_one(key) as usize % SLOTS]
-    }
-}
+pub(crate) type CheckedKeys = KeySlots<65_536>;
 
 impl Replica {
     /// The caller leads, and holds the key's latch.

@@ -8,6 +8,7 @@ pub(crate) mod handover;
 pub(crate) mod heartbeats;
 pub(crate) mod intent_count;
 mod journal;
+mod key_slots;
 pub(crate) mod leadership;
 pub(crate) mod load;
 pub(crate) mod newest;

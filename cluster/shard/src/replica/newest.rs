@@ -5,27 +5,12 @@
 
 use crate::command::proposal::Plan;
 use crate::replica::Replica;
+use crate::replica::key_slots::KeySlots;
 use base::Timestamp;
-use rustc_hash::FxBuildHasher;
-use std::hash::BuildHasher;
-use std::sync::atomic::{AtomicU64, Ordering};
-
-const SLOTS: usize = 16_384;
+use std::sync::atomic::Ordering;
 
 /// The highest timestamp written under the keys of each hash, in all ranges that the node leads.
-pub(crate) struct WriteSlots(Box<[AtomicU64]>);
-
-impl Default for WriteSlots {
-    fn default() -> WriteSlots {
-        WriteSlots(std::iter::repeat_with(AtomicU64::default).take(SLOTS).collect())
-    }
-}
-
-impl WriteSlots {
-    fn of(&self, key: &[u8]) -> &AtomicU64 {
-        &self.0[FxBuildHasher.hash_one(key) as usize % SLOTS]
-    }
-}
+pub(crate) type WriteSlots = KeySlots<16_384>;
 
 impl Replica {
     /// Notes the versions of a command that is about to be proposed.
