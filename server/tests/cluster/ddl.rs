@@ -1,6 +1,6 @@
 //! DDL on tables in use: interrupted, in each other's way, seen by a node that was cut off.
 
-use crate::common::{Cluster, PATIENCE, value};
+use crate::common::{Cluster, PATIENCE, eventually, rows, value};
 use crate::http::ask;
 use rustix::process::Signal;
 use std::time::{Duration, Instant};
@@ -188,6 +188,52 @@ async fn views_that_read_each_other_can_be_locked_and_dropped() {
 
     run(&a, "BEGIN; LOCK v; DROP VIEW v CASCADE; COMMIT").await;
     assert_eq!(failure(&b, "TABLE w").await, "42P01");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reused_label_leaves_the_meaning_of_a_definition_that_another_node_is_making() {
+    let cluster = Cluster::start(3).await;
+    let (maker, changer) = (cluster.client(0).await, cluster.client(1).await);
+    let view = "CREATE OR REPLACE VIEW v AS SELECT";
+    let definitions = [
+        (format!("{view} 'a'::e::text"), "TABLE v"),
+        (format!("{view} greatest(c, 'a')::text FROM t"), "TABLE v"),
+        (format!("{view} ('(a)'::t).c::text"), "TABLE v"),
+        ("ALTER TABLE t ALTER c SET DEFAULT 'a'".into(), "UPDATE t SET c = DEFAULT RETURNING c"),
+        ("CREATE FUNCTION f() RETURNS e RETURN 'a'".into(), "SELECT f()"),
+    ];
+
+    for (definition, query) in &definitions {
+        for reuse in ["ALTER TYPE e ADD VALUE 'a'", "ALTER TYPE e RENAME VALUE 'z' TO 'a'"] {
+            let schema = "CREATE TYPE e AS ENUM ('a', 'z'); CREATE TABLE t AS SELECT NULL::e AS c";
+            run(&maker, schema).await;
+            run(&maker, &format!("BEGIN; {definition}")).await;
+            run(&changer, "ALTER TYPE e RENAME VALUE 'a' TO 'b'").await;
+
+            let commit = async {
+                until_it_waits(&maker).await;
+                run(&maker, "COMMIT").await;
+            };
+            tokio::join!(run(&changer, reuse), commit);
+            assert_eq!(value(&maker, query).await, "b", "{definition}; {reuse}");
+            run(&maker, "DROP TABLE t CASCADE; DROP TYPE e CASCADE").await;
+        }
+    }
+
+    // The reuse waits for the rename itself.
+    run(&maker, &format!("CREATE TYPE e AS ENUM ('a', 'z'); {view} 'a'::e::text")).await;
+    run(&maker, "BEGIN; ALTER TYPE e RENAME VALUE 'a' TO 'b'").await;
+    let commit = async {
+        until_it_waits(&maker).await;
+        run(&maker, "COMMIT").await;
+    };
+    tokio::join!(run(&changer, "ALTER TYPE e RENAME VALUE 'z' TO 'a'"), commit);
+    assert_eq!(value(&maker, "TABLE v").await, "b");
+}
+
+async fn until_it_waits(other: &Client) {
+    let waits = "SELECT pg_stat_clear_snapshot(); SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock'";
+    eventually("a session waits", async || rows(other, waits).await.len() > 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

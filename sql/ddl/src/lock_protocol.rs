@@ -116,7 +116,7 @@ impl Ddl<'_> {
                     self.pin_dependency(oid).await?;
                 }
             }
-            Ok(())
+            self.pin_labels(old, new).await
         })
     }
 

@@ -17,6 +17,7 @@ impl Ddl<'_> {
         to: &str,
     ) -> SqlResult<()> {
         let ty = self.enum_type(name)?;
+        self.fence_label(&ty, to).await?;
         self.free_label(&ty, to).await?;
 
         // Rows hold the key of a label, not its name, so they stay as they are.
@@ -29,6 +30,7 @@ impl Ddl<'_> {
 
     pub(crate) async fn add_value(&mut self, name: &ObjectName, add: &NewLabel) -> SqlResult<()> {
         let ty = self.enum_type(name)?;
+        self.fence_label(&ty, &add.label).await?;
 
         // All nodes have to know the label before a value can have it.
         self.announce_label(&ty, add).await?;

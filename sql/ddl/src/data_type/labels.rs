@@ -2,11 +2,13 @@
 
 use super::texts::{texts_of, users_of};
 use crate::Ddl;
-use catalog::{BoundKind, Descriptor, EnumBody, Label, Table, Type, TypeBody};
+use catalog::{BoundKind, Descriptor, EnumBody, Label, Oid, Table, TableLock, Type, TypeBody};
+use grammar::Bindings;
 use grammar::ast::{LabelPosition, NewLabel};
 use sql::common::names::NAME_BYTES_MAX;
 use sql::depend::{Address, TYPE};
 use sql::resolve::statement_context::StatementContext;
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, first_keys, key_between, sqlstate};
@@ -156,10 +158,47 @@ fn check_label(name: &str) -> SqlResult<()> {
 // They are rewritten only when another label is to get that name.
 
 impl Ddl<'_> {
+    /// Before a former name is reused: waits for transactions whose new texts may have it, and keeps others out.
+    pub(super) async fn fence_label(&mut self, ty: &Type, name: &str) -> SqlResult<()> {
+        if !is_former(ty, name)
+            || !self.is_shared(ty.oid)
+            || self.has_fenced(ty.oid, TableLock::Definition)
+        {
+            return Ok(());
+        }
+        self.fence_dropped(&[ty.oid]).await?;
+
+        // Their objects need not refer to the type itself.
+        match self.first_catalog.shares_objects(&self.shared.engine.catalog().current()) {
+            true => Ok(()),
+            false => Err(self.outdated()),
+        }
+    }
+
+    /// Before a descriptor with new literals is written: keeps the names of labels from being reused until the commit.
+    pub(crate) async fn pin_labels(
+        &mut self,
+        old: Option<&Descriptor>,
+        new: &Descriptor,
+    ) -> SqlResult<()> {
+        let enums = enums_in_reach(&self.view(), new);
+        if enums.is_empty() || literals(new).is_subset(&old.map(literals).unwrap_or_default()) {
+            return Ok(());
+        }
+        for ty in enums {
+            self.pin_dependency(ty).await?;
+        }
+        Ok(())
+    }
+
     /// Makes a name free that a label had before, if one had.
     pub(super) async fn free_label(&mut self, ty: &Type, name: &str) -> SqlResult<()> {
-        if !ty.labels().iter().flat_map(|label| &label.former).any(|former| former == name) {
-            return Ok(());
+        if !is_former(ty, name) {
+            // The rename may be one that this lock waits for.
+            return match self.lock(ty.oid).await? {
+                Descriptor::Type(now) if is_former(&now, name) => Err(self.outdated()),
+                _ => Ok(()),
+            };
         }
 
         let view = self.view();
@@ -179,6 +218,56 @@ impl Ddl<'_> {
         })
         .await
     }
+}
+
+fn is_former(ty: &Type, name: &str) -> bool {
+    ty.labels().iter().flat_map(|label| &label.former).any(|former| former == name)
+}
+
+/// The enums within the types of an object, and of those that it refers to. Its literals can have no others.
+fn enums_in_reach(view: &StatementContext, object: &Descriptor) -> BTreeSet<Oid> {
+    let referred = object.references().into_iter().filter_map(|oid| view.catalog.object_with(oid));
+    let enums = RefCell::new(BTreeSet::new());
+    let note = |part: Oid| {
+        if let Some(Descriptor::Type(ty)) = view.catalog.object(part)
+            && matches!(ty.body, TypeBody::Enum(_))
+        {
+            enums.borrow_mut().insert(part);
+        }
+        false
+    };
+    for ty in referred.chain([object]).flat_map(types_in).filter(|ty| *ty > types::BUILT_IN_MAX) {
+        types::has_part(ty, &note);
+    }
+    enums.into_inner()
+}
+
+fn types_in(object: &Descriptor) -> Vec<Oid> {
+    match object {
+        Descriptor::Table(table) => table.columns.iter().map(|column| column.ty.oid).collect(),
+        Descriptor::View(view) => view.columns.iter().map(|column| column.ty.oid).collect(),
+        Descriptor::Function(function) => {
+            function.parameters.iter().map(|own| own.ty.oid).chain([function.returns]).collect()
+        }
+        Descriptor::Type(ty) => vec![ty.oid],
+        // An operator or a cast refers to the types that it takes.
+        other => other.references().into_iter().collect(),
+    }
+}
+
+/// The texts of an object that may name a label.
+fn literals(object: &Descriptor) -> BTreeSet<String> {
+    let mut copy = object.clone();
+    let texts = texts_of(&mut copy).into_iter().map(|own| std::mem::take(own.text));
+    let mut out: BTreeSet<_> =
+        texts.filter(|text| Bindings::split(text).0.contains('\'')).collect();
+
+    if let Descriptor::Table(table) = object {
+        out.extend(table.columns.iter().filter_map(|column| column.missing.clone()));
+        let values = table.bound.iter().flat_map(|own| [&own.values, &own.from, &own.to]).flatten();
+        out.extend(values.map(|value| value.text.clone()));
+    }
+    out
 }
 
 /// A literal of a composite type or of a table's row may have a label in one of its fields.
