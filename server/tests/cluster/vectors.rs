@@ -244,3 +244,38 @@ async fn cached_lists_follow_writes() {
         assert_eq!([found(&client, 20).await, found(&older, 20).await], [expected, 20]);
     }
 }
+
+/// A filter leaves none of the first candidates of the near partition, and all of the far one.
+#[tokio::test]
+async fn rows_of_a_far_partition_do_not_end_the_search_in_a_near_one() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    let schema = "CREATE EXTENSION vector;
+        CREATE TABLE points (id int, passes bool, v vector(3)) PARTITION BY RANGE (id);
+        CREATE TABLE near PARTITION OF points FOR VALUES FROM (0) TO (1000); CREATE TABLE far PARTITION OF points DEFAULT;
+        INSERT INTO points SELECT g, g > 300, ARRAY[g, 500, 0] FROM generate_series(1, 1999) g; ANALYZE points";
+    run(&client, schema).await;
+
+    for (class, distance) in [
+        ("l2", "v <-> '[0, 500, 0]'"),
+        ("l1", "v <+> '[0, 500, 0]'"),
+        ("ip", "v <#> '[-1, 0, 0]'"),
+        ("cosine", "v <=> '[0, 1, 0]'"),
+    ] {
+        run(&client, &format!("CREATE INDEX i ON points USING hnsw (v vector_{class}_ops)")).await;
+        let rank = format!("rank() OVER (ORDER BY {distance})");
+        for query in [
+            format!("SELECT id FROM points WHERE passes ORDER BY {distance}"),
+            format!("SELECT id, {rank} FROM points WHERE passes ORDER BY {distance}"),
+            format!("SELECT id, {rank} FROM points WHERE passes ORDER BY 2"),
+            format!(
+                "SELECT id FROM points JOIN generate_series(301, 2000) g ON g = id ORDER BY {distance}"
+            ),
+        ] {
+            let found = rows(&client, &format!("{query} LIMIT 3")).await;
+            let ids: Vec<&str> = found.iter().map(|row| &*row[0]).collect();
+            assert_eq!(ids, ["301", "302", "303"], "{query}");
+        }
+        run(&client, "DROP INDEX i").await;
+    }
+}

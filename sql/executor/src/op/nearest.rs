@@ -36,6 +36,9 @@ pub(super) const CANDIDATES_MAX: usize = 100_000;
 /// Each further round of a search is so many times as wide.
 const GROWTH: usize = 4;
 
+/// Distances of codes have the precision of `f32`.
+const ROUNDING: f64 = 1e-5;
+
 /// What a sort and the search below it tell each other.
 #[derive(Default)]
 pub(crate) struct SearchRound {
@@ -44,10 +47,9 @@ pub(crate) struct SearchRound {
     pub(super) entries_read: usize,
     /// The rows that the query wants, if the search has left some out; else 0.
     wanted: usize,
-    /// For exact searches: no row that they have left out is nearer than this.
+    /// No row that a search has left out is nearer than this. Further rows, as of another partition, do not make up for those.
     reach: Option<f64>,
-    /// How many rows have got to the sort, and with a `reach` the smallest of their distances.
-    rows: usize,
+    /// The smallest distances of the rows that have got to the sort.
     distances: Vec<f64>,
 }
 
@@ -57,18 +59,19 @@ impl SearchRound {
         GROWTH.saturating_pow(self.number)
     }
 
-    /// An exact search has left out rows from a distance on.
+    /// A search has left out rows from a distance on.
     pub(super) fn cut_off(&mut self, reach: f64, wanted: usize) {
         (self.reach, self.wanted) = (Some(self.reach.map_or(reach, |own| own.min(reach))), wanted);
     }
 
     /// Counts rows that get to the sort, whose first key is in a slot.
     pub(super) fn count(&mut self, batch: &Batch, slot: Option<usize>) {
-        self.rows += batch.rows;
         let Some((reach, slot)) = self.reach.zip(slot) else { return };
         let distances = (0..batch.rows).filter_map(|row| match batch.get(slot, row) {
             Datum::Float4(distance) => Some(f64::from(distance)),
             Datum::Float8(distance) => Some(distance),
+            // A rank, which the planner allows only above a single search.
+            Datum::Int8(_) => Some(f64::NEG_INFINITY),
             _ => None,
         });
         self.distances.extend(distances.filter(|distance| *distance < reach));
@@ -82,7 +85,7 @@ impl SearchRound {
     /// The next round, unless the rows that this one has led to are enough.
     pub(super) fn next(&self) -> Option<SearchRound> {
         let within = |reach: f64| self.distances.iter().filter(|own| **own < reach).count();
-        (self.reach.map_or(self.rows, within) < self.wanted)
+        (self.reach.map_or(0, within) < self.wanted)
             .then(|| SearchRound { number: self.number + 1, ..SearchRound::default() })
     }
 }
@@ -220,7 +223,9 @@ impl Wanted {
 
         // With fewer candidates it has read all entries.
         if best.found.len() >= rows {
-            cx.state.search_round.wanted = self.limit;
+            let furthest = best.found.iter().map(|own| own.upper).fold(f32::MIN, f32::max);
+            let reach = quantizer.metric().distance(&self.code, furthest);
+            cx.state.search_round.cut_off(reach + ROUNDING * reach.abs().max(1.0), self.limit);
         }
         let mut keys: Vec<Key> = best.found.into_iter().map(|candidate| candidate.row).collect();
         keys.sort_unstable();

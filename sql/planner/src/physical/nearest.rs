@@ -36,6 +36,8 @@ struct Demand<'a> {
     share: Option<f64>,
     /// The sort may be by a rank, and so cannot tell how far an exact search has to reach.
     is_ranked: bool,
+    /// It is by a rank, so rows of one partition could hide that a filter has left too few of another.
+    is_blind: bool,
 }
 
 impl Demand<'_> {
@@ -82,7 +84,13 @@ impl PhysicalPlanner<'_> {
                         self.restrict_to_nearest(
                             input,
                             key,
-                            Demand { limit, offset, share: None, is_ranked: false },
+                            Demand {
+                                limit,
+                                offset,
+                                share: None,
+                                is_ranked: false,
+                                is_blind: false,
+                            },
                         )
                     })
             }
@@ -105,7 +113,8 @@ impl PhysicalPlanner<'_> {
                 self.restrict_to_nearest(input, key, demand.filtered(SHARE_GUESSED))
             }
             LogicalPlan::Window { input, calls } if demand.share.is_none() => {
-                let demand = Demand { is_ranked: true, ..demand };
+                let is_blind = key.ty == SqlType::INT8 && has_union(input);
+                let demand = Demand { is_ranked: true, is_blind, ..demand };
                 ranked_by(calls, key, input)
                     .is_some_and(|key| self.restrict_to_nearest(input, &key, demand))
             }
@@ -169,6 +178,9 @@ impl PhysicalPlanner<'_> {
             .filter(|part| !is_implied_by(part, &given))
             .cloned()
             .partition(is_leakproof);
+        if demand.is_blind && (demand.share.is_some() || plain.len() + others.len() > 0) {
+            return None;
+        }
         let demand = demand.filtered(selectivity(&get, &plain));
         let demand = demand.filtered(selectivity(&get, &others).max(SHARE_GUESSED));
         let share = demand.share.filter(|share| *share >= SHARE_MIN)?;
@@ -207,6 +219,12 @@ fn has_index(rel: &LogicalPlan, test: fn(IndexMethod) -> bool) -> bool {
     rel.visit(&mut |rel| {
         has |= matches!(rel, LogicalPlan::Get(get) if get.table.indexes.iter().any(|index| test(index.method)));
     });
+    has
+}
+
+fn has_union(rel: &LogicalPlan) -> bool {
+    let mut has = false;
+    rel.visit(&mut |rel| has |= matches!(rel, LogicalPlan::SetOp(_)));
     has
 }
 

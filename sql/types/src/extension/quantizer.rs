@@ -132,6 +132,17 @@ impl Metric {
         }
     }
 
+    /// What the metric's function gives for one of the [`Metric::bounds`] from a code.
+    pub fn distance(self, from: &Code, bound: f32) -> f64 {
+        let ((_, length, _), bound) = (parts(&from.0), f64::from(bound));
+        match self {
+            Metric::Euclidean | Metric::InnerProduct | Metric::Taxicab => bound,
+            Metric::Cosine => bound * bound / 2.0,
+            Metric::Hamming => f64::from(length) + bound,
+            Metric::Jaccard => 1.0 + bound,
+        }
+    }
+
     /// `None` for NULL.
     fn numbers(self, value: &Datum, ty: SqlType) -> Option<Vec<f32>> {
         let mut numbers = match value {
