@@ -3,7 +3,7 @@
 use base::codec::Direction;
 use base::{Key, Span, layout};
 use bytes::{Bytes, BytesMut};
-use plan::bounds::{as_bound, equal_times, is_other_time, tighter};
+use plan::bounds::{as_bound, equal_times, is_other_time, tighter, value_of};
 use plan::eval::values::as_key_value;
 use plan::eval::{Env, Row, eval_row};
 use plan::expr::Expr;
@@ -228,8 +228,10 @@ pub(crate) fn resolve<R: Row + ?Sized>(
             if let Some((low, high)) = bounds(range, row, env)? {
                 let mut buffer = KeyBuffer::default();
                 for prefix in prefixes {
-                    buffer.bytes = prefix;
-                    spans.push(buffer.span(range, &low, &high));
+                    for (low, high) in in_key_order(range.ty, (&low, &high)) {
+                        buffer.bytes.clone_from(&prefix);
+                        spans.push(buffer.span(range, &low, &high));
+                    }
                 }
             }
         }
@@ -240,6 +242,23 @@ pub(crate) fn resolve<R: Row + ?Sized>(
     spans.sort_by(|a, b| a.start.cmp(&b.start));
     spans.dedup();
     Ok(KeySet::Spans(spans))
+}
+
+/// The pieces of a range that lie together in keys.
+fn in_key_order(
+    ty: SqlType,
+    (low, high): (&Bound<Datum>, &Bound<Datum>),
+) -> Vec<(Bound<Datum>, Bound<Datum>)> {
+    if !types::key::is_wrapped(ty) {
+        return vec![(low.clone(), high.clone())];
+    }
+
+    let at = |value: i64| Bound::Included(Datum::Int8(value));
+    let halves = [(0, i64::MAX), (i64::MIN, -1)].map(|(first, last)| {
+        (tighter(low.clone(), at(first), ty, true), tighter(high.clone(), at(last), ty, false))
+    });
+    let is_negative = |bound: &Bound<Datum>| matches!(value_of(bound), Some(Datum::Int8(..0)));
+    halves.into_iter().filter(|(low, high)| is_negative(low) == is_negative(high)).collect()
 }
 
 /// Whether the values of the column at this place are left to the filters. A single list never is.

@@ -123,6 +123,7 @@ impl Scan {
         spec.union.is_empty()
             && spec.row.is_none()
             && !spec.is_tid_range
+            && spec.range.as_ref().is_none_or(|range| !types::key::is_wrapped(range.ty))
             && spec.equal.iter().all(KeyColumn::has_one_value)
             && self.table.scattered_over(self.index, spec.equal.len()) == 0
     }

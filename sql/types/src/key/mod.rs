@@ -52,6 +52,12 @@ pub fn is_lossy(type_oid: Oid) -> bool {
         )
 }
 
+/// True for `xid8`, whose keys are those of signed numbers: the upper half of its values comes first.
+#[inline]
+pub fn is_wrapped(ty: SqlType) -> bool {
+    crate::base_oid(ty.oid) == oid::XID8
+}
+
 /// Appends a column of a key.
 pub fn put(value: &Datum, ty: SqlType, direction: Direction, out: &mut Vec<u8>) {
     if matches!(value, Datum::Null) {
