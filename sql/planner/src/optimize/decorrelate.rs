@@ -19,7 +19,7 @@ use plan::logical::{AggregateCall, Aggregation, JoinKind, LogicalPlan};
 use plan::volatility::is_pure;
 use plan::walk::deep;
 use std::collections::{BTreeMap, BTreeSet};
-use types::{Datum, Oid, SqlType, oid};
+use types::{Datum, Oid, Settings, SqlType, oid};
 
 /// Looking rows up one by one pays when the subquery's rows are this many times more.
 const LOOKUP_GAIN: f64 = 4.0;
@@ -286,18 +286,21 @@ fn cannot_fail(call: &AggregateCall) -> bool {
 
 /// The type of the values that an aggregate adds up, if their sum may not fit.
 fn summed_type(call: &AggregateCall) -> Option<Oid> {
-    let ty = types::base_oid(call.args.first()?.ty.oid);
-    let is_bounded = matches!(ty, oid::FLOAT4 | oid::FLOAT8 | oid::MONEY | oid::INTERVAL);
+    let SqlType { oid: ty, typmod } = types::base_type(call.args.first()?.ty);
+    let is_bounded = matches!(ty, oid::FLOAT4 | oid::FLOAT8 | oid::MONEY | oid::INTERVAL)
+        || ty == oid::NUMERIC && typmod < 0;
     (is_bounded && !matches!(call.function.name, "count" | "min" | "max")).then_some(ty)
 }
 
-/// The conditions for floats that are so large that a sum of them, or of their squares, may overflow.
+/// The conditions for numbers that are so large that a sum of them, or of their squares, may overflow.
 fn huge_values(call: &AggregateCall) -> Option<[Expr; 2]> {
     let ty = summed_type(call)?;
     let limit = if ty == oid::FLOAT4 { 1e25 } else { 1e140 };
     let compared = |symbol: &str, bound: f64| {
-        let op = functions::operator(symbol, ty, oid::FLOAT8)?;
-        let bound = Expr::constant(Datum::Float8(bound), SqlType::new(oid::FLOAT8));
+        let of_bound = SqlType::new(if ty == oid::NUMERIC { ty } else { oid::FLOAT8 });
+        let op = functions::operator(symbol, ty, of_bound.oid)?;
+        let bound = types::text::parse(of_bound, &format!("{bound:e}"), &Settings::default());
+        let bound = Expr::constant(bound.ok()?, of_bound);
         let args = vec![call.args[0].clone(), bound];
         Some(Expr::new(ExprKind::Call(Callee::Operator(op), args), SqlType::BOOL))
     };

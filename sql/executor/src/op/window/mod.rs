@@ -9,6 +9,7 @@ mod moving;
 mod streaming;
 mod volatile;
 
+use super::scan::is_of_value;
 use super::{Operator, Step, mismatch};
 use crate::errors::ExecResult;
 use crate::sort::key;
@@ -27,7 +28,7 @@ use plan::physical::{Op, PhysicalPlan, SortSlot, WindowNode};
 use std::ops::Range;
 use std::sync::Arc;
 use streaming::Stream;
-use types::{SqlResult, SqlType};
+use types::{Datum, SqlError, SqlResult, SqlType};
 use volatile::{VolatileCalls, is_volatile};
 
 /// Bytes that a row needs beside its values while its partition is in work.
@@ -179,6 +180,7 @@ struct Stage {
     counter: Option<Counter>,
     /// Set if `ready` lacks the values of calls with volatile arguments.
     volatile: Option<VolatileCalls>,
+    failure: Option<Failure>,
 }
 
 impl Stage {
@@ -201,6 +203,7 @@ impl Stage {
             held: 0,
             counter,
             volatile: None,
+            failure: None,
         }
     }
 
@@ -218,16 +221,10 @@ impl Stage {
             return Ok(batch.map(|batch| counter.numbered(calls, batch)).transpose()?);
         }
 
-        if self.given == self.ready.rows {
+        if self.given == self.ready.rows && self.failure.is_none() {
             let Some((mut rows, begins)) = self.partitions(state).await? else { return Ok(None) };
-            let mut values = Vec::with_capacity(self.calls.len());
-            for call in calls {
-                values.push(if is_volatile(call) {
-                    null_column(rows.rows)
-                } else {
-                    Arc::new(compute(call, &rows, &begins, rows.rows, &state.env())?)
-                });
-            }
+            let values;
+            (values, self.failure) = compute_all(calls, &rows, &begins, rows.rows, &state.env())?;
             self.volatile = calls.iter().any(is_volatile).then(|| VolatileCalls::new(begins));
 
             // The columns behind these were added for the sort alone.
@@ -237,7 +234,8 @@ impl Stage {
         }
 
         let most = if is_single && self.volatile.is_some() { 1 } else { BATCH_ROWS };
-        let places = self.given..self.ready.rows.min(self.given + most);
+        let end = Failure::end(&mut self.failure, self.given..self.ready.rows)?;
+        let places = self.given..end.min(self.given + most);
         self.given = places.end;
         let mut batch = self.ready.slice(places.start, places.len());
         if let Some(volatile) = &mut self.volatile {
@@ -414,15 +412,58 @@ struct Partition<'a> {
     range: Option<RangeKeys>,
 }
 
-/// The values of a call for the first `wanted` of some sorted rows.
-fn compute(
-    call: &WindowNode,
+/// The first row that has no value. Its error waits until that row is read, which a LIMIT may prevent.
+struct Failure {
+    row: usize,
+    error: SqlError,
+}
+
+impl Failure {
+    /// Where those of some rows end that can be given; the error if it is the first one's.
+    fn end(failure: &mut Option<Failure>, rows: Range<usize>) -> SqlResult<usize> {
+        match failure.take_if(|own| own.row <= rows.start) {
+            Some(own) => Err(own.error),
+            None => Ok(failure.as_ref().map_or(rows.end, |own| own.row)),
+        }
+    }
+}
+
+/// A column for each call, with values for the first `wanted` of some sorted rows. Volatile calls get NULLs.
+fn compute_all(
+    calls: &[WindowNode],
     rows: &Batch,
     begins: &[Boundary],
     wanted: usize,
     env: &Env<'_>,
-) -> SqlResult<Vector> {
-    let mut out = Vector::for_type(call.ty.oid, rows.rows);
+) -> ExecResult<(Vec<Arc<Vector>>, Option<Failure>)> {
+    let (mut columns, mut failure) = (Vec::with_capacity(calls.len()), None::<Failure>);
+    for call in calls {
+        if is_volatile(call) {
+            columns.push(null_column(wanted));
+            continue;
+        }
+
+        let mut out = Vector::for_type(call.ty.oid, rows.rows);
+        let end = failure.as_ref().map_or(wanted, |own| own.row);
+        match compute(call, (rows, begins), end, &mut out, env) {
+            Ok(()) => {}
+            Err(error) if !is_of_value(&error.clone().into()) => return Err(error.into()),
+            Err(error) => failure = Some(Failure { row: out.len().min(end), error }),
+        }
+        (out.len()..wanted).for_each(|_| out.push(Datum::Null));
+        columns.push(Arc::new(out));
+    }
+    Ok((columns, failure))
+}
+
+/// Appends the values of a call, up to an error.
+fn compute(
+    call: &WindowNode,
+    (rows, begins): (&Batch, &[Boundary]),
+    wanted: usize,
+    out: &mut Vector,
+    env: &Env<'_>,
+) -> SqlResult<()> {
     let mut from = 0;
 
     while from < wanted {
@@ -430,12 +471,12 @@ fn compute(
         let to = rest.map_or(rows.rows, |rest| from + 1 + rest);
         Partition::new(call, rows, from, &begins[from..to], env)?.run(
             to.min(wanted) - from,
-            &mut out,
+            out,
             env,
         )?;
         from = to;
     }
-    Ok(out)
+    Ok(())
 }
 
 impl<'a> Partition<'a> {

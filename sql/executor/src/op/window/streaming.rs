@@ -4,17 +4,16 @@
 //! User-defined aggregates go on from their state instead.
 
 use super::volatile::{VolatileCalls, is_volatile};
-use super::{Boundary, Order, Partition, ROW_BYTES, compute, note_begins};
+use super::{Boundary, Failure, Order, Partition, ROW_BYTES, compute_all, note_begins};
 use crate::errors::ExecResult;
 use crate::op::Operator;
 use crate::state::{Cx, State};
-use plan::batch::{BATCH_ROWS, Batch, null_column};
+use plan::batch::{BATCH_ROWS, Batch};
 use plan::eval::Env;
 use plan::logical::WindowFunction;
 use plan::physical::{PhysicalPlan, WindowNode};
 use std::ops::Range;
-use std::sync::Arc;
-use types::SqlResult;
+use types::{SqlError, SqlResult};
 
 /// The rows in work.
 pub(super) struct Stream {
@@ -34,6 +33,8 @@ pub(super) struct Stream {
     /// Bytes that are charged.
     held: usize,
     is_at_end: bool,
+    /// The error of the row behind the pending ones.
+    failure: Option<SqlError>,
 }
 
 impl Stream {
@@ -50,6 +51,7 @@ impl Stream {
             begun: None,
             held: 0,
             is_at_end: false,
+            failure: None,
         }
     }
 
@@ -62,6 +64,9 @@ impl Stream {
     ) -> ExecResult<Option<Batch>> {
         while self.pending.is_empty() {
             self.ready = Batch::default();
+            if let Some(error) = self.failure.take() {
+                return Err(error.into());
+            }
             if self.is_at_end {
                 return Ok(None);
             }
@@ -118,7 +123,7 @@ impl Stream {
         }
 
         self.begins.drain(..open);
-        (self.seen, self.settled) = (rows.rows - open, settled - open);
+        (self.seen, self.settled) = (rows.rows - open, settled.saturating_sub(open));
         Ok(rows.slice_from(open))
     }
 
@@ -129,7 +134,7 @@ impl Stream {
         rows: &Batch,
         open: usize,
         env: &Env<'_>,
-    ) -> SqlResult<usize> {
+    ) -> ExecResult<usize> {
         let mut settled = rows.rows;
         for call in calls {
             let partition = Partition::new(call, rows, open, &self.begins[open..], env)?;
@@ -142,11 +147,11 @@ impl Stream {
         }
 
         let mut ready = rows.slice(0, settled);
-        for call in calls {
-            ready.columns.push(match is_volatile(call) {
-                true => null_column(settled),
-                false => Arc::new(compute(call, rows, &self.begins, settled, env)?),
-            });
+        let (columns, failure) = compute_all(calls, rows, &self.begins, settled, env)?;
+        ready.columns.extend(columns);
+        if let Some(Failure { row, error }) = failure {
+            (settled, self.failure) = (row.max(self.settled), Some(error));
+            ready = ready.slice(0, settled);
         }
         self.ready = ready.slice_from(self.settled);
         self.pending = 0..self.ready.rows;
