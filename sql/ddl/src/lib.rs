@@ -128,6 +128,8 @@ pub(crate) struct Ddl<'a> {
     first_catalog: Arc<CatalogSnapshot>,
     /// A lock has shown that the statement has to run again.
     is_outdated: bool,
+    /// Tables whose new column is filled once all tables below have it, each as it was without the column.
+    unfilled: Vec<Arc<Table>>,
     /// While it builds an index concurrently.
     job: Option<Box<index::job::BuildRun>>,
 }
@@ -154,6 +156,7 @@ impl<'a> Ddl<'a> {
             locked: Vec::new(),
             first_catalog,
             is_outdated: false,
+            unfilled: Vec::new(),
             job: None,
         }
     }

@@ -50,6 +50,12 @@ impl Ddl<'_> {
                 waiting.extend(below(&child));
             }
         }
+
+        // A default may read any of the tables, and so those below it.
+        for old in std::mem::take(&mut self.unfilled) {
+            let new = self.lock_table(old.oid).await?;
+            self.fill_rows(&old, &new).await?;
+        }
         if is_merged { self.pass_not_null(root, name).await } else { Ok(()) }
     }
 
@@ -79,10 +85,8 @@ impl Ddl<'_> {
         }
 
         let is_filled = self.fill_new_column(old, &mut table, position, &[]).await?;
-        let new = self.replace_table(old, table).await?;
-        if is_filled {
-            self.fill_rows(old, &new).await?;
-        }
+        self.replace_table(old, table).await?;
+        self.unfilled.extend(is_filled.then(|| old.clone()));
         Ok(())
     }
 
