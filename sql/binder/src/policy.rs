@@ -22,6 +22,9 @@ use schema::{Condition, Policy, PolicyCommand, Table};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlType};
 
+/// The columns of a row with their places in the table, and the one for `tableoid` if that is no constant.
+type PolicyRow<'a> = (&'a [(ColId, usize)], Option<ColId>);
+
 impl Binder<'_> {
     /// True for texts that are written down or printed: they are bound for everybody.
     pub(crate) fn is_kept(&self) -> bool {
@@ -76,7 +79,7 @@ impl Binder<'_> {
         (columns, is_append): (&[(ColId, usize)], bool),
     ) -> SqlResult<()> {
         let Some((column, _)) = columns.first() else { return Ok(()) };
-        let mut checks = self.policy_checks(table, policies, command, true, columns)?;
+        let mut checks = self.conditions(table, policies, (command, true), (columns, None))?;
 
         // Plans show the restrictive ones first.
         if checks.first().is_some_and(|check| check.policy.is_none()) {
@@ -91,8 +94,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    /// What the policies for a command ask of a row: each restrictive one, and one of the others.
-    /// `using`: of a row that is there; else of a new one.
+    /// What the policies for a command ask of a row that is being written.
     pub(crate) fn policy_checks(
         &mut self,
         table: &Table,
@@ -101,6 +103,21 @@ impl Binder<'_> {
         using: bool,
         columns: &[(ColId, usize)],
     ) -> SqlResult<Vec<PolicyCheck>> {
+        let is_shared = table.is_partitioned() || !table.children.is_empty();
+        let holder = is_shared.then(|| self.new_column("tableoid", SqlType::OID));
+        self.conditions(table, policies, (command, using), (columns, holder))
+    }
+
+    /// What the policies for a command ask of a row: each restrictive one, and one of the others.
+    /// `using`: of a row that is there; else of a new one.
+    fn conditions(
+        &mut self,
+        table: &Table,
+        policies: &[Policy],
+        (command, using): (PolicyCommand, bool),
+        row: PolicyRow<'_>,
+    ) -> SqlResult<Vec<PolicyCheck>> {
+        let holder = row.1;
         let counts =
             |policy: &&Policy| policy.command == command || policy.command == PolicyCommand::All;
         let (mut restrictive, permissive): (Vec<&Policy>, Vec<&Policy>) =
@@ -113,19 +130,31 @@ impl Binder<'_> {
             restrictive.clear();
         }
 
-        let condition = self.any_policy(table, &permissive, columns)?;
+        let condition = self.any_policy(table, &permissive, row)?;
         let mut out = Vec::new();
         if !condition.is_true_const() {
-            out.push(PolicyCheck { policy: None, condition, using });
+            out.push(PolicyCheck {
+                table: table.name.clone(),
+                policy: None,
+                condition,
+                using,
+                holder,
+            });
         }
 
         // Every restrictive policy has to let it pass. Errors name the one that does not.
         restrictive.sort_by(|a, b| a.name.cmp(&b.name));
         for policy in restrictive {
             if let Some(condition) = chosen(policy, using) {
-                let condition = self.policy_condition(table, &condition, columns)?;
+                let condition = self.policy_condition(table, &condition, row)?;
                 let policy = Some(policy.name.clone());
-                out.push(PolicyCheck { policy, condition, using });
+                out.push(PolicyCheck {
+                    table: table.name.clone(),
+                    policy,
+                    condition,
+                    using,
+                    holder,
+                });
             }
         }
         Ok(out)
@@ -136,11 +165,11 @@ impl Binder<'_> {
         &mut self,
         table: &Table,
         permissive: &[Condition],
-        columns: &[(ColId, usize)],
+        row: PolicyRow<'_>,
     ) -> SqlResult<Expr> {
         let mut any = Vec::new();
         for condition in permissive {
-            any.push(self.policy_condition(table, condition, columns)?);
+            any.push(self.policy_condition(table, condition, row)?);
         }
 
         // Without any permissive policy, no row passes.
@@ -156,7 +185,7 @@ impl Binder<'_> {
         &mut self,
         table: &Table,
         condition: &Condition,
-        columns: &[(ColId, usize)],
+        (columns, holder): PolicyRow<'_>,
     ) -> SqlResult<Expr> {
         let depth = self.guarded.iter().filter(|own| **own == table.oid).count();
 
@@ -173,6 +202,7 @@ impl Binder<'_> {
                 return Err(infinite_recursion("policy", &table.name));
             }
             inner.guarded.push(table.oid);
+            inner.facts.placed.extend(columns.iter().filter_map(|(id, _)| Some((*id, holder?))));
             Ok(vec![inner.named_below(select, &below, &numbers)?])
         })
     }

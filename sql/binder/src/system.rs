@@ -131,17 +131,19 @@ impl Binder<'_> {
         });
     }
 
+    /// The column for `tableoid`, if the rows of the table reference with this first column lie in several tables.
+    pub(crate) fn holder_of(&self, first: ColId) -> Option<ColId> {
+        let placed = || self.facts.placed.iter().find(|(column, _)| *column == first);
+        self.inherited(first).map(|rows| rows.table_oid).or_else(|| Some(placed()?.1))
+    }
+
     /// A system column that each row of a table reference tells by itself.
     fn told_by_rows(&mut self, name: &str, table: types::Oid, first: ColId) -> Option<Expr> {
         let noted = |columns: &[(ColId, ColId)]| {
             columns.iter().find(|(column, _)| *column == first).map(|(_, noted)| *noted)
         };
         let column = match name {
-            // If the rows come from several tables, each row tells its own.
-            "tableoid" => match self.inherited(first) {
-                Some(rows) => rows.table_oid,
-                None => noted(&self.facts.placed)?,
-            },
+            "tableoid" => self.holder_of(first)?,
             "xmax" => noted(&self.facts.replaced)?,
             // PostgreSQL's `ctid` is the place of a row. Here the row's key takes its part.
             "ctid" if self.has_row_keys(table) => {

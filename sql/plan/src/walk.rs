@@ -418,6 +418,31 @@ impl LogicalPlan {
         used.difference(&made).copied().collect()
     }
 
+    /// The columns of its inputs that an operator reads or passes on, if these of its own are read.
+    pub fn read_below(&self, read: &BTreeSet<ColId>) -> BTreeSet<ColId> {
+        let mut below = match self {
+            LogicalPlan::Project { .. } | LogicalPlan::Aggregate(_) => BTreeSet::new(),
+            LogicalPlan::Filter { .. }
+            | LogicalPlan::Extend { .. }
+            | LogicalPlan::Barrier { .. }
+            | LogicalPlan::Join { .. }
+            | LogicalPlan::Sort { .. }
+            | LogicalPlan::Limit { .. } => read.clone(),
+            // The others compare rows, or write them.
+            _ => {
+                let mut all = BTreeSet::new();
+                self.inputs(&mut |input| all.extend(input.columns()));
+                all
+            }
+        };
+
+        self.own_exprs(&mut |e| e.free_columns(&mut below));
+        if let LogicalPlan::Join { right, lateral: true, .. } = self {
+            below.extend(right.free_columns());
+        }
+        below
+    }
+
     fn collect(&self, used: &mut BTreeSet<ColId>, made: &mut BTreeSet<ColId>) {
         deep(|| {
             self.own_exprs(&mut |e| e.free_columns(used));
@@ -429,7 +454,13 @@ impl LogicalPlan {
             if let LogicalPlan::Insert(insert) = self
                 && let Some(update) = insert.conflict.as_ref().and_then(|c| c.update.as_ref())
             {
-                made.extend(update.old.iter().chain(&update.excluded).chain([&update.stamp]));
+                made.extend(
+                    update
+                        .old
+                        .iter()
+                        .chain(&update.excluded)
+                        .chain([&update.stamp, &update.holder]),
+                );
             }
         });
     }

@@ -63,7 +63,8 @@ impl Binder<'_> {
         new: &[ColId],
     ) -> SqlResult<ConflictUpdate> {
         // SET and WHERE see the row in the way by the table's name, the new one as `excluded`.
-        let (scope, computed, [old, excluded]) = self.conflict_rows(written, alias)?;
+        let holder = self.new_column("tableoid", SqlType::OID);
+        let (scope, computed, [old, excluded]) = self.conflict_rows(written, alias, holder)?;
         let stamp = self.new_column("xmin", SqlType::INT4);
         self.note_stamp(&scope.items[0], Stamp::Given(self.column_expr(stamp)));
         self.push_level(Clause::Set);
@@ -94,6 +95,7 @@ impl Binder<'_> {
             new_policies,
             old,
             stamp,
+            holder,
             excluded,
             assignments: assignments?,
             filter: filter.transpose()?,
@@ -105,10 +107,14 @@ impl Binder<'_> {
         &mut self,
         written: &ResultRelation,
         alias: &str,
+        holder: ColId,
     ) -> SqlResult<(Scope<'static>, Vec<(ColId, Expr)>, [Vec<ColId>; 2])> {
         let table = &written.table;
         let (old_item, old) = self.row_columns(table, alias)?;
         let (excluded_item, excluded) = self.row_columns(table, "excluded")?;
+        if table.is_partitioned() {
+            self.facts.placed.extend(old_item.first_id().map(|first| (first, holder)));
+        }
         let (old_item, mut computed) = self.shown(written, old_item)?;
         let (excluded_item, more) = self.shown(written, excluded_item)?;
         computed.extend(more);

@@ -151,7 +151,8 @@ impl Binder<'_> {
         below: &Item,
         numbers: &[u32],
     ) -> SqlResult<ViewProjection> {
-        self.layer_in(verb, layer, below, numbers, None)
+        let holder = below.columns.iter().find_map(|column| self.holder_of(column.id));
+        self.layer_in(verb, layer, below, numbers, holder)
     }
 
     /// The same for rows whose `tableoid` is in the column `holder`.

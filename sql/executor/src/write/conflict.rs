@@ -298,7 +298,7 @@ impl Arbitration<'_> {
         }
         if self.plan.tells_old && was_there {
             let both = &self.buffers.both;
-            row.extend(both.last().into_iter().chain(&both[..width]).cloned());
+            row.extend(both.get(2 * width).into_iter().chain(&both[..width]).cloned());
         } else if self.plan.tells_old {
             row.resize(row.len() + 1 + width, Datum::Null);
         }
@@ -524,7 +524,7 @@ impl Arbitration<'_> {
     ) -> ExecResult<Option<Vec<Datum>>> {
         let Some((assignments, filter)) = &self.conflict.update else { return mismatch() };
 
-        // SET and WHERE read the stored row, the new one as `excluded`, and the stamp for `xmin`.
+        // SET and WHERE read the stored row, the new one as `excluded`, the stamp for `xmin`, and `tableoid`.
         let mut both = take(&mut self.buffers.both);
         both.clone_from(&old);
         both.append(&mut excluded);
@@ -537,6 +537,7 @@ impl Arbitration<'_> {
             types::tuple::read_into(stored, &[(schema::layout::STAMP, last)], &mut both)
                 .map_err(|error| SqlError::internal(error.to_string()))?;
         }
+        both.push(Datum::Oid(self.plan.target.table.oid));
         if let Some(filter) = filter {
             let passes = |env: &Env<'_>| eval_condition(filter, both.as_slice(), env);
             if !cx.evaluate(passes).await? {

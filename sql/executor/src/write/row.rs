@@ -174,7 +174,7 @@ pub(super) async fn check_policies(
         return Ok(());
     }
     let row = with_generated(target, row, cx).await?;
-    check_policies_of("new", target, checks, &row, cx).await
+    check_policies_of("new", checks, (row, target.table.oid), cx).await
 }
 
 /// A row as policies read it: they come before [`complete`], and a partition may generate other values than its table.
@@ -191,26 +191,26 @@ pub(super) async fn with_generated(
 /// [`check_policies`] for a row [`with_generated`] columns, which messages call `new` or `target`.
 pub(super) async fn check_policies_of(
     word: &str,
-    target: &WriteTarget,
     checks: &[PolicyCheck],
-    row: &[Datum],
+    (mut row, holder): (Vec<Datum>, Oid),
     cx: &mut Cx<'_>,
 ) -> ExecResult<()> {
+    row.push(Datum::Oid(holder));
     for check in checks {
-        if !cx.evaluate(|env| eval_condition(&check.condition, row, env)).await? {
-            return Err(violation(word, target, check).into());
+        if !cx.evaluate(|env| eval_condition(&check.condition, row.as_slice(), env)).await? {
+            return Err(violation(word, check).into());
         }
     }
     Ok(())
 }
 
-fn violation(word: &str, target: &WriteTarget, check: &PolicyCheck) -> SqlError {
+fn violation(word: &str, check: &PolicyCheck) -> SqlError {
     let policy = check.policy.as_ref().map(|name| format!(" \"{name}\""));
     let message = format!(
         "{word} row violates row-level security policy{}{} for table \"{}\"",
         policy.unwrap_or_default(),
         if check.using { " (USING expression)" } else { "" },
-        target.table.name
+        check.table
     );
     SqlError::new(sqlstate::INSUFFICIENT_PRIVILEGE, message)
 }

@@ -197,7 +197,7 @@ impl RowWriter {
         // Policies are about the row that the triggers have made.
         if let Some(judge) = to.judge().filter(|judge| !judge.policy_checks.is_empty()) {
             let row = to.as_judged(opened.as_ref(), &with_generated(target, &self.row, cx).await?);
-            check_policies_of("new", judge, &judge.policy_checks, &row, cx).await?;
+            check_policies_of("new", &judge.policy_checks, (row, target.table.oid), cx).await?;
         }
 
         let table = &mut self.tables[self.current];

@@ -52,12 +52,16 @@ pub struct Triggers {
 /// What a policy asks of a row.
 #[derive(Clone, Debug)]
 pub struct PolicyCheck {
+    /// The name of the policy's table.
+    pub table: String,
     /// The restrictive policy; `None`: one of all others is enough.
     pub policy: Option<String>,
     /// Has to be true.
     pub condition: Expr,
     /// It is about a row that is there.
     pub using: bool,
+    /// For a write to one of several tables: a column behind the row, with the OID of the table that holds it.
+    pub holder: Option<ColId>,
 }
 
 /// INSERT.
@@ -114,6 +118,8 @@ pub struct ConflictUpdate {
     pub excluded: Vec<ColId>,
     /// The stamp of the existing row, for its `xmin`.
     pub stamp: ColId,
+    /// The OID of the table that holds that row.
+    pub holder: ColId,
     /// New values by position; the others stay.
     pub assignments: Vec<(usize, Expr)>,
     /// WHERE.

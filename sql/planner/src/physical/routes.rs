@@ -111,7 +111,7 @@ impl PhysicalPlanner<'_> {
             from.iter().map(|position| position.map_or_else(&mut own, |at| row[at])).collect()
         };
         let (old, excluded, new) = (own_row(&update.old), own_row(&update.excluded), own_row(new));
-        let layout = [old.as_slice(), &excluded, &[update.stamp]].concat();
+        let layout = [old.as_slice(), &excluded, &[update.stamp, update.holder]].concat();
 
         let mut assignments = Vec::with_capacity(update.assignments.len());
 

@@ -78,7 +78,7 @@ impl PhysicalPlanner<'_> {
                 // The expressions see the existing row first and `excluded` behind it.
                 let mut layout = update.old.clone();
                 layout.extend(&update.excluded);
-                layout.push(update.stamp);
+                layout.extend([update.stamp, update.holder]);
                 let assignments = self.assignments(update.assignments, &layout)?;
                 let filter = self.optional_expr(update.filter, &layout)?;
                 Some((assignments, filter))
@@ -313,7 +313,8 @@ impl PhysicalPlanner<'_> {
         layout: &[ColId],
     ) -> SqlResult<Vec<PolicyCheck>> {
         let lowered = checks.into_iter().map(|check| {
-            Ok(PolicyCheck { condition: self.expr(check.condition, layout)?, ..check })
+            let layout: Vec<ColId> = layout.iter().copied().chain(check.holder).collect();
+            Ok(PolicyCheck { condition: self.expr(check.condition, &layout)?, ..check })
         });
         lowered.collect()
     }

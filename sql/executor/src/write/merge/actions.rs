@@ -315,8 +315,8 @@ impl<'p> MergeWriter<'p> {
             return Ok(());
         }
         let row = with_generated(&self.tables[at].target, row, cx).await?;
-        let row = self.tables[at].as_named(&row);
-        check_policies_of(word, &self.plan.target, checks, &row, cx).await
+        let row = (self.tables[at].as_named(&row), self.tables[at].target.table.oid);
+        check_policies_of(word, checks, row, cx).await
     }
 
     /// Completes and checks a new row of the table at this place.
