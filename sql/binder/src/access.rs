@@ -26,6 +26,8 @@ use types::{Datum, Settings, SqlType};
 pub(crate) struct Accesses {
     pub(crate) list: Vec<Access>,
     pub(crate) functions: Vec<Oid>,
+    /// Those that count only if an output is read: see `unread_outputs`.
+    pub(crate) of_outputs: Vec<(ColId, Vec<Oid>)>,
     /// For each column in reach the relations that it is a column of, and its places there.
     pub(crate) columns: FxHashMap<ColId, Vec<(usize, usize)>>,
     /// The same for relations that texts inside this one name: their rows are locked with those of views.
@@ -49,6 +51,7 @@ pub(crate) struct Accesses {
 pub(crate) struct AccessMark {
     pub(crate) relations: usize,
     functions: usize,
+    of_outputs: usize,
     security_quals: usize,
 }
 
@@ -95,6 +98,7 @@ impl Accesses {
         AccessMark {
             relations: self.list.len(),
             functions: self.functions.len(),
+            of_outputs: self.of_outputs.len(),
             security_quals: self.security_quals.len(),
         }
     }
@@ -103,11 +107,17 @@ impl Accesses {
     pub(crate) fn forget_since(&mut self, mark: AccessMark) {
         self.forget(mark.relations..self.list.len());
         self.functions.truncate(mark.functions);
+        self.of_outputs.truncate(mark.of_outputs);
         self.security_quals.truncate(mark.security_quals);
     }
 
     /// All that was noted: relations and functions.
     pub(crate) fn take(&mut self) -> (Vec<Access>, Vec<Oid>) {
+        for function in self.of_outputs.drain(..).flat_map(|(_, functions)| functions) {
+            if !self.functions.contains(&function) {
+                self.functions.push(function);
+            }
+        }
         (std::mem::take(&mut self.list), std::mem::take(&mut self.functions))
     }
 
@@ -128,6 +138,7 @@ impl Accesses {
 
         self.list.append(&mut inner.list);
         self.functions.append(&mut inner.functions);
+        self.of_outputs.append(&mut inner.of_outputs);
         self.security_quals.append(&mut inner.security_quals);
     }
 }

@@ -47,6 +47,7 @@ mod system;
 mod trigger;
 mod types_of;
 mod unknown_type;
+mod unread_outputs;
 mod user_ordering;
 mod uses;
 mod variables;

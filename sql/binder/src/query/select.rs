@@ -17,9 +17,11 @@ use crate::make::{ascending, sorted};
 use crate::scope::Scope;
 use grammar::ast::{self, Spanned};
 use plan::OutputColumn;
+use plan::expr::equal::same_expr;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{LogicalPlan, SortKey};
-use types::{SqlError, SqlResult, SqlType, sqlstate};
+use std::mem::take;
+use types::{Oid, SqlError, SqlResult, SqlType, sqlstate};
 
 /// The clauses of a SELECT that compute something from its rows.
 pub(super) struct Clauses {
@@ -57,7 +59,7 @@ impl Binder<'_> {
         outer: &Scope<'_>,
     ) -> SqlResult<BoundQuery> {
         // Only the outputs of this query may stay undecided, not those of the queries inside it.
-        let keep_unknown = std::mem::take(&mut self.keep_unknown);
+        let keep_unknown = take(&mut self.keep_unknown);
         self.check_named_windows(select)?;
         self.levels.push(Level { named_windows: select.named_window.clone(), ..Level::default() });
         let bound = self.select_level(select, order, query, outer, keep_unknown);
@@ -97,7 +99,7 @@ impl Binder<'_> {
 
         // While they were bound, the expressions above have left their aggregates, window functions
         // and sets in the level. They hold only columns with the results.
-        let level = self.levels.last_mut().map(std::mem::take).unwrap_or_default();
+        let level = self.levels.last_mut().map(take).unwrap_or_default();
         if !locks.is_empty()
             && let Some(clause) = query.and_then(|query| query.locks.first())
         {
@@ -151,7 +153,7 @@ impl Binder<'_> {
     ) -> SqlResult<Clauses> {
         // GROUP BY and ORDER BY may name outputs, so the select list is bound before them.
         self.enter(Clause::Select);
-        let outputs = self.select_list(&select.projection, scope, keep_unknown)?;
+        let (outputs, calls) = self.outputs_with_calls(select, scope, keep_unknown)?;
         let named = self.output_columns(&outputs)?;
 
         self.enter(Clause::GroupBy);
@@ -167,7 +169,52 @@ impl Binder<'_> {
         let keys = self.order_keys(order, &outputs, &named, scope)?;
         let distinct_on = self.distinct_on(select, &outputs, &named, &keys, scope)?;
         self.keep_named_windows(select, scope)?;
+
+        // GROUP BY copies the expression of an output, and a sort below set-returning functions moves it.
+        let stays = self.levels.last().is_some_and(|level| level.sets.is_empty())
+            && groups.exprs().iter().all(|group| group.as_column().is_some());
+        for (at, functions) in calls {
+            let is_grouped = groups.exprs().iter().any(|group| same_expr(group, &outputs[at].expr));
+            match stays && !is_grouped {
+                true => self.note_called_for(named[at].0, functions),
+                false => functions.into_iter().for_each(|function| self.note_called(function)),
+            }
+        }
         Ok(Clauses { outputs, named, groups, having, keys, distinct_on })
+    }
+
+    /// The select list, and by place the functions that run for one output alone. These are not noted yet.
+    fn outputs_with_calls(
+        &mut self,
+        select: &ast::Select,
+        scope: &Scope<'_>,
+        keep_unknown: bool,
+    ) -> SqlResult<(Vec<OutputExpr>, Vec<(usize, Vec<Oid>)>)> {
+        // All outputs of a statement are read.
+        if self.view_depth == 0 && self.levels.len() == 1 {
+            return Ok((self.select_list(&select.projection, scope, keep_unknown)?, Vec::new()));
+        }
+
+        // The arguments of these are computed by operators of their own.
+        let hoisted = |binder: &Self| -> usize {
+            let of_level = |own: &Level| own.aggregates.len() + own.windows.len() + own.sets.len();
+            binder.levels.iter().map(of_level).sum()
+        };
+        let (mut outputs, mut calls) = (Vec::new(), Vec::new());
+        for item in &select.projection {
+            let (before, others) = (hoisted(self), take(&mut self.accesses.get_mut().functions));
+            let bound = self.select_list(std::slice::from_ref(item), scope, keep_unknown);
+            let own = std::mem::replace(&mut self.accesses.get_mut().functions, others);
+
+            let (first, bound) = (outputs.len(), bound?);
+            outputs.extend(bound);
+            if hoisted(self) > before {
+                own.into_iter().for_each(|function| self.note_called(function));
+            } else if !own.is_empty() {
+                calls.extend((first..outputs.len()).map(|at| (at, own.clone())));
+            }
+        }
+        Ok((outputs, calls))
     }
 }
 
@@ -223,7 +270,7 @@ impl Binder<'_> {
         level: &mut Level,
         scope: &Scope<'_>,
     ) -> SqlResult<LogicalPlan> {
-        let mut grouping = Grouping::new(self, scope, std::mem::take(&mut clauses.groups));
+        let mut grouping = Grouping::new(self, scope, take(&mut clauses.groups));
         for ((id, _), output) in clauses.named.iter().zip(&mut clauses.outputs) {
             grouping.apply_output(*id, &mut output.expr)?;
         }
@@ -242,8 +289,8 @@ impl Binder<'_> {
             args.iter_mut().try_for_each(|a| grouping.apply(a))?;
         }
 
-        let aggregates = std::mem::take(&mut level.aggregates);
-        grouping.finish(rel, aggregates, std::mem::take(&mut level.groupings))
+        let aggregates = take(&mut level.aggregates);
+        grouping.finish(rel, aggregates, take(&mut level.groupings))
     }
 }
 

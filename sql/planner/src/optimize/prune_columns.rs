@@ -48,34 +48,9 @@ fn take_out_of(rel: &mut LogicalPlan, read: &BTreeSet<ColId>) {
 
         // A subquery without its unread columns may read fewer of the columns below.
         rel.own_exprs_mut(&mut take_out_of_subqueries);
-        let below = read_below(rel, read);
+        let below = rel.read_below(read);
         rel.inputs_mut(&mut |input| take_out_of(input, &below));
     });
-}
-
-/// The columns of its inputs that an operator reads or passes on.
-fn read_below(rel: &LogicalPlan, read: &BTreeSet<ColId>) -> BTreeSet<ColId> {
-    let mut below = match rel {
-        LogicalPlan::Project { .. } | LogicalPlan::Aggregate(_) => BTreeSet::new(),
-        LogicalPlan::Filter { .. }
-        | LogicalPlan::Extend { .. }
-        | LogicalPlan::Barrier { .. }
-        | LogicalPlan::Join { .. }
-        | LogicalPlan::Sort { .. }
-        | LogicalPlan::Limit { .. } => read.clone(),
-        // The others compare rows, or write them.
-        _ => {
-            let mut all = BTreeSet::new();
-            rel.inputs(&mut |input| all.extend(input.columns()));
-            all
-        }
-    };
-
-    rel.own_exprs(&mut |e| e.free_columns(&mut below));
-    if let LogicalPlan::Join { right, lateral: true, .. } = rel {
-        below.extend(right.free_columns());
-    }
-    below
 }
 
 /// Whether a condition finds no second row of a plan, which need not run for its effects either.
