@@ -86,7 +86,7 @@ impl Work {
     ) -> ExecResult<()> {
         let mut seen: FingerMap<Key, ()> = FingerMap::default();
         let (mut count, is_distinct) = (0, found.is_distinct());
-        self.returned.begin(node);
+        self.returned.begin(node, cx);
 
         while let Some(batch) = found.next(cx).await? {
             for at in 0..batch.rows {
@@ -127,6 +127,9 @@ impl Work {
                 if self.delete(plan, (key, previous), cx).await? {
                     count += 1;
                     self.returned.push(batch.values(at));
+                }
+                if self.returned.is_pending() {
+                    Box::pin(self.returned.compute(cx)).await?;
                 }
             }
             cx.state.pool.recycle(batch);

@@ -35,7 +35,7 @@ impl Step for InsertOp {
             tracing::trace!(target: "statement", "InsertOp::step");
             let outer = begin_statement(plan, cx).await?;
             spilling::track_upsert(node, cx);
-            self.writer.output.returned.begin(node);
+            self.writer.output.returned.begin(node, cx);
             self.write_input(node, plan, cx).await?;
             end_statement(&mut self.writer, plan, outer, cx).await?;
             self.is_written = true;
@@ -182,6 +182,9 @@ impl InsertOp {
 
             self.make_row(plan, BatchRow { batch: &batch, row }, cx).await?;
             self.writer.write(&to, cx).await?;
+            if self.writer.output.returned.is_pending() {
+                Box::pin(self.writer.output.returned.compute(cx)).await?;
+            }
         }
         cx.state.pool.recycle(batch);
         Ok(())

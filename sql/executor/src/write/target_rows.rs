@@ -90,7 +90,7 @@ impl<'a> TargetRows<'a> {
             merge,
             previous: BTreeMap::new(),
         };
-        if cx.state.plan.row_by_row && !is_merge {
+        if cx.state.plan.row_by_row && (!is_merge || cx.state.is_paced(node.id)) {
             return Ok(rows);
         }
 
@@ -157,7 +157,7 @@ impl<'a> TargetRows<'a> {
             Rest::Nothing => Ok(None),
             Rest::Pulled | Rest::Scanned => {
                 spilling::make_room(cx).await?;
-                let batch = self.input.next(self.node, cx).await?;
+                let batch = self.pull(cx).await?;
                 if let Some(batch) = &batch {
                     lock(from_ref(batch), self.locks, cx).await?;
                 }

@@ -80,7 +80,7 @@ impl UpdateOp {
         let input = (&mut self.input, &mut self.batches);
         let found = TargetRows::new(input, (node, &plan.input), locks, cx).await?;
 
-        self.buffers.returned.begin(node);
+        self.buffers.returned.begin(node, cx);
         let mut work = Work {
             plan,
             trigger_op,
@@ -212,6 +212,9 @@ impl Work<'_> {
                         return Err(
                             Box::pin(with_values(error, &plan.target.table, previous, cx)).await?
                         );
+                    }
+                    if self.buffers.returned.is_computed() {
+                        Box::pin(self.return_row(cx)).await?;
                     }
                 } else if cx.state.plan.awaited.iter().any(Awaited::is_volatile) {
                     // PostgreSQL has computed the new values by then.
@@ -355,6 +358,14 @@ impl Work<'_> {
             Box::pin(self.show_rows(cx)).await?;
         }
         Box::pin(check_shown(target, shown, target.table.oid, cx)).await
+    }
+
+    /// Computes RETURNING, whose functions find the row where it has gone.
+    async fn return_row(&mut self, cx: &mut Cx<'_>) -> ExecResult<()> {
+        if self.has_unseen_rows() {
+            self.show_rows(cx).await?;
+        }
+        self.buffers.returned.compute(cx).await
     }
 
     /// True if rows with new keys or in other partitions have not reached the transaction, and need not wait.

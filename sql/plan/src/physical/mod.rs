@@ -18,7 +18,7 @@ pub use scan::{
 pub use scan_method::{Batching, KeySource, Locking, ScanFeature, ScanMethod};
 pub use write::{
     ConflictNode, DeleteNode, InheritedMerge, InheritedWriteNode, InsertNode, MergeHolder,
-    MergeNode, TargetTriggers, UpdateNode, WriteTarget, names_system_columns,
+    MergeNode, RowReturning, TargetTriggers, UpdateNode, WriteTarget, names_system_columns,
 };
 
 use crate::catalog_view::{HostFunction, Relation};
@@ -26,6 +26,7 @@ use crate::expr::{ColId, Expr};
 use crate::logical::{Frame, FunctionSource, JoinKind, SetOpKind, WindowFunction};
 use crate::statement::{Command, ExplainOptions, OutputColumn};
 use functions::{Aggregate, Volatility};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use types::{SqlError, SqlType};
@@ -58,6 +59,8 @@ pub struct Plan {
     pub writes_aside: bool,
     /// It writes, and calls functions that see for each row what was done to those before it.
     pub row_by_row: bool,
+    /// By the numbers of the writes that compute their RETURNING after each row.
+    pub returning: BTreeMap<usize, Arc<RowReturning>>,
     /// By the numbers of the operators. Empty if nothing in the plan has an effect.
     pub pace: Vec<Pace>,
     /// By the same numbers.

@@ -213,3 +213,12 @@ pub struct MergeHolder {
     /// How its rows look in the named table.
     pub place: PlaceInNamed,
 }
+
+/// The projections that a write has taken over. It has the columns of the last one.
+#[derive(Debug)]
+pub struct RowReturning {
+    /// How many columns a written row has.
+    pub width: usize,
+    /// Each reads the values of the one before.
+    pub projections: Vec<Vec<Expr>>,
+}

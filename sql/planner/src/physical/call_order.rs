@@ -6,8 +6,11 @@
 use super::pace::exprs_of;
 use functions::Volatility;
 use plan::expr::{Callee, Expr, ExprKind};
-use plan::physical::{Awaited, ConflictNode, Op, PhysicalPlan, WriteTarget};
+use plan::physical::{Awaited, ConflictNode, Op, PhysicalPlan, RowReturning, WriteTarget};
 use schema::TriggerTiming;
+use std::collections::BTreeMap;
+use std::mem::take;
+use std::sync::Arc;
 use types::{Datum, Oid};
 
 /// What calls share.
@@ -39,6 +42,7 @@ impl Call {
 /// True if a write of the plan has to finish each row before its input makes the next one.
 pub(super) fn needs_single_rows(root: &PhysicalPlan, awaited: &[Awaited]) -> bool {
     root.descendants().any(|node| {
+        let (node, returning) = below_projections(node);
         let Some(write) = Write::of(node) else { return false };
         if write.input.is_single_row() {
             return false;
@@ -52,11 +56,56 @@ pub(super) fn needs_single_rows(root: &PhysicalPlan, awaited: &[Awaited]) -> boo
             return true;
         }
 
-        // Single rows cost an upsert a round trip each. It does not pay them only to draw its values in another order.
         let updating = calls_in(write.conflict.map_or(Vec::new(), updating_exprs), awaited);
+        let earlier = || before.iter().chain(&own).chain(&updating);
+        let mut after = calls_in(returning, awaited).into_iter();
+        if after.any(|a| write.has_triggers || earlier().any(|b| a.conflicts(b))) {
+            return true;
+        }
+
+        // Single rows cost an upsert a round trip each. It does not pay them only to draw its values in another order.
         let mut updating = updating.iter().filter(|call| call.subject != Subject::Settings);
         updating.any(|a| before.iter().chain(&own).any(|b| a.conflicts(b) && (a.reads || b.reads)))
     })
+}
+
+/// Hands each RETURNING whose calls depend on their moment to its write, in a plan that goes row by row.
+pub(super) fn move_returning(
+    root: &mut PhysicalPlan,
+    awaited: &[Awaited],
+) -> BTreeMap<usize, Arc<RowReturning>> {
+    let (mut moved, mut left) = (BTreeMap::new(), vec![root]);
+    while let Some(node) = left.pop() {
+        let (write, exprs) = below_projections(node);
+        let is_timed = |part: &Expr| match &part.kind {
+            ExprKind::Awaited { at, .. } => awaited[*at].is_volatile(),
+            _ => call_of(part, awaited).is_some(),
+        };
+        if Write::of(write).is_none() || !exprs.iter().any(|expr| expr.any(&is_timed)) {
+            left.extend(node.inputs_mut());
+            continue;
+        }
+
+        let (types, columns) = (take(&mut node.types), take(&mut node.columns));
+        let mut projections = Vec::new();
+        while let Op::Project { input, exprs } = &mut node.op {
+            projections.insert(0, take(exprs));
+            *node = std::mem::replace(input, PhysicalPlan::empty());
+        }
+        moved.insert(node.id, Arc::new(RowReturning { width: node.types.len(), projections }));
+        (node.types, node.columns) = (types, columns);
+    }
+    moved
+}
+
+/// The first operator that is no projection, and the expressions of those above it.
+fn below_projections(mut node: &PhysicalPlan) -> (&PhysicalPlan, Vec<&Expr>) {
+    let mut all = Vec::new();
+    while let Op::Project { input, exprs } = &node.op {
+        all.extend(exprs);
+        node = input;
+    }
+    (node, all)
 }
 
 struct Write<'p> {
@@ -77,7 +126,11 @@ impl<'p> Write<'p> {
                 (&update.target, &update.input, exprs.collect())
             }
             Op::Delete(delete) => (&delete.target, &delete.input, Vec::new()),
-            // MERGE reads its whole join first in any case.
+            Op::Merge(merge) => {
+                let conditions = merge.clauses.iter().flat_map(|when| &when.condition);
+                let actions = merge.clauses.iter().flat_map(|when| when.action.exprs());
+                (&merge.target, &merge.input, conditions.chain(actions).collect())
+            }
             _ => return None,
         };
 
@@ -88,6 +141,10 @@ impl<'p> Write<'p> {
                 write.conflict = write.conflict.or(leaf.conflict.as_ref());
                 write.has_triggers |= has_triggers(&leaf.target);
             }
+        }
+        if let Op::Merge(merge) = &node.op {
+            let mut holders = merge.spread.iter().flat_map(|spread| &spread.holders);
+            write.has_triggers |= holders.any(|own| has_triggers(&own.target));
         }
         Some(write)
     }

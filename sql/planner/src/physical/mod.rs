@@ -145,10 +145,15 @@ fn plan_with(
     // The writes of the statement are known only now that all of it is lowered.
     let alternates = lower.writes > 0 && call_order::needs_single_rows(&root, &lower.awaited);
     let row_by_row = alternates || lower.is_row_by_row();
-    let pace = pace::pace(&root, &lower.awaited, lower.node_count, alternates);
+    let pace = pace::pace(&root, &lower.awaited, lower.node_count, (alternates, row_by_row));
     let may_restart = !lower.is_read_only && row_lock::may_restart(&root, &lower.awaited);
     let hides_writes = row_by_row || lower.reads_while_it_writes();
     let scan_methods = scan_method::choose(&root, &lower.awaited, !wanted.is_empty());
+    let returning = if row_by_row {
+        call_order::move_returning(&mut root, &lower.awaited)
+    } else {
+        BTreeMap::new()
+    };
     let is_shown = bound.explain.is_some()
         || bound.options.as_ref().is_some_and(|own| own.auto_explain.is_some());
     Ok(Plan {
@@ -164,6 +169,7 @@ fn plan_with(
         values_matter,
         hides_writes,
         row_by_row,
+        returning,
         pace,
         scan_methods,
         may_restart,

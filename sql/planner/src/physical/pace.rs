@@ -54,6 +54,8 @@ struct Pacer<'p> {
     nodes: usize,
     /// See [`super::call_order`].
     has_single_row_writes: bool,
+    /// See [`plan::Plan::row_by_row`].
+    row_by_row: bool,
     pace: Vec<Pace>,
     /// The most that a reader asks of each WITH query.
     ctes: BTreeMap<usize, Demand>,
@@ -64,10 +66,16 @@ pub(super) fn pace(
     root: &PhysicalPlan,
     awaited: &[Awaited],
     nodes: usize,
-    has_single_row_writes: bool,
+    (has_single_row_writes, row_by_row): (bool, bool),
 ) -> Vec<Pace> {
-    let mut pacer =
-        Pacer { awaited, nodes, has_single_row_writes, pace: Vec::new(), ctes: BTreeMap::new() };
+    let mut pacer = Pacer {
+        awaited,
+        nodes,
+        has_single_row_writes,
+        row_by_row,
+        pace: Vec::new(),
+        ctes: BTreeMap::new(),
+    };
 
     // A subquery stands behind those inside it, so all readers of a WITH query are seen before it.
     for awaited in awaited {
@@ -162,6 +170,15 @@ impl Pacer<'_> {
                 Demand { calls: Pace::Rows, ..all }
             }
 
+            // Without calls in its join, MERGE locks all rows together.
+            Op::Merge(merge) if self.row_by_row => {
+                let has_effect = self.visit(&merge.input, Demand { calls: Pace::Rows, ..all });
+                if has_effect || self.reads_shared(&merge.input) {
+                    self.mark(&merge.input, Pace::Rows);
+                }
+                return has_effect;
+            }
+
             // These read all rows before they give one.
             Op::Aggregate(plan) if plan.presorted.is_empty() => all,
             Op::Window { is_sorted: false, presorted, .. } if presorted.is_empty() => all,
@@ -179,6 +196,12 @@ impl Pacer<'_> {
             has_effect |= self.visit(input, below);
         }
         has_effect
+    }
+
+    /// Whether a plan reads a setting or a WITH query, whose calls are seen later.
+    fn reads_shared(&self, node: &PhysicalPlan) -> bool {
+        node.descendants()
+            .any(|own| matches!(own.op, Op::CteScan { .. }) || self.calls_of(own).readers > 0)
     }
 
     fn mark(&mut self, node: &PhysicalPlan, pace: Pace) {

@@ -108,6 +108,7 @@ fn bare_plan(root: PhysicalPlan, node_count: usize) -> Plan {
         hides_writes: false,
         writes_aside: false,
         row_by_row: false,
+        returning: Default::default(),
         pace: Vec::new(),
         scan_methods: Vec::new(),
         may_restart: false,

@@ -54,7 +54,7 @@ impl MergeOp {
     ) -> ExecResult<()> {
         let mut writer = MergeWriter::new(plan);
         writer.begin(cx).await?;
-        self.returned.begin(node);
+        self.returned.begin(node, cx);
 
         let locks = Locks { strength: writer.lock_strength(), row_key: plan.row_key };
         let mut known = VecDeque::new();
@@ -72,6 +72,9 @@ impl MergeOp {
                     (&plan.clauses[clause].action, matched_row(plan, &held, &found, &here));
                 if let Some(outcome) = writer.apply(action, matched, &here, cx).await? {
                     self.returned.push(outcome.chain(batch.values(row)));
+                }
+                if self.returned.is_pending() {
+                    Box::pin(self.returned.compute(cx)).await?;
                 }
                 if self.returned.is_full() {
                     self.returned.store(node, cx).await?;
