@@ -27,6 +27,9 @@ pub(crate) async fn prepare_write(
     planned: &CachedPlan,
 ) -> SqlResult<()> {
     shared.check_read_at()?;
+    if planned.is_write() {
+        refuse_beside(transaction)?;
+    }
     if let Some(shadow) = &shared.shadow {
         shadow.check_plan(planned.is_write(), planned.has_locks())?;
     }
@@ -228,6 +231,13 @@ pub async fn pin_table(
     Ok(())
 }
 
+/// The condition of a domain that needs a table has to wait: see [`super::domain_condition`].
+fn refuse_beside(transaction: &mut Transaction) -> SqlResult<()> {
+    let Some(wants_tables) = &mut transaction.wants_tables else { return Ok(()) };
+    *wants_tables = true;
+    Err(SqlError::not_supported("this transaction uses no tables"))
+}
+
 /// A transaction is about to read a table, or to lock rows of it. Only the latter keeps DDL out.
 pub async fn pin_to_read(
     shared: &Arc<SessionState>,
@@ -235,10 +245,7 @@ pub async fn pin_to_read(
     table: Oid,
     lock: TableLock,
 ) -> SqlResult<()> {
-    if let Some(wants_tables) = &mut transaction.wants_tables {
-        *wants_tables = true;
-        return Err(SqlError::not_supported("this transaction reads no tables"));
-    }
+    refuse_beside(transaction)?;
     let is_own = transaction.changes.has_created(table);
 
     // No other session can lock a table that this one has made or locked, and none can change the past.
