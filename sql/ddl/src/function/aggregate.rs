@@ -94,8 +94,12 @@ impl Ddl<'_> {
             None => self.operator_named(&name, (ty, ty))?.oid,
         };
 
-        let active = self.shared.engine.client().active_version();
-        Ok(if active >= base::Version::SORT_OPERATORS { oid } else { 0 })
+        if self.shared.engine.client().active_version() >= base::Version::SORT_OPERATORS {
+            return Ok(oid);
+        }
+        let message = "SORTOP is not kept before the cluster's upgrade is complete";
+        self.warn(sqlstate::WARNING, message.to_owned());
+        Ok(0)
     }
 
     /// The options of the statement. Warnings about unknown ones come before any error.
