@@ -133,6 +133,8 @@ impl Version {
     pub const FOREIGN_DATA: Version = Version(9);
     /// An aggregate keeps its SORTOP.
     pub const SORT_OPERATORS: Version = Version(9);
+    /// Bindings keep the types of literals with COLLATE, and the signatures of replaced functions.
+    pub const LATER_BINDINGS: Version = Version(9);
     /// A restored subscription waits for its tables.
     pub const AWAITED_REFRESH: Version = Version(9);
 

@@ -41,6 +41,13 @@ impl Binder<'_> {
                 args.insert(0, value);
                 Ok(function_call(&COLLATED, args, ty))
             }
+            ExprKind::Column(id, _) if let Some((arg, collation)) = self.collate_parts(id) => {
+                let value = self.coerce_unknown(arg, to, context)?;
+                if value.ty.oid != oid::UNKNOWN && !is_collatable(value.ty) {
+                    return Ok(value);
+                }
+                Ok(self.recorded_collate(value, collation))
+            }
             // Casts of columns of undecided type (a subquery's 'literal') go through text.
             _ if to.oid == oid::UNKNOWN || is_polymorphic(to.oid) => Ok(expr),
             kind => Ok(cast_expr(Expr::new(kind, SqlType::TEXT), to, true)),

@@ -90,6 +90,10 @@ pub trait CatalogView: Send + Sync {
     fn stores_bindings(&self) -> bool {
         true
     }
+    /// Whether these may have the kinds of cluster version 9.
+    fn stores_later_bindings(&self) -> bool {
+        true
+    }
     /// The collation that COLLATE gives a domain.
     fn domain_collation(&self, _ty: Oid) -> Option<Oid> {
         None
@@ -343,6 +347,23 @@ impl States {
 }
 
 impl HostFunction {
+    /// With VARIADIC, a call gives single values where the declaration has an array.
+    pub fn set_variadic(&mut self, variadic: bool) {
+        use types::oid::{ANYARRAY, ANYCOMPATIBLE, ANYCOMPATIBLEARRAY, ANYELEMENT};
+        if std::mem::replace(&mut self.variadic, variadic) != variadic
+            && let Some(last) = self.args.last_mut()
+        {
+            *last = match (variadic, *last) {
+                (true, ANYARRAY) => ANYELEMENT,
+                (true, ANYCOMPATIBLEARRAY) => ANYCOMPATIBLE,
+                (true, array) => types::element_of(array).unwrap_or(array),
+                (false, ANYELEMENT) => ANYARRAY,
+                (false, ANYCOMPATIBLE) => ANYCOMPATIBLEARRAY,
+                (false, single) => types::array_of(single).unwrap_or(single),
+            };
+        }
+    }
+
     /// A strict, volatile function that the session itself answers with one value.
     pub fn new(schema: &str, name: &str, args: &[Oid], returns: SqlType) -> HostFunction {
         HostFunction {

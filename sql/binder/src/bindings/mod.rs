@@ -8,7 +8,7 @@ pub use rows::literal_bindings;
 use crate::Binder;
 use crate::scope::{Item, Scope};
 use grammar::{Binding, Bindings};
-use plan::catalog_view::{UserCast, UserOperator};
+use plan::catalog_view::{HostFunction, UserCast, UserOperator};
 use plan::expr::Expr;
 use schema::Table;
 use std::sync::Arc;
@@ -86,6 +86,25 @@ impl Binder<'_> {
             _ => None,
         });
         Some(operators.collect())
+    }
+
+    /// The function that a reference means, with the signature that the text was written for.
+    pub(crate) fn bound_function(&self, oid: Oid) -> Option<Arc<HostFunction>> {
+        let mut found = self.context.catalog.function(oid)?;
+        for binding in self.each_binding() {
+            match binding {
+                Binding::ResultName { function, name } if *function == oid => {
+                    Arc::make_mut(&mut found).result_name =
+                        Some(name.clone()).filter(|name| !name.is_empty());
+                }
+                Binding::Variadic { function, is_variadic } if *function == oid => {
+                    Arc::make_mut(&mut found).set_variadic(*is_variadic);
+                }
+                _ => continue,
+            }
+            self.note_binding(|| binding.clone());
+        }
+        Some(found)
     }
 
     /// Whether the comparison operators of an extension's type are visible.

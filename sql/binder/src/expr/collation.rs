@@ -10,8 +10,9 @@ use crate::notes::Meaning;
 use crate::scope::Scope;
 use crate::syntax::folded_parts;
 use functions::{COLLATED, quote_identifier};
+use grammar::Binding;
 use grammar::ast::{self, Spanned};
-use plan::expr::Expr;
+use plan::expr::{ColId, Expr};
 use schema::descriptor::Collation;
 use std::sync::Arc;
 use types::{SqlResult, SqlType, oid};
@@ -30,21 +31,47 @@ impl Binder<'_> {
         }
         let collation = self.collation_named(name)?;
 
-        // As without COLLATE, the place of a literal gives it its type. In definitions it has always been `text`, and
-        // stored rows and index entries may rest on that.
-        let is_definition = self.bindings.is_some() || self.has_legacy_resolution();
-        let stays_open = !is_definition && self.follows_session_zone();
+        let stays_open = arg.ty.oid == oid::UNKNOWN && self.leaves_literal_open();
         let arg = if stays_open { arg } else { self.decided(arg)? };
 
-        // The printer has to know the collation.
         if self.is_recording() {
-            // The same value under another collation is another expression.
-            let marked = crate::deparse::record::labelled(collation.oid.to_string(), arg.clone());
-            return Ok(self.formed(marked, || Form::Collate(arg, collation)));
+            return Ok(self.recorded_collate(arg, collation));
         }
         self.has_collations.set(true);
         let ty = arg.ty;
         Ok(function_call(&COLLATED, vec![arg, oid_constant(collation.oid)], ty))
+    }
+
+    /// The printer has to know the collation.
+    pub(crate) fn recorded_collate(&mut self, arg: Expr, collation: Arc<Collation>) -> Expr {
+        // The same value under another collation is another expression.
+        let marked = crate::deparse::record::labelled(collation.oid.to_string(), arg.clone());
+        self.formed(marked, || Form::Collate(arg, collation))
+    }
+
+    /// The inverse of [`Self::recorded_collate`].
+    pub(crate) fn collate_parts(&self, column: ColId) -> Option<(Expr, Arc<Collation>)> {
+        match self.recorder.as_ref()?.written.forms.get(&column)? {
+            Form::Collate(arg, collation) => Some((arg.clone(), collation.clone())),
+            _ => None,
+        }
+    }
+
+    /// As without COLLATE, the place of a literal gives it its type. In older definitions and in the quoted bodies of
+    /// IMMUTABLE functions it is `text`, since stored rows and index entries may rest on that.
+    fn leaves_literal_open(&self) -> bool {
+        let is_new_definition = self.notes.is_some()
+            || self.parameters.is_none() && (self.is_kept() || self.checks_immutability);
+        let is_open = match &self.bindings {
+            Some(bindings) => bindings.iter().any(|own| *own == Binding::OpenLiterals),
+            None if self.has_legacy_resolution() => false,
+            None if is_new_definition => self.context.catalog.stores_later_bindings(),
+            None => self.follows_session_zone(),
+        };
+        if is_open {
+            self.note_binding(|| Binding::OpenLiterals);
+        }
+        is_open
     }
 
     /// The collation that COLLATE gives values of a type.

@@ -349,8 +349,7 @@ impl Binder<'_> {
         // A stored text names a function by its OID.
         if let Some(oid) = name.oid {
             let builtin = functions::function_by_oid(oid).map(built_in);
-            let found =
-                builtin.or_else(|| self.context.catalog.function(oid).map(AnyFunction::Host));
+            let found = builtin.or_else(|| self.bound_function(oid).map(AnyFunction::Host));
             return found.into_iter().collect();
         }
         let mut host = self.host_functions_named(name);
@@ -403,7 +402,7 @@ impl Binder<'_> {
     /// The same, or the one whose OID a stored text has in the name.
     pub(crate) fn host_functions_meant(&self, name: &CallName) -> Vec<Arc<HostFunction>> {
         match name.oid {
-            Some(oid) => self.context.catalog.function(oid).into_iter().collect(),
+            Some(oid) => self.bound_function(oid).into_iter().collect(),
             None => self.host_functions_named(name),
         }
     }

@@ -176,6 +176,11 @@ fn as_view(condition: &Condition) -> View {
 // Where a text names a field, and where it has constants.
 
 impl Text<'_> {
+    /// False for an expression, which has no FROM.
+    pub(crate) fn is_query(&self) -> bool {
+        matches!(self.over, NameScope::Query(_) | NameScope::Rule { .. } | NameScope::Body(_))
+    }
+
     /// Whether the text reads the field, by its name or as one of all fields.
     pub(super) fn reads(&self, view: &StatementContext, field: FieldOf<'_>) -> bool {
         if let Some(bindings) = grammar::Bindings::of(self.text) {

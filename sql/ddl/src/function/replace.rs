@@ -5,6 +5,8 @@ use crate::Ddl;
 use crate::data_type::texts::{texts_of, users_of};
 use binder::kept_places::Places;
 use catalog::{Descriptor, Function, FunctionKind, Oid, ParameterMode};
+use grammar::{Binding, Bindings, with_bindings};
+use plan::CatalogView;
 use sql::deparse::routine::Routine;
 use sql::depend::{Address, FUNCTION};
 use sql::resolve::statement_context::StatementContext;
@@ -13,13 +15,23 @@ use types::{SqlError, SqlResult, oid, sqlstate};
 
 impl Ddl<'_> {
     pub(super) async fn replace_function(&mut self, mut new: Function) -> SqlResult<()> {
+        // Transactions that have made something depend on the old signature end first.
+        let seen = self.view().catalog.object(new.oid).cloned();
+        if matches!(&seen, Some(Descriptor::Function(seen)) if !former_signature(seen, &new).is_empty())
+            && self.is_shared(new.oid)
+        {
+            self.view().need_owner(new.oid)?;
+            self.fence_dropped(&[new.oid]).await?;
+        }
+
         let old = self.lock(new.oid).await?;
         let Descriptor::Function(known) = &old else {
             return Err(SqlError::internal("not a function"));
         };
         self.view().need_owner(known.oid)?;
         check_replacement(&self.view(), known, &new)?;
-        check_variadic(&self.view(), known, &new)?;
+        let unbound = self.bind_users(known, &new).await?;
+        check_variadic(&unbound, known, &new)?;
 
         self.keep_membership(&old, &mut new.header)?;
 
@@ -28,21 +40,44 @@ impl Ddl<'_> {
         new.comment.clone_from(&known.comment);
         new.acl.clone_from(&known.acl);
 
-        let old = self.rename_result(&old, known, &new).await?;
+        let old = self.rename_result(&old, known, &new, unbound).await?;
         self.replace(&old, Descriptor::Function(Arc::new(new))).await
     }
 
-    /// Stored queries find the column of a call in FROM by its name, so another name must not change what they mean.
+    /// Lets the texts that call a function keep its old signature. Answers the users that cannot.
+    async fn bind_users(&mut self, old: &Function, new: &Function) -> SqlResult<Vec<Descriptor>> {
+        let (former, view) = (former_signature(old, new), self.view());
+        if former.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        let mut unbound = Vec::new();
+        for user in other_users(&view, old) {
+            match with_signature(&user, old.oid, &former).filter(|_| view.stores_later_bindings()) {
+                None => unbound.push(user),
+                Some(bound) if bound == user => {}
+                Some(_) => {
+                    let locked = self.lock(user.oid()).await?;
+                    match with_signature(&locked, old.oid, &former) {
+                        Some(bound) => _ = self.write_over(&locked, bound).await?,
+                        None => unbound.push(locked),
+                    }
+                }
+            }
+        }
+        Ok(unbound)
+    }
+
+    /// Other stored queries find the column of a call in FROM by its name, so another name must not change what they mean.
     /// Answers the function as the catalog has it then.
     async fn rename_result(
         &mut self,
         old: &Descriptor,
         known: &Function,
         new: &Function,
+        mut users: Vec<Descriptor>,
     ) -> SqlResult<Descriptor> {
-        let is_renamed = columns(known) != columns(new);
-        let mut users = if is_renamed { other_users(&self.view(), known) } else { Vec::new() };
-        if users.is_empty() {
+        if users.is_empty() || columns(known) == columns(new) {
             return Ok(old.clone());
         }
         let before: Vec<_> = users.iter_mut().map(|user| meanings(&self.view(), user)).collect();
@@ -59,6 +94,57 @@ impl Ddl<'_> {
         }
         Ok(renamed)
     }
+}
+
+/// What a call was bound to, as far as the new function differs in it.
+fn former_signature(old: &Function, new: &Function) -> Vec<Binding> {
+    let (function, mut out) = (old.oid, Vec::new());
+    if columns(old) != columns(new) && old.returns != oid::RECORD {
+        let name = old.outputs().next().map(|only| only.name.clone()).unwrap_or_default();
+        out.push(Binding::ResultName { function, name });
+    }
+    if is_variadic(old) != is_variadic(new) {
+        out.push(Binding::Variadic { function, is_variadic: is_variadic(old) });
+    }
+    out
+}
+
+/// An object whose calls of a function have these bindings. `None` if one has no place for them.
+fn with_signature(object: &Descriptor, function: Oid, former: &[Binding]) -> Option<Descriptor> {
+    match object {
+        Descriptor::Table(_) | Descriptor::View(_) | Descriptor::Type(_) => {}
+        Descriptor::Function(own) if own.kind != FunctionKind::Aggregate => {}
+        _ => return None,
+    }
+
+    let mut object = object.clone();
+    for own in texts_of(&mut object) {
+        if !grammar::References::of(own.text).functions.contains(&function) {
+            continue;
+        }
+        let (text, bindings) = Bindings::split(own.text);
+        let mut bindings = bindings?;
+
+        // A text that has outlived an earlier change keeps the signature that it was written for.
+        for binding in former {
+            let is_known = bindings.iter().any(|known| match (known, binding) {
+                (Binding::ResultName { function: of, .. }, Binding::ResultName { .. })
+                | (Binding::Variadic { function: of, .. }, Binding::Variadic { .. }) => {
+                    *of == function
+                }
+                _ => false,
+            });
+            if !is_known && (own.is_query() || matches!(binding, Binding::Variadic { .. })) {
+                bindings.add(binding.clone());
+            }
+        }
+        *own.text = with_bindings(text.to_owned(), Some(&bindings));
+    }
+    Some(object)
+}
+
+fn is_variadic(function: &Function) -> bool {
+    function.inputs().any(|input| input.mode == ParameterMode::Variadic)
 }
 
 /// The objects that depend on a function.
@@ -81,11 +167,10 @@ fn joins_by_names(object: &mut Descriptor, function: &Function) -> bool {
     })
 }
 
-/// A stored call does not say whether its last arguments are to be packed into an array.
-fn check_variadic(view: &StatementContext, old: &Function, new: &Function) -> SqlResult<()> {
-    let packs = |own: &Function| own.inputs().any(|input| input.mode == ParameterMode::Variadic);
-    if packs(old) != packs(new)
-        && let Some(user) = other_users(view, old).first()
+/// A call without bindings does not say whether its last arguments are to be packed into an array.
+fn check_variadic(unbound: &[Descriptor], old: &Function, new: &Function) -> SqlResult<()> {
+    if is_variadic(old) != is_variadic(new)
+        && let Some(user) = unbound.first()
     {
         return Err(relied_on("VARIADIC", old, user));
     }

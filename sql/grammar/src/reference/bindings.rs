@@ -40,6 +40,12 @@ pub enum Binding {
     Routine { name: String },
     /// It calls functions whose answers have changed, and means those of PostgreSQL 18.
     Postgres18,
+    /// Its literals with COLLATE have the types of their places. Without this they are `text`.
+    OpenLiterals,
+    /// A function has been replaced by one with another name for its only result column. Empty for no name.
+    ResultName { function: Oid, name: String },
+    /// A function has been replaced by one with or without VARIADIC.
+    Variadic { function: Oid, is_variadic: bool },
 }
 
 /// Those of one text.
@@ -131,12 +137,14 @@ impl Bindings {
             match &mut binding {
                 Binding::Operator { oid, .. }
                 | Binding::Object { oid, .. }
+                | Binding::ResultName { function: oid, .. }
+                | Binding::Variadic { function: oid, .. }
                 | Binding::AsText { ty: oid, .. }
                 | Binding::Field { ty: oid, .. } => *oid = number(*oid),
                 Binding::Cast { source, target, function, .. } => {
                     [source, target, function].into_iter().for_each(|oid| *oid = number(*oid));
                 }
-                Binding::Routine { .. } | Binding::Postgres18 => {}
+                Binding::Routine { .. } | Binding::Postgres18 | Binding::OpenLiterals => {}
             }
             binding
         };
@@ -174,6 +182,9 @@ impl Binding {
             }
             ("object", &[reg_type, oid]) => Binding::Object { name, reg_type, oid },
             ("postgres", [18]) => Binding::Postgres18,
+            ("literals", []) => Binding::OpenLiterals,
+            ("result", &[function]) => Binding::ResultName { function, name },
+            ("variadic", &[function, is]) => Binding::Variadic { function, is_variadic: is != 0 },
             ("routine", []) => Binding::Routine { name },
             _ => return None,
         })
@@ -197,6 +208,13 @@ impl fmt::Display for Binding {
                 write!(f, "object:{}:{reg_type}:{oid}", escape(name))
             }
             Binding::Postgres18 => f.write_str("postgres::18"),
+            Binding::OpenLiterals => f.write_str("literals:"),
+            Binding::ResultName { function, name } => {
+                write!(f, "result:{}:{function}", escape(name))
+            }
+            Binding::Variadic { function, is_variadic } => {
+                write!(f, "variadic::{function}:{}", u8::from(*is_variadic))
+            }
             Binding::Routine { name } => write!(f, "routine:{}", escape(name)),
         }
     }
@@ -237,7 +255,7 @@ fn unescape(escaped: &str) -> Option<String> {
 mod tests {
     use super::*;
 
-    const STORED: &str = "a + 1\n{'bound operator:s:20 text::21 cast:i:22:23:24 field:a%27%20é:25:2:1 object:k:0:26 routine:f postgres::18'}";
+    const STORED: &str = "a + 1\n{'bound operator:s:20 text::21 cast:i:22:23:24 field:a%27%20é:25:2:1 object:k:0:26 routine:f postgres::18 literals: result:r:27 variadic::28:1'}";
 
     #[test]
     fn the_stored_form_stays() {
@@ -250,7 +268,7 @@ mod tests {
 
     #[test]
     fn copies_renumber_objects_but_not_fields() {
-        let copy = "a + 1\n{'bound operator:s:30 text::31 cast:i:32:33:34 field:a%27%20é:35:2:1 object:k:0:36 routine:f postgres::18'}";
+        let copy = "a + 1\n{'bound operator:s:30 text::31 cast:i:32:33:34 field:a%27%20é:35:2:1 object:k:0:36 routine:f postgres::18 literals: result:r:37 variadic::38:1'}";
         assert_eq!(crate::with_oids(STORED, |oid| oid + 10), copy);
     }
 

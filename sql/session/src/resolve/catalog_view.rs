@@ -101,6 +101,10 @@ impl CatalogView for StatementContext {
         self.shared.engine.client().active_version() >= base::Version::BOUND_DEFINITIONS
     }
 
+    fn stores_later_bindings(&self) -> bool {
+        self.shared.engine.client().active_version() >= base::Version::LATER_BINDINGS
+    }
+
     fn domain_collation(&self, ty: Oid) -> Option<Oid> {
         self.collation_of_domain(ty)
     }

@@ -51,13 +51,8 @@ pub(crate) fn host_function(view: &StatementContext, function: &Function) -> Hos
         names = function.parameters.iter().map(|p| p.name.clone()).collect();
     }
 
-    // A call gives single values where the declaration has an array.
-    if let (true, Some(last)) = (variadic, args.last_mut()) {
-        *last = single(*last);
-    }
-    HostFunction {
+    let mut host = HostFunction {
         oid: function.oid,
-        variadic,
         names,
         defaults: function.inputs().filter_map(|p| p.default.clone()).collect(),
         strict: function.is_strict,
@@ -67,7 +62,9 @@ pub(crate) fn host_function(view: &StatementContext, function: &Function) -> Hos
         result_name: only_output(function),
         code: Some(Arc::new(code_of(view, function, written))),
         ..HostFunction::new(schema, &function.name, &args, SqlType::new(function.returns))
-    }
+    };
+    host.set_variadic(variadic);
+    host
 }
 
 /// The parameters in the SET clauses of a function, with their values.
@@ -147,16 +144,6 @@ fn moving_states(parts: &catalog::MovingAggregate) -> States {
         is_last_strict: parts.is_last_strict,
         has_inverse: true,
         moving: None,
-    }
-}
-
-/// The type of one value of a variadic parameter.
-fn single(array: Oid) -> Oid {
-    match array {
-        oid::ANY => oid::ANY,
-        oid::ANYARRAY => oid::ANYELEMENT,
-        oid::ANYCOMPATIBLEARRAY => oid::ANYCOMPATIBLE,
-        array => types::element_of(array).unwrap_or(array),
     }
 }
 
