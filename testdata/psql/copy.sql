@@ -124,6 +124,8 @@ SELECT a, to_json(b) FROM ends ORDER BY a;
 \copy ends from program 'printf "1,x\n2,\377\n"' csv
 \copy ends from program 'printf "1,x\r2,\201\r"' (format csv, encoding 'windows-1252')
 \copy ends (a) from program 'printf "PGCOPY\n\377\r\n\0\0\0\0\0\0\0\0\0\0\1\0\0\0\5abcde"' binary
+\copy ends (a) from program 'printf "PGCOPY\n\377\r\n\0\0\0\0\0\0\0\0\0\0\1\0\0\0\4\0\0\0\77\377\377more"' binary
+SELECT count(*) AS behind_the_trailer FROM ends WHERE a = 63;
 CREATE TABLE keyed (id int PRIMARY KEY, u int UNIQUE);
 CREATE TABLE checked (id int PRIMARY KEY CHECK (id > 0));
 INSERT INTO keyed VALUES (1, 1);
