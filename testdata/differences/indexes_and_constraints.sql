@@ -73,7 +73,7 @@ CREATE TABLE t (p pair UNIQUE);
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
--- | a condition of a domain whose function reads tables | is checked when the value is made | is checked before the statement ends or calls a volatile routine, so it may see the statement's own rows. A violation is an error also in `pg_input_is_valid` and under ON_ERROR |
+-- | a condition of a domain whose function reads or writes tables | is checked when the value is made | is checked once for equal values, before the statement ends or calls a volatile routine, so it may see the statement's own rows. A violation is an error also in `pg_input_is_valid` and under ON_ERROR |
 CREATE TABLE taken (n int); CREATE FUNCTION is_free(int) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN RETURN NOT EXISTS (SELECT FROM taken WHERE n = $1); END $$;
 CREATE DOMAIN free AS int CHECK (is_free(VALUE));
 INSERT INTO taken VALUES (1::free);

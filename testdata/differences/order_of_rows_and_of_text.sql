@@ -138,13 +138,11 @@ CREATE TABLE t (c regclass) PARTITION BY HASH (c);
 --   ShardDB:    ERROR:  42704
 CREATE TABLE u (c regclass) PARTITION BY HASH ((c::oid));
 
--- | a literal with COLLATE in a view, a policy, a table's expression or an IMMUTABLE function | takes the type of its place | is `text`, so `citext` and `char(n)` beside it compare as `text`; write `'A'::citext COLLATE "C"` |
-CREATE VIEW padded AS SELECT 'a'::char(2) = 'a ' COLLATE "C";
-SELECT * FROM padded;
---   PostgreSQL: t
---   ShardDB:    f
+-- | a literal with COLLATE in the quoted body of an IMMUTABLE function, or in a definition from before cluster version 9 | takes the type of its place | is `text`, so `citext` and `char(n)` beside it compare as `text`; write `'A'::citext COLLATE "C"` |
+CREATE FUNCTION padded() RETURNS bool IMMUTABLE LANGUAGE sql AS $$ SELECT 'a'::char(2) = 'a ' COLLATE "C" $$;
+SELECT padded();
 
--- | `xid8` values from 2^63 on, which no transaction has | sort last | sort first in indexes and ORDER BY, so an index misses rows for such a bound |
+-- | `xid8` values from 2^63 on, which no transaction has | sort last | sort first in ORDER BY. Comparisons are right |
 SELECT x FROM unnest('{1,18446744073709551615}'::xid8[]) x ORDER BY x LIMIT 1;
 --   PostgreSQL: 1
 --   ShardDB:    18446744073709551615

@@ -74,14 +74,6 @@ INSERT INTO t VALUES (1), (2) ON CONFLICT (id) DO UPDATE SET version = DEFAULT R
 --   ShardDB:    5
 --   ShardDB:    6
 
--- | volatile functions in the source of a MERGE | alternate with its actions | run for all rows before the first action |
-CREATE TABLE t (id serial, previous bigint);
-INSERT INTO t DEFAULT VALUES;
-MERGE INTO t USING (SELECT lastval() AS n FROM generate_series(1, 2)) s ON false WHEN NOT MATCHED THEN INSERT (previous) VALUES (n);
-SELECT max(previous) FROM t;
---   PostgreSQL: 2
---   ShardDB:    1
-
 -- | `set_config` in the WHERE of an UPDATE whose SET reads that setting | alternates with the assignments | runs for a batch of rows first |
 CREATE TABLE t (id int PRIMARY KEY, seen text);
 INSERT INTO t VALUES (1), (2);
@@ -90,17 +82,6 @@ UPDATE t SET seen = current_setting('app.n') WHERE set_config('app.n', id::text,
 --   PostgreSQL: 2
 --   ShardDB:    2
 --   ShardDB:    2
-
--- | volatile functions in RETURNING | run after each row is written | run as often, after all rows are written |
-CREATE TABLE t (a int);
-CREATE FUNCTION written() RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN RETURN (SELECT count(*) FROM t); END $$;
-INSERT INTO t VALUES (1), (2), (3) RETURNING written();
---   PostgreSQL: 1
---   PostgreSQL: 2
---   PostgreSQL: 3
---   ShardDB:    3
---   ShardDB:    3
---   ShardDB:    3
 
 -- | SERIALIZABLE | SSI | timestamp cache and read refresh at COMMIT; 40001 for the same histories or more, and at COMMIT where PostgreSQL may fail an earlier statement |
 -- Not shown: it needs several sessions.
@@ -125,6 +106,9 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Not shown: it needs several sessions.
 
 -- | ALTER DOMAIN or ALTER TYPE, and an open transaction that has added a column of the type | does not wait, and misses that column | waits if it validates values or changes the type of a field, and finds the column |
+-- Not shown: it needs several sessions.
+
+-- | an enum's label that gets the former name of another, or a function that gets another result name or VARIADIC, and an open transaction that has made a definition with it | does not wait | waits, so that the definition keeps its meaning |
 -- Not shown: it needs several sessions.
 
 -- | a write to a partition by its own name | locks the parent too, the first time in a session | never does, so a later write through the parent may deadlock with DDL on it |
