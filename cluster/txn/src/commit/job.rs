@@ -175,7 +175,9 @@ impl CommitJob {
 
     /// Tries commit timestamps until one is accepted.
     async fn attempts(&mut self) -> KvResult<Timestamp> {
-        if super::cleanup::is_resolved_by_span(&self.core, self.writes.len()) {
+        if super::cleanup::is_resolved_by_span(&self.core, self.writes.len())
+            && !self.expects_one_phase()
+        {
             let first = |index: &Key| self.writes.partition_point(|write| write.key < *index);
             let is_written = |index: &Key| {
                 self.writes.get(first(index)).is_some_and(|write| write.key.starts_with(index))
@@ -293,6 +295,14 @@ impl CommitJob {
             backoff.recut(&self.core.env).await?;
         }
         self.two_phase(ts, true).await
+    }
+
+    /// True if it will write no intents, as far as the router knows.
+    fn expects_one_phase(&self) -> bool {
+        let route = self.core.router.cached(&self.writes[0].key);
+        !self.has_intents
+            && self.fits_one_command()
+            && route.is_some_and(|route| self.lies_in(&route.descriptor))
     }
 
     /// True if the range holds all its keys, and its ticket.
