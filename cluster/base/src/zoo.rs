@@ -208,6 +208,10 @@ pub enum Bug {
     RetakenLockIgnoresMarks,
     /// A commit does not ask what has passed an exclusive lock while that was lost.
     GapOfLockIgnored,
+    /// Only the leader that has evaluated a key check knows of it.
+    KeyChecksNotReplicated,
+    /// A restarted replica takes its trace of key checks for complete.
+    MissedKeyChecksIgnored,
     /// The list of locks lacks those that have become intents.
     IntentsNotListed,
     /// An exclusive lock does not wait for a foreign key check that is being replicated.

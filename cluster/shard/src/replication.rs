@@ -82,6 +82,9 @@ pub trait ReplicaObserver: Send + Sync {
     fn on_follow(&self, leader: Option<ReplicaDescriptor>);
     /// A command has been applied (on leaders and followers).
     fn on_apply(&self, command: &Command);
+    /// The state holds commands up to this timestamp that were not reported: it has come from the disk, a snapshot or
+    /// another range.
+    fn on_gap(&self, _max_ts: Timestamp) {}
     /// The files of the load at this timestamp, if this replica has written them before it proposed it.
     fn take_files(&self, _ts: Timestamp) -> Option<storage::SortedFiles> {
         None

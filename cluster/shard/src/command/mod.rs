@@ -13,7 +13,7 @@ mod resolution;
 pub use resolution::{ApplyReads, Resolution};
 
 use base::api::lock::GrantedLock;
-use base::codec::Needs;
+use base::codec::{Needs, Since};
 use base::codec::{Blob, from_message, put_message_at};
 use base::{Key, RangeDescriptor, Span, Timestamp};
 use base::{RangeId, Version};
@@ -37,8 +37,19 @@ pub struct Command {
     pub max_ts: Timestamp,
     /// The writes, in order.
     pub effects: Vec<Effect>,
+    /// The trace of its key checks.
+    pub checks: Since<{ Version::RETAKEN_LOCKS.0 }, KeyChecks>,
     /// A change beyond data, if there is one.
     pub trigger: Option<Trigger>,
+}
+
+/// Key checks store nothing under their rows, so each replica notes them ([`crate::replica::checked_keys`]).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct KeyChecks {
+    /// No lock that they may have passed was granted later.
+    pub seen: Timestamp,
+    /// The hashes of their keys.
+    pub slots: Vec<u16>,
 }
 
 /// One write into the range's part of a keyspace.
@@ -92,6 +103,7 @@ impl Command {
         let bytes: usize = self.effects.iter().map(|effect| effect.bytes() + EFFECT_OVERHEAD).sum();
         let mut out = Vec::with_capacity(bytes + COMMAND_OVERHEAD);
         let needed = match self.trigger {
+            _ if !self.checks.0.slots.is_empty() => Version::RETAKEN_LOCKS,
             Some(Trigger::Collect(..)) => Version::DEAD_RUNS,
             Some(Trigger::Resolve { .. } | Trigger::Load(..)) => Version::INTEGRITY,
             _ => Version::FIRST,

@@ -6,10 +6,10 @@
 
 use crate::call::View;
 use crate::command::effects::Effects;
-use crate::command::{Command, Trigger};
+use crate::command::{Command, KeyChecks, Trigger};
 use crate::replica::Replica;
 use crate::replica::check_index::CheckId;
-use base::codec::Blob;
+use base::codec::{Blob, Since};
 use base::{BoxFuture, Clock, Key, KvError, KvResult, SpanSet, Timestamp, TxnId};
 use futures::FutureExt;
 use std::collections::BTreeMap;
@@ -27,6 +27,7 @@ pub(crate) struct Plan {
     /// The highest timestamp among the effects.
     pub(crate) max_ts: Timestamp,
     pub(crate) trigger: Option<Trigger>,
+    pub(crate) key_checks: KeyChecks,
     /// Number of keys that get an intent and had none.
     pub(crate) intents_added: usize,
     /// Number of intents that are removed.
@@ -112,6 +113,7 @@ pub(crate) async fn replicate<L: Send + 'static>(
         term,
         max_ts: plan.max_ts,
         effects: plan.effects.into_list(),
+        checks: Since(plan.key_checks),
         trigger: plan.trigger,
     };
     replica.writes.fetch_add(1, Ordering::Relaxed);

@@ -355,6 +355,7 @@ fn plan(
             Vec::new()
         },
         unlock: call.txn.map_or(Unlock::Nothing, Unlock::All),
+        key_checks: call.replica.trace_of(&request.writes),
         ..Plan::default()
     };
     committed.replace(call, &mut plan);

@@ -234,7 +234,8 @@ fn plan(
     marked: Timestamp,
 ) -> Plan {
     let effects = Effects::with_capacity(fresh.writes.len());
-    let mut plan = Plan { effects, max_ts: marked, ..Plan::default() };
+    let key_checks = call.replica.trace_of(fresh.writes.iter().map(|fresh| fresh.write));
+    let mut plan = Plan { effects, max_ts: marked, key_checks, ..Plan::default() };
     committed.replace_by(call, &mut plan, fresh.is_complete);
 
     let knows_strengths = call.replica.env.peers.active_version() >= Version::INTEGRITY;

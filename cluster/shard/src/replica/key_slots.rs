@@ -14,6 +14,10 @@ impl<const SLOTS: usize> Default for KeySlots<SLOTS> {
 
 impl<const SLOTS: usize> KeySlots<SLOTS> {
     pub(super) fn of(&self, key: &[u8]) -> &AtomicU64 {
-        &self.0[FxBuildHasher.hash_one(key) as usize % SLOTS]
+        self.at(FxBuildHasher.hash_one(key) as usize)
+    }
+
+    pub(super) fn at(&self, hash: usize) -> &AtomicU64 {
+        &self.0[hash % SLOTS]
     }
 }

@@ -117,6 +117,8 @@ pub(crate) struct Replica {
     seen: AtomicU64,
     /// See [`newest`].
     versions_floor: AtomicU64,
+    /// See [`checked_keys`].
+    checks_floor: AtomicU64,
     /// No lock mark is younger. Only a leader knows it.
     newest_lock_mark: AtomicU64,
     /// Each request that changes the members holds a reference.
@@ -168,6 +170,7 @@ impl Replica {
             applied: Mutex::default(),
             seen: AtomicU64::new(0),
             versions_floor: AtomicU64::new(0),
+            checks_floor: AtomicU64::new(0),
             newest_lock_mark: AtomicU64::new(0),
             probes: Probes::default(),
             spans: Mutex::new(spans),

@@ -544,5 +544,5 @@ pub(crate) fn put_command(
         })
         .collect();
     assert_eq!(Keyspace::Data as u8, 1);
-    Command { epoch: descriptor.epoch, term, max_ts: ts, effects, trigger: None }
+    Command { epoch: descriptor.epoch, term, max_ts: ts, effects, ..Command::default() }
 }

@@ -206,6 +206,45 @@ pub(super) async fn each_lock_meets_each_rival(script: Script) -> Verdict {
     Ok(())
 }
 
+/// A child passes a FOR UPDATE at node 1, and the lock's holder commits at node 2. That has restarted between them, or not.
+async fn commit_at_another_leader(script: &Script, restarts: bool) -> Verdict {
+    let (mut slow, mut other) = (script.connect(PROXY).await, script.connect(3).await);
+    other.run(TABLES).await.expect("tables");
+    let mut bystander = script.connect(PROXY).await;
+    for (session, id) in [(&mut slow, 5), (&mut bystander, 6)] {
+        let sql = format!(
+            "BEGIN; SELECT id FROM parent WHERE id = {id} FOR UPDATE; INSERT INTO child VALUES ({id})"
+        );
+        session.run(&sql).await.expect(&sql);
+    }
+    lose_locks(script);
+    other.run("INSERT INTO toy VALUES (5, 5)").await.expect("a child");
+
+    if restarts {
+        // Its restart must not apply the child's entry again.
+        script.sleep(500).await;
+        script.write(1, 1).await;
+        script.sleep(500).await;
+        script.cluster.crash(NodeId(2));
+        script.cluster.restart(NodeId(2));
+        script.sleep(5_000).await;
+    }
+    script.lead(1, 2).await;
+
+    let outcome = slow.run("COMMIT").await.map_err(|error| format!("{error:?}"));
+    require(is_conflict(&outcome), format!("passed: {outcome:?}"))?;
+    let outcome = bystander.run("COMMIT").await;
+    require(restarts || outcome.is_ok(), format!("not passed: {outcome:?}"))
+}
+
+pub(super) async fn child_passes_between_two_leaders(script: Script) -> Verdict {
+    commit_at_another_leader(&script, false).await
+}
+
+pub(super) async fn child_passes_before_a_restart(script: Script) -> Verdict {
+    commit_at_another_leader(&script, true).await
+}
+
 /// Nothing is lost, so the traces of compatible locks fail no commit.
 pub(super) async fn sharers_precede_a_stronger_lock(script: Script) -> Verdict {
     let (mut slow, mut other) = set_up(&script).await;

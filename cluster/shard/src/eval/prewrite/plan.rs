@@ -25,6 +25,7 @@ pub(super) fn plan(
         effects: Effects::with_capacity(request.writes.len() + 1),
         // Without rows it may run beside a handover of locks, which a timestamp would void.
         max_ts: if request.writes.is_empty() { Timestamp::ZERO } else { marked },
+        key_checks: call.replica.trace_of(&request.writes),
         ..Plan::default()
     };
     allowed.committed.replace(call, &mut plan);

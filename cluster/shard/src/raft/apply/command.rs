@@ -99,7 +99,7 @@ impl Applier {
             return Ok(Err(refused));
         }
 
-        state.applied.max_ts = state.applied.max_ts.max(command.max_ts);
+        state.applied.max_ts = state.applied.max_ts.max(command.max_ts).max(command.checks.0.seen);
         if let Some(Trigger::Resolve { intents, .. }) = &command.trigger {
             let has_copies = state.known.descriptor.voters().count() > 1;
             resolve(

@@ -316,6 +316,7 @@ impl Applier {
         };
 
         let state = ApplyState { shared, known, applied, service, reads: Vec::new() };
+        state.report_gap(applied.max_ts);
         self.states.insert(range, state);
         Ok(())
     }

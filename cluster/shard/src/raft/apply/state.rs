@@ -5,7 +5,7 @@ use crate::raft::group::shared::ReplicaShared;
 use crate::raft::group::waiter::Reply;
 use crate::raft::local::{AppliedState, KnownState};
 use crate::replication::ReplicaObserver;
-use base::KvError;
+use base::{KvError, Timestamp};
 use std::sync::Arc;
 
 /// One replica's state machine.
@@ -33,6 +33,13 @@ impl ApplyState {
         self.shared.set_destroyed();
         if let Service::Range(observer) = &self.service {
             observer.on_destroy();
+        }
+    }
+
+    /// See [`ReplicaObserver::on_gap`].
+    pub(crate) fn report_gap(&self, max_ts: Timestamp) {
+        if let Service::Range(observer) = &self.service {
+            observer.on_gap(max_ts);
         }
     }
 

@@ -174,6 +174,7 @@ impl Applier {
         if let Some(state) = self.states.get_mut(&range) {
             // Raise the safe point before the data is replaced: below it versions may be missing.
             state.shared.raise_safe_point(applied.safe_point);
+            state.report_gap(applied.max_ts);
             state.applied = applied;
             state.known = known;
             let descriptor = Arc::new(install.known.descriptor.clone());
