@@ -43,9 +43,9 @@ async fn a_large_result_has_each_row_once_after_a_wait() {
     }
 }
 
-/// PostgreSQL goes on with the changed row. Another attempt would skip a row of the cursor, or miss the cursor.
+/// PostgreSQL goes on with the changed row. Another attempt would lose what the cursor's function has written.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_write_that_has_used_an_older_cursor_does_not_run_again() {
+async fn a_write_that_has_run_the_effects_of_an_older_cursor_does_not_run_again() {
     let cluster = Cluster::start(3).await;
     let (writer, waiter) = (cluster.client(0).await, cluster.client(1).await);
     let setup = "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0);
@@ -55,9 +55,8 @@ async fn a_write_that_has_used_an_older_cursor_does_not_run_again() {
     let is_waiting = format!("SELECT cardinality(pg_blocking_pids({pid})) > 0");
 
     for (opening, command) in [
-        ("BEGIN; DECLARE c CURSOR FOR SELECT generate_series(1, 9)", "FETCH c"),
-        ("BEGIN; DECLARE c CURSOR FOR SELECT generate_series(1, 9)", "CLOSE c"),
-        ("DECLARE c CURSOR WITH HOLD FOR SELECT generate_series(1, 9)", "MOVE c"),
+        ("BEGIN; DECLARE c CURSOR FOR SELECT used('INSERT INTO t VALUES (2)')", "FETCH c"),
+        ("BEGIN; DECLARE c SCROLL CURSOR FOR SELECT used('INSERT INTO t VALUES (2)')", "MOVE c"),
     ] {
         rows(&writer, "BEGIN; UPDATE t SET v = v + 1").await;
         let commit = async {

@@ -313,6 +313,8 @@ pub struct Code {
     pub acts_for: Option<Oid>,
     /// Configuration parameters that are set while it runs.
     pub settings: Vec<(String, String)>,
+    /// Its statements see what its caller sees, although the call counts as volatile.
+    pub shares_snapshot: bool,
     /// For an aggregate: how its state goes from row to row.
     pub states: Option<States>,
 }
@@ -391,6 +393,17 @@ impl HostFunction {
     /// The relations that the names in its code stand for: see [`Code::sources`].
     pub fn sources(&self) -> &[ViewSource] {
         self.code.as_ref().map_or(&[][..], |code| &code.sources[..])
+    }
+
+    /// True if each of its statements sees what was committed or written before it.
+    pub fn takes_snapshots(&self) -> bool {
+        self.volatility == Volatility::Volatile && !self.reads_as_caller()
+    }
+
+    /// True if it has code that may read tables at its caller's snapshot.
+    pub fn reads_as_caller(&self) -> bool {
+        (self.code.as_ref())
+            .is_some_and(|code| code.shares_snapshot || self.volatility == Volatility::Stable)
     }
 
     /// True for an aggregate: a call gives it an array of rows.

@@ -176,6 +176,9 @@ pub(super) fn coded_function(function: &Function, language: &str, text: &str) ->
         sources: Vec::new(),
         acts_for: None,
         settings: Vec::new(),
+        // PostgreSQL runs the queries of `query_to_xml` and `ts_stat` read-only.
+        shares_snapshot: function.volatility == functions::Volatility::Volatile
+            && matches!(function.body, functions::Body::Script(_)),
         states: None,
     };
 

@@ -4,6 +4,7 @@ use super::job::{ATTEMPTS_MAX, BACKOFF_MAX, BACKOFF_MIN, Job, JobResult, work};
 use crate::audit::TrailMark;
 use crate::common::sink::RowSink;
 use crate::locks::advisory;
+use crate::portal::marks::PortalMarks;
 use crate::prepare::named;
 use crate::resolve::statement_context::statement_view;
 use crate::state::cancel::run_statement;
@@ -12,11 +13,10 @@ use crate::state::guc::GucMark;
 use crate::state::session_state::{CurrentMark, OpenLargeObject, Random, SessionState};
 use crate::transaction::Transaction;
 use crate::transaction::referential::ConstraintModes;
-use base::KvResult;
 use executor::DeferredMark;
 use std::pin::pin;
 use std::sync::Arc;
-use txn::{CursorView, Isolation, SavepointId, Txn};
+use txn::{CursorView, Isolation, SavepointId};
 use types::{SqlError, SqlResult};
 
 /// What a rollback in the store does not undo, as it was before a statement. Changes of the catalog are the caller's.
@@ -35,7 +35,7 @@ pub(crate) struct RetryPoint {
     random: Random,
     statements: usize,
     portal: u64,
-    cursors: (usize, u64),
+    cursors: PortalMarks,
     is_read_only: bool,
     remote_effects: u64,
 }
@@ -71,7 +71,7 @@ impl RetryPoint {
             random,
             statements,
             portal: shared.portals.last(),
-            cursors: shared.portals.usage(|_| true),
+            cursors: PortalMarks::of(shared, |_| true),
             is_read_only: shared.modes.lock().is_read_only,
             remote_effects: shared.remotes.effects(),
         }
@@ -94,14 +94,19 @@ impl RetryPoint {
         if shared.remotes.effects() != self.remote_effects {
             return Err(crate::foreign::not_repeated(error.clone()));
         }
-        if shared.portals.usage(|own| own.number <= self.portal) != self.cursors {
+
+        // Others may change the rows all the time. The next attempt finds those unchanged whose locks it keeps.
+        let keeps_locks = !is_catalog_changed(error) && !errors::is_deadlock(error);
+        shared.close_cursors_since(self.portal);
+        if !self.cursors.restore(shared, keeps_locks) {
             return Err(errors::not_undone(error.clone()));
         }
 
-        shared.close_cursors_since(self.portal);
-        let undone = undo_attempt(&mut transaction.txn, savepoint, error).await;
-        let keeps_locks =
-            undone.map_err(|e| errors::from_kv(e, &shared.engine.catalog().current()))?;
+        let undone = match keeps_locks {
+            true => transaction.txn.undo_writes(savepoint),
+            false => transaction.txn.rollback_to(savepoint).await,
+        };
+        undone.map_err(|e| errors::from_kv(e, &shared.engine.catalog().current()))?;
 
         shared.modes.lock().is_read_only = self.is_read_only;
 
@@ -138,7 +143,7 @@ impl RetryPoint {
 pub(crate) struct SessionMark {
     current: CurrentMark,
     random: Random,
-    held_cursors: (usize, u64),
+    held_cursors: PortalMarks,
     remote_effects: u64,
 }
 
@@ -146,45 +151,28 @@ impl SessionMark {
     pub(crate) fn of(shared: &SessionState) -> SessionMark {
         let current = shared.sequences.lock().mark_current();
         let random = *shared.random.lock();
-        let held_cursors = shared.portals.usage(|own| own.is_held);
+        let held_cursors = PortalMarks::of(shared, |own| own.is_held);
         SessionMark { current, random, held_cursors, remote_effects: shared.remotes.effects() }
     }
 
-    /// Fails with the conflict if the attempt has done what cannot be undone. `portal`: the newest one before it.
-    pub(crate) fn check_repeatable(
-        &self,
-        shared: &SessionState,
-        portal: u64,
-        error: &SqlError,
-    ) -> SqlResult<()> {
+    /// Fails with the conflict if the attempt has done what cannot be undone.
+    pub(crate) fn check_repeatable(&self, shared: &SessionState, error: &SqlError) -> SqlResult<()> {
         if shared.remotes.effects() != self.remote_effects {
             return Err(crate::foreign::not_repeated(error.clone()));
-        }
-        if shared.portals.usage(|own| own.is_held && own.number <= portal) != self.held_cursors {
-            return Err(errors::not_undone(error.clone()));
         }
         Ok(())
     }
 
-    pub(crate) fn restore(&self, shared: &SessionState) {
+    pub(crate) fn restore(&self, shared: &SessionState, error: &SqlError) -> SqlResult<()> {
+        if !self.held_cursors.restore(shared, false) {
+            return Err(errors::not_undone(error.clone()));
+        }
         shared.random.lock().return_to(self.random);
         let mut sequences = shared.sequences.lock();
         sequences.forget_unused();
         sequences.restore_current(self.current);
+        Ok(())
     }
-}
-
-/// Undoes in the store what a statement has done since a savepoint, as it runs again after this error. Answers whether
-/// it keeps its locks.
-async fn undo_attempt(txn: &mut Txn, savepoint: SavepointId, error: &SqlError) -> KvResult<bool> {
-    if is_catalog_changed(error) || errors::is_deadlock(error) {
-        txn.rollback_to(savepoint).await?;
-        return Ok(false);
-    }
-
-    // Others may change the rows all the time. The next attempt finds those unchanged whose locks it keeps.
-    txn.undo_writes(savepoint)?;
-    Ok(true)
 }
 
 /// True for failures that another attempt under READ COMMITTED may avoid. `has_kept`: this one began with the locks of

@@ -45,7 +45,8 @@ pub(crate) struct CursorRow {
     moves: Mutex<Option<Arc<MoveWatch>>>,
 }
 
-enum Place {
+#[derive(Clone)]
+pub(super) enum Place {
     /// In front of the first row or behind the last one.
     Nowhere,
     /// The keys of the rows and the tables that they lie in, in the order of the tables; NULL where an
@@ -60,6 +61,10 @@ impl CursorRows {
     pub(crate) fn add(&mut self, name: &str, row: &Arc<CursorRow>) {
         self.0.retain(|_, row| row.strong_count() > 0);
         self.0.insert(name.to_owned(), Arc::downgrade(row));
+    }
+
+    pub(super) fn remove(&mut self, name: &str) {
+        self.0.remove(name);
     }
 }
 
@@ -204,6 +209,14 @@ impl CursorRow {
     /// The keys of the rows on which the cursor stands now.
     pub(crate) fn stands_on(&self, keys: Option<Vec<Datum>>) {
         *self.place.lock() = keys.map_or(Place::Nowhere, Place::Row);
+    }
+
+    pub(super) fn place(&self) -> Place {
+        self.place.lock().clone()
+    }
+
+    pub(super) fn return_to(&self, place: Place) {
+        *self.place.lock() = place;
     }
 
     /// How many columns its query has that clients do not see.

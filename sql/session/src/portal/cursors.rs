@@ -2,6 +2,7 @@
 //! cursors keep their rows and so can move back; others keep the first ones, and go on forward only when there
 //! are many.
 
+use super::marks::discard;
 use super::movement::{FetchResult, Movement, move_cursor, read_until};
 use super::scroll;
 use super::suspended::Advances;
@@ -83,17 +84,14 @@ pub(crate) async fn fetched<R: Advances>(
 
 /// CLOSE; `None` is ALL.
 pub(crate) fn close(shared: &SessionState, cursor: Option<&Ident>) -> SqlResult<()> {
-    match cursor {
-        None => {
-            shared.portals.retain(|_| false);
-            Ok(())
-        }
-        Some(name) => {
-            let name = names::fold(name);
-            let found = shared.portals.take(&name).ok_or_else(|| missing(&name));
-            found.map(drop)
-        }
+    let names = match cursor {
+        None => shared.portals.names(|_| true),
+        Some(name) => vec![names::fold(name).to_string()],
+    };
+    for name in names {
+        discard(shared, &name, shared.portals.take(&name).ok_or_else(|| missing(&name))?);
     }
+    Ok(())
 }
 
 pub(crate) fn missing(name: &str) -> SqlError {

@@ -117,7 +117,7 @@ impl DeclareContext<'_> {
             keeps_all: wants_hold || declare.scroll == Some(true),
             is_one_way: !can_scroll,
             position: 0,
-            moves: 0,
+            undo: Default::default(),
             has_failed: false,
             current: Some(current),
             tables: planned.read_tables(),

@@ -4,6 +4,7 @@
 pub(crate) mod current_row;
 pub(crate) mod cursors;
 pub(crate) mod declare;
+pub(crate) mod marks;
 pub(crate) mod movement;
 mod scroll;
 pub(crate) mod suspended;
@@ -44,8 +45,7 @@ pub(crate) struct Portal {
     pub is_one_way: bool,
     /// The row on which a cursor stands: see `movement`.
     pub position: u64,
-    /// How often FETCH or MOVE has been used on it.
-    pub moves: u64,
+    pub undo: marks::Undo,
     /// An error has ended it: a savepoint may bring its transaction back, but not the portal.
     pub has_failed: bool,
     /// For cursors, the stored rows behind that one.
@@ -167,13 +167,6 @@ impl Portals {
     /// Number of the newest portal.
     pub(crate) fn last(&self) -> u64 {
         self.0.lock().last
-    }
-
-    /// How many of some portals there are, and their moves. It changes when one of them is moved or closed.
-    pub(crate) fn usage(&self, is_meant: impl Fn(&Portal) -> bool) -> (usize, u64) {
-        let table = self.0.lock();
-        let meant = table.iter().filter(|(_, portal)| is_meant(portal));
-        meant.fold((0, 0), |(count, moves), (_, portal)| (count + 1, moves + portal.moves))
     }
 
     /// A number for a new portal.

@@ -79,6 +79,7 @@ async fn move_forward<R: Advances>(
 ) -> SqlResult<FetchResult> {
     let (skipped, wanted) = ahead(movement, portal.position)?;
 
+    portal.undo.begin_trail();
     let (mut passed, mut count) = (0, 0);
     let mut keeper = Keeper::default();
 
@@ -150,7 +151,7 @@ impl Portal {
     /// A cursor that was not declared as SCROLL goes on without its rows when there are many.
     fn forget_many(&mut self) {
         let is_at_end = self.position >= self.kept_count();
-        if !self.keeps_all && is_at_end && self.kept_count() > KEPT_MAX {
+        if !self.keeps_all && is_at_end && self.kept_count() > KEPT_MAX && !self.undo.is_marked() {
             self.kept = None;
         }
     }
@@ -185,7 +186,16 @@ pub(crate) async fn move_cursor<R: Advances>(
     movement: Movement,
     is_move: bool,
 ) -> SqlResult<FetchResult> {
-    portal.moves += 1;
+    let moved = try_move(reader, portal, movement, is_move).await;
+    moved.inspect_err(|_| portal.undo.note_effect())
+}
+
+async fn try_move<R: Advances>(
+    reader: &mut R,
+    portal: &mut Portal,
+    movement: Movement,
+    is_move: bool,
+) -> SqlResult<FetchResult> {
     portal.forget_many();
     if portal.scrolling().is_some() {
         return Box::pin(scroll(reader, portal, movement, is_move)).await;

@@ -92,6 +92,9 @@ pub(super) async fn step<R: Advances>(
     let Progress::Suspended(suspended) = &mut portal.progress else { return Ok(None) };
     let Some(mut reading) = suspended.reading.take_if(|_| !is_at_edge) else { return Ok(None) };
 
+    // It has volatile calls, or it would not run backward.
+    portal.undo.note_effect();
+
     // Whoever else reads the portal goes forward.
     reading.run.execution.turn(direction);
     let (mut reading, mut rows) = reader.read(reading, 1).await?;

@@ -68,6 +68,11 @@ pub(crate) async fn advance<R: Advances, T: TakeRow>(
     sent: &mut u64,
     taker: &mut T,
 ) -> SqlResult<(String, bool)> {
+    if portal.undo.trail.is_some() && Box::pin(replay(portal, limit, sent, taker)).await? {
+        let is_done = *sent < limit;
+        return Ok((with_count(&portal.empty_tag(), *sent), is_done));
+    }
+
     // If an error ends this, the portal has no more rows.
     let mut suspended = match std::mem::replace(&mut portal.progress, Progress::Done) {
         Progress::Done => return Ok((portal.empty_tag(), true)),
@@ -82,12 +87,18 @@ pub(crate) async fn advance<R: Advances, T: TakeRow>(
             portal.stands_on(Some(&row));
             taker.take(&row)?;
             *sent += 1;
+            if let Some(trail) = &mut portal.undo.trail {
+                trail.rows.push(&row);
+                trail.next += 1;
+                Box::pin(trail.rows.settle()).await?;
+            }
             taker.ready().await?;
             continue;
         }
 
         // The plan has ended, and no row is left.
         let Some(reading) = suspended.reading.take() else { break };
+        portal.undo.note_read(&reading.run.planned);
         let (reading, rows) = reader.read(reading, limit - *sent).await?;
         suspended.reading = (!rows.is_empty()).then_some(reading);
         suspended.waiting = rows;
@@ -105,6 +116,40 @@ pub(crate) async fn advance<R: Advances, T: TakeRow>(
         portal.progress = Progress::Suspended(suspended);
     }
     Ok((tag, is_done))
+}
+
+/// Hands out the rows again that an undone attempt has taken. True if the query has nothing to add.
+async fn replay<T: TakeRow>(
+    portal: &mut Portal,
+    limit: u64,
+    sent: &mut u64,
+    taker: &mut T,
+) -> SqlResult<bool> {
+    const PAGE_ROWS: u64 = 256;
+
+    taker.begin_batch()?;
+    while let Some(trail) = &mut portal.undo.trail {
+        let end = trail.next + (limit - *sent).min(PAGE_ROWS) as usize;
+        let rows = trail.rows.rows(trail.next, end).await?;
+        if rows.is_empty() {
+            break;
+        }
+
+        trail.next += rows.len();
+        for row in rows {
+            portal.stands_on(Some(&row));
+            taker.take(&row)?;
+            *sent += 1;
+            taker.ready().await?;
+        }
+    }
+    portal.undo.drop_spent_trail();
+
+    let is_done = matches!(portal.progress, Progress::Done);
+    if is_done && *sent < limit {
+        portal.stands_on(None);
+    }
+    Ok(is_done)
 }
 
 impl Portal {

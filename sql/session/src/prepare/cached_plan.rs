@@ -230,6 +230,13 @@ impl CachedPlan {
         self.has_locks() || !self.plan.pace.is_empty()
     }
 
+    /// True when it has other effects than row locks.
+    pub(crate) fn has_volatile_calls(&self) -> bool {
+        self.has_effects() && !self.has_locks()
+            || self.timing.calls_waiting
+            || self.plan.awaited.iter().any(|awaited| awaited.is_volatile())
+    }
+
     /// True for a query whose effects show how many of its rows were read, if any was.
     pub(crate) fn has_effects_by_row(&self) -> bool {
         self.is_query() && self.has_effects() && !self.plan.root.is_single_row()

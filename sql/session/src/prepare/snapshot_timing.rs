@@ -10,7 +10,7 @@ use plan::{HostFunction, Plan};
 #[derive(Clone, Copy, Default)]
 pub(crate) struct SnapshotTiming {
     /// It calls a function that may wait, or let others commit.
-    calls_waiting: bool,
+    pub(super) calls_waiting: bool,
     /// It writes or locks rows, so it may wait for them or fire triggers.
     locks: bool,
     /// It reads at its snapshot, itself or by a STABLE function.
@@ -76,7 +76,7 @@ impl SnapshotTiming {
         let is_volatile = function.volatility == Volatility::Volatile;
         if function.code.is_some() {
             self.calls_waiting |= is_volatile;
-            self.reads |= function.volatility == Volatility::Stable;
+            self.reads |= function.reads_as_caller();
         } else {
             let waiting = ["pg_sleep", "pg_advisory_lock", "pg_advisory_xact_lock", "dblink"];
             self.calls_waiting |= waiting.iter().any(|name| function.name.starts_with(name));

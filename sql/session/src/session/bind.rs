@@ -133,7 +133,7 @@ impl Session {
             keeps_all: false,
             is_one_way: true,
             position: 0,
-            moves: 0,
+            undo: Default::default(),
             has_failed: false,
             current: None,
             tables: Vec::new(),

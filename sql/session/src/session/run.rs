@@ -154,7 +154,7 @@ impl Session {
             self.shared.portals.retain(|own| own.number <= portal || is_continued && own.is_held);
 
             if errors::is_retryable(&error) {
-                before.check_repeatable(&self.shared, portal, &error)?;
+                before.check_repeatable(&self.shared, &error)?;
             }
 
             // The catalog may have changed, so the next attempt plans again.
@@ -172,13 +172,14 @@ impl Session {
                 return Err(error);
             }
 
+            before.restore(&self.shared, &error)?;
+
             // To the client, all attempts are one transaction.
             self.shared.cancel.set_transaction_deadline(deadline);
 
             // The next attempt sends its notices again.
             self.shared.notices.lock().truncate(notices);
             self.shared.audit.retry_from(audited);
-            before.restore(&self.shared);
             named::undo_since(&self.shared, 0);
             self.clock().sleep(backoff).await;
             backoff = (backoff * 2).min(BACKOFF_MAX);

@@ -97,7 +97,7 @@ pub(crate) fn is_aborted(error: &SqlError) -> bool {
 }
 
 const NOT_UNDONE: &str =
-    "The statement has run DDL, or has moved or closed an older cursor, so it was not run again.";
+    "The statement has run DDL, or the volatile calls of an older cursor, so it was not run again.";
 
 /// Marks a conflict of an attempt that only a statement around it can undo.
 pub(crate) fn not_undone(error: SqlError) -> SqlError {

@@ -26,13 +26,15 @@ pub struct ListedCursor {
 pub(crate) struct Listing {
     list: Arc<ListedCursors>,
     number: u64,
+    cursor: Arc<ListedCursor>,
 }
 
 impl ListedCursors {
     /// Lists a cursor as long as the answer is kept.
     pub(crate) fn add(self: &Arc<Self>, number: u64, cursor: ListedCursor) -> Listing {
-        self.cursors.lock().insert(number, Arc::new(cursor));
-        Listing { list: self.clone(), number }
+        let listing = Listing { list: self.clone(), number, cursor: Arc::new(cursor) };
+        listing.show();
+        listing
     }
 
     /// The cursors in the order in which they were declared.
@@ -41,8 +43,18 @@ impl ListedCursors {
     }
 }
 
+impl Listing {
+    pub(crate) fn show(&self) {
+        self.list.cursors.lock().insert(self.number, self.cursor.clone());
+    }
+
+    pub(crate) fn hide(&self) {
+        self.list.cursors.lock().remove(&self.number);
+    }
+}
+
 impl Drop for Listing {
     fn drop(&mut self) {
-        self.list.cursors.lock().remove(&self.number);
+        self.hide();
     }
 }

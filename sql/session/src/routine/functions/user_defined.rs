@@ -116,6 +116,7 @@ fn code_of(view: &StatementContext, function: &Function, written: Vec<usize>) ->
         // What was bound when it was written goes on to mean the same.
         search_path: function.is_sql_body.then(|| function.search_path.clone()),
         sources: function.sources.clone(),
+        shares_snapshot: false,
         acts_for: match function.is_security_definer {
             true => Some(function.owner),
             false if function.language == EXTENSION => view.lent,

@@ -141,7 +141,7 @@ impl Interpreter<'_> {
             kept: (scroll != Some(false)).then(|| CursorRows::new(self.shared.limits())),
             keeps_all: scroll == Some(true),
             is_one_way: scroll == Some(false),
-            moves: 0,
+            undo: Default::default(),
             has_failed: false,
             current,
             position: 0,
@@ -220,7 +220,9 @@ impl Interpreter<'_> {
 
     /// CLOSE.
     pub(super) fn close(&mut self, cursor: usize) -> SqlResult<()> {
-        self.take_cursor(cursor).map(drop)
+        let (name, portal) = self.take_cursor(cursor)?;
+        crate::portal::marks::discard(self.shared, &name, portal);
+        Ok(())
     }
 
     /// A loop over the query of a cursor, which is open meanwhile.
