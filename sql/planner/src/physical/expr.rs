@@ -71,8 +71,10 @@ impl PhysicalPlanner<'_> {
         // Answers are kept by their arguments, and the expression is computed anew with them. An
         // argument that is another one each time would never meet its answer: it is kept for the row.
         let changes = |e: &Expr| !matches!(e.kind, ExprKind::Awaited { .. }) && is_volatile(e);
-        if args.iter().any(|arg| arg.any(&changes)) {
-            Arc::make_mut(&mut function).volatility = Volatility::Volatile;
+        if function.volatility != Volatility::Volatile && args.iter().any(|arg| arg.any(&changes)) {
+            let function = Arc::make_mut(&mut function);
+            function.volatility = Volatility::Volatile;
+            function.code.iter_mut().for_each(|code| Arc::make_mut(code).shares_snapshot = true);
         }
         self.is_read_only = false;
 

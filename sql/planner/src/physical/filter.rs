@@ -3,7 +3,6 @@
 use super::goal::driven_fraction;
 use super::{NeededColumns, PhysicalPlanner, place, with_read};
 use crate::optimize::{expected_rows, run_condition};
-use functions::Volatility;
 use plan::catalog_view::HostFunction;
 use plan::eval::values::integer;
 use plan::expr::{ColId, Expr, ExprKind};
@@ -125,5 +124,5 @@ fn sees_writes(expr: &Expr) -> bool {
 
 /// True for a volatile function of a user: it may look at what the statement has written.
 pub(super) fn may_see_writes(function: &HostFunction) -> bool {
-    function.code.is_some() && function.volatility == Volatility::Volatile
+    function.code.is_some() && function.takes_snapshots()
 }

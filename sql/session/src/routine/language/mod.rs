@@ -62,7 +62,7 @@ impl<'a> Call<'a> {
     }
 
     fn is_volatile(&self) -> bool {
-        self.function.volatility == Volatility::Volatile
+        self.function.takes_snapshots()
     }
 }
 
@@ -257,7 +257,7 @@ fn entry_of<'a>(view: &'a StatementContext, function: &'a HostFunction) -> Entry
 
     // Each statement of a VOLATILE function sees what was committed before it. Those of other
     // functions see what their caller sees.
-    let is_fresh = function.volatility == Volatility::Volatile;
+    let is_fresh = function.takes_snapshots();
     let owner = function.code.as_ref().and_then(|code| code.acts_for).or(view.lent);
     Entry {
         name: &function.name,

@@ -52,7 +52,6 @@ use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use control::Flow;
 use frame::Frame;
-use functions::Volatility;
 use program::Program;
 use returns::Returned;
 use std::sync::Arc;
@@ -109,7 +108,7 @@ pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
     let mut interpreter = Interpreter::new(call.shared, call.transaction, &mut own);
 
     // Only a volatile function sees what other transactions commit while it runs.
-    interpreter.is_fresh = call.function.volatility == Volatility::Volatile;
+    interpreter.is_fresh = call.function.takes_snapshots();
     interpreter.wanted =
         ResultType { ty: call.function.returns, columns: call.function.columns.clone() };
 
