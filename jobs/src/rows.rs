@@ -9,7 +9,7 @@
 use crate::{Job, JobResult};
 use base::api::lock::{LockStrength, LockWait};
 use base::codec::{Direction, put_i64, put_present};
-use base::{Key, Span, layout};
+use base::{Key, Span, Timestamp, layout};
 use catalog::layout::JOB_TABLE;
 use catalog::record::get_field;
 use catalog::wire::Wire;
@@ -68,6 +68,17 @@ pub fn begin(client: &TxnClient) -> Txn {
 pub async fn scan<T: Wire>(client: &TxnClient, span: Span) -> JobResult<Vec<T>> {
     let mut txn = client.begin(Isolation::ReadCommitted, true);
     txn.begin_statement(false);
+    scan_in(txn, span).await
+}
+
+/// The same at a snapshot that the caller has pinned.
+pub async fn scan_at<T: Wire>(client: &TxnClient, span: Span, at: Timestamp) -> JobResult<Vec<T>> {
+    let mut txn = client.begin(Isolation::RepeatableRead, true);
+    txn.set_snapshot(at);
+    scan_in(txn, span).await
+}
+
+async fn scan_in<T: Wire>(mut txn: Txn, span: Span) -> JobResult<Vec<T>> {
     let (mut out, mut next) = (Vec::new(), Some(span));
     while let Some(span) = next {
         let page = txn.scan(TxnScan::forward(span)).await?;

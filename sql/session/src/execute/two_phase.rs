@@ -30,8 +30,8 @@ pub(crate) async fn prepare(
     mut transaction: Box<Transaction>,
     identifier: &str,
 ) -> SqlResult<()> {
-    let entry = match list(shared, &mut transaction, identifier).await {
-        Ok(entry) => entry,
+    let (entry, listed_at) = match list(shared, &mut transaction, identifier).await {
+        Ok(listed) => listed,
         Err(error) => {
             roll_back(shared, transaction).await;
             return Err(error);
@@ -47,7 +47,7 @@ pub(crate) async fn prepare(
     release_fences(fences).await;
     let id = id.lock().take();
     let Err(error) = result else {
-        id.into_iter().for_each(|id| id.end(Outcome::Unknown));
+        id.into_iter().for_each(|id| id.end(Outcome::Prepared(listed_at)));
         shared.commit_settings();
         return Ok(());
     };
@@ -55,17 +55,21 @@ pub(crate) async fn prepare(
     shared.roll_back_settings();
     let error = match prepared::end(&shared.engine, &entry, false).await {
         Ok((Some(TxnStatus::Aborted), _)) => KvError::TxnAborted { txn: entry.txn().anchor.txn },
-        _ => error,
+        // It may be prepared all the same.
+        _ => {
+            id.into_iter().for_each(|id| id.end(Outcome::Prepared(listed_at)));
+            error
+        }
     };
     Err(commit_error(shared, error, shared.engine.catalog().current()))
 }
 
-/// All that comes before the transaction is prepared.
+/// All that comes before the transaction is prepared. Also answers since when it is listed.
 async fn list(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     identifier: &str,
-) -> SqlResult<Entry> {
+) -> SqlResult<(Entry, Timestamp)> {
     run_deferred(shared, transaction).await?;
     check_can_prepare(shared, transaction)?;
     if identifier.len() >= IDENTIFIER_BYTES {
@@ -73,7 +77,7 @@ async fn list(
         return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
     }
 
-    // Snapshots take its id for ended from now on, so the stream has to tell that of its commit.
+    // The stream tells the id of its commit.
     let id = transaction.id.lock().take();
     finish_log(shared, transaction).await?;
     *transaction.id.lock() = id;
@@ -85,21 +89,24 @@ async fn list(
     require_lease(shared, transaction, false)?;
     let entry = write_intents(shared, transaction, identifier).await?;
     let listed = async {
-        let fenced_at = prepared::add(engine, &entry, &fences, lease).await?;
+        let (listed_at, fenced_at) = prepared::add(engine, &entry, &fences, lease).await?;
         match fenced_at {
             Some(at) if !entry.reads.is_empty() => prepared_reads::drain(engine, at).await?,
             Some(at) => publish(shared, None, at).await?,
             None => {}
         }
-        prepared_reads::check_listed(engine, &entry, &mut transaction.txn).await
+        prepared_reads::check_listed(engine, &entry, &mut transaction.txn).await?;
+        Ok(listed_at)
     };
 
     // Others would find the entry of an aborted transaction only after a wait.
-    if let Err(error) = Box::pin(listed).await {
-        _ = prepared::end(engine, &entry, false).await;
-        return Err(error);
+    match Box::pin(listed).await {
+        Ok(listed_at) => Ok((entry, listed_at)),
+        Err(error) => {
+            _ = prepared::end(engine, &entry, false).await;
+            Err(error)
+        }
     }
-    Ok(entry)
 }
 
 /// Answers the entry by which the transaction is to be listed.

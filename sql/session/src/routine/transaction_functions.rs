@@ -3,8 +3,8 @@
 use crate::resolve::statement_context::StatementContext;
 use crate::state::engine::Engine;
 use crate::state::errors;
-use crate::transaction::Transaction;
 use crate::transaction::id::{TransactionId, whole};
+use crate::transaction::{Transaction, prepared};
 use executor::{ExecError, TxnOwner};
 use std::sync::Arc;
 use txn::Txn;
@@ -68,12 +68,14 @@ async fn snapshot(view: &StatementContext, txn: &mut Txn) -> Result<Datum, ExecE
         txn.draw_snapshot_between_ticks().await.map_err(to_sql)?;
     }
     let at = txn.snapshot().await.map_err(to_sql)?;
-    let mut all = engine.catalog().transactions_elsewhere(at).await.map_err(to_sql)?;
+    let prepared = Box::pin(prepared::ids_at(engine, at));
+    let (all, prepared) = futures::join!(engine.catalog().transactions_elsewhere(at), prepared);
+    let mut all = all.map_err(to_sql)?;
     all.push(engine.running_transactions(at).await);
 
     // What one process cannot tell, the whole snapshot does not say.
     let next = all.iter().map(|(next, _)| *next).min().unwrap_or(1);
-    let running = all.into_iter().flat_map(|(_, running)| running);
+    let running = all.into_iter().flat_map(|(_, running)| running).chain(prepared?);
     let snapshot = whole(next, running.filter(|number| *number < next).collect());
     Ok(Datum::Text(snapshot.to_string().into()))
 }
@@ -91,6 +93,10 @@ pub(super) async fn status(engine: &Arc<Engine>, args: &[Datum]) -> SqlResult<Da
     };
     if let Some(status) = status {
         return Ok(Datum::Text(status.into()));
+    }
+
+    if Box::pin(prepared::has_id(engine, asked)).await? {
+        return Ok(Datum::Text("in progress".into()));
     }
 
     // A number between the highest one of this node and the present may belong to another node.

@@ -47,6 +47,8 @@ pub(crate) struct IdTable {
 pub(crate) enum Outcome {
     /// Snapshots from this one on show its rows.
     Committed(Timestamp),
+    /// Snapshots from this one on find it in the list of prepared transactions, until it ends.
+    Prepared(Timestamp),
     RolledBack,
     /// The answer to its COMMIT was lost.
     Unknown,
@@ -155,7 +157,7 @@ impl IdTable {
         self.committing.remove(&number);
         self.ended.insert(number, outcome);
         if self.ended.len() > ENDED_MAX
-            && let Some((_, Outcome::Committed(at))) = self.ended.pop_first()
+            && let Some((_, Outcome::Committed(at) | Outcome::Prepared(at))) = self.ended.pop_first()
         {
             self.forgotten = self.forgotten.max(at);
         }
@@ -170,7 +172,7 @@ impl IdTable {
 
         // A commit after the statement began does not count for it.
         let is_later =
-            |outcome: &Outcome| matches!(outcome, Outcome::Committed(when) if *when > at);
+            |outcome: &Outcome| matches!(outcome, Outcome::Committed(when) | Outcome::Prepared(when) if *when > at);
         let ended = self.ended.range(..next).filter(|(_, outcome)| is_later(outcome));
         let running = self.running.range(..next).chain(ended.map(|(number, _)| number));
         whole(next, running.copied().collect())
@@ -184,7 +186,7 @@ impl IdTable {
             None => self.running.contains(&number).then_some("in progress"),
             Some(Outcome::Committed(_)) => Some("committed"),
             Some(Outcome::RolledBack) => Some("aborted"),
-            Some(Outcome::Unknown) => None,
+            Some(Outcome::Unknown | Outcome::Prepared(_)) => None,
         }
     }
 }

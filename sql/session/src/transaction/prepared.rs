@@ -105,6 +105,11 @@ impl Entry {
         }
     }
 
+    /// Its transaction id, if it has asked for one.
+    fn id(&self) -> Option<u64> {
+        Some(self.number).filter(|number| *number != self.begun)
+    }
+
     fn fence_owner(&self) -> FenceOwner {
         FenceOwner::prepared(self.txn)
     }
@@ -146,6 +151,18 @@ pub(super) fn of_catalog(engine: &Engine, error: CatalogError) -> SqlError {
 #[inline(never)]
 pub fn all(engine: &Engine) -> BoxFuture<'_, SqlResult<Vec<Entry>>> {
     Box::pin(async move { pending(engine, |_| true).await })
+}
+
+/// The ids of those that a snapshot lists. One that has ended counts until its entry is gone.
+pub(crate) async fn ids_at(engine: &Engine, at: Timestamp) -> SqlResult<Vec<u64>> {
+    let span = layout::table_span(PREPARED_TABLE);
+    let listed = rows::scan_at::<Entry>(engine.client(), span, at).await;
+    Ok(listed.map_err(from_job)?.iter().filter_map(Entry::id).collect())
+}
+
+/// True if one of them has this id.
+pub(crate) async fn has_id(engine: &Engine, id: u64) -> SqlResult<bool> {
+    Ok(!pending(engine, |entry| entry.id() == Some(id)).await?.is_empty())
 }
 
 /// True if one of them holds a lock that one of these drains has to wait for.
@@ -203,13 +220,14 @@ async fn has_ended(engine: &Engine, entry: &Entry) -> SqlResult<bool> {
 }
 
 /// Lists a transaction while its node has this lease: so DDL finds either its pins or its entry. `fences`: those that it
-/// takes over from its session. If it has any now, answers the time from which on a load of the catalog finds them.
+/// takes over from its session. Answers since when it is listed, and if it has fences now, since when a load of the catalog
+/// finds them.
 pub(crate) async fn add(
     engine: &Engine,
     entry: &Entry,
     fences: &[(Oid, Fence)],
     lease: LeaseEpoch,
-) -> SqlResult<Option<Timestamp>> {
+) -> SqlResult<(Timestamp, Option<Timestamp>)> {
     let mut value = Vec::new();
     entry.put(&mut value);
     loop {
@@ -224,9 +242,10 @@ pub(crate) async fn add(
         txn.insert(key(&entry.identifier), value.clone().into());
         match txn.commit().await {
             Ok(at) => {
-                let Some((draw, at)) = draw.zip(at) else { return Ok(None) };
+                let at = at.expect("a commit with a write has a timestamp");
+                let Some(draw) = draw else { return Ok((at, None)) };
                 let settled = engine.catalog().settle(draw, at).await;
-                return settled.map(Some).map_err(|error| of_catalog(engine, error));
+                return Ok((at, Some(settled.map_err(|error| of_catalog(engine, error))?)));
             }
             Err(KvError::KeyExists { .. }) if find(engine, &entry.identifier).await?.is_none() => {}
             Err(KvError::KeyExists { .. }) => {

@@ -92,8 +92,8 @@ async fn restore(engine: &Engine, mut entry: Entry) -> SqlResult<()> {
     }
 
     match prepared::add(engine, &entry, &[], engine.catalog().lease_epoch()).await {
-        Ok(None) => Ok(()),
-        Ok(Some(_)) => {
+        Ok((_, None)) => Ok(()),
+        Ok((_, Some(_))) => {
             let published = engine.catalog().publish_all().await;
             published.map_err(|error| prepared::of_catalog(engine, error))
         }
