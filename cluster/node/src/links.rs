@@ -50,7 +50,7 @@ impl Links {
         former
     }
 
-    /// Sends one of the catalog's requests.
+    /// Sends one of the catalog's requests, or one about sessions.
     pub(crate) fn call_control(
         &self,
         node: NodeId,
@@ -142,12 +142,13 @@ impl Node {
                 | ControlRequest::Claimed { .. }
                 | ControlRequest::UnloggedFences(..)
                 | ControlRequest::Advisory(_)
+                | ControlRequest::Monitor(_)
                 | ControlRequest::Notifications
                 | ControlRequest::Waits
                 | ControlRequest::Sessions { .. }
                 | ControlRequest::Transactions { .. }),
             ) => self.host.call_control(to, &request, limit.min(DRAIN_TIMEOUT)).await,
-            _ => Err(KvError::Fatal("only the catalog's requests are relayed".into())),
+            _ => Err(KvError::Fatal("this request is not relayed".into())),
         }
     }
 

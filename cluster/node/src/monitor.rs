@@ -68,7 +68,7 @@ impl Node {
             return None;
         }
 
-        match self.host.call_control(node, &ControlRequest::Monitor(question), ANSWER_TIMEOUT).await
+        match self.links.call_control(node, &ControlRequest::Monitor(question), ANSWER_TIMEOUT).await
         {
             Ok(ControlResponse::Monitor(answer)) => Some(answer),
             _ => None,

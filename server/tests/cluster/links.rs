@@ -66,4 +66,8 @@ async fn requests_take_a_detour_to_a_leader() {
     }
     assert_eq!(value(&behind, "SELECT n FROM t").await, "7");
     assert_eq!(value(&behind, "SELECT count(*) FROM sharddb.nodes WHERE is_live").await, "3");
+
+    let pid = value(&behind, "SELECT pg_backend_pid()").await;
+    let end = format!("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid = {pid}");
+    assert_eq!(value(&caller, &end).await, "t");
 }
