@@ -68,7 +68,10 @@ impl Node {
             return None;
         }
 
-        match self.links.call_control(node, &ControlRequest::Monitor(question), ANSWER_TIMEOUT).await
+        match self
+            .links
+            .call_control(node, &ControlRequest::Monitor(question), ANSWER_TIMEOUT)
+            .await
         {
             Ok(ControlResponse::Monitor(answer)) => Some(answer),
             _ => None,

@@ -64,6 +64,7 @@ async fn rows_stay_in_their_region() {
         "ALTER TABLE pinned ALTER n TYPE text",
         "CREATE INDEX CONCURRENTLY ON pinned (n) INCLUDE (v)",
         "CREATE TABLE copied TABLESPACE west AS TABLE pinned",
+        "CREATE TABLE altered (LIKE pinned); ALTER TABLE altered SET TABLESPACE west; INSERT INTO altered TABLE pinned",
         "CREATE MATERIALIZED VIEW viewed TABLESPACE west AS TABLE pinned; REFRESH MATERIALIZED VIEW viewed",
         "SET temp_tablespaces = west; CREATE TEMP TABLE scratch AS TABLE pinned",
         "CREATE PUBLICATION everything FOR TABLE pinned; ANALYZE pinned",

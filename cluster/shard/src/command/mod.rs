@@ -13,8 +13,8 @@ mod resolution;
 pub use resolution::{ApplyReads, Resolution};
 
 use base::api::lock::GrantedLock;
-use base::codec::{Needs, Since};
 use base::codec::{Blob, from_message, put_message_at};
+use base::codec::{Needs, Since};
 use base::{Key, RangeDescriptor, Span, Timestamp};
 use base::{RangeId, Version};
 use bincode::{Decode, Encode};

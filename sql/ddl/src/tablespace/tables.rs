@@ -37,10 +37,22 @@ impl Ddl<'_> {
         let Some(found) = self.named_for_table(name)? else { return Ok(()) };
         let tablespace = self.usable_by_table(&found)?;
         let old = self.lock_table(oid).await?;
-        if old.tablespace != tablespace {
-            self.replace_table(&old, Table { tablespace, ..Table::clone(&old) }).await?;
+        if old.tablespace == tablespace {
+            return Ok(());
         }
-        Ok(())
+
+        // Placement hears of it only after the commit, which is too late for the first rows of a new table.
+        let is_placed_now = self.shared.engine.client().has_regions()
+            && !old.is_partitioned()
+            && self.tx.new_storages.contains(&old.storage_id)
+            && !self.tx.txn.has_touched(&base::layout::table_span(old.storage_id));
+        let mut new = Table { tablespace, ..Table::clone(&old) };
+        if !is_placed_now {
+            return self.replace_table(&old, new).await.map(drop);
+        }
+        self.move_storage(&mut new).await?;
+        let new = self.replace_table(&old, new).await?;
+        self.rewrite(&old, &new, &mut crate::rewrite::NoChange).await
     }
 
     /// Waits for the writers of the published tables whose changes are no longer logged: a slot needs all or none of a transaction's.

@@ -293,7 +293,8 @@ impl PhysicalPlanner<'_> {
         let has_query = self.awaited.iter().any(|a| matches!(a, Awaited::Query(_)));
 
         // So may a stable function, when earlier portions are written already.
-        let is_stable = |awaited: &Awaited| matches!(awaited, Awaited::Call(call) if call.reads_as_caller());
+        let is_stable =
+            |awaited: &Awaited| matches!(awaited, Awaited::Call(call) if call.reads_as_caller());
         let has_call = self.writes > 0 && self.awaited.iter().any(is_stable);
         self.writes_aside || self.writes > 1 || (!self.is_read_only && has_query) || has_call
     }

@@ -156,7 +156,11 @@ impl SessionMark {
     }
 
     /// Fails with the conflict if the attempt has done what cannot be undone.
-    pub(crate) fn check_repeatable(&self, shared: &SessionState, error: &SqlError) -> SqlResult<()> {
+    pub(crate) fn check_repeatable(
+        &self,
+        shared: &SessionState,
+        error: &SqlError,
+    ) -> SqlResult<()> {
         if shared.remotes.effects() != self.remote_effects {
             return Err(crate::foreign::not_repeated(error.clone()));
         }

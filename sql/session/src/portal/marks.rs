@@ -117,8 +117,9 @@ impl PortalMark {
     fn of(portal: &mut Portal, limits: &ResourceLimits) -> PortalMark {
         let undo = &mut portal.undo;
         undo.drop_spent_trail();
-        let marked = (undo.marked.upgrade())
-            .unwrap_or_else(|| Arc::new(Marked { limits: limits.clone(), closed: Mutex::default() }));
+        let marked = (undo.marked.upgrade()).unwrap_or_else(|| {
+            Arc::new(Marked { limits: limits.clone(), closed: Mutex::default() })
+        });
         undo.marked = Arc::downgrade(&marked);
 
         PortalMark {
@@ -139,7 +140,10 @@ impl PortalMark {
             // All that its statement has done is undone with the attempt.
             (portal.progress, portal.has_failed, undo.trail) = (Progress::Fresh, false, None);
             (undo.effects, undo.locks) = (self.effects, self.locks);
-            portal.kept.iter_mut().for_each(|kept| *kept = CursorRows::new(self.marked.limits.clone()));
+            portal
+                .kept
+                .iter_mut()
+                .for_each(|kept| *kept = CursorRows::new(self.marked.limits.clone()));
         } else if undo.effects != self.effects || undo.locks != self.locks && !keeps_locks {
             return false;
         }

@@ -157,7 +157,8 @@ impl IdTable {
         self.committing.remove(&number);
         self.ended.insert(number, outcome);
         if self.ended.len() > ENDED_MAX
-            && let Some((_, Outcome::Committed(at) | Outcome::Prepared(at))) = self.ended.pop_first()
+            && let Some((_, Outcome::Committed(at) | Outcome::Prepared(at))) =
+                self.ended.pop_first()
         {
             self.forgotten = self.forgotten.max(at);
         }
@@ -171,8 +172,7 @@ impl IdTable {
         }
 
         // A commit after the statement began does not count for it.
-        let is_later =
-            |outcome: &Outcome| matches!(outcome, Outcome::Committed(when) | Outcome::Prepared(when) if *when > at);
+        let is_later = |outcome: &Outcome| matches!(outcome, Outcome::Committed(when) | Outcome::Prepared(when) if *when > at);
         let ended = self.ended.range(..next).filter(|(_, outcome)| is_later(outcome));
         let running = self.running.range(..next).chain(ended.map(|(number, _)| number));
         whole(next, running.copied().collect())

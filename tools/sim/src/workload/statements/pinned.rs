@@ -41,7 +41,7 @@ pub(crate) async fn run(clients: Clients, end: u64) {
     for id in (1_u64..).take_while(|_| world.now() < end) {
         world.sleep(world.between(Duration::ZERO, Duration::from_millis(600))).await;
         let insert = format!("INSERT INTO pinned VALUES ({id}, 0, '{SECRET}')");
-        let (what, text) = match world.pick(&[0, 0, 0, 1, 2, 3, 4, 5, 6]) {
+        let (what, text) = match world.pick(&[0, 0, 0, 1, 2, 3, 4, 5, 6, 7]) {
             0 => ("pinned row", insert),
             1 => ("pinned storage", format!("BEGIN; TRUNCATE pinned; {insert}; COMMIT")),
             2 => ("pinned storage", "ALTER TABLE pinned ALTER n TYPE int USING n + 1".into()),
@@ -51,6 +51,13 @@ pub(crate) async fn run(clients: Clients, end: u64) {
             ),
             4 => ("pinned row", format!("CREATE INDEX ON pinned (n) INCLUDE (v); {insert}")),
             5 => ("pinned row", "ANALYZE pinned".into()),
+            6 => (
+                "pinned storage",
+                format!(
+                    "CREATE TABLE pinned_{id} (v text); ALTER TABLE pinned_{id} SET TABLESPACE home;
+                    INSERT INTO pinned_{id} VALUES ('{SECRET}')"
+                ),
+            ),
             _ => (
                 "pinned storage",
                 format!(
