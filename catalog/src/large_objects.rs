@@ -17,10 +17,17 @@ use schema::layout::LARGE_OBJECT_TABLE;
 use schema::record::{get_field, record};
 use schema::wire::Wire;
 use schema::{Malformed, UnknownFields};
+use std::collections::VecDeque;
 use txn::{Txn, TxnLocked, TxnScan, ViewScope};
 
 /// Bytes of a page.
 const PAGE: u64 = 16 * 1024;
+
+/// Bytes of a row of `pg_largeobject`, as in PostgreSQL.
+const PIECE: u64 = 2048;
+
+/// Objects or pages that are read at once for these rows.
+const SCANNED_ROWS: u64 = 128;
 
 /// So many pages are deleted without a look whether they are there.
 const RUN_PAGES: u64 = 256;
@@ -29,7 +36,7 @@ const RUN_PAGES: u64 = 256;
 const PAGE_INDEX: u16 = layout::PRIMARY_INDEX + 1;
 
 /// Most bytes of an object: four terabytes, as in PostgreSQL.
-pub const SIZE_MAX: u64 = i32::MAX as u64 * 2048;
+pub const SIZE_MAX: u64 = i32::MAX as u64 * PIECE;
 
 /// Where an object is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -230,6 +237,81 @@ pub async fn all(txn: &mut Txn, database: Oid) -> Result<Vec<(Oid, LargeObject)>
         next = page.resume;
     }
     Ok(out)
+}
+
+/// A place among the pages of a database: an object, and a page of it.
+pub type Place = (Oid, u64);
+
+/// A row of `pg_largeobject`.
+pub struct Piece {
+    pub oid: Oid,
+    pub number: i32,
+    pub bytes: Bytes,
+}
+
+/// Some pieces from a place on, of objects up to `last`, and the place of the next ones.
+pub async fn pieces(
+    txn: &mut Txn,
+    database: Oid,
+    from: Place,
+    last: Oid,
+) -> Result<(Vec<Piece>, Option<Place>), CatalogError> {
+    let at = |oid| Address { database, oid };
+    let behind = |index, oid: Oid| key_of(index, &[i64::from(database), i64::from(oid) + 1]).into();
+    let malformed = || Malformed("key of a large object");
+
+    let span = Span::new(at(from.0).key(), behind(layout::PRIMARY_INDEX, last));
+    let (found, has_more_objects) = first_rows(txn, span).await?;
+    let mut sizes = Vec::new();
+    for (key, value) in &found {
+        sizes.push((oid_of(key).ok_or_else(malformed)?, get_field::<LargeObject>(value)?.size));
+    }
+    let Some(&(last, _)) = sizes.last() else { return Ok((Vec::new(), None)) };
+
+    let span = Span::new(at(from.0).page(from.1), behind(PAGE_INDEX, last));
+    let (found, has_more_pages) = first_rows(txn, span).await?;
+    let mut pages = VecDeque::new();
+    for (key, bytes) in found {
+        pages.push_back((oid_of(&key).zip(page_of(&key)).ok_or_else(malformed)?, bytes));
+    }
+    let end = pages.back().filter(|_| has_more_pages).map(|((oid, page), _)| (*oid, page + 1));
+
+    let mut out = Vec::new();
+    for (oid, size) in sizes {
+        let piece = |start: u64, bytes| Piece { oid, number: (start / PIECE) as i32, bytes };
+        let mut next = if oid == from.0 { from.1 } else { 0 };
+        while pages.front().is_some_and(|((own, _), _)| *own <= oid)
+            && let Some(((_, page), bytes)) = pages.pop_front()
+        {
+            let length = (size.saturating_sub(page * PAGE) as usize).min(bytes.len());
+            for start in (0..length).step_by(PIECE as usize) {
+                let part = bytes.slice(start..length.min(start + PIECE as usize));
+                out.push(piece(page * PAGE + start as u64, part));
+            }
+            next = page + 1;
+        }
+        if end.is_some_and(|(unfinished, _)| unfinished == oid) {
+            return Ok((out, end));
+        }
+
+        // `lo_truncate` makes an object longer without a page. Its last piece tells the size.
+        if next * PAGE < size {
+            let start = (size - 1) / PIECE * PIECE;
+            out.push(piece(start, vec![0; (size - start) as usize].into()));
+        }
+    }
+    Ok((out, last.checked_add(1).filter(|_| has_more_objects).map(|oid| (oid, 0))))
+}
+
+/// The first rows of a span, and whether more may follow.
+async fn first_rows(txn: &mut Txn, mut span: Span) -> Result<(Vec<(Key, Bytes)>, bool), CatalogError> {
+    loop {
+        let page = txn.scan(TxnScan { limit_rows: SCANNED_ROWS, ..TxnScan::forward(span) }).await?;
+        match page.resume {
+            Some(rest) if page.rows.is_empty() => span = rest,
+            rest => return Ok((page.rows, rest.is_some())),
+        }
+    }
 }
 
 fn oid_of(key: &Key) -> Option<Oid> {

@@ -182,10 +182,12 @@ pub trait Host: Send + Sync {
     }
     /// The rows of a virtual table or of a sequence.
     fn rows<'a>(&'a self, wanted: &'a WantedRows<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>;
-    /// The same for a virtual table whose rows the transaction reads. `None` for any other.
+    /// The same for a virtual table whose rows the transaction reads. `None` for any other. If more rows may
+    /// follow, it leaves in `resume` where the next call goes on.
     fn stored_rows<'a>(
         &'a self,
         _wanted: &'a WantedRows<'a>,
+        _resume: &'a mut Option<(Oid, u64)>,
         _txn: &'a mut txn::Txn,
     ) -> Option<BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>>> {
         None

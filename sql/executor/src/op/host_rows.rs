@@ -7,7 +7,7 @@ use crate::state::Cx;
 use plan::batch::{Batch, BatchBuilder};
 use plan::eval::{Env, eval_scalar};
 use plan::physical::{KeyColumn, Op, PhysicalPlan};
-use types::{Datum, SqlResult};
+use types::{Datum, Oid, SqlResult};
 
 /// Rows of a virtual table or a sequence.
 #[derive(Default)]
@@ -15,6 +15,8 @@ pub(super) struct HostRowsOp {
     done: bool,
     /// The next part of a transition table.
     part: usize,
+    /// Where stored rows go on.
+    resume: Option<(Oid, u64)>,
 }
 
 impl Step for HostRowsOp {
@@ -35,8 +37,8 @@ impl Step for HostRowsOp {
             return Ok(Some(out.finish()));
         }
 
-        // The session gives all rows at once.
-        if std::mem::replace(&mut self.done, true) {
+        // Mostly the session gives all rows at once.
+        if std::mem::replace(&mut self.done, true) && self.resume.is_none() {
             return Ok(None);
         }
 
@@ -57,7 +59,7 @@ impl Step for HostRowsOp {
             equal: &equal,
             ignores_duplicates: *ignores_duplicates,
         };
-        let rows = match host.stored_rows(&wanted, cx.as_mut()) {
+        let rows = match host.stored_rows(&wanted, &mut self.resume, cx.as_mut()) {
             Some(rows) => rows.await?,
             None => host.rows(&wanted).await?,
         };

@@ -156,9 +156,13 @@ impl Host for StatementContext {
     fn stored_rows<'a>(
         &'a self,
         wanted: &'a WantedRows<'a>,
+        resume: &'a mut Option<(Oid, u64)>,
         txn: &'a mut txn::Txn,
     ) -> Option<BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>>> {
         match wanted.relation {
+            Relation::Table(table) if table.name == "pg_largeobject" => {
+                Some(Box::pin(large_objects::pieces(self.shown(), wanted, resume, txn)))
+            }
             Relation::Table(table) if table.name == "pg_largeobject_metadata" => {
                 Some(Box::pin(large_objects::metadata(self.shown(), wanted.columns, txn)))
             }

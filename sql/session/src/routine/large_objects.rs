@@ -10,8 +10,9 @@ use crate::state::errors;
 use crate::state::session_state::OpenLargeObject;
 use crate::transaction::Transaction;
 use catalog::acl::{AclKind, held, right};
-use catalog::large_objects::{Address, LargeObject, SIZE_MAX};
+use catalog::large_objects::{Address, LargeObject, Piece, Place, SIZE_MAX};
 use catalog::{CatalogError, Oid, large_objects as store};
+use executor::host::WantedRows;
 use executor::{ExecError, TxnOwner};
 use std::sync::Arc;
 use txn::{CursorView, Isolation, Txn, ViewScope};
@@ -61,16 +62,50 @@ pub(super) async fn metadata(
     columns: &[usize],
     txn: &mut Txn,
 ) -> Result<Vec<Vec<Datum>>, ExecError> {
-    let all = store::all(txn, view.shared.database).await.map_err(|error| match error {
-        CatalogError::Kv(error) => ExecError::from(error),
-        other => errors::from_catalog(other, &view.catalog).into(),
-    })?;
+    let all = store::all(txn, view.shared.database).await.map_err(|e| failed_read(e, view))?;
 
     let row = |(oid, object): (Oid, LargeObject)| {
         let row = [Datum::Oid(oid), Datum::Oid(object.owner), acl_value(view, object.acl.as_ref())];
         columns.iter().map(|at| row.get(*at).cloned().unwrap_or(Datum::Null)).collect()
     };
     Ok(all.into_iter().map(row).collect())
+}
+
+/// The next rows of `pg_largeobject`. `resume` tells where they begin, and then where further ones do.
+pub(super) async fn pieces(
+    view: &StatementContext,
+    wanted: &WantedRows<'_>,
+    resume: &mut Option<Place>,
+    txn: &mut Txn,
+) -> Result<Vec<Vec<Datum>>, ExecError> {
+    let as_oid = |value: &Datum| if let Datum::Oid(oid) = value { Some(*oid) } else { None };
+    let keys = wanted.equal.iter().find(|(column, _)| *column == 0);
+    let oids: Option<Vec<Oid>> = keys.and_then(|(_, values)| values.iter().map(as_oid).collect());
+
+    // The first wanted place from one on.
+    let skip_to = |place: Place| match &oids {
+        Some(oids) => oids.iter().filter(|oid| **oid >= place.0).min().map(|oid| place.max((*oid, 0))),
+        None => Some(place),
+    };
+    let Some(from) = skip_to(resume.take().unwrap_or_default()) else { return Ok(Vec::new()) };
+    let last = if oids.is_some() { from.0 } else { Oid::MAX };
+
+    let found = store::pieces(txn, view.shared.database, from, last).await;
+    let (pieces, next) = found.map_err(|error| failed_read(error, view))?;
+    *resume = next.or(last.checked_add(1).map(|oid| (oid, 0))).and_then(skip_to);
+
+    let row = |Piece { oid, number, bytes }| {
+        let row = [Datum::Oid(oid), Datum::Int4(number), Datum::Bytea(bytes)];
+        wanted.columns.iter().map(|at| row.get(*at).cloned().unwrap_or(Datum::Null)).collect()
+    };
+    Ok(pieces.into_iter().map(row).collect())
+}
+
+fn failed_read(error: CatalogError, view: &StatementContext) -> ExecError {
+    match error {
+        CatalogError::Kv(error) => ExecError::from(error),
+        other => errors::from_catalog(other, &view.catalog).into(),
+    }
 }
 
 struct Objects<'a> {
