@@ -65,21 +65,22 @@ impl Runs {
 }
 
 /// Takes the rows of a batch into the states of a strict aggregate: many rows at once where they stand
-/// together. `groups` names the group of each row and counts where there are no runs.
+/// together. `groups` names the group of each row and counts where there are no runs. `bytes` follows what the states hold.
 pub(crate) fn update(
     states: &mut dyn AggStates,
     args: &[Arc<Vector>],
     runs: Option<&Runs>,
     groups: &[usize],
+    bytes: &mut usize,
     context: &EvalContext<'_>,
 ) -> SqlResult<()> {
     let mut values = Vec::with_capacity(args.len());
     // The groups have few rows each, so bringing them together does not pay.
     let Some(runs) = runs else {
         // Some aggregates take the first rows, or all of them, in one call.
-        let taken = states.update_each(groups, args)?;
+        let taken = states.update_each(groups, args, bytes)?;
         for (row, group) in groups.iter().enumerate().skip(taken) {
-            take(states.get(*group), args, row..row + 1, &mut values, context)?;
+            measured(states.get(*group), bytes, |state| take(state, args, row..row + 1, &mut values, context))?;
         }
         return Ok(());
     };
@@ -90,8 +91,21 @@ pub(crate) fn update(
     };
     let args: Vec<Arc<Vector>> = args.iter().map(column).collect();
     for (group, rows) in &runs.runs {
-        take(states.get(*group), &args, rows.clone(), &mut values, context)?;
+        measured(states.get(*group), bytes, |state| take(state, &args, rows.clone(), &mut values, context))?;
     }
+    Ok(())
+}
+
+/// Changes a state, and `bytes` by what that adds to it.
+#[inline]
+pub(crate) fn measured(
+    state: &mut dyn AggState,
+    bytes: &mut usize,
+    change: impl FnOnce(&mut dyn AggState) -> SqlResult<()>,
+) -> SqlResult<()> {
+    let before = state.memory();
+    change(state)?;
+    *bytes = (*bytes + state.memory()).saturating_sub(before);
     Ok(())
 }
 

@@ -167,6 +167,10 @@ impl<const LARGEST: bool> AggState for Extreme<LARGEST> {
     fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
         Ok(self.0.as_ref().map_or(Datum::Null, |(_, best)| best.clone()))
     }
+
+    fn memory(&self) -> usize {
+        self.0.as_ref().map_or(0, |(key, best)| key.len() + crate::vector::datum_memory(best))
+    }
 }
 
 pub(crate) const AGGREGATES: &[Aggregate] = &[

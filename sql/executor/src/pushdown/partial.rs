@@ -29,6 +29,8 @@ pub(crate) struct PartialState {
     values: Vec<Vector>,
     /// The states of the groups, by call.
     states: Vec<Box<dyn AggStates>>,
+    /// Bytes that they hold beyond [`STATE_BYTES`].
+    gathered: usize,
     /// Scratch of [`Runs::new`].
     runs: Vec<u32>,
 }
@@ -40,7 +42,7 @@ impl PartialState {
         let states = calls.iter().map(|call| call.function.start_many()).collect();
         let (table, runs) = (GroupTable::default(), Vec::new());
         let mut state =
-            PartialState { groups, calls, types, table, count: 0, values, states, runs };
+            PartialState { groups, calls, types, table, count: 0, values, states, gathered: 0, runs };
 
         // Without GROUP BY there is one group, even if the range has no rows.
         if state.groups.is_empty() {
@@ -78,7 +80,7 @@ impl PartialState {
                 let context = EvalContext::new(env.settings, env.functions)
                     .typed(&self.types[call], self.calls[call].ty);
                 let states = &mut *self.states[call];
-                grouping::update(states, args, runs.as_ref(), &groups, &context)?;
+                grouping::update(states, args, runs.as_ref(), &groups, &mut self.gathered, &context)?;
                 continue;
             }
 
@@ -165,7 +167,7 @@ impl PartialState {
         }
         let context =
             EvalContext::new(env.settings, env.functions).typed(&self.types[call], plan.ty);
-        self.states[call].get(group).update(values, &context)
+        grouping::measured(self.states[call].get(group), &mut self.gathered, |state| state.update(values, &context))
     }
 
     /// The groups and encoded states.
@@ -197,6 +199,6 @@ impl PartialState {
     /// Bytes held, roughly.
     pub(crate) fn memory(&self) -> usize {
         // The values take about as much as the keys.
-        2 * self.table.memory() + self.count * self.calls.len() * STATE_BYTES
+        2 * self.table.memory() + self.count * self.calls.len() * STATE_BYTES + self.gathered
     }
 }

@@ -1,7 +1,7 @@
 //! `min`, `max` and `any_value`.
 
 use super::{splittable, start};
-use crate::vector::{Vector, extreme};
+use crate::vector::{Vector, datum_memory, extreme};
 use crate::{AggState, Aggregate, EvalContext};
 use std::cmp::Ordering;
 use std::ops::Range;
@@ -62,6 +62,10 @@ impl<const LARGEST: bool, const TYPE: Oid> AggState for Extreme<LARGEST, TYPE> {
     fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
         Ok(self.0.clone().unwrap_or(Datum::Null))
     }
+
+    fn memory(&self) -> usize {
+        self.0.as_ref().map_or(0, |best| datum_memory(best) - size_of::<Datum>())
+    }
 }
 
 /// The first value that is not NULL.
@@ -83,6 +87,10 @@ impl AggState for First {
 
     fn finish(&self, context: &EvalContext<'_>) -> SqlResult<Datum> {
         self.0.finish(context)
+    }
+
+    fn memory(&self) -> usize {
+        self.0.memory()
     }
 }
 

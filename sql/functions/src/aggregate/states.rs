@@ -27,8 +27,8 @@ pub trait AggStates: Send {
     fn get(&mut self, group: usize) -> &mut dyn AggState;
     /// Takes the rows of the argument columns, each into the state of its group, as
     /// [`AggState::update_all`] does. Answers how many it has taken: it ends at a row for which the
-    /// state knows no fast way.
-    fn update_each(&mut self, groups: &[usize], args: &[Arc<Vector>]) -> SqlResult<usize>;
+    /// state knows no fast way. `bytes` follows the sum of [`AggState::memory`].
+    fn update_each(&mut self, groups: &[usize], args: &[Arc<Vector>], bytes: &mut usize) -> SqlResult<usize>;
 }
 
 /// States of one type.
@@ -45,11 +45,14 @@ impl<S: AggState + Default> AggStates for Many<S> {
         &mut self.0[group]
     }
 
-    fn update_each(&mut self, groups: &[usize], args: &[Arc<Vector>]) -> SqlResult<usize> {
+    fn update_each(&mut self, groups: &[usize], args: &[Arc<Vector>], bytes: &mut usize) -> SqlResult<usize> {
         for (row, group) in groups.iter().enumerate() {
-            if !self.0[*group].update_all(args, row..row + 1)? {
+            let state = &mut self.0[*group];
+            let before = state.memory();
+            if !state.update_all(args, row..row + 1)? {
                 return Ok(row);
             }
+            *bytes = (*bytes + state.memory()).saturating_sub(before);
         }
         Ok(groups.len())
     }

@@ -2,6 +2,7 @@
 
 use super::states::Table;
 use crate::errors::ExecResult;
+use crate::grouping::measured;
 use crate::sort::{self, key};
 use crate::spill::Sorter;
 use crate::state::State;
@@ -28,7 +29,7 @@ pub(super) struct Call {
     /// Some rows have left the memory, so that only at the end it is known which ones are new.
     waits: bool,
     /// Bytes that the states hold beyond a few machine words, as those of `array_agg` do.
-    gathered: usize,
+    pub(super) gathered: usize,
     /// The values of [`AggregateSlot::direct`] for the first groups.
     pub(super) direct: Vec<Vec<Datum>>,
 }
@@ -38,11 +39,6 @@ impl Call {
         let types: Vec<SqlType> = slot.args.iter().map(|arg| arg.ty).collect();
         let (states, kept) = (slot.function.start_many(), GroupRows::default());
         Call { types, states, kept, waits: false, gathered: 0, direct: Vec::new() }
-    }
-
-    /// Bytes that the states hold.
-    pub(super) fn gathered(&self) -> usize {
-        self.gathered
     }
 
     /// Some rows have left the memory.
@@ -125,11 +121,7 @@ impl Call {
         env: &Env<'_>,
     ) -> SqlResult<()> {
         let context = env.context().typed(&self.types, slot.ty);
-        let state = self.states.get(group);
-        let before = state.memory();
-        state.update(values, &context)?;
-        self.gathered = (self.gathered + state.memory()).saturating_sub(before);
-        Ok(())
+        measured(self.states.get(group), &mut self.gathered, |state| state.update(values, &context))
     }
 }
 
@@ -311,6 +303,9 @@ impl GroupRows {
 /// DISTINCT compares, and whether the state of the group has the row already.
 const KEYS: [SqlType; 4] = [SqlType::INT8, SqlType::BYTEA, SqlType::BYTEA, SqlType::BOOL];
 
+/// A batch for the sorter ends at so many bytes.
+const BATCH_BYTES: usize = 1 << 20;
+
 /// The rows of each call that has any.
 #[derive(Default)]
 pub(super) struct SpilledCalls {
@@ -336,12 +331,15 @@ impl SpilledCalls {
                 self.calls[at].get_or_insert_with(|| Sorter::new(types.clone(), sort_keys(), None));
 
             let kept = table.call(at).take_aside(slot);
-            let mut rows = BatchBuilder::new(&types);
+            let (mut rows, mut bytes) = (BatchBuilder::new(&types), 0);
             for row in rows_of(slot, &kept) {
-                rows.push(row?);
+                let row = row?;
+                bytes += row.iter().map(functions::weight).sum::<usize>();
+                rows.push(row);
 
                 // Rows go to the sorter in batches, so that not all of them are in memory twice.
-                if rows.rows() == BATCH_ROWS {
+                if rows.rows() == BATCH_ROWS || bytes >= BATCH_BYTES {
+                    bytes = 0;
                     sorter.push(rows.finish(), state).await?;
                     state.pause().await?;
                 }

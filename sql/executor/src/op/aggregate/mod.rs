@@ -9,12 +9,16 @@ use crate::errors::ExecResult;
 use crate::spill::{OverflowRows, Part, Partitioner};
 use crate::state::{Cx, State};
 use call::SpilledCalls;
+use functions::vector::Vector;
 use plan::batch::{BATCH_ROWS, Batch};
-use plan::eval::{Env, eval_columns, hash_key};
+use plan::eval::{Env, eval_batch, eval_columns, hash_key};
+use plan::expr::Expr;
 use plan::physical::{AggregateNode, Op, PhysicalPlan};
-use states::{Table, has_direct};
+use states::{Evaluated, Table, has_direct};
+use std::collections::BTreeSet;
 use std::ops::Range;
-use types::SqlResult;
+use std::sync::Arc;
+use types::{Datum, SqlResult, oid};
 
 /// A running aggregation.
 pub(super) struct AggregateOp {
@@ -63,7 +67,8 @@ impl Step for AggregateOp {
         if self.groups.is_none() {
             let filling = self.filling.insert(HashAggregation::new(plan, self.may_spill_groups));
             while let Some(batch) = self.input.next(node, &plan.input, &[], cx).await? {
-                filling.push(plan, &batch, cx).await?;
+                let columns = eval_columns(&plan.groups, &batch, &cx.state.env())?;
+                filling.push(plan, &batch, columns, cx).await?;
                 self.input.adapt(cx.state);
                 cx.state.pool.recycle(batch);
             }
@@ -85,7 +90,7 @@ impl Step for AggregateOp {
             // Now there is room for groups that have waited.
             cx.state.release(std::mem::take(held));
             let Some(next) = self.waiting.pop() else { return Ok(None) };
-            *table = Table::new(plan);
+            *table = Table::default();
             self.filling
                 .insert(HashAggregation::of_waiting(plan, &next))
                 .push_waiting(plan, next, cx)
@@ -117,14 +122,14 @@ impl AggregateOp {
 /// The groups of the rows so far.
 pub(super) struct HashAggregation {
     table: Table,
-    /// The grouping sets that the rows are for.
-    sets: Range<usize>,
     /// Bytes of the table, which are charged.
     held: usize,
     /// How often the rows were divided before.
     level: u32,
-    /// Once there is no room for further groups: their rows, for each of the sets.
-    others: Option<Vec<Partitioner>>,
+    /// Once there is no room for further groups: their rows.
+    others: Option<Partitioner>,
+    /// Of several grouping sets, those that have rows there.
+    waiting_sets: BTreeSet<usize>,
     /// What the groups have put aside and has no room.
     aside: SpilledCalls,
     may_spill_groups: bool,
@@ -132,40 +137,36 @@ pub(super) struct HashAggregation {
 
 /// Rows of groups that come later, of one grouping set.
 pub(super) struct SpilledGroups {
-    part: Part,
+    part: Arc<Part>,
     set: usize,
     level: u32,
+    /// There may be thousands of sets, so they share their rows. A last column has a bit for each set that a row is for.
+    is_shared: bool,
 }
 
 impl HashAggregation {
     /// For the rows of the input.
     pub(super) fn new(plan: &AggregateNode, may_spill_groups: bool) -> HashAggregation {
-        let mut table = Table::new(plan);
+        let mut table = Table::new(plan, 0..plan.sets.as_ref().map_or(1, Vec::len));
         table.add_empty_sets();
-        let sets = 0..table.set_count();
-        HashAggregation {
-            table,
-            sets,
-            held: 0,
-            level: 0,
-            others: None,
-            aside: SpilledCalls::default(),
-            may_spill_groups,
-        }
+        HashAggregation::of_table(table, 0, may_spill_groups)
     }
 
     /// For rows that have waited.
     fn of_waiting(plan: &AggregateNode, waiting: &SpilledGroups) -> HashAggregation {
-        let (table, sets) = (Table::new(plan), waiting.set..waiting.set + 1);
-        let aside = SpilledCalls::default();
+        let table = Table::new(plan, waiting.set..waiting.set + 1);
+        HashAggregation::of_table(table, waiting.level, true)
+    }
+
+    fn of_table(table: Table, level: u32, may_spill_groups: bool) -> HashAggregation {
         HashAggregation {
             table,
-            sets,
             held: 0,
-            level: waiting.level,
+            level,
             others: None,
-            aside,
-            may_spill_groups: true,
+            waiting_sets: BTreeSet::new(),
+            aside: SpilledCalls::default(),
+            may_spill_groups,
         }
     }
 
@@ -177,33 +178,55 @@ impl HashAggregation {
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
         for at in 0..waiting.part.len() {
-            let batch = waiting.part.get(at).await?;
-            self.push(plan, &batch, cx).await?;
+            let mut batch = waiting.part.get(at).await?;
+            if waiting.is_shared {
+                batch = rows_of_set(batch, waiting.set);
+            }
+            if batch.rows > 0 {
+                let columns = take_groups(plan, &mut batch, &cx.state.env())?;
+                self.push(plan, &batch, columns, cx).await?;
+            }
             cx.state.pause().await?;
         }
         Ok(())
     }
 
-    /// Takes rows.
-    pub(super) async fn push(
+    /// Takes rows with their grouping expressions. Each may begin a group in each set, so the room is checked between the sets.
+    async fn push(
         &mut self,
         plan: &AggregateNode,
         batch: &Batch,
+        columns: Vec<Arc<Vector>>,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
+        let mut sets = self.table.sets();
         if self.others.is_none() {
-            self.table.push(plan, self.sets.clone(), batch, &cx.state.env())?;
-        } else {
-            self.push_known(plan, batch, cx.state).await?;
+            let rows = Evaluated::new(plan, batch, &columns, &cx.state.env())?;
+            while self.others.is_none()
+                && let Some(set) = sets.next()
+            {
+                self.table.push(plan, set, &rows, &cx.state.env())?;
+                self.charge(plan, cx.state).await?;
+                if !sets.is_empty() {
+                    cx.state.pause().await?;
+                }
+            }
         }
 
-        // The new charge takes the place of the old one.
-        cx.state.release(self.held);
-        self.held = self.table.memory();
-        if cx.state.should_spill(self.held) {
-            self.make_room(plan, cx.state).await?;
+        if !sets.is_empty() {
+            Box::pin(self.push_known(plan, sets, batch, &columns, cx.state)).await?;
         }
-        cx.state.charge(self.held)
+        Ok(())
+    }
+
+    /// The new charge takes the place of the old one.
+    async fn charge(&mut self, plan: &AggregateNode, state: &mut State) -> ExecResult<()> {
+        state.release(self.held);
+        self.held = self.table.memory();
+        if state.should_spill(self.held) {
+            self.make_room(plan, state).await?;
+        }
+        state.charge(self.held)
     }
 
     /// Moves what takes the most room, or lets no further groups in.
@@ -213,42 +236,68 @@ impl HashAggregation {
             self.aside.take(plan, &mut self.table, state).await?;
             self.held = self.table.memory();
         } else if self.may_spill_groups && self.others.is_none() && self.table.len() > 1 {
-            let mut others = Vec::with_capacity(self.sets.len());
-            for _ in self.sets.clone() {
-                others.push(Partitioner::create(self.level, state).await?);
-            }
-            self.others = Some(others);
+            self.others = Some(Partitioner::create(self.level, state).await?);
         }
         Ok(())
     }
 
-    /// Takes the rows whose groups are there. The others go to files.
+    /// Takes the rows whose groups are there. The others go to the file.
     async fn push_known(
         &mut self,
         plan: &AggregateNode,
+        sets: Range<usize>,
         batch: &Batch,
+        columns: &[Arc<Vector>],
         state: &mut State,
     ) -> ExecResult<()> {
-        for (number, set) in self.sets.clone().enumerate() {
-            let others = self.push_set(plan, set, batch, &state.env())?;
-            if let Some(dividers) = &mut self.others {
-                others.write(batch, &mut dividers[number]).await?;
-            }
+        let set_count = self.table.sets().len();
+        let (mut others, mut bits) = (OverflowRows::default(), vec![Vec::new(); batch.rows]);
+
+        for set in sets {
+            let mut waits = false;
+            let later = |row: usize, key: &[u8]| match set_count {
+                // Rows of one group have the same hash, and so they get into the same part.
+                1 => others.add(row, key),
+                _ => {
+                    bits[row].resize(set / 8 + 1, 0_u8);
+                    bits[row][set / 8] |= 1 << (set % 8);
+                    waits = true;
+                }
+            };
+            self.push_set(plan, set, (batch, columns), later, &state.env())?;
+            self.waiting_sets.extend(waits.then_some(set));
+            self.charge(plan, state).await?;
+            state.pause().await?;
         }
-        Ok(())
+
+        let Some(file) = &mut self.others else { return mismatch() };
+        let mut stored = with_groups(plan, batch, columns);
+        if set_count == 1 {
+            return others.write(&stored, file).await;
+        }
+
+        // They all get into one part. A set that has no room later divides its own rows.
+        let mut column = Vector::for_type(oid::BYTEA, batch.rows);
+        for (row, bits) in bits.into_iter().enumerate() {
+            if !bits.is_empty() {
+                others.add(row, &[]);
+            }
+            column.push(Datum::Bytea(bits.into()));
+        }
+        stored.columns.push(Arc::new(column));
+        others.write(&stored, file).await
     }
 
+    /// `later` gets the rows without a group, and their keys.
     fn push_set(
         &mut self,
         plan: &AggregateNode,
         set: usize,
-        batch: &Batch,
+        (batch, columns): (&Batch, &[Arc<Vector>]),
+        mut later: impl FnMut(usize, &[u8]),
         env: &Env<'_>,
-    ) -> SqlResult<OverflowRows> {
-        let columns = eval_columns(&plan.groups, batch, env)?;
-
-        let (mut known, mut others) = (Vec::new(), OverflowRows::default());
-        let mut key = Vec::new();
+    ) -> SqlResult<()> {
+        let (mut known, mut key) = (Vec::new(), Vec::new());
         for row in 0..batch.rows {
             key.clear();
             for &column in self.table.columns_of(set) {
@@ -257,15 +306,16 @@ impl HashAggregation {
             if self.table.has_group(set, &key) {
                 known.push(row as u32);
             } else {
-                // Rows of one group have the same hash, and so they get into the same file.
-                others.add(row, &key);
+                later(row, &key);
             }
         }
 
         if !known.is_empty() {
-            self.table.push(plan, set..set + 1, &batch.gather(&known), env)?;
+            let groups = Batch::new(columns.to_vec(), batch.rows).gather(&known);
+            let known = batch.gather(&known);
+            self.table.push(plan, set, &Evaluated::new(plan, &known, &groups.columns, env)?, env)?;
         }
-        Ok(others)
+        Ok(())
     }
 
     /// Takes out the groups with their bytes, and the rows that are still to be aggregated.
@@ -279,10 +329,44 @@ impl HashAggregation {
         let mut waiting = Vec::new();
 
         // A part has fewer groups than the whole, so there may be room for it later.
-        for (set, divider) in self.sets.clone().zip(self.others.take().into_iter().flatten()) {
-            let parts = divider.finish().await?.into_iter().filter(|part| part.rows > 0);
-            waiting.extend(parts.map(|part| SpilledGroups { part, set, level: self.level + 1 }));
+        if let Some(others) = self.others.take() {
+            let (is_shared, level) = (self.table.sets().len() > 1, self.level + 1);
+            if !is_shared {
+                self.waiting_sets.extend(self.table.sets());
+            }
+            for part in others.finish().await?.into_iter().filter(|part| part.rows > 0) {
+                let part = Arc::new(part);
+                let of_set = |&set| SpilledGroups { part: part.clone(), set, level, is_shared };
+                waiting.extend(self.waiting_sets.iter().map(of_set));
+            }
         }
         Ok((std::mem::take(&mut self.table), self.held, waiting))
     }
+}
+
+/// Rows for a file. A volatile grouping expression would put them into other groups later, so its values go along.
+fn with_groups(plan: &AggregateNode, batch: &Batch, columns: &[Arc<Vector>]) -> Batch {
+    let volatile = plan.groups.iter().zip(columns).filter(|(group, _)| group.has_volatile());
+    let mut stored = batch.clone();
+    stored.columns.extend(volatile.rev().map(|(_, column)| column.clone()));
+    stored
+}
+
+/// The grouping expressions of such rows.
+fn take_groups(plan: &AggregateNode, stored: &mut Batch, env: &Env<'_>) -> SqlResult<Vec<Arc<Vector>>> {
+    let column = |group: &Expr| match group.has_volatile() {
+        true => Ok(stored.columns.pop().expect("it is stored")),
+        false => eval_batch(group, stored, env),
+    };
+    plan.groups.iter().map(column).collect()
+}
+
+/// Those of the shared rows that wait for a set, without their last column.
+fn rows_of_set(mut shared: Batch, set: usize) -> Batch {
+    let column = shared.columns.pop().expect("shared rows name their sets");
+    let waits = |row: &u32| match column.get(*row as usize) {
+        Datum::Bytea(bits) => bits.get(set / 8).is_some_and(|byte| byte & (1 << (set % 8)) != 0),
+        _ => false,
+    };
+    shared.gather(&(0..shared.rows as u32).filter(waits).collect::<Vec<_>>())
 }

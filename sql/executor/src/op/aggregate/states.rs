@@ -16,10 +16,17 @@ use types::{Datum, SqlResult, SqlType};
 /// Bytes that a state takes.
 const STATE_BYTES: usize = 48;
 
+/// Bytes of the NULL for an expression that the set of a group leaves out.
+const ABSENT_BYTES: usize = 16;
+
 /// All groups of an aggregation.
 #[derive(Default)]
 pub(super) struct Table {
+    /// Consecutive grouping sets, and the number of the first.
     sets: Vec<GroupingSet>,
+    first_set: usize,
+    /// Bytes of the keys and values of all groups.
+    group_bytes: usize,
     /// Number of the grouping set of each group.
     set_of: Vec<u32>,
     /// The values of the groups, by grouping expression; NULL where their set leaves it out.
@@ -59,14 +66,31 @@ impl GroupingSet {
 /// The evaluated arguments of each call over a batch.
 type Arguments = Vec<Vec<Arc<Vector>>>;
 
+/// The grouping expressions and arguments over a batch. They are the same for all grouping sets.
+pub(super) struct Evaluated<'a> {
+    batch: &'a Batch,
+    columns: &'a [Arc<Vector>],
+    args: Arguments,
+}
+
+impl<'a> Evaluated<'a> {
+    pub(super) fn new(plan: &AggregateNode, batch: &'a Batch, columns: &'a [Arc<Vector>], env: &Env<'_>) -> SqlResult<Self> {
+        Ok(Evaluated { batch, columns, args: arguments(plan, batch, env)? })
+    }
+}
+
 impl Table {
-    /// Without groups.
-    pub(super) fn new(plan: &AggregateNode) -> Table {
-        // A plain GROUP BY is one set with all expressions.
-        let all = || vec![(0..plan.groups.len()).collect()];
+    /// For these grouping sets, without groups.
+    pub(super) fn new(plan: &AggregateNode, sets: Range<usize>) -> Table {
+        let columns = |set: usize| match &plan.sets {
+            Some(sets) => sets[set].clone(),
+            // A plain GROUP BY is one set with all expressions.
+            None => (0..plan.groups.len()).collect(),
+        };
 
         Table {
-            sets: plan.sets.clone().unwrap_or_else(all).into_iter().map(GroupingSet::new).collect(),
+            first_set: sets.start,
+            sets: sets.map(columns).map(GroupingSet::new).collect(),
             set_of: Vec::new(),
             values: plan.groups.iter().map(|group| Vector::for_type(group.ty.oid, 0)).collect(),
             calls: plan.calls.iter().map(Call::new).collect(),
@@ -77,27 +101,31 @@ impl Table {
 
     /// A set without columns has its one group even if there are no rows.
     pub(super) fn add_empty_sets(&mut self) {
-        for set in 0..self.sets.len() {
-            if self.sets[set].columns.is_empty() {
+        for set in self.sets() {
+            if self.set(set).columns.is_empty() {
                 self.group(set, &[], |_| Datum::Null);
             }
         }
         self.grow();
     }
 
-    /// How many grouping sets there are.
-    pub(super) fn set_count(&self) -> usize {
-        self.sets.len()
+    /// The numbers of its grouping sets.
+    pub(super) fn sets(&self) -> Range<usize> {
+        self.first_set..self.first_set + self.sets.len()
+    }
+
+    fn set(&self, set: usize) -> &GroupingSet {
+        &self.sets[set - self.first_set]
     }
 
     /// The grouping expressions of a set, by their places.
     pub(super) fn columns_of(&self, set: usize) -> &[usize] {
-        &self.sets[set].columns
+        &self.set(set).columns
     }
 
     /// Whether a set has the group with this key.
     pub(super) fn has_group(&self, set: usize, key: &[u8]) -> bool {
-        self.sets[set].table.contains(key)
+        self.set(set).table.contains(key)
     }
 
     /// How many groups there are.
@@ -105,11 +133,10 @@ impl Table {
         self.set_of.len()
     }
 
-    /// Bytes held, roughly. The values take about as much as the keys.
+    /// Bytes held, roughly.
     pub(super) fn memory(&self) -> usize {
-        let keys: usize = self.sets.iter().map(|set| set.table.memory()).sum();
-        let gathered: usize = self.calls.iter().map(Call::gathered).sum();
-        2 * keys
+        let gathered: usize = self.calls.iter().map(|call| call.gathered).sum();
+        self.group_bytes
             + self.len() * self.calls.len() * STATE_BYTES
             + gathered
             + self.aside
@@ -132,44 +159,39 @@ impl Table {
         self.calls.iter_mut().for_each(Call::wait);
     }
 
-    /// Takes rows into the groups of these grouping sets.
+    /// Takes rows into the groups of a grouping set.
     pub(super) fn push(
         &mut self,
         plan: &AggregateNode,
-        sets: Range<usize>,
-        batch: &Batch,
+        set: usize,
+        rows: &Evaluated<'_>,
         env: &Env<'_>,
     ) -> SqlResult<()> {
-        // The groups and arguments are the same for all grouping sets.
-        let columns = eval_columns(&plan.groups, batch, env)?;
-        let args = arguments(plan, batch, env)?;
-        for set in sets {
-            let groups = self.groups_of(set, &columns, batch.rows, plan)?;
-            // Shards have aggregated the rows already and send the states.
-            if plan.merges {
-                self.merge(&groups, &batch.columns[plan.groups.len()..])?;
+        let (batch, args) = (rows.batch, &rows.args);
+        let groups = self.groups_of(set, rows.columns, batch.rows, plan)?;
+        // Shards have aggregated the rows already and send the states.
+        if plan.merges {
+            return self.merge(&groups, &batch.columns[plan.groups.len()..]);
+        }
+
+        if has_direct(plan) {
+            self.keep_first_rows(&groups, batch);
+        }
+        self.runs.resize(self.len(), 0);
+        let runs = Runs::new(&groups, &mut self.runs);
+        for (at, slot) in plan.calls.iter().enumerate() {
+            let call = &mut self.calls[at];
+            if is_plain(slot) {
+                let context = env.context().typed(&call.types, slot.ty);
+                let states = &mut *call.states;
+                grouping::update(states, &args[at], runs.as_ref(), &groups, &mut call.gathered, &context)?;
                 continue;
             }
 
-            if has_direct(plan) {
-                self.keep_first_rows(&groups, batch);
-            }
-            self.runs.resize(self.len(), 0);
-            let runs = Runs::new(&groups, &mut self.runs);
-            for (at, slot) in plan.calls.iter().enumerate() {
-                let call = &mut self.calls[at];
-                if is_plain(slot) {
-                    let context = env.context().typed(&call.types, slot.ty);
-                    let states = &mut *call.states;
-                    grouping::update(states, &args[at], runs.as_ref(), &groups, &context)?;
-                    continue;
-                }
-
-                // FILTER, DISTINCT and ORDER BY decide about each row on its own.
-                for (row, group) in groups.iter().enumerate() {
-                    let here = BatchRow { batch, row };
-                    self.aside += call.update(slot, *group, &args[at], &here, env)?;
-                }
+            // FILTER, DISTINCT and ORDER BY decide about each row on its own.
+            for (row, group) in groups.iter().enumerate() {
+                let here = BatchRow { batch, row };
+                self.aside += call.update(slot, *group, &args[at], &here, env)?;
             }
         }
 
@@ -219,10 +241,10 @@ impl Table {
         plan: &AggregateNode,
     ) -> SqlResult<Vec<usize>> {
         let mut groups = Vec::with_capacity(rows);
-        let mut key = Vec::new();
+        let (mut key, before) = (Vec::new(), self.bytes_of(set));
         for row in 0..rows {
             key.clear();
-            for &column in &self.sets[set].columns {
+            for &column in &self.set(set).columns {
                 hash_key::put_cell(&columns[column], row, plan.groups[column].ty, &mut key)?;
             }
             groups.push(self.group(set, &key, |column| columns[column].get(row)));
@@ -230,12 +252,20 @@ impl Table {
 
         // New groups need their states before rows are taken in.
         self.grow();
+        self.group_bytes += self.bytes_of(set).saturating_sub(before);
         Ok(groups)
+    }
+
+    /// The values take about as much as the keys.
+    fn bytes_of(&self, set: usize) -> usize {
+        let GroupingSet { columns, table, numbers } = self.set(set);
+        let absent = self.values.len().saturating_sub(columns.len());
+        2 * table.memory() + numbers.len() * absent * ABSENT_BYTES
     }
 
     /// The number of a group by its key; `value` gives the values of a new one.
     fn group(&mut self, set: usize, key: &[u8], value: impl Fn(usize) -> Datum) -> usize {
-        let GroupingSet { columns, table, numbers } = &mut self.sets[set];
+        let GroupingSet { columns, table, numbers } = &mut self.sets[set - self.first_set];
         let (place, is_new) = table.number(key);
         if is_new {
             numbers.push(self.set_of.len());
@@ -260,7 +290,7 @@ impl Table {
         for (call, column) in self.calls.iter_mut().zip(encoded) {
             for (row, group) in groups.iter().enumerate() {
                 if let Datum::Bytea(encoded) = column.get(row) {
-                    call.states.get(*group).merge(&encoded)?;
+                    grouping::measured(call.states.get(*group), &mut call.gathered, |state| state.merge(&encoded))?;
                 }
             }
         }
