@@ -56,6 +56,11 @@ pub(crate) fn fit_bpchar(text: Arc<str>, length: i32, explicit: bool) -> SqlResu
         return Ok(Datum::Text(text));
     }
 
+    // A short input may be padded for each of many rows within one call.
+    if missing > SPACES.len() {
+        crate::memory::check()?;
+        crate::memory::need(2 * missing)?;
+    }
     let mut padded = String::with_capacity(text.len() + missing);
     padded.push_str(&text);
     while padded.len() < text.len() + missing {

@@ -3,6 +3,7 @@
 use crate::errors::null_not_allowed;
 use crate::native::{array_of, bytes_of, mismatch, plain_array, text_of, texts};
 use crate::{EvalContext, Function, SetRows};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use types::extension::hstore::{Pair, pairs, store};
 use types::oid::*;
@@ -23,8 +24,18 @@ fn or_null(value: Option<&str>) -> Datum {
     value.map_or(Datum::Null, |value| Datum::Text(value.into()))
 }
 
+/// The pairs must be in their stored order.
 pub(super) fn find<'a>(pairs: &[Pair<'a>], key: &str) -> Option<Pair<'a>> {
-    pairs.iter().find(|(known, _)| *known == key).copied()
+    let at = pairs.binary_search_by_key(&(key.len(), key), |(known, _)| (known.len(), known));
+    at.ok().map(|at| pairs[at])
+}
+
+fn has_pair(pairs: &[Pair<'_>], pair: &Pair<'_>) -> bool {
+    find(pairs, pair.0).is_some_and(|found| found.1 == pair.1)
+}
+
+fn key_set(keys: &Datum) -> SqlResult<BTreeSet<&str>> {
+    Ok(texts(keys)?.into_iter().flatten().collect())
 }
 
 fn fetch(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -35,19 +46,18 @@ fn fetch(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 /// The values of several keys, in an array of the same shape.
 fn fetch_all(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (pairs, keys) = (pairs_of(&args[0])?, array_of(&args[1])?);
-    let value = |key: Option<&str>| or_null(key.and_then(|key| find(&pairs, key)?.1));
+    let found: Vec<_> = texts(&args[1])?.into_iter().map(|key| find(&pairs, key?)?.1).collect();
 
     // A key may come many times, and each time gets a copy of its value.
-    let values =
-        texts(&args[1])?.into_iter().map(|key| types::memory::check().map(|()| value(key)));
-    let (dimensions, values) = (keys.dimensions.clone(), values.collect::<Result<_, _>>()?);
+    let _reserved = types::memory::reserve(found.iter().flatten().map(|value| value.len()).sum())?;
+    let (dimensions, values) = (keys.dimensions.clone(), found.into_iter().map(or_null).collect());
     let array = Array { element_oid: TEXT, dimensions, values };
     Ok(Datum::Array(Arc::new(array)))
 }
 
 fn slice(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (pairs, keys) = (pairs_of(&args[0])?, texts(&args[1])?);
-    hstore(pairs.into_iter().filter(|(key, _)| keys.contains(&Some(key))).collect())
+    let (pairs, keys) = (pairs_of(&args[0])?, key_set(&args[1])?);
+    hstore(pairs.into_iter().filter(|(key, _)| keys.contains(key)).collect())
 }
 
 fn exists(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -75,14 +85,14 @@ fn delete(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn delete_keys(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (pairs, gone) = (pairs_of(&args[0])?, texts(&args[1])?);
-    hstore(pairs.into_iter().filter(|(key, _)| !gone.contains(&Some(key))).collect())
+    let (pairs, gone) = (pairs_of(&args[0])?, key_set(&args[1])?);
+    hstore(pairs.into_iter().filter(|(key, _)| !gone.contains(key)).collect())
 }
 
 /// Without the pairs of the other one: those with the same value.
 fn delete_pairs(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (pairs, gone) = (pairs_of(&args[0])?, pairs_of(&args[1])?);
-    hstore(pairs.into_iter().filter(|pair| !gone.contains(pair)).collect())
+    hstore(pairs.into_iter().filter(|pair| !has_pair(&gone, pair)).collect())
 }
 
 /// The pairs of both; for a key of both the second one's.
@@ -94,7 +104,7 @@ fn concat(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
 fn contains(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (all, some) = (pairs_of(&args[0])?, pairs_of(&args[1])?);
-    Ok(Datum::Bool(some.iter().all(|pair| all.contains(pair))))
+    Ok(Datum::Bool(some.iter().all(|pair| has_pair(&all, pair))))
 }
 
 pub(super) fn key(key: Option<&str>) -> SqlResult<&str> {

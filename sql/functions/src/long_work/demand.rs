@@ -14,7 +14,18 @@ const PATTERN_BYTES: usize = 400;
 /// Reserves the memory for a call of the function or operator with this name.
 pub fn reserve_call(name: &str, args: &[Datum]) -> SqlResult<Reservation> {
     let demands = args.iter().enumerate().map(|(at, value)| demand(name, at, value));
-    Ok(reserve(demands.fold(0, usize::saturating_add))?)
+    Ok(reserve(demands.fold(joint_demand(name, args), usize::saturating_add))?)
+}
+
+/// The bytes that grow with the product of two arguments.
+fn joint_demand(name: &str, args: &[Datum]) -> usize {
+    match (name, args) {
+        // Every other byte may be a word that gets the marks of the options.
+        ("ts_headline", [.., document, _, Datum::Text(options)]) => {
+            (estimated_size(document) / 2).saturating_mul(options.len())
+        }
+        _ => 0,
+    }
 }
 
 /// The bytes that a function takes for one of its arguments.

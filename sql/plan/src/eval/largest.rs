@@ -17,7 +17,7 @@ impl Largest {
         let bytes = match value {
             Datum::Text(text) => text.len(),
             Datum::Bytea(bytes) => bytes.len(),
-            Datum::Array(array) => size_of_val(array.values.as_slice()),
+            Datum::Array(_) => types::memory::estimated_size(value),
             _ => 0,
         };
         if bytes >= NOTED_BYTES_MIN {
