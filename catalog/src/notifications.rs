@@ -110,13 +110,23 @@ pub async fn trim(client: &TxnClient, number: u64, now: u64) -> Result<(), Catal
         return Ok(());
     }
     let is_old = |batch: &Batch| batch.sent.saturating_add(KEPT_MILLIS) < now;
-    let batches = read(client, FIRST).await?;
-    // Only the beginning of the queue goes: readers take a gap for something that they have missed.
-    let old = batches.iter().take_while(|(_, batch)| is_old(batch));
 
-    let mut txn = client.begin(Isolation::ReadCommitted, false);
-    old.for_each(|(number, _)| txn.delete_unconditional(number_key(*number)));
-    txn.commit().await?;
+    // Only the beginning of the queue goes: readers take a gap for something that they have missed. The rest may be large.
+    let whole = layout::index_span(NOTIFICATION_TABLE, layout::PRIMARY_INDEX);
+    let mut next = Some(Span { start: number_key(FIRST), end: whole.end });
+    while let Some(span) = next {
+        let mut txn = client.begin(Isolation::ReadCommitted, false);
+        let page = txn.scan(TxnScan { limit_rows: 2 * TRIM_EVERY, ..TxnScan::forward(span) }).await?;
+        next = page.resume;
+        for (key, value) in page.rows {
+            if !is_old(&get_field(&value)?) {
+                next = None;
+                break;
+            }
+            txn.delete_unconditional(key);
+        }
+        txn.commit().await?;
+    }
     Ok(())
 }
 
