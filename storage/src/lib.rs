@@ -67,3 +67,6 @@ pub use sorted_files::SortedFiles;
 
 /// A key or bound. Most need no allocation.
 type KeyBuf = smallvec::SmallVec<[u8; 64]>;
+
+/// With fewer free inodes a disk is low, and with half as many full.
+pub const SPARE_FILES: u64 = 128;

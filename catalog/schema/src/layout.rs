@@ -43,9 +43,7 @@ pub const INDEX_NUMBER_TABLE: u32 = 8;
 pub const CHANGE_TABLE: u32 = 9;
 /// System table of statistics, by table OID.
 pub const STATISTICS_TABLE: u32 = 10;
-/// System table of notifications, by their numbers. Table 11 holds advisory locks.
-pub const NOTIFICATION_TABLE: u32 = 12;
-pub use base::layout::LARGE_OBJECT_TABLE;
+pub use base::layout::{LARGE_OBJECT_TABLE, NOTIFICATION_TABLE};
 /// System table of jobs, by their ids.
 pub const JOB_TABLE: u32 = 14;
 /// System table of replication slots, by their names.

@@ -20,6 +20,8 @@ pub const FORWARDING_INDEX: u16 = 0;
 pub const CHUNK_INDEX: u16 = u16::MAX;
 /// First OID for objects that users create, as in PostgreSQL.
 pub const FIRST_USER_OID: u32 = 16384;
+/// System table of notifications, by their numbers. Table 11 holds advisory locks.
+pub const NOTIFICATION_TABLE: u32 = 12;
 /// System table of large objects, by database and OID. Its primary index has their owners and sizes, the next one their bytes.
 pub const LARGE_OBJECT_TABLE: u32 = 13;
 

@@ -74,6 +74,9 @@ impl TempSpace for TempFolder {
 
         let (runtime, reserve_bytes) = (self.runtime.clone(), self.reserve_bytes.clone());
         apart(&self.runtime, move || {
+            if takes_spare_file(&path) {
+                return Err(failed("create", &path, &ErrorKind::StorageFull.into()));
+            }
             let file = File::options().read(true).write(true).create_new(true).open(&path);
             let file = file.map_err(|error| failed("create", &path, &error))?;
             let (file, permit) = (Some(Arc::new(file)), Some(permit));
@@ -148,6 +151,12 @@ fn apart<T: Send + 'static>(
 fn has_room(path: &Path, reserve_bytes: u64) -> bool {
     let free = rustix::fs::statvfs(path).map(|stat| stat.f_bavail.saturating_mul(stat.f_frsize));
     reserve_bytes == 0 || free.is_ok_and(|free| free >= reserve_bytes)
+}
+
+/// The last inodes are for the store. A file system that tells of none may not count them.
+fn takes_spare_file(path: &Path) -> bool {
+    let stat = path.parent().and_then(|folder| rustix::fs::statvfs(folder).ok());
+    stat.is_some_and(|stat| (1..=storage::SPARE_FILES).contains(&stat.f_favail))
 }
 
 /// PostgreSQL's error for a file.

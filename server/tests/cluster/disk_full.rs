@@ -20,7 +20,7 @@ struct SmallDisk(PathBuf);
 
 impl SmallDisk {
     fn mount(at: &Path) -> Option<SmallDisk> {
-        let size = format!("size={DISK_BYTES}");
+        let size = format!("size={DISK_BYTES},nr_inodes=2000");
         let mut mount = Command::new("mount");
         mount.args(["-t", "tmpfs", "-o", &size, "sharddb-test"]).arg(at);
         let is_mounted = mount.status().is_ok_and(|status| status.success());
@@ -46,8 +46,19 @@ impl SmallDisk {
         }
     }
 
+    /// Takes inodes until so many are free.
+    fn take_inodes(&self, left: u64) {
+        let (folder, free) = (self.0.join("fillers"), || rustix::fs::statvfs(&self.0).expect("a disk").f_favail);
+        std::fs::create_dir_all(&folder).expect("a folder");
+        for name in (0..).take_while(|_| free() > left) {
+            // The node may have taken the last one.
+            let _ = std::fs::write(folder.join(format!("{name}")), "");
+        }
+    }
+
     fn release(&self) {
-        std::fs::remove_file(self.0.join("filler")).expect("filler");
+        let removed = std::fs::remove_file(self.0.join("filler"));
+        removed.or_else(|_| std::fs::remove_dir_all(self.0.join("fillers"))).expect("a filler");
     }
 }
 
@@ -106,7 +117,9 @@ async fn a_full_disk_refuses_growth_only_and_writes_go_on_when_there_is_space() 
     let refusal = client.simple_query(update).await.expect_err("no space");
     let refusal = refusal.as_db_error().map(|error| (error.code().code(), error.message()));
     assert_eq!(refusal, Some(("53100", "could not write: no space left on device of node 1")));
-    assert_eq!(code(client.simple_query("SELECT lo_from_bytea(0, 'grows')").await), "53100");
+    for sql in ["SELECT lo_from_bytea(0, 'grows')", "NOTIFY grows"] {
+        assert_eq!(code(client.simple_query(sql).await), "53100", "{sql}");
+    }
     for sql in ["DELETE FROM t WHERE id < 50", "TRUNCATE doomed", "DROP TABLE doomed"] {
         assert_eq!(code(client.simple_query(sql).await), "ok", "{sql}");
     }
@@ -152,6 +165,15 @@ async fn a_full_disk_refuses_growth_only_and_writes_go_on_when_there_is_space() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_full_node_sheds_its_leaders_and_replicas_and_no_write_fails() {
+    check_shedding(|disk| disk.fill(60 << 20)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn so_does_a_node_without_inodes() {
+    check_shedding(|disk| disk.take_inodes(50)).await;
+}
+
+async fn check_shedding(exhaust: fn(&SmallDisk)) {
     let mut cluster = Cluster::plan(&[None; 3]);
     std::fs::create_dir_all(&cluster.nodes[0].dir).expect("an empty place");
     let disk = SmallDisk::mount(&cluster.nodes[0].dir).expect("the right to mount a tmpfs");
@@ -165,7 +187,7 @@ async fn a_full_node_sheds_its_leaders_and_replicas_and_no_write_fails() {
     let lead = "SELECT sharddb.transfer_leader(1, 1)";
     eventually("it leads", async || client.batch_execute(lead).await.is_ok()).await;
 
-    disk.fill(60 << 20);
+    exhaust(&disk);
     let mut rows = 0;
     eventually("it leads nothing", async || {
         rows += 1;
@@ -227,5 +249,49 @@ async fn drop_and_delete_free_a_disk_that_rows_have_filled() {
         ((loaded + 1) / 3).to_string()
     );
     run(&client, "INSERT INTO kept DEFAULT VALUES").await;
+    cluster.kill(0);
+}
+
+/// One node on a small disk, with the table `t`.
+async fn start_on_small_disk() -> (Cluster, SmallDisk, Client) {
+    let mut cluster = Cluster::plan(&[None]);
+    std::fs::create_dir_all(&cluster.nodes[0].dir).expect("an empty place");
+    let disk = SmallDisk::mount(&cluster.nodes[0].dir).expect("the right to mount a tmpfs");
+    cluster.restart_with(0, &[("SHARDDB_RESERVE_BYTES", &RESERVE_BYTES.to_string())]);
+    let client = cluster.client(0).await;
+    run(&client, "CREATE TABLE t (id int8 PRIMARY KEY, pad text STORAGE PLAIN)").await;
+    (cluster, disk, client)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_last_inodes_are_kept_for_what_frees_space() {
+    let (mut cluster, disk, client) = start_on_small_disk().await;
+    run(&client, "INSERT INTO t SELECT generate_series(1, 20000); SET work_mem = '64kB'").await;
+
+    disk.take_inodes(100);
+    assert_eq!(code(client.simple_query("SELECT FROM t ORDER BY -id").await), "53100");
+    assert_eq!(insert(&client, 0).await, "ok");
+
+    disk.take_inodes(50);
+    let growth = "UPDATE t SET pad = '' WHERE id = 1";
+    eventually("growth is refused", async || code(client.simple_query(growth).await) == "53100").await;
+    run(&client, "DELETE FROM t WHERE id > 10").await;
+
+    disk.release();
+    eventually("it goes on", async || client.batch_execute(growth).await.is_ok()).await;
+    assert_eq!(value(&client, "SELECT count(*) FROM t").await, "11");
+    cluster.kill(0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_sweep_that_has_failed_is_taken_up_again() {
+    let (mut cluster, disk, client) = start_on_small_disk().await;
+    run(&client, "INSERT INTO t SELECT generate_series(1, 100)").await;
+    run(&client, "DROP TABLE t").await;
+    disk.fill(RESERVE_BYTES / 4);
+    cluster.logs(0, "dropped data could not be deleted").await;
+
+    disk.release();
+    eventually("the rows are gone", async || crate::sweeps::users_keys(&cluster) == 0).await;
     cluster.kill(0);
 }

@@ -6,7 +6,7 @@ use crate::space::{run, set};
 use base::Span;
 use base::layout::{FIRST_USER_OID, table_span};
 
-fn users_keys(cluster: &Cluster) -> usize {
+pub(crate) fn users_keys(cluster: &Cluster) -> usize {
     let span = Span::new(table_span(FIRST_USER_OID).start, table_span(u32::MAX).start);
     stored_keys(cluster, &span).len()
 }

@@ -81,6 +81,8 @@ pub(crate) struct RocksEngine {
     /// Bytes that may be written before the free space is checked again. 0 while less than the
     /// reserve is free, so that freed space is noticed at once.
     unchecked_bytes: AtomicU64,
+    /// The file system has told of free inodes.
+    counts_files: AtomicBool,
     /// Numbers the folders of table files.
     last_incoming: AtomicU64,
     repairs: Repairs,
@@ -158,6 +160,7 @@ impl RocksEngine {
             reclaimer: Mutex::default(),
             has_small_files: AtomicBool::new(true),
             unchecked_bytes: AtomicU64::new(0),
+            counts_files: AtomicBool::new(false),
             last_incoming: AtomicU64::new(0),
             repairs: Repairs::default(),
         };

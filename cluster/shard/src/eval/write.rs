@@ -265,6 +265,7 @@ pub(super) fn check_disk<'a>(
 fn grows(write: &Write) -> bool {
     let is_users = |(table, index, _)| {
         table >= FIRST_USER_OID
+            || table == layout::NOTIFICATION_TABLE
             || table == layout::LARGE_OBJECT_TABLE && index != layout::PRIMARY_INDEX
     };
     matches!(write.op, WriteOp::Put(_)) && layout::split_key(&write.key).is_none_or(is_users)

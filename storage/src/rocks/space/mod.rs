@@ -16,7 +16,7 @@ pub(super) use shape::Shape;
 
 use super::RocksEngine;
 use super::guideposts::Guideposts;
-use crate::{Keyspace, Room};
+use crate::{Keyspace, Room, SPARE_FILES};
 use base::meta_api::DiskState;
 use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
@@ -83,8 +83,16 @@ impl RocksEngine {
         }
     }
 
+    /// Bytes are of no use without a new file, so the last [`SPARE_FILES`] inodes stand for twice the reserve.
     pub(super) fn free_bytes(&self) -> Option<u64> {
-        free_bytes(&self.path)
+        let (bytes, files) = free_bytes_and_files(&self.path)?;
+
+        // Some file systems never tell of a free inode.
+        let counts_files = self.counts_files.fetch_or(files > 0, Relaxed) || files > 0;
+        if files >= SPARE_FILES || !counts_files || self.options.reserve_bytes == 0 {
+            return Some(bytes);
+        }
+        Some(bytes.min((self.options.reserve_bytes / (SPARE_FILES / 2)).saturating_mul(files)))
     }
 
     fn reserve_bytes(&self) -> u64 {
@@ -118,9 +126,9 @@ fn keyspace_bytes(db: &rocksdb::DB, keyspace: Keyspace) -> u64 {
     size("rocksdb.live-sst-files-size") + size("rocksdb.live-blob-file-size")
 }
 
-fn free_bytes(path: &Path) -> Option<u64> {
+fn free_bytes_and_files(path: &Path) -> Option<(u64, u64)> {
     let stat = rustix::fs::statvfs(path).ok()?;
 
     // `f_bavail` leaves out the blocks that only root may use.
-    Some(stat.f_bavail.saturating_mul(stat.f_frsize))
+    Some((stat.f_bavail.saturating_mul(stat.f_frsize), stat.f_favail))
 }

@@ -41,7 +41,7 @@ impl Shape {
 
     pub(in crate::rocks) fn of_store(db: &DB, path: &Path, options: &EngineOptions) -> Shape {
         let capacity =
-            super::free_bytes(path).unwrap_or(u64::MAX).saturating_add(super::file_bytes(db));
+            super::free_bytes_and_files(path).map_or(u64::MAX, |(bytes, _)| bytes).saturating_add(super::file_bytes(db));
         let fits = metadata_bytes(db) <= options.cache_bytes as u64 / WHOLE_METADATA_SHARE;
         let metadata = if fits { Metadata::Whole } else { Metadata::Partitioned };
         Shape { capacity: capacity.clamp(CAPACITY_MIN, CAPACITY_MAX), metadata }
