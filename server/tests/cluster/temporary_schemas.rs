@@ -1,7 +1,7 @@
 //! Temporary objects whose session is gone.
 
 use crate::backup::{dump, in_database};
-use crate::common::{Cluster, connect_to, eventually, rows, value};
+use crate::common::{Cluster, connect_to, eventually, rows, succeeds, value};
 use crate::past::run;
 
 const SCHEMAS: &str = "SELECT count(*) FROM pg_namespace WHERE nspname ~ '^pg_temp'";
@@ -23,6 +23,24 @@ async fn a_crash_leaves_them_to_nobody() {
     for _ in 0..10 {
         assert_eq!(value(&cluster.client(1).await, "TABLE t").await, "stored");
     }
+    eventually("one schema", async || value(&lasting, SCHEMAS).await == "1").await;
+    assert_eq!(value(&lasting, "DROP TABLE t; TABLE own").await, "7");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn they_go_with_a_removed_node() {
+    let mut cluster = Cluster::start(1).await;
+    let proxy = cluster.add(Some("proxy")).await;
+    let (lasting, lost) = (cluster.client(0).await, cluster.client(proxy).await);
+    run(&lasting, "CREATE TABLE t (a int); CREATE TEMP TABLE own AS SELECT 7").await;
+    run(&lost, "CREATE TEMP VIEW v AS TABLE t").await;
+
+    cluster.kill(proxy);
+    let live = "SELECT count(*) FROM sharddb.nodes WHERE is_live";
+    eventually("it is dead", async || value(&lasting, live).await == "1").await;
+    assert_eq!(value(&lasting, SCHEMAS).await, "2", "a silent node may still have its sessions");
+
+    succeeds(&["cluster", "--join", &cluster.rpc_address(0), "remove", "2"]);
     eventually("one schema", async || value(&lasting, SCHEMAS).await == "1").await;
     assert_eq!(value(&lasting, "DROP TABLE t; TABLE own").await, "7");
 }
