@@ -24,6 +24,7 @@
 # make delegated  all SQL scripts, with each transaction on another node if it may run there
 # make joins     joins of millions of rows on three nodes; ROWS sets another number
 # make large-upsert  five million upserts under a savepoint on a node with 750 MB; ROWS sets another number
+# make memory    each operator over rows that exceed the memory budget, on three nodes
 # make rolling-restart  three nodes with 1 GB in one range restart in turn under writes
 # make deny compose   checks dependencies and docker-compose.yml, with tools that micromamba installs; CI runs both
 # make containers  as root: builds the image, and runs docker-compose.yml and the Helm chart (docs/kubernetes.md)
@@ -188,7 +189,7 @@ $(TARGET)/released/%/sharddb: | deps rocksdb
 	cd $(@D)/source && .ci/rocksdb && cargo test --config .ci/tests.toml --release --locked --workspace --test cluster --no-run --target-dir $(abspath $(TARGET))
 	mv $(TARGET)/release/sharddb $@
 
-LONG_RUNS := simulate crossed delegated concurrent differential as-owner expression-pairs rights alterations torture replica-reads upgrade fuzz joins rolling-restart
+LONG_RUNS := simulate crossed delegated concurrent differential as-owner expression-pairs rights alterations torture replica-reads upgrade fuzz joins memory rolling-restart
 .PHONY: release-check runner-tests $(LONG_RUNS)
 
 BUILD_PROGRAMS := cargo test $(QUICKER) --release --locked --workspace --test cluster --test seeds --test fuzz --no-run \

@@ -304,7 +304,10 @@ pub async fn pieces(
 }
 
 /// The first rows of a span, and whether more may follow.
-async fn first_rows(txn: &mut Txn, mut span: Span) -> Result<(Vec<(Key, Bytes)>, bool), CatalogError> {
+async fn first_rows(
+    txn: &mut Txn,
+    mut span: Span,
+) -> Result<(Vec<(Key, Bytes)>, bool), CatalogError> {
     loop {
         let page = txn.scan(TxnScan { limit_rows: SCANNED_ROWS, ..TxnScan::forward(span) }).await?;
         match page.resume {

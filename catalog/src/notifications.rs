@@ -116,7 +116,8 @@ pub async fn trim(client: &TxnClient, number: u64, now: u64) -> Result<(), Catal
     let mut next = Some(Span { start: number_key(FIRST), end: whole.end });
     while let Some(span) = next {
         let mut txn = client.begin(Isolation::ReadCommitted, false);
-        let page = txn.scan(TxnScan { limit_rows: 2 * TRIM_EVERY, ..TxnScan::forward(span) }).await?;
+        let page =
+            txn.scan(TxnScan { limit_rows: 2 * TRIM_EVERY, ..TxnScan::forward(span) }).await?;
         next = page.resume;
         for (key, value) in page.rows {
             if !is_old(&get_field(&value)?) {

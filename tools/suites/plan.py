@@ -182,4 +182,8 @@ RELEASE_SUITES: dict[str, Callable[[Plan], list[Unit]]] = {
     "delegated": lambda plan: list(plan.scripts("slt::with_delegation", 24, sample=72)),
     "upgrade": upgrade,
 }
-SUITES = RELEASE_SUITES | {"joins": large_tests("parallel_joins::"), "rolling-restart": large_tests("restarts::")}
+SUITES = RELEASE_SUITES | {
+    "joins": large_tests("parallel_joins::"),
+    "memory": large_tests("memory::"),
+    "rolling-restart": large_tests("restarts::"),
+}

@@ -48,7 +48,8 @@ impl SmallDisk {
 
     /// Takes inodes until so many are free.
     fn take_inodes(&self, left: u64) {
-        let (folder, free) = (self.0.join("fillers"), || rustix::fs::statvfs(&self.0).expect("a disk").f_favail);
+        let (folder, free) =
+            (self.0.join("fillers"), || rustix::fs::statvfs(&self.0).expect("a disk").f_favail);
         std::fs::create_dir_all(&folder).expect("a folder");
         for name in (0..).take_while(|_| free() > left) {
             // The node may have taken the last one.
@@ -274,7 +275,8 @@ async fn the_last_inodes_are_kept_for_what_frees_space() {
 
     disk.take_inodes(50);
     let growth = "UPDATE t SET pad = '' WHERE id = 1";
-    eventually("growth is refused", async || code(client.simple_query(growth).await) == "53100").await;
+    eventually("growth is refused", async || code(client.simple_query(growth).await) == "53100")
+        .await;
     run(&client, "DELETE FROM t WHERE id > 10").await;
 
     disk.release();

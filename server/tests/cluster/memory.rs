@@ -1,5 +1,7 @@
 //! The memory budget, on nodes with a small one: the largest taker gets 53200, and all others go on.
 
+mod crossed;
+
 use crate::common::{Cluster, eventually, http, value};
 use futures::SinkExt;
 use futures::future::join_all;

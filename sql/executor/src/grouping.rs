@@ -80,7 +80,9 @@ pub(crate) fn update(
         // Some aggregates take the first rows, or all of them, in one call.
         let taken = states.update_each(groups, args, bytes)?;
         for (row, group) in groups.iter().enumerate().skip(taken) {
-            measured(states.get(*group), bytes, |state| take(state, args, row..row + 1, &mut values, context))?;
+            measured(states.get(*group), bytes, |state| {
+                take(state, args, row..row + 1, &mut values, context)
+            })?;
         }
         return Ok(());
     };
@@ -91,7 +93,9 @@ pub(crate) fn update(
     };
     let args: Vec<Arc<Vector>> = args.iter().map(column).collect();
     for (group, rows) in &runs.runs {
-        measured(states.get(*group), bytes, |state| take(state, &args, rows.clone(), &mut values, context))?;
+        measured(states.get(*group), bytes, |state| {
+            take(state, &args, rows.clone(), &mut values, context)
+        })?;
     }
     Ok(())
 }

@@ -41,8 +41,17 @@ impl PartialState {
         let values = groups.iter().map(|group| Vector::for_type(group.ty.oid, 0)).collect();
         let states = calls.iter().map(|call| call.function.start_many()).collect();
         let (table, runs) = (GroupTable::default(), Vec::new());
-        let mut state =
-            PartialState { groups, calls, types, table, count: 0, values, states, gathered: 0, runs };
+        let mut state = PartialState {
+            groups,
+            calls,
+            types,
+            table,
+            count: 0,
+            values,
+            states,
+            gathered: 0,
+            runs,
+        };
 
         // Without GROUP BY there is one group, even if the range has no rows.
         if state.groups.is_empty() {
@@ -80,7 +89,14 @@ impl PartialState {
                 let context = EvalContext::new(env.settings, env.functions)
                     .typed(&self.types[call], self.calls[call].ty);
                 let states = &mut *self.states[call];
-                grouping::update(states, args, runs.as_ref(), &groups, &mut self.gathered, &context)?;
+                grouping::update(
+                    states,
+                    args,
+                    runs.as_ref(),
+                    &groups,
+                    &mut self.gathered,
+                    &context,
+                )?;
                 continue;
             }
 
@@ -167,7 +183,9 @@ impl PartialState {
         }
         let context =
             EvalContext::new(env.settings, env.functions).typed(&self.types[call], plan.ty);
-        grouping::measured(self.states[call].get(group), &mut self.gathered, |state| state.update(values, &context))
+        grouping::measured(self.states[call].get(group), &mut self.gathered, |state| {
+            state.update(values, &context)
+        })
     }
 
     /// The groups and encoded states.

@@ -28,7 +28,12 @@ pub trait AggStates: Send {
     /// Takes the rows of the argument columns, each into the state of its group, as
     /// [`AggState::update_all`] does. Answers how many it has taken: it ends at a row for which the
     /// state knows no fast way. `bytes` follows the sum of [`AggState::memory`].
-    fn update_each(&mut self, groups: &[usize], args: &[Arc<Vector>], bytes: &mut usize) -> SqlResult<usize>;
+    fn update_each(
+        &mut self,
+        groups: &[usize],
+        args: &[Arc<Vector>],
+        bytes: &mut usize,
+    ) -> SqlResult<usize>;
 }
 
 /// States of one type.
@@ -45,7 +50,12 @@ impl<S: AggState + Default> AggStates for Many<S> {
         &mut self.0[group]
     }
 
-    fn update_each(&mut self, groups: &[usize], args: &[Arc<Vector>], bytes: &mut usize) -> SqlResult<usize> {
+    fn update_each(
+        &mut self,
+        groups: &[usize],
+        args: &[Arc<Vector>],
+        bytes: &mut usize,
+    ) -> SqlResult<usize> {
         for (row, group) in groups.iter().enumerate() {
             let state = &mut self.0[*group];
             let before = state.memory();

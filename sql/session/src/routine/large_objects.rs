@@ -84,7 +84,9 @@ pub(super) async fn pieces(
 
     // The first wanted place from one on.
     let skip_to = |place: Place| match &oids {
-        Some(oids) => oids.iter().filter(|oid| **oid >= place.0).min().map(|oid| place.max((*oid, 0))),
+        Some(oids) => {
+            oids.iter().filter(|oid| **oid >= place.0).min().map(|oid| place.max((*oid, 0)))
+        }
         None => Some(place),
     };
     let Some(from) = skip_to(resume.take().unwrap_or_default()) else { return Ok(Vec::new()) };

@@ -40,8 +40,9 @@ impl Shape {
         Shape { capacity: CAPACITY_MAX, metadata: Metadata::Partitioned };
 
     pub(in crate::rocks) fn of_store(db: &DB, path: &Path, options: &EngineOptions) -> Shape {
-        let capacity =
-            super::free_bytes_and_files(path).map_or(u64::MAX, |(bytes, _)| bytes).saturating_add(super::file_bytes(db));
+        let capacity = super::free_bytes_and_files(path)
+            .map_or(u64::MAX, |(bytes, _)| bytes)
+            .saturating_add(super::file_bytes(db));
         let fits = metadata_bytes(db) <= options.cache_bytes as u64 / WHOLE_METADATA_SHARE;
         let metadata = if fits { Metadata::Whole } else { Metadata::Partitioned };
         Shape { capacity: capacity.clamp(CAPACITY_MIN, CAPACITY_MAX), metadata }

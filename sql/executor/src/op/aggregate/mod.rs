@@ -313,7 +313,12 @@ impl HashAggregation {
         if !known.is_empty() {
             let groups = Batch::new(columns.to_vec(), batch.rows).gather(&known);
             let known = batch.gather(&known);
-            self.table.push(plan, set, &Evaluated::new(plan, &known, &groups.columns, env)?, env)?;
+            self.table.push(
+                plan,
+                set,
+                &Evaluated::new(plan, &known, &groups.columns, env)?,
+                env,
+            )?;
         }
         Ok(())
     }
@@ -353,7 +358,11 @@ fn with_groups(plan: &AggregateNode, batch: &Batch, columns: &[Arc<Vector>]) -> 
 }
 
 /// The grouping expressions of such rows.
-fn take_groups(plan: &AggregateNode, stored: &mut Batch, env: &Env<'_>) -> SqlResult<Vec<Arc<Vector>>> {
+fn take_groups(
+    plan: &AggregateNode,
+    stored: &mut Batch,
+    env: &Env<'_>,
+) -> SqlResult<Vec<Arc<Vector>>> {
     let column = |group: &Expr| match group.has_volatile() {
         true => Ok(stored.columns.pop().expect("it is stored")),
         false => eval_batch(group, stored, env),

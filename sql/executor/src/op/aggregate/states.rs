@@ -74,7 +74,12 @@ pub(super) struct Evaluated<'a> {
 }
 
 impl<'a> Evaluated<'a> {
-    pub(super) fn new(plan: &AggregateNode, batch: &'a Batch, columns: &'a [Arc<Vector>], env: &Env<'_>) -> SqlResult<Self> {
+    pub(super) fn new(
+        plan: &AggregateNode,
+        batch: &'a Batch,
+        columns: &'a [Arc<Vector>],
+        env: &Env<'_>,
+    ) -> SqlResult<Self> {
         Ok(Evaluated { batch, columns, args: arguments(plan, batch, env)? })
     }
 }
@@ -184,7 +189,14 @@ impl Table {
             if is_plain(slot) {
                 let context = env.context().typed(&call.types, slot.ty);
                 let states = &mut *call.states;
-                grouping::update(states, &args[at], runs.as_ref(), &groups, &mut call.gathered, &context)?;
+                grouping::update(
+                    states,
+                    &args[at],
+                    runs.as_ref(),
+                    &groups,
+                    &mut call.gathered,
+                    &context,
+                )?;
                 continue;
             }
 
@@ -290,7 +302,9 @@ impl Table {
         for (call, column) in self.calls.iter_mut().zip(encoded) {
             for (row, group) in groups.iter().enumerate() {
                 if let Datum::Bytea(encoded) = column.get(row) {
-                    grouping::measured(call.states.get(*group), &mut call.gathered, |state| state.merge(&encoded))?;
+                    grouping::measured(call.states.get(*group), &mut call.gathered, |state| {
+                        state.merge(&encoded)
+                    })?;
                 }
             }
         }

@@ -1,0 +1,17 @@
+-- Each gives one value, which has to be PostgreSQL's. $ROWS stands for each line of sources.sql.
+SELECT sum(length(v)) FROM (SELECT v FROM $ROWS r ORDER BY -id OFFSET 1) s
+SELECT count(*) FROM (SELECT v FROM $ROWS r GROUP BY v) s
+SELECT count(*) FROM (SELECT DISTINCT v FROM $ROWS r) s
+SELECT count(DISTINCT v) FROM $ROWS r
+SELECT sum(length(m)) FROM (SELECT max(v) m FROM $ROWS r GROUP BY id % 50000) s
+SELECT count(*) FROM (SELECT v FROM $ROWS r GROUP BY ROLLUP (id % 3, v)) s
+SELECT count(*) FROM (SELECT v FROM $ROWS r EXCEPT SELECT '') s
+WITH w AS MATERIALIZED $ROWS SELECT (SELECT sum(length(v)) FROM w) + (SELECT count(*) FROM w)
+SELECT sum(length(l)) FROM (SELECT lag(v) OVER (PARTITION BY id % 200 ORDER BY id) l FROM $ROWS r) s
+SELECT sum(length(a.v) + length(b.v)) FROM (SELECT * FROM $ROWS r OFFSET 0) a JOIN (SELECT * FROM $ROWS r OFFSET 0) b ON a.id = b.id + 1
+SELECT sum(length(m)) FROM (SELECT max(repeat(note, 300)) m FROM seeds GROUP BY other) s
+
+-- Few rows that become many, or large.
+SELECT sum(n) FROM (SELECT count(*) n FROM (SELECT g a, g b, g c, g d, g e, g f, g h, g i, g j, g k, g l, g m FROM generate_series(1, 1024) g) t GROUP BY CUBE (a, b, c, d, e, f, h, i, j, k, l, m)) s
+SELECT sum(cardinality(hstore('a', repeat('x', 1000 + g)) -> array_fill('a'::text, ARRAY[500]))) FROM generate_series(1, 1024) g
+SELECT cardinality(h -> k) || ' ' || (h ?& k AND h @> h AND h - k = h - h AND slice(h, k) = h) FROM (SELECT k, hstore(k, k) h FROM (SELECT array_agg(note) k FROM seeds) a) s

@@ -1,0 +1,5 @@
+-- One statement a line.
+CREATE EXTENSION hstore
+CREATE TABLE seeds (id int PRIMARY KEY, other int, note text)
+INSERT INTO seeds SELECT g, 60001 - g, md5(g::text) FROM generate_series(1, 60000) g
+ANALYZE seeds
