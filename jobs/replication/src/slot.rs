@@ -48,6 +48,9 @@ pub struct Slot {
     pub statistics: SlotStatistics,
     /// Shown, and of no other use: every slot outlives the loss of a node.
     pub has_failover: bool,
+    /// The names that its last consumer has asked for, each with a time at which a publication had it; at first those of its
+    /// database. They tell a dropped publication from one that is yet to be made. Since [`Version::SLOT_PUBLICATIONS`].
+    pub publications: Vec<(String, Timestamp)>,
     pub unknown: UnknownFields,
 }
 record!(Slot {
@@ -58,7 +61,8 @@ record!(Slot {
     5: owner,
     6: holder,
     7: statistics,
-    8: has_failover
+    8: has_failover,
+    9: publications
 });
 
 /// The counters of `pg_stat_replication_slots`.
@@ -198,6 +202,7 @@ pub async fn create(client: &TxnClient, mut slot: Slot, plugin: &str) -> JobResu
     }
     let snapshot = client.pin_now().await?;
     (slot.id, slot.confirmed) = (client.next_ids(IdKind::Txn, 1).await?, snapshot.ts());
+    slot.publications.retain(|_| client.active_version() >= Version::SLOT_PUBLICATIONS);
     txn.put(key(&slot.name), slot.to_bytes());
     txn.commit().await?;
     protect(client, slot.id, slot.confirmed).await?;
@@ -360,6 +365,18 @@ impl HeldSlot {
         self.slot.confirmed = self.slot.confirmed.max(position.timestamp());
     }
 
+    /// See [`Slot::publications`].
+    pub fn publications(&self) -> &[(String, Timestamp)] {
+        &self.slot.publications
+    }
+
+    /// Replaces them. The next renewal stores that.
+    pub fn note_publications(&mut self, met: Vec<(String, Timestamp)>) {
+        if self.client.active_version() >= Version::SLOT_PUBLICATIONS {
+            self.slot.publications = met;
+        }
+    }
+
     /// Adds to its counters. The next renewal stores them.
     pub fn count(&mut self, decoded: &SlotStatistics) {
         self.unsaved.add(decoded);
@@ -405,4 +422,16 @@ impl HeldSlot {
 pub fn lost(name: &str) -> SqlError {
     SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("cannot read from logical replication slot \"{name}\""))
         .with_detail("This slot has been invalidated because it fell behind by more than gc.protection_ms, or a disk was nearly full.")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use catalog::record::assert_kept_bytes;
+
+    #[test]
+    fn kept_bytes_are_read() {
+        let slot = Slot { publications: vec![("p".into(), Timestamp(7))], ..Slot::default() };
+        assert_kept_bytes(&slot, &[9, 4, 1, 1, b'p', 7, 0]);
+    }
 }

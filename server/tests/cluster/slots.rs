@@ -478,3 +478,142 @@ async fn a_change_without_its_publication_stops_the_stream() {
     }
     assert_eq!(value(&client, &PEEK.replace("'p'", "'p,added'")).await, "1");
 }
+
+/// Rows go in before, between and after the DROP and the CREATE of a publication.
+#[derive(Debug)]
+struct Replacement {
+    /// Those of the consumer.
+    names: &'static str,
+    rows_between: u32,
+    /// The steps that the writer has in one transaction.
+    together: std::ops::Range<usize>,
+    is_by_writer: bool,
+    writer_alters: bool,
+    resumes_between: bool,
+}
+
+impl Replacement {
+    fn all() -> Vec<Replacement> {
+        let mut all = Vec::new();
+        for together in [0..0, 0..3, 0..4, 0..5, 1..4, 1..5, 2..4, 2..5] {
+            for number in 0..12 {
+                let (rows_between, variant) = (number % 3, number / 3);
+                let is_apart = together.is_empty() || together.start == 2;
+                all.push(Replacement {
+                    names: if variant < 2 { "a,p" } else { "p" },
+                    rows_between,
+                    together: together.clone(),
+                    is_by_writer: variant % 2 == 0 || together.end == 3,
+                    writer_alters: variant == 3,
+                    resumes_between: is_apart && variant % 2 == 0,
+                });
+            }
+        }
+        all
+    }
+
+    /// True if the stream stops. Otherwise it has to give a subscriber all rows.
+    async fn stops(&self, [writer, other]: &[Client; 2]) -> bool {
+        const ROWS: &str = "SELECT a FROM t ORDER BY 1";
+        let insert = |first: u32, count: u32| {
+            format!("INSERT INTO t SELECT generate_series({first}, {})", first + count - 1)
+        };
+        let alter = if self.writer_alters { "ALTER TABLE t SET (fillfactor = 90)" } else { "" };
+        let steps = [
+            insert(10, 2),
+            "DROP PUBLICATION p".to_owned(),
+            insert(20, self.rows_between),
+            "CREATE PUBLICATION p FOR TABLE t".to_owned(),
+            format!("{}; {alter}", insert(30, 1)),
+        ];
+        run(other, "DELETE FROM t").await;
+        run(other, CREATE_SLOT).await;
+
+        let mut copy = Vec::new();
+        for (at, step) in steps.iter().enumerate() {
+            if at == 2 && self.resumes_between {
+                run(other, "SELECT pg_replication_slot_advance('s', pg_current_wal_lsn())").await;
+                copy = rows(other, ROWS).await.concat();
+            }
+            if self.together.contains(&at) && at == self.together.start {
+                run(writer, "BEGIN").await;
+            }
+            run(if at % 2 == 0 || self.is_by_writer { writer } else { other }, step).await;
+            if at + 1 == self.together.end {
+                run(writer, "COMMIT").await;
+            }
+        }
+
+        let peek = format!(
+            "SELECT data FROM pg_logical_slot_peek_binary_changes('s', NULL, NULL, 'proto_version', '1', 'publication_names', '{}')",
+            self.names
+        );
+        let sent = other.query(&peek, &[]).await;
+        run(other, "SELECT pg_drop_replication_slot('s')").await;
+        let sent = match sent {
+            Ok(sent) => sent,
+            Err(error) => {
+                assert_eq!(error.code().map(|code| code.code()), Some("42704"));
+                return true;
+            }
+        };
+
+        for row in sent {
+            match Message::decode(row.get::<_, Vec<u8>>(0).into()).expect("decodes") {
+                Some(Message::Insert { new, .. }) => copy.push(shown(&new)),
+                Some(Message::Truncate { .. }) => copy.clear(),
+                _ => {}
+            }
+        }
+        copy.sort();
+        assert_eq!(copy, rows(other, ROWS).await.concat(), "{self:?}");
+        false
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_replaced_publication_loses_no_row_and_stops_only_where_postgresql_does() {
+    let server = Postgres::start().expect("PostgreSQL 15 is installed (see .ci/install)");
+    let cluster = Cluster::start(1).await;
+    let connect = async || connect_to(&server.url()).await.expect("connects");
+    let theirs = [connect().await, connect().await];
+    let ours = [cluster.client(0).await, cluster.client(0).await];
+    for [client, _] in [&theirs, &ours] {
+        run(client, "CREATE TABLE t (a int PRIMARY KEY); CREATE PUBLICATION a; CREATE PUBLICATION p FOR TABLE t").await;
+    }
+
+    let mut stopped = 0;
+    for case in Replacement::all() {
+        if case.stops(&ours).await {
+            assert!(case.stops(&theirs).await, "{case:?}");
+            stopped += 1;
+        }
+    }
+    assert!(stopped > 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_slot_remembers_a_publication_that_its_consumer_has_added() {
+    let read = |verb: &str, upto: &str| {
+        format!("SELECT count(*) FROM pg_logical_slot_{verb}_binary_changes('s', {upto}, NULL, 'proto_version', '1', 'publication_names', 'p,added')")
+    };
+    let cluster = Cluster::start(1).await;
+    let client = with_slot(&cluster).await;
+    run(&client, "CREATE TABLE late (a int)").await;
+    run(&client, "INSERT INTO late VALUES (1)").await;
+    run(&client, "CREATE PUBLICATION added FOR TABLE late").await;
+
+    // The row before its creation is passed by, but not silently.
+    let psql = std::process::Command::new(crate::postgres::programs().expect("PostgreSQL 15").join("psql"))
+        .args([&cluster.url(0), "-Xc", &read("get", "NULL")])
+        .output();
+    let said = String::from_utf8(psql.expect("runs").stderr).expect("text");
+    assert!(said.contains("WARNING:  skipped loading publication \"added\""), "{said}");
+
+    run(&client, "DROP PUBLICATION added").await;
+    let between = value(&client, "SELECT quote_literal(pg_current_wal_lsn())").await;
+    run(&client, "INSERT INTO late VALUES (2)").await;
+    run(&client, "CREATE PUBLICATION added FOR TABLE late").await;
+    assert_eq!(value(&client, &read("get", &between)).await, "0");
+    assert_eq!(failure(&client, &read("peek", "NULL")).await, "42704");
+}

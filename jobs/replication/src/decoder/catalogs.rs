@@ -59,20 +59,25 @@ impl Catalogs {
         self.0.iter().skip(1).map(|version| version.from)
     }
 
+    /// Each catalog, with the time from which it holds.
+    pub(super) fn all(&self) -> impl Iterator<Item = (&CatalogSnapshot, Timestamp)> {
+        self.0.iter().map(|version| (&*version.catalog, version.from))
+    }
+
     /// The rows of all tables that are published at some time. `published` keeps those of the first catalog.
     pub(super) fn spans(&self, options: &Options, published: &mut Option<Vec<Span>>) -> Vec<Span> {
-        let of = |catalog: &CatalogSnapshot,
+        let of = |Version { catalog, from, .. }: &Version,
                   tables: &mut dyn Iterator<Item = &Arc<Table>>|
          -> Vec<Span> {
             tables
-                .filter(|table| is_watched(catalog, options, table))
+                .filter(|table| is_watched((catalog, from.next()), options, table))
                 .map(|table| row_span(table))
                 .collect()
         };
-        let first = &self.0[0].catalog;
-        let mut spans = published.get_or_insert_with(|| of(first, &mut first.tables())).clone();
+        let first = &self.0[0];
+        let mut spans = published.get_or_insert_with(|| of(first, &mut first.catalog.tables())).clone();
 
-        for Version { catalog, changed, .. } in &self.0[1..] {
+        for version @ Version { catalog, changed, .. } in &self.0[1..] {
             let concerns_others = |oid: &Oid| match catalog.object(*oid) {
                 Some(Descriptor::Table(table)) => table.is_partitioned(),
                 Some(
@@ -83,8 +88,8 @@ impl Catalogs {
                 _ => false,
             };
             spans.extend(match changed.iter().any(concerns_others) {
-                true => of(catalog, &mut catalog.tables()),
-                false => of(catalog, &mut changed.iter().filter_map(|oid| catalog.table(*oid))),
+                true => of(version, &mut catalog.tables()),
+                false => of(version, &mut changed.iter().filter_map(|oid| catalog.table(*oid))),
             });
         }
         spans

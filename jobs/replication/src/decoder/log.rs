@@ -4,7 +4,7 @@ use super::output::Output;
 use base::change_log::{LogEntry, LogHeader, read_frame};
 use bytes::{Buf, BytesMut};
 use catalog::layout::counter_id;
-use catalog::{Descriptor, Malformed, Oid};
+use catalog::{CatalogSnapshot, Descriptor, Malformed, Oid};
 use jobs::JobResult;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -22,7 +22,7 @@ enum Origin {
         is_empty: bool,
     },
     Versions,
-    /// The log has its first changes, but the later ones had to stay in their region.
+    /// The log has its first changes but not the later ones, as when those had to stay in their region.
     Refill {
         is_empty: bool,
     },
@@ -33,6 +33,8 @@ enum Origin {
 pub(super) struct LogReader {
     has_header: bool,
     undone: VecDeque<(u64, u64)>,
+    /// The tables of which it lacks some changes.
+    unlogged: Vec<Oid>,
     /// The number of the next entry, and what has come of it.
     number: u64,
     rest: BytesMut,
@@ -60,12 +62,13 @@ impl LogReader {
     }
 
     /// Sends the entries that end in the next chunk. After false or an error, a call with an empty one sends the rest.
-    pub(super) async fn send(&mut self, chunk: &[u8], output: &mut Output) -> JobResult<bool> {
+    /// `around` has the catalogs before and after the commit.
+    pub(super) async fn send(&mut self, chunk: &[u8], around: [&CatalogSnapshot; 2], output: &mut Output) -> JobResult<bool> {
         self.rest.extend_from_slice(chunk);
         if !std::mem::replace(&mut self.has_header, true) {
             let (header, size) = header_of(chunk)?;
             self.rest.advance(size);
-            self.undone = header.undone.into();
+            (self.undone, self.unlogged) = (header.undone.into(), header.unlogged);
             output.identify(header.blocks, header.xid, header.is_replicated);
         }
 
@@ -77,7 +80,7 @@ impl LogReader {
                 self.undone.pop_front();
             }
             if self.undone.front().is_none_or(|(start, _)| self.number < *start) {
-                self.send_entry(entry, output).await?;
+                self.send_entry(entry, around, output).await?;
             }
             self.rest.advance(size);
             self.number += 1;
@@ -85,34 +88,38 @@ impl LogReader {
         Ok(true)
     }
 
-    async fn send_entry(&mut self, entry: LogEntry, output: &mut Output) -> JobResult<()> {
+    /// True if a logged change of a table is to be sent.
+    fn takes(&mut self, table: Oid, is_truncation: bool, [before, after]: [&CatalogSnapshot; 2], output: &Output) -> bool {
+        let origin = self.origins.entry(table).or_insert_with(|| {
+            // Nothing is logged while a publication is being replaced, beside this transaction or by it.
+            let has_gap = self.unlogged.contains(&table)
+                && output.is_published_in(after, table)
+                && (before.id() == after.id() || output.options.is_replaced(&output.catalog, after));
+            if has_gap { Origin::Versions } else { Origin::Log { is_empty: false } }
+        });
+        let Origin::Log { is_empty } = origin else { return false };
+        *is_empty = is_truncation;
+        true
+    }
+
+    async fn send_entry(&mut self, entry: LogEntry, around @ [_, after]: [&CatalogSnapshot; 2], output: &mut Output) -> JobResult<()> {
         if !self.descriptors.is_empty() && !matches!(entry, LogEntry::Descriptor { .. }) {
             let changed = output.catalog.with_changes(&std::mem::take(&mut self.descriptors));
             output.enter(&Arc::new(changed));
         }
 
         let catalog = output.catalog.clone();
-        let is_truncation = matches!(entry, LogEntry::Truncate { .. });
-        let mut logged = |oid: Oid| {
-            let table = catalog.table(oid)?;
-            let Origin::Log { is_empty } =
-                self.origins.entry(oid).or_insert(Origin::Log { is_empty: false })
-            else {
-                return None;
-            };
-            *is_empty = is_truncation;
-            Some(table)
-        };
         match entry {
             LogEntry::Row(row) => {
-                if let Some(table) = logged(row.table) {
+                if let Some(table) = catalog.table(row.table) && self.takes(row.table, false, around, output) {
                     output
                         .change(table, row.old.map(|old| old.0), row.new.map(|new| new.0))
                         .await?;
                 }
             }
             LogEntry::Truncate { tables, cascades, restarts_identity } => {
-                let tables: Vec<_> = tables.into_iter().filter_map(logged).cloned().collect();
+                let known = tables.into_iter().filter_map(|oid| catalog.table(oid).cloned());
+                let tables: Vec<_> = known.filter(|own| self.takes(own.oid, true, around, output)).collect();
                 output.truncate(&tables, cascades, restarts_identity)?;
             }
             LogEntry::Descriptor { key, value } => {
@@ -123,11 +130,9 @@ impl LogReader {
 
             // Another transaction has published it meanwhile. A subscriber's first copy may lack these changes.
             LogEntry::Unlogged { table } => {
-                if let Some(found) = catalog.table(table).filter(|own| output.is_published(own)) {
+                if output.is_published_in(&catalog, table) && output.is_published_in(after, table) {
                     let origin = self.origins.entry(table).or_insert(Origin::Versions);
-                    if let Origin::Log { is_empty } = *origin
-                        && catalog.is_confined(found)
-                    {
+                    if let Origin::Log { is_empty } = *origin {
                         *origin = Origin::Refill { is_empty };
                     }
                 }

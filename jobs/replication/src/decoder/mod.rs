@@ -38,7 +38,7 @@ use sorter::{Record, Sorter, Step};
 use std::sync::Arc;
 use std::time::Duration;
 use txn::{Feed, Isolation, TxnClient, TxnScan};
-use types::{Datum, Settings, SqlResult};
+use types::{Datum, Settings, SqlError, SqlResult};
 
 /// A step sends about so many bytes of rows.
 const STEP_BYTES: usize = 256 << 10;
@@ -73,6 +73,9 @@ pub trait DecoderHost: Send {
         filter: (&'a Table, &'a str),
         row: &'a [Datum],
     ) -> BoxFuture<'a, SqlResult<bool>>;
+
+    /// Tells the consumer of something that does not stop the stream.
+    fn warn(&mut self, warning: SqlError);
 
     /// Where changes go that memory does not hold.
     fn limits(&self) -> spill::ResourceLimits;
@@ -139,6 +142,11 @@ impl Decoder {
         std::mem::take(&mut self.output.statistics)
     }
 
+    /// What the slot has to keep for [`Options::recall`].
+    pub fn met_publications(&self) -> Vec<(String, Timestamp)> {
+        self.output.options.met()
+    }
+
     /// True between two windows.
     pub fn is_idle(&self) -> bool {
         self.window.is_none()
@@ -169,7 +177,8 @@ impl Decoder {
             .commits()
             .for_each(|ts| sorter.push(Record::new(ts, Step::Catalog, 0, None, None)));
 
-        self.output.options.meet(&self.output.catalog);
+        catalogs.all().for_each(|(catalog, from)| self.output.options.meet(catalog, from));
+        self.output.warn_of_missing();
         let mut spans = catalogs.spans(&self.output.options, &mut self.output.published);
         spans.push(log_span(self.output.options.database));
         let feed = Some(self.client.feed(spans, self.position, upto).with_previous());
@@ -287,7 +296,8 @@ impl Window {
         match record.step {
             Step::Log => {
                 self.unfinished = Some(Record::new(record.ts, Step::Log, 0, None, None));
-                if self.log.send(&record.new.unwrap_or_default(), output).await? {
+                let around = [record.ts.prev(), record.ts].map(|ts| &**self.catalogs.at(ts));
+                if self.log.send(&record.new.unwrap_or_default(), around, output).await? {
                     self.unfinished = None;
                 }
             }

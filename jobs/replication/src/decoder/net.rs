@@ -52,7 +52,7 @@ impl NetChanges {
 
         // Positions rest on the counts, so those must not depend on what else the window reads.
         let is_published = self.is_published.entry((catalog.id(), table.oid));
-        if !*is_published.or_insert_with(|| is_watched(catalog, options, table))
+        if !*is_published.or_insert_with(|| is_watched((catalog, ts), options, table))
             || self.logged.get(&ts).is_some_and(|unlogged| !unlogged.contains(&table.oid))
         {
             return Ok(());

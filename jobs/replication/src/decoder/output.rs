@@ -148,11 +148,23 @@ impl Output {
             (self.settings, self.types) = (self.host.enter(catalog), types_of(catalog));
             (self.catalog, self.published) = (catalog.clone(), None);
             self.routes.clear();
+            self.warn_of_missing();
         }
     }
 
+    /// Not every change without a publication stops the stream, and none is to be passed by silently.
+    pub(super) fn warn_of_missing(&mut self) {
+        self.options.warnings(&self.catalog).into_iter().for_each(|own| self.host.warn(own));
+    }
+
     pub(super) fn is_published(&self, table: &Arc<Table>) -> bool {
-        super::route::is_watched(&self.catalog, &self.options, table)
+        super::route::is_watched((&self.catalog, self.commit), &self.options, table)
+    }
+
+    /// The same under another catalog of the transaction.
+    pub(super) fn is_published_in(&self, catalog: &CatalogSnapshot, table: Oid) -> bool {
+        let is_watched = |own| super::route::is_watched((catalog, self.commit), &self.options, own);
+        catalog.table(table).is_some_and(is_watched)
     }
 
     /// Sends a TRUNCATE, as far as it is published.
@@ -194,7 +206,7 @@ impl Output {
 
     pub(super) fn sends_insertions(&mut self, table: &Arc<Table>) -> SqlResult<bool> {
         // Only a row stops the stream.
-        if self.options.missing(&self.catalog, table).is_some() {
+        if self.options.missing((&self.catalog, self.commit), table).is_some() {
             return Ok(true);
         }
         Ok(self
@@ -306,7 +318,7 @@ impl Output {
             return Ok(known.clone());
         }
         let route =
-            self.types.apply(|| Route::of(&self.catalog, &self.options, table))?.map(Arc::new);
+            self.types.apply(|| Route::of((&self.catalog, self.commit), &self.options, table))?.map(Arc::new);
         self.routes.insert(table.oid, route.clone());
         Ok(route)
     }

@@ -3,6 +3,7 @@
 use super::Options;
 use crate::pgoutput::{Column, Message, Relation};
 use crate::publication::{Membership, identity};
+use base::Timestamp;
 use base::layout::FIRST_USER_OID;
 use catalog::layout::RowReader;
 use catalog::{CatalogSnapshot, Table};
@@ -34,8 +35,8 @@ pub(super) fn memberships(
 }
 
 /// True if the changes of a table are sent, or stop the stream.
-pub(super) fn is_watched(catalog: &CatalogSnapshot, options: &Options, table: &Arc<Table>) -> bool {
-    !memberships(catalog, options, table).is_empty() || options.missing(catalog, table).is_some()
+pub(super) fn is_watched((catalog, commit): (&CatalogSnapshot, Timestamp), options: &Options, table: &Arc<Table>) -> bool {
+    !memberships(catalog, options, table).is_empty() || options.missing((catalog, commit), table).is_some()
 }
 
 impl Route {
@@ -51,11 +52,11 @@ impl Route {
 
     /// `None` if the table is not published.
     pub(super) fn of(
-        catalog: &CatalogSnapshot,
+        (catalog, commit): (&CatalogSnapshot, Timestamp),
         options: &Options,
         table: &Arc<Table>,
     ) -> SqlResult<Option<Route>> {
-        options.check_present(catalog, table)?;
+        options.check_present((catalog, commit), table)?;
         let memberships = memberships(catalog, options, table);
         let depth = |own: &&Membership| {
             let above = |below: &&Arc<Table>| {

@@ -80,7 +80,9 @@ async fn stream(
             sender.keep_slot().await?;
             continue;
         }
-        for frame in sender.next().await? {
+        let frames = sender.next().await;
+        session.send_stream_notices(client);
+        for frame in frames? {
             client.out.copy_data_with(|out| frame.encode(out)).map_err(|_| {
                 SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, "message is too long")
             })?;

@@ -266,6 +266,7 @@ async fn changes(
     slot.count(&decoder.take_statistics());
     if let (Ok((_, end)), true) = (&read, consumes) {
         slot.confirm(*end);
+        slot.note_publications(decoder.met_publications());
     }
     slot.release().await?;
     Ok(read?.0)

@@ -71,6 +71,12 @@ impl DecoderHost for SessionHost {
         })
     }
 
+    fn warn(&mut self, warning: types::SqlError) {
+        // Few consumers show what they are told.
+        tracing::warn!(warning = warning.message, "a replication slot goes on without a publication");
+        self.view.shared.notice(warning);
+    }
+
     fn limits(&self) -> ResourceLimits {
         // As in PostgreSQL, `temp_file_limit` does not apply.
         ResourceLimits {

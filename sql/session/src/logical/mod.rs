@@ -53,7 +53,10 @@ pub(crate) async fn create_slot(
 
     let owner = is_temporary.then(|| session_id(shared));
     shared.has_slots.fetch_or(is_temporary, std::sync::atomic::Ordering::Relaxed);
+    let catalog = shared.engine.catalog().current();
+    let present = publication::of_database(&catalog, shared.database);
     let slot = Slot {
+        publications: present.map(|own| (own.name.clone(), Timestamp::ZERO)).collect(),
         name: name.to_owned(),
         database: shared.database,
         owner,
@@ -114,7 +117,7 @@ async fn decode(
     options: &[(String, String)],
     holder: Holder,
 ) -> JobResult<(HeldSlot, Decoder)> {
-    let options = plugin_options(shared, options)?;
+    let mut options = plugin_options(shared, options)?;
     if from > Lsn::behind(shared.engine.client().now().await?) {
         let message =
             format!("requested starting point {from} is ahead of the position of this server");
@@ -122,6 +125,7 @@ async fn decode(
     }
 
     let slot = take_slot(shared, name, holder).await?;
+    options.recall(slot.publications());
     let host = Box::new(host::SessionHost::new(shared.clone()));
     match Decoder::start(shared.engine.catalog(), from.max(slot.confirmed()), options, host).await {
         Ok(decoder) => Ok((slot, decoder)),

@@ -100,6 +100,7 @@ impl Sender {
 
         let (messages, time) = (self.decoder.step(self.upto).await?, self.shared.now_micros());
         self.slot.count(&self.decoder.take_statistics());
+        self.slot.note_publications(self.decoder.met_publications());
         Ok(messages
             .into_iter()
             .map(|(at, message)| Frame::Data { at, time, message: message.encode() })

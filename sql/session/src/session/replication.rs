@@ -53,6 +53,11 @@ impl Session {
         self.shared.cancel.interrupted(&**self.clock()).map_or(Ok(()), Err)
     }
 
+    /// Sends the warnings of a stream, which is no statement that would end.
+    pub fn send_stream_notices(&mut self, sink: &mut dyn RowSink) {
+        self.send_reports(sink);
+    }
+
     /// The stream of a sender has ended.
     pub fn end_stream(&self) {
         self.end_activity();
