@@ -115,6 +115,8 @@ pub enum MetaRequest {
     PlaceStorage(Box<NewStorage>, Needs<{ Version::REGIONS.0 }>),
     /// Whether the rule of a range lets a node vote. Answers [`MetaResponse::MayVote`].
     MayVote { range: RangeId, node: NodeId, needs: Needs<{ Version::REGIONS.0 }> },
+    /// Makes all later draws exceed a timestamp of another cluster. Answers [`MetaResponse::Done`].
+    SkipOracle { past: Timestamp, needs: Needs<{ Version::ORACLE_SKIPS.0 }> },
 }
 
 /// The answers to [`MetaRequest`]. Each request names its own.

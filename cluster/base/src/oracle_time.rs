@@ -1,6 +1,6 @@
 //! The oracle's time, and how a time of the wall clock is translated into it.
 //!
-//! The oracle never jumps: after a restart it goes on where it has stopped, and may need days to reach the wall
+//! The oracle jumps only at a promotion: after a restart it goes on where it has stopped, and may need days to reach the wall
 //! clock. So the leader of meta records a [`ClockSample`] whenever its course changes. From one sample to the next,
 //! its time is given by [`follow`].
 

@@ -139,6 +139,8 @@ impl Version {
     pub const AWAITED_REFRESH: Version = Version(9);
     /// A replication slot keeps the names of its consumer's publications.
     pub const SLOT_PUBLICATIONS: Version = Version(9);
+    /// A promotion takes the oracle past the old primary's timestamps.
+    pub const ORACLE_SKIPS: Version = Version(9);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);

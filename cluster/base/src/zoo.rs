@@ -154,6 +154,8 @@ pub enum Bug {
     ResumedBuildSkipsDrain,
     /// A plan on a standby reads at a snapshot whose DDL it does not know.
     ReplayedDdlMissed,
+    /// A promoted standby draws timestamps that its primary has passed.
+    PromotionKeepsOracle,
     /// A feed passes committed intents that are not resolved yet.
     FeedSkipsIntents,
     /// A new leader takes its empty journal for the changes of earlier terms.

@@ -92,6 +92,14 @@ impl Oracle {
         }
     }
 
+    /// Sets the present time forward. Draws fail until a window is reserved there.
+    pub(crate) fn skip(&self, to: Timestamp, wall_micros: u64, now: MonoTime) {
+        let mut pace = self.pace.lock();
+        if self.present.fetch_max(to.0, Ordering::AcqRel) < to.0 {
+            *pace = Some(Pace::start(to, wall_micros, now));
+        }
+    }
+
     /// Both clocks now; `None` before the first term.
     pub(crate) fn sample(&self, wall: u64, now: MonoTime) -> Option<ClockSample> {
         Some(ClockSample { wall, oracle: self.pace.lock().as_mut()?.advance(wall, now) })

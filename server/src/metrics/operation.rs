@@ -83,6 +83,7 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         MetaRequest::PlaceIndex(..) => "place_index",
         MetaRequest::PlaceStorage(..) => "place_storage",
         MetaRequest::MayVote { .. } => "may_vote",
+        MetaRequest::SkipOracle { .. } => "skip_oracle",
         MetaRequest::RecordEvent(..) => "record_event",
 
         MetaRequest::GetSettings { .. } => "get_settings",

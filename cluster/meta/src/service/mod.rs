@@ -175,6 +175,9 @@ impl MetaService {
             MetaRequest::PlaceIndex(index, _) => Ok(self.place_index(term, index)),
             MetaRequest::PlaceStorage(new, _) => Box::pin(self.place_storage(term, *new)).await,
             MetaRequest::MayVote { range, node, .. } => self.may_vote(range, node),
+            MetaRequest::SkipOracle { past, .. } => {
+                self.skip_past(past).await.map(|()| MetaResponse::Done)
+            }
             MetaRequest::Memberships(tables, _) => Ok(self.memberships(&tables)),
             MetaRequest::RecordEvent(event, _) => {
                 self.record_event(*event).await.map(|()| MetaResponse::Done)

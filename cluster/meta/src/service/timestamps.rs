@@ -76,6 +76,15 @@ impl MetaService {
         Err(KvError::Unavailable("timestamps are used up faster than they are reserved".into()))
     }
 
+    /// Returns after a draw above a timestamp, so later leaders begin above it too.
+    pub(super) async fn skip_past(&self, past: Timestamp) -> KvResult<()> {
+        while self.timestamps(1).await? <= past {
+            let to = past.plus(Duration::from_millis(1));
+            self.oracle.skip(to, self.clock.wall_micros(), self.clock.now());
+        }
+        Ok(())
+    }
+
     /// Draws without a lease. After the draw a quorum confirms that this process still leads.
     pub(super) async fn draw_confirmed(
         &self,

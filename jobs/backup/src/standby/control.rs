@@ -5,7 +5,9 @@ use super::{Progress, Source, not_ready};
 use crate::restore::commit_and_publish;
 use crate::{Archive, Layer, RESTORE, STANDBY, Stores, public_url};
 use base::layout::FIRST_USER_OID;
-use base::meta_api::IdKind;
+use base::codec::Needs;
+use base::meta_api::{IdKind, MetaRequest};
+use base::zoo::Bug;
 use base::{Timestamp, Version};
 use catalog::record::get_field;
 use catalog::standby::{MARKER, marker};
@@ -140,7 +142,10 @@ pub async fn catch_up(client: &TxnClient, stores: &dyn Stores, time: u64) -> Job
 /// Lets the cluster take writes. Unless it is a trial, the old primary is told to turn read-only.
 pub async fn promote(catalog: &Arc<Catalog>, is_trial: bool) -> JobResult<Promoted> {
     let client = catalog.client();
-    let id = status(client).await?.job.id;
+    let Status { job: Job { id, .. }, position } = status(client).await?;
+
+    // A long skip would expire the transaction, in which only that of a last step is left.
+    skip_oracle(client, position).await?;
 
     // The new epoch keeps a step under way from committing.
     let (mut txn, mut promotion, mut highest) = (rows::begin(client), Promotion::default(), 0);
@@ -172,6 +177,7 @@ pub async fn promote(catalog: &Arc<Catalog>, is_trial: bool) -> JobResult<Promot
         job = Some(jobs::create(client, &mut txn, promotion.job()).await?);
     }
 
+    skip_oracle(client, promotion.mark.position).await?;
     let next = client.next_ids(IdKind::Oid, 1).await?;
     client.next_ids(IdKind::Oid, u64::from(highest).saturating_sub(next)).await?;
     let mut changes = remove_marker(&mut txn).await?;
@@ -180,6 +186,14 @@ pub async fn promote(catalog: &Arc<Catalog>, is_trial: bool) -> JobResult<Promot
     let as_of = crate::shown(promotion.mark.time);
     tracing::info!(target: "audit", as_of, is_trial, "the standby was promoted");
     Ok(Promoted { promotion, job })
+}
+
+/// Transaction ids and LSNs are timestamps, and users keep them. After an outage the oracle is behind the primary's.
+async fn skip_oracle(client: &TxnClient, past: Timestamp) -> JobResult<()> {
+    if client.active_version() >= Version::ORACLE_SKIPS && !Bug::PromotionKeepsOracle.is_planted() {
+        client.meta(MetaRequest::SkipOracle { past, needs: Needs }).await?;
+    }
+    Ok(())
 }
 
 pub(super) async fn remove_marker(txn: &mut Txn) -> JobResult<CatalogChanges> {

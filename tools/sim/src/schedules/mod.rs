@@ -140,6 +140,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         index_builds::orders_for_a_build => None,
         standby::readers_beside_replayed_ddl => Some(Bug::ReplayedDdlMissed),
         standby::promotion_beside_a_paused_step => None,
+        standby::promotion_behind_the_primary => Some(Bug::PromotionKeepsOracle),
         standby::two_histories_publish_at_once => None,
         standby::demotion_beside_crashes => None,
         large_values::value_is_kept => Some(Bug::KeptChunksRemoved),

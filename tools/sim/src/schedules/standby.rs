@@ -118,6 +118,30 @@ pub(super) fn promotion_beside_a_paused_step(script: Script) -> impl Future<Outp
     }
 }
 
+/// The standby's oracle is minutes behind, as after an outage. Meta's leader dies after the promotion.
+pub(super) fn promotion_behind_the_primary(script: Script) -> impl Future<Output = Verdict> {
+    const ID: &str = "pg_current_xact_id()::text::int8";
+    let backup = files_after(async |primary: Script| {
+        primary.sleep(200_000).await;
+        let mut session = primary.connect(1).await;
+        session.run(&format!("CREATE TABLE outbox AS SELECT {ID} id")).await.expect("a table");
+        session.run("SELECT sharddb.backup('')").await.expect("a backup");
+    });
+
+    async move {
+        let mut session = follow(&script, &backup).await;
+        session.run("SELECT count(sharddb.promote_for_trial())").await.expect("a promotion");
+        let later = format!("SELECT count(*) FROM outbox WHERE id >= {ID}");
+        let found = session.rows(&later).await.expect("a read").concat();
+        require(found == [0], "a transaction has a lower id than one of the old primary")?;
+
+        script.cluster.crash(NodeId(1));
+        script.sleep(10_000).await;
+        let found = script.connect(2).await.rows(&later).await.expect("a read").concat();
+        require(found == [0], "the next leader of meta goes back")
+    }
+}
+
 const CONTINUOUS: &str = "SELECT sharddb.backup('', continuous => true)";
 
 async fn until(script: &Script, session: &mut Connection, query: &str) {
