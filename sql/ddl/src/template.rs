@@ -5,7 +5,7 @@
 
 use super::Ddl;
 use super::copied_rows::RowSource;
-use backup::displaced_oids;
+use backup::{abandon_needed_schemas, copied_objects, displaced_oids};
 use base::Key;
 use base::api::increment::{Counter, IncrementOp};
 use base::layout::{CHUNK_INDEX, PRIMARY_INDEX, index_span};
@@ -68,7 +68,9 @@ impl Ddl<'_> {
                 (Descriptor::Table(old), Descriptor::Table(new)) => {
                     self.note_storage(new.storage_id);
                     self.place_storage_in(new, database).await?;
-                    if catalog.needs_rebuild(old) {
+                    if old.kind == TableKind::Temporary {
+                        // It is dropped soon, so it stays empty.
+                    } else if catalog.needs_rebuild(old) {
                         storages.insert(new.oid, old.storage_id);
                     } else {
                         self.copy_template_rows(&mut source, (old, new), &numbers, &catalog)
@@ -208,25 +210,21 @@ impl Ddl<'_> {
     }
 }
 
-/// What a copy gets: as in PostgreSQL no settings and no subscriptions, and nothing that belongs to a session.
+/// What a copy gets: as in PostgreSQL no settings and no subscriptions, and of temporary objects only those that others need.
 fn contents(catalog: &CatalogSnapshot, database: Oid) -> SqlResult<Vec<Descriptor>> {
-    let is_temporary =
-        |schema: Oid| catalog.schema(schema).is_some_and(|own| own.name.starts_with("pg_temp"));
-
-    let mut all = Vec::new();
-    for object in catalog.objects().filter(|object| catalog.database_of(object) == Some(database)) {
+    let (catalog, mut all) = (abandon_needed_schemas(catalog), Vec::new());
+    for object in copied_objects(&catalog, &[database]) {
         match object {
             Descriptor::Database(_)
             | Descriptor::DbRoleSetting(_)
             | Descriptor::Subscription(_) => {}
-            Descriptor::Table(table) if table.kind != TableKind::Ordinary => {}
+            Descriptor::Table(table) if table.kind == TableKind::Virtual => {}
             Descriptor::Unknown(_) => {
                 return Err(SqlError::not_supported(format!(
                     "\"{}\" needs a later release",
                     object.name()
                 )));
             }
-            _ if is_temporary(object.oid()) || is_temporary(object.header().schema) => {}
             _ => all.push(object.clone()),
         }
     }

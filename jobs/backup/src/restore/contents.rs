@@ -78,7 +78,7 @@ impl Contents {
         // The backup of a standby restores to a cluster that takes writes.
         descriptors.remove(&catalog::standby::MARKER);
         descriptors.remove(&catalog::DbRoleSetting::OF_STANDBY);
-        let catalog = abandon_needed_schemas(CatalogSnapshot::new(descriptors.into_values()));
+        let catalog = abandon_needed_schemas(&CatalogSnapshot::new(descriptors.into_values()));
         Ok(Contents { catalog, statistics, large_objects })
     }
 
@@ -87,23 +87,30 @@ impl Contents {
         &'a self,
         databases: &'a [Oid],
     ) -> impl Iterator<Item = &'a Descriptor> {
-        let is_of_session = |oid| {
-            let name = self.catalog.schema(oid).map_or("", |schema| &schema.name);
-            name.starts_with("pg_temp")
-                && CatalogSnapshot::temporary_schema_session(name)
-                    .is_none_or(|(node, _)| node != NO_NODE)
-        };
-        self.catalog.objects().filter(move |object| {
-            self.catalog.database_of(object).is_some_and(|database| databases.contains(&database))
-                && !is_of_session(object.oid())
-                && !is_of_session(object.header().schema)
-        })
+        copied_objects(&self.catalog, databases)
     }
 }
 
-/// A trigger, default, column or cast may need a temporary object, and goes with it. So that object is restored too, in a
+/// What belongs to some databases, and to no session.
+pub fn copied_objects<'a>(
+    catalog: &'a CatalogSnapshot,
+    databases: &'a [Oid],
+) -> impl Iterator<Item = &'a Descriptor> {
+    let is_of_session = |oid| {
+        let name = catalog.schema(oid).map_or("", |schema| &schema.name);
+        name.starts_with("pg_temp")
+            && CatalogSnapshot::temporary_schema_session(name).is_none_or(|(node, _)| node != NO_NODE)
+    };
+    catalog.objects().filter(move |object| {
+        catalog.database_of(object).is_some_and(|database| databases.contains(&database))
+            && !is_of_session(object.oid())
+            && !is_of_session(object.header().schema)
+    })
+}
+
+/// A trigger, default, column or cast may need a temporary object, and goes with it. So that object is copied too, in a
 /// schema without a session.
-fn abandon_needed_schemas(catalog: CatalogSnapshot) -> CatalogSnapshot {
+pub fn abandon_needed_schemas(catalog: &CatalogSnapshot) -> CatalogSnapshot {
     let lasting = catalog.objects().filter(|object| !catalog.is_temporary(object));
     let needed = lasting
         .flat_map(|object| &object.header().dependencies)
@@ -113,10 +120,15 @@ fn abandon_needed_schemas(catalog: CatalogSnapshot) -> CatalogSnapshot {
     let mut renamed = BTreeMap::new();
     for schema in needed.filter_map(|object| catalog.schema(object.header().schema)) {
         let mut schema = Schema::clone(schema);
-        schema.name = CatalogSnapshot::temporary_schema_name(NO_NODE, schema.oid.into());
+        abandon(&mut schema);
         renamed.insert(schema.oid, Some(Descriptor::Schema(schema.into())));
     }
     catalog.with_changes(&renamed)
+}
+
+/// Gives a temporary schema a name that no session has, so that a cluster that takes writes drops it.
+pub(crate) fn abandon(schema: &mut Schema) {
+    schema.name = CatalogSnapshot::temporary_schema_name(NO_NODE, schema.oid.into());
 }
 
 impl LargeObjects {

@@ -40,7 +40,7 @@ pub(super) async fn release_all(catalog: &Catalog, highest: Oid) -> JobResult<()
         next = page.resume;
     }
 
-    // Temporary tables and unfinished restores have no notes.
+    // Unfinished restores have no notes, nor have temporary tables whose descriptors are missing.
     let (mut start, end) = (table_span(FIRST_USER_OID).start, table_span(highest).end);
     while start < end {
         let (mut txn, rest) = (rows::begin(catalog.client()), Span::new(start, end.clone()));

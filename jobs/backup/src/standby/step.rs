@@ -2,7 +2,7 @@
 
 use super::{Progress, leftovers};
 use crate::lineage::Lineage;
-use crate::restore::{commit_and_publish, detach, drawn_oid};
+use crate::restore::{abandon, commit_and_publish, detach, drawn_oid};
 use base::layout::{FIRST_USER_OID, FORWARDING_INDEX, PRIMARY_INDEX, split_key, table_span};
 use base::{Key, Timestamp, Version, yield_if_due};
 use bytes::Bytes;
@@ -190,11 +190,18 @@ impl<'a> Step<'a> {
 
 /// Turns the primary's descriptors into the changes that this cluster needs.
 fn adapt(objects: &mut Objects, stored: &CatalogSnapshot) -> JobResult<()> {
-    // Temporary schemas are left out, and with them all that they hold.
-    objects.retain(|oid, object| {
-        ![MARKER, DbRoleSetting::OF_STANDBY].contains(oid)
-            && !matches!(object, Some(Descriptor::Schema(own)) if own.name.starts_with("pg_temp"))
-    });
+    objects.retain(|oid, _| ![MARKER, DbRoleSetting::OF_STANDBY].contains(oid));
+
+    // A later step may make a lasting object need a temporary one. Both are dropped after the promotion.
+    for object in objects.values_mut().flatten() {
+        if let Descriptor::Schema(own) = object
+            && own.name.starts_with("pg_temp")
+        {
+            abandon(Arc::make_mut(own));
+        }
+    }
+
+    // Earlier releases have left temporary schemas out, and with them all that they hold.
     let next = stored.next(&*objects);
     let is_lasting = |object: &Descriptor| {
         object.header().schema < FIRST_USER_OID || next.schema(object.header().schema).is_some()

@@ -110,8 +110,7 @@ async fn a_standby_follows_ddl_over_a_pruned_gap_and_hands_back() {
         CREATE TEMP TABLE own AS SELECT 1; SELECT setval('s', 500); ALTER TABLE a SET (expire_column = t); ANALYZE b").await;
     ship(&primary, &standby, &place).await;
     assert_eq!(dump(&second.url(0)), dump(&first.url(0)));
-    let temporary = "SELECT count(*) FROM pg_class WHERE relname = 'own'";
-    assert_eq!(value(&client_of(&second, 0, "later").await, temporary).await, "0");
+    assert_eq!(failure(&client_of(&second, 0, "later").await, "TABLE own").await, "42P01");
 
     // The layer with these changes is pruned before the standby sees it.
     run(&standby, "SELECT pg_wal_replay_pause()").await;
@@ -138,6 +137,9 @@ async fn a_standby_follows_ddl_over_a_pruned_gap_and_hands_back() {
     assert_eq!(rows(&standby, "SELECT n, pg_is_in_recovery() FROM c").await, [["501", "f"]]);
     run(&standby, "ALTER TABLE a SET (expire_every = '1 s')").await;
     eventually("rows expire", async || rows(&standby, "TABLE a").await.is_empty()).await;
+
+    let temporary = "SELECT count(*) FROM pg_class WHERE relname = 'own'";
+    eventually("no temporary table", async || value(&standby, temporary).await == "0").await;
 
     // The way back loses nothing.
     succeeds(&["backup", "create", &back, "--continuous", "--url", &second.url(0)]);
