@@ -81,8 +81,10 @@ impl Attempt<'_> {
         (table, name): (&Table, &str),
         entries: &[Value],
     ) -> SqlResult<u64> {
-        // It is no longer published.
-        let Some(first) = entries.first() else { return Ok(0) };
+        // As in PostgreSQL, one that is not published just now is copied whole: its changes may follow later.
+        let unlisted = [Value::Null];
+        let entries = if entries.is_empty() { &unlisted } else { entries };
+        let first = &entries[0];
         if entries.iter().any(|entry| entry["attnames"] != first["attnames"]) {
             return Err(types::SqlError::not_supported(
                 "cannot use different column lists for a table in different publications",

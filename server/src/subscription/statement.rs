@@ -171,11 +171,18 @@ impl Target {
 
     /// For a row that [`Target::update`] has missed. `None` if the row is not there.
     pub(super) fn replace(&self, old: &[Value], new: &[Value]) -> SqlResult<Option<Statement>> {
-        if !self.columns.iter().any(is_fixed) {
+        let sent = self.columns.iter().zip(new);
+        let fixed: Vec<_> = sent.filter(|(own, value)| is_fixed(own) && **value != Value::Unchanged).collect();
+        if fixed.is_empty() {
             return Ok(None);
         }
 
+        // If none of them changes, a trigger has skipped the update.
         let mut statement = self.delete(old)?;
+        let differs = |(column, value): (&Column, &Value)| {
+            format!("{} <> {}", identifier(&column.name), statement.parameter(column, value))
+        };
+        let changed = fixed.into_iter().map(differs).collect::<Vec<_>>().join(" OR ");
         let item = |column: &Column| {
             let sent = self
                 .columns
@@ -197,7 +204,7 @@ impl Target {
             .map(item)
             .unzip();
         statement.sql = format!(
-            "WITH gone AS ({} RETURNING *) INSERT INTO {} ({}) OVERRIDING SYSTEM VALUE SELECT {} FROM gone",
+            "WITH gone AS ({} AND ({changed}) RETURNING *) INSERT INTO {} ({}) OVERRIDING SYSTEM VALUE SELECT {} FROM gone",
             statement.sql,
             self.name,
             names.join(", "),

@@ -277,6 +277,35 @@ async fn rows_are_found_under_other_types_as_by_postgresql() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn tables_that_change_before_their_first_copy_arrive_as_in_postgresql() {
+    const TABLES: &str = "CREATE TABLE unlisted (a int); CREATE TABLE root (a int) PARTITION BY LIST (a);
+        CREATE TABLE leaf PARTITION OF root DEFAULT; CREATE TABLE frozen (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, a int)";
+    const SKIPS_UPDATES: &str = "CREATE FUNCTION skip() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+        CREATE TRIGGER skip BEFORE UPDATE ON frozen FOR EACH ROW EXECUTE FUNCTION skip(); ALTER TABLE frozen ENABLE ALWAYS TRIGGER skip";
+    let ((server, source), (_other, theirs)) = (postgres().await, postgres().await);
+    let cluster = Cluster::start(1).await;
+    let ours = cluster.client(0).await;
+    run(&source, TABLES).await;
+    run(&source, "INSERT INTO unlisted VALUES (1); INSERT INTO root VALUES (1); INSERT INTO frozen (a) VALUES (1); CREATE PUBLICATION p FOR TABLE unlisted, root, frozen").await;
+
+    let subscribers = [("theirs", &theirs), ("ours", &ours)];
+    for (name, client) in subscribers {
+        run(client, &format!("{TABLES}; {SKIPS_UPDATES}")).await;
+        run(client, &format!("CREATE SUBSCRIPTION {name} CONNECTION '{}' PUBLICATION p WITH (enabled = false)", server.url())).await;
+    }
+    run(&source, "ALTER PUBLICATION p DROP TABLE unlisted; ALTER PUBLICATION p SET (publish_via_partition_root)").await;
+    for (name, client) in subscribers {
+        run(client, &format!("ALTER SUBSCRIPTION {name} ENABLE")).await;
+        are_copied(client).await;
+    }
+
+    run(&source, "ALTER PUBLICATION p ADD TABLE unlisted").await;
+    run(&source, "UPDATE frozen SET a = 2; INSERT INTO unlisted VALUES (2)").await;
+    become_equal(&source, &theirs, &["unlisted"]).await;
+    become_equal(&theirs, &ours, &["unlisted", "leaf", "frozen"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_conflict_stops_only_its_transaction_and_can_be_skipped() {
     let ((server, source), cluster) = (postgres().await, Cluster::start(1).await);
     let client = cluster.client(0).await;
