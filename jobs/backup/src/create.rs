@@ -160,6 +160,11 @@ async fn begin(
     backup: &Backup,
     needs_check: bool,
 ) -> JobResult<Progress> {
+    // Each attempt would read all files again while the store is full or refuses writes.
+    if needs_check {
+        archive.check_writable().await?;
+    }
+
     let (client, layers) = (&claim.client, archive.layers().await?);
     history::check(client, archive, &layers).await?;
     let (pinned, wants_full) = (client.pin_now().await?, backup.wants_full(claim));

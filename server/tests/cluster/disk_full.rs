@@ -297,3 +297,29 @@ async fn a_sweep_that_has_failed_is_taken_up_again() {
     eventually("the rows are gone", async || crate::sweeps::users_keys(&cluster) == 0).await;
     cluster.kill(0);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_waits_for_its_full_place_without_reading_it() {
+    let (cluster, dir) = (Cluster::start(1).await, tempfile::tempdir().expect("a folder"));
+    let disk = SmallDisk::mount(dir.path()).expect("root can mount a tmpfs");
+    let (client, place) = (cluster.client(0).await, format!("file://{}/b", dir.path().display()));
+    run(&client, "CREATE TABLE t (a int)").await;
+    run(&client, &format!("SELECT sharddb.backup('{place}', continuous => true)")).await;
+
+    disk.fill(0);
+    run(&client, "INSERT INTO t VALUES (1)").await;
+    let moment = crate::past::moment(&client).await;
+
+    // That is the first step of an attempt. The next would read all files.
+    let waits = "SELECT error ~ 'write backup file \"HEADER\"' FROM sharddb.jobs";
+    eventually("the error", async || value(&client, waits).await == "t").await;
+
+    disk.release();
+    let has_it = format!("SELECT as_of > '{moment}' FROM sharddb.jobs");
+    eventually("the next layer", async || value(&client, &has_it).await == "t").await;
+    let options = format!("at => '{moment}', database => 'postgres', new_name => 'copy'");
+    run(&client, &format!("SELECT sharddb.restore('{place}', {options})")).await;
+    let url = crate::backup::in_database(&cluster.url(0), "copy");
+    let copy = crate::common::connect_to(&url).await.expect("connects");
+    assert_eq!(value(&copy, "TABLE t").await, "1");
+}
