@@ -24,6 +24,9 @@ const MICROS: u64 = 1_000_000;
 /// A scheduler that takes over makes up for so many seconds.
 const CATCH_UP: i64 = 600;
 
+/// The job of a scheduler is made within so many microseconds of a promotion.
+const PROMOTION_MICROS: u64 = 60 * MICROS;
+
 /// A clock that goes back by more seconds has been corrected, and is not waited for.
 const CLOCK_STEP_MAX: i64 = 3 * 3600;
 
@@ -58,6 +61,8 @@ struct Scheduler {
     /// The checkpoint that is being committed, and the runs that wait for that.
     pending: Option<(Vec<Cursor>, Vec<Run>)>,
     has_orphans: bool,
+    /// Its first jobs are not new, but those of another scheduler, whose cursors are gone.
+    inherits: bool,
     /// By id; and as the job's row has them.
     failed_runs: Vec<FailedRuns>,
     saved_runs: Vec<FailedRuns>,
@@ -79,6 +84,7 @@ pub(super) async fn run(engine: Arc<Engine>, claim: Claim, oid: Oid) -> JobResul
     let mut cursors: Vec<Cursor> = claim.job.checkpoint()?;
     cursors.iter_mut().for_each(|cursor| cursor.since = cursor.since.max(started - CATCH_UP));
     let mut scheduler = Scheduler {
+        inherits: claim.job.checkpoint.is_empty() && follows_promotion(&claim).await?,
         failed_runs: claim.job.failed_runs.clone(),
         saved_runs: claim.job.failed_runs.clone(),
         engine,
@@ -103,6 +109,16 @@ pub(super) async fn run(engine: Arc<Engine>, claim: Claim, oid: Oid) -> JobResul
         scheduler.engine.clock().sleep(Duration::from_secs(1)).await;
     }
     Ok(())
+}
+
+/// True if the cluster has just begun to take writes.
+async fn follows_promotion(claim: &Claim) -> JobResult<bool> {
+    let since = claim.job.created.saturating_sub(PROMOTION_MICROS);
+    let is_promotion = |job: &Job| {
+        [backup::STANDBY, backup::DEMOTION].contains(&job.kind.as_str())
+            && (job.finished == 0 || job.finished > since)
+    };
+    Ok(jobs::rows::all(&claim.client).await?.iter().any(is_promotion))
 }
 
 impl Scheduler {
@@ -135,6 +151,7 @@ impl Scheduler {
         let clock = self.engine.clock().clone();
         while let Some(database) = self.database(oid) {
             self.tick(session, database, (clock.wall_micros() / MICROS) as i64).await?;
+            self.inherits = false;
             if failure.take().is_some() {
                 self.claim.save(|job| job.error = None).await?;
             }
@@ -234,6 +251,10 @@ impl Scheduler {
             let mut since = known.map_or(now, |cursor| cursor.since);
 
             let is_due = match Schedule::parse(&job.schedule) {
+                Some(Schedule::Reboot) if known.is_none() && self.inherits => {
+                    since = 0;
+                    true
+                }
                 Some(Schedule::Reboot) => since < self.started.min(now),
                 Some(Schedule::Seconds(seconds)) => since + seconds <= now,
                 Some(Schedule::Calendar(calendar)) => calendar.seek(&mut since, now, &zone),
