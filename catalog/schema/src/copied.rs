@@ -23,19 +23,7 @@ impl CatalogSnapshot {
         number: &dyn Fn(Oid) -> Oid,
         active: Version,
     ) -> SqlResult<Descriptor> {
-        if active < Version::INTEGRITY && has_newer_options(&object)
-            || active < Version::BOUND_DEFINITIONS && object.has_bound_definitions()
-            || active < Version::UNICODE_KEYS && has_unicode_keys(&object)
-            || active < Version::REGIONS && names_tablespace(&object)
-            || active < Version::FOREIGN_DATA && object.is_foreign_object()
-            || active < Version::STORED_EXTENSIONS && is_of_stored_extension(&object)
-        {
-            return Err(SqlError::not_supported(format!(
-                "\"{}\" has options of a later release: run \"sharddb cluster upgrade\" before it is copied",
-                object.name()
-            )));
-        }
-
+        object.check_version(active)?;
         match &mut object {
             Descriptor::Type(ty) => self.keep_hashes(Arc::make_mut(ty), number, active)?,
             Descriptor::Database(own)
@@ -49,7 +37,6 @@ impl CatalogSnapshot {
             }
             Descriptor::Table(table) => {
                 let table = Arc::make_mut(table);
-                check_version(table, active)?;
                 self.renumber_values(table, number)?;
                 self.renumber_trigger_comments(table, number);
             }
@@ -173,8 +160,32 @@ impl CatalogSnapshot {
     }
 }
 
+impl Descriptor {
+    /// Fails for one from another cluster that the nodes of this version would misread.
+    pub fn check_version(&self, active: Version) -> SqlResult<()> {
+        if active < Version::INTEGRITY && has_newer_options(self)
+            || active < Version::BOUND_DEFINITIONS && self.has_bound_definitions()
+            || active < Version::UNICODE_KEYS && has_unicode_keys(self)
+            || active < Version::REGIONS && names_tablespace(self)
+            || active < Version::FOREIGN_DATA && self.is_foreign_object()
+            || active < Version::STORED_EXTENSIONS && is_of_stored_extension(self)
+            || active < Version::POSTGIS
+                && matches!(self, Descriptor::Extension(own) if own.name == "postgis")
+        {
+            return Err(SqlError::not_supported(format!(
+                "\"{}\" has options of a later release: run \"sharddb cluster upgrade\" before it is copied",
+                self.name()
+            )));
+        }
+        match self {
+            Descriptor::Table(table) => check_table(table, active),
+            _ => Ok(()),
+        }
+    }
+}
+
 /// Older nodes would ignore these fields.
-fn check_version(table: &Table, active: Version) -> SqlResult<()> {
+fn check_table(table: &Table, active: Version) -> SqlResult<()> {
     let feature = match table {
         _ if active < Version::DDL_WITHOUT_REWRITE
             && (table.has_former_key

@@ -40,7 +40,8 @@ pub use chain::{covered, shown};
 pub use create::Backup;
 pub use manifest::Layer;
 pub use restore::{
-    PendingRestore, Rebuilder, Restore, commit_and_publish, abandon_needed_schemas, copied_objects, displaced_oids, role_notice,
+    PendingRestore, Rebuilder, Restore, abandon_needed_schemas, commit_and_publish, copied_objects,
+    displaced_oids, role_notice,
 };
 pub use schedule::Schedule;
 pub use store::{Listed, MemoryStore, Store, Stores};

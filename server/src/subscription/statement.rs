@@ -172,7 +172,8 @@ impl Target {
     /// For a row that [`Target::update`] has missed. `None` if the row is not there.
     pub(super) fn replace(&self, old: &[Value], new: &[Value]) -> SqlResult<Option<Statement>> {
         let sent = self.columns.iter().zip(new);
-        let fixed: Vec<_> = sent.filter(|(own, value)| is_fixed(own) && **value != Value::Unchanged).collect();
+        let fixed: Vec<_> =
+            sent.filter(|(own, value)| is_fixed(own) && **value != Value::Unchanged).collect();
         if fixed.is_empty() {
             return Ok(None);
         }

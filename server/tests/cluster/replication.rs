@@ -291,7 +291,14 @@ async fn tables_that_change_before_their_first_copy_arrive_as_in_postgresql() {
     let subscribers = [("theirs", &theirs), ("ours", &ours)];
     for (name, client) in subscribers {
         run(client, &format!("{TABLES}; {SKIPS_UPDATES}")).await;
-        run(client, &format!("CREATE SUBSCRIPTION {name} CONNECTION '{}' PUBLICATION p WITH (enabled = false)", server.url())).await;
+        run(
+            client,
+            &format!(
+                "CREATE SUBSCRIPTION {name} CONNECTION '{}' PUBLICATION p WITH (enabled = false)",
+                server.url()
+            ),
+        )
+        .await;
     }
     run(&source, "ALTER PUBLICATION p DROP TABLE unlisted; ALTER PUBLICATION p SET (publish_via_partition_root)").await;
     for (name, client) in subscribers {

@@ -595,7 +595,9 @@ async fn a_replaced_publication_loses_no_row_and_stops_only_where_postgresql_doe
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_slot_remembers_a_publication_that_its_consumer_has_added() {
     let read = |verb: &str, upto: &str| {
-        format!("SELECT count(*) FROM pg_logical_slot_{verb}_binary_changes('s', {upto}, NULL, 'proto_version', '1', 'publication_names', 'p,added')")
+        format!(
+            "SELECT count(*) FROM pg_logical_slot_{verb}_binary_changes('s', {upto}, NULL, 'proto_version', '1', 'publication_names', 'p,added')"
+        )
     };
     let cluster = Cluster::start(1).await;
     let client = with_slot(&cluster).await;
@@ -604,9 +606,11 @@ async fn a_slot_remembers_a_publication_that_its_consumer_has_added() {
     run(&client, "CREATE PUBLICATION added FOR TABLE late").await;
 
     // The row before its creation is passed by, but not silently.
-    let psql = std::process::Command::new(crate::postgres::programs().expect("PostgreSQL 15").join("psql"))
-        .args([&cluster.url(0), "-Xc", &read("get", "NULL")])
-        .output();
+    let psql = std::process::Command::new(
+        crate::postgres::programs().expect("PostgreSQL 15").join("psql"),
+    )
+    .args([&cluster.url(0), "-Xc", &read("get", "NULL")])
+    .output();
     let said = String::from_utf8(psql.expect("runs").stderr).expect("text");
     assert!(said.contains("WARNING:  skipped loading publication \"added\""), "{said}");
 

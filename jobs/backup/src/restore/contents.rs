@@ -99,7 +99,8 @@ pub fn copied_objects<'a>(
     let is_of_session = |oid| {
         let name = catalog.schema(oid).map_or("", |schema| &schema.name);
         name.starts_with("pg_temp")
-            && CatalogSnapshot::temporary_schema_session(name).is_none_or(|(node, _)| node != NO_NODE)
+            && CatalogSnapshot::temporary_schema_session(name)
+                .is_none_or(|(node, _)| node != NO_NODE)
     };
     catalog.objects().filter(move |object| {
         catalog.database_of(object).is_some_and(|database| databases.contains(&database))

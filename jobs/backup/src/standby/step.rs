@@ -153,13 +153,15 @@ impl<'a> Step<'a> {
             });
         }
         adapt(&mut objects, &replica.stored)?;
+        let active = replica.claim.client.active_version();
+        objects.values().flatten().try_for_each(|object| object.check_version(active))?;
 
         // A promotion locks the job first, too. Many rows go before that, so that it need not wait for them.
         txn.settle_spilled().await?;
         let (position, lineage) = (lineage.upto, Some(lineage.end()));
         let progress = Progress { position, highest, lineage, ..replica.progress.clone() };
         let mut stored = progress.clone();
-        stored.lineage.take_if(|_| replica.claim.client.active_version() < Version::TIMELINES);
+        stored.lineage.take_if(|_| active < Version::TIMELINES);
         let advance = |job: &mut Job| {
             (job.checkpoint, job.as_of) = (stored.to_bytes(), time);
             job.done += bytes;

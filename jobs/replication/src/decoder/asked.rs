@@ -123,7 +123,11 @@ impl Options {
     }
 
     /// Fails if a change of this table would be passed by for lack of a publication.
-    pub(super) fn check_present(&self, at: (&CatalogSnapshot, Timestamp), table: &Table) -> SqlResult<()> {
+    pub(super) fn check_present(
+        &self,
+        at: (&CatalogSnapshot, Timestamp),
+        table: &Table,
+    ) -> SqlResult<()> {
         let Some(name) = self.missing(at, table) else { return Ok(()) };
         let message = format!("publication \"{name}\" does not exist");
         Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message)

@@ -75,7 +75,8 @@ impl Catalogs {
                 .collect()
         };
         let first = &self.0[0];
-        let mut spans = published.get_or_insert_with(|| of(first, &mut first.catalog.tables())).clone();
+        let mut spans =
+            published.get_or_insert_with(|| of(first, &mut first.catalog.tables())).clone();
 
         for version @ Version { catalog, changed, .. } in &self.0[1..] {
             let concerns_others = |oid: &Oid| match catalog.object(*oid) {

@@ -63,7 +63,12 @@ impl LogReader {
 
     /// Sends the entries that end in the next chunk. After false or an error, a call with an empty one sends the rest.
     /// `around` has the catalogs before and after the commit.
-    pub(super) async fn send(&mut self, chunk: &[u8], around: [&CatalogSnapshot; 2], output: &mut Output) -> JobResult<bool> {
+    pub(super) async fn send(
+        &mut self,
+        chunk: &[u8],
+        around: [&CatalogSnapshot; 2],
+        output: &mut Output,
+    ) -> JobResult<bool> {
         self.rest.extend_from_slice(chunk);
         if !std::mem::replace(&mut self.has_header, true) {
             let (header, size) = header_of(chunk)?;
@@ -89,12 +94,19 @@ impl LogReader {
     }
 
     /// True if a logged change of a table is to be sent.
-    fn takes(&mut self, table: Oid, is_truncation: bool, [before, after]: [&CatalogSnapshot; 2], output: &Output) -> bool {
+    fn takes(
+        &mut self,
+        table: Oid,
+        is_truncation: bool,
+        [before, after]: [&CatalogSnapshot; 2],
+        output: &Output,
+    ) -> bool {
         let origin = self.origins.entry(table).or_insert_with(|| {
             // Nothing is logged while a publication is being replaced, beside this transaction or by it.
             let has_gap = self.unlogged.contains(&table)
                 && output.is_published_in(after, table)
-                && (before.id() == after.id() || output.options.is_replaced(&output.catalog, after));
+                && (before.id() == after.id()
+                    || output.options.is_replaced(&output.catalog, after));
             if has_gap { Origin::Versions } else { Origin::Log { is_empty: false } }
         });
         let Origin::Log { is_empty } = origin else { return false };
@@ -102,7 +114,12 @@ impl LogReader {
         true
     }
 
-    async fn send_entry(&mut self, entry: LogEntry, around @ [_, after]: [&CatalogSnapshot; 2], output: &mut Output) -> JobResult<()> {
+    async fn send_entry(
+        &mut self,
+        entry: LogEntry,
+        around @ [_, after]: [&CatalogSnapshot; 2],
+        output: &mut Output,
+    ) -> JobResult<()> {
         if !self.descriptors.is_empty() && !matches!(entry, LogEntry::Descriptor { .. }) {
             let changed = output.catalog.with_changes(&std::mem::take(&mut self.descriptors));
             output.enter(&Arc::new(changed));
@@ -111,7 +128,9 @@ impl LogReader {
         let catalog = output.catalog.clone();
         match entry {
             LogEntry::Row(row) => {
-                if let Some(table) = catalog.table(row.table) && self.takes(row.table, false, around, output) {
+                if let Some(table) = catalog.table(row.table)
+                    && self.takes(row.table, false, around, output)
+                {
                     output
                         .change(table, row.old.map(|old| old.0), row.new.map(|new| new.0))
                         .await?;
@@ -119,7 +138,8 @@ impl LogReader {
             }
             LogEntry::Truncate { tables, cascades, restarts_identity } => {
                 let known = tables.into_iter().filter_map(|oid| catalog.table(oid).cloned());
-                let tables: Vec<_> = known.filter(|own| self.takes(own.oid, true, around, output)).collect();
+                let tables: Vec<_> =
+                    known.filter(|own| self.takes(own.oid, true, around, output)).collect();
                 output.truncate(&tables, cascades, restarts_identity)?;
             }
             LogEntry::Descriptor { key, value } => {

@@ -317,8 +317,10 @@ impl Output {
         if let Some(known) = self.routes.get(&table.oid) {
             return Ok(known.clone());
         }
-        let route =
-            self.types.apply(|| Route::of((&self.catalog, self.commit), &self.options, table))?.map(Arc::new);
+        let route = self
+            .types
+            .apply(|| Route::of((&self.catalog, self.commit), &self.options, table))?
+            .map(Arc::new);
         self.routes.insert(table.oid, route.clone());
         Ok(route)
     }

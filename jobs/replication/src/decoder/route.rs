@@ -35,8 +35,13 @@ pub(super) fn memberships(
 }
 
 /// True if the changes of a table are sent, or stop the stream.
-pub(super) fn is_watched((catalog, commit): (&CatalogSnapshot, Timestamp), options: &Options, table: &Arc<Table>) -> bool {
-    !memberships(catalog, options, table).is_empty() || options.missing((catalog, commit), table).is_some()
+pub(super) fn is_watched(
+    (catalog, commit): (&CatalogSnapshot, Timestamp),
+    options: &Options,
+    table: &Arc<Table>,
+) -> bool {
+    !memberships(catalog, options, table).is_empty()
+        || options.missing((catalog, commit), table).is_some()
 }
 
 impl Route {

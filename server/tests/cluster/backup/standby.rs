@@ -292,3 +292,44 @@ async fn a_replayed_drop_of_a_database_ends_its_sessions() {
     ship(&primary, &standby, &place).await;
     eventually("the session's end", async || inside.is_closed()).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_promotion_runs_the_jobs_of_a_start() {
+    let (first, second) = tokio::join!(Cluster::start(1), Cluster::start(1));
+    let dir = tempfile::tempdir().expect("a folder");
+    let (place, primary, standby) =
+        (url_of(dir.path()), first.client(0).await, second.client(0).await);
+    run(&primary, "CREATE EXTENSION pg_cron; CREATE TABLE runs (); SELECT cron.schedule('@reboot', 'INSERT INTO runs DEFAULT VALUES')").await;
+    run(&primary, &format!("SELECT sharddb.backup('{place}')")).await;
+    run(&standby, &format!("SELECT sharddb.follow_backup('{place}')")).await;
+
+    promote(&second.url(0), &["--trial"]);
+    let runs = "SELECT count(*) FROM runs";
+    eventually("the run", async || value(&standby, runs).await == "1").await;
+    assert_eq!(value(&primary, runs).await, "0");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_standby_stores_no_definition_of_a_later_version() {
+    let (first, mut second) = (Cluster::start(1).await, Cluster::plan(&[None]));
+    second.restart_with(0, &[("SHARDDB_VERSION_MAX", "8")]);
+    let dir = tempfile::tempdir().expect("a folder");
+    let (place, primary, standby) =
+        (url_of(dir.path()), first.client(0).await, second.client(0).await);
+    run(&primary, "CREATE TABLE t (a int PRIMARY KEY, b int); INSERT INTO t VALUES (1, 2)").await;
+    run(&primary, &format!("SELECT sharddb.backup('{place}')")).await;
+    run(&standby, &format!("SELECT sharddb.follow_backup('{place}')")).await;
+
+    run(&primary, "ALTER TABLE t DROP a").await;
+    run(&primary, &format!("SELECT sharddb.backup('{place}')")).await;
+    let waits = "SELECT error ~ 'cluster upgrade' FROM sharddb.jobs";
+    eventually("the error", async || value(&standby, waits).await == "t").await;
+    assert_eq!(rows(&standby, "TABLE t").await, [["1", "2"]]);
+
+    second.roll(0, &[]).await;
+    let (standby, address) = (second.client(0).await, second.rpc_address(0));
+    let upgrade =
+        || crate::common::sharddb().args(["cluster", "--join", &address, "upgrade"]).output();
+    eventually("the upgrade", async || upgrade().expect("runs").status.success()).await;
+    eventually("the replay", async || rows(&standby, "TABLE t").await == [["2"]]).await;
+}

@@ -73,7 +73,10 @@ impl DecoderHost for SessionHost {
 
     fn warn(&mut self, warning: types::SqlError) {
         // Few consumers show what they are told.
-        tracing::warn!(warning = warning.message, "a replication slot goes on without a publication");
+        tracing::warn!(
+            warning = warning.message,
+            "a replication slot goes on without a publication"
+        );
         self.view.shared.notice(warning);
     }
 
