@@ -26,6 +26,22 @@ async fn accounts(cluster: &Cluster) -> Client {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_commit_that_has_timed_out_has_done_nothing() {
+    let cluster = Cluster::start(3).await;
+    let (client, hasty) = (cluster.client(0).await, cluster.client(1).await);
+    for ms in 1..=8 {
+        let prepare = format!("BEGIN; CREATE TABLE t{ms} (); PREPARE TRANSACTION 'x'");
+        assert_eq!(state(&client, &prepare).await, "");
+        state(&hasty, &format!("SET statement_timeout = {ms}")).await;
+        match &*state(&hasty, "COMMIT PREPARED 'x'").await {
+            "" => assert_eq!(state(&client, &format!("TABLE t{ms}")).await, ""),
+            "57014" => assert_eq!(state(&client, "ROLLBACK PREPARED 'x'").await, ""),
+            other => panic!("{other}"),
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn another_node_ends_what_a_dead_one_has_prepared() {
     let mut cluster = Cluster::start(3).await;
     let client = accounts(&cluster).await;

@@ -8,6 +8,7 @@ use super::publish::publish;
 use super::storage_checks::secure_reads;
 use crate::portal::cursors;
 use crate::resolve::statement_context::StatementContext;
+use crate::state::cancel::past_cancelling;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::transaction::id::Outcome;
@@ -215,7 +216,8 @@ pub(crate) async fn finish(
             ));
     }
 
-    let (status, is_removed) = prepared::end(&shared.engine, &entry, commits).await?;
+    let end = prepared::end(&shared.engine, &entry, commits);
+    let (status, is_removed) = past_cancelling(shared, end).await?;
     match status {
         Some(TxnStatus::Committed(_)) if commits => {
             if !is_removed && entry.draw != 0 {

@@ -9,7 +9,7 @@ use functions::with_waiter;
 use futures::task::AtomicWaker;
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
-use std::sync::atomic::{AtomicU8, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::{Poll, Waker};
 use std::time::Duration;
@@ -47,6 +47,8 @@ pub struct CancelToken {
     grace_used: AtomicU8,
     /// How many open blocks of code handle 57014.
     catchers: AtomicU32,
+    /// See [`past_cancelling`].
+    is_too_late: AtomicBool,
     /// A request holds for all later messages too.
     is_sticky: bool,
 }
@@ -208,8 +210,9 @@ impl CancelToken {
         }
 
         self.check_client(clock);
+        let is_too_late = self.is_too_late.load(Ordering::Relaxed);
         match self.request.load(Ordering::Acquire) {
-            CANCEL => return Some(cancelled_by_user()),
+            CANCEL if !is_too_late => return Some(cancelled_by_user()),
             CLIENT_LOST => return Some(client_lost()),
             TERMINATE => return Some(terminated_by_administrator().with_severity(Severity::Fatal)),
             _ => {}
@@ -217,7 +220,7 @@ impl CancelToken {
 
         // A deadline of 0 means that the statement has none.
         let deadline = self.deadline.load(Ordering::Relaxed);
-        (deadline != 0 && clock.now().0 >= deadline).then(timed_out)
+        (deadline != 0 && !is_too_late && clock.now().0 >= deadline).then(timed_out)
     }
 
     fn left(&self, clock: &dyn Clock) -> Option<Duration> {
@@ -298,6 +301,23 @@ pub(crate) async fn catchable<T>(
     shared.cancel.catchers.fetch_add(1, Ordering::Relaxed);
     let _catcher = Catcher(&shared.cancel.catchers);
     until_cancelled(&shared.cancel, shared.engine.clock(), work).await
+}
+
+/// Runs the last step of a statement, which cannot be taken back. A cancel request or a timeout comes too late then:
+/// 57014 would say that nothing was done.
+pub(crate) async fn past_cancelling<T>(shared: &SessionState, work: impl Future<Output = T>) -> T {
+    struct Hold<'a>(&'a CancelToken);
+    impl Drop for Hold<'_> {
+        fn drop(&mut self) {
+            self.0.is_too_late.store(false, Ordering::Relaxed);
+        }
+    }
+
+    shared.cancel.is_too_late.store(true, Ordering::Relaxed);
+    let _hold = Hold(&shared.cancel);
+    let done = work.await;
+    shared.cancel.caught(&**shared.engine.clock());
+    done
 }
 
 /// The error of a statement that is the largest taker of a process without memory.
