@@ -141,6 +141,8 @@ impl Version {
     pub const SLOT_PUBLICATIONS: Version = Version(9);
     /// A promotion takes the oracle past the old primary's timestamps.
     pub const ORACLE_SKIPS: Version = Version(9);
+    /// The worker of a subscription waits for its descriptor's lock.
+    pub const SUBSCRIPTION_LOCKS: Version = Version(9);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);

@@ -59,6 +59,12 @@ struct Attempt<'a> {
 /// No error ends a subscription.
 async fn work(engine: Arc<Engine>, claim: Claim) -> JobResult<()> {
     let oid: Oid = get_field(&claim.job.argument)?;
+
+    // DROP SUBSCRIPTION holds this lock while it needs the publisher's slot.
+    let mut txn = jobs::rows::begin(&claim.client);
+    catalog::store::lock(&mut txn, oid).await?;
+    txn.rollback().await;
+
     engine.catalog().adopt(claim.client.now().await?, None).await?;
     let catalog = engine.catalog().current();
     let Some(subscription) = catalog.get::<Subscription>(oid).cloned() else { return Ok(()) };
@@ -126,7 +132,19 @@ impl Run {
         Ok(())
     }
 
+    /// Ends the run after a change that gives the job no new epoch, such as another owner or name.
+    fn check_current(&self) -> JobResult<()> {
+        let catalog = self.engine.catalog().current();
+        let is_newer = |own: &Arc<Subscription>| own.version > self.subscription.version;
+        match catalog.get(self.subscription.oid).is_some_and(is_newer) {
+            true => Err(JobError::Lost),
+            false => Ok(()),
+        }
+    }
+
     async fn attempt(&mut self) -> JobResult<()> {
+        self.check_current()?;
+
         // The write excludes an earlier commit whose outcome is open.
         let (mut checkpoint, failure) = (Ok(Progress::default()), self.failure.take());
         let read = |job: &mut jobs::Job| {

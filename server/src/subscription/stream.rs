@@ -81,6 +81,7 @@ impl Attempt<'_> {
             reported: now,
         };
         while !stream.attempt.run.engine.catalog().is_standby() {
+            stream.attempt.run.check_current()?;
             stream.step().await?;
         }
         Err(demoted())

@@ -313,6 +313,36 @@ async fn tables_that_change_before_their_first_copy_arrive_as_in_postgresql() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_subscription_outlasts_a_cancelled_drop_and_follows_its_owner() {
+    let ((server, source), cluster) = (postgres().await, Cluster::start(1).await);
+    let client = cluster.client(0).await;
+    run(&source, "CREATE TABLE t (a int); CREATE PUBLICATION p FOR TABLE t").await;
+    run(&client, "CREATE TABLE t (a int, applied_by name DEFAULT current_user); CREATE ROLE heir SUPERUSER LOGIN").await;
+    run(&client, &format!("CREATE SUBSCRIPTION s CONNECTION '{}' PUBLICATION p", server.url()))
+        .await;
+    are_copied(&client).await;
+    let applies = async |row: u32| {
+        run(&source, &format!("INSERT INTO t VALUES ({row})")).await;
+        let find = format!("SELECT applied_by FROM t WHERE a = {row}");
+        eventually("the row", async || !rows(&client, &find).await.is_empty()).await;
+        value(&client, &find).await
+    };
+    assert_eq!(applies(1).await, "postgres");
+
+    // No login at the publisher passes this lock.
+    run(&source, "BEGIN; LOCK pg_authid").await;
+    run(&client, "SET statement_timeout = '2s'").await;
+    assert_eq!(failure(&client, "DROP SUBSCRIPTION s").await, "57014");
+    run(&client, "RESET statement_timeout").await;
+    run(&source, "COMMIT").await;
+    assert_eq!(applies(2).await, "postgres");
+
+    run(&client, "ALTER SUBSCRIPTION s OWNER TO heir").await;
+    assert_eq!(applies(3).await, "heir");
+    run(&client, "DROP SUBSCRIPTION s").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_conflict_stops_only_its_transaction_and_can_be_skipped() {
     let ((server, source), cluster) = (postgres().await, Cluster::start(1).await);
     let client = cluster.client(0).await;

@@ -193,6 +193,9 @@ impl Ddl<'_> {
 
     /// Stops the worker, and drops the slot on the publisher.
     pub(super) async fn drop_remote_slot(&mut self, subscription: &Subscription) -> SqlResult<()> {
+        let Descriptor::Subscription(subscription) = self.lock(subscription.oid).await? else {
+            return Err(SqlError::internal("no subscription"));
+        };
         let Some(slot) = &subscription.slot else { return Ok(()) };
         self.check_outside_block("DROP SUBSCRIPTION")?;
         let (engine, command) =
@@ -205,7 +208,9 @@ impl Ddl<'_> {
             jobs::JobResult::Ok(txn.commit().await?)
         };
 
-        tell(Order::Pause).await.map_err(from_job)?;
+        // The next run waits for the lock, so it goes on however this statement ends. That of an earlier release does not.
+        let waits = engine.client().active_version() >= base::Version::SUBSCRIPTION_LOCKS;
+        tell(if waits { Order::Resume } else { Order::Pause }).await.map_err(from_job)?;
         match engine.publishers()?.run(&subscription.connection, &command).await {
             Ok(_) => self.notice(
                 sqlstate::SUCCESSFUL_COMPLETION,
