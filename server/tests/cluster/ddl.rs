@@ -200,7 +200,7 @@ async fn a_reused_label_leaves_the_meaning_of_a_definition_that_another_node_is_
         (format!("{view} greatest(c, 'a')::text FROM t"), "TABLE v"),
         (format!("{view} ('(a)'::t).c::text"), "TABLE v"),
         ("ALTER TABLE t ALTER c SET DEFAULT 'a'".into(), "UPDATE t SET c = DEFAULT RETURNING c"),
-        ("CREATE FUNCTION f() RETURNS e RETURN 'a'".into(), "SELECT f()"),
+        ("CREATE FUNCTION f() RETURNS e RETURN 'a'::e".into(), "SELECT f()"),
     ];
 
     for (definition, query) in &definitions {

@@ -27,11 +27,16 @@ impl Ddl<'_> {
             && self.tx.changes_version == changes_version
             && runs < RUNS_MAX;
         if is_repeatable {
-            self.first_catalog = self.shared.engine.catalog().current();
-            self.view_version = u64::MAX;
-            self.view();
+            self.renew_catalog();
         }
         is_repeatable
+    }
+
+    /// Lets the statement go on as if it had begun with the newest catalog.
+    pub(super) fn renew_catalog(&mut self) {
+        self.first_catalog = self.shared.engine.catalog().current();
+        self.view_version = u64::MAX;
+        self.view();
     }
 
     pub(super) fn outdated(&mut self) -> SqlError {

@@ -61,6 +61,11 @@ impl Ddl<'_> {
 
         // The statement itself has to see the type as it is now.
         self.tx.txn.begin_statement(false);
+
+        // Under its fence, the statement would take its own announcement for a reason to run again.
+        if self.tx.fences.has(ty.oid) {
+            self.renew_catalog();
+        }
         Ok(())
     }
 }
