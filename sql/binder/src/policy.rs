@@ -79,7 +79,8 @@ impl Binder<'_> {
         (columns, is_append): (&[(ColId, usize)], bool),
     ) -> SqlResult<()> {
         let Some((column, _)) = columns.first() else { return Ok(()) };
-        let mut checks = self.conditions(table, policies, (command, true), (columns, None))?;
+        let mut checks = self.policy_checks(table, policies, command, true, columns)?;
+        let holder = checks.first().and_then(|check| check.holder);
 
         // Plans show the restrictive ones first.
         if checks.first().is_some_and(|check| check.policy.is_none()) {
@@ -89,12 +90,14 @@ impl Binder<'_> {
         self.accesses.get_mut().security_quals.push(SecurityQual {
             column: *column,
             condition,
+            holder,
             is_append,
         });
         Ok(())
     }
 
-    /// What the policies for a command ask of a row that is being written.
+    /// What the policies for a command ask of a row: each restrictive one, and one of the others.
+    /// `using`: of a row that is there; else of a new one.
     pub(crate) fn policy_checks(
         &mut self,
         table: &Table,
@@ -105,19 +108,8 @@ impl Binder<'_> {
     ) -> SqlResult<Vec<PolicyCheck>> {
         let is_shared = table.is_partitioned() || !table.children.is_empty();
         let holder = is_shared.then(|| self.new_column("tableoid", SqlType::OID));
-        self.conditions(table, policies, (command, using), (columns, holder))
-    }
+        let row = (columns, holder);
 
-    /// What the policies for a command ask of a row: each restrictive one, and one of the others.
-    /// `using`: of a row that is there; else of a new one.
-    fn conditions(
-        &mut self,
-        table: &Table,
-        policies: &[Policy],
-        (command, using): (PolicyCommand, bool),
-        row: PolicyRow<'_>,
-    ) -> SqlResult<Vec<PolicyCheck>> {
-        let holder = row.1;
         let counts =
             |policy: &&Policy| policy.command == command || policy.command == PolicyCommand::All;
         let (mut restrictive, permissive): (Vec<&Policy>, Vec<&Policy>) =

@@ -2,6 +2,7 @@
 //! statement is bound.
 
 use crate::Binder;
+use crate::make::oid_constant;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::LogicalPlan;
 use plan::walk::deep;
@@ -12,14 +13,32 @@ pub(crate) struct SecurityQual {
     /// The first column of the reference.
     pub(crate) column: ColId,
     pub(crate) condition: Expr,
+    /// What the condition reads in place of `tableoid`, until the rows are known.
+    pub(crate) holder: Option<ColId>,
     /// Its rows come from several tables.
     pub(crate) is_append: bool,
+}
+
+impl SecurityQual {
+    fn set_holder(&mut self, value: &Expr) {
+        let Some(holder) = self.holder.take() else { return };
+        self.condition.rewrite(&mut |part| {
+            if matches!(part.kind, ExprKind::Column(id, _) if id == holder) {
+                part.clone_from(value);
+            }
+        });
+    }
 }
 
 impl Binder<'_> {
     /// Puts the conditions that were noted in front of the rows that they are about.
     pub(crate) fn add_security_quals(&mut self, rel: &mut LogicalPlan) {
-        let security_quals = std::mem::take(&mut self.accesses.get_mut().security_quals);
+        let mut security_quals = std::mem::take(&mut self.accesses.get_mut().security_quals);
+        for guard in security_quals.iter_mut().filter(|guard| guard.is_append) {
+            if let Some(told) = self.holder_of(guard.column) {
+                guard.set_holder(&self.column_expr(told));
+            }
+        }
         if !security_quals.is_empty() {
             add_security_quals(rel, &security_quals);
         }
@@ -40,7 +59,14 @@ fn add_security_quals(rel: &mut LogicalPlan, security_quals: &[SecurityQual]) {
         let is_here =
             |guard: &&SecurityQual| (Some(guard.column), guard.is_append) == (first, is_append);
         let found = security_quals.iter().filter(is_here);
-        let mut conditions: Vec<Expr> = found.map(|guard| guard.condition.clone()).collect();
+        let condition = |guard: &SecurityQual| {
+            let mut guard = guard.clone();
+            if let LogicalPlan::Get(get) = &*rel {
+                guard.set_holder(&oid_constant(get.table.oid));
+            }
+            guard.condition
+        };
+        let mut conditions: Vec<Expr> = found.map(condition).collect();
         if conditions.is_empty() {
             return;
         }

@@ -60,7 +60,7 @@ pub struct PolicyCheck {
     pub condition: Expr,
     /// It is about a row that is there.
     pub using: bool,
-    /// For a write to one of several tables: a column behind the row, with the OID of the table that holds it.
+    /// If several tables hold the rows: a column behind the row, with the OID of the table that holds it.
     pub holder: Option<ColId>,
 }
 
