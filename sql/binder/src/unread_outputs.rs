@@ -3,16 +3,22 @@
 
 use crate::Binder;
 use functions::Volatility;
-use plan::expr::{ColId, Expr, ExprKind};
-use plan::logical::LogicalPlan;
+use plan::expr::{ColId, Expr, ExprKind, SubqueryKind};
+use plan::logical::{Cte, LogicalPlan};
 use plan::volatility::has_effect;
 use plan::walk::deep;
 use schema::Oid;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// For each computed column of a plan whether it may run. A plan may have several copies of one.
 #[derive(Default)]
-struct Liveness(BTreeMap<ColId, bool>);
+struct Liveness {
+    /// For each computed column whether it may run. A plan may have several copies of one.
+    computed: BTreeMap<ColId, bool>,
+    /// For each WITH query the places of the columns that each of its readers reads.
+    readers: BTreeMap<usize, Vec<Vec<usize>>>,
+    /// No WITH query can be too deep to be inlined.
+    is_small: bool,
+}
 
 impl Binder<'_> {
     /// Notes the functions of an output whose expression stands nowhere else in the plan.
@@ -35,9 +41,11 @@ impl Binder<'_> {
     pub(crate) fn forget_unread(&mut self, rel: &LogicalPlan) {
         let outputs = &mut self.accesses.get_mut().of_outputs;
         if !outputs.is_empty() {
-            let mut found = Liveness::default();
+            // Partitions add a few levels later.
+            let is_small = operators(rel) <= Cte::INLINED_LEVELS_MAX / 2;
+            let mut found = Liveness { is_small, ..Liveness::default() };
             found.visit(rel, &rel.column_set(), true);
-            outputs.retain(|(output, _)| found.0.get(output) != Some(&false));
+            outputs.retain(|(output, _)| found.computed.get(output) != Some(&false));
         }
     }
 }
@@ -53,7 +61,7 @@ impl Liveness {
                 }
                 for (column, expr) in exprs {
                     let is_computed = runs && (read.contains(column) || has_effect(expr));
-                    *self.0.entry(*column).or_default() |= is_computed;
+                    *self.computed.entry(*column).or_default() |= is_computed;
                     self.visit_subqueries(expr, is_computed);
                     if is_computed {
                         expr.free_columns(&mut below);
@@ -64,6 +72,20 @@ impl Liveness {
                 let sides = op.left_columns.iter().zip(&op.right_columns);
                 let wanted = op.columns.iter().zip(sides).filter(|(own, _)| read.contains(own));
                 below.extend(wanted.flat_map(|(_, (left, right))| [*left, *right]));
+            }
+            LogicalPlan::With { ctes, body } => return self.visit_with(ctes, body, read, runs),
+            LogicalPlan::CteRef { cte, columns, .. } => {
+                let places = columns.iter().filter(|(id, _)| read.contains(id)).map(|(_, at)| *at);
+                self.readers.entry(*cte).or_default().push(places.collect());
+            }
+            LogicalPlan::Recursive(_) => {
+                // What it reads is computed once, like a query with a further reader.
+                rel.visit(&mut |own| {
+                    if let LogicalPlan::CteRef { cte, .. } = own {
+                        self.readers.entry(*cte).or_default().push(Vec::new());
+                    }
+                });
+                below = rel.read_below(read);
             }
             LogicalPlan::Window { .. } => {
                 below.clone_from(read);
@@ -80,10 +102,40 @@ impl Liveness {
         rel.inputs(&mut |input| deep(|| self.visit(input, &below, runs)));
     }
 
+    /// A query that the planner puts in the place of its only reader computes what that reads.
+    fn visit_with(&mut self, ctes: &[Cte], body: &LogicalPlan, read: &BTreeSet<ColId>, runs: bool) {
+        deep(|| self.visit(body, read, runs));
+        for cte in ctes.iter().rev() {
+            let read = match self.readers.remove(&cte.cte).as_deref() {
+                Some([only]) if self.is_small && cte.may_be_inlined() => {
+                    only.iter().map(|at| cte.columns[*at]).collect()
+                }
+                _ => cte.rel.column_set(),
+            };
+            deep(|| self.visit(&cte.rel, &read, runs));
+        }
+    }
+
     fn visit_subqueries(&mut self, expr: &Expr, runs: bool) {
         if let ExprKind::Subquery(sub) = &expr.kind {
-            self.visit(&sub.rel, &sub.rel.column_set(), runs);
+            let read = match sub.kind {
+                SubqueryKind::Exists => BTreeSet::new(),
+                _ => sub.rel.column_set(),
+            };
+            self.visit(&sub.rel, &read, runs);
         }
         expr.children(&mut |operand| deep(|| self.visit_subqueries(operand, runs)));
     }
+}
+
+/// How many operators a plan has, with those of its subqueries.
+fn operators(rel: &LogicalPlan) -> usize {
+    let mut count = 0;
+    rel.visit(&mut |_| count += 1);
+    rel.visit_exprs(&mut |expr| {
+        if let ExprKind::Subquery(sub) = &expr.kind {
+            sub.rel.visit(&mut |_| count += 1);
+        }
+    });
+    count
 }

@@ -16,9 +16,6 @@ use plan::volatility::is_pure;
 use plan::walk::{deep, each_rel};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Queries that move make a plan no deeper than so many operators: each of them runs inside of the one above it.
-const LEVELS_MAX: usize = 1000;
-
 /// Inlines throughout a plan.
 pub(super) fn inline(mut rel: LogicalPlan, metas: &[ColumnMeta]) -> LogicalPlan {
     each_rel(&mut rel, &mut |rel| {
@@ -37,19 +34,14 @@ fn inline_here(ctes: Vec<Cte>, mut body: LogicalPlan, metas: &[ColumnMeta]) -> L
     // Later queries may read earlier ones: go from the last to the first.
     for cte in ctes.into_iter().rev() {
         let read = reads.of(cte.cte);
-        let pure = is_pure(&cte.rel);
 
         // A query that writes runs even if nothing reads it.
-        if pure && read.count == 0 {
+        if read.count == 0 && is_pure(&cte.rel) {
             continue;
         }
 
-        // A recursive query reads itself, so it needs its name. Conditions do not enter a materialized one.
-        let can_move = pure
-            && read.count == 1
-            && !cte.is_materialized
-            && !matches!(cte.rel, LogicalPlan::Recursive(_));
-        if can_move && read.level + levels(&cte.rel) <= LEVELS_MAX {
+        let can_move = read.count == 1 && cte.may_be_inlined();
+        if can_move && read.level + levels(&cte.rel) <= Cte::INLINED_LEVELS_MAX {
             reads.add(&cte.rel, read.level);
             moved.insert(cte.cte, cte);
         } else {
