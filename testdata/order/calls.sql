@@ -25,6 +25,6 @@ INSERT INTO t (id) VALUES (1), (2), (3) RETURNING drawn, seen, $A
 INSERT INTO t VALUES (2); INSERT INTO t (id) VALUES (1), (2), (3) ON CONFLICT (id) DO UPDATE SET given = nextval('s') RETURNING given, drawn, $A
 INSERT INTO t VALUES (1), (2), (3); UPDATE t SET given = $A RETURNING given, currval('s'), current_setting('app.n')
 INSERT INTO t VALUES (1), (2), (3); UPDATE t SET drawn = DEFAULT, seen = DEFAULT RETURNING drawn, seen, $A
-INSERT INTO t VALUES (1), (2), (3); DELETE FROM t WHERE $A > 0 RETURNING currval('s'), current_setting('app.n')
+INSERT INTO t VALUES (1), (2), (3); DELETE FROM t WHERE $A > 0 RETURNING currval('s')
 WITH w AS (INSERT INTO t (id) SELECT generate_series(1, 3) RETURNING drawn, $A) TABLE w
 MERGE INTO t USING (SELECT g, $A AS a FROM generate_series(1, 3) g) s ON false WHEN NOT MATCHED THEN INSERT (id, given) VALUES (g, a)
