@@ -87,6 +87,9 @@ impl Binder<'_> {
         self.levels.pop();
         spelled?;
 
+        // RETURNING has another column for the partition of the old row.
+        self.facts.placed.retain(|(_, column)| *column != holder);
+
         // Through a view, policies count for the role that the view acts as.
         let (old_policies, new_policies) =
             self.as_target(written, |binder| binder.conflict_policies(&written.table, &old, new))?;
