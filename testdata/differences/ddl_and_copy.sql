@@ -34,6 +34,8 @@ ALTER TABLE parent ADD UNIQUE USING INDEX i DEFERRABLE;
 -- | CREATE OR REPLACE FUNCTION with VARIADIC added or removed, under an operator, cast or aggregate; that or another name for the only result column, under a definition from before cluster version 8 | is done | is refused (0A000), as under any definition until cluster version 9. A query with a column alias, as in `f() AS f(id)`, does not rely on the name |
 CREATE FUNCTION f(a int[]) RETURNS int LANGUAGE sql AS 'SELECT 1'; CREATE OPERATOR ### (RIGHTARG = int[], FUNCTION = f);
 CREATE OR REPLACE FUNCTION f(VARIADIC a int[]) RETURNS int LANGUAGE sql AS 'SELECT 1';
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000
 
 -- | a rename while checks are pending, of a table with children, a partition, or a table with a deferrable key or trigger or a temporal key | is done | is refused (55006) |
 CREATE TABLE t (a int UNIQUE DEFERRABLE INITIALLY DEFERRED);

@@ -39,14 +39,6 @@ INSERT INTO t (a) VALUES (0);
 --   PostgreSQL: DETAIL:  Failing row contains (a) = (0).
 --   ShardDB:    ERROR:  new row for relation "t" violates check constraint "t_a_check"
 
--- | the error of a policy in an UPDATE of a partitioned table | names that table | names the partition |
-CREATE TABLE t (a int) PARTITION BY LIST (a); CREATE TABLE part PARTITION OF t DEFAULT; INSERT INTO t VALUES (1);
-ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY positive ON t USING (a > 0); CREATE ROLE updater; GRANT ALL ON t TO updater; SET ROLE updater;
-\set VERBOSITY default
-UPDATE t SET a = 0;
---   PostgreSQL: ERROR:  new row violates row-level security policy for table "t"
---   ShardDB:    ERROR:  new row violates row-level security policy for table "part"
-
 -- | a new foreign key, or VALIDATE CONSTRAINT of one, by the owner under FORCE ROW LEVEL SECURITY; DETACH PARTITION likewise | checks the rows that the policies show | checks all rows |
 CREATE ROLE forced_owner; GRANT CREATE ON SCHEMA public TO forced_owner; SET ROLE forced_owner;
 CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int); INSERT INTO child VALUES (1);
