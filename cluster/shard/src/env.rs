@@ -124,7 +124,8 @@ pub struct StoreConfig {
     pub relogged_bytes_max: usize,
     /// So many neighbouring intents of a transaction are resolved as a span.
     pub resolved_span_min: usize,
-    /// Beside short commits, a page of bulk writes first leaves the processor to them for so long.
+    /// Beside short commits, a page of bulk writes first leaves the processor to them for so long. Unless it is zero, long
+    /// computations yield too.
     pub bulk_rest: Duration,
     /// Versions that one garbage collection command removes.
     pub gc_versions_max: usize,

@@ -146,7 +146,8 @@ impl Core {
         let mut backoff = Backoff::default();
         loop {
             let mut groups = match self.runs(std::mem::take(&mut pending)).await {
-                Ok(runs) => self.chunk(if sending.in_key_order { runs } else { by_range(runs) }),
+                Ok(runs) if sending.in_key_order => self.chunk(runs, sending),
+                Ok(runs) => self.chunk(by_range(runs), sending),
                 Err(error) => {
                     all.error = Some(error);
                     return all;
@@ -234,9 +235,15 @@ impl Core {
     }
 
     /// Divides groups that are too large for one command.
-    fn chunk<T: Routed>(&self, groups: Vec<(Arc<Route>, Vec<T>)>) -> Vec<(Arc<Route>, Vec<T>)> {
+    fn chunk<T: Routed>(
+        &self,
+        groups: Vec<(Arc<Route>, Vec<T>)>,
+        sending: SendOptions,
+    ) -> Vec<(Arc<Route>, Vec<T>)> {
         let limit = self.env.config.command_bytes_max.min(CHUNK_BYTES);
-        let items_max = if T::IS_INTENT { self.env.config.command_intents_max } else { usize::MAX };
+        let intents_max =
+            self.env.config.command_intents_max.div_ceil(1 + usize::from(sending.gives_way));
+        let items_max = if T::IS_INTENT { intents_max } else { usize::MAX };
         let mut chunks = Vec::with_capacity(groups.len());
         for (route, group) in groups {
             if group.len() <= items_max && bytes(&group) <= limit {

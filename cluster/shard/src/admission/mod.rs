@@ -2,7 +2,7 @@
 //!
 //! A commit waits behind whatever its applier has been given. So beside short commits **each applier has about
 //! [`PAGE_KEYS`] keys of bulk work at a time**. Without them bulk work runs at full speed. On few cores the commit also waits for
-//! a processor, so there a rest lies between two pages of writes.
+//! a processor, so there a rest lies between two pages of writes, and long computations yield.
 //!
 //! **A request waits for a bounded time**, and before it takes latches. So the wait cannot be part of a deadlock: for
 //! the protocol it is a slow network.
@@ -13,6 +13,7 @@ pub(crate) use pace::pause;
 
 use crate::call::Call;
 use crate::command::{Command, Effect, Resolution, Trigger};
+use crate::replica::Env;
 use base::api::{Write, WriteOp};
 use base::layout::{FIRST_USER_OID, split_key};
 use base::{MonoTime, NodeId, RangeDescriptor};
@@ -25,7 +26,7 @@ use std::time::Duration;
 use storage::Keyspace;
 
 /// Beside short commits, the pages of bulk work end after so many keys.
-const PAGE_KEYS: usize = 1_024;
+const PAGE_KEYS: usize = 512;
 
 /// From so many keys or bytes on, a command is bulk work.
 const BULK_KEYS: usize = 256;
@@ -42,7 +43,7 @@ const TURN_TIME: Duration = Duration::from_millis(20);
 const BYTES_PER_MICROSECOND: u64 = 4;
 
 /// About what a page takes on its way through a range in one region.
-const PAGE_TIME: Duration = Duration::from_millis(10);
+const PAGE_TIME: Duration = Duration::from_millis(5);
 
 /// Longest wait of one command. Its sender would take a long silence for a failure.
 const WAIT_MAX: Duration = Duration::from_secs(2);
@@ -84,11 +85,8 @@ impl Drop for Turn {
 }
 
 impl Admission {
-    /// Followers take note too: their leaders' bulk work passes all appliers.
-    pub(crate) fn note_applied(&self, command: &Command, now: impl FnOnce() -> MonoTime) {
-        if is_short_commit(command) {
-            self.expected_until.store((now() + EXPECTED_FOR).0, Relaxed);
-        }
+    fn note_short_commit(&self, now: MonoTime) {
+        self.expected_until.store((now + EXPECTED_FOR).0, Relaxed);
     }
 
     pub(crate) fn expects_commits(&self, now: MonoTime) -> bool {
@@ -149,6 +147,16 @@ impl crate::Store {
     /// The usual round trips to the nodes in other regions.
     pub fn set_distances(&self, distances: BTreeMap<NodeId, Duration>) {
         *self.ranges.env.admission.distances.lock() = distances;
+    }
+}
+
+/// Followers take note too: their leaders' bulk work passes all appliers.
+pub(crate) fn note_applied(env: &Env, command: &Command) {
+    if is_short_commit(command) {
+        env.admission.note_short_commit(env.clock.now());
+        if !env.config.bulk_rest.is_zero() {
+            env.clock.expect_short_work();
+        }
     }
 }
 
@@ -239,12 +247,13 @@ mod tests {
 
     #[test]
     fn only_short_commits_of_users_slow_bulk_work_down() {
-        let admission = Admission::default();
-        admission.note_applied(&commit(FIRST_USER_OID, 1_000), || at(0));
-        admission.note_applied(&commit(FIRST_USER_OID - 1, 1), || at(0));
-        assert!(!admission.expects_commits(at(1)));
+        let commits = [(FIRST_USER_OID, 1_000), (FIRST_USER_OID - 1, 1), (FIRST_USER_OID, 1)];
+        let are_short = commits.map(|(table, rows)| is_short_commit(&commit(table, rows)));
+        assert_eq!(are_short, [false, false, true]);
 
-        admission.note_applied(&commit(FIRST_USER_OID, 1), || at(0));
+        let admission = Admission::default();
+        assert!(!admission.expects_commits(at(1)));
+        admission.note_short_commit(at(0));
         assert_eq!([999, 1_000].map(|now| admission.expects_commits(at(now))), [true, false]);
     }
 
@@ -254,8 +263,8 @@ mod tests {
         let rest = |now, keys| admission.rest(at(now), of_page, keys).as_millis();
         assert_eq!(rest(100, PAGE_KEYS), 0);
 
-        admission.note_applied(&commit(FIRST_USER_OID, 1), || at(100));
-        assert_eq!([rest(149, PAGE_KEYS), rest(150, PAGE_KEYS), rest(149, BULK_KEYS)], [2, 0, 0]);
+        admission.note_short_commit(at(100));
+        assert_eq!([rest(149, PAGE_KEYS), rest(150, PAGE_KEYS), rest(149, 100)], [2, 0, 0]);
     }
 
     #[test]
@@ -277,7 +286,7 @@ mod tests {
     #[test]
     fn smaller_commands_share_a_page() {
         let admission = Admission::default();
-        let turns = [(); 4].map(|()| admission.enqueue((0, PAGE_KEYS), 300, 0));
+        let turns = [(); 4].map(|()| admission.enqueue((0, PAGE_KEYS), 150, 0));
         assert_eq!(turns.each_ref().map(|(_, wait)| wait.is_some()), [false, false, false, true]);
     }
 
@@ -290,7 +299,7 @@ mod tests {
         let room = |voters: [u64; 3]| {
             admission.room(&RangeDescriptor::first(&voters.map(NodeId))) / PAGE_KEYS
         };
-        assert_eq!([[1, 2, 3], [1, 2, 4], [1, 4, 5]].map(room), [1, 1, 9]);
+        assert_eq!([[1, 2, 3], [1, 2, 4], [1, 4, 5]].map(room), [1, 1, 17]);
     }
 
     #[test]

@@ -27,8 +27,8 @@ use storage::mvcc::{self, Deletion, Intent, RawOp, ScanMode};
 /// What an intent takes in a command besides its keys and values.
 const INTENT_BYTES: usize = 48;
 
-/// Beside short commits a page ends here, which is at about a thousand small rows.
-const SHORT_PAGE_BYTES: u64 = 32 << 10;
+/// Beside short commits a page ends here, which is at about 500 small rows.
+const SHORT_PAGE_BYTES: u64 = 16 << 10;
 
 pub(super) async fn run(
     call: &Call,

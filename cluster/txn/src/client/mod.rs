@@ -91,6 +91,11 @@ pub(crate) struct Core {
 }
 
 impl Core {
+    /// `count`: an earlier value of [`Core::short_commits`].
+    pub(crate) fn has_short_commits_since(&self, count: u64) -> bool {
+        self.short_commits.load(Ordering::Relaxed) != count
+    }
+
     pub(crate) async fn is_active_anywhere(&self, version: Version) -> KvResult<bool> {
         if self.env.transport.active_version() >= version {
             return Ok(true);

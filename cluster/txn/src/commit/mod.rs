@@ -53,7 +53,6 @@ use stage::{OpenOutcome, Stage};
 use std::future::pending;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// How long a commit itself waits for another transaction's lock. After that it returns to its
@@ -246,7 +245,7 @@ impl Txn {
             is_staged: false,
             receipt: self.receipt.clone(),
             is_prewritten: false,
-            gives_way: self.core.short_commits.load(Ordering::Relaxed) != self.short_commits_before,
+            gives_way: self.core.has_short_commits_since(self.short_commits_before),
             chunk_waiter,
         };
 

@@ -147,6 +147,7 @@ impl CommitJob {
         let outage = self.core.env.config.outage;
         let wait = if self.spilled.is_some() { outage } else { COMMIT_LOCK_WAIT };
         let sending = SendOptions::new(Some(self.txn), self.wait.min(wait));
+        let sending = SendOptions { gives_way: self.gives_way, ..sending };
 
         // Without a STAGING record, the intents decide nothing, and may take any timestamp.
         let deadline = if staging.is_some() { self.deadline } else { Timestamp::MAX };

@@ -44,6 +44,8 @@ pub(crate) struct SendOptions {
     pub(crate) in_each_range: bool,
     /// No key is sent before all earlier ones have their answers.
     pub(crate) in_key_order: bool,
+    /// Others have made short commits beside its transaction. The next ones wait less behind commands of half the size.
+    pub(crate) gives_way: bool,
 }
 
 impl SendOptions {
@@ -57,6 +59,7 @@ impl SendOptions {
             is_spawned: false,
             in_each_range: false,
             in_key_order: false,
+            gives_way: false,
         }
     }
 

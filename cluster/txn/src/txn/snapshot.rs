@@ -90,6 +90,7 @@ impl Txn {
             is_spawned: false,
             in_each_range: false,
             in_key_order: false,
+            gives_way: false,
         }
     }
 }

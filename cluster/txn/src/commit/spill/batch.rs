@@ -31,6 +31,8 @@ pub(super) struct Batch {
     pub(super) is_abandoned: AtomicBool,
     /// How long it waits for locks of other transactions.
     pub(super) limit: Duration,
+    /// See [`SendOptions::gives_way`].
+    pub(super) gives_way: bool,
 }
 
 impl Batch {
@@ -54,6 +56,7 @@ impl Batch {
         let (begun, mut sent) = (core.env.clock.now(), core.oracle.now().await?);
         let ts = *self.ts.get_or_init(|| sent);
         let sending = SendOptions::new(Some(txn), self.limit.min(LOCK_WAIT));
+        let sending = SendOptions { gives_way: self.gives_way, ..sending };
 
         // What was written in the meantime stays as it is when it is sent again.
         let parts = loop {
