@@ -24,6 +24,7 @@ impl CatalogSnapshot {
         active: Version,
     ) -> SqlResult<Descriptor> {
         object.check_version(active)?;
+
         match &mut object {
             Descriptor::Type(ty) => self.keep_hashes(Arc::make_mut(ty), number, active)?,
             Descriptor::Database(own)
@@ -177,6 +178,7 @@ impl Descriptor {
                 self.name()
             )));
         }
+
         match self {
             Descriptor::Table(table) => check_table(table, active),
             _ => Ok(()),
@@ -217,6 +219,7 @@ fn check_table(table: &Table, active: Version) -> SqlResult<()> {
         }
         _ => return Ok(()),
     };
+
     Err(SqlError::not_supported(format!(
         "table \"{}\" has {feature}: run \"sharddb cluster upgrade\" before it is copied",
         table.name
