@@ -208,6 +208,7 @@ impl fmt::Display for Binding {
                 write!(f, "object:{}:{reg_type}:{oid}", escape(name))
             }
             Binding::Postgres18 => f.write_str("postgres::18"),
+
             Binding::OpenLiterals => f.write_str("literals:"),
             Binding::ResultName { function, name } => {
                 write!(f, "result:{}:{function}", escape(name))
