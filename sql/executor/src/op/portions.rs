@@ -11,9 +11,6 @@ use plan::expr::{Expr, ExprKind};
 use plan::physical::{Op, PhysicalPlan};
 use types::oid;
 
-/// Bytes that the largest computed column of a batch should not exceed.
-const COLUMN_BYTES: usize = 8 << 20;
-
 /// Rows with which an operator finds out how large its values are.
 const TRIAL_ROWS: usize = 2;
 
@@ -84,8 +81,7 @@ impl Portions {
 
     /// Called when the operator has computed its expressions for a portion.
     pub(super) fn adapt(&mut self, state: &State) {
-        let fitting = COLUMN_BYTES.checked_div(state.largest.take()).unwrap_or(usize::MAX);
-        self.rows_max = fitting.clamp(1, self.rows_max.saturating_mul(GROWTH));
+        self.rows_max = state.largest.fitting_rows().min(self.rows_max.saturating_mul(GROWTH));
     }
 }
 

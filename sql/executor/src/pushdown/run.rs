@@ -22,7 +22,7 @@ use functions::vector::Vector;
 use plan::Batch;
 use plan::batch::null_column;
 use plan::batch::{BATCH_ROWS, add_slots};
-use plan::eval::{Env, SearchedArrays, filter_batch};
+use plan::eval::{Env, Largest, SearchedArrays, filter_batch};
 use plan::expr::Expr;
 use schema::large_values::{inline, references, with_placeholders};
 use std::borrow::Cow;
@@ -98,6 +98,7 @@ pub(super) struct Run {
     passed: PendingRows,
     settings: Settings,
     searched: Arc<SearchedArrays>,
+    largest: Largest,
     bytes: usize,
 }
 
@@ -168,6 +169,7 @@ impl Run {
             passed,
             settings: Settings { allows_newer_values, ..Settings::default() },
             searched,
+            largest: Largest::default(),
             bytes: 0,
         }
     }
@@ -184,7 +186,7 @@ impl Run {
         }
         let mut batch = self.pending.take(&self.reader);
         self.grow(batch.rows);
-        let env = Env { searched: Some(&self.searched), ..Env::bare(&self.settings) };
+        let env = environment(&self.settings, &self.searched, &self.largest);
 
         // What is read later is less than what the filter has read.
         if let Some(filter) = &self.filter
@@ -192,7 +194,9 @@ impl Run {
         {
             batch = batch.gather_some(&self.wanted, &kept);
         }
-        self.hand_on(&batch)
+        self.hand_on(&batch)?;
+        self.shrink();
+        Ok(())
     }
 
     /// Takes neighbouring rows. Of those that do not pass, only the slots are read that the filter needs.
@@ -218,7 +222,11 @@ impl Run {
             || self.is_costly
             || self.passed.rows >= self.batch_rows()
             || self.passed.bytes >= PENDING_BYTES_MAX;
-        if is_enough { self.flush_passed() } else { Ok(()) }
+        if is_enough {
+            self.flush_passed()?;
+        }
+        self.shrink();
+        Ok(())
     }
 
     /// Takes the rows of a block. Values are unpacked only for those that pass.
@@ -228,7 +236,7 @@ impl Run {
 
         let mut kept: Vec<u32> = (0..rows as u32).collect();
         if let Some(filter) = &self.filter {
-            let env = Env { searched: Some(&self.searched), ..Env::bare(&self.settings) };
+            let env = environment(&self.settings, &self.searched, &self.largest);
             block::keep_passing(filter, columns, &mut kept, &env)?;
         }
         self.runtime_filters.keep(|slot, at| Ok(columns[slot].gather(at)), &mut kept)?;
@@ -247,7 +255,7 @@ impl Run {
     fn passing(&self, rows: &ShapedRows<'_>, at: &[u32]) -> SqlResult<Option<Vec<u32>>> {
         let Some(filter) = &self.filter else { return Ok(None) };
         let batch = self.reader.batch(&self.filtered, rows, at)?;
-        let env = Env { searched: Some(&self.searched), ..Env::bare(&self.settings) };
+        let env = environment(&self.settings, &self.searched, &self.largest);
         filter_batch(filter, &batch, &env)
     }
 
@@ -270,7 +278,7 @@ impl Run {
             let id = part.as_slot().and_then(|slot| self.ids.get(slot));
             large.iter().any(|own| Some(&own.column) == id)
         };
-        let env = Env { searched: Some(&self.searched), ..Env::bare(&self.settings) };
+        let env = environment(&self.settings, &self.searched, &self.largest);
         let batch = Batch::of_vectors(columns, 1);
         for part in filter.and_parts().iter().filter(|part| !part.any(&is_large)) {
             if filter_batch(part, &batch, &env)?.is_some_and(|kept| kept.is_empty()) {
@@ -296,7 +304,7 @@ impl Run {
 
     /// Gives rows that have passed the filter to the output.
     fn hand_on(&mut self, batch: &Batch) -> SqlResult<()> {
-        let env = Env { searched: Some(&self.searched), ..Env::bare(&self.settings) };
+        let env = environment(&self.settings, &self.searched, &self.largest);
         self.sink.push(batch, &env, &mut self.bytes)
     }
 
@@ -318,6 +326,11 @@ impl Run {
     /// Allows a larger batch after one of so many rows.
     fn grow(&mut self, rows: usize) {
         self.rows_max = (rows * BATCH_GROWTH).clamp(self.rows_max, BATCH_ROWS);
+    }
+
+    /// Short rows may compute long values, and the host can end the page only between two batches.
+    fn shrink(&mut self) {
+        self.rows_max = self.rows_max.min(self.largest.fitting_rows());
     }
 }
 
@@ -411,6 +424,14 @@ impl FragmentRun for Run {
         let bytes = self.sink.finish().map_err(sql)?;
         Ok(bytes.into())
     }
+}
+
+fn environment<'a>(
+    settings: &'a Settings,
+    searched: &'a SearchedArrays,
+    largest: &'a Largest,
+) -> Env<'a> {
+    Env { searched: Some(searched), largest: Some(largest), ..Env::bare(settings) }
 }
 
 fn storage_of(key: &[u8]) -> u32 {

@@ -8,6 +8,10 @@ use super::hash_key;
 /// Items of a full block.
 pub const BLOCK_ITEMS: usize = 16 * 1024;
 
+/// From this size on, the bytes of a block grow by a quarter. Their owner decides to spill by their length, and the
+/// budget counts their capacity.
+const LARGE_BYTES: usize = 4 << 20;
+
 /// Byte strings by their numbers.
 #[derive(Default)]
 pub struct KeyList {
@@ -33,8 +37,12 @@ impl KeyList {
             self.full.push(std::mem::take(&mut self.last));
         }
 
-        self.last.bytes.extend_from_slice(key);
-        self.last.ends.push(self.last.bytes.len());
+        let bytes = &mut self.last.bytes;
+        if bytes.len() >= LARGE_BYTES && bytes.capacity() - bytes.len() < key.len() {
+            bytes.reserve_exact(key.len().max(bytes.len() / 4));
+        }
+        bytes.extend_from_slice(key);
+        self.last.ends.push(bytes.len());
         self.bytes += key.len();
     }
 

@@ -6,11 +6,19 @@ use types::Datum;
 /// A full batch of smaller values takes no more than some megabytes.
 const NOTED_BYTES_MIN: usize = 4 << 10;
 
+/// Bytes that the largest computed column of a batch should not exceed.
+pub const COLUMN_BYTES: usize = 8 << 20;
+
 /// Bytes of the largest value so far; 0 if all were small.
 #[derive(Default)]
 pub struct Largest(AtomicUsize);
 
 impl Largest {
+    /// How many rows with such values make a batch. It forgets them.
+    pub fn fitting_rows(&self) -> usize {
+        COLUMN_BYTES.checked_div(self.0.swap(0, Ordering::Relaxed)).unwrap_or(usize::MAX).max(1)
+    }
+
     /// Takes note of the result of a call.
     #[inline]
     pub(super) fn note(&self, value: &Datum) {
@@ -23,10 +31,5 @@ impl Largest {
         if bytes >= NOTED_BYTES_MIN {
             self.0.fetch_max(bytes, Ordering::Relaxed);
         }
-    }
-
-    /// The bytes since the last call.
-    pub fn take(&self) -> usize {
-        self.0.swap(0, Ordering::Relaxed)
     }
 }

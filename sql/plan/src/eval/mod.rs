@@ -18,7 +18,7 @@ pub mod values;
 pub use answers::{Answers, Question, VolatileResults};
 pub use batch::{eval_batch, eval_columns, filter_batch};
 pub use invoke::invoke_set;
-pub use largest::Largest;
+pub use largest::{COLUMN_BYTES, Largest};
 pub use members::{HASHED_MIN, SearchedArrays};
 pub use row::{eval_condition, eval_row, eval_scalar, eval_scalars, is_true, values};
 pub use subquery_rows::SubqueryRows;

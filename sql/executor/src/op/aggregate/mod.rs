@@ -11,7 +11,7 @@ use crate::state::{Cx, State};
 use call::SpilledCalls;
 use functions::vector::Vector;
 use plan::batch::{BATCH_ROWS, Batch};
-use plan::eval::{Env, eval_batch, eval_columns, hash_key};
+use plan::eval::{COLUMN_BYTES, Env, eval_batch, eval_columns, hash_key};
 use plan::expr::Expr;
 use plan::physical::{AggregateNode, Op, PhysicalPlan};
 use states::{Evaluated, Table, has_direct};
@@ -77,7 +77,9 @@ impl Step for AggregateOp {
 
         loop {
             let Some(Groups { table, given, held }) = &mut self.groups else { return mismatch() };
-            let most = if has_direct(plan) && cx.state.is_paced(node.id) { 1 } else { BATCH_ROWS };
+            // The next operator may copy a batch several times before it can spill.
+            let fitting = (COLUMN_BYTES / (*held / table.len().max(1)).max(1)).clamp(1, BATCH_ROWS);
+            let most = if has_direct(plan) && cx.state.is_paced(node.id) { 1 } else { fitting };
             let rows = *given..table.len().min(*given + most);
             if !rows.is_empty() {
                 *given = rows.end;
@@ -177,14 +179,21 @@ impl HashAggregation {
         waiting: SpilledGroups,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
+        let mut rows_max: usize = 1;
         for at in 0..waiting.part.len() {
-            let mut batch = waiting.part.get(at).await?;
+            let mut block = waiting.part.get(at).await?;
             if waiting.is_shared {
-                batch = rows_of_set(batch, waiting.set);
+                block = rows_of_set(block, waiting.set);
             }
-            if batch.rows > 0 {
+
+            // The file has the input of the expressions, whose values may be far longer.
+            let mut done = 0;
+            while done < block.rows {
+                let mut batch = block.slice(done, rows_max.min(block.rows - done));
+                done += batch.rows;
                 let columns = take_groups(plan, &mut batch, &cx.state.env())?;
                 self.push(plan, &batch, columns, cx).await?;
+                rows_max = cx.state.largest.fitting_rows().min(rows_max.saturating_mul(4));
             }
             cx.state.pause().await?;
         }

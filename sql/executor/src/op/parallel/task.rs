@@ -125,6 +125,9 @@ pub(super) struct Task {
     stage: Arc<LoadedStage>,
     /// `None` at the end of its rows.
     root: Option<Box<dyn Operator>>,
+    /// Rows of the root that the partial aggregation has not taken yet, and how many it takes at once.
+    rest: Option<Batch>,
+    rows_max: usize,
     state: State,
     txn: Txn,
     position: Position,
@@ -174,6 +177,8 @@ impl Task {
         Box::new(Task {
             stage,
             root,
+            rest: None,
+            rows_max: 1,
             state,
             txn,
             position: Position::default(),
@@ -279,10 +284,22 @@ impl Task {
         }
 
         let mut groups = PartialState::new(partial.groups, calls);
-        while groups.memory() < PARTIAL_BYTES_MAX
-            && let Some(batch) = self.pull().await?
-        {
+        while groups.memory() < PARTIAL_BYTES_MAX {
+            let mut batch = match self.rest.take() {
+                Some(rest) => rest,
+                None => match self.pull().await? {
+                    Some(batch) => batch,
+                    None => break,
+                },
+            };
+
+            // Short rows may compute long values.
+            if batch.rows > self.rows_max {
+                self.rest = Some(batch.slice_from(self.rows_max));
+                batch = batch.slice(0, self.rows_max);
+            }
             groups.push(&batch, &self.state.env())?;
+            self.rows_max = self.state.largest.fitting_rows().min(self.rows_max.saturating_mul(4));
         }
         let (columns, rows) = groups.into_columns();
         Ok(Some(Batch::of_vectors(columns, rows)))
