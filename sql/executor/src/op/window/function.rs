@@ -312,8 +312,7 @@ pub(super) fn finish(
     held: &mut usize,
     context: &EvalContext<'_>,
 ) -> SqlResult<Datum> {
-    // `array_agg(x) OVER (ORDER BY y)` gives each row a larger array than the one before. All of them
-    // are held until the partition is complete.
+    // `array_agg(x) OVER (ORDER BY y)` gives each row a larger array than the one before.
     *held += state.memory();
     if *held > MEMORY_MAX {
         return Err(out_of_memory());

@@ -29,7 +29,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use streaming::Stream;
 use types::{Datum, SqlError, SqlResult, SqlType};
-use volatile::{VolatileCalls, is_volatile};
+use volatile::{VolatileCalls, is_stepwise};
 
 /// Bytes that a row needs beside its values while its partition is in work.
 const ROW_BYTES: usize = 40;
@@ -178,7 +178,7 @@ struct Stage {
     held: usize,
     /// Set if the calls only count rows.
     counter: Option<Counter>,
-    /// Set if `ready` lacks the values of calls with volatile arguments.
+    /// Set if `ready` lacks the values of stepwise calls.
     volatile: Option<VolatileCalls>,
     failure: Option<Failure>,
 }
@@ -225,7 +225,7 @@ impl Stage {
             let Some((mut rows, begins)) = self.partitions(state).await? else { return Ok(None) };
             let values;
             (values, self.failure) = compute_all(calls, &rows, &begins, rows.rows, &state.env())?;
-            self.volatile = calls.iter().any(is_volatile).then(|| VolatileCalls::new(begins));
+            self.volatile = calls.iter().any(is_stepwise).then(|| VolatileCalls::new(begins));
 
             // The columns behind these were added for the sort alone.
             rows.columns.truncate(self.order.width);
@@ -235,13 +235,11 @@ impl Stage {
 
         let most = if is_single && self.volatile.is_some() { 1 } else { BATCH_ROWS };
         let end = Failure::end(&mut self.failure, self.given..self.ready.rows)?;
-        let places = self.given..end.min(self.given + most);
-        self.given = places.end;
-        let mut batch = self.ready.slice(places.start, places.len());
+        let mut batch = self.ready.slice(self.given, most.min(end - self.given));
         if let Some(volatile) = &mut self.volatile {
-            let columns = &mut batch.columns[self.order.width..];
-            Box::pin(volatile.fill(calls, &self.ready, places, columns, cx)).await?;
+            batch = Box::pin(volatile.fill(calls, &self.ready, self.given, batch, cx)).await?;
         }
+        self.given += batch.rows;
         Ok(Some(batch))
     }
 
@@ -428,7 +426,7 @@ impl Failure {
     }
 }
 
-/// A column for each call, with values for the first `wanted` of some sorted rows. Volatile calls get NULLs.
+/// A column for each call, with values for the first `wanted` of some sorted rows. Stepwise calls get NULLs.
 fn compute_all(
     calls: &[WindowNode],
     rows: &Batch,
@@ -438,7 +436,7 @@ fn compute_all(
 ) -> ExecResult<(Vec<Arc<Vector>>, Option<Failure>)> {
     let (mut columns, mut failure) = (Vec::with_capacity(calls.len()), None::<Failure>);
     for call in calls {
-        if is_volatile(call) {
+        if is_stepwise(call) {
             columns.push(null_column(wanted));
             continue;
         }

@@ -1,9 +1,9 @@
 //! Window functions over sorted rows, which give their first values before the partition ends.
 //!
 //! The open partition is computed again whenever it has doubled, as far as no later row can change the values.
-//! User-defined aggregates go on from their state instead.
+//! Stepwise calls go on from their state instead.
 
-use super::volatile::{VolatileCalls, is_volatile};
+use super::volatile::{VolatileCalls, is_stepwise};
 use super::{Boundary, Failure, Order, Partition, ROW_BYTES, compute_all, note_begins};
 use crate::errors::ExecResult;
 use crate::op::Operator;
@@ -28,13 +28,21 @@ pub(super) struct Stream {
     /// Rows with their values, and those of them that are still to be given.
     ready: Batch,
     pending: Range<usize>,
-    /// The user-defined aggregates, if they have begun the open partition.
-    begun: Option<VolatileCalls>,
+    /// The stepwise calls, whose values `ready` lacks.
+    stepwise: Option<Stepwise>,
     /// Bytes that are charged.
     held: usize,
     is_at_end: bool,
     /// The error of the row behind the pending ones.
     failure: Option<SqlError>,
+}
+
+struct Stepwise {
+    calls: VolatileCalls,
+    /// The rows that they read, and where the ready ones begin among them.
+    rows: Batch,
+    first: usize,
+    has_begun_open_partition: bool,
 }
 
 impl Stream {
@@ -48,7 +56,7 @@ impl Stream {
             settled: 0,
             ready: Batch::default(),
             pending: 0..0,
-            begun: None,
+            stepwise: None,
             held: 0,
             is_at_end: false,
             failure: None,
@@ -83,13 +91,16 @@ impl Stream {
                 || self.begins.len() >= 2 * self.seen
                 || self.begins[known..].contains(&Boundary::Partition);
             if is_due && !self.begins.is_empty() {
-                let open = self.settle(calls, cx).await?;
+                let open = self.settle(calls, &cx.state.env())?;
                 cx.state.release(std::mem::take(&mut self.held));
                 self.hold(open, cx.state)?;
             }
         }
 
-        let batch = self.ready.slice(self.pending.start, self.pending.len().min(BATCH_ROWS));
+        let mut batch = self.ready.slice(self.pending.start, self.pending.len().min(BATCH_ROWS));
+        if let Some(Stepwise { calls: own, rows, first, .. }) = &mut self.stepwise {
+            batch = Box::pin(own.fill(calls, rows, *first + self.pending.start, batch, cx)).await?;
+        }
         self.pending.start += batch.rows;
         Ok(Some(batch))
     }
@@ -105,21 +116,24 @@ impl Stream {
     }
 
     /// Computes the values that are certain by now. Answers the rows of the open partition.
-    async fn settle(&mut self, calls: &[WindowNode], cx: &mut Cx<'_>) -> ExecResult<Batch> {
+    fn settle(&mut self, calls: &[WindowNode], env: &Env<'_>) -> ExecResult<Batch> {
         let rows = Batch::chained(std::mem::take(&mut self.rows));
         let last = self.begins.iter().rposition(|begins| *begins == Boundary::Partition);
         let open = last.filter(|_| !self.is_at_end).unwrap_or(rows.rows);
 
-        let settled = self.compute_settled(calls, &rows, open, &cx.state.env())?;
-        if calls.iter().any(is_volatile) {
+        let settled = self.compute_settled(calls, &rows, open, env)?;
+        if calls.iter().any(is_stepwise) {
             let begins = self.begins.clone();
-            let mut own = match self.begun.take() {
-                Some(begun) => begun.continued(begins, calls, &rows, &cx.state.env())?,
+            let own = match self.stepwise.take().filter(|own| own.has_begun_open_partition) {
+                Some(begun) => begun.calls.continued(begins, calls, &rows, env)?,
                 None => VolatileCalls::new(begins),
             };
-            let columns = &mut self.ready.columns[rows.columns.len()..];
-            Box::pin(own.fill(calls, &rows, self.settled..settled, columns, cx)).await?;
-            self.begun = (settled > open).then_some(own);
+            self.stepwise = Some(Stepwise {
+                calls: own,
+                rows: rows.clone(),
+                first: self.settled,
+                has_begun_open_partition: settled > open,
+            });
         }
 
         self.begins.drain(..open);
@@ -127,7 +141,7 @@ impl Stream {
         Ok(rows.slice_from(open))
     }
 
-    /// Makes the rows ready that have become certain, but for user-defined aggregates. Answers where they end.
+    /// Makes the rows ready that have become certain, but for stepwise calls. Answers where they end.
     fn compute_settled(
         &mut self,
         calls: &[WindowNode],

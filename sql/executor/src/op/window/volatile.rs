@@ -1,26 +1,41 @@
 //! Window functions with volatile arguments. These run each time the function reads them, in PostgreSQL's order: for each
 //! row first the plain functions, then all aggregates together over the rows that their frames have gained.
-//! User-defined aggregates run here too, since their steps wait for the session.
+//! User-defined aggregates run here too, since their steps wait for the session. So do aggregates that gather their
+//! frames, since the values of a whole partition may not fit into memory.
 
 use super::frame::RangeKeys;
 use super::function::{bucket_of, finish};
 use super::{Boundary, Partition};
-use crate::errors::ExecResult;
+use crate::errors::{ExecError, ExecResult};
 use crate::op::mismatch;
+use crate::op::scan::is_of_value;
 use crate::state::Cx;
 use functions::AggState;
 use functions::vector::Vector;
 use plan::batch::Batch;
-use plan::eval::{Env, Question};
+use plan::eval::{COLUMN_BYTES, Env, Question};
 use plan::expr::{Expr, ExprKind};
-use plan::logical::WindowFunction;
+use plan::logical::{FrameBound, WindowFunction};
 use plan::physical::WindowNode;
 use std::ops::Range;
 use std::sync::Arc;
 use types::{Datum, SqlResult, SqlType, oid};
 
+/// True if the values of a call are computed only as its rows are given.
+pub(super) fn is_stepwise(call: &WindowNode) -> bool {
+    is_volatile(call) || gathers_frames(call)
+}
+
+/// True if each row gets a value of its own that is as large as its frame.
+fn gathers_frames(call: &WindowNode) -> bool {
+    let is_whole = matches!(call.frame.start, FrameBound::UnboundedPreceding)
+        && matches!(call.frame.end, FrameBound::UnboundedFollowing)
+        && call.frame.exclude.is_none();
+    !is_whole && matches!(call.function, WindowFunction::Aggregate(own) if own.name.contains("agg"))
+}
+
 /// The planner leaves something to wait for only among volatile arguments.
-pub(super) fn is_volatile(call: &WindowNode) -> bool {
+fn is_volatile(call: &WindowNode) -> bool {
     let waits = |part: &Expr| matches!(part.kind, ExprKind::Awaited { .. });
     call.user_aggregate.is_some()
         || call.args.iter().chain(&call.filter).any(|arg| arg.has_volatile() || arg.any(&waits))
@@ -32,6 +47,8 @@ pub(super) struct VolatileCalls {
     /// The rows of the partition in work.
     partition: Range<usize>,
     paused: Vec<(Peers, Progress)>,
+    /// The error of the next row.
+    failure: Option<ExecError>,
 }
 
 /// What a [`Partition`] owns.
@@ -62,44 +79,57 @@ type Running<'a> = (Partition<'a>, Progress);
 
 impl VolatileCalls {
     pub(super) fn new(begins: Vec<Boundary>) -> VolatileCalls {
-        VolatileCalls { begins, partition: 0..0, paused: Vec::new() }
+        VolatileCalls { begins, partition: 0..0, paused: Vec::new(), failure: None }
     }
 
-    /// Computes the values for the next rows. `columns` has one for each of `calls`.
+    /// Computes the values for the rows from `first` on, which `batch` has with a last column for each of `calls`.
+    /// Answers as many of them as fit into a batch, and at least one.
     pub(super) async fn fill(
         &mut self,
         calls: &[WindowNode],
         rows: &Batch,
-        places: Range<usize>,
-        columns: &mut [Arc<Vector>],
+        first: usize,
+        batch: Batch,
         cx: &mut Cx<'_>,
-    ) -> ExecResult<()> {
-        let own: Vec<&WindowNode> = calls.iter().filter(|call| is_volatile(call)).collect();
-        let mut values: Vec<Vector> =
-            own.iter().map(|call| Vector::for_type(call.ty.oid, places.len())).collect();
-        let (mut running, mut held) = (self.resume(&own, rows), 0);
-        for row in places {
-            cx.state.env().go_on(row)?;
-            if row == self.partition.end {
-                running = self.begin(&own, rows, &cx.state.env())?;
-            }
-            for (partition, progress) in &mut running {
-                progress.move_to(partition, row - partition.first, cx).await?;
-            }
+    ) -> ExecResult<Batch> {
+        if let Some(error) = self.failure.take() {
+            return Err(error);
+        }
 
-            feed(&mut running, cx).await?;
-            for ((partition, progress), values) in running.iter_mut().zip(&mut values) {
-                progress.run_user_aggregate(partition, cx).await?;
-                values.push(progress.value(partition.call, &mut held, &cx.state.env())?);
+        let own: Vec<&WindowNode> = calls.iter().filter(|call| is_stepwise(call)).collect();
+        let mut values: Vec<Vector> =
+            own.iter().map(|call| Vector::for_type(call.ty.oid, batch.rows)).collect();
+        let (mut running, mut held, mut done) = (self.resume(&own, rows), 0, 0);
+        while done < batch.rows && held < COLUMN_BYTES {
+            let row = first + done;
+            let step = async {
+                cx.state.env().go_on(row)?;
+                if row == self.partition.end {
+                    running = self.begin(&own, rows, &cx.state.env())?;
+                }
+                push_values(&mut running, row, &mut values, &mut held, cx).await
+            };
+            match step.await {
+                Ok(()) => done += 1,
+                // A LIMIT may prevent that this row is read.
+                Err(error) if done > 0 && is_of_value(&error) && !calls.iter().any(is_volatile) => {
+                    self.failure = Some(error);
+                    values = values.iter().map(|values| values.slice(0..done)).collect();
+                    break;
+                }
+                Err(error) => return Err(error),
             }
         }
 
         for (Partition { peers, groups, range, .. }, progress) in running {
             self.paused.push((Peers { peers, groups, range }, progress));
         }
-        let columns = columns.iter_mut().zip(calls).filter(|(_, call)| is_volatile(call));
+        let mut batch = batch.slice(0, done);
+        let width = batch.columns.len() - calls.len();
+        let columns = batch.columns[width..].iter_mut().zip(calls);
+        let columns = columns.filter(|(_, call)| is_stepwise(call));
         columns.zip(values).for_each(|((column, _), values)| *column = Arc::new(values));
-        Ok(())
+        Ok(batch)
     }
 
     /// Goes on in the open partition, which has grown and now begins the rows.
@@ -110,7 +140,7 @@ impl VolatileCalls {
         rows: &Batch,
         env: &Env<'_>,
     ) -> SqlResult<VolatileCalls> {
-        let own: Vec<&WindowNode> = calls.iter().filter(|call| is_volatile(call)).collect();
+        let own: Vec<&WindowNode> = calls.iter().filter(|call| is_stepwise(call)).collect();
         let mut next = VolatileCalls::new(begins);
         for ((grown, _), (_, progress)) in next.begin(&own, rows, env)?.into_iter().zip(self.paused)
         {
@@ -239,6 +269,26 @@ impl Progress {
         }
         Ok(self.value.clone().unwrap_or(Datum::Null))
     }
+}
+
+/// Appends the value of each call for a row.
+async fn push_values(
+    running: &mut [Running<'_>],
+    row: usize,
+    values: &mut [Vector],
+    held: &mut usize,
+    cx: &mut Cx<'_>,
+) -> ExecResult<()> {
+    for (partition, progress) in running.iter_mut() {
+        progress.move_to(partition, row - partition.first, cx).await?;
+    }
+
+    feed(running, cx).await?;
+    for ((partition, progress), values) in running.iter_mut().zip(values) {
+        progress.run_user_aggregate(partition, cx).await?;
+        values.push(progress.value(partition.call, held, &cx.state.env())?);
+    }
+    Ok(())
 }
 
 /// The arguments of some rows, as a user-defined aggregate takes them.
