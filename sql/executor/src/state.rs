@@ -11,6 +11,7 @@ use crate::reuse::BatchPool;
 use crate::reuse::idle::Buffers;
 use crate::runtime_filters::RuntimeFilters;
 use crate::spill::ResourceLimits;
+use crate::subplan::SpilledRows;
 use crate::write::{InheritedRows, ParentChecks, References, Spilling};
 use base::RowBuffer;
 use plan::batch::Batch;
@@ -69,6 +70,8 @@ pub struct State {
     pub(crate) steady: FxHashMap<usize, CteRows>,
     /// Tables of such rows, by the joins that have built them.
     pub(crate) tables: FxHashMap<usize, BuildSide>,
+    /// Rows of quantified subqueries that are too large for a table, by the places of these among the awaited.
+    pub(crate) spilled_tests: FxHashMap<usize, Arc<SpilledRows>>,
     /// Foreign keys to check at the end of the statement.
     pub references: References,
     /// What writes to several tables have done, for triggers of the table that the statement names.
@@ -180,6 +183,7 @@ impl State {
             ctes: FxHashMap::default(),
             steady: FxHashMap::default(),
             tables: FxHashMap::default(),
+            spilled_tests: FxHashMap::default(),
             references: References::with_parents(parents),
             seen: InheritedRows::default(),
             spilling: Spilling::default(),

@@ -2,14 +2,35 @@
 
 use crate::errors::ExecResult;
 use crate::op::call_host;
-use crate::state::Cx;
+use crate::spill::{Block, RowFile};
+use crate::state::{Cx, MEMORY_MAX};
 use plan::batch::{Batch, row_count};
 use plan::eval::values::flat_array;
-use plan::eval::{self, Question, SubqueryRows, eval_row, eval_scalar};
+use plan::eval::{self, Env, Question, SubqueryRows, eval_row, eval_scalar};
 use plan::physical::{Awaited, SubPlan, SubPlanKind, Test};
 use std::borrow::Cow;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlType, sqlstate};
+
+/// The rows that a test is about.
+enum TestedRows {
+    Held(Arc<SubqueryRows>),
+    Spilled(Arc<SpilledRows>),
+}
+
+/// Rows that are too many for a table. Each test reads them anew, as in PostgreSQL.
+pub(crate) struct SpilledRows {
+    file: RowFile,
+    blocks: Vec<Block>,
+    /// The WITH queries that they come from.
+    pub(crate) reads: Vec<usize>,
+}
+
+/// Most bytes of rows that get a table, which needs as much again. Reading a file for each test is so slow that
+/// neither `work_mem` nor other sessions lower this.
+fn held_bytes_max() -> usize {
+    types::memory::share(3).min(MEMORY_MAX)
+}
 
 impl Cx<'_> {
     /// Finds what an evaluation waits for.
@@ -47,10 +68,9 @@ impl Cx<'_> {
             SubPlanKind::Match(test, otherwise) => {
                 let rows = self.tested_rows(sub, test, question).await?;
                 let args = self.with_operands(sub, question).await?;
-                let env = self.state.env();
-                match rows.find(test, true, &args, &env)?.0 {
-                    Some(place) => Ok(rows.first_column(place)),
-                    None => Ok(eval_scalar(otherwise, &env)?),
+                match self.find(&rows, test, true, &args, SubqueryRows::first_column).await?.0 {
+                    Some(value) => Ok(value),
+                    None => Ok(eval_scalar(otherwise, &self.state.env())?),
                 }
             }
         }
@@ -107,12 +127,12 @@ impl Cx<'_> {
             self.first_deciding(sub, test, any, question).await?
         } else {
             let rows = self.tested_rows(sub, test, question).await?;
-            if rows.is_empty() {
+            if matches!(&rows, TestedRows::Held(rows) if rows.is_empty()) {
                 return Ok(Datum::Bool(!any));
             }
             let args = self.with_operands(sub, question).await?;
-            let (place, has_null) = rows.find(test, any, &args, &self.state.env())?;
-            (place.is_some(), has_null)
+            let (row, has_null) = self.find(&rows, test, any, &args, |_, _| ()).await?;
+            (row.is_some(), has_null)
         };
 
         Ok(match found {
@@ -120,6 +140,38 @@ impl Cx<'_> {
             (false, true) => Datum::Null,
             (false, false) => Datum::Bool(!any),
         })
+    }
+
+    /// What `read` makes of a row for which the test comes out as wanted, and whether it came out as NULL before.
+    async fn find<T: Send>(
+        &mut self,
+        rows: &TestedRows,
+        test: &Test,
+        wanted: bool,
+        args: &[Datum],
+        read: fn(&SubqueryRows, (u32, u32)) -> T,
+    ) -> ExecResult<(Option<T>, bool)> {
+        let among = |rows: &SubqueryRows, env: &Env<'_>| -> ExecResult<_> {
+            let (place, has_null) = rows.find(test, wanted, args, env)?;
+            Ok((place.map(|place| read(rows, place)), has_null))
+        };
+        let spilled = match rows {
+            TestedRows::Held(rows) => return among(rows, &self.state.env()),
+            TestedRows::Spilled(spilled) => spilled,
+        };
+
+        let mut has_null = false;
+        for block in &spilled.blocks {
+            self.state.pause().await?;
+            let batch = Box::pin(spilled.file.get(*block)).await?;
+            let env = self.state.env();
+            let found = among(&SubqueryRows::new(vec![batch], test, args.len(), &env)?, &env)?;
+            has_null |= found.1;
+            if found.0.is_some() {
+                return Ok((found.0, has_null));
+            }
+        }
+        Ok((None, has_null))
     }
 
     /// What a test reads in front of the subquery's columns.
@@ -172,13 +224,22 @@ impl Cx<'_> {
         sub: &SubPlan,
         test: &Test,
         question: &Question,
-    ) -> ExecResult<Arc<SubqueryRows>> {
+    ) -> ExecResult<TestedRows> {
         let outer = &question.args[..sub.params.len()];
         if let Some(rows) = self.state.answers.rows(question.at, outer)? {
-            return Ok(rows);
+            return Ok(TestedRows::Held(rows));
+        }
+        if let Some(rows) = self.state.spilled_tests.get(&question.at) {
+            return Ok(TestedRows::Spilled(rows.clone()));
         }
 
-        let batches = self.subquery_rows(sub, usize::MAX).await?;
+        let (batches, spilled) = Box::pin(self.held_or_spilled(sub)).await?;
+        if let Some(rows) = spilled.map(Arc::new) {
+            if outer.is_empty() {
+                self.state.spilled_tests.insert(question.at, rows.clone());
+            }
+            return Ok(TestedRows::Spilled(rows));
+        }
         let rows = Arc::new(SubqueryRows::new(
             batches,
             test,
@@ -193,7 +254,43 @@ impl Cx<'_> {
         if !sub.has_own_rows() {
             self.state.answers.keep_rows(question.at, outer, &rows)?;
         }
-        Ok(rows)
+        Ok(TestedRows::Held(rows))
+    }
+
+    /// All rows of a subquery, in memory or else in a file.
+    async fn held_or_spilled(
+        &mut self,
+        sub: &SubPlan,
+    ) -> ExecResult<(Vec<Batch>, Option<SpilledRows>)> {
+        let (mark, mut operator) = (self.state.memory_mark(), self.state.start_subplan(&sub.node));
+        let (mut held, mut bytes, mut spilled) = (Vec::new(), 0, None);
+
+        while let Some(batch) = operator.next(&sub.node, self).await? {
+            if batch.rows == 0 {
+                continue;
+            }
+            let own = batch.memory();
+            held.push(batch);
+            if spilled.is_none() && bytes + own > held_bytes_max() {
+                let file = RowFile::create(self.state.limits()).await?;
+                let reads = sub.reads.iter().copied().collect();
+                spilled = Some(SpilledRows { file, blocks: Vec::new(), reads });
+                self.state.release(bytes);
+            }
+
+            let Some(SpilledRows { file, blocks, .. }) = &mut spilled else {
+                bytes += own;
+                self.state.charge(own)?;
+                continue;
+            };
+            for batch in held.drain(..) {
+                blocks.extend(file.put_all(&batch).await?);
+            }
+        }
+
+        self.state.end_subplan(&sub.node, operator);
+        self.state.memory_reset(mark);
+        Ok((held, spilled))
     }
 }
 

@@ -32,6 +32,7 @@ impl Step for WithOp {
 
                 // The answers of subqueries that have read an earlier run no longer hold.
                 cx.state.answers.forget_readers(&plan.awaited, cte.cte);
+                cx.state.spilled_tests.retain(|_, rows| !rows.reads.contains(&cte.cte));
             }
         }
         if let Some(batch) = self.body.next(body, cx).await? {
