@@ -67,6 +67,8 @@ struct OpenTurn {
     keys: usize,
     /// How long it is waited for.
     patience: Duration,
+    /// From then on it counts as stuck, and newcomers pass it.
+    overdue: MonoTime,
     /// Dropped when it ends.
     followers: Vec<oneshot::Sender<()>>,
 }
@@ -116,6 +118,7 @@ impl Admission {
     /// A new turn. If earlier ones leave no room for it: the end of the last of those, and how long to wait for that.
     fn enqueue(
         &self,
+        now: MonoTime,
         (applier, room): (usize, usize),
         keys: usize,
         bytes: usize,
@@ -124,7 +127,8 @@ impl Admission {
         let (mut open, keys) = (queue.lock(), weight(keys, bytes));
 
         let mut together = keys;
-        let mut earlier = open.values_mut().rev().skip_while(|turn| {
+        let running = open.values_mut().rev().filter(|turn| now < turn.overdue);
+        let mut earlier = running.skip_while(|turn| {
             together += turn.keys;
             together <= room
         });
@@ -137,7 +141,8 @@ impl Admission {
 
         let number = open.last_key_value().map_or(0, |(last, _)| last + 1);
         let patience = TURN_TIME + Duration::from_micros(bytes as u64 / BYTES_PER_MICROSECOND);
-        open.insert(number, OpenTurn { keys, patience, followers: Vec::new() });
+        let overdue = now + wait.as_ref().map_or(Duration::ZERO, |(_, wait)| *wait) + patience;
+        open.insert(number, OpenTurn { keys, patience, overdue, followers: Vec::new() });
         drop(open);
         (Turn { queue, number }, wait)
     }
@@ -191,7 +196,7 @@ pub(crate) async fn admit(call: &Call, keys: usize, bytes: usize) -> Option<Turn
 
     let replication = &call.replica.replication;
     let room = admission.room(&replication.descriptor());
-    let (turn, wait) = admission.enqueue((replication.applier(), room), keys, bytes);
+    let (turn, wait) = admission.enqueue(call.now(), (replication.applier(), room), keys, bytes);
     if let Some((ended, patience)) = wait {
         Box::pin(call.within(patience, ended)).await;
     }
@@ -270,23 +275,31 @@ mod tests {
     #[test]
     fn a_turn_follows_the_one_before_it_on_its_applier() {
         let admission = Admission::default();
-        let (first, wait) = admission.enqueue((0, PAGE_KEYS), 1_000, 4_000);
-        assert!(wait.is_none() && admission.enqueue((1, PAGE_KEYS), 1_000, 0).1.is_none());
+        let (first, wait) = admission.enqueue(at(0), (0, PAGE_KEYS), 1_000, 4_000);
+        assert!(wait.is_none() && admission.enqueue(at(0), (1, PAGE_KEYS), 1_000, 0).1.is_none());
 
-        let (second, wait) = admission.enqueue((0, PAGE_KEYS), 1_000, 0);
+        let (second, wait) = admission.enqueue(at(0), (0, PAGE_KEYS), 1_000, 0);
         let (mut ended, patience) = wait.expect("no room");
         assert_eq!((patience.as_millis(), ended.try_recv()), (21, Ok(None)));
         drop(first);
         assert!(ended.try_recv().is_err());
 
         drop(second);
-        assert!(admission.enqueue((0, PAGE_KEYS), 1_000, 0).1.is_none());
+        assert!(admission.enqueue(at(0), (0, PAGE_KEYS), 1_000, 0).1.is_none());
+    }
+
+    #[test]
+    fn a_stuck_turn_is_waited_for_only_once() {
+        let admission = Admission::default();
+        let _stuck = admission.enqueue(at(0), (0, PAGE_KEYS), PAGE_KEYS, 0);
+        let waits = |now| admission.enqueue(at(now), (0, PAGE_KEYS), PAGE_KEYS, 0).1.is_some();
+        assert_eq!([19, 20].map(waits), [true, false]);
     }
 
     #[test]
     fn smaller_commands_share_a_page() {
         let admission = Admission::default();
-        let turns = [(); 4].map(|()| admission.enqueue((0, PAGE_KEYS), 150, 0));
+        let turns = [(); 4].map(|()| admission.enqueue(at(0), (0, PAGE_KEYS), 150, 0));
         assert_eq!(turns.each_ref().map(|(_, wait)| wait.is_some()), [false, false, false, true]);
     }
 
@@ -306,7 +319,7 @@ mod tests {
     fn waits_are_bounded() {
         let admission = Admission::default();
         let turns: Vec<_> =
-            (0..100).map(|_| admission.enqueue((0, PAGE_KEYS), 0, 1 << 20)).collect();
+            (0..100).map(|_| admission.enqueue(at(0), (0, PAGE_KEYS), 0, 1 << 20)).collect();
         let waits = turns.iter().filter_map(|(_, wait)| Some(wait.as_ref()?.1));
         assert_eq!(waits.max(), Some(WAIT_MAX));
     }
