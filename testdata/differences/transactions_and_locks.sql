@@ -7,7 +7,7 @@
 -- | COMMIT of unknown outcome | the connection is lost | 40003, or the connection is lost |
 -- Not shown: it needs several nodes.
 
--- | a cancel or a statement timeout that meets COMMIT | comes too late | ends it; 40003 if its outcome is not known within a tenth of a second |
+-- | a cancel or a statement timeout that meets COMMIT | comes too late | ends it; 40003 if its outcome is not known within a tenth of a second, plus 20 µs for each written key |
 -- Not shown: it is a matter of time.
 
 -- | most nodes do not answer | – | statements wait for 10 s, then fail with 57P03 or 40003: see [a lost node](operations.md#a-lost-node) |

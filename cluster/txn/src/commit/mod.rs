@@ -49,7 +49,7 @@ pub(crate) use samples::CommitSamples;
 pub(crate) use span_resolutions::SpanResolutions;
 pub(crate) use spill::Spilled;
 pub use spill::{DirectWrites, WriteProgress, WriteScan};
-use stage::{OpenOutcome, Stage};
+use stage::{OpenOutcome, Progress, Stage};
 use std::future::pending;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -62,6 +62,7 @@ const COMMIT_LOCK_WAIT: Duration = Duration::from_millis(500);
 /// How long an interrupted caller still waits for a commit that was sent. Nearly all commits end
 /// within this time, and then the outcome is known.
 const OUTCOME_WAIT: Duration = Duration::from_millis(100);
+const OUTCOME_WAIT_PER_WRITE: Duration = Duration::from_micros(20);
 
 /// How [`Txn::try_commit`] has ended, unless it has failed.
 pub enum Commit {
@@ -258,10 +259,7 @@ impl Txn {
         // An interrupt that has come must not be polled again.
         let (done, chunk_wait) = match select(running, interrupt.as_mut()).await {
             Either::Left((done, _)) => (Ok(done), chunk_wait),
-            // Dropping the running job moves it to the background. It has not sent anything yet,
-            // and sees that it must not.
-            Either::Right(_) if stage.give_up() => (Err(KvError::Cancelled), None),
-            Either::Right(((), running)) => (self.leave(txn, running).await, None),
+            Either::Right(((), running)) => (self.leave(txn, stage.give_up(), running).await, None),
         };
 
         let error = done.as_ref().map_or_else(Some, |done| done.result.as_ref().err());
@@ -276,13 +274,28 @@ impl Txn {
         done
     }
 
-    /// Handles an interrupt after the commit was sent. Ends its waits for locks, which usually
-    /// brings the outcome at once, and waits a little longer for that.
-    async fn leave(&self, txn: TxnId, running: RunToEnd<Done>) -> KvResult<Done> {
+    /// Handles an interrupt of the commit. Ends its waits for locks, which usually brings the outcome at once, and waits
+    /// a little longer for that.
+    async fn leave(
+        &self,
+        txn: TxnId,
+        progress: Progress,
+        running: RunToEnd<Done>,
+    ) -> KvResult<Done> {
+        // Dropping the running job moves it to the background, where it sees that it must not commit.
+        if progress == Progress::Quiet {
+            return Err(KvError::Cancelled);
+        }
+        let keys: Vec<Key> = self.buffer.writes().into_iter().map(|write| write.key).collect();
+        if progress == Progress::Writing {
+            release::in_background(&self.core, Release { txn, keys });
+            return Err(KvError::Cancelled);
+        }
+
         let patience = async {
-            let keys = self.buffer.writes().into_iter().map(|write| write.key).collect();
+            let wait = OUTCOME_WAIT + OUTCOME_WAIT_PER_WRITE * keys.len() as u32;
             let released = release::run(&self.core, Release { txn, keys });
-            join(released, self.core.env.clock.sleep(OUTCOME_WAIT)).await;
+            join(released, self.core.env.clock.sleep(wait)).await;
             // This caller cannot go on without the outcome.
             if self.must_know {
                 pending::<()>().await;

@@ -11,8 +11,21 @@ use std::sync::atomic::{AtomicU8, Ordering};
 const QUIET: u8 = 0;
 /// The commit was sent: its outcome is unknown until it ends.
 const SENT: u8 = 1;
-/// The caller has left before anything was sent: nothing will be.
+/// The caller has left before anything was sent that could commit: nothing will be.
 const GIVEN_UP: u8 = 2;
+/// Only intents without a STAGING record were sent. They decide nothing.
+const WRITING: u8 = 3;
+
+/// What a commit has done when its caller leaves.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Progress {
+    /// It has sent nothing, and will not.
+    Quiet,
+    /// It may still write intents, but will not commit.
+    Writing,
+    /// It may commit.
+    Sent,
+}
 
 /// The stage of a commit, shared with its caller.
 #[derive(Debug, Default)]
@@ -59,8 +72,20 @@ impl Stage {
     /// Called before the commit is sent. Returns false if the caller has left: then it must not be
     /// sent.
     pub(super) fn send(&self) -> bool {
-        let sent = self.progress.compare_exchange(QUIET, SENT, Ordering::AcqRel, Ordering::Acquire);
-        sent != Err(GIVEN_UP)
+        self.advance(SENT) != GIVEN_UP
+    }
+
+    /// The same before intents that decide nothing.
+    pub(super) fn write(&self) -> bool {
+        self.advance(WRITING) != GIVEN_UP
+    }
+
+    /// Returns the stage before. [`SENT`] and [`GIVEN_UP`] are final.
+    fn advance(&self, to: u8) -> u8 {
+        let next = |stage| matches!(stage, QUIET | WRITING).then_some(to);
+        let (Ok(before) | Err(before)) =
+            self.progress.fetch_update(Ordering::AcqRel, Ordering::Acquire, next);
+        before
     }
 
     /// Called before the commit uses a later deadline. Returns false if the caller has left: then it must not.
@@ -72,9 +97,13 @@ impl Stage {
         !deadline.is_final
     }
 
-    /// Called when the caller leaves. Returns true if nothing was sent and nothing will be.
-    pub(super) fn give_up(&self) -> bool {
-        self.progress.compare_exchange(QUIET, GIVEN_UP, Ordering::AcqRel, Ordering::Acquire).is_ok()
+    /// Called once, when the caller leaves.
+    pub(super) fn give_up(&self) -> Progress {
+        match self.advance(GIVEN_UP) {
+            QUIET => Progress::Quiet,
+            WRITING => Progress::Writing,
+            _ => Progress::Sent,
+        }
     }
 }
 
@@ -86,9 +115,20 @@ mod tests {
     fn either_it_is_sent_or_it_is_given_up() {
         let stage = Stage::default();
         assert!(stage.send() && stage.send(), "as often as it takes");
-        assert!(!stage.give_up());
+        assert_eq!(stage.give_up(), Progress::Sent);
         let stage = Stage::default();
-        assert!(stage.give_up());
+        assert_eq!(stage.give_up(), Progress::Quiet);
+        assert!(!stage.send() && !stage.write());
+    }
+
+    #[test]
+    fn plain_intents_can_be_given_up_unless_an_earlier_attempt_could_commit() {
+        let stage = Stage::default();
+        assert!(stage.write());
+        assert_eq!(stage.give_up(), Progress::Writing);
         assert!(!stage.send());
+        let stage = Stage::default();
+        assert!(stage.send() && stage.write());
+        assert_eq!(stage.give_up(), Progress::Sent);
     }
 }

@@ -60,9 +60,9 @@ enum Prewritten {
 impl CommitJob {
     /// Writes intents in all ranges, and then decides. `may_stage`: a parallel commit is allowed.
     pub(super) async fn two_phase(&mut self, ts: Timestamp, may_stage: bool) -> KvResult<Step> {
-        if let Err(left) = self.begin_sending() {
+        if !self.stage.write() {
             self.abandon();
-            return Err(left);
+            return Err(KvError::Cancelled);
         }
 
         // The pin holds back the safe point: below it, ranges take a transaction without a record for ended.
@@ -80,6 +80,9 @@ impl CommitJob {
             && self.spilled.is_none()
             && self.fits_one_command()
             && record_bytes(&keys) <= self.core.env.config.record_bytes_max;
+        if is_parallel {
+            self.begin_sending().inspect_err(|_| self.abandon())?;
+        }
         let staging = is_parallel.then(|| Staging { ts, keys: keys.clone() });
         self.is_staged |= is_parallel;
 
@@ -241,6 +244,7 @@ impl CommitJob {
         keys: Vec<Key>,
         mut ts: Timestamp,
     ) -> KvResult<Step> {
+        self.begin_sending().inspect_err(|_| self.abandon())?;
         for attempt in 0..COMMIT_ATTEMPTS_MAX {
             // Prewrites with a STAGING record have kept to the deadline. So this fails only without one.
             let is_drawn = attempt > 0;
