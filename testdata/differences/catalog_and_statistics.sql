@@ -124,6 +124,12 @@ SELECT obj_description(4712, 'pg_largeobject');
 --   PostgreSQL: a picture
 --   ShardDB:    NULL
 
+-- | `pg_largeobject` for an object with gaps, or after `lo_truncate` at the end of a page | has the pages of 2 kB that were written | has all pages of each 16 kB that were written to, and no empty one |
+SELECT lo_put(lo_create(4713), 5000, 'a');
+SELECT count(*) FROM pg_largeobject WHERE loid = 4713;
+--   PostgreSQL: 1
+--   ShardDB:    3
+
 -- | the schema `sharddb` | – | its views are there; the catalog does not list them, so dumps leave them out |
 SELECT count(*) FROM sharddb.nodes;
 --   PostgreSQL: ERROR:  42P01
