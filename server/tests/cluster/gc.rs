@@ -177,7 +177,7 @@ async fn a_large_commit_is_cut_only_beside_short_ones() {
     crate::past::run(&client, setup).await;
     crate::past::run(&client, "INSERT INTO t VALUES (0)").await;
 
-    for (beside, prewrites) in [("SELECT", 0), ("INSERT INTO t VALUES (0)", 5)] {
+    for (beside, prewrites) in [("SELECT", 0), ("INSERT INTO t VALUES (0)", 10)] {
         let count = async || {
             let (name, label) = ("sharddb_range_requests_total", "operation=\"prewrite\"");
             counter(cluster.nodes[0].http, name, label).await
