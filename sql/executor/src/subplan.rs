@@ -273,7 +273,7 @@ impl Cx<'_> {
             held.push(batch);
             if spilled.is_none() && bytes + own > held_bytes_max() {
                 let file = RowFile::create(self.state.limits()).await?;
-                let reads = sub.reads.iter().copied().collect();
+                let reads = sub.reads.clone();
                 spilled = Some(SpilledRows { file, blocks: Vec::new(), reads });
                 self.state.release(bytes);
             }
