@@ -139,18 +139,23 @@ async fn a_statement_with_the_comment_is_not_planned_again() {
     for is_prepared in [false, true] {
         let mut allocations = Vec::new();
         for word in ["traceparent", "other"] {
-            let before = counter(&cluster);
-            for trace in 1..=300 {
-                let sql = format!(
-                    "SELECT v FROM t WHERE k = 1 {}",
-                    comment(trace, "01").replace("traceparent", word)
-                );
-                match is_prepared {
-                    true => _ = client.query(&sql, &[]).await.expect("runs"),
-                    false => run(&client, &sql).await,
+            // Background work allocates too, so the cheapest turn counts.
+            let mut least = u64::MAX;
+            for turn in 0..6 {
+                let before = counter(&cluster);
+                for trace in turn * 50 + 1..=turn * 50 + 50 {
+                    let sql = format!(
+                        "SELECT v FROM t WHERE k = 1 {}",
+                        comment(trace, "01").replace("traceparent", word)
+                    );
+                    match is_prepared {
+                        true => _ = client.query(&sql, &[]).await.expect("runs"),
+                        false => run(&client, &sql).await,
+                    }
                 }
+                least = least.min(counter(&cluster) - before);
             }
-            allocations.push(counter(&cluster) - before);
+            allocations.push(least);
         }
         assert!(allocations[0] * 2 < allocations[1], "{allocations:?}");
     }
