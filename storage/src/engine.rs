@@ -262,8 +262,7 @@ impl Engine {
         }
     }
 
-    /// Fails with [`StorageError::DiskFull`] if less than the reserve is free, or less than half of
-    /// it for clean-up.
+    /// Fails with [`StorageError::DiskFull`] if less is free than such work has to leave.
     ///
     /// Call this before you accept work. [`Engine::write`] does not check, so that accepted work
     /// can still be completed. The check is cheap: it rarely asks the file system.

@@ -65,6 +65,8 @@ pub enum Durability {
 pub enum Room {
     /// Work that lets the store grow.
     Growth,
+    /// Entries that a leader has accepted. They may use half of the headroom and of the reserve.
+    Log,
     /// Work that completes something or frees space. It may use half of the reserve.
     CleanUp,
 }

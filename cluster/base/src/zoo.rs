@@ -364,6 +364,8 @@ pub enum Bug {
     RecoveryReusesIds,
     /// A leader fills the full disks on which its majority rests.
     FullFollowersIgnored,
+    /// A follower fills its disk although the others are a majority.
+    FullFollowerGrows,
 }
 
 #[cfg(feature = "zoo")]

@@ -3,6 +3,7 @@
 //! It lives in memory only. A new leader has heard no heartbeats yet, so it waits for one timeout
 //! before it treats any node as dead.
 
+use crate::placement::RangeView;
 use base::meta_api::{DiskState, NodeHeartbeat};
 use base::{MonoTime, NodeId, RangeId, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,6 +29,8 @@ pub(crate) struct Liveness {
     returned: BTreeMap<NodeId, MonoTime>,
     /// Since when these nodes have told that their disks stall.
     stalled: BTreeMap<NodeId, MonoTime>,
+    /// For each leader, since when it has reported these voters as lagging.
+    lagging: BTreeMap<NodeId, BTreeMap<(RangeId, NodeId), MonoTime>>,
     /// When the first probe was sent of those that a node has missed in a row.
     unanswered: BTreeMap<NodeId, MonoTime>,
     /// The nodes that have announced their stop.
@@ -56,6 +59,10 @@ impl Liveness {
             self.stalled.remove(&heartbeat.node);
         }
 
+        let lagging = self.lagging.entry(heartbeat.node).or_default();
+        let since = |voter: &(RangeId, NodeId)| (*voter, *lagging.get(voter).unwrap_or(&now));
+        *lagging = heartbeat.lagging.0.iter().map(since).collect();
+
         // The reports go into the RangeMap; keeping them here as well would only take memory.
         let mut heartbeat = heartbeat.clone();
         (heartbeat.leads, heartbeat.traffic) = Default::default();
@@ -83,6 +90,20 @@ impl Liveness {
 
     pub(crate) fn stalled_for(&self, node: NodeId, now: MonoTime) -> Duration {
         self.stalled.get(&node).map_or(Duration::ZERO, |since| now.since(*since))
+    }
+
+    /// See [`RangeView::outdated`].
+    pub(crate) fn outdated(
+        &self,
+        range: &RangeView,
+        now: MonoTime,
+        patience: Duration,
+    ) -> Option<NodeId> {
+        let all = (range.range, NodeId(0))..=(range.range, NodeId(u64::MAX));
+        let mut lagging = self.lagging.get(&range.leader)?.range(all);
+        let ((_, node), since) = lagging.next()?;
+        (lagging.next().is_none() && now.since(*since) > patience && range.voters.contains(node))
+            .then_some(*node)
     }
 
     /// The node has started anew.

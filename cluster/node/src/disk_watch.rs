@@ -55,6 +55,7 @@ pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
             log(&node, state);
         }
 
+        node.raft.rely_on(disks.with_room());
         let mut successors = if state.can_lead() { Vec::new() } else { disks.successors() };
         if state == DiskState::Full {
             timeout(&*node.clock, HANDOVER_TIME, node.store.shed_to(&successors)).await;

@@ -53,6 +53,12 @@ impl Disks {
         fit.map(|(node, _)| *node).collect()
     }
 
+    /// The other nodes whose disks take entries.
+    pub fn with_room(&self) -> Vec<NodeId> {
+        let others = self.others.read();
+        others.iter().filter(|(_, (disk, _))| disk.can_lead()).map(|(node, _)| *node).collect()
+    }
+
     /// `None` for this node and for dead ones.
     fn is_full(&self, node: NodeId) -> Option<bool> {
         self.others.read().get(&node).map(|(disk, _)| *disk == DiskState::Full)

@@ -20,7 +20,11 @@ struct SmallDisk(PathBuf);
 
 impl SmallDisk {
     fn mount(at: &Path) -> Option<SmallDisk> {
-        let size = format!("size={DISK_BYTES},nr_inodes=2000");
+        SmallDisk::mount_with(at, DISK_BYTES)
+    }
+
+    fn mount_with(at: &Path, bytes: u64) -> Option<SmallDisk> {
+        let size = format!("size={bytes},nr_inodes=2000");
         let mut mount = Command::new("mount");
         mount.args(["-t", "tmpfs", "-o", &size, "sharddb-test"]).arg(at);
         let is_mounted = mount.status().is_ok_and(|status| status.success());
@@ -251,6 +255,43 @@ async fn drop_and_delete_free_a_disk_that_rows_have_filled() {
     );
     run(&client, "INSERT INTO kept DEFAULT VALUES").await;
     cluster.kill(0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_smallest_disk_of_three_stops_growing_and_is_rebuilt_after_a_drop() {
+    let mut cluster = Cluster::plan(&[None; 3]);
+    std::fs::create_dir_all(&cluster.nodes[2].dir).expect("an empty place");
+    let disk = SmallDisk::mount_with(&cluster.nodes[2].dir, 200 << 20).expect("a tmpfs");
+    let reserve = RESERVE_BYTES.to_string();
+    let options = [PLACES, ("SHARDDB_RESERVE_BYTES", &reserve)];
+    (0..3).for_each(|i| cluster.restart_with(i, &options));
+    let client = cluster.client(0).await;
+    set(&client, "placement.mode", "repair").await;
+    set(&client, "repair.after_ms", "5000").await;
+    set(&client, "gc.retention_ms", "1000").await;
+    let lead = "SELECT sharddb.transfer_leader(1, 1)";
+    eventually("it leads", async || client.batch_execute(lead).await.is_ok()).await;
+
+    for (table, megabytes) in [("kept", 1), ("dropped", 220)] {
+        create(&client, table).await;
+        load(&client, table, megabytes).await.expect("two nodes have room");
+    }
+    assert!(!cluster.has_ended(2) && disk.free() > 0);
+    cluster.kill(2);
+    cluster.restart_with(2, &options);
+
+    run(&client, "DROP TABLE dropped").await;
+    wait_for(&client, "bool_or(reason = 'node 3 has no room to catch up') FROM sharddb.events")
+        .await;
+    eventually("its space is back", async || disk.free() > 130 << 20).await;
+    wait_for_voters(&client, "{1,2,3}").await;
+
+    cluster.kill(0);
+    let client = cluster.client(2).await;
+    let insert = "INSERT INTO kept VALUES (0) ON CONFLICT DO NOTHING";
+    eventually("it counts again", async || client.batch_execute(insert).await.is_ok()).await;
+    assert_eq!(value(&client, "SELECT count(*) FROM kept").await, "11");
+    cluster.kill(2);
 }
 
 /// One node on a small disk, with the table `t`.

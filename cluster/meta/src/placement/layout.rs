@@ -51,6 +51,15 @@ pub struct NodeView {
     pub holds_ranges: bool,
     /// It has the role meta.
     pub holds_meta: bool,
+    /// What new replicas may take: nothing unless the disk is healthy.
+    pub free_bytes: u64,
+    pub usage: SpaceUsage,
+}
+
+/// The size of a node's store, and what is free beside it.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct SpaceUsage {
+    pub used_bytes: u64,
     pub free_bytes: u64,
 }
 
@@ -104,6 +113,8 @@ pub struct RangeView {
     pub spans: SpanSet,
     pub voters: Vec<NodeId>,
     pub non_voters: Vec<NodeId>,
+    /// Its only voter that lags, if that has lasted for `repair.after_ms`.
+    pub outdated: Option<NodeId>,
     /// It has a learner, or takes part in a merge.
     pub is_changing: bool,
     /// 0 if it is not known.
@@ -206,6 +217,7 @@ impl RangeView {
             spans: descriptor.spans.clone(),
             non_voters: descriptor.non_voters().collect(),
             is_changing: descriptor.has_learner() || descriptor.merge_phase() != MergePhase::Idle,
+            outdated: None,
             load: 0,
             is_quiet: false,
             may_merge: descriptor.merging.0.is_allowed,
@@ -249,6 +261,7 @@ pub enum Reason {
     Dead(NodeId),
     Damaged(NodeId),
     Full(NodeId),
+    Outdated(NodeId),
     Draining(NodeId),
     Slow(NodeId),
     Role(NodeId),
@@ -298,6 +311,7 @@ impl fmt::Display for Reason {
             Reason::Dead(node) => write!(f, "node {} is dead", node.0),
             Reason::Damaged(node) => write!(f, "node {} is damaged", node.0),
             Reason::Full(node) => write!(f, "the disk of node {} is full", node.0),
+            Reason::Outdated(node) => write!(f, "node {} has no room to catch up", node.0),
             Reason::Draining(node) => write!(f, "node {} is draining", node.0),
             Reason::Slow(node) => write!(f, "node {} is slow", node.0),
             Reason::Role(node) => write!(f, "node {} lacks the role for it", node.0),

@@ -4,7 +4,7 @@
 //!
 //! * **One step a range at a time**, and only for a range whose majority is alive.
 //! * **No step leaves a range with fewer voters than it should have**: a replacement adds and removes in
-//!   one change.
+//!   one change. Only a voter that cannot catch up may go first ([`rebuild`]).
 //! * **No step of balancing puts more voters into one region or zone, and no step puts one outside its rule.**
 //! * **It comes to rest**: each step of balancing makes the sum of the squares of the nodes' figures smaller,
 //!   and two ranges merge only far below the size and the load at which they would split.
@@ -15,13 +15,16 @@ mod bounds;
 mod layout;
 mod leaders;
 mod non_voters;
+mod rebuild;
 mod regions;
 mod regroup;
 mod repair;
 mod tally;
 
 pub use bottleneck::bottleneck;
-pub use layout::{Demand, Goal, Health, Home, Layout, NodeView, RangeView, ReadDemand, Reason};
+pub use layout::{
+    Demand, Goal, Health, Home, Layout, NodeView, RangeView, ReadDemand, Reason, SpaceUsage,
+};
 pub(crate) use regions::{breaks_rule, storage_step};
 pub use regroup::{Colocation, Handover, Leftover};
 
@@ -63,6 +66,7 @@ pub fn plan(layout: &Layout, goal: &Goal, pending: &Pending) -> Vec<(Step, Reaso
     let mut round = Round::new(layout, goal, pending);
     if goal.mode >= PlacementMode::Repair {
         round.repair(layout);
+        round.rebuild_outdated(layout);
         round.separate_tablespaces(layout);
         round.evict_non_voters(layout);
         round.relieve_slow_nodes(layout);

@@ -7,7 +7,7 @@ use base::{NodeId, RangeId};
 use std::collections::BTreeMap;
 
 /// Space that a node keeps free beside a new replica and its snapshot.
-const SPARE_BYTES: u64 = 128 << 20;
+pub(super) const SPARE_BYTES: u64 = 128 << 20;
 
 /// One node with its numbers. Replicas of meta do not count.
 pub(super) struct Holder<'a> {

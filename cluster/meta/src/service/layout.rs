@@ -4,7 +4,7 @@
 use super::MetaService;
 use crate::command::Command;
 use crate::liveness::Liveness;
-use crate::placement::{Goal, Health, Layout, NodeView, RangeView, bottleneck};
+use crate::placement::{Goal, Health, Layout, NodeView, RangeView, SpaceUsage, bottleneck};
 use crate::state::MetaState;
 use base::codec::{Blob, Needs};
 use base::meta_api::{DiskState, MetaResponse};
@@ -72,6 +72,7 @@ impl MetaService {
         let mut layout = self.in_term(term, |leading| {
             for range in &mut ranges {
                 range.bytes = leading.liveness.bytes(range.range).unwrap_or(range.bytes);
+                range.outdated = leading.liveness.outdated(range, now, patience);
                 leading.usage.describe(range, now, window);
             }
             let nodes = self.view.read(|state| {
@@ -142,6 +143,9 @@ impl MetaService {
             free_bytes: heartbeat
                 .filter(|_| disk == DiskState::Healthy)
                 .map_or(0, |last| last.free_bytes),
+            usage: heartbeat
+                .map(|last| SpaceUsage { used_bytes: last.bytes, free_bytes: last.free_bytes })
+                .unwrap_or_default(),
         }
     }
 

@@ -83,6 +83,7 @@ impl Model {
             spans: Span::new(pair[0].0.clone(), pair[1].0.clone()).into(),
             voters: (id..id + 3).map(|node| NodeId(node % NODES + 1)).collect(),
             non_voters: Vec::new(),
+            outdated: None,
             is_changing: false,
             leader: NodeId(id % NODES + 1),
             bytes: 100,
@@ -107,6 +108,7 @@ impl Model {
             holds_ranges: true,
             holds_meta: false,
             free_bytes: 1 << 40,
+            usage: Default::default(),
         });
 
         Model {

@@ -46,6 +46,7 @@ impl Model {
             holds_ranges: true,
             holds_meta: true,
             free_bytes: 1 << 40,
+            usage: Default::default(),
         });
     }
 
@@ -62,6 +63,7 @@ impl Model {
             spans: Span::new(key(range.0 << 32), key((range.0 + 1) << 32)).into(),
             voters,
             non_voters: Vec::new(),
+            outdated: None,
             is_changing: false,
             load: 0,
             is_quiet: false,
@@ -112,7 +114,8 @@ impl Model {
         assert_eq!((range.epoch, range.leader), (step.epoch, step.leader), "one step a range");
         match &step.action {
             Action::Change { add, remove } => {
-                let least = range.voters.len().min(self.goal.factor);
+                let outdated = range.outdated.take_if(|node| remove.contains(node));
+                let least = range.voters.len().min(self.goal.factor) - outdated.iter().count();
                 assert!(add.iter().all(|node| !range.voters.contains(node)));
                 range.voters.retain(|node| !remove.contains(node));
                 range.voters.extend(add);
@@ -237,6 +240,15 @@ fn run(model: &mut Model, words: &[&str]) -> String {
                 other => panic!("unknown state {other}"),
             }
         }
+        ["disk", id, state, used, "used", free, "free"] => {
+            let node = model.node(number(id));
+            let [used_bytes, free_bytes] = [used, free].map(|megabytes| number(megabytes) << 20);
+            node.usage = meta::placement::SpaceUsage { used_bytes, free_bytes };
+            (node.disk, node.free_bytes) = match *state {
+                "full" => (DiskState::Full, 0),
+                _ => (DiskState::Healthy, free_bytes),
+            };
+        }
         ["range", list, facts @ ..] => {
             for id in list.split(',') {
                 let place = model.place(RangeId(number(id)));
@@ -254,6 +266,8 @@ fn run(model: &mut Model, words: &[&str]) -> String {
                     ["system"] => {
                         range.spans = Span::new(Key::MIN, key((range.range.0 + 1) << 32)).into()
                     }
+                    ["megabytes", size] => range.bytes = number(size) << 20,
+                    ["outdated", node] => range.outdated = Some(NodeId(number(node))),
                     ["quiet"] => range.is_quiet = true,
                     ["automatic"] => range.may_merge = true,
                     ["caller", node] => range.demand.caller = Some(NodeId(number(node))),

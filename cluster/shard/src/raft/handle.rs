@@ -31,6 +31,8 @@ pub(crate) struct HandleCore {
     pub(crate) mismatches: AtomicU64,
     /// See [`RaftHandle::shed_to`].
     pub(crate) successors: Mutex<Vec<NodeId>>,
+    /// See [`RaftHandle::rely_on`].
+    pub(crate) nodes_with_room: Mutex<Vec<NodeId>>,
     pub(crate) log_retention: Mutex<LogRetention>,
     /// See [`RaftHandle::set_read_distances`].
     pub(crate) read_distances: Mutex<BTreeMap<NodeId, Duration>>,
@@ -105,6 +107,7 @@ impl HandleCore {
             stats: Arc::default(),
             mismatches: AtomicU64::new(0),
             successors: Mutex::default(),
+            nodes_with_room: Mutex::default(),
             log_retention: Mutex::default(),
             read_distances: Mutex::default(),
             command_bytes_max: config.command_bytes_max,
@@ -206,6 +209,11 @@ impl RaftHandle {
     /// From now on this node avoids leading the groups in which one of these nodes votes.
     pub fn shed_to(&self, successors: Vec<NodeId>) {
         *self.core.successors.lock() = successors;
+    }
+
+    /// If its disk fills, this node takes no entries in the groups where these other nodes are a majority.
+    pub fn rely_on(&self, nodes_with_room: Vec<NodeId>) {
+        *self.core.nodes_with_room.lock() = nodes_with_room;
     }
 
     /// The usual round trips to the nodes in other regions that are meant to serve reads.

@@ -96,12 +96,15 @@ impl RaftLoop {
         slot.heard_at = self.ticks;
 
         // The leader sends them again after its next heartbeat.
-        if slot.has_apply_backlog()
-            && matches!(&message.payload, Payload::Raft(own) if !own.entries.is_empty())
+        if let Payload::Raft(own) = &message.payload
+            && let Some(last) = own.entries.last()
+            && (slot.has_apply_backlog()
+                || !self.has_room_for_entries(range, last.index < own.commit))
         {
             return Ok(());
         }
 
+        let Some(slot) = self.groups.get_mut(range) else { return Ok(()) };
         match slot.group.step(from.0, message, now) {
             Ok(()) => self.groups.touch(range),
             // Only applied entries are read from the disk. A follower that lacks them gets a snapshot instead.

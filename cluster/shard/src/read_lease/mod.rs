@@ -91,7 +91,9 @@ impl LeaseObserver for Observer {
     fn demand(&self, now: MonoTime) -> Option<Timestamp> {
         let replica = self.0.upgrade()?;
         let env = &replica.env;
-        let is_fit = !env.leases.is_disabled.load(Relaxed) && !env.engine.is_damaged();
+        let is_fit = !env.leases.is_disabled.load(Relaxed)
+            && !env.engine.is_damaged()
+            && env.engine.check_room(storage::Room::Log).is_ok();
         (is_fit && replica.has_lease_demand(now)).then(|| env.leases.closing.highest())
     }
 

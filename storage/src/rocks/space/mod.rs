@@ -36,8 +36,13 @@ impl RocksEngine {
         let allowance = if has_reserve { SPACE_CHECK_BYTES } else { 0 };
         self.unchecked_bytes.store(allowance, Relaxed);
 
-        // Clean-up frees space, so it may go on when other writes must stop.
-        has_reserve || (wanted == Room::CleanUp && free >= self.options.reserve_bytes / 2)
+        match wanted {
+            Room::Growth => has_reserve,
+            // Equal disks fill at about the same time. Their followers go on until the leader refuses.
+            Room::Log => free >= self.reserve_bytes() / 2,
+            // Clean-up frees space, so it may go on when other writes must stop.
+            Room::CleanUp => free >= self.options.reserve_bytes / 2,
+        }
     }
 
     pub(crate) fn space(&self) -> DiskState {

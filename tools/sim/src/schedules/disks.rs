@@ -61,6 +61,26 @@ pub(super) async fn majority_fills_up(script: Script) -> Verdict {
     require(txn.commit().await.is_ok(), "nothing can be deleted")
 }
 
+pub(super) async fn follower_fills_up(script: Script) -> Verdict {
+    let stored = |node: u64| {
+        let life = script.cluster.life(NodeId(node)).expect("a running node");
+        life.node.disk.approximate_bytes(storage::Keyspace::Data, &[], &[])
+    };
+    script.cluster.set_disk_full(NodeId(3), true);
+    script.sleep(5_000).await;
+    let before = stored(3);
+    script.write_all(10..500, 7).await;
+    script.sleep(3_000).await;
+    require(stored(2) > before && stored(3) == before, "the full follower grows")?;
+
+    // Without node 2 it is needed.
+    script.cluster.crash(NodeId(2));
+    script.sleep(3_000).await;
+    let mut txn = script.begin(PROXY);
+    txn.delete_unconditional(key(10));
+    require(txn.commit().await.is_ok(), "nothing can be deleted")
+}
+
 pub(super) async fn leader_stalls(script: Script) -> Verdict {
     let node = leader_of_all(&script).await;
     script.cluster.slow_syncs(node, 30_000);

@@ -219,6 +219,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         recoveries::outdated_replica_fills_in => None,
         disks::leader_fills_up => None,
         disks::majority_fills_up => Some(Bug::FullFollowersIgnored),
+        disks::follower_fills_up => Some(Bug::FullFollowerGrows),
         disks::leader_stalls => None,
         disks::follower_lags_in_applying => None,
         caches::row_changes_under_another_leader => Some(Bug::RowOutlivesWrite),

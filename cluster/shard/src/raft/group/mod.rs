@@ -9,6 +9,7 @@ mod read_lease;
 pub(crate) mod reads;
 pub(crate) mod replica;
 pub(crate) mod retention;
+mod room;
 pub(crate) mod shared;
 pub(crate) mod successor;
 pub(crate) mod truncate;
