@@ -25,6 +25,8 @@ pub trait AggStates: Send {
     fn grow(&mut self, groups: usize);
     /// The state of a group.
     fn get(&mut self, group: usize) -> &mut dyn AggState;
+    /// Frees the state of a group that has ended.
+    fn clear(&mut self, group: usize);
     /// Takes the rows of the argument columns, each into the state of its group, as
     /// [`AggState::update_all`] does. Answers how many it has taken: it ends at a row for which the
     /// state knows no fast way. `bytes` follows the sum of [`AggState::memory`].
@@ -48,6 +50,10 @@ impl<S: AggState + Default> AggStates for Many<S> {
 
     fn get(&mut self, group: usize) -> &mut dyn AggState {
         &mut self.0[group]
+    }
+
+    fn clear(&mut self, group: usize) {
+        self.0[group] = S::default();
     }
 
     fn update_each(

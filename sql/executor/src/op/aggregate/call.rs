@@ -4,7 +4,7 @@ use super::states::Table;
 use crate::errors::ExecResult;
 use crate::grouping::measured;
 use crate::sort::{self, key};
-use crate::spill::Sorter;
+use crate::spill::{Sorter, SorterOutput};
 use crate::state::State;
 use functions::vector::Vector;
 use functions::{AggState, AggStates, FunctionEnv, NoEnv, offload_change};
@@ -28,6 +28,8 @@ pub(super) struct Call {
     kept: GroupRows,
     /// Some rows have left the memory, so that only at the end it is known which ones are new.
     waits: bool,
+    /// Once its states have no room to grow: how many rows it has put aside. They keep that order.
+    deferred: Option<u64>,
     /// Bytes that the states hold beyond a few machine words, as those of `array_agg` do.
     pub(super) gathered: usize,
     /// The values of [`AggregateSlot::direct`] for the first groups.
@@ -38,12 +40,24 @@ impl Call {
     pub(super) fn new(slot: &AggregateSlot) -> Call {
         let types: Vec<SqlType> = slot.args.iter().map(|arg| arg.ty).collect();
         let (states, kept) = (slot.function.start_many(), GroupRows::default());
-        Call { types, states, kept, waits: false, gathered: 0, direct: Vec::new() }
+        Call { types, states, kept, waits: false, deferred: None, gathered: 0, direct: Vec::new() }
     }
 
     /// Some rows have left the memory.
     pub(super) fn wait(&mut self) {
         self.waits = true;
+    }
+
+    /// From now on its rows wait until their group is given, as those of an aggregate with ORDER BY do.
+    pub(super) fn defer(&mut self, slot: &AggregateSlot) {
+        if !slot.distinct && slot.order.is_empty() {
+            self.deferred.get_or_insert(0);
+        }
+    }
+
+    /// True when it keeps rows, or their keys, beside its states.
+    pub(super) fn puts_aside(&self, slot: &AggregateSlot) -> bool {
+        slot.distinct || !slot.order.is_empty() || self.deferred.is_some()
     }
 
     /// One row into the state of its group; answers how many bytes were put aside.
@@ -67,13 +81,16 @@ impl Call {
         }
 
         // `count(DISTINCT x)` needs no order: it can take a new value at once.
-        if !waits_for_order(slot) && !self.waits {
+        if !waits_for_order(slot) && !(slot.distinct && self.waits) && self.deferred.is_none() {
             self.feed(slot, group, &values, env)?;
             return Ok(aside);
         }
 
         // The others see their rows sorted, at the end.
-        let key = order_key(slot, &values, here, env)?;
+        let key = match &mut self.deferred {
+            Some(rows) => std::mem::replace(rows, *rows + 1).to_be_bytes().to_vec(),
+            None => order_key(slot, &values, here, env)?,
+        };
         aside += key.len() + values.iter().map(functions::weight).sum::<usize>();
         self.kept.push(group, key, values, &self.types)?;
         Ok(aside)
@@ -87,17 +104,25 @@ impl Call {
         env: &Env<'_>,
     ) -> SqlResult<Datum> {
         let context = env.context().typed(&self.types, slot.ty);
+        let puts_aside = self.puts_aside(slot);
         let state: &mut dyn AggState = self.states.get(group);
+        let charged = state.memory();
 
         // Rows that were put aside until they could be sorted are taken in now.
-        if is_put_aside(slot) {
+        if puts_aside {
             for (done, (_, row)) in self.kept.sorted(group, env.functions)?.iter().enumerate() {
                 env.go_on(done)?;
                 let values = with_direct(self.kept.values(*row), self.direct.get(group));
                 state.update(&values, &context)?;
             }
         }
-        state.finish(&context)
+        let value = state.finish(&context)?;
+
+        if puts_aside {
+            self.gathered = self.gathered.saturating_sub(charged);
+            self.states.clear(group);
+        }
+        Ok(value)
     }
 
     /// Takes out what was put aside for all groups.
@@ -193,11 +218,6 @@ pub(super) fn is_plain(call: &AggregateSlot) -> bool {
 fn waits_for_order(call: &AggregateSlot) -> bool {
     let is_same_in_any_order = matches!(call.function.name, "count" | "min" | "max");
     !call.order.is_empty() || (call.distinct && !is_same_in_any_order)
-}
-
-/// True when a call keeps rows, or their keys, beside its state.
-fn is_put_aside(call: &AggregateSlot) -> bool {
-    call.distinct || !call.order.is_empty()
 }
 
 // What DISTINCT and ORDER BY of one aggregate keep of the rows of all groups.
@@ -296,8 +316,8 @@ impl GroupRows {
     }
 }
 
-// Rows that DISTINCT and ORDER BY of aggregates have put aside, beyond memory: they are sorted by group and
-// key, and taken in at the end.
+// Rows that aggregates have put aside, beyond memory: they are sorted by group and key, and taken in when their
+// group is given.
 
 /// The columns in front of the arguments: the number of the group, the key that ORDER BY makes, the one that
 /// DISTINCT compares, and whether the state of the group has the row already.
@@ -325,7 +345,10 @@ impl SpilledCalls {
         state: &mut State,
     ) -> ExecResult<()> {
         self.calls.resize_with(plan.calls.len(), || None);
-        for (at, slot) in plan.calls.iter().enumerate().filter(|(_, slot)| is_put_aside(slot)) {
+        for (at, slot) in plan.calls.iter().enumerate() {
+            if !table.call(at).puts_aside(slot) {
+                continue;
+            }
             let types = types_of(slot);
             let sorter =
                 self.calls[at].get_or_insert_with(|| Sorter::new(types.clone(), sort_keys(), None));
@@ -354,36 +377,98 @@ impl SpilledCalls {
         Ok(())
     }
 
-    /// Gives the groups their rows, in order and without those that DISTINCT leaves out. `held`: what is charged
-    /// for the table.
-    pub(super) async fn give_back(
+    /// Sorts the rows, with those that are still in the table.
+    pub(super) async fn sort(
         mut self,
         plan: &AggregateNode,
         table: &mut Table,
+        state: &mut State,
+    ) -> ExecResult<Vec<SortedCall>> {
+        if !self.calls.is_empty() {
+            self.take(plan, table, state).await?;
+        }
+
+        let mut calls = Vec::new();
+        for (at, sorter) in self.calls.into_iter().enumerate() {
+            let Some(sorter) = sorter else { continue };
+            let (rows, batch) = (Some(sorter.finish(None, state).await?), Batch::default());
+            let types = types_of(&plan.calls[at]);
+            calls.push(SortedCall { at, types, rows, batch, row: 0, last: None });
+        }
+        Ok(calls)
+    }
+}
+
+/// The rows of one call, in the order of their groups.
+pub(super) struct SortedCall {
+    /// The place of the call.
+    at: usize,
+    types: Vec<SqlType>,
+    /// `None` at their end.
+    rows: Option<SorterOutput>,
+    batch: Batch,
+    row: usize,
+    /// Group and key of the row before, which may have been in another batch.
+    last: Option<(Datum, Datum)>,
+}
+
+impl SortedCall {
+    /// Gives the next group its rows, without those that DISTINCT leaves out. `held`: what is charged for the table.
+    pub(super) async fn give_back(
+        &mut self,
+        group: usize,
+        (plan, table): (&AggregateNode, &mut Table),
         held: &mut usize,
         state: &mut State,
     ) -> ExecResult<()> {
-        if self.calls.is_empty() {
-            return Ok(());
-        }
-
-        // The last rows are still in the table.
-        self.take(plan, table, state).await?;
-        for (at, (sorter, slot)) in self.calls.into_iter().zip(&plan.calls).enumerate() {
-            let Some(sorter) = sorter else { continue };
-            let types = types_of(slot);
-            let mut sorted = sorter.finish(None, state).await?;
-
-            // Equal rows may be in two batches, so the last one is remembered.
-            let mut last = None;
-            while let Some(batch) = sorted.next(&types, state).await? {
-                feed(slot, table.call(at), &batch, &mut last, &state.env())?;
-
-                // `array_agg(x ORDER BY y)` holds in the end what had no room before.
-                state.release(std::mem::replace(held, table.memory()));
-                state.charge(*held)?;
-                state.pause().await?;
+        loop {
+            self.feed(group, &plan.calls[self.at], table.call(self.at), &state.env())?;
+            let Some(rows) = self.rows.as_mut().filter(|_| self.row == self.batch.rows) else {
+                return Ok(());
+            };
+            match rows.next(&self.types, state).await? {
+                Some(batch) => (self.batch, self.row) = (batch, 0),
+                None => self.rows = None,
             }
+
+            // `array_agg(x ORDER BY y)` holds in the end what had no room before.
+            state.release(std::mem::replace(held, table.memory()));
+            state.charge(*held)?;
+            state.pause().await?;
+        }
+    }
+
+    /// The same for the rows of the batch.
+    fn feed(
+        &mut self,
+        group: usize,
+        slot: &AggregateSlot,
+        call: &mut Call,
+        env: &Env<'_>,
+    ) -> SqlResult<()> {
+        let batch = &self.batch;
+        while self.row < batch.rows
+            && matches!(batch.get(0, self.row), Datum::Int8(own) if own as usize == group)
+        {
+            let row = self.row;
+            self.row += 1;
+            env.go_on(row)?;
+            let here = (batch.get(0, row), batch.get(2, row));
+
+            // Equal rows stand together, and DISTINCT takes the first one.
+            let is_again =
+                slot.distinct && self.last.as_ref().is_some_and(|last| is_same(last, &here));
+
+            // The state had taken this value before it left the memory.
+            let is_counted = matches!(batch.get(3, row), Datum::Bool(true));
+
+            if !is_again && !is_counted {
+                let values: Vec<Datum> =
+                    (KEYS.len()..batch.columns.len()).map(|at| batch.get(at, row)).collect();
+                let values = with_direct(values, call.direct.get(group));
+                call.feed(slot, group, &values, env)?;
+            }
+            self.last = Some(here);
         }
         Ok(())
     }
@@ -412,7 +497,7 @@ fn rows_of<'a>(
         let distinct = if slot.distinct { distinct_key(slot, &values)? } else { Vec::new() };
 
         // Counted values have no key for the order. The others must stand next to them.
-        let order = if waits_for_order(slot) { kept.key(number) } else { &[] };
+        let order = if waits_for_order(slot) || !slot.distinct { kept.key(number) } else { &[] };
         let mut row = keys(group, order, &distinct, false)?;
         row.extend(values);
         Ok(row)
@@ -425,36 +510,6 @@ fn bytea(key: &[u8]) -> SqlResult<Datum> {
     let mut copy = Vec::with_capacity(key.len());
     functions::copy_in_parts(key, |part| copy.extend_from_slice(part))?;
     Ok(Datum::Bytea(copy.into()))
-}
-
-/// Takes sorted rows into the states of their groups. `last`: group and key of the row before.
-fn feed(
-    slot: &AggregateSlot,
-    call: &mut Call,
-    batch: &Batch,
-    last: &mut Option<(Datum, Datum)>,
-    env: &Env<'_>,
-) -> SqlResult<()> {
-    for row in 0..batch.rows {
-        env.go_on(row)?;
-        let here = (batch.get(0, row), batch.get(2, row));
-
-        // Equal rows stand together, and DISTINCT takes the first one.
-        let is_again = slot.distinct && last.as_ref().is_some_and(|last| is_same(last, &here));
-
-        // The state had taken this value before it left the memory.
-        let is_counted = matches!(batch.get(3, row), Datum::Bool(true));
-
-        if !is_again && !is_counted {
-            let Datum::Int8(group) = here.0 else { continue };
-            let values: Vec<Datum> =
-                (KEYS.len()..batch.columns.len()).map(|at| batch.get(at, row)).collect();
-            let values = with_direct(values, call.direct.get(group as usize));
-            call.feed(slot, group as usize, &values, env)?;
-        }
-        *last = Some(here);
-    }
-    Ok(())
 }
 
 fn is_same(a: &(Datum, Datum), b: &(Datum, Datum)) -> bool {

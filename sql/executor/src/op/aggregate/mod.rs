@@ -8,7 +8,7 @@ use super::{Operator, Step, mismatch};
 use crate::errors::ExecResult;
 use crate::spill::{OverflowRows, Part, Partitioner};
 use crate::state::{Cx, State};
-use call::SpilledCalls;
+use call::{SortedCall, SpilledCalls};
 use functions::vector::Vector;
 use plan::batch::{BATCH_ROWS, Batch};
 use plan::eval::{COLUMN_BYTES, Env, eval_batch, eval_columns, hash_key};
@@ -19,6 +19,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 use types::{Datum, SqlResult, oid};
+
+/// The states of several groups gather this part of the budget at most. Their buffers double at about the same time.
+const GATHERED_SHARE: usize = 8;
 
 /// A running aggregation.
 pub(super) struct AggregateOp {
@@ -40,6 +43,29 @@ struct Groups {
     given: usize,
     /// Bytes of the table, which are charged.
     held: usize,
+    /// The rows that the others still have to take.
+    sorted: Vec<SortedCall>,
+}
+
+impl Groups {
+    /// Completes the next groups, as many as make a batch and at most up to `end`. Answers where they end.
+    async fn give_back(
+        &mut self,
+        plan: &AggregateNode,
+        end: usize,
+        state: &mut State,
+    ) -> ExecResult<usize> {
+        let before = self.table.gathered();
+        for group in self.given..end {
+            for call in &mut self.sorted {
+                call.give_back(group, (plan, &mut self.table), &mut self.held, state).await?;
+            }
+            if self.table.gathered() > before + COLUMN_BYTES {
+                return Ok(group + 1);
+            }
+        }
+        Ok(end)
+    }
 }
 
 impl AggregateOp {
@@ -76,11 +102,17 @@ impl Step for AggregateOp {
         }
 
         loop {
-            let Some(Groups { table, given, held }) = &mut self.groups else { return mismatch() };
+            let Some(groups) = &mut self.groups else { return mismatch() };
             // The next operator may copy a batch several times before it can spill.
-            let fitting = (COLUMN_BYTES / (*held / table.len().max(1)).max(1)).clamp(1, BATCH_ROWS);
+            let each = groups.held / groups.table.len().max(1);
+            let fitting = (COLUMN_BYTES / each.max(1)).clamp(1, BATCH_ROWS);
             let most = if has_direct(plan) && cx.state.is_paced(node.id) { 1 } else { fitting };
-            let rows = *given..table.len().min(*given + most);
+            let mut rows = groups.given..groups.table.len().min(groups.given + most);
+            if !groups.sorted.is_empty() {
+                rows.end = Box::pin(groups.give_back(plan, rows.end, cx.state)).await?;
+            }
+
+            let Groups { table, given, held, .. } = groups;
             if !rows.is_empty() {
                 *given = rows.end;
                 if has_direct(plan) {
@@ -112,8 +144,8 @@ impl AggregateOp {
             let groups = filling.table.len();
             Box::pin(filling.table.evaluate_direct(plan, groups, cx)).await?;
         }
-        let (table, held, waiting) = filling.finish(plan, cx.state).await?;
-        self.groups = Some(Groups { table, given: 0, held });
+        let (groups, waiting) = filling.finish(plan, cx.state).await?;
+        self.groups = Some(groups);
         self.waiting.extend(waiting);
         Ok(())
     }
@@ -232,7 +264,9 @@ impl HashAggregation {
     async fn charge(&mut self, plan: &AggregateNode, state: &mut State) -> ExecResult<()> {
         state.release(self.held);
         self.held = self.table.memory();
-        if state.should_spill(self.held) {
+        if state.should_spill(self.held)
+            || self.table.len() > 1 && self.table.gathered() > types::memory::share(GATHERED_SHARE)
+        {
             self.make_room(plan, state).await?;
         }
         state.charge(self.held)
@@ -241,11 +275,17 @@ impl HashAggregation {
     /// Moves what takes the most room, or lets no further groups in.
     async fn make_room(&mut self, plan: &AggregateNode, state: &mut State) -> ExecResult<()> {
         // Rows that were put aside can go to a file while their groups stay.
-        if self.table.aside() > self.held / 2 {
+        let share = if self.others.is_some() { 8 } else { 2 };
+        if self.table.aside() > self.held / share {
             self.aside.take(plan, &mut self.table, state).await?;
             self.held = self.table.memory();
-        } else if self.may_spill_groups && self.others.is_none() && self.table.len() > 1 {
-            self.others = Some(Partitioner::create(self.level, state).await?);
+        } else if self.table.len() > 1 {
+            if self.may_spill_groups && self.others.is_none() {
+                self.others = Some(Partitioner::create(self.level, state).await?);
+            }
+            if !plan.merges {
+                self.table.defer_largest(plan);
+            }
         }
         Ok(())
     }
@@ -337,9 +377,8 @@ impl HashAggregation {
         &mut self,
         plan: &AggregateNode,
         state: &mut State,
-    ) -> ExecResult<(Table, usize, Vec<SpilledGroups>)> {
-        let aside = std::mem::take(&mut self.aside);
-        aside.give_back(plan, &mut self.table, &mut self.held, state).await?;
+    ) -> ExecResult<(Groups, Vec<SpilledGroups>)> {
+        let sorted = std::mem::take(&mut self.aside).sort(plan, &mut self.table, state).await?;
         let mut waiting = Vec::new();
 
         // A part has fewer groups than the whole, so there may be room for it later.
@@ -354,7 +393,8 @@ impl HashAggregation {
                 waiting.extend(self.waiting_sets.iter().map(of_set));
             }
         }
-        Ok((std::mem::take(&mut self.table), self.held, waiting))
+        let table = std::mem::take(&mut self.table);
+        Ok((Groups { table, given: 0, held: self.held, sorted }, waiting))
     }
 }
 

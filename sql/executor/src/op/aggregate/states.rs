@@ -140,12 +140,23 @@ impl Table {
 
     /// Bytes held, roughly.
     pub(super) fn memory(&self) -> usize {
-        let gathered: usize = self.calls.iter().map(|call| call.gathered).sum();
         self.group_bytes
             + self.len() * self.calls.len() * STATE_BYTES
-            + gathered
+            + self.gathered()
             + self.aside
             + self.first_bytes
+    }
+
+    /// Bytes of what the states have gathered, as those of `string_agg` do.
+    pub(super) fn gathered(&self) -> usize {
+        self.calls.iter().map(|call| call.gathered).sum()
+    }
+
+    /// Stops the growth of the states that take much of the table.
+    pub(super) fn defer_largest(&mut self, plan: &AggregateNode) {
+        let least = self.memory() / (2 * self.calls.len().max(1));
+        let calls = self.calls.iter_mut().zip(&plan.calls);
+        calls.filter(|(call, _)| call.gathered > least).for_each(|(call, slot)| call.defer(slot));
     }
 
     /// Bytes of what the calls have put aside.
@@ -186,7 +197,7 @@ impl Table {
         let runs = Runs::new(&groups, &mut self.runs);
         for (at, slot) in plan.calls.iter().enumerate() {
             let call = &mut self.calls[at];
-            if is_plain(slot) {
+            if is_plain(slot) && !call.puts_aside(slot) {
                 let context = env.context().typed(&call.types, slot.ty);
                 let states = &mut *call.states;
                 grouping::update(
