@@ -87,7 +87,17 @@ impl Liveness {
                 });
                 below = rel.read_below(read);
             }
-            LogicalPlan::Window { .. } => {
+            LogicalPlan::Aggregate(aggregation) => {
+                for (column, call) in &aggregation.calls {
+                    self.note_call(*column, read, call.exprs(), runs);
+                }
+                below = rel.read_below(read);
+                rel.own_exprs(&mut |expr| self.visit_subqueries(expr, runs));
+            }
+            LogicalPlan::Window { calls, .. } => {
+                for call in calls {
+                    self.note_call(call.column, read, call.operands(), runs);
+                }
                 below.clone_from(read);
                 rel.own_exprs(&mut |expr| {
                     expr.free_columns(&mut below);
@@ -100,6 +110,19 @@ impl Liveness {
             }
         }
         rel.inputs(&mut |input| deep(|| self.visit(input, &below, runs)));
+    }
+
+    /// An aggregate or a window function.
+    fn note_call<'e>(
+        &mut self,
+        column: ColId,
+        read: &BTreeSet<ColId>,
+        mut operands: impl Iterator<Item = &'e Expr>,
+        runs: bool,
+    ) {
+        let is_kept =
+            read.contains(&column) || operands.any(|own| own.has_volatile() || has_effect(own));
+        *self.computed.entry(column).or_default() |= runs && is_kept;
     }
 
     /// A query that the planner puts in the place of its only reader computes what that reads.

@@ -196,9 +196,9 @@ impl Binder<'_> {
         }
 
         // The arguments of these are computed by operators of their own.
-        let hoisted = |binder: &Self| -> usize {
-            let of_level = |own: &Level| own.aggregates.len() + own.windows.len() + own.sets.len();
-            binder.levels.iter().map(of_level).sum()
+        let hoisted = |binder: &Self| -> Vec<[usize; 3]> {
+            let of_level = |own: &Level| [own.aggregates.len(), own.windows.len(), own.sets.len()];
+            binder.levels.iter().map(of_level).collect()
         };
         let (mut outputs, mut calls) = (Vec::new(), Vec::new());
         for item in &select.projection {
@@ -208,11 +208,19 @@ impl Binder<'_> {
 
             let (first, bound) = (outputs.len(), bound?);
             outputs.extend(bound);
-            if hoisted(self) > before {
-                own.into_iter().for_each(|function| self.note_called(function));
-            } else if !own.is_empty() {
-                calls.extend((first..outputs.len()).map(|at| (at, own.clone())));
+            if own.is_empty() {
+                continue;
             }
+
+            // The functions count if one of these runs, and a set always does.
+            let mut columns = Vec::new();
+            for (level, [aggregates, windows, sets]) in self.levels.iter().zip(before) {
+                columns.extend(level.aggregates.iter().skip(aggregates).map(|(id, _)| *id));
+                columns.extend(level.windows.iter().skip(windows).map(|call| call.column));
+                columns.extend(level.sets.iter().skip(sets).map(|(id, ..)| *id));
+            }
+            columns.into_iter().for_each(|column| self.note_called_for(column, own.clone()));
+            calls.extend((first..outputs.len()).map(|at| (at, own.clone())));
         }
         Ok((outputs, calls))
     }
