@@ -144,13 +144,8 @@ SELECT padded();
 --   PostgreSQL: t
 --   ShardDB:    f
 
--- | an error of a window function for a row behind LIMIT, if the query sorts as the window does and no index has that order | is not raised | is raised |
-SELECT sum(6 / (3 - g)) OVER (ORDER BY g) FROM generate_series(1, 3) g ORDER BY g LIMIT 1;
---   PostgreSQL: 3
---   ShardDB:    ERROR:  22012
-
--- | `xid8` values from 2^63 on, which no transaction has | sort last | sort first in ORDER BY. Comparisons are right |
-SELECT x FROM unnest('{1,18446744073709551615}'::xid8[]) x ORDER BY x LIMIT 1;
+-- | in an array or a row, `xid8` values from 2^63 on, which no transaction has | sort last | sort first |
+SELECT x FROM unnest('{1,18446744073709551615}'::xid8[]) x ORDER BY ARRAY[x] LIMIT 1;
 --   PostgreSQL: 1
 --   ShardDB:    18446744073709551615
 

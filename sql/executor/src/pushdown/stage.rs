@@ -314,6 +314,7 @@ fn take_scan(rest: &mut &[u8]) -> Result<Scan, CodecError> {
         partition: Vec::new(),
         skip: None,
         moved_nulls: Vec::new(),
+        wrapped: None,
     })
 }
 

@@ -26,6 +26,10 @@ pub(crate) fn put(
         return Ok(());
     }
     out.push(PRESENT);
+    if let Datum::Int8(value) = value {
+        codec::put_present(out, direction(desc), |out| codec::put_i64(out, signed(*value, ty)));
+        return Ok(());
+    }
     large_key::put(value, out, move |value, out| types::key::put(value, ty, direction(desc), out))
 }
 
@@ -50,7 +54,11 @@ pub(super) fn put_slot(
         Vector::Int4(v) | Vector::Date(v) => {
             codec::put_present(out, direction, |out| codec::put_i32(out, v.values[row]));
         }
-        Vector::Int8(v) | Vector::Timestamp(v) | Vector::Timestamptz(v) => {
+        Vector::Int8(v) => {
+            let value = signed(v.values[row], slot.ty);
+            codec::put_present(out, direction, |out| codec::put_i64(out, value));
+        }
+        Vector::Timestamp(v) | Vector::Timestamptz(v) => {
             codec::put_present(out, direction, |out| codec::put_i64(out, v.values[row]));
         }
         Vector::Float8(v) => {
@@ -79,6 +87,12 @@ pub(crate) fn put_row(
     out: &mut Vec<u8>,
 ) -> SqlResult<()> {
     slots.iter().try_for_each(|slot| put_slot(batch, row, slot, out))
+}
+
+/// A number that sorts as the value does: an `xid8` has no sign.
+#[inline]
+fn signed(value: i64, ty: SqlType) -> i64 {
+    if ty.oid != types::oid::INT8 && types::key::is_wrapped(ty) { value ^ i64::MIN } else { value }
 }
 
 fn direction(desc: bool) -> Direction {

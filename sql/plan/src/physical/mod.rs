@@ -426,6 +426,15 @@ pub struct WindowNode {
     pub ty: SqlType,
 }
 
+impl WindowNode {
+    /// The expressions by which its rows are sorted, each with its direction and where NULLs come.
+    pub fn sort_keys(&self) -> impl Iterator<Item = (&Expr, bool, bool)> {
+        let partition = self.partition.iter().map(|expr| (expr, false, false));
+        partition
+            .chain(self.order.iter().map(|(expr, desc, nulls_first)| (expr, *desc, *nulls_first)))
+    }
+}
+
 // What expressions wait for: subqueries, and functions of the session.
 
 /// What an expression waits for: nothing that the row alone can tell.

@@ -67,6 +67,8 @@ pub struct Scan {
     pub skip: Option<Box<SkipScan>>,
     /// The places of the index's columns whose NULLs are wanted at the other end than where they are stored.
     pub moved_nulls: Vec<usize>,
+    /// The place of a column whose order is wanted, although its keys [wrap around](types::key::is_wrapped).
+    pub wrapped: Option<usize>,
 }
 
 /// Keys of later columns of an index, which are looked up for each distinct value of the earlier ones.
@@ -82,7 +84,7 @@ pub struct SkipScan {
 impl Scan {
     /// True if it reads its spans group by group: in parts, or out of their order.
     pub fn has_groups(&self) -> bool {
-        self.skip.is_some() || !self.moved_nulls.is_empty()
+        self.skip.is_some() || !self.moved_nulls.is_empty() || self.wrapped.is_some()
     }
 
     /// True for a partition that has none of the wanted rows.

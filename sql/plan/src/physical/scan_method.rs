@@ -157,6 +157,7 @@ impl Scan {
             partition,
             skip,
             moved_nulls,
+            wrapped,
         } = self;
 
         let bit = |feature: ScanFeature, is_set: bool| u16::from(is_set) << feature as u16;
@@ -170,7 +171,10 @@ impl Scan {
             | bit(ScanFeature::Lock, lock.is_some())
             | bit(ScanFeature::Search, search.is_some())
             | bit(ScanFeature::Pruning, !partition.is_empty())
-            | bit(ScanFeature::Groups, skip.is_some() || !moved_nulls.is_empty());
+            | bit(
+                ScanFeature::Groups,
+                skip.is_some() || !moved_nulls.is_empty() || wrapped.is_some(),
+            );
         supported.iter().fold(present, |rest, feature| rest & !bit(*feature, true)) == 0
     }
 

@@ -141,6 +141,8 @@ pub(super) struct IndexOrder {
     pub(super) reverse: Option<bool>,
     /// The places of its columns that have NULLs, and whether these are wanted at the other end.
     pub(super) nulls: Vec<(usize, bool)>,
+    /// See [`plan::physical::Scan::wrapped`].
+    pub(super) wrapped: Option<usize>,
 }
 
 pub(super) fn index_order(
@@ -171,7 +173,16 @@ pub(super) fn index_order(
         let has_nulls =
             !facts.not_null.contains(id) && table.column(*id).is_none_or(|c| !c.is_not_null);
         let moves_nulls = has_nulls && desc != nulls_first;
+
+        // Its halves are read one after the other, which costs too much for each value of an earlier column.
+        let is_wrapped = table.column(*id).is_some_and(|c| types::key::is_wrapped(c.ty));
+        let can_unwrap = || {
+            order.reverse.is_none()
+                && own.is_none_or(|own| place < own.len())
+                && table.scattered_over(index, 0) == 0
+        };
         if column.column != *id
+            || is_wrapped && !can_unwrap()
             || column.rules() != *rules
             || !column.is_current()
             || (moves_nulls && !facts.movable_nulls.contains(&(index, place)))
@@ -181,6 +192,7 @@ pub(super) fn index_order(
         }
 
         order.reverse = Some(backward);
+        order.wrapped = order.wrapped.or(is_wrapped.then_some(place));
         order.nulls.extend(has_nulls.then_some((place, moves_nulls)));
         settled.push(*id);
         // Equal sort keys do not make equal texts.

@@ -5,7 +5,7 @@ use super::unstored::emits_placeholders;
 use plan::expr::{Expr, ExprKind};
 use plan::logical::JoinKind;
 use plan::partition::Limits;
-use plan::physical::{MergeJoin, MergeOrder, Op, PhysicalPlan, Scan, SortSlot};
+use plan::physical::{MergeJoin, MergeOrder, Op, PhysicalPlan, Scan, SortSlot, WindowNode};
 use plan::walk::deep;
 use std::sync::Arc;
 use types::collation::Rules;
@@ -47,6 +47,9 @@ impl Walk {
                 }
             }
             Op::Filter { input, .. } => self.node(input, keys),
+            Op::Window { calls, is_sorted: false, presorted, .. } if presorted.is_empty() => {
+                calls.last().map_or(0, |call| common(&window_order(call), keys))
+            }
             _ if !self.is_pipeline => 0,
 
             Op::With { body: input, .. } | Op::Distinct { input, is_grouped: true, .. } => {
@@ -143,11 +146,12 @@ impl Walk {
             ))
         };
         let wanted: Vec<ColumnOrder> = keys.iter().map_while(column).collect();
-        let IndexOrder { sorted, reverse, nulls } =
+        let IndexOrder { sorted, reverse, nulls, wrapped } =
             index_order(&scan.table, scan.index, &scan.facts, &wanted);
 
         // Another operator may rely on the order that it has.
         let differs = reverse.is_some_and(|reverse| reverse != scan.reverse)
+            || wrapped.is_some() && wrapped != scan.wrapped
             || nulls.iter().any(|(place, moves)| scan.moved_nulls.contains(place) != *moves);
         if scan.ordered && differs {
             return 0;
@@ -156,10 +160,19 @@ impl Walk {
             scan.moved_nulls =
                 nulls.iter().filter(|(_, moves)| *moves).map(|(at, _)| *at).collect();
             scan.reverse = reverse.unwrap_or(scan.reverse);
+            scan.wrapped = wrapped;
             scan.ordered = true;
         }
         sorted
     }
+}
+
+/// The leading columns by which a window sorts its rows.
+fn window_order(call: &WindowNode) -> Vec<SortSlot> {
+    let slot = |(expr, desc, nulls_first): (&Expr, bool, bool)| {
+        Some(SortSlot { slot: expr.as_slot()?, desc, nulls_first, ty: expr.ty })
+    };
+    call.sort_keys().map_while(slot).collect()
 }
 
 /// The leading keys that an input has, by its slots.

@@ -255,6 +255,7 @@ fn bare_scan(get: Get, index: u16, covering: bool, keys: KeySpec) -> Scan {
         partition: Vec::new(),
         skip: None,
         moved_nulls: Vec::new(),
+        wrapped: None,
     }
 }
 

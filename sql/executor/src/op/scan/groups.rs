@@ -51,14 +51,20 @@ impl Groups {
             });
         }
 
-        for &columns in &scan.moved_nulls {
+        let wrapped = scan.wrapped.filter(|place| !scan.moved_nulls.contains(place));
+        for &columns in scan.moved_nulls.iter().chain(&wrapped) {
             let direction = key_columns(&scan.table, scan.index)[columns].direction;
             let (mut nulls, mut values) = (root.clone(), root.clone());
             put_null(&mut nulls, direction);
             put_present(&mut values, direction, |_| {});
-            let meets_nulls_last = (direction == Direction::Asc) != scan.reverse;
-            let order = if meets_nulls_last { [nulls, values] } else { [values, nulls] };
-            let parts = order.map(|prefix| vec![Span::prefix(prefix.into())]).to_vec();
+            let ascends = (direction == Direction::Asc) != scan.reverse;
+            let mut parts = match scan.wrapped == Some(columns) {
+                true => halves(&root, direction, ascends),
+                false => vec![vec![Span::prefix(values.into())]],
+            };
+            let has_nulls_first = ascends == scan.moved_nulls.contains(&columns);
+            let place = if has_nulls_first { 0 } else { parts.len() };
+            parts.insert(place, vec![Span::prefix(nulls.into())]);
             levels.push(Level { columns, parts, groups_left: usize::MAX });
         }
 
@@ -105,6 +111,21 @@ impl Groups {
         }
         self.levels[at].groups_left -= 1;
     }
+}
+
+/// The keys of unsigned numbers that are stored as signed ones, in the order of the numbers.
+fn halves(root: &[u8], direction: Direction, ascends: bool) -> Vec<Vec<Span>> {
+    let key = |number: i64| {
+        let mut key = root.to_vec();
+        put_present(&mut key, direction, |out| base::codec::put_i64(out, number));
+        Span::prefix(key.into())
+    };
+    let half = |ends: [i64; 2]| {
+        let [one, other] = ends.map(key);
+        vec![Span::new(one.start.min(other.start), one.end.max(other.end))]
+    };
+    let [lower, upper] = [[0, i64::MAX], [i64::MIN, -1]].map(half);
+    if ascends { vec![lower, upper] } else { vec![upper, lower] }
 }
 
 impl ScanOp {

@@ -311,7 +311,7 @@ impl Order {
     fn new(call: &WindowNode, columns: &[SqlType]) -> Order {
         let mut types = columns.to_vec();
         let mut keys = Vec::with_capacity(call.partition.len() + call.order.len());
-        for (expr, desc, nulls_first) in sort_keys(call) {
+        for (expr, desc, nulls_first) in call.sort_keys() {
             // What is no column yet becomes one.
             let slot = match expr.kind {
                 ExprKind::Slot(slot) => slot,
@@ -326,7 +326,7 @@ impl Order {
     }
 
     fn with_keys(&self, call: &WindowNode, mut batch: Batch, env: &Env<'_>) -> SqlResult<Batch> {
-        for (expr, ..) in sort_keys(call) {
+        for (expr, ..) in call.sort_keys() {
             // `ORDER BY a + b` needs a column for its values while the rows are sorted.
             if !matches!(expr.kind, ExprKind::Slot(_)) {
                 let column = eval_batch(expr, &batch, env)?;
@@ -344,12 +344,6 @@ impl Order {
         key::put_row(batch, row, order, out)?;
         Ok(partition_end)
     }
-}
-
-/// The expressions by which rows are sorted for a call, each with its direction and where NULLs come.
-fn sort_keys(call: &WindowNode) -> impl Iterator<Item = (&Expr, bool, bool)> {
-    let partition = call.partition.iter().map(|expr| (expr, false, false));
-    partition.chain(call.order.iter().map(|(expr, desc, nulls_first)| (expr, *desc, *nulls_first)))
 }
 
 /// Compares each row with the one before it, whose key is in `last_key`.
