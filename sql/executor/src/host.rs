@@ -3,6 +3,7 @@
 use crate::errors::ExecResult;
 use crate::owner::TxnOwner;
 use crate::spill::ResourceLimits;
+use crate::spill::ResultRows;
 use crate::write::{Action, PeriodQuery, TransitionRows, TransitionTables};
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use functions::FunctionEnv;
@@ -165,7 +166,7 @@ pub trait Host: Send + Sync {
         function: &'a HostFunction,
         args: Vec<Datum>,
         txn: &'a mut dyn TxnOwner,
-    ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>>;
+    ) -> BoxFuture<'a, ExecResult<ResultRows>>;
     /// Calls one for its next rows. If more may follow, it leaves in `paused` what the next call needs in place of arguments.
     fn call_lazily<'a>(
         &'a self,
@@ -173,7 +174,7 @@ pub trait Host: Send + Sync {
         args: Vec<Datum>,
         _paused: &'a mut Option<PausedCall>,
         txn: &'a mut dyn TxnOwner,
-    ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>> {
+    ) -> BoxFuture<'a, ExecResult<ResultRows>> {
         self.call_rows(function, args, txn)
     }
     /// The rows of a table that the running trigger names by REFERENCING.

@@ -2,6 +2,7 @@
 
 use super::{Step, mismatch};
 use crate::errors::ExecResult;
+use crate::spill::ResultRows;
 use crate::state::Cx;
 use functions::{Function, SetRows};
 use plan::HostFunction;
@@ -17,8 +18,40 @@ use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 /// A function in FROM.
 #[derive(Default)]
 pub(super) struct FunctionOp {
-    rows: Option<SetRows>,
+    rows: Option<CallRows>,
     count: i64,
+}
+
+/// The rows of a call that were not given yet.
+pub(super) struct CallRows {
+    ready: SetRows,
+    later: ResultRows,
+}
+
+impl From<SetRows> for CallRows {
+    fn from(ready: SetRows) -> CallRows {
+        CallRows { ready, later: ResultRows::default() }
+    }
+}
+
+impl From<ResultRows> for CallRows {
+    fn from(later: ResultRows) -> CallRows {
+        CallRows { ready: Box::new(std::iter::empty()), later }
+    }
+}
+
+impl CallRows {
+    pub(super) async fn next(&mut self) -> SqlResult<Option<Vec<Datum>>> {
+        if let Some(row) = self.ready.next() {
+            return row.map(Some);
+        }
+        let mut part = self.later.take_part().await?.into_iter();
+        let row = part.next();
+        if part.len() > 0 {
+            self.ready = Box::new(part.map(Ok));
+        }
+        Ok(row)
+    }
 }
 
 impl Step for FunctionOp {
@@ -37,7 +70,10 @@ impl Step for FunctionOp {
         // WITH ORDINALITY adds a column that the function does not return.
         let width = node.types.len() - usize::from(*ordinality);
         let mut out = BatchBuilder::new(&node.types);
-        for row in rows.by_ref().take(BATCH_ROWS) {
+        let first = rows.next().await?.map(Ok);
+
+        // A batch ends with the part that is in memory.
+        for row in first.into_iter().chain(&mut rows.ready).take(BATCH_ROWS) {
             let mut row = spread(row?, &node.types[..width])?;
             self.count += 1;
             if *ordinality {
@@ -86,16 +122,16 @@ async fn start(
     args: &[Expr],
     node: &PhysicalPlan,
     cx: &mut Cx<'_>,
-) -> ExecResult<SetRows> {
+) -> ExecResult<CallRows> {
     let values = |env: &Env<'_>| eval_scalars(args, env);
 
     match source {
         // A function without a set gives one row with its value.
-        FunctionSource::Scalar => Ok(one_row(cx.evaluate(values).await?)),
+        FunctionSource::Scalar => Ok(one_row(cx.evaluate(values).await?).into()),
         FunctionSource::Set(function) => {
             let none: &[Datum] = &[];
             let ty = node.types.first().copied().unwrap_or(SqlType::UNKNOWN);
-            start_set(function, args, none, ty, cx).await
+            Ok(start_set(function, args, none, ty, cx).await?.into())
         }
         FunctionSource::Host(function) => {
             let values = cx.evaluate(values).await?;
@@ -126,19 +162,18 @@ pub(super) async fn host_rows(
     function: &HostFunction,
     args: Vec<Datum>,
     cx: &mut Cx<'_>,
-) -> ExecResult<SetRows> {
+) -> ExecResult<CallRows> {
     // A strict function is not called with a NULL: it has no rows, or NULL for its value.
     let is_null = function.strict && has_null(&args);
     if is_null && function.returns_set {
-        return Ok(Box::new(std::iter::empty()));
+        return Ok(ResultRows::default().into());
     }
     if is_null {
-        return Ok(one_row(vec![Datum::Null]));
+        return Ok(one_row(vec![Datum::Null]).into());
     }
 
     let host = cx.state.host.clone();
-    let rows = host.call_rows(function, args, cx.txn).await?;
-    Ok(Box::new(rows.into_iter().map(Ok)))
+    Ok(host.call_rows(function, args, cx.txn).await?.into())
 }
 
 /// Calls a function of the session for one value.

@@ -1,15 +1,15 @@
 //! Functions that return sets in a select list.
 
-use super::function::{host_rows, start_set};
+use super::function::{CallRows, host_rows, start_set};
 use super::{Operator, Step, mismatch};
 use crate::errors::ExecResult;
 use crate::host::PausedCall;
+use crate::spill::ResultRows;
 use crate::state::Cx;
-use functions::SetRows;
 use plan::HostFunction;
 use plan::batch::{BATCH_ROWS, Batch, BatchBuilder};
 use plan::eval::values::has_null;
-use plan::eval::{self, BatchRow, eval_row};
+use plan::eval::{self, BatchRow, COLUMN_BYTES, eval_row};
 use plan::expr::Expr;
 use plan::logical::FunctionSource;
 use plan::physical::{Op, PhysicalPlan};
@@ -28,7 +28,7 @@ pub(super) struct ProjectSetOp {
 
 /// What is left of a set, and the type of its rows if they are records.
 struct SetOfRow {
-    rows: SetRows,
+    rows: CallRows,
     row_type: Option<Arc<RowType>>,
     /// Set while the function may have further rows.
     paused: Option<PausedCall>,
@@ -45,14 +45,14 @@ impl SetOfRow {
         cx: &mut Cx<'_>,
     ) -> ExecResult<SetOfRow> {
         let mut set = SetOfRow {
-            rows: Box::new(std::iter::empty()),
+            rows: ResultRows::default().into(),
             row_type: row_type(function, ty),
             paused: None,
         };
 
         match function {
             FunctionSource::Set(function) => {
-                set.rows = start_set(function, args, here, ty, cx).await?
+                set.rows = start_set(function, args, here, ty, cx).await?.into()
             }
             FunctionSource::Host(function) => {
                 let values = cx.evaluate(|env| eval::values(args, here, env)).await?;
@@ -75,7 +75,7 @@ impl SetOfRow {
     ) -> ExecResult<()> {
         let host = cx.state.host.clone();
         let rows = host.call_lazily(function, args, &mut self.paused, cx.txn).await?;
-        self.rows = Box::new(rows.into_iter().map(Ok));
+        self.rows = rows.into();
         Ok(())
     }
 }
@@ -91,7 +91,8 @@ impl Step for ProjectSetOp {
         let Op::ProjectSet { input, calls } = &node.op else { return mismatch() };
         let mut out = BatchBuilder::new(&node.types);
         let is_single = cx.state.is_paced(node.id) || cx.state.plan.row_by_row;
-        while out.rows() < if is_single { 1 } else { BATCH_ROWS } {
+        let mut bytes = 0;
+        while out.rows() < if is_single { 1 } else { BATCH_ROWS } && bytes < COLUMN_BYTES {
             if self.row == self.batch.rows {
                 // What has gathered is given out before anything is waited for.
                 if out.rows() > 0 {
@@ -103,7 +104,11 @@ impl Step for ProjectSetOp {
             }
 
             match self.next_values(calls, node, cx).await? {
-                Some(values) => out.push(values),
+                Some(values) => {
+                    let added = &values[self.batch.columns.len()..];
+                    bytes += added.iter().map(functions::weight).sum::<usize>();
+                    out.push(values);
+                }
                 None => {
                     self.sets.clear();
                     self.row += 1;
@@ -137,13 +142,13 @@ impl ProjectSetOp {
 
             // A shorter set gives NULLs until the longest one has ended.
             let set = &mut self.sets[at];
-            let mut found = set.rows.next().transpose()?;
+            let mut found = set.rows.next().await?;
             if found.is_none()
                 && set.paused.is_some()
                 && let FunctionSource::Host(function) = function
             {
                 set.call(function, Vec::new(), cx).await?;
-                found = set.rows.next().transpose()?;
+                found = set.rows.next().await?;
             }
             any |= found.is_some();
             values.push(found.map_or(Datum::Null, |row| one_value(row, set.row_type.as_ref())));

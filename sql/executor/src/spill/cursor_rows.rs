@@ -41,13 +41,29 @@ impl CursorRows {
 
     /// Appends a row.
     pub fn push(&mut self, row: &[Datum]) {
+        self.push_owned(row.to_vec());
+    }
+
+    /// The same. True if that completes a group.
+    pub(super) fn push_owned(&mut self, row: Vec<Datum>) -> bool {
         self.last_bytes += row.iter().map(datum_memory).sum::<usize>();
-        self.last.push(row.to_vec());
+        self.last.push(row);
+        self.has_whole_group()
+    }
+
+    fn has_whole_group(&self) -> bool {
+        self.last.len() >= GROUP_ROWS || self.last_bytes >= GROUP_BYTES
+    }
+
+    /// The number of the row behind the group of this one.
+    pub(super) fn end_of_group(&self, row: usize) -> usize {
+        let group = self.ends.partition_point(|end| *end <= row);
+        self.ends.get(group).copied().unwrap_or(self.count())
     }
 
     /// Puts the last rows where they stay. Called after each one.
     pub async fn settle(&mut self) -> SqlResult<()> {
-        if self.last.len() < GROUP_ROWS && self.last_bytes < GROUP_BYTES {
+        if !self.has_whole_group() {
             return Ok(());
         }
 

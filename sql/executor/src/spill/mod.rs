@@ -15,6 +15,7 @@
 mod cursor_rows;
 mod merge;
 mod partitioner;
+mod result_rows;
 mod row_file;
 pub(crate) mod shared_file;
 mod sorter;
@@ -23,6 +24,7 @@ mod store;
 pub use ::spill::{MemorySpace, ResourceLimits, TempFile, TempSpace};
 pub use cursor_rows::CursorRows;
 pub(crate) use partitioner::{OverflowRows, Part, Partitioner};
+pub use result_rows::ResultRows;
 pub(crate) use row_file::{Block, RowFile};
 pub(crate) use sorter::{Sorter, SorterOutput};
 pub use store::Store;

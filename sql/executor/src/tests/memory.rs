@@ -129,7 +129,7 @@ impl Host for MemoryHost {
         function: &'a HostFunction,
         _args: Vec<Datum>,
         _txn: &'a mut dyn TxnOwner,
-    ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>> {
+    ) -> BoxFuture<'a, ExecResult<crate::spill::ResultRows>> {
         Box::pin(async move { Err(SqlError::internal(function.name.clone()).into()) })
     }
 

@@ -15,6 +15,7 @@ use catalog::{Index, Oid, Table, Timing};
 use executor::host::{ConstraintStatement, NewerHost, PausedCall, RoutedPartition};
 use executor::parallel::Parallelism;
 use executor::spill::ResourceLimits;
+use executor::spill::ResultRows;
 use executor::{Acting, Action, ExecResult, Firing, Host, PeriodQuery, TxnOwner, WantedRows};
 use plan::Plan;
 use plan::catalog_view::{HostFunction, Relation};
@@ -85,7 +86,8 @@ impl Host for StatementContext {
         function: &'a HostFunction,
         args: Vec<Datum>,
         txn: &'a mut dyn TxnOwner,
-    ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>> {
+    ) -> BoxFuture<'a, ExecResult<ResultRows>> {
+        let one = |value: Datum| ResultRows::from(vec![vec![value]]);
         match function.code.is_some() {
             true => Box::pin(language::call_rows(self, function, args, txn)),
             false
@@ -97,15 +99,19 @@ impl Host for StatementContext {
             }
 
             false if statistics::has(&function.name) => Box::pin(async move {
-                Ok(vec![vec![statistics::call(self, &function.name, &args, txn).await?]])
+                Ok(one(statistics::call(self, &function.name, &args, txn).await?))
             }),
             false if extension_functions::has(&function.name) => Box::pin(async move {
-                Ok(vec![vec![extension_functions::call(self, function, &args, txn).await?]])
+                Ok(one(extension_functions::call(self, function, &args, txn).await?))
             }),
             false if large_objects::has(&function.name) => Box::pin(async move {
-                Ok(vec![vec![large_objects::call(self, &function.name, &args, txn).await?]])
+                Ok(one(large_objects::call(self, &function.name, &args, txn).await?))
             }),
-            false => Box::pin(async move { Ok(functions::call_rows(self, function, args).await?) }),
+            false => {
+                Box::pin(
+                    async move { Ok(functions::call_rows(self, function, args).await?.into()) },
+                )
+            }
         }
     }
 
@@ -115,7 +121,7 @@ impl Host for StatementContext {
         args: Vec<Datum>,
         paused: &'a mut Option<PausedCall>,
         txn: &'a mut dyn TxnOwner,
-    ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>> {
+    ) -> BoxFuture<'a, ExecResult<ResultRows>> {
         if language::can_pause(function) {
             Box::pin(language::call_lazily(self, function, args, paused, txn))
         } else {

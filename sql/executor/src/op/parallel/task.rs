@@ -443,7 +443,7 @@ impl Host for TaskHost {
         _: &'a HostFunction,
         _: Vec<Datum>,
         _: &'a mut dyn TxnOwner,
-    ) -> BoxFuture<'a, ExecResult<Vec<Vec<Datum>>>> {
+    ) -> BoxFuture<'a, ExecResult<crate::spill::ResultRows>> {
         Box::pin(ready(Err(wrong_node())))
     }
 

@@ -41,8 +41,10 @@ use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use executor::host::PausedCall;
+use executor::spill::ResultRows;
 use executor::{Deep, ExecError, TxnOwner};
 use functions::Volatility;
+use futures::TryFutureExt;
 use plan::HostFunction;
 use std::sync::Arc;
 use types::{Datum, Record, SqlResult};
@@ -67,18 +69,18 @@ impl<'a> Call<'a> {
 }
 
 /// Runs a function to its end: its rows, or the one with its value.
-type Run = for<'a> fn(Call<'a>) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>;
+type Run = for<'a> fn(Call<'a>) -> BoxFuture<'a, SqlResult<ResultRows>>;
 
 /// The languages by the names that CREATE FUNCTION gives them.
 const LANGUAGES: &[(&str, Run)] = &[
     ("sql", |call| Box::pin(sql::run(call))),
     ("plpgsql", |call| Box::pin(plpgsql::run(call))),
-    (AGGREGATE, |call| Box::pin(aggregate::run(call))),
+    (AGGREGATE, |call| Box::pin(aggregate::run(call).ok_into())),
     (EXTENSION, |call| match call.body() {
-        code if code.starts_with("cron_") => Box::pin(cron::run(call)),
-        code if code.contains("_fdw_") => Box::pin(postgres_fdw::run(call)),
-        code if code.starts_with("dblink_") => Box::pin(dblink::run(call)),
-        _ => Box::pin(tablefunc::run(call)),
+        code if code.starts_with("cron_") => Box::pin(cron::run(call).ok_into()),
+        code if code.contains("_fdw_") => Box::pin(postgres_fdw::run(call).ok_into()),
+        code if code.starts_with("dblink_") => Box::pin(dblink::run(call).ok_into()),
+        _ => Box::pin(tablefunc::run(call).ok_into()),
     }),
 ];
 
@@ -135,7 +137,7 @@ pub(crate) async fn call(
     txn: &mut dyn TxnOwner,
 ) -> Result<Datum, ExecError> {
     // A function that returns no row answers NULL.
-    let Some(mut row) = run(view, function, args, txn).await?.into_iter().next() else {
+    let Some(mut row) = run(view, function, args, txn).await?.first.into_iter().next() else {
         return Ok(Datum::Null);
     };
     match function.row_type() {
@@ -154,8 +156,11 @@ pub(crate) async fn call_rows(
     function: &HostFunction,
     args: Vec<Datum>,
     txn: &mut dyn TxnOwner,
-) -> Result<Vec<Vec<Datum>>, ExecError> {
-    Ok(by_columns(function, run(view, function, args, txn).await?))
+) -> Result<ResultRows, ExecError> {
+    // Languages whose results spill give them by columns.
+    let mut rows = run(view, function, args, txn).await?;
+    rows.first = by_columns(function, rows.first);
+    Ok(rows)
 }
 
 /// As in PostgreSQL, only functions in SQL give their rows one by one.
@@ -172,13 +177,13 @@ pub(crate) async fn call_lazily(
     args: Vec<Datum>,
     paused: &mut Option<PausedCall>,
     txn: &mut dyn TxnOwner,
-) -> Result<Vec<Vec<Datum>>, ExecError> {
+) -> Result<ResultRows, ExecError> {
     let shared = &view.shared;
     before_call(shared, function, txn).await?;
     let mut transaction = entry_of(view, function).enter(shared, txn)?;
     let call = Call { shared, transaction: &mut transaction, function, args: args.into() };
-    let rows: BoxFuture<'_, SqlResult<Vec<Vec<Datum>>>> = Box::pin(sql::run_lazily(call, paused));
-    Ok(by_columns(function, Deep::new(rows).await?))
+    let rows: BoxFuture<'_, SqlResult<ResultRows>> = Box::pin(sql::run_lazily(call, paused));
+    Ok(Deep::new(rows).await?)
 }
 
 fn by_columns(function: &HostFunction, mut rows: Vec<Vec<Datum>>) -> Vec<Vec<Datum>> {
@@ -211,7 +216,7 @@ async fn run(
     function: &HostFunction,
     args: Vec<Datum>,
     txn: &mut dyn TxnOwner,
-) -> Result<Vec<Vec<Datum>>, ExecError> {
+) -> Result<ResultRows, ExecError> {
     let language = function.code.as_ref().map_or("", |code| &code.language);
     let Some((_, run)) = LANGUAGES.iter().find(|(name, _)| *name == language) else {
         return Err(errors::not_callable(&format!("function {}", function.name)).into());

@@ -104,10 +104,11 @@ impl NestedReader<'_> {
             params,
             is_volatile: true,
             limit: usize::MAX,
+            may_spill: false,
         };
 
         let (rows, _) = run.run(&mut frame, planned).await?;
         self.transaction.functions.keep_frame(frame);
-        Ok(rows)
+        Ok(rows.first)
     }
 }

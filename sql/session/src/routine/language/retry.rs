@@ -10,6 +10,7 @@ use crate::prepare::planning::CachedPlan;
 use crate::state::errors::{is_catalog_changed, not_undone};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
+use executor::spill::ResultRows;
 use executor::{Frame, FrameFuture};
 use plan::Command;
 use std::sync::Arc;
@@ -17,7 +18,7 @@ use txn::Isolation;
 use types::{Datum, Settings, SqlResult};
 
 /// The rows of a statement, and how many it has read or written.
-type CountedRows = (Vec<Vec<Datum>>, Option<u64>);
+type CountedRows = (ResultRows, Option<u64>);
 
 /// True if a plan has found, before it did anything, that DDL has outdated it. Its statement is planned again: a handler of
 /// exceptions must not see that error, and the rest of the function must not run twice.
@@ -61,6 +62,8 @@ pub(super) struct NestedRun<'a> {
     pub is_volatile: bool,
     /// Of a query only so many rows are wanted.
     pub limit: usize,
+    /// Otherwise all rows are among the first.
+    pub may_spill: bool,
 }
 
 impl<'a> NestedRun<'a> {
@@ -170,12 +173,14 @@ impl<'a> NestedRun<'a> {
         };
         run.may_read_ahead = self.is_volatile;
 
-        let mut rows = Vec::new();
+        let (mut rows, shared) = (ResultRows::default(), self.shared);
         while let Some(more) = next_rows(self.shared, self.transaction, &mut run).await? {
-            if rows.is_empty() {
-                rows = Vec::from(more);
+            if rows.first.is_empty() {
+                rows.first = Vec::from(more);
+            } else if self.may_spill {
+                rows.extend(more, || shared.limits()).await?;
             } else {
-                rows.extend(more);
+                rows.first.extend(more);
             }
         }
         let count = match planned.command {

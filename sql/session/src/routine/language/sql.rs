@@ -3,9 +3,9 @@
 
 use super::plpgsql::{added, place_in};
 use super::statement::{
-    Cached, open_statement, parameters, parameters_at, planned_node, run_statement,
+    Cached, open_statement, parameters, parameters_at, planned_node, run_spilling,
 };
-use super::{Call, is_pseudo};
+use super::{Call, by_columns, is_pseudo};
 use crate::common::sink::Field;
 use crate::common::values::needs_no_cast;
 use crate::depend;
@@ -19,6 +19,7 @@ use binder::notes::Meaning;
 use binder::{BindContext, TextIndex, Uses, can_coerce, uses_of_statement};
 use catalog::{Dependency, Function, Oid};
 use executor::host::PausedCall;
+use executor::spill::ResultRows;
 use grammar::ast::Statement;
 use grammar::plpgsql::is_row;
 use grammar::{ParsedStatement, function_body, text_of_body};
@@ -28,22 +29,47 @@ use types::cast::{self, CastContext};
 use types::{Datum, Record, RowType, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Runs a function's statements.
-pub(super) async fn run(mut call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
+pub(super) async fn run(mut call: Call<'_>) -> SqlResult<ResultRows> {
     // Further calls find the statements with their plans.
     let statements = Cached::of(&mut call).await?;
-    let mut rows = Vec::new();
+    let mut rows = ResultRows::default();
     let mut types: Vec<SqlType> = Vec::new();
 
     // All statements run, and the last one gives the result.
     for at in 0..statements.len() {
         let mark = call.transaction.calls.enter_sql(&call.function.name, at);
-        let result = run_statement(&mut call, &statements, at).await;
+        let result = run_spilling(&mut call, &statements, at, true).await;
         call.transaction.calls.leave_sql(mark);
         (types, rows) = result.map_err(|error| in_function(error, &call, at))?;
     }
 
     check_called(call.function, &types)?;
-    result_of(&call, &types, rows)
+    match call.function.returns_set {
+        true => set_of(&mut call, &types, rows).await,
+        false => result_of(&call, &types, rows.first).map(ResultRows::from),
+    }
+}
+
+/// [`result_of`] for each part of a set.
+async fn set_of(
+    call: &mut Call<'_>,
+    types: &[SqlType],
+    mut rows: ResultRows,
+) -> SqlResult<ResultRows> {
+    let (mut out, shared) = (ResultRows::default(), call.shared);
+    if rows.count() == rows.first.len() {
+        return Ok(by_columns(call.function, result_of(call, types, rows.first)?).into());
+    }
+    loop {
+        let part = rows.take_part().await?;
+        if part.is_empty() {
+            return Ok(out);
+        }
+        let part = by_columns(call.function, result_of(call, types, part)?);
+        out.extend(part, || shared.limits()).await?;
+        shared.interrupted().map_or(Ok(()), Err)?;
+        base::yield_if_due(|| shared.is_time_slice_over()).await;
+    }
 }
 
 /// The last statement of a set-returning function, and its place in the body.
@@ -56,9 +82,9 @@ struct PausedQuery {
 pub(super) async fn run_lazily(
     mut call: Call<'_>,
     paused: &mut Option<PausedCall>,
-) -> SqlResult<Vec<Vec<Datum>>> {
+) -> SqlResult<ResultRows> {
     let mut query = paused.take().and_then(|query| query.downcast::<PausedQuery>().ok());
-    let (mut types, mut rows) = (Vec::new(), Vec::new());
+    let (mut types, mut rows) = (Vec::new(), ResultRows::default());
     if query.is_none() {
         let statements = Cached::of(&mut call).await?;
         for at in 0..statements.len() {
@@ -70,7 +96,7 @@ pub(super) async fn run_lazily(
                 }
             }
             let mark = call.transaction.calls.enter_sql(&call.function.name, at);
-            let result = run_statement(&mut call, &statements, at).await;
+            let result = run_spilling(&mut call, &statements, at, true).await;
             call.transaction.calls.leave_sql(mark);
             (types, rows) = result.map_err(|error| in_function(error, &call, at))?;
         }
@@ -80,7 +106,7 @@ pub(super) async fn run_lazily(
         let mark = call.transaction.calls.enter_sql(&call.function.name, query.at);
         let next = query.reading.next(call.transaction, 1).await;
         call.transaction.calls.leave_sql(mark);
-        rows = Vec::from(next.map_err(|error| in_function(error, &call, query.at))?);
+        rows = Vec::from(next.map_err(|error| in_function(error, &call, query.at))?).into();
         types = query
             .reading
             .run
@@ -91,12 +117,12 @@ pub(super) async fn run_lazily(
             .iter()
             .map(|field| field.ty)
             .collect();
-        if !rows.is_empty() {
+        if !rows.first.is_empty() {
             *paused = Some(query);
         }
     }
     check_called(call.function, &types)?;
-    result_of(&call, &types, rows)
+    set_of(&mut call, &types, rows).await
 }
 
 /// Tells where an error has happened.

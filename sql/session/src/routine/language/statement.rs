@@ -14,6 +14,7 @@ use crate::prepare::text::parse_body;
 use crate::state::inputs::Inputs;
 use crate::utility::{Code, Command, Language};
 use binder::{Parameters, TextIndex};
+use executor::spill::ResultRows;
 use grammar::ast::Statement;
 use grammar::{ParsedStatement, function_body};
 use parking_lot::Mutex;
@@ -41,7 +42,7 @@ pub(super) struct Cached {
 }
 
 /// Types of the columns, and rows.
-type Rows = (Vec<SqlType>, Vec<Vec<Datum>>);
+type Rows = (Vec<SqlType>, ResultRows);
 
 impl Cached {
     /// The body of the function that is called.
@@ -125,6 +126,16 @@ pub(super) async fn run_statement(
     call: &mut Call<'_>,
     cached: &Cached,
     at: usize,
+) -> SqlResult<(Vec<SqlType>, Vec<Vec<Datum>>)> {
+    run_spilling(call, cached, at, false).await.map(|(types, rows)| (types, rows.first))
+}
+
+/// The same for a caller that may read rows from a file.
+pub(super) async fn run_spilling(
+    call: &mut Call<'_>,
+    cached: &Cached,
+    at: usize,
+    may_spill: bool,
 ) -> SqlResult<Rows> {
     // Each statement of a VOLATILE function sees what others have committed before it.
     let is_fresh = call.is_volatile();
@@ -138,7 +149,8 @@ pub(super) async fn run_statement(
             && call.function.returns.oid != types::oid::VOID;
         return with_current_plan!(call, {
             let planned = plan(call, statement, cached, at)?;
-            let rows = run_plan(call, &planned, if is_value { 1 } else { usize::MAX }).await;
+            let limit = if is_value { 1 } else { usize::MAX };
+            let rows = run_plan(call, &planned, limit, may_spill && !is_value).await;
             (planned, rows)
         });
     }
@@ -250,7 +262,12 @@ pub(super) fn parameters_at(function: &HostFunction, args: &[Oid], is_last: bool
     }
 }
 
-async fn run_plan(call: &mut Call<'_>, planned: &Arc<CachedPlan>, limit: usize) -> SqlResult<Rows> {
+async fn run_plan(
+    call: &mut Call<'_>,
+    planned: &Arc<CachedPlan>,
+    limit: usize,
+    may_spill: bool,
+) -> SqlResult<Rows> {
     let mut frame = call.transaction.functions.take_frame();
     let (settings, params, is_volatile) =
         (&call.shared.settings(), call.args.clone(), call.is_volatile());
@@ -261,6 +278,7 @@ async fn run_plan(call: &mut Call<'_>, planned: &Arc<CachedPlan>, limit: usize) 
         params,
         is_volatile,
         limit,
+        may_spill,
     };
     let (rows, _) = run.run(&mut frame, planned).await?;
     call.transaction.functions.keep_frame(frame);

@@ -159,8 +159,10 @@ impl Interpreter<'_> {
             Action::Run { sql, into } => self.statement(sql, into.as_ref()).await?,
             Action::Perform(sql) => {
                 // The rows themselves are not needed, but FOUND tells whether there were any.
-                let answer = self.run_sql(sql, usize::MAX).await?;
-                self.note_count(answer.rows.len() as u64);
+                self.may_spill = true;
+                let answer = self.run_sql(sql, usize::MAX).await;
+                self.may_spill = false;
+                self.note_count(answer.map(|own| own.rows.len() + own.later.count())? as u64);
             }
             // The rest is rarer, and its futures are large.
             other => return Box::pin(self.further(other)).await,

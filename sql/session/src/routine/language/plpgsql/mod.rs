@@ -51,6 +51,7 @@ use crate::state::offload::Trees;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use control::Flow;
+use executor::spill::ResultRows;
 use frame::Frame;
 use program::Program;
 use returns::Returned;
@@ -67,7 +68,9 @@ pub(super) struct Interpreter<'a> {
     /// What the function returns.
     wanted: ResultType,
     /// Rows that RETURN NEXT and RETURN QUERY have given.
-    rows: Vec<Vec<Datum>>,
+    rows: ResultRows,
+    /// The statement that runs may leave rows in a file.
+    may_spill: bool,
     /// Errors that are being handled, the innermost last.
     handled: Vec<SqlError>,
     /// How many rows the last statement has read or written.
@@ -89,7 +92,7 @@ struct ResultType {
 }
 
 /// Runs a function.
-pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
+pub(super) async fn run(call: Call<'_>) -> SqlResult<ResultRows> {
     let view = current_view(call.shared, call.transaction);
     let known = view.catalog.function(call.function.oid).cloned();
     let Some(function) = known.or_else(|| built_in::function(call.function)) else {
@@ -116,7 +119,12 @@ pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
         interpreter.frame.slots[variable].value = value.clone();
     }
     let returned = interpreter.body().await?;
-    let rows = interpreter.result(returned, call.function);
+    let rows = match call.function.returns_set {
+        // RETURN NEXT and RETURN QUERY have gathered these rows.
+        true => Ok(std::mem::take(&mut interpreter.rows)),
+        false => interpreter.result(returned, call.function).map(ResultRows::from),
+    };
+    drop(interpreter);
     own.give_back(&mut call.transaction.functions);
     rows
 }
@@ -178,7 +186,8 @@ impl<'a> Interpreter<'a> {
             own,
             frame,
             wanted,
-            rows: Vec::new(),
+            rows: ResultRows::default(),
+            may_spill: false,
             handled: Vec::new(),
             row_count: 0,
             is_fresh: true,

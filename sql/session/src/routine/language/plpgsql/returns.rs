@@ -30,8 +30,7 @@ impl Interpreter<'_> {
     pub(super) async fn next_row(&mut self, value: Option<&Sql>) -> SqlResult<()> {
         // Without an expression the row is made of the OUT parameters.
         let Some(sql) = value else {
-            self.rows.push(self.outputs());
-            return Ok(());
+            return self.add_rows([self.outputs()]).await;
         };
 
         let value = self.value(sql).await?;
@@ -50,21 +49,33 @@ impl Interpreter<'_> {
             _ => return Err(not_composite()),
         };
 
-        self.rows.push(row);
-        Ok(())
+        self.add_rows([row]).await
+    }
+
+    async fn add_rows(
+        &mut self,
+        rows: impl IntoIterator<Item = Vec<Datum>, IntoIter: Send>,
+    ) -> SqlResult<()> {
+        let shared = self.shared;
+        self.rows.extend(rows, || shared.limits()).await
     }
 
     /// RETURN QUERY.
     pub(super) async fn returned_rows(&mut self, query: &Query) -> SqlResult<()> {
         let (answer, shown) = match query {
-            Query::Static(sql) => (self.run_sql(sql, usize::MAX).await?, sql.text.clone()),
+            Query::Static(sql) => {
+                self.may_spill = true;
+                (self.run_sql(sql, usize::MAX).await, sql.text.clone())
+            }
             Query::Dynamic { text, using } => {
                 let (text, types, params) = self.dynamic(text, using).await?;
-                (self.run_text(&text, &types, params, usize::MAX).await?, text)
+                self.may_spill = true;
+                (self.run_text(&text, &types, params, usize::MAX).await, text)
             }
         };
+        self.may_spill = false;
 
-        let StatementResult { columns: Some(columns), rows, .. } = answer else {
+        let StatementResult { columns: Some(columns), mut rows, mut later, .. } = answer? else {
             let message = "query is not a SELECT";
             return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
         };
@@ -78,22 +89,22 @@ impl Interpreter<'_> {
         let what = "structure of query does not match function result type";
         check(&columns, wanted, what).map_err(|error| added(error, &statement_line(&shown)))?;
 
-        self.note_count(rows.len() as u64);
-        self.rows.extend(rows);
+        self.note_count((rows.len() + later.count()) as u64);
+        while !rows.is_empty() {
+            self.add_rows(rows).await?;
+            rows = later.take_part().await?;
+            self.check_interrupted()?;
+            base::yield_if_due(|| self.shared.is_time_slice_over()).await;
+        }
         Ok(())
     }
 
-    /// The rows that the caller gets once the code has ended.
+    /// The row that the caller gets once the code of a function without SETOF has ended.
     pub(super) fn result(
-        mut self,
+        &mut self,
         returned: Option<Returned>,
         function: &HostFunction,
     ) -> SqlResult<Vec<Vec<Datum>>> {
-        // RETURN NEXT and RETURN QUERY have gathered these rows.
-        if function.returns_set {
-            return Ok(self.rows);
-        }
-
         // With OUT parameters, RETURN has no value.
         if !self.program.outputs.is_empty() {
             return Ok(vec![self.outputs()]);

@@ -15,6 +15,7 @@ use crate::state::inputs::Inputs;
 use crate::utility::show::show_in_code;
 use crate::utility::{Code, Command, Language};
 use executor::simple_row;
+use executor::spill::ResultRows;
 use grammar::ParsedStatement;
 use grammar::Utility;
 use grammar::ast::{SessionCommand, Statement};
@@ -28,6 +29,8 @@ pub(super) struct StatementResult {
     /// Names and types of its columns; `None` for a statement without rows.
     pub columns: Option<Columns>,
     pub rows: Vec<Vec<Datum>>,
+    /// Those behind them, for [`Interpreter::may_spill`].
+    pub later: ResultRows,
     /// How many rows it has read or written; `None` if that is not its work.
     pub count: Option<u64>,
     pub is_select: bool,
@@ -114,16 +117,18 @@ impl Interpreter<'_> {
             params,
             is_volatile: self.is_fresh,
             limit,
+            may_spill: self.may_spill,
         };
         let result = run.run(&mut frame, planned).await;
         self.transaction.functions.keep_frame(frame);
 
         // The statement may have changed the settings.
         self.settings = settings_of(self.shared, self.transaction);
-        let (rows, count) = result?;
+        let (mut later, count) = result?;
         Ok(StatementResult {
             columns,
-            rows,
+            rows: std::mem::take(&mut later.first),
+            later,
             count,
             is_select: planned.command == plan::Command::Select,
         })
@@ -146,8 +151,8 @@ impl Interpreter<'_> {
             let view = current_view(self.shared, self.transaction);
             let (names, rows) = show_in_code(&view, name.as_deref())?;
             let columns = names.into_iter().map(|name| (name, SqlType::TEXT)).collect();
-            let count = Some(rows.len() as u64);
-            return Ok(StatementResult { columns: Some(columns), rows, count, is_select: false });
+            let shown = StatementResult::of_query(Some(columns), rows);
+            return Ok(StatementResult { is_select: false, ..shown });
         }
         if is_about_prepared(parsed) {
             Command(&parsed.ast).check_allowed(code)?;
@@ -190,11 +195,12 @@ impl StatementResult {
         let mut rows = moved.rows;
         rows.iter_mut().for_each(|row| row.truncate(columns));
         let columns = Some(columns::of_fields(fields.as_deref().unwrap_or_default()));
-        StatementResult { columns, rows, count: Some(moved.count), is_select: false }
+        StatementResult { columns, rows, count: Some(moved.count), ..StatementResult::default() }
     }
 
     fn of_query(columns: Option<Columns>, rows: Vec<Vec<Datum>>) -> StatementResult {
-        StatementResult { columns, count: Some(rows.len() as u64), rows, is_select: true }
+        let count = Some(rows.len() as u64);
+        StatementResult { columns, count, rows, later: ResultRows::default(), is_select: true }
     }
 
     /// The values of the first row, each with its type.
