@@ -1,6 +1,7 @@
 //! Handles messages of other nodes.
 
 use crate::raft::error::RaftError;
+use crate::raft::group::room::Offer;
 use crate::raft::local;
 use crate::raft::raft_loop::RaftLoop;
 use base::peer_api::{PeerMessage, RaftEnvelope};
@@ -98,8 +99,12 @@ impl RaftLoop {
         // The leader sends them again after its next heartbeat.
         if let Payload::Raft(own) = &message.payload
             && let Some(last) = own.entries.last()
+            && let bytes = own.entries.iter().map(|entry| entry.data.len()).sum()
             && (slot.has_apply_backlog()
-                || !self.has_room_for_entries(range, last.index < own.commit))
+                || !self.has_room_for_entries(
+                    range,
+                    Offer { last: last.index, commit: own.commit, bytes },
+                ))
         {
             return Ok(());
         }

@@ -81,6 +81,26 @@ pub(super) async fn follower_fills_up(script: Script) -> Verdict {
     require(txn.commit().await.is_ok(), "nothing can be deleted")
 }
 
+/// The other follower has room and is heard, but gets no entries.
+pub(super) async fn full_follower_is_awaited(script: Script) -> Verdict {
+    let leader = meta_leader(&script).await.0;
+    let (behind, full) = (leader % 3 + 1, (leader + 1) % 3 + 1);
+
+    script.lead(1, leader).await;
+    script.cluster.set_disk_full(NodeId(full), true);
+    script.sleep(5_000).await;
+    script.cluster.network.block(NodeId(leader), NodeId(behind));
+
+    for (row, millis) in [(1, 1_500), (2, 100)] {
+        let mut txn = script.begin(PROXY);
+        txn.delete_unconditional(key(row));
+        let limit = std::time::Duration::from_millis(millis);
+        let outcome = crate::network::within(&script.cluster.executor, limit, txn.commit()).await;
+        require(matches!(outcome, Some(Ok(_))), format!("row {row}: {outcome:?}"))?;
+    }
+    Ok(())
+}
+
 pub(super) async fn leader_stalls(script: Script) -> Verdict {
     let node = leader_of_all(&script).await;
     script.cluster.slow_syncs(node, 30_000);

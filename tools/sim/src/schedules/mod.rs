@@ -220,6 +220,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         disks::leader_fills_up => None,
         disks::majority_fills_up => Some(Bug::FullFollowersIgnored),
         disks::follower_fills_up => Some(Bug::FullFollowerGrows),
+        disks::full_follower_is_awaited => None,
         disks::leader_stalls => None,
         disks::follower_lags_in_applying => None,
         caches::row_changes_under_another_leader => Some(Bug::RowOutlivesWrite),

@@ -9,7 +9,7 @@ mod read_lease;
 pub(crate) mod reads;
 pub(crate) mod replica;
 pub(crate) mod retention;
-mod room;
+pub(crate) mod room;
 pub(crate) mod shared;
 pub(crate) mod successor;
 pub(crate) mod truncate;
@@ -88,6 +88,7 @@ pub(crate) struct Slot {
     pub(crate) young_until: u64,
     /// The tick of the last message from another replica.
     pub(crate) heard_at: u64,
+    refusals: room::Refusals,
     /// The tick at which leadership was lost while proposals were open.
     pub(crate) lost_at: Option<u64>,
 }
@@ -128,6 +129,7 @@ impl Slot {
             eager_ticks: 0,
             young_until: 0,
             heard_at: 0,
+            refusals: room::Refusals::default(),
             lost_at: None,
         };
 

@@ -8,9 +8,47 @@ use base::{NodeId, RangeId};
 use std::collections::BTreeSet;
 use storage::Room;
 
+/// After a commit has waited for it, a follower takes messages of at most this size for so many election timeouts.
+const SMALL_BYTES: usize = 64 << 10;
+const HELP_TIMEOUTS: u64 = 60;
+
+/// The entries of a leader's message.
+#[derive(Clone, Copy)]
+pub(crate) struct Offer {
+    pub(crate) last: u64,
+    pub(crate) commit: u64,
+    pub(crate) bytes: usize,
+}
+
+/// What a follower without room has seen of the others' progress.
+#[derive(Default)]
+pub(super) struct Refusals {
+    /// An entry that it has refused before its commit, and the tick.
+    awaited: Option<(u64, u64)>,
+    helps_until: u64,
+}
+
+impl Refusals {
+    /// True if the others do not commit without it. One of them may have room, and still lag or be cut off.
+    fn is_awaited(&mut self, offer: Offer, ticks: u64, timeout: u64) -> bool {
+        if offer.last <= offer.commit {
+            return false;
+        }
+        match self.awaited.filter(|(index, _)| *index > offer.commit) {
+            Some((_, since)) if ticks >= since + timeout / 2 => {
+                self.helps_until = ticks + HELP_TIMEOUTS * timeout;
+                return true;
+            }
+            Some(_) => {}
+            None => self.awaited = Some((offer.last, ticks)),
+        }
+        ticks < self.helps_until && offer.bytes <= SMALL_BYTES
+    }
+}
+
 impl RaftLoop {
-    /// False if the replica leaves a leader's entries to the others. `lags`: more committed ones follow them.
-    pub(crate) fn has_room_for_entries(&self, range: RangeId, lags: bool) -> bool {
+    /// False if the replica leaves these entries to the others.
+    pub(crate) fn has_room_for_entries(&mut self, range: RangeId, offer: Offer) -> bool {
         if range == RangeId::META
             || self.engine.check_room(Room::Log).is_ok()
             || Bug::FullFollowerGrows.is_planted()
@@ -19,7 +57,14 @@ impl RaftLoop {
         }
 
         // Deletes need a majority too. But a long backlog would take the last bytes, and the node would end.
-        self.is_needed(range) && (!lags || self.engine.check_room(Room::CleanUp).is_ok())
+        let has_last_reserve = self.engine.check_room(Room::CleanUp).is_ok();
+        if self.is_needed(range) {
+            return has_last_reserve || offer.last >= offer.commit;
+        }
+
+        let (ticks, timeout) = (self.ticks, self.config.election_ticks as u64);
+        let Some(slot) = self.groups.get_mut(range) else { return false };
+        has_last_reserve && slot.refusals.is_awaited(offer, ticks, timeout)
     }
 
     /// True unless the other voters that have room are a majority.
