@@ -151,7 +151,11 @@ impl ProjectSetOp {
                 found = set.rows.next().await?;
             }
             any |= found.is_some();
-            values.push(found.map_or(Datum::Null, |row| one_value(row, set.row_type.as_ref())));
+            let is_by_fields = matches!(function, FunctionSource::Host(own) if own.code.is_some() && own.returns_set && !own.columns.is_empty());
+            values
+                .push(found.map_or(Datum::Null, |row| {
+                    one_value(row, set.row_type.as_ref(), is_by_fields)
+                }));
             at += 1;
         }
         Ok(any.then_some(values))
@@ -167,8 +171,9 @@ fn row_type(function: &FunctionSource, declared: SqlType) -> Option<Arc<RowType>
 }
 
 /// What a function gives in one row, as one value. Functions that return records name their fields.
-fn one_value(mut row: Vec<Datum>, row_type: Option<&Arc<RowType>>) -> Datum {
-    let is_record = matches!(row.as_slice(), [Datum::Record(_)]);
+/// `is_by_fields`: a record in it is a field, and not the whole row.
+fn one_value(mut row: Vec<Datum>, row_type: Option<&Arc<RowType>>, is_by_fields: bool) -> Datum {
+    let is_record = !is_by_fields && matches!(row.as_slice(), [Datum::Record(_)]);
     match row_type {
         // `SELECT f()` shows the columns of the function as one record.
         Some(row_type) if !is_record && row.len() == row_type.fields.len() => {

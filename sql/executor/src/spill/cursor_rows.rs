@@ -116,10 +116,11 @@ impl CursorRows {
     }
 }
 
-/// A whole group of rows, column by column.
+/// A whole group of rows, column by column. Shorter ones end in NULLs.
 fn as_batch(rows: &[Vec<Datum>]) -> Batch {
-    let width = rows.first().map_or(0, Vec::len);
-    let column = |at: usize| Vector::Any(rows.iter().map(|row| row[at].clone()).collect());
+    let width = rows.iter().map(Vec::len).max().unwrap_or(0);
+    let cell = |row: &[Datum], at: usize| row.get(at).cloned().unwrap_or(Datum::Null);
+    let column = |at: usize| Vector::Any(rows.iter().map(|row| cell(row, at)).collect());
     Batch::of_vectors((0..width).map(column).collect(), rows.len())
 }
 

@@ -12,7 +12,7 @@ const FIRST_BYTES: usize = 1 << 20;
 pub struct ResultRows {
     pub first: Vec<Vec<Datum>>,
     bytes: usize,
-    /// With the number of those that were taken.
+    /// With the number of those that were taken. Each begins with its width: a null row is a single value.
     later: Option<Box<(CursorRows, usize)>>,
 }
 
@@ -28,19 +28,20 @@ impl ResultRows {
         self.first.len() + self.later.as_ref().map_or(0, |later| later.0.count())
     }
 
-    /// Appends rows of the same width. `limits` is called once there are many.
+    /// Appends rows. `limits` is called once there are many.
     pub async fn extend(
         &mut self,
         rows: impl IntoIterator<Item = Vec<Datum>, IntoIter: Send>,
         limits: impl Fn() -> ResourceLimits,
     ) -> SqlResult<()> {
-        for row in rows {
+        for mut row in rows {
             if self.bytes < FIRST_BYTES {
                 self.bytes += size_of::<Vec<Datum>>() + row.iter().map(datum_memory).sum::<usize>();
                 self.first.push(row);
                 continue;
             }
             let later = self.later.get_or_insert_with(|| Box::new((CursorRows::new(limits()), 0)));
+            row.insert(0, Datum::Int4(row.len() as i32));
             if later.0.push_owned(row) {
                 Box::pin(later.0.settle()).await?;
             }
@@ -55,6 +56,12 @@ impl ResultRows {
         };
         let (kept, taken) = later;
         let from = std::mem::replace(taken, kept.end_of_group(*taken));
-        Box::pin(kept.rows(from, *taken)).await
+        let mut rows = Box::pin(kept.rows(from, *taken)).await?;
+        for row in &mut rows {
+            if let Datum::Int4(width) = row.remove(0) {
+                row.truncate(width as usize);
+            }
+        }
+        Ok(rows)
     }
 }

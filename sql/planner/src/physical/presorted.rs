@@ -149,6 +149,12 @@ impl Walk {
         let IndexOrder { sorted, reverse, nulls, wrapped } =
             index_order(&scan.table, scan.index, &scan.facts, &wanted);
 
+        // Lists of keys are read in the order of the keys.
+        if wrapped.is_some_and(|place| place < scan.keys.equal.len() || !scan.keys.union.is_empty())
+        {
+            return 0;
+        }
+
         // Another operator may rely on the order that it has.
         let differs = reverse.is_some_and(|reverse| reverse != scan.reverse)
             || wrapped.is_some() && wrapped != scan.wrapped

@@ -204,7 +204,8 @@ fn by_columns(function: &HostFunction, mut rows: Vec<Vec<Datum>>) -> Vec<Vec<Dat
     for row in &mut rows {
         match row.as_slice() {
             [Datum::Record(record)] => *row = record.values.clone(),
-            [Datum::Null] => *row = vec![Datum::Null; columns.len()],
+            // In a select list, a null row of a set in SQL stays null.
+            [Datum::Null] if !can_pause(function) => *row = vec![Datum::Null; columns.len()],
             _ => {}
         }
     }

@@ -30,7 +30,15 @@ impl Interpreter<'_> {
     pub(super) async fn next_row(&mut self, value: Option<&Sql>) -> SqlResult<()> {
         // Without an expression the row is made of the OUT parameters.
         let Some(sql) = value else {
-            return self.add_rows([self.outputs()]).await;
+            let (outputs, width) = (self.outputs(), self.wanted.columns.len());
+
+            // The columns of a function with a single one are the fields of that.
+            let row = match outputs.as_slice() {
+                [Datum::Record(record)] if width > 0 => record.values.clone(),
+                [Datum::Null] if width > 0 => vec![Datum::Null; width],
+                _ => outputs,
+            };
+            return self.add_rows([row]).await;
         };
 
         let value = self.value(sql).await?;
