@@ -88,23 +88,36 @@ def refused(cluster):
     cluster.kill(1, how=signal.SIGTERM)
 
 
-def featured_node(cluster: Cluster, *scripts: str) -> None:
+def compact(cluster: Cluster) -> None:
+    """Only a compaction writes the last level. The rows of a dropped table cause one."""
+    cluster.run("CREATE TABLE junk AS SELECT md5(g::text) FROM generate_series(1, 200000) g")
+    cluster.kill(1, how=signal.SIGTERM)
+    cluster.start(1)
+    cluster.run("SELECT sharddb.set_setting('gc.retention_ms', '1000'); DROP TABLE junk")
+    while not any(b"ZSTD" in file.read_bytes() for file in cluster.folder.glob("n1/store/*.sst")):
+        time.sleep(2)
+    cluster.run("SELECT sharddb.set_setting('gc.retention_ms', '3600000')")
+
+
+def featured_node(cluster: Cluster, *scripts: str, compacts: bool = False) -> None:
     """The changes of the slot and the prepared transactions are in the log alone. The node is killed beside a spill."""
     before, after = (HERE / "format-6.sql").read_text().split("-- restart\n")
     cluster.start(1)
     cluster.run(before + "".join((HERE / script).read_text() for script in scripts))
     cluster.kill(1, how=signal.SIGTERM)
     cluster.start(1)
+    if compacts:
+        compact(cluster)
     with tempfile.TemporaryDirectory(dir="/tmp") as place:
         cluster.run(f"\\set place file://{place}\n{after}")
     cluster.session("SET sharddb.transaction_spill_bytes = 1; BEGIN; DELETE FROM accounts WHERE id > 150")
 
 
-def standby(cluster: Cluster) -> None:
+def standby(cluster: Cluster, *scripts: str) -> None:
     """Node 1 follows the continuous backup of node 2. Each wait ends a step, and the steps are merged into one layer."""
     place = (cluster.folder / "backup").as_uri()
     cluster.start(1, 2)
-    cluster.run((HERE / "format-8.sql").read_text(), node=2)
+    cluster.run("".join((HERE / script).read_text() for script in scripts), node=2)
     cluster.run(f"SELECT sharddb.backup('{place}', continuous => true)", node=2)
     cluster.run(f"SELECT sharddb.follow_backup('{place}')")
 
@@ -182,8 +195,16 @@ FIXTURES = {
     "format-6": (featured_node, 1, [1], "format-6"),
     "format-7": (lambda cluster: featured_node(cluster, "format-7.sql"), 1, [1], "format-6 format-7"),
     "format-8": (lambda cluster: featured_node(cluster, "format-7.sql", "format-8.sql"), 1, [1], "format-6 format-7 format-8"),
-    "format-8-standby": (standby, 1, [1], "format-8"),
+    "format-8-standby": (lambda cluster: standby(cluster, "format-8.sql"), 1, [1], "format-8"),
     "format-8-damaged": (damaged, 1, [1], "format-8-damaged"),
+    "format-9": (
+        lambda cluster: featured_node(cluster, "format-7.sql", "format-8.sql", "format-9.sql", compacts=True),
+        1,
+        [1],
+        "format-6 format-7 format-8 format-9",
+    ),
+    "format-9-standby": (lambda cluster: standby(cluster, "format-8.sql", "format-9.sql"), 1, [1], "format-8 format-9"),
+    "format-9-cluster": (lambda cluster: killed_cluster(cluster, False), 3, [1, 2, 3], "cluster"),
 }
 
 

@@ -1,4 +1,4 @@
-//! Data directories of formats 2 and 6 to 8 open in place. `testdata/directory/README.md` tells how they were made.
+//! Data directories of formats 2 and 6 to 9 open in place. `testdata/directory/README.md` tells how they were made.
 
 mod damaged;
 pub(crate) mod fixture;

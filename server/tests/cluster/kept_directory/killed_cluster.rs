@@ -1,4 +1,4 @@
-//! Three nodes of format 2 that were killed under way start again, on the addresses that they had.
+//! Three nodes of an earlier program that were killed under way start again, on the addresses that they had.
 
 use super::fixture::{expect_answers, unpack};
 use crate::common::{connect_to, eventually, sharddb, value};
@@ -19,11 +19,10 @@ struct Nodes {
 }
 
 impl Nodes {
-    fn start() -> Nodes {
+    fn start(fixture: &str) -> Nodes {
         let turn = File::open(std::env::temp_dir()).expect("the temporary directory");
         turn.lock().expect("a lock");
-        let mut nodes =
-            Nodes { children: Vec::new(), folder: unpack("format-2-cluster"), _turn: turn };
+        let mut nodes = Nodes { children: Vec::new(), folder: unpack(fixture), _turn: turn };
         (1..=3).for_each(|n| nodes.spawn(n));
         nodes
     }
@@ -67,11 +66,20 @@ async fn client(n: usize) -> Client {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_cluster_opens_and_goes_on() {
-    let _nodes = Nodes::start();
+    open_and_go_on("format-2-cluster").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn so_does_one_of_format_9() {
+    open_and_go_on("format-9-cluster").await;
+}
+
+async fn open_and_go_on(fixture: &str) {
+    let _nodes = Nodes::start(fixture);
     let clients = [client(1).await, client(2).await, client(3).await];
 
     // Through the node that was behind.
-    expect_answers("format-2-cluster", &format!("{HOST}.3:9434")).await;
+    expect_answers(fixture, &format!("{HOST}.3:9434")).await;
 
     // Each node writes to all ranges, and so to every key that had an intent or a lock.
     for (n, client) in (1..).zip(&clients) {

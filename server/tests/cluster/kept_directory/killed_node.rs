@@ -18,6 +18,11 @@ async fn a_directory_of_format_8_opens() {
     open_and_upgrade("format-8").await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_directory_of_format_9_opens() {
+    open_and_upgrade("format-9").await;
+}
+
 async fn open_and_upgrade(name: &str) {
     let (folder, mut cluster) = (unpack(name), Cluster::plan(&[None]));
     std::fs::rename(folder.path().join("n1"), &cluster.nodes[0].dir).expect("moves");
