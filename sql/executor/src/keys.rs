@@ -228,7 +228,7 @@ pub(crate) fn resolve<R: Row + ?Sized>(
             if let Some((low, high)) = bounds(range, row, env)? {
                 let mut buffer = KeyBuffer::default();
                 for prefix in prefixes {
-                    for (low, high) in in_key_order(range.ty, (&low, &high)) {
+                    for (low, high) in in_key_order(range.ty, (&low, &high)).into_iter().flatten() {
                         buffer.bytes.clone_from(&prefix);
                         spans.push(buffer.span(range, &low, &high));
                     }
@@ -248,9 +248,9 @@ pub(crate) fn resolve<R: Row + ?Sized>(
 fn in_key_order(
     ty: SqlType,
     (low, high): (&Bound<Datum>, &Bound<Datum>),
-) -> Vec<(Bound<Datum>, Bound<Datum>)> {
+) -> [Option<(Bound<Datum>, Bound<Datum>)>; 2] {
     if !types::key::is_wrapped(ty) {
-        return vec![(low.clone(), high.clone())];
+        return [Some((low.clone(), high.clone())), None];
     }
 
     let at = |value: i64| Bound::Included(Datum::Int8(value));
@@ -258,7 +258,7 @@ fn in_key_order(
         (tighter(low.clone(), at(first), ty, true), tighter(high.clone(), at(last), ty, false))
     });
     let is_negative = |bound: &Bound<Datum>| matches!(value_of(bound), Some(Datum::Int8(..0)));
-    halves.into_iter().filter(|(low, high)| is_negative(low) == is_negative(high)).collect()
+    halves.map(|(low, high)| (is_negative(&low) == is_negative(&high)).then_some((low, high)))
 }
 
 /// Whether the values of the column at this place are left to the filters. A single list never is.

@@ -81,7 +81,8 @@ impl Call {
         }
 
         // `count(DISTINCT x)` needs no order: it can take a new value at once.
-        if !waits_for_order(slot) && !(slot.distinct && self.waits) && self.deferred.is_none() {
+        let waits = waits_for_order(slot) || slot.distinct && self.waits || self.deferred.is_some();
+        if !waits {
             self.feed(slot, group, &values, env)?;
             return Ok(aside);
         }
