@@ -181,6 +181,23 @@ pub(super) fn data_file_options(metadata: Metadata) -> &'static Options {
     })
 }
 
+/// The same for a snapshot. It may be many times as large as the store that takes it, and its files go to the last level.
+pub(super) fn snapshot_file_options(uses_zstd: bool) -> &'static Options {
+    static WITH_ZSTD: OnceLock<Options> = OnceLock::new();
+    let plain = data_file_options(Metadata::Partitioned);
+    if !uses_zstd {
+        return plain;
+    }
+    WITH_ZSTD.get_or_init(|| {
+        let mut options = plain.clone();
+        options.set_bottommost_compression_type(rocksdb::DBCompressionType::Zstd);
+
+        // Level 1, as in `ZSTD_LAST_LEVEL`. The other numbers are the defaults.
+        options.set_bottommost_compression_options(-14, 1, 0, 0, true);
+        options
+    })
+}
+
 fn keyspace_options(
     keyspace: Keyspace,
     options: &EngineOptions,

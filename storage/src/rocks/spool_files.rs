@@ -71,8 +71,8 @@ impl SpoolFiles for RocksEngine {
         self.create_spool_folder().map_err(failure)?;
         // An older file of this name may share its contents with one of the store.
         self.remove_file(name)?;
-        // A snapshot may be many times as large as the store that takes it.
-        let writer = SstFileWriter::create(setup::data_file_options(setup::Metadata::Partitioned));
+        let options = setup::snapshot_file_options(self.uses_zstd.load(Ordering::Relaxed));
+        let writer = SstFileWriter::create(options);
         writer.open(self.spool_path(name)).map_err(write_error)?;
         Ok(Box::new(writer))
     }

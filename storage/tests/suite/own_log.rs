@@ -258,6 +258,36 @@ fn fill_spans(engine: &Engine, rows: u64, value: u8) {
 }
 
 #[test]
+fn the_files_of_a_snapshot_get_zstd_when_that_is_allowed() {
+    let ((_kept, source), spans) = (begin(), SpanSet::from(Span::prefix(vec![1].into())));
+    let mut batch = WriteBatch::new();
+    for row in 0..20_000_u128 {
+        let digits =
+            format!("{:032x}", row.wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835));
+        batch.put(Keyspace::Data, &[&[1][..], &row.to_be_bytes()].concat(), digits.as_bytes());
+    }
+    source.write(batch, Durability::Buffered).unwrap();
+
+    let size = |is_allowed: bool| {
+        let (_directory, engine) = begin();
+        if is_allowed {
+            engine.allow_zstd();
+        }
+        let spool = Spool::new(&engine, RangeId(7), 1);
+        let limits = SegmentLimits { bytes: 1 << 30, batch_bytes: 8_000 };
+        let mut writer = spool.writer(spans.clone(), Vec::new(), limits);
+        for part in chunks::export(&source.snapshot(), &spans, 100_000) {
+            writer.add(&part.unwrap()).unwrap();
+        }
+        writer.checkpoint().unwrap();
+        spool.prepare_store().unwrap();
+        spool.install(0, &spans).unwrap();
+        engine.bytes_in_files(Keyspace::Data, &[1], &[2])
+    };
+    assert!(size(true) * 10 < size(false) * 8);
+}
+
+#[test]
 fn a_spool_replaces_its_spans_through_a_crash_at_each_step() {
     let span = |prefix: u8| SpanSet::from(Span::prefix(vec![prefix].into()));
     let (spans, limits) =
