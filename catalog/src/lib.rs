@@ -27,6 +27,7 @@ pub mod change_counts;
 pub mod changes;
 mod counters;
 mod error;
+mod fair_mutex;
 pub mod fence;
 pub mod garbage;
 pub mod large_objects;

@@ -41,7 +41,7 @@ impl Catalog {
     /// Loads the catalog as it is now, and answers that time.
     pub async fn catch_up(&self) -> Result<Timestamp, CatalogError> {
         // A load draws its own snapshot. Callers that queue up draw first, so that one load serves them all.
-        let is_loading = self.log.try_lock().is_none();
+        let is_loading = self.log.is_locked();
         self.load(if is_loading { self.client.now().await? } else { Timestamp::MAX }).await?;
         Ok(self.current.read().at)
     }

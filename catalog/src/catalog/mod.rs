@@ -87,7 +87,7 @@ pub struct Catalog {
     counts_id: AtomicU64,
     sweeper: Arc<Sweeper>,
     /// What the process has read of the log of changes. Locked while the catalog is loaded.
-    log: futures::lock::Mutex<Log>,
+    log: crate::fair_mutex::FairMutex<Log>,
 }
 
 impl Catalog {
@@ -129,7 +129,7 @@ impl Catalog {
             draining: Mutex::new(Vec::new()),
             fence_waiters: Mutex::default(),
             counts_id: AtomicU64::new(0),
-            log: futures::lock::Mutex::default(),
+            log: Default::default(),
         })
     }
 
