@@ -26,7 +26,7 @@ pub(crate) fn read(text: &str, has_z: bool) -> SqlResult<Shape> {
     let corner = |text: &str| {
         let numbers: Option<Vec<f64>> =
             text.split_whitespace().take(4).map(|own| own.parse().ok()).collect();
-        match numbers.filter(|own| own.iter().all(|value| value.is_finite()))?[..] {
+        match numbers.filter(|own| own.iter().take(2).all(|value| value.is_finite()))?[..] {
             [x, y] => Some(Coord::new(x, y)),
             [x, y, z] if has_z => Some(Coord { x, y, z, m: 0.0 }),
             _ => None,
