@@ -44,11 +44,14 @@ impl Ddl<'_> {
     /// OWNER TO.
     async fn give_event_trigger(&mut self, name: &Ident, to: &RoleName) -> SqlResult<()> {
         let found = self.event_trigger_named(name)?;
-        self.view().need_owner(found.oid)?;
         let to = self.role_named(to)?;
+        if to.oid == found.owner {
+            return Ok(());
+        }
+        self.view().need_owner(found.oid)?;
 
         // An event trigger acts on commands of all roles, also on those of superusers.
-        if !to.is_superuser && to.oid != found.owner {
+        if !to.is_superuser {
             return Err(owner_is_no_superuser(&found.name));
         }
         self.give(found.oid, to.oid).await
