@@ -74,7 +74,7 @@ impl Args {
                 return Some(repeated(parameters.types, given));
             }
         }
-        if given > wanted || self.variadic && !parameters.variadic {
+        if given > wanted {
             return None;
         }
 
@@ -90,7 +90,7 @@ impl Args {
 
         // `VARIADIC array` takes the place of all values of the last parameter.
         let declared = |at: &usize| match parameters.types[*at] {
-            ty if self.variadic && at + 1 == wanted => array_over(ty),
+            ty if self.variadic && parameters.variadic && at + 1 == wanted => array_over(ty),
             ty => ty,
         };
         let args = places.iter().map(declared).collect();
