@@ -139,9 +139,11 @@ impl Ddl<'_> {
             _ => self.find_table(table)?,
         };
 
-        self.view().need_owner_as("relation", table.oid)?;
         match policy_named(&table, name) {
-            Some(policy) => self.remove_policy(table.oid, policy.oid).await,
+            Some(policy) => {
+                self.view().need_owner_as("relation", table.oid)?;
+                self.remove_policy(table.oid, policy.oid).await
+            }
             None if if_exists => {
                 self.skip(&format!("policy \"{name}\" for relation \"{written}\" does not exist"));
                 Ok(())
