@@ -160,3 +160,18 @@ SELECT setseed(0.5);
 SELECT round(random()::numeric, 4);
 --   PostgreSQL: 0.9852
 --   ShardDB:    0.9544
+
+-- | `=` on a domain over an enum | is not found | works |
+CREATE TYPE tone AS ENUM ('red'); CREATE DOMAIN paint AS tone;
+SELECT 'red'::paint = 'red'::paint;
+--   PostgreSQL: ERROR:  42883
+--   ShardDB:    t
+
+-- | `=` on the shapes of PostGIS, outside the search path | is ambiguous, or compares them as `bytea` | works on one type, and is not found otherwise |
+-- Not shown: it needs PostGIS on both servers.
+
+-- | an array as one of the values of `VARIADIC anyarray` | is refused (42704) | is taken for all of them |
+CREATE FUNCTION dimensions(VARIADIC a anyarray) RETURNS int LANGUAGE sql AS 'SELECT array_ndims(a)';
+SELECT dimensions(ARRAY[1, 2]);
+--   PostgreSQL: ERROR:  42704
+--   ShardDB:    1

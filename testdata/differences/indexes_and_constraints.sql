@@ -154,3 +154,13 @@ CREATE TABLE t (id int PRIMARY KEY, r int4range, n int, EXCLUDE USING gist (r WI
 INSERT INTO t VALUES (2, '[2,3)', 1);
 --   PostgreSQL: ERROR:  23P01
 --   ShardDB:    ERROR:  23505
+
+-- | the comment of a partitioned index, when ALTER COLUMN TYPE builds it again | is copied to the indexes of the partitions | stays with it alone |
+CREATE TABLE t (k int, a int) PARTITION BY LIST (k); CREATE TABLE p PARTITION OF t DEFAULT; CREATE INDEX i ON t (a); COMMENT ON INDEX i IS 'kept';
+ALTER TABLE t ALTER a TYPE bigint;
+SELECT obj_description('p_a_idx'::regclass);
+--   PostgreSQL: kept
+--   ShardDB:    NULL
+
+-- | a query with the predicate of a partial index, whose function only claims to be immutable | depends on whether the plan uses the index | the same, by its own plan |
+-- Not shown: it depends on the plans.

@@ -56,7 +56,7 @@ SELECT estimate($$ SELECT * FROM t WHERE name LIKE '%n' $$);
 --   PostgreSQL: 100
 --   ShardDB:    50
 
--- | installing `bloom`, `earthdistance`, `moddatetime`, `pg_stat_statements` or `pgstattuple` | needs a superuser | needs CREATE on the database, like all extensions but `pg_cron` |
+-- | installing or updating `bloom`, `earthdistance`, `moddatetime`, `pg_stat_statements` or `pgstattuple` | needs a superuser | needs CREATE on the database, like all extensions but `pg_cron` |
 CREATE ROLE installer; GRANT CREATE ON DATABASE postgres TO installer; GRANT CREATE ON SCHEMA public TO installer; SET ROLE installer;
 CREATE EXTENSION moddatetime;
 --   PostgreSQL: ERROR:  42501
@@ -100,3 +100,18 @@ CREATE TABLE t (a int);
 COPY t FROM 'PG_VERSION';
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  42501
+
+-- | CREATE TYPE of a shell; ENABLE or DISABLE TRIGGER ALL on a table with a deferrable key; a function's SET of an unknown parameter with a dot | need a superuser | need none |
+CREATE ROLE shell_maker; GRANT CREATE ON SCHEMA public TO shell_maker; SET ROLE shell_maker;
+CREATE TYPE size;
+--   PostgreSQL: ERROR:  42501
+--   ShardDB:    (no output)
+
+-- | CREATE POLICY or DROP OPERATOR without the right, in a statement that has a second mistake | tells of one of them | may tell of the other |
+CREATE ROLE dropper; SET ROLE dropper;
+DROP OPERATOR + (int, int);
+--   PostgreSQL: ERROR:  42501
+--   ShardDB:    ERROR:  2BP01
+
+-- | a subscription's owner who is no superuser any more | cannot turn `password_required` off | can; `password_required` has no effect |
+-- Not shown: PostgreSQL 15 lacks the option.
