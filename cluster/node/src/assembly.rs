@@ -70,6 +70,8 @@ pub struct Node {
     pub(crate) zone: String,
     pub(crate) distances: crate::distances::Distances,
     pub(crate) is_reader: bool,
+    /// How much a repair rewrites or fetches at once. Like a part of a snapshot, it has to fit into a message.
+    pub(crate) patch_bytes: usize,
     pub(crate) links: Arc<Links>,
     pub(crate) delegates: Arc<OtherNodes>,
     pub(crate) intervals: Intervals,
@@ -140,6 +142,7 @@ fn connect(
     });
     local.store.get_or_init(|| store.clone());
 
+    let patch_bytes = 4 * config.raft.snapshot_chunk_bytes;
     let (raft, workers) = shard::raft::open(
         disk.clone(),
         store.clone(),
@@ -166,6 +169,7 @@ fn connect(
         meta: local.meta.get().cloned(),
         engine: serves_sql.then(|| sql_engine(&links, &client, temp, joins.clone())),
         joins,
+        patch_bytes,
         clock,
         disk,
         client,

@@ -10,7 +10,7 @@ pub(crate) use requests::{Request, Response};
 
 use crate::{Node, Reporter};
 use base::{Key, KvResult, NodeId, RangeDescriptor, RangeId, Span, Version};
-use requests::{PATCH_BYTES, unavailable};
+use requests::unavailable;
 use shard::raft::repair::{Owner, owner_of};
 use std::sync::Arc;
 use std::time::Duration;
@@ -145,9 +145,9 @@ impl Repair {
                 node.clock.sleep(LOOK_EVERY).await;
             }
 
-            let span = rest.clone();
+            let (span, bytes_max) = (rest.clone(), node.patch_bytes);
             let copy = node.on_disk(move |disk| {
-                Ok(disk.rewrite(|view| view.patch(keyspace, &span, PATCH_BYTES)))
+                Ok(disk.rewrite(|view| view.patch(keyspace, &span, bytes_max)))
             });
             let end = match copy.await? {
                 Err(StorageError::Corrupt(_)) => self.replace(node, keyspace, &rest).await?,

@@ -11,9 +11,6 @@ use std::time::Duration;
 use storage::checksum::{self, Checksum};
 use storage::{Engine, Keyspace, Patch, mvcc};
 
-/// How much is rewritten or fetched at once.
-pub(super) const PATCH_BYTES: usize = 1 << 20;
-
 /// A replica whose leader fails during a comparison goes on after this time.
 const COMPARISON_HOLD: Duration = Duration::from_secs(1);
 
@@ -67,7 +64,7 @@ impl Node {
                     return Err(unavailable(format!("{range} has other keys now")));
                 }
                 // Meta's state is replaced as a whole.
-                let bytes_max = if range == RangeId::META { usize::MAX } else { PATCH_BYTES };
+                let bytes_max = if range == RangeId::META { usize::MAX } else { self.patch_bytes };
                 let index = pinned.index;
                 let read =
                     self.on_disk(move |_| Ok(pinned.view.patch(keyspace, &span, bytes_max)?));
