@@ -65,7 +65,7 @@ pub enum Durability {
 pub enum Room {
     /// Work that lets the store grow.
     Growth,
-    /// Entries that a leader has accepted. They may use half of the headroom and of the reserve.
+    /// Entries that a leader has accepted. They may use half of the reserve, but not what compactions need.
     Log,
     /// Work that completes something or frees space. It may use half of the reserve.
     CleanUp,

@@ -19,6 +19,7 @@ pub struct Disks {
     others: RwLock<BTreeMap<NodeId, (DiskState, bool)>>,
     /// Spares writes a look at them.
     is_another_full: AtomicBool,
+    knows_others: AtomicBool,
 }
 
 impl Disks {
@@ -44,6 +45,7 @@ impl Disks {
         self.is_another_full
             .store(others.values().any(|(disk, _)| *disk == DiskState::Full), Relaxed);
         *self.others.write() = others;
+        self.knows_others.store(true, Relaxed);
     }
 
     /// The other nodes that are fit to lead.
@@ -53,10 +55,11 @@ impl Disks {
         fit.map(|(node, _)| *node).collect()
     }
 
-    /// The other nodes whose disks take entries.
-    pub fn with_room(&self) -> Vec<NodeId> {
+    /// The other nodes whose disks take entries. `None` until meta has told of them.
+    pub fn with_room(&self) -> Option<Vec<NodeId>> {
         let others = self.others.read();
-        others.iter().filter(|(_, (disk, _))| disk.can_lead()).map(|(node, _)| *node).collect()
+        let fit = others.iter().filter(|(_, (disk, _))| disk.can_lead());
+        self.knows_others.load(Relaxed).then(|| fit.map(|(node, _)| *node).collect())
     }
 
     /// `None` for this node and for dead ones.

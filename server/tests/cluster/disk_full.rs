@@ -10,6 +10,7 @@ use std::fs::OpenOptions;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use storage::{Durability, Engine, EngineOptions, Keyspace, WriteBatch};
 use tokio_postgres::Client;
 
 const DISK_BYTES: u64 = 256 << 20;
@@ -20,11 +21,7 @@ struct SmallDisk(PathBuf);
 
 impl SmallDisk {
     fn mount(at: &Path) -> Option<SmallDisk> {
-        SmallDisk::mount_with(at, DISK_BYTES)
-    }
-
-    fn mount_with(at: &Path, bytes: u64) -> Option<SmallDisk> {
-        let size = format!("size={bytes},nr_inodes=2000");
+        let size = format!("size={DISK_BYTES},nr_inodes=2000");
         let mut mount = Command::new("mount");
         mount.args(["-t", "tmpfs", "-o", &size, "sharddb-test"]).arg(at);
         let is_mounted = mount.status().is_ok_and(|status| status.success());
@@ -261,10 +258,8 @@ async fn drop_and_delete_free_a_disk_that_rows_have_filled() {
 async fn the_smallest_disk_of_three_stops_growing_and_is_rebuilt_after_a_drop() {
     let mut cluster = Cluster::plan(&[None; 3]);
     std::fs::create_dir_all(&cluster.nodes[2].dir).expect("an empty place");
-    let disk = SmallDisk::mount_with(&cluster.nodes[2].dir, 200 << 20).expect("a tmpfs");
-    let reserve = RESERVE_BYTES.to_string();
-    let options = [PLACES, ("SHARDDB_RESERVE_BYTES", &reserve)];
-    (0..3).for_each(|i| cluster.restart_with(i, &options));
+    let disk = SmallDisk::mount(&cluster.nodes[2].dir).expect("a tmpfs");
+    (0..3).for_each(|i| cluster.restart_with(i, &[PLACES]));
     let client = cluster.client(0).await;
     set(&client, "placement.mode", "repair").await;
     set(&client, "repair.after_ms", "5000").await;
@@ -272,18 +267,20 @@ async fn the_smallest_disk_of_three_stops_growing_and_is_rebuilt_after_a_drop() 
     let lead = "SELECT sharddb.transfer_leader(1, 1)";
     eventually("it leads", async || client.batch_execute(lead).await.is_ok()).await;
 
-    for (table, megabytes) in [("kept", 1), ("dropped", 220)] {
+    for (table, megabytes) in [("kept", 1), ("dropped", 280)] {
         create(&client, table).await;
         load(&client, table, megabytes).await.expect("two nodes have room");
     }
-    assert!(!cluster.has_ended(2) && disk.free() > 0);
+    // A compaction may be running.
+    eventually("a reserve is left", async || disk.free() > RESERVE_BYTES / 2).await;
+    assert!(!cluster.has_ended(2));
     cluster.kill(2);
-    cluster.restart_with(2, &options);
+    cluster.restart_with(2, &[PLACES]);
 
     run(&client, "DROP TABLE dropped").await;
     wait_for(&client, "bool_or(reason = 'node 3 has no room to catch up') FROM sharddb.events")
         .await;
-    eventually("its space is back", async || disk.free() > 130 << 20).await;
+    eventually("its space is back", async || disk.free() > 190 << 20).await;
     wait_for_voters(&client, "{1,2,3}").await;
 
     cluster.kill(0);
@@ -292,6 +289,29 @@ async fn the_smallest_disk_of_three_stops_growing_and_is_rebuilt_after_a_drop() 
     eventually("it counts again", async || client.batch_execute(insert).await.is_ok()).await;
     assert_eq!(value(&client, "SELECT count(*) FROM kept").await, "11");
     cluster.kill(2);
+}
+
+#[tokio::test]
+async fn after_a_failed_flush_a_part_of_the_reserve_lets_writes_go_on() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let disk = SmallDisk::mount(dir.path()).expect("root can mount a tmpfs");
+    let options = EngineOptions { may_begin_own_log: true, ..EngineOptions::default() };
+    let engine = Engine::open(dir.path(), &options).expect("opens");
+    engine.begin_own_log().expect("a log");
+    let write = |value: &[u8]| {
+        let mut batch = WriteBatch::new();
+        batch.put(Keyspace::Raft, b"key", value);
+        engine.write_if_room(&batch, Durability::Buffered).expect("no other error")
+    };
+    assert!(write(&vec![1; 3 << 20]));
+
+    disk.fill(1 << 20);
+    engine.start_flush();
+    eventually("writes stop", async || !write(b"")).await;
+
+    let filler = OpenOptions::new().write(true).open(dir.path().join("filler")).expect("a filler");
+    filler.set_len(filler.metadata().expect("a size").len() - (12 << 20)).expect("shrinks");
+    eventually("writes go on", async || write(b"")).await;
 }
 
 /// One node on a small disk, with the table `t`.

@@ -35,7 +35,7 @@ pub(super) struct Listener {
     pub(super) damage_log: DamageLog,
     pub(super) iterators: IterPool,
     db: Mutex<Option<Arc<DB>>>,
-    /// The column families whose last compaction has found the disk full.
+    /// The column families whose last compaction has found the disk full, or whose first one might.
     paused: Mutex<BTreeSet<String>>,
     space_failures: AtomicU64,
     /// Empty while the store is being opened.
@@ -97,6 +97,24 @@ impl Listener {
         !self.paused.lock().is_empty()
     }
 
+    /// Before the database is opened.
+    pub(super) fn open_paused(&self, column_name: &str) {
+        self.paused.lock().insert(column_name.to_owned());
+    }
+
+    pub(super) fn is_paused(&self, column_name: &str) -> bool {
+        self.paused.lock().contains(column_name)
+    }
+
+    /// After the opening: ends the pause of a column family, or reports it.
+    pub(super) fn settle_pause(&self, db: &DB, column_name: &str, has_room: bool) {
+        if has_room && self.paused.lock().remove(column_name) {
+            disable_compactions(db, column_name, false);
+        } else if self.is_paused(column_name) {
+            report_pause(column_name);
+        }
+    }
+
     pub(super) fn resume_compactions(&self, db: &DB) {
         let paused = std::mem::take(&mut *self.paused.lock());
         for name in paused {
@@ -111,9 +129,7 @@ impl Listener {
         let Some(db) = &*db else { return };
         disable_compactions(db, column_name, true);
         if self.paused.lock().insert(column_name.to_owned()) {
-            tracing::error!(
-                "compactions of keyspace {column_name} pause: the disk has no room for their output"
-            );
+            report_pause(column_name);
         }
     }
 
@@ -129,6 +145,12 @@ impl Listener {
             );
         }
     }
+}
+
+fn report_pause(column_name: &str) {
+    tracing::error!(
+        "compactions of keyspace {column_name} pause: the disk has no room for their output"
+    );
 }
 
 /// False if the option could not be recorded, as on a full disk. It takes effect all the same.

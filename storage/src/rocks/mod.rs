@@ -104,6 +104,7 @@ impl RocksEngine {
                 Recovery { path, store, options, listener, cache, synced, bad_table };
 
             let lost = recovery.inspect()?;
+            space::pause_if_short(store, options, listener);
             if !lost.is_empty() {
                 recovery.bad_table = BadTable::Ignore;
             }
@@ -154,7 +155,7 @@ impl RocksEngine {
             segment_bytes: options.may_begin_own_log.then_some(segment_bytes),
             path: path.to_path_buf(),
             options: options.clone(),
-            shape: Mutex::new(Shape::LARGEST),
+            shape: Mutex::new(Shape::OPENING),
             headroom_bytes: AtomicU64::new(0),
             deletions: Deletions::default(),
             reclaimer: Mutex::default(),
@@ -165,6 +166,7 @@ impl RocksEngine {
             repairs: Repairs::default(),
         };
         engine.fit_shape();
+        engine.begin_compactions();
         engine.update_guideposts();
         Ok(engine)
     }

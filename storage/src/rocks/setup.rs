@@ -36,6 +36,10 @@ const LARGE_VALUE_BYTES: u64 = 64 << 10;
 /// less, RocksDB slows down the writes of all ranges.
 const BUFFERS_MAX: i32 = 4;
 
+/// After a flush has found the disk full, RocksDB refuses all writes until as much is free as the largest buffer had at
+/// the opening. That includes the writes that would free space. So buffers get their sizes after the opening.
+const OPENING_BUFFER_BYTES: usize = 8 << 20;
+
 /// So many full buffers mean that flushes fall behind. Large work pauses then, and leaves the rest to
 /// other writes.
 pub(crate) const FULL_BUFFERS_MANY: u64 = 2;
@@ -98,7 +102,7 @@ pub(super) fn open(
 ) -> Result<DB, rocksdb::Error> {
     let mut process = process_options(options, bad_record, bad_table);
     listener.register(&mut process);
-    DB::open_cf_descriptors(&process, path, columns(options, cache))
+    DB::open_cf_descriptors(&process, path, columns(options, cache, listener))
 }
 
 /// The state before the first damaged record. Leaves the files as they are.
@@ -111,13 +115,22 @@ pub(crate) fn open_read_only(
     DB::open_cf_descriptors_read_only(
         &process,
         path,
-        columns(options, &Cache::new_lru_cache(0)),
+        columns(options, &Cache::new_lru_cache(0), &Listener::default()),
         false,
     )
 }
 
-fn columns(options: &EngineOptions, cache: &Cache) -> Vec<ColumnFamilyDescriptor> {
-    let of = |keyspace| keyspace_options(keyspace, options, cache, Metadata::Partitioned);
+fn columns(
+    options: &EngineOptions,
+    cache: &Cache,
+    listener: &Listener,
+) -> Vec<ColumnFamilyDescriptor> {
+    let of = |keyspace: Keyspace| {
+        let mut column = keyspace_options(keyspace, options, cache, Metadata::Partitioned);
+        column.set_write_buffer_size(buffer_bytes(keyspace, options).min(OPENING_BUFFER_BYTES));
+        column.set_disable_auto_compactions(listener.is_paused(keyspace.name()));
+        column
+    };
     let keyspaces =
         Keyspace::ALL.map(|keyspace| ColumnFamilyDescriptor::new(keyspace.name(), of(keyspace)));
 
@@ -213,7 +226,7 @@ fn keyspace_options(
     cache_metadata(&mut table, metadata);
 
     tune(keyspace, &mut column, &mut table);
-    column.set_write_buffer_size(buffer_bytes(keyspace, options));
+
     column.set_max_bytes_for_level_base(base_level_bytes(options));
     column.set_max_write_buffer_number(BUFFERS_MAX);
     column.set_level_zero_slowdown_writes_trigger(FIRST_LEVEL_FILES.0);

@@ -2,6 +2,7 @@
 
 use base::{ClusterId, NodeId, Span};
 use std::fs;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use storage::{
@@ -603,6 +604,24 @@ fn too_little_room_is_noticed_before_the_disk_is_full() {
     engine.check_room(Room::CleanUp).expect("half the reserve is free");
     drop(engine);
     open(directory.path()).unwrap().check_room(Room::Growth).unwrap();
+}
+
+#[test]
+fn no_compaction_begins_at_a_start_unless_it_fits() {
+    let directory = tempfile::tempdir().unwrap();
+    let greedy = EngineOptions { reserve_bytes: u64::MAX, ..EngineOptions::default() };
+    let engine = Engine::open(directory.path(), &greedy).unwrap();
+    assert!(!engine.are_compactions_paused());
+
+    // It does not compress.
+    let hash = |n: u32| BuildHasherDefault::<DefaultHasher>::default().hash_one(n).to_le_bytes();
+    let (mut batch, value) = (WriteBatch::new(), Vec::from_iter((0..400_000).flat_map(hash)));
+    batch.put(Keyspace::Data, b"a key and its time", &value);
+    engine.write(batch, Durability::Synced).unwrap();
+    drop(engine);
+
+    assert!(Engine::open(directory.path(), &greedy).unwrap().are_compactions_paused());
+    assert!(!open(directory.path()).unwrap().are_compactions_paused());
 }
 
 #[test]

@@ -32,7 +32,7 @@ pub(crate) struct HandleCore {
     /// See [`RaftHandle::shed_to`].
     pub(crate) successors: Mutex<Vec<NodeId>>,
     /// See [`RaftHandle::rely_on`].
-    pub(crate) nodes_with_room: Mutex<Vec<NodeId>>,
+    pub(crate) nodes_with_room: Mutex<Option<Vec<NodeId>>>,
     pub(crate) log_retention: Mutex<LogRetention>,
     /// See [`RaftHandle::set_read_distances`].
     pub(crate) read_distances: Mutex<BTreeMap<NodeId, Duration>>,
@@ -212,7 +212,7 @@ impl RaftHandle {
     }
 
     /// If its disk fills, this node takes no entries in the groups where these other nodes are a majority.
-    pub fn rely_on(&self, nodes_with_room: Vec<NodeId>) {
+    pub fn rely_on(&self, nodes_with_room: Option<Vec<NodeId>>) {
         *self.core.nodes_with_room.lock() = nodes_with_room;
     }
 

@@ -16,13 +16,17 @@ pub(super) use shape::Shape;
 
 use super::RocksEngine;
 use super::guideposts::Guideposts;
-use crate::{Keyspace, Room, SPARE_FILES};
+use super::listener::Listener;
+use crate::{EngineOptions, Keyspace, Room, SPARE_FILES};
 use base::meta_api::DiskState;
 use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
 
 /// Bytes that are written between two checks of the free space.
 const SPACE_CHECK_BYTES: u64 = 1 << 20;
+
+/// The keyspaces whose compactions may write as much as they read.
+const GROWING: [Keyspace; 2] = [Keyspace::Data, Keyspace::Locks];
 
 impl RocksEngine {
     pub(crate) fn has_room(&self, wanted: Room) -> bool {
@@ -32,6 +36,11 @@ impl RocksEngine {
         // A file system that cannot tell its free space is found full by writing.
         let free = self.free_bytes().unwrap_or(u64::MAX);
 
+        // A fast load enlarges the next compaction between two samples.
+        if free / 2 < self.low_space_bytes() {
+            self.update_headroom();
+        }
+
         let has_reserve = free >= self.reserve_bytes();
         let allowance = if has_reserve { SPACE_CHECK_BYTES } else { 0 };
         self.unchecked_bytes.store(allowance, Relaxed);
@@ -39,7 +48,7 @@ impl RocksEngine {
         match wanted {
             Room::Growth => has_reserve,
             // Equal disks fill at about the same time. Their followers go on until the leader refuses.
-            Room::Log => free >= self.reserve_bytes() / 2,
+            Room::Log => free >= self.reserve_bytes() - self.options.reserve_bytes / 2,
             // Clean-up frees space, so it may go on when other writes must stop.
             Room::CleanUp => free >= self.options.reserve_bytes / 2,
         }
@@ -64,6 +73,16 @@ impl RocksEngine {
 
     pub(crate) fn are_compactions_paused(&self) -> bool {
         self.db.listener().are_compactions_paused()
+    }
+
+    /// Ends the pause of [`pause_if_short`] where the next compaction fits.
+    pub(super) fn begin_compactions(&self) {
+        let free = self.free_bytes().unwrap_or(u64::MAX);
+        let room = free.saturating_sub(self.options.reserve_bytes / 4);
+        for keyspace in GROWING {
+            let fits = shape::first_compaction_bytes(&self.db, keyspace).unwrap_or(0) <= room;
+            self.db.listener().settle_pause(&self.db, keyspace.name(), fits);
+        }
     }
 
     pub(crate) fn reclaim(&self) {
@@ -108,7 +127,7 @@ impl RocksEngine {
         if self.options.reserve_bytes == 0 {
             return;
         }
-        let first = [Keyspace::Data, Keyspace::Locks]
+        let first = GROWING
             .into_iter()
             .filter_map(|keyspace| shape::first_compaction_bytes(&self.db, keyspace));
 
@@ -116,6 +135,16 @@ impl RocksEngine {
         let running = u64::from(self.options.background_jobs) * shape::COMPACTION_BYTES_MAX;
         let deeper = (file_bytes(&self.db) / shape::COMPACTION_SHARE).min(running);
         self.headroom_bytes.store(first.fold(deeper, u64::max), Relaxed);
+    }
+}
+
+/// Lets a store open without compactions if one might fill its disk. The writes of the start would fail, every time.
+pub(super) fn pause_if_short(store: &Path, options: &EngineOptions, listener: &Listener) {
+    let files = std::fs::read_dir(store).into_iter().flatten().flatten();
+    let stored: u64 = files.filter_map(|file| Some(file.metadata().ok()?.len())).sum();
+    let is_short = |(free, _)| free < stored.saturating_add(options.reserve_bytes);
+    if options.reserve_bytes > 0 && free_bytes_and_files(store).is_some_and(is_short) {
+        GROWING.into_iter().for_each(|keyspace| listener.open_paused(keyspace.name()));
     }
 }
 

@@ -35,9 +35,9 @@ pub(in crate::rocks) struct Shape {
 }
 
 impl Shape {
-    /// That with which a store is opened.
-    pub(in crate::rocks) const LARGEST: Shape =
-        Shape { capacity: CAPACITY_MAX, metadata: Metadata::Partitioned };
+    /// Close to no other, so the first fit sets all sizes.
+    pub(in crate::rocks) const OPENING: Shape =
+        Shape { capacity: u64::MAX, metadata: Metadata::Partitioned };
 
     pub(in crate::rocks) fn of_store(db: &DB, path: &Path, options: &EngineOptions) -> Shape {
         let capacity = super::free_bytes_and_files(path)

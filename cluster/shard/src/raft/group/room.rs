@@ -70,7 +70,9 @@ impl RaftLoop {
     /// True unless the other voters that have room are a majority.
     fn is_needed(&self, range: RangeId) -> bool {
         let Some(slot) = self.groups.get(range) else { return false };
-        let with_room = self.core.nodes_with_room.lock();
+
+        // After a start the whole backlog is offered before meta has told of the others.
+        let Some(with_room) = &*self.core.nodes_with_room.lock() else { return false };
         let counts = |node: NodeId| with_room.contains(&node) && !self.peers.is_lost(node);
 
         let needs_it = |voters: &BTreeSet<u64>| {
