@@ -54,6 +54,7 @@ class LastingFault(Nemesis):
         sick = self.choose(client)
         log(f"{sick.folder.name}, a {self.role}, stays {self.kind}")
         self.count = 1
+        self.network.await_callers()
         fault = spawn(self.run, self.kind, partial(self.afflict, sick))
         healthy = [node for node in self.run.nodes if node != sick]
         for window in range(max(2, int(self.run.options.time / WINDOW))):

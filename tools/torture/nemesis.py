@@ -100,6 +100,7 @@ class Nemesis:
         left, right = (" ".join(node.folder.name for node in side) for side in (some, others))
         log(f"partition {left} {arrow} {right} for {seconds} s")
         self.count += 1
+        self.network.await_callers()
         self.network.cut(links)
         self.partition_ends = time.monotonic() + seconds
 

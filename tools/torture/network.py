@@ -5,8 +5,8 @@ import socket
 import threading
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from functools import cache
 
 import psutil
 
@@ -28,11 +28,15 @@ class Network:
         self.changed = threading.Condition()
         self.stalls = 0
         self.callers: dict[bytes, Node] = {}
-        self.searching = threading.Lock()
+        self.searches = ThreadPoolExecutor(max_workers=1)
         for node in nodes:
             if node.advertised != node.rpc_port:
                 listener = socket.create_server(("127.0.0.1", node.advertised))
                 threading.Thread(target=self.accept, args=(listener, node), daemon=True).start()
+
+    def await_callers(self) -> None:
+        """Ahead of any fault. Otherwise healthy links wait for a search too, and nobody is found for a connection that has timed out."""
+        self.searches.submit(lambda: None).result()
 
     def cut(self, links: set[Link]) -> None:
         """Cuts these links, each from its first node to its second, and heals all others."""
@@ -54,10 +58,12 @@ class Network:
     def relay(self, inbound: socket.socket, node: Node) -> None:
         with suppress(OSError), inbound, socket.create_connection(("127.0.0.1", node.rpc_port)) as outbound:
             greeting, ends = inbound.recv(256, socket.MSG_PEEK), (inbound.getpeername(), inbound.getsockname())
-            # The command line is no node, and is never cut off.
-            caller = cache(lambda: self.caller_of(greeting, ends) or node)
-            # Ahead of any fault: once connections time out, their owners are no longer found.
-            threading.Thread(target=caller, daemon=True).start()
+            search = self.searches.submit(self.caller_of, greeting, ends)
+
+            def caller() -> Node:
+                # The command line is no node, and is never cut off.
+                return self.callers.get(greeting) or search.result() or node
+
             answers = threading.Thread(target=self.pump, args=(outbound, inbound, lambda: (node, caller()), False), daemon=True)
             answers.start()
             self.pump(inbound, outbound, lambda: (caller(), node), True)
@@ -65,10 +71,9 @@ class Network:
 
     def caller_of(self, greeting: bytes, ends: object) -> Node | None:
         """A search takes so long that handshakes would time out. But a node names itself alike in each greeting."""
-        with self.searching:
-            if greeting not in self.callers and (owner := self.owner_of(ends)):
-                self.callers[greeting] = owner
-            return self.callers.get(greeting)
+        if greeting not in self.callers and (owner := self.owner_of(ends)):
+            self.callers[greeting] = owner
+        return self.callers.get(greeting)
 
     def owner_of(self, ends: object) -> Node | None:
         """All nodes have the same host address, so only their open sockets tell them apart."""

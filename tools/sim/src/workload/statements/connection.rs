@@ -62,6 +62,11 @@ impl Connection {
         self.clients.cluster.themes()
     }
 
+    /// True when the clients should come to an end.
+    pub(super) fn is_over(&self) -> bool {
+        self.clients.is_over.load(Ordering::Relaxed)
+    }
+
     pub(super) async fn close(self) {
         self.session.close().await;
     }

@@ -105,6 +105,11 @@ async fn change_concurrently(connection: &mut Connection) -> SqlResult<()> {
         connection.run(&format!("DROP INDEX CONCURRENTLY IF EXISTS {name}")).await?;
         check_index(connection).await?;
     }
+
+    // These statements take turns. Three of each client would outlast the end of a run across regions.
+    if connection.is_over() {
+        return Ok(());
+    }
     connection
         .run(&format!("CREATE {kind} CONCURRENTLY IF NOT EXISTS {name} ON item {columns}"))
         .await?;
@@ -113,7 +118,9 @@ async fn change_concurrently(connection: &mut Connection) -> SqlResult<()> {
     }
 
     let how = world.pick(&["", "CONCURRENTLY", "CONCURRENTLY"]);
-    connection.run(&format!("REINDEX INDEX {how} {name}")).await?;
+    if !connection.is_over() {
+        connection.run(&format!("REINDEX INDEX {how} {name}")).await?;
+    }
     check_index(connection).await
 }
 
