@@ -74,10 +74,23 @@ impl Round<'_> {
 
         let mut voters = range.voters.clone();
         for _ in 0..1 + has % 2 {
-            voters.push(self.target(range, &voters)?);
+            let last_resort = || self.low_target(range).filter(|_| has % 2 == 0);
+            voters.push(self.target(range, &voters).or_else(last_resort)?);
         }
         let add = voters.split_off(has);
         Some((Action::Change { add, remove: Vec::new() }, Reason::TooFew { has, wanted }))
+    }
+
+    /// A node that is low on space, if no other suits. It may have lost this replica to [`super::rebuild`].
+    fn low_target(&self, range: &RangeView) -> Option<NodeId> {
+        if self.tally.takers().any(|holder| holder.suits(range)) {
+            return None;
+        }
+        let fit = self.tally.takers().filter(|holder| holder.suits_while_low(range));
+        let best = fit.max_by_key(|holder| holder.view.usage.free_bytes)?;
+
+        // One at a time, since it has little to spare.
+        (best.incoming == 0).then_some(best.view.id)
     }
 
     fn shrink(&self, range: &RangeView) -> Option<(Action, Reason)> {

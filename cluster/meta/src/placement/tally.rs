@@ -236,11 +236,21 @@ impl Holder<'_> {
 
     /// True if it could get a replica of the range.
     pub(super) fn suits(&self, range: &RangeView) -> bool {
+        self.may_vote_in(range)
+            && (range.non_voters.contains(&self.view.id)
+                || self.has_room(range.bytes.saturating_mul(2)))
+    }
+
+    /// The same with less to spare than a rebuild has counted on.
+    pub(super) fn suits_while_low(&self, range: &RangeView) -> bool {
+        let needed = range.bytes.saturating_mul(2).saturating_add(SPARE_BYTES / 2);
+        self.may_vote_in(range) && self.view.usage.free_bytes >= needed
+    }
+
+    fn may_vote_in(&self, range: &RangeView) -> bool {
         self.view.may_hold(range.range)
             && (range.rank(self.view).is_some() || base::zoo::Bug::VoterPlacedAbroad.is_planted())
             && !range.voters.contains(&self.view.id)
-            && (range.non_voters.contains(&self.view.id)
-                || self.has_room(range.bytes.saturating_mul(2)))
     }
 
     /// Its non-voters count although most are on its disk already: some may be on their way, and repairs need room too.

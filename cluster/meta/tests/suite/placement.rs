@@ -246,6 +246,7 @@ fn run(model: &mut Model, words: &[&str]) -> String {
             node.usage = meta::placement::SpaceUsage { used_bytes, free_bytes };
             (node.disk, node.free_bytes) = match *state {
                 "full" => (DiskState::Full, 0),
+                "low" => (DiskState::Low, 0),
                 _ => (DiskState::Healthy, free_bytes),
             };
         }
