@@ -8,7 +8,7 @@ use base::{BoxFuture, KvError, Timestamp};
 use catalog::{
     CatalogChanges, Drain, Fence, FenceOwner, Oid, Pin, Table, TableLock, changes, fence,
 };
-use futures::future::{Either, select, try_join};
+use futures::future::{select, try_join};
 use sql::execute::pins::is_own_temporary;
 use sql::locks::deadlock::{LOOK_AFTER, check_deadlock_again};
 use sql::locks::fence_wait::{self, FenceWaiter, lock_timeout, timed_out};
@@ -225,19 +225,22 @@ impl Ddl<'_> {
         // The transactions that are waited for may in turn wait for this one.
         let begun = engine.clock().now();
         let limit = lock_timeout(self.shared);
-        let mut drain = pin!(drain);
-        let mut cycles = 0;
-        loop {
-            let left = limit.map(|limit| limit.saturating_sub(engine.clock().now().since(begun)));
-            let pause = left.map_or(LOOK_AFTER, |left| left.min(LOOK_AFTER));
-            match select(drain.as_mut(), engine.clock().sleep(pause)).await {
-                Either::Left((drained, _)) => return drained,
-                Either::Right(_) if left == Some(pause) => return Err(timed_out()),
-                Either::Right(_) => {
-                    check_deadlock_again(engine, self.shared.session_id, &mut cycles).await?;
+        let watch = async {
+            let mut cycles = 0;
+            loop {
+                let left =
+                    limit.map(|limit| limit.saturating_sub(engine.clock().now().since(begun)));
+                let pause = left.map_or(LOOK_AFTER, |left| left.min(LOOK_AFTER));
+                engine.clock().sleep(pause).await;
+                if left == Some(pause) {
+                    return Err(timed_out());
                 }
+                check_deadlock_again(engine, self.shared.session_id, &mut cycles).await?;
             }
-        }
+        };
+
+        // The drain goes on during a check, since the node's loads of the catalog may stand behind its own.
+        select(pin!(drain), pin!(watch)).await.factor_first().0
     }
 
     /// After the pins have drained: loads the catalog, and answers whether a prepared transaction is in the way.
