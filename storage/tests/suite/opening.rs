@@ -617,10 +617,20 @@ fn no_compaction_begins_at_a_start_unless_it_fits() {
     let hash = |n: u32| BuildHasherDefault::<DefaultHasher>::default().hash_one(n).to_le_bytes();
     let (mut batch, value) = (WriteBatch::new(), Vec::from_iter((0..400_000).flat_map(hash)));
     batch.put(Keyspace::Data, b"a key and its time", &value);
+    (0..4).for_each(|key| batch.put(Keyspace::Raft, &[key], &value));
     engine.write(batch, Durability::Synced).unwrap();
     drop(engine);
 
-    assert!(Engine::open(directory.path(), &greedy).unwrap().are_compactions_paused());
+    let engine = Engine::open(directory.path(), &greedy).unwrap();
+    let mut batch = WriteBatch::new();
+    batch.delete_range(Keyspace::Raft, &[0], &[4]);
+    engine.write(batch, Durability::Synced).unwrap();
+    assert!(engine.property("rocksdb.live-blob-file-size") > Some(12_000_000));
+    engine.reclaim();
+    assert_eq!(engine.property("rocksdb.live-blob-file-size"), Some(0), "the log's garbage goes");
+    assert!(engine.are_compactions_paused());
+    drop(engine);
+
     assert!(!open(directory.path()).unwrap().are_compactions_paused());
 }
 

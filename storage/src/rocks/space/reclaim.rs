@@ -59,8 +59,12 @@ impl Reclaimer {
         self.round += 1;
         let new_bytes = self.take_deletions(engine) + self.probe_files(engine);
         let is_quiet = engine.deletions.written_bytes.swap(0, Relaxed) < QUIET_BYTES;
-        if !engine.damage_log().is_empty() || !self.may_compact(engine, new_bytes) {
+        if !engine.damage_log().is_empty() {
             return;
+        }
+        if !self.may_compact(engine, new_bytes) {
+            // Their garbage may be what keeps the others waiting.
+            return self.compact_short_lived(engine, engine.free_bytes().unwrap_or(0) / 2);
         }
 
         let (is_short, failures) =
@@ -71,7 +75,7 @@ impl Reclaimer {
             (false, false) => (USUAL, BUSY),
         };
         if is_short || is_quiet {
-            self.compact_short_lived(engine);
+            self.compact_short_lived(engine, LIVE_BYTES_MAX);
         }
         compact_due(engine, &mut self.spans, for_spans);
         compact_due(engine, &mut self.points, for_points);
@@ -94,7 +98,7 @@ impl Reclaimer {
         let free = engine.free_bytes().unwrap_or(0);
         let (round, free_then) = *self.paused.get_or_insert((self.round, free));
         free >= (free_then + RETRY_FREE_BYTES)
-            .min(engine.low_space_bytes() + engine.disk().used_bytes)
+            .min(engine.low_space_bytes().saturating_add(engine.disk().used_bytes))
             || new_bytes >= SHORT_OF_SPACE.dead_bytes
             || self.round >= round + RETRY_ROUNDS
     }
@@ -158,8 +162,8 @@ impl Reclaimer {
         bytes
     }
 
-    /// Compacts those whose files are more than half dead.
-    fn compact_short_lived(&mut self, engine: &RocksEngine) {
+    /// Compacts those whose files are more than half dead, and whose live bytes fit into `room`.
+    fn compact_short_lived(&mut self, engine: &RocksEngine, room: u64) {
         for (keyspace, due) in SHORT_LIVED.into_iter().zip(&mut self.short_lived_due) {
             let column = column(&engine.db, keyspace);
             let stored = super::keyspace_bytes(&engine.db, keyspace);
@@ -170,10 +174,15 @@ impl Reclaimer {
                 continue;
             }
 
-            let limit = (stored / 2).min(LIVE_BYTES_MAX);
-            match engine.verify(keyspace, &[], limit as usize) {
-                Ok(None) => rewrite(&engine.db, column, None),
-                Ok(Some(_)) | Err(_) => *due = self.round + limit / READ_BYTES_PER_ROUND,
+            let usual = (stored / 2).min(LIVE_BYTES_MAX);
+            if let Ok(None) = engine.verify(keyspace, &[], usual.min(room) as usize) {
+                rewrite(&engine.db, column, None);
+                continue;
+            }
+
+            *due = self.round + usual / READ_BYTES_PER_ROUND;
+            if room < usual {
+                engine.deletions.mark(keyspace);
             }
         }
     }
