@@ -35,7 +35,7 @@ class Network:
                 threading.Thread(target=self.accept, args=(listener, node), daemon=True).start()
 
     def await_callers(self) -> None:
-        """Ahead of any fault. Otherwise healthy links wait for a search too, and nobody is found for a connection that has timed out."""
+        """Ahead of any fault: else healthy links wait for a search too, and a connection that timed out has no owner."""
         self.searches.submit(lambda: None).result()
 
     def cut(self, links: set[Link]) -> None:
