@@ -118,6 +118,7 @@ fn split_letters(piece: &str) -> Vec<&str> {
     pieces
 }
 
+/// Fields have 32 bits, as in PostgreSQL, so that their sums cannot overflow.
 fn number(digits: &str) -> Result<i64, Problem> {
-    digits.parse().map_err(|_| Problem::Field)
+    digits.parse::<i32>().map(i64::from).map_err(|_| Problem::Field)
 }

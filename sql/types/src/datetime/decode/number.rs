@@ -72,44 +72,44 @@ impl Decoder<'_> {
                 if fraction.is_some() && unit != Unit::Second {
                     return Err(Problem::Format);
                 }
-                let value: i64 = whole.parse().map_err(|_| Problem::Field)?;
+                let value: i32 = whole.parse().map_err(|_| Problem::Field)?;
                 self.unit(unit, value, fraction)
             }
             _ => Err(Problem::Format),
         }
     }
 
-    pub(super) fn unit(&mut self, unit: Unit, value: i64, fraction: Option<&str>) -> Step {
+    pub(super) fn unit(&mut self, unit: Unit, value: i32, fraction: Option<&str>) -> Step {
         match unit {
             Unit::Year => {
-                self.year = value;
+                self.year = value.into();
                 Ok(part::YEAR)
             }
             // After a date and an hour, `m` means minutes.
             Unit::Month if self.has(part::MONTH) && self.has(part::HOUR) => {
-                self.minute = value;
+                self.minute = value.into();
                 Ok(part::MINUTE)
             }
             Unit::Month => {
-                self.month = i32::try_from(value).map_err(|_| Problem::Field)?;
+                self.month = value;
                 Ok(part::MONTH)
             }
             // Whether the month has this day is checked at the end, when the year is known.
             Unit::Day => {
-                self.day = i32::try_from(value).map_err(|_| Problem::Field)?;
+                self.day = value;
                 Ok(part::DAY)
             }
             Unit::Hour => {
-                self.hour = value;
+                self.hour = value.into();
                 Ok(part::HOUR)
             }
             Unit::Minute => {
-                self.minute = value;
+                self.minute = value.into();
                 Ok(part::MINUTE)
             }
             // Only seconds are left: no word in front of a number names another unit.
             _ => {
-                self.second = value;
+                self.second = value.into();
                 if let Some(fraction) = fraction {
                     self.micros = parse_fraction(fraction)?;
                 }
