@@ -257,7 +257,9 @@ impl Catalog {
         let LoadedCatalog { snapshot, fences, .. } = &mut *current;
         let answer = change(fences);
         if !fences.queues.is_copy_of(snapshot.fences()) {
-            *snapshot = Arc::new(snapshot.next([]).with_fences(fences.queues.clone()));
+            let next = Arc::new(snapshot.next([]).with_fences(fences.queues.clone()));
+            self.wake_fence_waiters(snapshot, &next);
+            *snapshot = next;
             self.current_id.store(snapshot.id(), Ordering::Release);
         }
         answer

@@ -166,6 +166,23 @@ pub(super) async fn unlogged_fence_during_a_pause(script: Script) -> Verdict {
     require(written.is_err_and(|error| error.code.0 == "23505"), "a writer has passed a fence")
 }
 
+/// A waiter that slept until its next look would seem to wait for the owner still, who might find a deadlock.
+pub(super) async fn withdrawn_fence_wakes_its_waiter(script: Script) -> Verdict {
+    let (mut ddl, mut writer) = (script.connect(2).await, script.connect(PROXY).await);
+    ddl.run("CREATE TABLE anchor (); CREATE TABLE t (v int)").await.expect("tables");
+    writer.run("SET sharddb.delegation = off; INSERT INTO t VALUES (0)").await.expect("a row");
+    ddl.run("BEGIN; LOCK anchor; SAVEPOINT s; DROP TABLE t").await.expect("two fences");
+
+    let withdraw = async {
+        script.sleep(1_100).await;
+        ddl.run("ROLLBACK TO s").await.expect("the fence is withdrawn");
+    };
+    let write = writer.run("INSERT INTO t VALUES (1)");
+    let write = within(&script.cluster.executor, Duration::from_millis(1_800), write);
+    let (written, ()) = join(write, withdraw).await;
+    require(written.is_some_and(|own| own.is_ok()), "the writer waits for a fence that is gone")
+}
+
 pub(super) async fn ddl_after_losing_its_anchor(script: Script) -> Verdict {
     let (mut ddl, mut writer) = (script.connect(PROXY).await, script.connect(2).await);
     writer.run("CREATE TABLE anchor (); CREATE TABLE t (v int)").await.expect("tables");
