@@ -4,7 +4,9 @@ use super::messages::{action_refused, not_of_kind, system_catalog, unsupported_f
 use super::passes::{Step, steps};
 use super::related::tables_needing;
 use super::table_facts::refers_to;
-use super::writers::{leaves_children_alone, lets_others_lock_rows, lets_others_write};
+use super::writers::{
+    adds_key_index, leaves_children_alone, lets_others_lock_rows, lets_others_write,
+};
 use super::{Ddl, typed, view_options};
 use catalog::acl::right;
 use catalog::{Descriptor, NameKind, Oid, Relation, Table, TableKind, TableLock};
@@ -110,11 +112,14 @@ impl Ddl<'_> {
             self.keep_writers_out_together(&tables, lock).await?;
         }
 
+        let stays_here = |change| {
+            leaves_children_alone(change) || !table.is_partitioned() && adds_key_index(change)
+        };
         match all(lets_others_write) {
             // Another session may have the table's fence, and change the table.
             true => self.await_fence(table.oid, lock).await?,
             // From the first change on: a later one must not wait for writers that wait for this transaction.
-            false if alter.only || all(leaves_children_alone) => {
+            false if alter.only || changes.iter().all(stays_here) => {
                 self.keep_writers_out(&table, lock).await?
             }
             false => self.keep_writers_out_below(&table, lock).await?,

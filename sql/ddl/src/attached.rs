@@ -88,12 +88,8 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         // Who writes to the table has to know its triggers and rules. Partitions have those of the whole table.
         let lock = catalog::TableLock::ShareRowExclusive;
-        match self.view().catalog.table(relation).cloned() {
-            Some(table) if table.is_partitioned() => {
-                self.keep_writers_out_below(&table, lock).await?
-            }
-            Some(table) => self.keep_writers_out(&table, lock).await?,
-            None => {}
+        if let Some(table) = self.view().catalog.table(relation).cloned() {
+            self.keep_writers_out_below(&table, lock).await?;
         }
 
         let old = self.lock(relation).await?;

@@ -20,6 +20,14 @@ use std::pin::pin;
 use txn::{Isolation, Txn};
 use types::{SqlError, SqlResult};
 
+/// SHARE ROW EXCLUSIVE is the lock of foreign keys and triggers, which only partitions inherit.
+pub(super) fn reached_children(table: &Table, lock: TableLock) -> &[Oid] {
+    match lock == TableLock::ShareRowExclusive && !table.is_partitioned() {
+        true => &[],
+        false => &table.children,
+    }
+}
+
 // How a DDL statement gets a fence: it is taken, then other transactions are waited for.
 
 impl Ddl<'_> {
@@ -69,7 +77,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// The same for all tables that hold the table's rows.
+    /// The same for the tables below it that the lock [reaches](reached_children).
     pub(super) async fn fence_all_below(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
         self.fence_together(&[table], lock, true).await?;
         let mut tables = vec![table];
@@ -78,7 +86,9 @@ impl Ddl<'_> {
             at += 1;
             self.fence_as(table, lock).await?;
             let view = self.view();
-            tables.extend(view.catalog.table(table).iter().flat_map(|found| &found.children));
+            tables.extend(
+                view.catalog.table(table).iter().flat_map(|own| reached_children(own, lock)),
+            );
         }
         Ok(())
     }

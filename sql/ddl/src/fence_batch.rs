@@ -5,6 +5,7 @@
 //! which costs nothing where the batch was granted.
 
 use super::Ddl;
+use super::fence::reached_children;
 use base::BoxFuture;
 use catalog::{Drain, Fence, Oid, TableLock, changes, fence};
 use futures::future::{Either, select};
@@ -65,7 +66,9 @@ impl Ddl<'_> {
                 continue;
             }
             let table = view.catalog.table(oid);
-            open.extend(table.iter().filter(|_| is_deep).flat_map(|own| own.children.iter().rev()));
+            let below =
+                table.filter(|_| is_deep).map_or(&[][..], |own| reached_children(own, lock));
+            open.extend(below.iter().rev());
             if self.is_own(oid) || self.has_fenced(oid, lock) {
                 continue;
             }

@@ -283,8 +283,12 @@ impl Ddl<'_> {
         }
         self.check_moves_alone(relation)?;
 
-        let view = self.view();
+        // With the lock of its descriptor it could not wait for other fences.
+        if let Relation::Table(table) = relation {
+            self.keep_writers_out(table, catalog::TableLock::Definition).await?;
+        }
 
+        let view = self.view();
         for oid in moved_with(&view, relation) {
             let mut new = self.lock(oid).await?;
             let old = new.clone();

@@ -200,12 +200,8 @@ impl Ddl<'_> {
         is_only: bool,
     ) -> SqlResult<()> {
         let lock = catalog::TableLock::ShareRowExclusive;
-        match self.view().catalog.table(table).cloned() {
-            Some(table) if table.is_partitioned() => {
-                self.keep_writers_out_below(&table, lock).await?
-            }
-            Some(table) => self.keep_writers_out(&table, lock).await?,
-            None => {}
+        if let Some(table) = self.view().catalog.table(table).cloned() {
+            self.keep_writers_out_below(&table, lock).await?;
         }
         if !matches!(choice, TriggerChoice::Named(_)) && self.lacks_triggers(table) {
             return Ok(());

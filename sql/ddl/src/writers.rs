@@ -45,7 +45,7 @@ impl Ddl<'_> {
         (!is_self && self.need_references(&parent, key).is_ok()).then_some(parent.oid)
     }
 
-    /// [`Ddl::keep_writers_out`] for a table and all those that hold rows of it.
+    /// [`Ddl::keep_writers_out`] for a table and those below it that the lock reaches.
     pub(super) async fn keep_writers_out_below(
         &mut self,
         table: &Table,
@@ -98,5 +98,14 @@ pub(super) fn leaves_children_alone(operation: &AlterTableOperation) -> bool {
             | Op::ForceRowSecurity(_)
             | Op::ReplicaIdentity(_)
             | Op::FireRule(..)
+    )
+}
+
+/// Constraints that only partitions inherit. A primary key is not among them: it passes on NOT NULL.
+pub(super) fn adds_key_index(operation: &AlterTableOperation) -> bool {
+    use TableConstraint::{Exclude, Unique};
+    matches!(
+        operation,
+        AlterTableOperation::AddConstraint { constraint: Unique(_) | Exclude(_), .. }
     )
 }
