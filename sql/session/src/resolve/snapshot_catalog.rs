@@ -111,6 +111,7 @@ pub(super) fn fit(
     }
 
     if let Some(first) = transaction.first_catalog.as_ref().filter(|_| fitting.is_behind) {
+        fitting.keep_namesakes(&earlier, &at_snapshot);
         fitting.restore_surroundings(first);
     }
 
@@ -220,6 +221,32 @@ impl Fitting<'_> {
                 family.iter().for_each(|then| self.supersede((*then).clone()))
             }
             None => {}
+        }
+    }
+
+    /// Tables that have swapped names with a kept one go back with it. Otherwise one would have no name, and a name no table.
+    fn keep_namesakes(&mut self, earlier: &Relations, source: Source<'_, '_>) {
+        fn place(object: &Descriptor) -> (Oid, &str) {
+            (object.header().schema, object.name())
+        }
+        let now = self.now;
+        let renamed = |then: &&Descriptor| {
+            now.object(then.oid()).is_some_and(|newest| place(newest) != place(then))
+        };
+        let is_secure = |then: &&Descriptor| {
+            Table::of(then).zip(now.table(then.oid())).is_some_and(|(a, b)| is_as_secure(a, b))
+        };
+        let follows = |old: &Descriptor, other: Oid| {
+            now.object(other).is_some_and(|newest| place(newest) == place(old))
+        };
+
+        let mut open: Vec<&Descriptor> =
+            earlier.values().filter(renamed).filter(is_secure).collect();
+        while let Some(at) = open.iter().position(|then| {
+            let mut kept = self.fitted.values().filter(renamed);
+            kept.any(|kept| follows(kept, then.oid()) || follows(then, kept.oid()))
+        }) {
+            self.keep(open.swap_remove(at).oid(), source);
         }
     }
 
