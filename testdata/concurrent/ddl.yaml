@@ -242,6 +242,11 @@ regressions:
   - written/referring/committed/write_child/ddl_detach_child/write_update
   - written/referring/committed/write_child/ddl_create_child_partition/write_child_high
   - undone/plain/committed/ddl_add_column/write_update
+  - behind/referenced/committed/ddl_create_referrer/ddl_set_schema
+  - behind/referenced/committed/ddl_add_reference/ddl_truncate_part
+  - written/referenced/committed/write_into_part/ddl_create_referrer/write_insert
+  - written/referenced/committed/write_into_part/ddl_add_unique/write_lock
+  - outdated/plain/repeatable/read_view/migrate_swap/write_update
 
 accepted:
   - manual: a write to a partition by its own name
@@ -249,7 +254,25 @@ accepted:
       - 'written/partitioned/\w+/write_into_part/.*: no deadlock -> 40P01'
   - manual: a function that is replaced during a transaction
     findings:
-      - '.*/read_function/ddl_replace_function\b.* read_function: rows -> rows, in no serial order'
+      - '.*/(read_function/ddl_replace_function\b.*|ddl_replace_function/read_function \w+) read_function: rows -> rows, in no serial order'
+  - manual: a child that a table gains during a transaction
+    findings:
+      - '.*/(read_function/ddl_inherit|ddl_inherit/read_function) \w+ read_function: rows -> rows, in no serial order'
+  - manual: GRANT or REVOKE on a table, or NO INHERIT from it, beside other DDL on it
+    findings:
+      - '(behind|aborted|between)/.*/ddl_(revoke|disinherit)\b.* (ddl|migrate)_\w+: \w+ -> waits'
+  - manual: DROP of a function, type or sequence
+    findings:
+      - '.*/(ddl_drop_sequence/ddl_set_default|ddl_set_default/ddl_drop_sequence) \w+ ddl_\w+: none -> waits'
+  - manual: has lost a child or its row security
+    findings:
+      - '(unread|outdated)/referenced/.*/ddl_disinherit/\w+ \w+ \w+: no conflict -> 40001'
+  - manual: 40001 for the same histories or more
+    findings:
+      - 'unread/\w+/serializable/migrate_(rotate|reload)/store_sum \w+ COMMIT: none -> 40001, in no serial order'
+  - manual: a foreign key that is dropped with a table which the transaction has read
+    findings:
+      - 'outdated/.*/ddl_drop_cascade/write_orphan \w+ write_orphan: 23503 -> rows, in no serial order'
   - manual: a DROP that a dependent makes fail, beside DDL on that dependent
     findings:
       - 'behind/.*/ddl_drop\w* \w+ ddl_drop\w*: 2BP01 -> waits'

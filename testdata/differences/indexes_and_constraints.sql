@@ -63,6 +63,12 @@ INSERT INTO t VALUES (1, 1), (2, NULL);
 --   PostgreSQL: ERROR:  23505
 --   ShardDB:    ERROR:  23502
 
+-- | RETURN QUERY whose error the function catches | keeps the rows that came before the error | returns none of that query's rows |
+CREATE FUNCTION f() RETURNS SETOF int LANGUAGE plpgsql AS 'BEGIN RETURN QUERY SELECT 6 / (3 - n) FROM generate_series(1, 3) n; EXCEPTION WHEN division_by_zero THEN END';
+SELECT count(*) FROM f();
+--   PostgreSQL: 2
+--   ShardDB:    0
+
 -- | unique keys of a type whose operator class has a comparison function of a user | follow that function | are refused (0A000) |
 CREATE TYPE pair AS (a int, b int);
 CREATE FUNCTION compare(pair, pair) RETURNS int IMMUTABLE RETURN btint4cmp($1.a, $2.a);

@@ -99,10 +99,16 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- | ALTER and DROP of a table or view, and transactions that have read it | wait for them | wait only for those that have locked rows, checked a foreign key, or run LOCK TABLE without a snapshot. A snapshot goes on to see it as it was ([design](design/catalog.md#definitions-of-a-snapshot)), and a write to it fails with 40001 unless it has only gained columns; so does a read if it has another owner too |
 -- Not shown: it needs several sessions.
 
--- | a table that the transaction has not read, and that was rewritten, has lost a partition or its row security, or has a new column under an old name since the snapshot | mixes the new definition with the old rows | is as it was. Writes, row locks and a SERIALIZABLE commit fail with 40001; so do reads if it has new policies too |
+-- | a table that the transaction has not read, and that was rewritten, has lost a child or its row security, or has a new column under an old name since the snapshot | mixes the new definition with the old rows | is as it was. Writes, row locks and a SERIALIZABLE commit fail with 40001; so do reads if it has new policies too |
 -- Not shown: it needs several sessions.
 
--- | DROP of a function or type, and an open transaction that has made something depend on it | does not wait, and leaves a dangling dependency | waits, and finds the dependent |
+-- | a foreign key that is dropped with a table which the transaction has read | holds until the transaction ends, since the DROP waits | ends with the DROP; a SERIALIZABLE commit then fails (40001) |
+-- Not shown: it needs several sessions.
+
+-- | DROP of a function, type or sequence, and an open transaction that makes something depend on it | neither waits, which leaves a dangling dependency | the later one waits, and finds the dependent or misses the object |
+-- Not shown: it needs several sessions.
+
+-- | GRANT or REVOKE on a table, or NO INHERIT from it, beside other DDL on it | the later one waits only if both change its row of `pg_class`, and may then fail | the later one always waits |
 -- Not shown: it needs several sessions.
 
 -- | ALTER DOMAIN or ALTER TYPE, and an open transaction that has added a column of the type | does not wait, and misses that column | waits if it validates values or changes the type of a field, and finds the column |
@@ -115,6 +121,9 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Not shown: it needs several sessions.
 
 -- | a function that is replaced during a transaction | has its new body once the transaction takes another lock | has it from the next statement on |
+-- Not shown: it needs several sessions.
+
+-- | a child that a table gains during a transaction | a cached plan reads it once the transaction takes another lock | is read from the next statement on |
 -- Not shown: it needs several sessions.
 
 -- | a DROP that a dependent makes fail, beside DDL on that dependent | may fail at once | fails after that DDL has ended |

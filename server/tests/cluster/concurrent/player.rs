@@ -24,8 +24,6 @@ const POLL_MAX: Duration = Duration::from_millis(32);
 /// Longer than a range takes to report a wait to the deadlock detector.
 const LINGER: Duration = Duration::from_millis(200);
 
-const SYNTAX_ERROR: &str = "42601";
-
 /// After so many histories the dead rows are removed.
 const VACUUM_EVERY: usize = 300;
 
@@ -364,7 +362,11 @@ async fn outcome(client: &Client, sql: &str) -> Outcome {
         Err(error) => {
             // PostgreSQL reports an error before it releases the locks.
             client.batch_execute("").await.ok();
-            let code = error.code().map(|code| code.code()).filter(|code| *code != SYNTAX_ERROR);
+
+            // A mistake in the file. Its SQLSTATE is also that of an INSERT with a column too many.
+            let answer =
+                error.as_db_error().filter(|own| !own.message().starts_with("syntax error"));
+            let code = answer.map(|own| own.code().code());
             return Outcome::Error(code.unwrap_or_else(|| panic!("{sql}: {error:?}")).to_owned());
         }
     };
