@@ -5,7 +5,7 @@ use super::passes::{Step, steps};
 use super::related::tables_needing;
 use super::table_facts::refers_to;
 use super::writers::{
-    adds_key_index, leaves_children_alone, lets_others_lock_rows, lets_others_write,
+    changes_own_key, leaves_children_alone, lets_others_lock_rows, lets_others_write,
 };
 use super::{Ddl, typed, view_options};
 use catalog::acl::right;
@@ -112,9 +112,7 @@ impl Ddl<'_> {
             self.keep_writers_out_together(&tables, lock).await?;
         }
 
-        let stays_here = |change| {
-            leaves_children_alone(change) || !table.is_partitioned() && adds_key_index(change)
-        };
+        let stays_here = |change| leaves_children_alone(change) || changes_own_key(&table, change);
         match all(lets_others_write) {
             // Another session may have the table's fence, and change the table.
             true => self.await_fence(table.oid, lock).await?,

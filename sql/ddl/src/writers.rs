@@ -6,6 +6,7 @@
 use super::Ddl;
 use catalog::{Oid, Table, TableKind, TableLock};
 use grammar::ast::{AlterTableOperation, TableConstraint};
+use sql::common::names::fold;
 use types::SqlResult;
 
 impl Ddl<'_> {
@@ -101,11 +102,18 @@ pub(super) fn leaves_children_alone(operation: &AlterTableOperation) -> bool {
     )
 }
 
-/// Constraints that only partitions inherit. A primary key is not among them: it passes on NOT NULL.
-pub(super) fn adds_key_index(operation: &AlterTableOperation) -> bool {
-    use TableConstraint::{Exclude, Unique};
-    matches!(
-        operation,
-        AlterTableOperation::AddConstraint { constraint: Unique(_) | Exclude(_), .. }
-    )
+/// True if it adds or drops a constraint that only partitions inherit. A new primary key passes on NOT NULL.
+pub(super) fn changes_own_key(table: &Table, operation: &AlterTableOperation) -> bool {
+    use AlterTableOperation as Op;
+    use TableConstraint::{Exclude, ForeignKey, Unique};
+    match operation {
+        _ if table.is_partitioned() => false,
+        Op::AddConstraint { constraint: Unique(_) | Exclude(_) | ForeignKey(_), .. } => true,
+        Op::DropConstraint { name, .. } => {
+            let name = fold(name);
+            table.indexes.iter().any(|own| own.is_constraint && own.name == name)
+                || table.foreign_keys.iter().any(|own| own.name == name)
+        }
+        _ => false,
+    }
 }
