@@ -46,8 +46,8 @@ impl Ddl<'_> {
                     // Rows that others have committed meanwhile are to be seen.
                     self.tx.txn.begin_statement(false);
                 }
-                for table in batch {
-                    self.check_fenced(*table).await?;
+                for at in 0..batch.len() {
+                    self.check_first_fenced(&batch[at..]).await?;
                 }
             }
             Ok(())

@@ -46,6 +46,12 @@ impl Ddl<'_> {
 
     /// After a new fence: fails if the object or its dependents have changed since the statement began.
     pub(super) async fn check_fenced(&mut self, oid: Oid) -> SqlResult<()> {
+        self.check_first_fenced(&[oid]).await
+    }
+
+    /// The same for the first of a batch. The others go if its fence does, or the next run would lock them out of order.
+    pub(super) async fn check_first_fenced(&mut self, batch: &[Oid]) -> SqlResult<()> {
+        let Some(&oid) = batch.first() else { return Ok(()) };
         let (first, now) = (&self.first_catalog, self.shared.engine.catalog().current());
 
         // A statement that has committed a part of its work sees its own changes, and cannot run again.
@@ -56,7 +62,7 @@ impl Ddl<'_> {
 
         // The name may belong to another object by now.
         if !has_name && !self.tx.changes.has_changed(oid) {
-            self.tx.fences.withdraw(&[oid]).await?;
+            self.tx.fences.withdraw(batch).await?;
         }
         Err(self.outdated())
     }

@@ -183,6 +183,30 @@ pub(super) async fn withdrawn_fence_wakes_its_waiter(script: Script) -> Verdict 
     require(written.is_some_and(|own| own.is_ok()), "the writer waits for a fence that is gone")
 }
 
+/// A namesake makes DDL give up its fence of a table and run again. Other DDL takes that table, and then its partition.
+pub(super) async fn fences_are_given_up_in_order(script: Script) -> Verdict {
+    let (mut first, mut second) = (script.connect(2).await, script.connect(2).await);
+    let mut writer = script.connect(2).await;
+    for delay in 0..30 {
+        let tables = "DROP SCHEMA IF EXISTS other CASCADE; DROP TABLE IF EXISTS c, p; CREATE SCHEMA other; CREATE TABLE c (id int); \
+            CREATE TABLE p (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF p DEFAULT";
+        writer.run(tables).await.expect("tables");
+        writer.run("BEGIN; LOCK c IN ROW EXCLUSIVE MODE").await.expect("a lock");
+
+        let meanwhile = async {
+            script.sleep(300).await;
+            second.run("CREATE TABLE other.p ()").await.expect("a namesake");
+            writer.run("COMMIT").await.expect("the lock is released");
+            script.sleep(delay * 2).await;
+            second.run("ALTER TABLE p ADD CHECK (id > 0)").await
+        };
+        let (key, check) =
+            join(first.run("ALTER TABLE c ADD FOREIGN KEY (id) REFERENCES p"), meanwhile).await;
+        key.and(check).map_err(|error| format!("{error} after {delay} steps"))?;
+    }
+    Ok(())
+}
+
 pub(super) async fn ddl_after_losing_its_anchor(script: Script) -> Verdict {
     let (mut ddl, mut writer) = (script.connect(PROXY).await, script.connect(2).await);
     writer.run("CREATE TABLE anchor (); CREATE TABLE t (v int)").await.expect("tables");

@@ -186,6 +186,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         leases::rewrite_during_a_draw => Some(Bug::StalePlanReads),
         leases::unlogged_fence_during_a_pause => Some(Bug::UnloggedFencesLost),
         leases::withdrawn_fence_wakes_its_waiter => None,
+        leases::fences_are_given_up_in_order => None,
         leases::ddl_after_losing_its_anchor => None,
         leases::stopped_node_is_not_awaited => None,
         leases::ddl_after_losing_its_fence => Some(Bug::FenceNotChecked),
