@@ -246,6 +246,7 @@ regressions:
   - behind/referenced/committed/ddl_add_reference/ddl_truncate_part
   - written/referenced/committed/write_into_part/ddl_create_referrer/write_insert
   - written/referenced/committed/write_into_part/ddl_add_unique/write_lock
+  - written/referenced/committed/write_into_part/ddl_drop_key/write_insert
   - outdated/plain/repeatable/read_view/migrate_swap/write_update
 
 accepted:
@@ -258,6 +259,10 @@ accepted:
   - manual: a child that a table gains during a transaction
     findings:
       - '.*/(read_function/ddl_inherit|ddl_inherit/read_function) \w+ read_function: rows -> rows, in no serial order'
+      - 'outdated/partitioned/.*/(ddl_create|migrate)_partition/write_insert_high \w+ write_insert_high: 23514 -> rows, in no serial order'
+  - manual: INHERIT, or a new key that is refused, beside a writer of a table below
+    findings:
+      - '.*/ddl_(inherit|add_unique)\b.* (ddl_inherit: \w+|ddl_add_unique: 0A000) -> waits'
   - manual: GRANT or REVOKE on a table, or NO INHERIT from it, beside other DDL on it
     findings:
       - '(behind|aborted|between)/.*/ddl_(revoke|disinherit)\b.* (ddl|migrate)_\w+: \w+ -> waits'
@@ -269,7 +274,7 @@ accepted:
       - '(unread|outdated)/referenced/.*/ddl_disinherit/\w+ \w+ \w+: no conflict -> 40001'
   - manual: 40001 for the same histories or more
     findings:
-      - 'unread/\w+/serializable/migrate_(rotate|reload)/store_sum \w+ COMMIT: none -> 40001, in no serial order'
+      - '(unread|outdated)/\w+/serializable/(\w+/)?(migrate_(rotate|reload)|ddl_inherit)/store_sum \w+ COMMIT: none -> 40001, in no serial order'
   - manual: a foreign key that is dropped with a table which the transaction has read
     findings:
       - 'outdated/.*/ddl_drop_cascade/write_orphan \w+ write_orphan: 23503 -> rows, in no serial order'

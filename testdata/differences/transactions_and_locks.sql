@@ -126,6 +126,9 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- | a child that a table gains during a transaction | a cached plan reads it once the transaction takes another lock | is read from the next statement on |
 -- Not shown: it needs several sessions.
 
+-- | INHERIT, or a new key that is refused, beside a writer of a table below | does not wait | waits |
+-- Not shown: it needs several sessions.
+
 -- | a DROP that a dependent makes fail, beside DDL on that dependent | may fail at once | fails after that DDL has ended |
 -- Not shown: it needs several sessions.
 

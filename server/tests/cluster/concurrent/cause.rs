@@ -87,6 +87,11 @@ async fn footprint(postgres: &Player<'_>, transaction: &Transaction<'_>) -> Foot
     for sql in texts.chain(["SET CONSTRAINTS ALL IMMEDIATE".into()]) {
         if client.batch_execute(&format!("SAVEPOINT footprint; {sql}")).await.is_err() {
             client.batch_execute("ROLLBACK TO footprint").await.expect("it goes on");
+
+            // It may have failed before it counted anything, and its locks are gone. Its plan takes them again.
+            if client.execute(&format!("EXPLAIN {sql}"), &[]).await.is_err() {
+                client.batch_execute("ROLLBACK TO footprint").await.expect("it goes on");
+            }
         }
     }
 
