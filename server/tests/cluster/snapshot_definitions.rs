@@ -269,3 +269,75 @@ async fn a_new_definition_keeps_its_functions_and_types() {
         assert_eq!(error.code(), Some(&SqlState::DEPENDENT_OBJECTS_STILL_EXIST), "{error:?}");
     }
 }
+
+const NAMED: &str = "
+    CREATE TABLE a AS SELECT 'a' v; CREATE TABLE b AS SELECT 'b' v; CREATE TABLE c AS SELECT 'c' v;
+    CREATE VIEW va AS TABLE a; CREATE VIEW vb AS TABLE b; GRANT ALL ON ALL TABLES IN SCHEMA public TO public";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_relation_that_takes_the_name_of_a_used_one_keeps_its_own() {
+    let cluster = Cluster::start(3).await;
+    let (reader, migrator) = two_sessions(&cluster).await;
+    let shift = "ALTER TABLE b RENAME TO a; ALTER TABLE c RENAME TO b";
+    let policy = "ALTER TABLE b ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON b USING";
+
+    for (migration, query, expected) in [
+        (
+            format!("ALTER TABLE a RENAME TO x; {shift}; ALTER TABLE x RENAME TO c"),
+            "a, b, c",
+            "a b c",
+        ),
+        (format!("DROP TABLE a CASCADE; {shift}"), "a, b, c", "a b c"),
+        (format!("DROP TABLE a CASCADE; {shift}; CREATE TABLE c (v text)"), "c", "c"),
+        (format!("{policy} (true); COMMIT; ALTER TABLE a RENAME TO x; {shift}"), "b", "b"),
+        (format!("{policy} (false); COMMIT; ALTER TABLE a RENAME TO x; {shift}"), "b", ""),
+        (
+            "ALTER VIEW va RENAME TO x; ALTER VIEW vb RENAME TO va; ALTER VIEW x RENAME TO vb"
+                .into(),
+            "va, vb",
+            "a b",
+        ),
+        ("ALTER TABLE b RENAME TO x; COMMIT; ALTER TABLE a RENAME TO b".into(), "a, x", "a b"),
+    ] {
+        run(&migrator, &format!("{TABLES}; {NAMED}")).await;
+        run(&reader, "BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE va").await;
+        run(&migrator, &migration).await;
+        let found = rows(&reader, &format!("SELECT * FROM {query}")).await;
+        assert_eq!(found.concat().join(" "), expected, "{migration}");
+        run(&reader, "COMMIT").await;
+    }
+
+    // A write goes to the table that the transaction means.
+    run(&migrator, &format!("{TABLES}; {NAMED}")).await;
+    run(&reader, "BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE a").await;
+    run(&migrator, &format!("DROP TABLE a CASCADE; {shift}")).await;
+    run(&reader, "DELETE FROM b; COMMIT").await;
+    assert_eq!(
+        value(&migrator, "SELECT string_agg(v, '') FROM (TABLE a UNION TABLE b) t").await,
+        "c"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_relative_of_a_used_table_does_not_lose_its_new_policies() {
+    let cluster = Cluster::start(3).await;
+    let (reader, migrator) = two_sessions(&cluster).await;
+    let family = "CREATE TABLE first PARTITION OF whole FOR VALUES IN (3);
+        CREATE TABLE above (v text); ALTER TABLE a INHERIT above";
+
+    for (used, relative) in [("first", "rest"), ("first", "whole"), ("a", "above")] {
+        run(
+            &migrator,
+            &format!("{TABLES}; {NAMED}; {family}; GRANT ALL ON first, above TO public"),
+        )
+        .await;
+        run(&reader, &format!("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE {used}")).await;
+        run(&migrator, &format!("ALTER TABLE {relative} ENABLE ROW LEVEL SECURITY")).await;
+        run(&migrator, &format!("ALTER TABLE {used} RENAME TO x")).await;
+        run(&reader, &format!("TABLE {used}")).await;
+
+        let error = reader.batch_execute(&format!("TABLE {relative}")).await.expect_err(relative);
+        assert_eq!(error.code(), Some(&SqlState::T_R_SERIALIZATION_FAILURE), "{relative}");
+        run(&reader, "ROLLBACK").await;
+    }
+}

@@ -5,7 +5,7 @@ use crate::prepare::planning::CachedPlan;
 use crate::resolve::definitions::{
     has_same_meaning, has_storage_of, is_projection_of, may_be_null_in, misreads,
 };
-use crate::resolve::snapshot_catalog::{is_older, is_repeatable, is_superseded};
+use crate::resolve::snapshot_catalog::{is_older, is_repeatable, is_superseded, lacks_policies};
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
@@ -39,6 +39,13 @@ pub(super) async fn before_reading(
 
     if transaction.first_catalog.is_some() {
         let known = &planned.view.catalog;
+        if known.is_private() {
+            let now = shared.engine.catalog().current();
+            let mut tables = relations_of(planned).filter_map(|oid| known.table(oid));
+            if let Some(table) = tables.find(|own| lacks_policies(transaction, own, &now)) {
+                return Err(concurrent_ddl(&table.name));
+            }
+        }
         for oid in relations_of(planned) {
             transaction.first_uses.note(oid, known);
         }

@@ -111,7 +111,6 @@ pub(super) fn fit(
     }
 
     if let Some(first) = transaction.first_catalog.as_ref().filter(|_| fitting.is_behind) {
-        fitting.keep_namesakes(&earlier, &at_snapshot);
         fitting.restore_surroundings(first);
     }
 
@@ -121,6 +120,9 @@ pub(super) fn fit(
         }
     }
     fitting.restore_views_above(&earlier);
+    if fitting.is_behind {
+        fitting.rename_displaced(&earlier);
+    }
 
     let changes: BTreeMap<Oid, Option<Descriptor>> =
         fitting.fitted.into_iter().map(|(oid, object)| (oid, Some(object))).collect();
@@ -224,29 +226,27 @@ impl Fitting<'_> {
         }
     }
 
-    /// Tables that have swapped names with a kept one go back with it. Otherwise one would have no name, and a name no table.
-    fn keep_namesakes(&mut self, earlier: &Relations, source: Source<'_, '_>) {
-        fn place(object: &Descriptor) -> (Oid, &str) {
-            (object.header().schema, object.name())
-        }
-        let now = self.now;
-        let renamed = |then: &&Descriptor| {
-            now.object(then.oid()).is_some_and(|newest| place(newest) != place(then))
-        };
-        let is_secure = |then: &&Descriptor| {
-            Table::of(then).zip(now.table(then.oid())).is_some_and(|(a, b)| is_as_secure(a, b))
-        };
-        let follows = |old: &Descriptor, other: Oid| {
-            now.object(other).is_some_and(|newest| place(newest) == place(old))
-        };
+    /// A relation that has taken the name of a kept one gets its own former name, which a third one may have taken. Its rights and
+    /// policies stay the newest.
+    fn rename_displaced(&mut self, earlier: &Relations) {
+        let mut open: Vec<Oid> = self.fitted.keys().copied().collect();
+        while let Some(kept) = open.pop().and_then(|oid| self.fitted.get(&oid)) {
+            let holder = self.now.relation(kept.header().schema, kept.name()).map(|own| own.oid());
+            let displaced = holder.filter(|oid| *oid != kept.oid() && !self.is_own(*oid));
+            let Some(then) = displaced.and_then(|oid| earlier.get(&oid)) else { continue };
+            let newest = self.fitted.get(&then.oid()).or(self.now.object(then.oid()));
+            let Some(mut object) = newest.filter(|own| place(own) != place(then)).cloned() else {
+                continue;
+            };
 
-        let mut open: Vec<&Descriptor> =
-            earlier.values().filter(renamed).filter(is_secure).collect();
-        while let Some(at) = open.iter().position(|then| {
-            let mut kept = self.fitted.values().filter(renamed);
-            kept.any(|kept| follows(kept, then.oid()) || follows(then, kept.oid()))
-        }) {
-            self.keep(open.swap_remove(at).oid(), source);
+            let is_view = matches!(object, Descriptor::View(_));
+            let header = object.header_mut();
+            (header.schema, header.name) = (then.header().schema, then.name().to_owned());
+            if header.version != SUPERSEDED {
+                header.version = if is_view { SUPERSEDED } else { WITHOUT_YOUNG_PARTS };
+            }
+            self.fitted.insert(then.oid(), object);
+            open.push(then.oid());
         }
     }
 
@@ -426,6 +426,21 @@ fn common_acl(then: &Option<Vec<AclItem>>, now: &Option<Vec<AclItem>>) -> Option
         AclItem { privileges: item.privileges & held, grant_options: 0, ..*item }
     };
     Some(then.iter().map(common).collect())
+}
+
+fn place(object: &Descriptor) -> (Oid, &str) {
+    (object.header().schema, object.name())
+}
+
+/// True if a table that has gone back with a relative would lift policies which are older than the transaction's first use of it.
+pub(crate) fn lacks_policies(
+    transaction: &Transaction,
+    table: &Table,
+    now: &CatalogSnapshot,
+) -> bool {
+    is_superseded(table)
+        && !transaction.first_uses.0.contains_key(&table.oid)
+        && now.table(table.oid).is_some_and(|newest| !is_as_secure(table, newest))
 }
 
 fn is_as_secure(then: &Table, now: &Table) -> bool {
