@@ -26,9 +26,9 @@ async fn an_index_is_aligned_once_it_has_rows() {
     let client = cluster.client(0).await;
     run(
         &client,
-        "CREATE TABLE tenants (id int PRIMARY KEY, pad text) WITH (cached = off);
+        "CREATE TABLE tenants (id int PRIMARY KEY, pad bytea) WITH (cached = off);
          CREATE TABLE notes (tenant int REFERENCES tenants, id int, PRIMARY KEY (tenant, id));
-         INSERT INTO tenants SELECT g, (SELECT string_agg(md5(g || ' ' || i), '') FROM generate_series(1, 30) i)
+         INSERT INTO tenants SELECT g, (SELECT string_agg(sha256((g || ' ' || i)::bytea), '') FROM generate_series(1, 30) i)
            FROM generate_series(1, 1500) g",
     )
     .await;

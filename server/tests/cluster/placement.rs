@@ -7,10 +7,10 @@ use tokio_postgres::Client;
 
 pub(crate) const PLACES: (&str, &str) = ("SHARDDB_PLACEMENT_EVERY_MS", "100");
 
-/// Five megabytes that do not compress well.
-const WIDE: &str = "CREATE FUNCTION noise(int) RETURNS text LANGUAGE sql
-        RETURN (SELECT string_agg(md5($1 || '.' || n), '') FROM generate_series(1, 20) n);
-    CREATE TABLE wide (id int PRIMARY KEY, body text);
+/// Five megabytes that do not compress. Ranges are split by their size on disk, where zstd halves hexadecimal text.
+const WIDE: &str = "CREATE FUNCTION noise(int) RETURNS bytea LANGUAGE sql
+        RETURN (SELECT string_agg(sha256(($1 || '.' || n)::bytea), '') FROM generate_series(1, 20) n);
+    CREATE TABLE wide (id int PRIMARY KEY, body bytea);
     INSERT INTO wide SELECT i, noise(i) FROM generate_series(1, 8000) i";
 
 /// Starts a planned node.
@@ -286,11 +286,11 @@ async fn tenants_are_cut_alike_and_later_tables_and_indexes_follow() {
     let cluster = three([""; 3]).await;
     let client = cluster.client(0).await;
     let schema = "SELECT sharddb.set_setting('range.max_bytes', '300000'), sharddb.set_setting('placement.window_ms', '1000');
-        CREATE TABLE customer (tenant int, id int, body text, PRIMARY KEY (tenant, id));
+        CREATE TABLE customer (tenant int, id int, body bytea, PRIMARY KEY (tenant, id));
         CREATE TABLE orders (tenant bigint, id serial, customer int, PRIMARY KEY (tenant, id), FOREIGN KEY (tenant, customer) REFERENCES customer);
         CREATE TABLE note (tenant int, id serial, PRIMARY KEY (tenant, id))";
     client.batch_execute(schema).await.expect("creates");
-    let load = "INSERT INTO customer SELECT t, c, (SELECT string_agg(md5(concat_ws('.', t, c, n)), '') FROM generate_series(1, 20) n)
+    let load = "INSERT INTO customer SELECT t, c, (SELECT string_agg(sha256(concat_ws('.', t, c, n)::bytea), '') FROM generate_series(1, 20) n)
         FROM generate_series(1, 16) t, generate_series(1, 100) c";
     client.batch_execute(load).await.expect("loads");
     let ranges = "count(DISTINCT l.range_id) > 2 FROM generate_series(1, 16) t, sharddb.leader_of('orders', t) l";
