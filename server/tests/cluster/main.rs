@@ -27,6 +27,7 @@ mod compare;
 mod compute;
 mod concurrent;
 mod concurrent_index;
+mod creation_order;
 mod crossed_commits;
 mod ctid;
 mod damage;

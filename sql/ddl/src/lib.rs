@@ -185,6 +185,12 @@ impl Ddl<'_> {
         self.shared.engine.new_oid(&self.view.catalog).await
     }
 
+    /// A fresh OID above another, for objects whose order counts.
+    pub(crate) async fn new_oid_after(&self, newest: Oid) -> SqlResult<Oid> {
+        self.shared.engine.skip_oids_to(newest);
+        self.new_oid().await
+    }
+
     /// Checks an expression that is to be stored: a default, a check constraint. Answers its type.
     pub(crate) fn check_expression(
         &mut self,

@@ -8,7 +8,7 @@ use crate::table::fold_all;
 use crate::table_facts::joined_names;
 use catalog::acl::right;
 use catalog::key_comparison::KeyComparison;
-use catalog::{Column, ForeignKey, ForeignKeyAction, Index, Table, TableKind};
+use catalog::{Column, ForeignKey, ForeignKeyAction, Index, Oid, Table, TableKind};
 use grammar::ast::{
     Deferral, ForeignKeyConstraint, Ident, KeyMatch, ObjectName, ReferentialAction,
 };
@@ -58,7 +58,7 @@ impl Ddl<'_> {
             );
         }
 
-        let oid = self.new_oid_in(table.schema).await?;
+        let oid = self.new_key_oid(table, parent.oid).await?;
         let new = ForeignKey {
             oid,
             name,
@@ -79,6 +79,21 @@ impl Ddl<'_> {
 
         table.foreign_keys.push(new.clone());
         self.add_copies(table, &new, &parent).await
+    }
+
+    /// The keys that refer to a table act in the order of their OIDs.
+    pub(crate) async fn new_key_oid(&mut self, table: &Table, parent: Oid) -> SqlResult<Oid> {
+        let view = self.view();
+        let others =
+            view.catalog.referencing(parent).filter_map(|own| view.catalog.table(own.oid()));
+        let keys = others.flat_map(|other| &other.foreign_keys).chain(&table.foreign_keys);
+        let newest = keys.filter(|key| key.references == parent).map(|key| key.oid).max();
+
+        let oid = self.new_oid_in(table.schema).await?;
+        match newest {
+            Some(newest) if newest > oid => self.new_oid_after(newest).await,
+            _ => Ok(oid),
+        }
     }
 
     /// The role needs REFERENCES for the referenced table, or for each column that the key refers to.

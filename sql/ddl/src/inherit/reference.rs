@@ -140,7 +140,7 @@ impl Ddl<'_> {
 
         // Each copy has a name of its own, as in PostgreSQL.
         let name = self.derived_key_name(table, key, &key.columns)?;
-        let oid = self.new_oid().await?;
+        let oid = self.new_key_oid(table, partition.oid).await?;
         let (references, parent) = (partition.oid, key.oid);
         let copy = ForeignKey { oid, name, references, referenced_columns, parent, ..key.clone() };
         table.foreign_keys.push(copy.clone());
@@ -223,7 +223,7 @@ pub(super) fn drop_copies(table: &mut Table, key: Oid) {
     }
 }
 
-/// The foreign keys by which other tables follow a table, with these tables.
+/// The foreign keys by which other tables follow a table, with these tables. The oldest is the first.
 pub(super) fn referring(catalog: &CatalogSnapshot, table: Oid) -> Vec<(Arc<Table>, ForeignKey)> {
     let mut out = Vec::new();
     for other in catalog.referencing(table) {
@@ -231,6 +231,7 @@ pub(super) fn referring(catalog: &CatalogSnapshot, table: Oid) -> Vec<(Arc<Table
         let keys = other.foreign_keys.iter().filter(|key| key.references == table);
         out.extend(keys.filter(|key| other.acts_by(key)).map(|key| (other.clone(), key.clone())));
     }
+    out.sort_by_key(|(_, key)| key.oid);
     out
 }
 

@@ -360,8 +360,19 @@ impl Engine {
 
         // The cluster may have become a standby since the statement began.
         self.check_primary("DDL")?;
-        *self.oids.lock() = first + 1..end;
+
+        // A session whose answer has come late must not make the others' OIDs go back.
+        let mut oids = self.oids.lock();
+        if oids.end < end {
+            *oids = first + 1..end;
+        }
         Ok(first)
+    }
+
+    /// Makes the next OIDs greater than one that another node has drawn from a later block.
+    pub fn skip_oids_to(&self, used: Oid) {
+        let mut oids = self.oids.lock();
+        oids.start = oids.start.max(used.saturating_add(1));
     }
 }
 
