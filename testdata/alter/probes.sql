@@ -7,7 +7,8 @@ attidentity, attgenerated, attstattarget, attstorage, attcompression, attfdwopti
 FROM pg_class c JOIN pg_attribute ON attrelid = c.oid LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
 WHERE relnamespace IN ('s'::regnamespace, pg_my_temp_schema()) AND relkind IN ('r', 'p', 'f') AND attnum > 0 AND NOT attisdropped
 
-SELECT conrelid::regclass::text, conname, pg_get_constraintdef(oid), conislocal, conparentid <> 0, obj_description(oid, 'pg_constraint')
+SELECT conrelid::regclass::text, conname, pg_get_constraintdef(oid), conislocal, conparentid <> 0, obj_description(oid, 'pg_constraint'),
+conindid::regclass::text
 FROM pg_constraint WHERE connamespace IN ('s'::regnamespace, pg_my_temp_schema())
 
 SELECT regexp_replace(pg_get_indexdef(oid), 'pg_temp\w*', ''), indisvalid, indisreplident, indisclustered, relispartition,

@@ -97,7 +97,7 @@ CREATE TABLE child (a text REFERENCES parent);
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
--- | physical order of an unordered SELECT | insertion order, mostly; rows that are updated move | primary key order; without a primary key insertion order. Large results of several ranges may come out of order |
+-- | physical order of an unordered SELECT | insertion order, mostly; rows that are updated move | primary key order; without a primary key insertion order, but only among the rows that one node has inserted, also for `ctid`. Large results of several ranges may come out of order |
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (2), (3), (1);
 SELECT * FROM t;
 --   PostgreSQL: 2

@@ -1,6 +1,6 @@
 //! What depends on the age of objects does not depend on the nodes that have created them.
 
-use crate::common::{Cluster, rows, value};
+use crate::common::{Cluster, connect_to, rows, value};
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 
@@ -73,4 +73,30 @@ async fn an_exclusion_constraint_keeps_its_operator_beside_a_namesake() {
     run(&second, "INSERT INTO t VALUES (2)").await;
     let error = second.simple_query("INSERT INTO t VALUES (1)").await.expect_err("a conflict");
     assert_eq!(error.code(), Some(&SqlState::EXCLUSION_VIOLATION));
+}
+
+#[tokio::test]
+async fn a_copy_of_the_database_keeps_the_turns_and_the_indexes_of_keys() {
+    let cluster = Cluster::start(3).await;
+    let admin = cluster.client(0).await;
+    let open = async |node: usize, name: &str| {
+        let url = format!("postgres://postgres@127.0.0.1:{}/{name}", cluster.nodes[node].sql);
+        connect_to(&url).await.expect("the database is there")
+    };
+    run(&admin, "CREATE DATABASE original").await;
+    run(
+        &open(1, "original").await,
+        "CREATE TABLE parent (id int NOT NULL CONSTRAINT older UNIQUE);
+         CREATE TABLE child (id int, a int REFERENCES parent (id) ON DELETE CASCADE, b int REFERENCES parent (id));
+         ALTER TABLE parent ADD CONSTRAINT newer PRIMARY KEY (id);
+         INSERT INTO parent VALUES (1); INSERT INTO child VALUES (7, 1, 1)",
+    )
+    .await;
+    run(&open(0, "original").await, "ALTER TABLE child ALTER a TYPE bigint").await;
+    run(&admin, "CREATE DATABASE copy TEMPLATE original").await;
+
+    let copy = open(2, "copy").await;
+    run(&copy, "ALTER TABLE parent DROP CONSTRAINT newer").await;
+    let error = copy.simple_query("DELETE FROM parent").await.expect_err("b acts first");
+    assert_eq!(error.code(), Some(&SqlState::FOREIGN_KEY_VIOLATION));
 }

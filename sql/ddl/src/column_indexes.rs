@@ -15,6 +15,7 @@ use grammar::ast::{Expr, Ident};
 use sql::common::names::fold;
 use sql::resolve::operator_class::operator_class_name;
 use sql::resolve::stored::columns_in;
+use sql::transaction::exclusion;
 use types::SqlResult;
 
 /// Indexes that are to be built again.
@@ -85,8 +86,15 @@ impl Ddl<'_> {
                 _ if ty.oid == column.ty.oid => index.class(place),
                 named => self.class_of(index.method, ty, named.map(|(name, _)| name))?,
             };
-            if let Some(operator) = index.exclusion.get(place).filter(|_| !index.has_period) {
-                self.check_operator(new, index.method, (&element, ty), operator)?;
+            if let Some(operator) = index.exclusion.get(place).filter(|_| ty.oid != column.ty.oid) {
+                let schema = index.has_period.then_some("pg_catalog");
+                let own = exclusion::resolve(&self.view(), new, schema, operator, ty.oid);
+                if !index.has_period {
+                    self.check_operator(new, index.method, (&element, ty), (operator, own))?;
+                }
+                if let Some(noted) = bound.exclusion_operators.get_mut(place) {
+                    *noted = own.map_or(0, |own| own.oid);
+                }
             }
             bound.columns.push(key);
             bound.classes.push(class);

@@ -106,6 +106,8 @@ impl Ddl<'_> {
             Box::pin(self.set_types(plan)).await?;
         }
         self.complete_partitions(oid).await?;
+        let names: Vec<String> = types.iter().map(|new| new.name.clone()).collect();
+        Box::pin(self.renew_keys_on(&tables, &names)).await?;
         Box::pin(self.revalidate_foreign_keys(&tables, &converted)).await
     }
 

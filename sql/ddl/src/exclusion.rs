@@ -8,6 +8,7 @@ use super::{Ddl, storage_options};
 use binder::Stored;
 use catalog::{ColumnId, Index, IndexMethod, Table};
 use grammar::ast::{Deferral, ExcludeConstraint, Expr, IndexElement};
+use plan::UserOperator;
 use sql::common::names::fold;
 use sql::execute::violations::conflicting_rows;
 use sql::resolve::operator_class::named_method;
@@ -32,7 +33,8 @@ impl Ddl<'_> {
         let keys = exclusion_keys(table, constraint)?;
 
         let (columns, classes) = self.index_columns(table, &keys, method)?;
-        let exclusion = self.exclusion_operators(table, constraint, &columns, method)?;
+        let (exclusion, exclusion_operators) =
+            self.exclusion_operators(table, constraint, &columns, method)?;
         self.check_covers_partition_key(table, &columns, &exclusion, "EXCLUDE")?;
 
         // `EXCLUDE … WHERE (is_active)`: other rows conflict with none.
@@ -56,6 +58,7 @@ impl Ddl<'_> {
             is_deferrable,
             initially_deferred,
             exclusion,
+            exclusion_operators,
             options,
             ..IndexPlan::default()
         };
@@ -69,20 +72,22 @@ impl Ddl<'_> {
         constraint: &ExcludeConstraint,
         columns: &[catalog::IndexColumn],
         method: IndexMethod,
-    ) -> SqlResult<Vec<String>> {
-        let mut exclusion = Vec::with_capacity(columns.len());
+    ) -> SqlResult<(Vec<String>, Vec<Oid>)> {
+        let (mut exclusion, mut meanings) = (Vec::new(), Vec::new());
         for ((element, operator), column) in constraint.elements.iter().zip(columns) {
             let ty = table.column(column.column).map_or(SqlType::TEXT, |column| column.ty);
 
-            // The type of the column finds the operator again, so its schema is not kept.
+            let schema = operator.0.iter().nth_back(1).map(fold);
             let operator = match operator.last().value.as_str() {
                 "!=" => "<>",
                 symbol => symbol,
             };
-            self.check_operator(table, method, (&element.expr, ty), operator)?;
+            let own = exclusion::resolve(&self.view(), table, schema.as_deref(), operator, ty.oid);
+            self.check_operator(table, method, (&element.expr, ty), (operator, own))?;
             exclusion.push(operator.to_owned());
+            meanings.push(own.map_or(0, |own| own.oid));
         }
-        Ok(exclusion)
+        Ok((exclusion, meanings))
     }
 
     /// The operator is there for the type, and an index of this method could answer it.
@@ -91,11 +96,11 @@ impl Ddl<'_> {
         table: &Table,
         method: IndexMethod,
         (element, ty): (&Expr, SqlType),
-        operator: &str,
+        (operator, own): (&str, Option<UserOperator>),
     ) -> SqlResult<()> {
         let shown = types::format_type(ty.oid, -1);
         // The operator is looked up as in an expression that compares the element with itself.
-        let named = exclusion::operator(&self.view(), table, operator, ty.oid);
+        let named = exclusion::operator(&self.view(), operator, ty.oid, own);
         let pair = grammar::parse_expression(&format!("({element}) {named} ({element})"))?;
         self.check_expression(&pair, Some(table), Stored::Check, SqlType::BOOL)?;
 

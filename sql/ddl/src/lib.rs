@@ -187,8 +187,12 @@ impl Ddl<'_> {
 
     /// A fresh OID above another, for objects whose order counts.
     pub(crate) async fn new_oid_after(&self, newest: Oid) -> SqlResult<Oid> {
-        self.shared.engine.skip_oids_to(newest);
-        self.new_oid().await
+        self.shared.engine.new_oid_after(newest, &self.view.catalog).await
+    }
+
+    /// Whether constraints note the indexes and operators that they rest on.
+    pub(crate) fn binds_constraints(&self) -> bool {
+        self.shared.engine.client().active_version() >= base::Version::BOUND_CONSTRAINTS
     }
 
     /// Checks an expression that is to be stored: a default, a check constraint. Answers its type.

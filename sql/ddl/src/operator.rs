@@ -43,7 +43,7 @@ impl Ddl<'_> {
         let (function, returns) = self.function_of(function, &arguments)?;
         [function, returns].iter().try_for_each(|used| self.view().need_of(*used, needed))?;
 
-        // An exclusion constraint keeps only a symbol, and takes the oldest operator that has it.
+        // An older exclusion constraint keeps only a symbol, and takes the first operator that has it.
         let newest = self.view().all_operators(&name).iter().map(|other| other.oid).max();
         let mut operator = Operator {
             header: Header::new(self.new_oid_after(newest.unwrap_or(0)).await?, schema.oid, name),

@@ -58,6 +58,10 @@ pub struct ForeignKey {
     pub is_not_enforced: bool,
     /// OID of the foreign key of the partitioned table that this one belongs to; 0 without.
     pub parent: Oid,
+    /// The index that it was made for; 0 if that was not noted. See [`super::Table::index_for`].
+    pub index: Oid,
+    /// An OID drawn when PostgreSQL would have made its triggers anew; 0 if never. See [`ForeignKey::turn`].
+    pub renewal: Oid,
     pub unknown: UnknownFields,
 }
 record!(ForeignKey {
@@ -76,6 +80,8 @@ record!(ForeignKey {
     13: has_period,
     40: parent,
     41: on_delete_columns,
+    42: index,
+    43: renewal,
 });
 
 /// When a constraint is checked.
@@ -90,6 +96,11 @@ pub struct Timing {
 }
 
 impl ForeignKey {
+    /// The keys that refer to a table act in this order, which is that of the age of PostgreSQL's triggers.
+    pub fn turn(&self) -> Oid {
+        if self.renewal == 0 { self.oid } else { self.renewal }
+    }
+
     /// When it is checked.
     pub fn timing(&self) -> Timing {
         Timing {

@@ -51,6 +51,8 @@ pub struct Index {
     /// EXCLUDE: an operator for each column. No two rows may have keys for which all of them hold.
     /// The index has entries whatever its method is: they lead to the rows that may conflict.
     pub exclusion: Vec<String>,
+    /// What each of those symbols means: an operator of users, or 0 for a built-in one. Empty if that was not noted.
+    pub exclusion_operators: Vec<Oid>,
     /// WITHOUT OVERLAPS: a primary or unique key that works as an exclusion constraint. Its last column is never empty.
     pub has_period: bool,
     /// An index of a partitioned table that was made for it alone: not all partitions have one that
@@ -110,6 +112,7 @@ record!(Index {
     92: is_marked_unready,
     100: membership,
     101: class_options,
+    102: exclusion_operators,
 });
 
 /// The options of a key column's operator class: `siglen=32`.

@@ -165,7 +165,8 @@ impl Places<'_> {
             self.all(
                 [&mut index.oid, &mut index.constraint_oid, &mut index.parent]
                     .into_iter()
-                    .chain(&mut index.classes),
+                    .chain(&mut index.classes)
+                    .chain(&mut index.exclusion_operators),
             );
             self.texts(&mut index.predicate);
             self.all(index.columns.iter_mut().map(|key| &mut key.collation));
@@ -175,12 +176,9 @@ impl Places<'_> {
             self.all([&mut check.oid]);
             self.texts([&mut check.expr]);
         }
-        self.all(
-            table
-                .foreign_keys
-                .iter_mut()
-                .flat_map(|key| [&mut key.oid, &mut key.references, &mut key.parent]),
-        );
+        self.all(table.foreign_keys.iter_mut().flat_map(|key| {
+            [&mut key.oid, &mut key.references, &mut key.parent, &mut key.index, &mut key.renewal]
+        }));
 
         for part in table.partition_key.iter_mut().flat_map(|key| &mut key.parts) {
             self.all([&mut part.ty.oid, &mut part.hash, &mut part.collation]);

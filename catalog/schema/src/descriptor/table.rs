@@ -260,6 +260,12 @@ impl Table {
         key.parent == 0 || self.is_copy_for_partition(key)
     }
 
+    /// The index by which a foreign key refers to this table, and which cannot be dropped without the key.
+    pub fn index_for(&self, key: &ForeignKey) -> Option<&Index> {
+        let serving = self.indexes.iter().filter(|index| index.serves(key));
+        serving.min_by_key(|index| index.oid != key.index)
+    }
+
     /// Its constraints but for the not-null ones, each with its name and OID.
     pub fn constraints(&self) -> impl Iterator<Item = (&String, Oid)> {
         let checks = self.checks.iter().map(|check| (&check.name, check.oid));

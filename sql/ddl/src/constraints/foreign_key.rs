@@ -8,7 +8,7 @@ use crate::table::fold_all;
 use crate::table_facts::joined_names;
 use catalog::acl::right;
 use catalog::key_comparison::KeyComparison;
-use catalog::{Column, ForeignKey, ForeignKeyAction, Index, Oid, Table, TableKind};
+use catalog::{Column, ForeignKey, ForeignKeyAction, Index, Table, TableKind};
 use grammar::ast::{
     Deferral, ForeignKeyConstraint, Ident, KeyMatch, ObjectName, ReferentialAction,
 };
@@ -59,7 +59,7 @@ impl Ddl<'_> {
         }
 
         let oid = self.new_key_oid(table, parent.oid).await?;
-        let new = ForeignKey {
+        let mut new = ForeignKey {
             oid,
             name,
             columns: own.iter().map(|c| c.id).collect(),
@@ -76,24 +76,13 @@ impl Ddl<'_> {
             initially_deferred,
             ..ForeignKey::default()
         };
+        if self.binds_constraints() {
+            let index = chosen_index(&parent, &new, key.referred_columns.is_empty());
+            new.index = index.map_or(0, |index| index.oid);
+        }
 
         table.foreign_keys.push(new.clone());
         self.add_copies(table, &new, &parent).await
-    }
-
-    /// The keys that refer to a table act in the order of their OIDs.
-    pub(crate) async fn new_key_oid(&mut self, table: &Table, parent: Oid) -> SqlResult<Oid> {
-        let view = self.view();
-        let others =
-            view.catalog.referencing(parent).filter_map(|own| view.catalog.table(own.oid()));
-        let keys = others.flat_map(|other| &other.foreign_keys).chain(&table.foreign_keys);
-        let newest = keys.filter(|key| key.references == parent).map(|key| key.oid).max();
-
-        let oid = self.new_oid_in(table.schema).await?;
-        match newest {
-            Some(newest) if newest > oid => self.new_oid_after(newest).await,
-            _ => Ok(oid),
-        }
     }
 
     /// The role needs REFERENCES for the referenced table, or for each column that the key refers to.
@@ -258,6 +247,16 @@ fn referenced_columns(
 
     check_has_key(parent, &ids, has_period)?;
     Ok(ids)
+}
+
+/// The primary key if the statement names no columns, or else the oldest index that fits.
+fn chosen_index<'t>(parent: &'t Table, key: &ForeignKey, is_implicit: bool) -> Option<&'t Index> {
+    // The others are listed by age, whichever nodes have given them their OIDs.
+    let find = |is_primary| {
+        parent.indexes.iter().find(|index| index.is_primary == is_primary && index.serves(key))
+    };
+    let other = find(false).filter(|_| !is_implicit);
+    find(true).into_iter().chain(other).min_by_key(|index| index.oid)
 }
 
 /// A foreign key needs a key that keeps the referenced columns unique.

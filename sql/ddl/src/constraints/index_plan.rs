@@ -32,6 +32,7 @@ pub(crate) struct IndexPlan {
     pub(crate) initially_deferred: bool,
     /// EXCLUDE: an operator for each column.
     pub(crate) exclusion: Vec<String>,
+    pub(crate) exclusion_operators: Vec<catalog::Oid>,
     pub(crate) has_period: bool,
 }
 
@@ -50,6 +51,7 @@ impl IndexPlan {
             is_deferrable: index.is_deferrable,
             initially_deferred: index.initially_deferred,
             exclusion: index.exclusion.clone(),
+            exclusion_operators: index.exclusion_operators.clone(),
             has_period: index.has_period,
             ..IndexPlan::default()
         }
@@ -136,6 +138,11 @@ impl Ddl<'_> {
             is_deferrable: plan.is_deferrable,
             initially_deferred: plan.initially_deferred,
             exclusion: plan.exclusion,
+            exclusion_operators: if self.binds_constraints() {
+                plan.exclusion_operators
+            } else {
+                Vec::new()
+            },
             has_period: plan.has_period,
             ..Index::default()
         };

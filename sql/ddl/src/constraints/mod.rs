@@ -12,6 +12,7 @@
 //! * `catalog_update`: UPDATE of `pg_constraint`.
 //! * `deferrable`: what the rows that are there have to satisfy.
 
+mod action_order;
 mod add;
 mod catalog_update;
 mod change;

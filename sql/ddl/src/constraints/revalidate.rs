@@ -43,7 +43,10 @@ impl Ddl<'_> {
         changed: &[String],
     ) -> SqlResult<()> {
         let view = self.view();
-        for (table, key) in foreign_keys_on(&view.catalog, tables, changed) {
+        let is_checked = |table: &Table, key: &ForeignKey| {
+            !key.is_not_valid && !table.is_copy_for_partition(key)
+        };
+        for (table, key) in foreign_keys_on(&view.catalog, tables, changed, is_checked) {
             // The referenced rows must not go while the references to them are looked at.
             self.fence_all_below(key.references, TableLock::ShareRowExclusive).await?;
             if let Some(table) = view.catalog.table(table) {
@@ -51,6 +54,17 @@ impl Ddl<'_> {
             }
         }
         Ok(())
+    }
+
+    /// PostgreSQL makes the foreign keys of a column anew with its type, so they act last.
+    pub(crate) async fn renew_keys_on(
+        &mut self,
+        tables: &[Oid],
+        changed: &[String],
+    ) -> SqlResult<()> {
+        let mut keys = foreign_keys_on(&self.view().catalog, tables, changed, Table::acts_by);
+        keys.sort_by_key(|(_, key)| key.turn());
+        self.renew_keys(keys).await
     }
 
     async fn revalidate_indexes(&mut self, table: &Table, changed: &[String]) -> SqlResult<()> {
@@ -74,11 +88,12 @@ fn ids_of(table: &Table, names: &[String]) -> Vec<ColumnId> {
     names.iter().filter_map(|name| Some(table.column_named(name)?.id)).collect()
 }
 
-/// The valid foreign keys that have one of these columns at either end, each behind its table.
+/// The wanted foreign keys that have one of these columns at either end, each behind its table.
 fn foreign_keys_on(
     catalog: &CatalogSnapshot,
     tables: &[Oid],
     columns: &[String],
+    is_wanted: impl Fn(&Table, &ForeignKey) -> bool,
 ) -> Vec<(Oid, ForeignKey)> {
     // A partition is also referred to by way of the tables above it.
     let mut ends = BTreeSet::new();
@@ -92,11 +107,7 @@ fn foreign_keys_on(
         let is_changed =
             |end: Oid, own: &[ColumnId]| end == table.oid && own.iter().any(|id| ids.contains(id));
         for owner in tables_needing(catalog, table.oid).chain([&**table]) {
-            for key in owner
-                .foreign_keys
-                .iter()
-                .filter(|key| !key.is_not_valid && !owner.is_copy_for_partition(key))
-            {
+            for key in owner.foreign_keys.iter().filter(|key| is_wanted(owner, key)) {
                 if is_changed(owner.oid, &key.columns)
                     || is_changed(key.references, &key.referenced_columns)
                 {

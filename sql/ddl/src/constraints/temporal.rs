@@ -6,6 +6,7 @@ use crate::{Ddl, storage_options};
 use catalog::{Column, Index, IndexColumn, IndexMethod, Table};
 use grammar::ast::{ForeignKeyConstraint, KeyConstraint, ReferentialAction};
 use sql::common::quote;
+use sql::transaction::exclusion::resolve;
 use std::collections::BTreeSet;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -25,6 +26,13 @@ impl Ddl<'_> {
         }
         let mut exclusion = vec!["=".to_owned(); columns.len() - 1];
         exclusion.push("&&".to_owned());
+
+        let view = self.view();
+        let meanings = columns.iter().zip(&exclusion).map(|(key, symbol)| {
+            let ty = table.column(key.column)?.ty.oid;
+            resolve(&view, table, Some("pg_catalog"), symbol, ty)
+        });
+        let exclusion_operators = meanings.map(|own| own.map_or(0, |own| own.oid)).collect();
 
         let include = include_columns(table, &key.include)?;
         let (word, label, names) = match is_primary {
@@ -49,6 +57,7 @@ impl Ddl<'_> {
             is_deferrable: key.deferral.is_deferrable,
             initially_deferred: key.deferral.initially_deferred,
             exclusion,
+            exclusion_operators,
             has_period: true,
             options,
             ..IndexPlan::default()

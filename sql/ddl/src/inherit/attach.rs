@@ -333,8 +333,9 @@ impl Ddl<'_> {
 
         // The indexes stay, as the table's own.
         new.indexes.iter_mut().for_each(|index| index.parent = 0);
-        self.free_foreign_keys(&mut new).await?;
+        let freed = self.free_foreign_keys(&mut new).await?;
         self.replace_table(&old, new).await?;
+        self.renew_keys(freed).await?;
 
         let old = self.lock_table(parent.oid).await?;
         let mut new = (*old).clone();

@@ -142,7 +142,18 @@ impl Ddl<'_> {
         let name = self.derived_key_name(table, key, &key.columns)?;
         let oid = self.new_key_oid(table, partition.oid).await?;
         let (references, parent) = (partition.oid, key.oid);
-        let copy = ForeignKey { oid, name, references, referenced_columns, parent, ..key.clone() };
+        let below = partition.indexes.iter().find(|own| key.index != 0 && own.parent == key.index);
+        let index = below.map_or(0, |own| own.oid);
+        let copy = ForeignKey {
+            oid,
+            name,
+            references,
+            referenced_columns,
+            parent,
+            index,
+            renewal: 0,
+            ..key.clone()
+        };
         table.foreign_keys.push(copy.clone());
         Ok(copy)
     }
@@ -172,22 +183,30 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// A table that was a partition has foreign keys of its own now: they need their copies.
-    pub(super) async fn free_foreign_keys(&mut self, table: &mut Table) -> SqlResult<()> {
-        let view = self.view();
-        for at in 0..table.foreign_keys.len() {
+    /// A table that was a partition has foreign keys of its own now: they need their copies. Answers those keys.
+    pub(super) async fn free_foreign_keys(
+        &mut self,
+        table: &mut Table,
+    ) -> SqlResult<Vec<(Oid, ForeignKey)>> {
+        let (view, mut freed) = (self.view(), Vec::new());
+
+        // PostgreSQL makes their triggers now, in the order of their names.
+        let mut places: Vec<usize> = (0..table.foreign_keys.len()).collect();
+        places.sort_by_key(|at| &table.foreign_keys[*at].name);
+        for at in places {
             let key = table.foreign_keys[at].clone();
             if key.parent == 0 || table.is_copy_for_partition(&key) {
                 continue;
             }
             table.foreign_keys[at].parent = 0;
+            freed.push((table.oid, table.foreign_keys[at].clone()));
             let parent = view.catalog.table(key.references).cloned();
             if let Some(parent) = parent.filter(|parent| parent.is_partitioned()) {
                 let key = table.foreign_keys[at].clone();
                 self.add_copies(table, &key, &parent).await?;
             }
         }
-        Ok(())
+        Ok(freed)
     }
 }
 
@@ -223,7 +242,7 @@ pub(super) fn drop_copies(table: &mut Table, key: Oid) {
     }
 }
 
-/// The foreign keys by which other tables follow a table, with these tables. The oldest is the first.
+/// The foreign keys by which other tables follow a table, with these tables. They are in the order in which they act.
 pub(super) fn referring(catalog: &CatalogSnapshot, table: Oid) -> Vec<(Arc<Table>, ForeignKey)> {
     let mut out = Vec::new();
     for other in catalog.referencing(table) {
@@ -231,7 +250,7 @@ pub(super) fn referring(catalog: &CatalogSnapshot, table: Oid) -> Vec<(Arc<Table
         let keys = other.foreign_keys.iter().filter(|key| key.references == table);
         out.extend(keys.filter(|key| other.acts_by(key)).map(|key| (other.clone(), key.clone())));
     }
-    out.sort_by_key(|(_, key)| key.oid);
+    out.sort_by_key(|(_, key)| key.turn());
     out
 }
 

@@ -556,7 +556,7 @@ impl Edges<'_> {
         }
 
         // The key points to rows by this index, which cannot be dropped without it.
-        if let Some(index) = parent.indexes.iter().find(|index| index.serves(key)) {
+        if let Some(index) = parent.index_for(key) {
             self.add(dependent, Normal, Address::relation(index.oid));
         }
     }

@@ -341,7 +341,12 @@ impl Engine {
 
     /// A fresh OID. They are fetched in blocks: a table takes several.
     pub async fn new_oid(&self, catalog: &CatalogSnapshot) -> SqlResult<Oid> {
-        if let Some(oid) = self.oids.lock().next() {
+        self.new_oid_after(0, catalog).await
+    }
+
+    /// The same above an OID in use, which another node may have drawn from a later block.
+    pub async fn new_oid_after(&self, used: Oid, catalog: &CatalogSnapshot) -> SqlResult<Oid> {
+        if let Some(oid) = self.oids.lock().find(|oid| *oid > used) {
             return Ok(oid);
         }
 
@@ -367,12 +372,6 @@ impl Engine {
             *oids = first + 1..end;
         }
         Ok(first)
-    }
-
-    /// Makes the next OIDs greater than one that another node has drawn from a later block.
-    pub fn skip_oids_to(&self, used: Oid) {
-        let mut oids = self.oids.lock();
-        oids.start = oids.start.max(used.saturating_add(1));
     }
 }
 

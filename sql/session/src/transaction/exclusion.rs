@@ -77,8 +77,7 @@ pub(crate) fn plan_predicate(
 
 /// The functions, operators and types by which checking a constraint may run code of users.
 pub(crate) fn code_of(view: &StatementContext, table: &Table, index: &Index) -> Vec<Oid> {
-    let operators = key_columns(table, index).zip(&index.exclusion);
-    let operators = operators.filter_map(|(key, op)| user_operator(view, table, op, key.ty.oid));
+    let operators = meanings(view, table, index).filter_map(|(_, _, own)| own);
     let mut code: Vec<Oid> = operators.flat_map(|op| [op.oid, op.function]).collect();
 
     // A type may bring checks, unless it is an enum, and casts.
@@ -105,45 +104,82 @@ pub(crate) fn query_operators(
     table: &Table,
     index: &Index,
 ) -> Vec<String> {
-    let written = |(column, symbol): (&Column, &String)| {
-        let own = user_operator(view, table, symbol, column.ty.oid);
-        match own.and_then(|own| view.schema_name(own.schema)) {
+    let written =
+        |(_, symbol, own): Meaning<'_>| match own.and_then(|own| view.schema_name(own.schema)) {
             Some(schema) => format!("OPERATOR({}.{symbol})", quote::identifier(&schema)),
-            None => symbol.clone(),
-        }
-    };
-    key_columns(table, index).zip(&index.exclusion).map(written).collect()
+            None => symbol.to_owned(),
+        };
+    meanings(view, table, index).map(written).collect()
 }
 
-/// A constraint keeps only the symbol, which may be that of a user's operator. A stranger's never counts: it would run
-/// for all who write to the table.
-fn user_operator(
+/// The type of a key column, its symbol, and the operator of users that this stands for.
+type Meaning<'a> = (Oid, &'a str, Option<UserOperator>);
+
+fn meanings<'a>(
+    view: &'a StatementContext,
+    table: &'a Table,
+    index: &'a Index,
+) -> impl Iterator<Item = Meaning<'a>> {
+    key_columns(table, index).zip(&index.exclusion).enumerate().map(|(place, (key, symbol))| {
+        let (ty, noted) = (key.ty.oid, index.exclusion_operators.get(place).copied());
+        let all = view.all_operators(symbol);
+        let fitting = fitting(view, table, (symbol, ty), all);
+        let own = match noted {
+            Some(0) => None,
+            _ => fitting.min_by_key(|op| (Some(op.oid) != noted, op.oid)),
+        };
+        (ty, symbol.as_str(), own)
+    })
+}
+
+/// The operator of users that a new constraint means: one in sight, or else that of an extension.
+pub fn resolve(
     view: &StatementContext,
     table: &Table,
+    schema: Option<&str>,
     symbol: &str,
     ty: Oid,
 ) -> Option<UserOperator> {
-    let plain = types::plain_type(types::SqlType::new(ty)).oid;
-    if functions::operator(symbol, plain, plain).is_some() {
-        return None;
-    }
-
-    let is_trusted = |op: &UserOperator| {
-        view.catalog.get::<Operator>(op.oid).is_some_and(|own| view.is_trusted(own, [table.oid]))
+    let is_of_extension = |op: &UserOperator| {
+        view.catalog.get::<Operator>(op.oid).is_some_and(|own| own.extension().is_some())
     };
-    let named = view.all_operators(symbol).into_iter();
-    named.filter(|op| [op.left, op.right] == [plain; 2] && is_trusted(op)).min_by_key(|op| op.oid)
+    let mut candidates = view.operators(schema, symbol);
+    candidates.extend(view.all_operators(symbol).into_iter().filter(is_of_extension));
+    fitting(view, table, (symbol, ty), candidates).next()
+}
+
+/// Those that can compare values of the type. A stranger's never counts: it would run for all who write to the table.
+fn fitting(
+    view: &StatementContext,
+    table: &Table,
+    (symbol, ty): (&str, Oid),
+    candidates: Vec<UserOperator>,
+) -> impl Iterator<Item = UserOperator> {
+    let plain = types::plain_type(types::SqlType::new(ty)).oid;
+    let is_built_in = functions::operator(symbol, plain, plain).is_some();
+    candidates.into_iter().filter(move |op| {
+        !is_built_in
+            && [op.left, op.right] == [plain; 2]
+            && view
+                .catalog
+                .get::<Operator>(op.oid)
+                .is_some_and(|own| view.is_trusted(own, [table.oid]))
+    })
 }
 
 /// The operators of a constraint, as a query writes them under the session's search path.
 pub fn operators(view: &StatementContext, table: &Table, index: &Index) -> Vec<String> {
-    let pairs = key_columns(table, index).zip(&index.exclusion);
-    pairs.map(|(column, symbol)| operator(view, table, symbol, column.ty.oid)).collect()
+    meanings(view, table, index).map(|(ty, symbol, own)| operator(view, symbol, ty, own)).collect()
 }
 
 /// The same of one operator between two values of a type.
-pub fn operator(view: &StatementContext, table: &Table, symbol: &str, ty: Oid) -> String {
-    let function = user_operator(view, table, symbol, ty).map(|op| op.function);
+pub fn operator(
+    view: &StatementContext,
+    symbol: &str,
+    ty: Oid,
+    own: Option<UserOperator>,
+) -> String {
+    let function = own.map(|op| op.function);
     match operator_schema(view, symbol, [ty, ty], function) {
         Some(schema) => format!("OPERATOR({}.{symbol})", quote::identifier(&schema)),
         None => symbol.to_owned(),

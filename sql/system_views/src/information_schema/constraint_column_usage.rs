@@ -46,12 +46,12 @@ pub(super) fn usages(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<U
             out.extend(columns.into_iter().map(usage));
         };
         for key in keys(&table) {
-            match &key.refers_to {
+            match &key.foreign {
                 None => add(&key.name, &table, key.columns),
                 // A foreign key uses the columns that it points to, not its own.
-                Some((parent, columns)) => {
-                    if let Some(parent) = view.catalog.table(*parent) {
-                        add(&key.name, parent, columns.clone());
+                Some(foreign) => {
+                    if let Some(parent) = view.catalog.table(foreign.references) {
+                        add(&key.name, parent, foreign.referenced_columns.clone());
                     }
                 }
             }

@@ -1,6 +1,6 @@
 //! `information_schema.key_column_usage`: the columns of primary, unique and foreign keys.
 
-use super::parts::{Key, keys, unique_index};
+use super::parts::{Key, keys};
 use crate::cell::{int4, text};
 use crate::source::{Items, ScanRequest, source};
 use catalog::{ColumnId, Table};
@@ -24,9 +24,9 @@ impl Usage {
 
     /// For a foreign key: the place of the referenced column in the unique key that it is a part of.
     fn place_in_parent(&self, view: &StatementContext) -> Option<usize> {
-        let (parent, columns) = self.key.refers_to.as_ref()?;
-        let referenced: ColumnId = columns[self.place];
-        let unique = unique_index(view.catalog.table(*parent)?, columns)?;
+        let key = self.key.foreign.as_ref()?;
+        let referenced: ColumnId = key.referenced_columns[self.place];
+        let unique = view.catalog.table(key.references)?.index_for(key)?;
         unique.columns.iter().position(|column| column.column == referenced)
     }
 }

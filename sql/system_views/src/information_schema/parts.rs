@@ -98,8 +98,7 @@ pub(super) fn tables(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<A
 pub(super) struct Key {
     pub(super) name: String,
     pub(super) columns: Vec<ColumnId>,
-    /// For a foreign key: the columns that it refers to, and their table.
-    pub(super) refers_to: Option<(Oid, Vec<ColumnId>)>,
+    pub(super) foreign: Option<catalog::ForeignKey>,
 }
 
 /// The keys of a table.
@@ -107,13 +106,13 @@ pub(super) fn keys(table: &Table) -> Vec<Key> {
     let unique = key_indexes(table).map(|index| Key {
         name: index.name.clone(),
         columns: index.columns.iter().map(|column| column.column).collect(),
-        refers_to: None,
+        foreign: None,
     });
 
     let foreign = table.foreign_keys.iter().map(|key| Key {
         name: key.name.clone(),
         columns: key.columns.clone(),
-        refers_to: Some((key.references, key.referenced_columns.clone())),
+        foreign: Some(key.clone()),
     });
     unique.chain(foreign).collect()
 }
@@ -122,14 +121,4 @@ pub(super) fn keys(table: &Table) -> Vec<Key> {
 pub(super) fn key_indexes(table: &Table) -> impl Iterator<Item = &Index> {
     // The standard has no EXCLUDE.
     table.indexes.iter().filter(|index| index.is_constraint && index.is_key())
-}
-
-/// The unique index of a parent that a foreign key with these columns rests on.
-pub(super) fn unique_index<'t>(parent: &'t Table, columns: &[ColumnId]) -> Option<&'t Index> {
-    let covers = |index: &&Index| {
-        (index.is_unique || index.has_period)
-            && index.columns.len() == columns.len()
-            && columns.iter().all(|column| index.has_column(*column))
-    };
-    parent.indexes.iter().find(covers)
 }

@@ -1,6 +1,6 @@
 //! `information_schema.referential_constraints`: foreign keys.
 
-use super::parts::{is_shown, unique_index, with_wanted_constraints};
+use super::parts::{is_shown, with_wanted_constraints};
 use crate::cell::text;
 use crate::constraint_text::action_words;
 use crate::own;
@@ -25,7 +25,7 @@ source! {
         unique_constraint_catalog => text(&view.shared.database_name),
         unique_constraint_schema => text(schema_name(view, found.parent.schema)),
         unique_constraint_name => {
-            let unique = unique_index(&found.parent, &found.key.referenced_columns);
+            let unique = found.parent.index_for(&found.key);
             text(unique.map_or("", |index| &index.name))
         },
         match_option => text(if found.key.match_full { "FULL" } else { "NONE" }),

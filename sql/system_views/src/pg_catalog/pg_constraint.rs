@@ -257,7 +257,7 @@ fn of_table(view: &StatementContext, table: &Arc<Table>) -> Vec<Constraint> {
 /// The unique index of the parent that a foreign key rests on.
 fn referenced_index(view: &StatementContext, key: &ForeignKey) -> Option<Oid> {
     let parent = view.catalog.table(key.references)?;
-    parent.indexes.iter().find(|index| index.serves(key)).map(|index| index.oid)
+    parent.index_for(key).map(|index| index.oid)
 }
 
 fn numbers(table: &Table, columns: &[ColumnId]) -> Datum {
