@@ -86,7 +86,10 @@ impl Ddl<'_> {
                 _ if ty.oid == column.ty.oid => index.class(place),
                 named => self.class_of(index.method, ty, named.map(|(name, _)| name))?,
             };
-            if let Some(operator) = index.exclusion.get(place).filter(|_| ty.oid != column.ty.oid) {
+
+            // A domain has the operators of its base type.
+            let is_other = types::plain_type(ty).oid != types::plain_type(column.ty).oid;
+            if let Some(operator) = index.exclusion.get(place).filter(|_| is_other) {
                 let schema = index.has_period.then_some("pg_catalog");
                 let own = exclusion::resolve(&self.view(), new, schema, operator, ty.oid);
                 if !index.has_period {

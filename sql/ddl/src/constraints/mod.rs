@@ -12,7 +12,6 @@
 //! * `catalog_update`: UPDATE of `pg_constraint`.
 //! * `deferrable`: what the rows that are there have to satisfy.
 
-mod action_order;
 mod add;
 mod catalog_update;
 mod change;
@@ -23,6 +22,7 @@ mod index_plan;
 mod key;
 pub(crate) mod not_null;
 mod redundant;
+mod renewal;
 mod revalidate;
 mod temporal;
 

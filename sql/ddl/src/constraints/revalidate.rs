@@ -56,17 +56,6 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// PostgreSQL makes the foreign keys of a column anew with its type, so they act last.
-    pub(crate) async fn renew_keys_on(
-        &mut self,
-        tables: &[Oid],
-        changed: &[String],
-    ) -> SqlResult<()> {
-        let mut keys = foreign_keys_on(&self.view().catalog, tables, changed, Table::acts_by);
-        keys.sort_by_key(|(_, key)| key.turn());
-        self.renew_keys(keys).await
-    }
-
     async fn revalidate_indexes(&mut self, table: &Table, changed: &[String]) -> SqlResult<()> {
         let changed = ids_of(table, changed);
         for index in &table.indexes {
@@ -84,12 +73,12 @@ impl Ddl<'_> {
     }
 }
 
-fn ids_of(table: &Table, names: &[String]) -> Vec<ColumnId> {
+pub(super) fn ids_of(table: &Table, names: &[String]) -> Vec<ColumnId> {
     names.iter().filter_map(|name| Some(table.column_named(name)?.id)).collect()
 }
 
 /// The wanted foreign keys that have one of these columns at either end, each behind its table.
-fn foreign_keys_on(
+pub(super) fn foreign_keys_on(
     catalog: &CatalogSnapshot,
     tables: &[Oid],
     columns: &[String],

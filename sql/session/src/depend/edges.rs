@@ -500,6 +500,12 @@ impl Edges<'_> {
             self.own_columns(if is_computed { own } else { dependent }, table, &[*id]);
         }
         index.columns.iter().for_each(|key| self.uses(own, super::COLLATION, key.collation));
+        for operator in index.exclusion_operators.iter().filter_map(|oid| self.catalog.object(*oid))
+        {
+            if operator.header().extension().is_none() {
+                self.uses(own, OPERATOR, operator.oid());
+            }
+        }
 
         // The operator classes of an extension are no objects of the catalog, so the extension stands for them.
         // Those of btree and hash come with a type, which the column needs already.
