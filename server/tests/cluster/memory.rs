@@ -73,7 +73,7 @@ async fn statements_beyond_the_budget_fail_and_their_session_goes_on() {
             "{NO_SPILLS}; INSERT INTO big SELECT g, repeat('x', 10000) FROM generate_series(1, 80000) g"
         ),
         format!("SELECT 1 WHERE 5 IN ({}0)", "1,".repeat(3_000_000)),
-        format!("SELECT 1 WHERE 5 IN ({}0)", "1,".repeat(700_000)),
+        format!("SELECT 1 WHERE 5 IN ({}0)", "1,".repeat(900_000)),
         "SELECT 1;".repeat(400_000),
     ];
     for (sql, count) in statements.iter().zip(1..) {
