@@ -100,8 +100,8 @@ impl Limits {
         RaftStoreConfig {
             log_entries_max: self.log_entries_max,
             log_entries_kept: self.log_entries_max / 4,
-            // Several parts, and yet an end before the checks do.
-            snapshot_chunk_bytes: 8 << 10,
+            // Several parts, and yet an end before the checks do. A patch, which has four, has to fit into a frame.
+            snapshot_chunk_bytes: (self.frame_bytes_max() / 8).min(8 << 10),
             snapshot_segment_bytes: 32 << 10,
             install_batch_bytes: (usual.install_batch_bytes / self.shrink as u64).min(16 << 10),
             install_pace: usual.install_pace / self.shrink.max(8) as u32,
