@@ -12,7 +12,7 @@
 # make console   bundles server/console; needs Node, as the tests do
 # make check     the quick loop: format, and the unit tests
 # make dev       starts one node from the binary of the tests, which is rebuilt quickly
-# make release-check  a sample of each long run, as far as this commit has not passed it; 20 to 35 minutes on two cores, plus the builds.
+# make release-check  a sample of each long run, as far as this commit has not passed it; up to an hour on two cores, plus the builds.
 #                It and the long runs resume, and take MINUTES, SCALE and more (docs/reliability.md#long-runs)
 # make simulate  the simulator's long run (docs/reliability.md)
 # make crossed   all SQL scripts with splits, pages of one row and spills, then dumped, restored and copied
