@@ -19,7 +19,7 @@ pub(crate) async fn wait_for_version(cluster: &Cluster, version: u8) {
     }
 }
 
-async fn old_cluster(count: usize, version: u8) -> Cluster {
+pub(crate) async fn old_cluster(count: usize, version: u8) -> Cluster {
     let mut cluster = Cluster::plan(&vec![None; count]);
     (0..count)
         .for_each(|i| cluster.restart_with(i, &[("SHARDDB_VERSION_MAX", &version.to_string())]));

@@ -44,6 +44,19 @@ impl Ddl<'_> {
             false => self.new_oid().await,
         }
     }
+
+    /// The same above another OID, for objects whose order counts.
+    pub(crate) async fn new_oid_in_after(
+        &mut self,
+        schema: Oid,
+        newest: Option<Oid>,
+    ) -> SqlResult<Oid> {
+        let oid = self.new_oid_in(schema).await?;
+        match newest {
+            Some(newest) if newest > oid => self.new_oid_after(newest).await,
+            _ => Ok(oid),
+        }
+    }
 }
 
 fn no_temporary_tables(database: &str) -> SqlError {

@@ -60,8 +60,8 @@ pub struct ForeignKey {
     pub parent: Oid,
     /// The index that it was made for; 0 if that was not noted. See [`super::Table::index_for`].
     pub index: Oid,
-    /// An OID drawn when PostgreSQL would have made its triggers anew; 0 if never. See [`ForeignKey::turn`].
-    pub renewal: Oid,
+    /// An OID drawn when PostgreSQL would have made its triggers anew; 0 if never. See [`ForeignKey::firing_order`].
+    pub trigger_oid: Oid,
     pub unknown: UnknownFields,
 }
 record!(ForeignKey {
@@ -81,7 +81,7 @@ record!(ForeignKey {
     40: parent,
     41: on_delete_columns,
     42: index,
-    43: renewal,
+    43: trigger_oid,
 });
 
 /// When a constraint is checked.
@@ -97,8 +97,8 @@ pub struct Timing {
 
 impl ForeignKey {
     /// The keys that refer to a table act in this order, which is that of the age of PostgreSQL's triggers.
-    pub fn turn(&self) -> Oid {
-        if self.renewal == 0 { self.oid } else { self.renewal }
+    pub fn firing_order(&self) -> Oid {
+        if self.trigger_oid == 0 { self.oid } else { self.trigger_oid }
     }
 
     /// When it is checked.

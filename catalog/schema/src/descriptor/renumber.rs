@@ -177,7 +177,13 @@ impl Places<'_> {
             self.texts([&mut check.expr]);
         }
         self.all(table.foreign_keys.iter_mut().flat_map(|key| {
-            [&mut key.oid, &mut key.references, &mut key.parent, &mut key.index, &mut key.renewal]
+            [
+                &mut key.oid,
+                &mut key.references,
+                &mut key.parent,
+                &mut key.index,
+                &mut key.trigger_oid,
+            ]
         }));
 
         for part in table.partition_key.iter_mut().flat_map(|key| &mut key.parts) {

@@ -43,7 +43,7 @@ impl Binder<'_> {
         }
 
         // They act in the order in which they were made, as PostgreSQL's triggers do.
-        out.sort_by_key(|child| child.key.turn());
+        out.sort_by_key(|child| child.key.firing_order());
         Ok(out)
     }
 }

@@ -77,7 +77,9 @@ impl Ddl<'_> {
             ..ForeignKey::default()
         };
         if self.binds_constraints() {
-            let index = chosen_index(&parent, &new, key.referred_columns.is_empty());
+            // Without a list of columns it is the primary key's.
+            let is_named = !key.referred_columns.is_empty();
+            let index = oldest_index(&parent, &new, |index| is_named || index.is_primary);
             new.index = index.map_or(0, |index| index.oid);
         }
 
@@ -249,14 +251,14 @@ fn referenced_columns(
     Ok(ids)
 }
 
-/// The primary key if the statement names no columns, or else the oldest index that fits.
-fn chosen_index<'t>(parent: &'t Table, key: &ForeignKey, is_implicit: bool) -> Option<&'t Index> {
-    // The others are listed by age, whichever nodes have given them their OIDs.
-    let find = |is_primary| {
-        parent.indexes.iter().find(|index| index.is_primary == is_primary && index.serves(key))
-    };
-    let other = find(false).filter(|_| !is_implicit);
-    find(true).into_iter().chain(other).min_by_key(|index| index.oid)
+/// The oldest of the wanted indexes that a key can refer to.
+pub(super) fn oldest_index<'t>(
+    parent: &'t Table,
+    key: &ForeignKey,
+    is_wanted: impl Fn(&Index) -> bool,
+) -> Option<&'t Index> {
+    let serving = parent.indexes.iter().filter(|index| index.serves(key) && is_wanted(index));
+    serving.min_by_key(|index| index.oid)
 }
 
 /// A foreign key needs a key that keeps the referenced columns unique.

@@ -71,7 +71,7 @@ impl Ddl<'_> {
         self.require_values(table, &columns)?;
 
         // PostgreSQL lists a constraint and its index as two objects.
-        let oid = self.new_oid_in(table.schema).await?;
+        let oid = self.new_unique_index_oid(table).await?;
         let constraint_oid = self.new_oid_in(table.schema).await?;
 
         // A table without a primary key is stored by a hidden row number, which the key replaces.
@@ -108,7 +108,10 @@ impl Ddl<'_> {
         if let Some(predicate) = &plan.predicate {
             Box::pin(self.lock_predicate(predicate)).await?;
         }
-        let oid = self.new_oid_in(table.schema).await?;
+        let oid = match plan.is_unique || plan.has_period {
+            true => self.new_unique_index_oid(table).await?,
+            false => self.new_oid_in(table.schema).await?,
+        };
 
         // PostgreSQL lists a constraint and its index as two objects.
         let constraint_oid =
@@ -154,6 +157,13 @@ impl Ddl<'_> {
         let quantizer = Box::pin(self.train(table, &index)).await?;
         table.indexes.push(Index { columns, quantizer, ..index });
         Ok(id)
+    }
+
+    /// A foreign key takes the oldest index that fits, which it knows by the OID.
+    async fn new_unique_index_oid(&mut self, table: &Table) -> SqlResult<catalog::Oid> {
+        let unique = table.indexes.iter().filter(|index| index.is_unique || index.has_period);
+        let newest = unique.map(|index| index.oid).max();
+        self.new_oid_in_after(table.schema, newest).await
     }
 
     /// The hash buckets of a new index. A node of an earlier release would write its keys without them.

@@ -5,6 +5,7 @@
 //! * `redundant`: constraints that repeat the index of another one.
 //! * `check`: CHECK.
 //! * `foreign_key`: FOREIGN KEY.
+//! * `renewal`: the firing order of foreign keys, and DDL that makes them anew.
 //! * `not_null`: NOT NULL.
 //! * `temporal`: WITHOUT OVERLAPS and PERIOD.
 //! * `revalidate`: after DDL has changed the values of columns.
@@ -35,6 +36,7 @@ pub(super) use key::{
     KEY_COLUMNS_MAX, include_columns, missing_key_column, named_in_key, too_many_columns,
 };
 pub(super) use redundant::remove_redundant;
+pub(super) use renewal::keys_to;
 pub(super) use temporal::check_periods;
 
 use super::Ddl;

@@ -1,9 +1,11 @@
-//! The age of foreign keys, which says when they act ([`ForeignKey::turn`]). Some DDL makes them anew in PostgreSQL.
+//! The age of foreign keys, which says when they act ([`ForeignKey::firing_order`]). Some DDL makes them anew in PostgreSQL.
 
+use super::foreign_key::oldest_index;
 use super::revalidate::{foreign_keys_on, ids_of};
 use crate::Ddl;
-use catalog::{CatalogSnapshot, ForeignKey, Oid, Table};
+use catalog::{CatalogSnapshot, ForeignKey, Index, Oid, Table};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use types::SqlResult;
 
 impl Ddl<'_> {
@@ -11,13 +13,9 @@ impl Ddl<'_> {
     pub(crate) async fn new_key_oid(&mut self, table: &Table, parent: Oid) -> SqlResult<Oid> {
         let view = self.view();
         let own = table.foreign_keys.iter().filter(|key| key.references == parent);
-        let last = keys_to(&view.catalog, parent).chain(own).map(ForeignKey::turn).max();
-
-        let oid = self.new_oid_in(table.schema).await?;
-        match last {
-            Some(last) if last > oid => self.new_oid_after(last).await,
-            _ => Ok(oid),
-        }
+        let others = keys_to(&view.catalog, parent).map(|(_, key)| key);
+        let last = others.chain(own).map(ForeignKey::firing_order).max();
+        self.new_oid_in_after(table.schema, last).await
     }
 
     /// Makes these keys, each behind its table, act after all others and in this order.
@@ -27,21 +25,21 @@ impl Ddl<'_> {
         }
         let view = self.view();
         let renewed: BTreeSet<Oid> = keys.iter().map(|(_, key)| key.oid).collect();
-        let mut last_turns = BTreeMap::new();
+        let mut last_keys = BTreeMap::new();
         for (table, key) in keys {
-            let last = last_turns.entry(key.references).or_insert_with(|| {
-                let all = keys_to(&view.catalog, key.references);
+            let last = last_keys.entry(key.references).or_insert_with(|| {
+                let all = keys_to(&view.catalog, key.references).map(|(_, other)| other);
                 let others = all.filter(|other| !renewed.contains(&other.oid));
-                others.map(ForeignKey::turn).max().unwrap_or(0)
+                others.map(ForeignKey::firing_order).max().unwrap_or(0)
             });
 
             // Mostly all keys to a table are renewed together, which changes no descriptor.
-            if key.turn() > *last {
-                *last = key.turn();
+            if key.firing_order() > *last {
+                *last = key.firing_order();
                 continue;
             }
             *last = self.new_oid_after(*last).await?;
-            self.edit_key(table, key.oid, |own| own.renewal = *last).await?;
+            self.edit_key(table, key.oid, |own| own.trigger_oid = *last).await?;
         }
         Ok(())
     }
@@ -56,21 +54,19 @@ impl Ddl<'_> {
         let (mut keys, mut seen) = (Vec::new(), BTreeSet::new());
         for column in changed.chunks(1) {
             let mut found = foreign_keys_on(&view.catalog, tables, column, |_, _| true);
-            found.sort_by_key(|(_, key)| key.turn());
+            found.sort_by_key(|(_, key)| key.firing_order());
             keys.extend(found.into_iter().filter(|(_, key)| seen.insert(key.oid)));
         }
 
         let family: BTreeSet<Oid> = tables.iter().copied().collect();
+        let is_rebuilt = |parent: &Table, key: &ForeignKey| {
+            family.contains(&parent.oid)
+                && ids_of(parent, changed).iter().any(|id| key.referenced_columns.contains(id))
+        };
         for (table, key) in keys.iter().filter(|(_, key)| key.index != 0) {
-            let Some(parent) = view.catalog.table(key.references) else { continue };
-            let is_rebuilt = family.contains(&parent.oid)
-                && ids_of(parent, changed).iter().any(|id| key.referenced_columns.contains(id));
-
-            // It takes the oldest. Those of constraints are rebuilt first.
-            let serving = parent.indexes.iter().filter(|index| index.serves(key));
-            let oldest =
-                serving.min_by_key(|index| (is_rebuilt && !index.is_constraint, index.oid));
-            if let Some(index) = oldest.filter(|index| index.oid != key.index) {
+            let Some(own) = view.catalog.table(*table) else { continue };
+            let index = renewed_index(&view.catalog, own, key, &is_rebuilt);
+            if let Some(index) = index.filter(|index| index.oid != key.index) {
                 self.edit_key(*table, key.oid, |own| own.index = index.oid).await?;
             }
         }
@@ -101,10 +97,34 @@ impl Ddl<'_> {
     }
 }
 
-/// The keys that act when rows of a table change.
-fn keys_to(catalog: &CatalogSnapshot, parent: Oid) -> impl Iterator<Item = &ForeignKey> {
-    let tables = catalog.referencing(parent).filter_map(|own| catalog.table(own.oid()));
-    tables.flat_map(move |table| {
-        table.foreign_keys.iter().filter(move |key| key.references == parent && table.acts_by(key))
+/// The index that a key of `table` takes when it is made anew.
+fn renewed_index<'c>(
+    catalog: &'c CatalogSnapshot,
+    table: &Table,
+    key: &ForeignKey,
+    is_rebuilt: &impl Fn(&Table, &ForeignKey) -> bool,
+) -> Option<&'c Index> {
+    let parent = catalog.table(key.references)?;
+
+    // A copy for a partition takes that partition's part of the index.
+    if let Some(whole) = table.foreign_keys.iter().find(|own| own.oid == key.parent) {
+        let whole = renewed_index(catalog, table, whole, is_rebuilt)?;
+        return parent.indexes.iter().find(|index| index.parent == whole.oid);
+    }
+
+    // Those of constraints are rebuilt first.
+    let is_rebuilt = is_rebuilt(parent, key);
+    oldest_index(parent, key, |index| !is_rebuilt || index.is_constraint)
+        .or_else(|| oldest_index(parent, key, |_| true))
+}
+
+/// The keys that act when rows of a table change, each behind its table.
+pub(crate) fn keys_to(
+    catalog: &CatalogSnapshot,
+    parent: Oid,
+) -> impl Iterator<Item = (&Arc<Table>, &ForeignKey)> {
+    catalog.referencing_tables(parent).flat_map(move |table| {
+        let keys = table.foreign_keys.iter().filter(move |key| key.references == parent);
+        keys.filter(|key| table.acts_by(key)).map(move |key| (table, key))
     })
 }

@@ -50,8 +50,15 @@ impl Ddl<'_> {
             false => key.name.clone(),
         };
         let (oid, parent) = (self.new_oid().await?, key.oid);
-        let own =
-            ForeignKey { oid, name, columns, on_delete_columns, parent, renewal: 0, ..key.clone() };
+        let own = ForeignKey {
+            oid,
+            name,
+            columns,
+            on_delete_columns,
+            parent,
+            trigger_oid: 0,
+            ..key.clone()
+        };
         table.foreign_keys.push(own.clone());
 
         // The referenced rows must not go while the references to them are looked at.

@@ -7,6 +7,7 @@
 //! ```
 
 use crate::Ddl;
+use crate::constraints::keys_to;
 use crate::related::children_of;
 use base::BoxFuture;
 use catalog::{CatalogSnapshot, ForeignKey, Oid, Table, TableLock};
@@ -151,7 +152,7 @@ impl Ddl<'_> {
             referenced_columns,
             parent,
             index,
-            renewal: 0,
+            trigger_oid: 0,
             ..key.clone()
         };
         table.foreign_keys.push(copy.clone());
@@ -244,13 +245,9 @@ pub(super) fn drop_copies(table: &mut Table, key: Oid) {
 
 /// The foreign keys by which other tables follow a table, with these tables. They are in the order in which they act.
 pub(super) fn referring(catalog: &CatalogSnapshot, table: Oid) -> Vec<(Arc<Table>, ForeignKey)> {
-    let mut out = Vec::new();
-    for other in catalog.referencing(table) {
-        let catalog::Descriptor::Table(other) = other else { continue };
-        let keys = other.foreign_keys.iter().filter(|key| key.references == table);
-        out.extend(keys.filter(|key| other.acts_by(key)).map(|key| (other.clone(), key.clone())));
-    }
-    out.sort_by_key(|(_, key)| key.turn());
+    let mut out: Vec<_> =
+        keys_to(catalog, table).map(|(other, key)| (other.clone(), key.clone())).collect();
+    out.sort_by_key(|(_, key)| key.firing_order());
     out
 }
 
