@@ -58,7 +58,7 @@ class Network:
     def relay(self, inbound: socket.socket, node: Node) -> None:
         with suppress(OSError), inbound, socket.create_connection(("127.0.0.1", node.rpc_port)) as outbound:
             greeting, ends = inbound.recv(256, socket.MSG_PEEK), (inbound.getpeername(), inbound.getsockname())
-            search = self.searches.submit(self.caller_of, greeting, ends)
+            search = self.searches.submit(self.caller_of, greeting, ends, inbound)
 
             def caller() -> Node:
                 # The command line is no node, and is never cut off.
@@ -69,9 +69,11 @@ class Network:
             self.pump(inbound, outbound, lambda: (caller(), node), True)
             answers.join()
 
-    def caller_of(self, greeting: bytes, ends: object) -> Node | None:
+    def caller_of(self, greeting: bytes, ends: object, inbound: socket.socket) -> Node | None:
         """A search takes so long that handshakes would time out. But a node names itself alike in each greeting."""
-        if greeting not in self.callers and (owner := self.owner_of(ends)):
+        # A closed connection has no owner, and searches for such would pile up ahead of the next fault.
+        is_open = inbound.fileno() >= 0
+        if is_open and greeting not in self.callers and (owner := self.owner_of(ends)):
             self.callers[greeting] = owner
         return self.callers.get(greeting)
 
