@@ -143,7 +143,7 @@ impl Version {
     pub const ORACLE_SKIPS: Version = Version(9);
     /// The worker of a subscription waits for its descriptor's lock.
     pub const SUBSCRIPTION_LOCKS: Version = Version(9);
-    /// A foreign key notes its index and its firing order, and an exclusion constraint its operators.
+    /// A foreign key notes its index and its firing order, an index its age, and an exclusion constraint its operators.
     pub const BOUND_CONSTRAINTS: Version = Version(9);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.

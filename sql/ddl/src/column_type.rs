@@ -107,7 +107,7 @@ impl Ddl<'_> {
         }
         self.complete_partitions(oid).await?;
         let names: Vec<String> = types.iter().map(|new| new.name.clone()).collect();
-        Box::pin(self.renew_keys_on(&tables, &names)).await?;
+        Box::pin(self.renew_constraints(&tables, &names)).await?;
         Box::pin(self.revalidate_foreign_keys(&tables, &converted)).await
     }
 

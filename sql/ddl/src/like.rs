@@ -290,7 +290,7 @@ impl Ddl<'_> {
         has_comments: bool,
         taken: &mut BTreeSet<String>,
     ) -> SqlResult<()> {
-        for index in source.all_indexes() {
+        for index in source.indexes_by_age() {
             let comment = index.comment.clone().filter(|_| has_comments);
             let name = self.copy_index(table, source, index, taken).await?;
             set_comment(table, &name, comment);

@@ -121,6 +121,7 @@ impl Ddl<'_> {
         // It is still the same index, with its OID and marks.
         if let Some(key) = table.indexes.first_mut() {
             (key.oid, key.comment, key.parent) = (index.oid, index.comment, index.parent);
+            key.renewed_oid = index.renewed_oid;
             (key.is_replica_identity, key.is_clustered) =
                 (index.is_replica_identity, index.is_clustered);
         }

@@ -60,8 +60,10 @@ pub struct ForeignKey {
     pub parent: Oid,
     /// The index that it was made for; 0 if that was not noted. See [`super::Table::index_for`].
     pub index: Oid,
-    /// An OID drawn when PostgreSQL would have made its triggers anew; 0 if never. See [`ForeignKey::firing_order`].
+    /// An OID drawn when PostgreSQL would have made its triggers alone anew; 0 if not since the key was made.
     pub trigger_oid: Oid,
+    /// An OID drawn when PostgreSQL would have made the key anew; 0 if never.
+    pub renewed_oid: Oid,
     pub unknown: UnknownFields,
 }
 record!(ForeignKey {
@@ -82,6 +84,7 @@ record!(ForeignKey {
     41: on_delete_columns,
     42: index,
     43: trigger_oid,
+    44: renewed_oid,
 });
 
 /// When a constraint is checked.
@@ -98,7 +101,12 @@ pub struct Timing {
 impl ForeignKey {
     /// The keys that refer to a table act in this order, which is that of the age of PostgreSQL's triggers.
     pub fn firing_order(&self) -> Oid {
-        if self.trigger_oid == 0 { self.oid } else { self.trigger_oid }
+        self.creation_order().max(self.trigger_oid)
+    }
+
+    /// Lower for the older of two keys that refer to one table.
+    pub fn creation_order(&self) -> Oid {
+        self.oid.max(self.renewed_oid)
     }
 
     /// When it is checked.

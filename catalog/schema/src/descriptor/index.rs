@@ -53,6 +53,8 @@ pub struct Index {
     pub exclusion: Vec<String>,
     /// What each of those symbols means: an operator of users, or 0 for a built-in one. Empty if that was not noted.
     pub exclusion_operators: Vec<Oid>,
+    /// An OID drawn when PostgreSQL would have made a unique index anew; 0 if never.
+    pub renewed_oid: Oid,
     /// WITHOUT OVERLAPS: a primary or unique key that works as an exclusion constraint. Its last column is never empty.
     pub has_period: bool,
     /// An index of a partitioned table that was made for it alone: not all partitions have one that
@@ -113,6 +115,7 @@ record!(Index {
     100: membership,
     101: class_options,
     102: exclusion_operators,
+    103: renewed_oid,
 });
 
 /// The options of a key column's operator class: `siglen=32`.
@@ -343,11 +346,22 @@ impl Index {
             false => self.is_unique,
         };
 
-        is_of_kind
+        is_of_kind && self.keeps_unique(&key.referenced_columns)
+    }
+
+    /// True if it keeps exactly these columns, in any order, unique in all rows.
+    pub fn keeps_unique(&self, columns: &[ColumnId]) -> bool {
+        self.is_key()
             && self.is_valid()
+            && !self.lacks_partitions
             && self.predicate.is_none()
-            && self.columns.len() == key.referenced_columns.len()
-            && key.referenced_columns.iter().all(|column| self.has_column(*column))
+            && self.columns.len() == columns.len()
+            && columns.iter().all(|column| self.has_column(*column))
+    }
+
+    /// Lower for the older of two keys of a table ([`Index::is_key`]).
+    pub fn creation_order(&self) -> Oid {
+        self.oid.max(self.renewed_oid)
     }
 
     /// True when ON CONFLICT DO NOTHING looks here for rows in the way.

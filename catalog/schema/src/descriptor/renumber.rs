@@ -163,10 +163,15 @@ impl Places<'_> {
         }
         for index in &mut table.indexes {
             self.all(
-                [&mut index.oid, &mut index.constraint_oid, &mut index.parent]
-                    .into_iter()
-                    .chain(&mut index.classes)
-                    .chain(&mut index.exclusion_operators),
+                [
+                    &mut index.oid,
+                    &mut index.constraint_oid,
+                    &mut index.parent,
+                    &mut index.renewed_oid,
+                ]
+                .into_iter()
+                .chain(&mut index.classes)
+                .chain(&mut index.exclusion_operators),
             );
             self.texts(&mut index.predicate);
             self.all(index.columns.iter_mut().map(|key| &mut key.collation));
@@ -183,6 +188,7 @@ impl Places<'_> {
                 &mut key.parent,
                 &mut key.index,
                 &mut key.trigger_oid,
+                &mut key.renewed_oid,
             ]
         }));
 

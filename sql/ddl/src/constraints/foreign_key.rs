@@ -258,16 +258,14 @@ pub(super) fn oldest_index<'t>(
     is_wanted: impl Fn(&Index) -> bool,
 ) -> Option<&'t Index> {
     let serving = parent.indexes.iter().filter(|index| index.serves(key) && is_wanted(index));
-    serving.min_by_key(|index| index.oid)
+    serving.min_by_key(|index| index.creation_order())
 }
 
 /// A foreign key needs a key that keeps the referenced columns unique.
 fn check_has_key(parent: &Table, ids: &[catalog::ColumnId], has_period: bool) -> SqlResult<()> {
     let covers = |index: &&Index| {
         let is_period_last = index.columns.last().map(|last| &last.column) == ids.last();
-        keeps_unique(index, ids)
-            && index.has_period == has_period
-            && (!has_period || is_period_last)
+        index.keeps_unique(ids) && index.has_period == has_period && (!has_period || is_period_last)
     };
 
     // One key that is not deferrable is enough: the foreign key refers to that one.
@@ -277,7 +275,7 @@ fn check_has_key(parent: &Table, ids: &[catalog::ColumnId], has_period: bool) ->
     }
 
     if parent.indexes.iter().find(covers).is_none() {
-        if !has_period && parent.indexes.iter().any(|index| keeps_unique(index, ids)) {
+        if !has_period && parent.indexes.iter().any(|index| index.keeps_unique(ids)) {
             let message =
                 "foreign key must use PERIOD when referencing a primary key using WITHOUT OVERLAPS";
             return Err(SqlError::new(sqlstate::INVALID_FOREIGN_KEY, message));
@@ -346,17 +344,6 @@ fn incompatible(name: &str, column: &Column, other: &Column) -> SqlError {
         types::format_type(column.ty.oid, -1),
         types::format_type(other.ty.oid, -1)
     ))
-}
-
-/// True for an index that keeps exactly these columns unique in all rows.
-fn keeps_unique(index: &Index, ids: &[catalog::ColumnId]) -> bool {
-    // The order of the columns does not matter.
-    index.is_key()
-        && index.is_valid()
-        && !index.lacks_partitions
-        && index.predicate.is_none()
-        && index.columns.len() == ids.len()
-        && ids.iter().all(|id| index.has_column(*id))
 }
 
 // Foreign keys of a table with rows: each row needs its parent row.

@@ -108,7 +108,7 @@ impl Ddl<'_> {
         if let Some(predicate) = &plan.predicate {
             Box::pin(self.lock_predicate(predicate)).await?;
         }
-        let oid = match plan.is_unique || plan.has_period {
+        let oid = match plan.is_unique || plan.is_constraint {
             true => self.new_unique_index_oid(table).await?,
             false => self.new_oid_in(table.schema).await?,
         };
@@ -157,13 +157,6 @@ impl Ddl<'_> {
         let quantizer = Box::pin(self.train(table, &index)).await?;
         table.indexes.push(Index { columns, quantizer, ..index });
         Ok(id)
-    }
-
-    /// A foreign key takes the oldest index that fits, which it knows by the OID.
-    async fn new_unique_index_oid(&mut self, table: &Table) -> SqlResult<catalog::Oid> {
-        let unique = table.indexes.iter().filter(|index| index.is_unique || index.has_period);
-        let newest = unique.map(|index| index.oid).max();
-        self.new_oid_in_after(table.schema, newest).await
     }
 
     /// The hash buckets of a new index. A node of an earlier release would write its keys without them.

@@ -5,7 +5,7 @@
 //! * `redundant`: constraints that repeat the index of another one.
 //! * `check`: CHECK.
 //! * `foreign_key`: FOREIGN KEY.
-//! * `renewal`: the firing order of foreign keys, and DDL that makes them anew.
+//! * `renewal`: the age of unique indexes and foreign keys.
 //! * `not_null`: NOT NULL.
 //! * `temporal`: WITHOUT OVERLAPS and PERIOD.
 //! * `revalidate`: after DDL has changed the values of columns.

@@ -326,6 +326,7 @@ impl Ddl<'_> {
             }
             Step::Swap(index, twin) => {
                 swap_entries(&mut new, index, twin)?;
+                self.renew_unique_indexes(&mut new, &[index]).await?;
                 (twin, Some(IndexState::Incomplete))
             }
             Step::Enter(index, state) => (index, Some(state)),
@@ -355,13 +356,14 @@ impl Ddl<'_> {
         let own = table.index_by_oid(index).cloned().ok_or_else(catalog_changed)?;
         let parts = (own.name.as_str(), "", TWIN);
         let name = free_relation_name(&self.view().catalog, table.schema, &BTreeSet::new(), parts);
-        let oid = self.new_oid().await?;
+        let oid = self.new_unique_index_oid(table).await?;
 
         // It is no constraint, but writers check it at the same time as the index.
         let twin = Index {
             oid,
             name,
             parent: 0,
+            renewed_oid: 0,
             comment: None,
             is_clustered: false,
             is_primary: false,

@@ -335,7 +335,7 @@ impl Ddl<'_> {
         new.indexes.iter_mut().for_each(|index| index.parent = 0);
         let freed = self.free_foreign_keys(&mut new).await?;
         self.replace_table(&old, new).await?;
-        self.renew_keys(freed).await?;
+        self.renew_triggers(freed).await?;
 
         let old = self.lock_table(parent.oid).await?;
         let mut new = (*old).clone();

@@ -21,7 +21,8 @@ impl Ddl<'_> {
         is_new: bool,
     ) -> BoxFuture<'a, SqlResult<()>> {
         Box::pin(async move {
-            for index in parent.indexes.iter().filter(|index| is_new || !index.lacks_partitions) {
+            let indexes = parent.indexes_by_age();
+            for index in indexes.into_iter().filter(|index| is_new || !index.lacks_partitions) {
                 // Each step changes the descriptor, so it is read again.
                 let old = self.lock_table(child).await?;
                 if !old.indexes.iter().any(|own| own.parent == index.oid) {

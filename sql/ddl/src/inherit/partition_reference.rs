@@ -49,7 +49,7 @@ impl Ddl<'_> {
             true => self.derived_key_name(&table, key, &columns)?,
             false => key.name.clone(),
         };
-        let (oid, parent) = (self.new_oid().await?, key.oid);
+        let (oid, parent) = (self.new_key_oid(&table, key.references).await?, key.oid);
         let own = ForeignKey {
             oid,
             name,
@@ -57,6 +57,7 @@ impl Ddl<'_> {
             on_delete_columns,
             parent,
             trigger_oid: 0,
+            renewed_oid: 0,
             ..key.clone()
         };
         table.foreign_keys.push(own.clone());

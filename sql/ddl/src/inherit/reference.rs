@@ -153,6 +153,7 @@ impl Ddl<'_> {
             parent,
             index,
             trigger_oid: 0,
+            renewed_oid: 0,
             ..key.clone()
         };
         table.foreign_keys.push(copy.clone());
@@ -245,8 +246,8 @@ pub(super) fn drop_copies(table: &mut Table, key: Oid) {
 
 /// The foreign keys by which other tables follow a table, with these tables. They are in the order in which they act.
 pub(super) fn referring(catalog: &CatalogSnapshot, table: Oid) -> Vec<(Arc<Table>, ForeignKey)> {
-    let mut out: Vec<_> =
-        keys_to(catalog, table).map(|(other, key)| (other.clone(), key.clone())).collect();
+    let acting = keys_to(catalog, table).filter(|(other, key)| other.acts_by(key));
+    let mut out: Vec<_> = acting.map(|(other, key)| (other.clone(), key.clone())).collect();
     out.sort_by_key(|(_, key)| key.firing_order());
     out
 }
