@@ -185,7 +185,7 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// A table that was a partition has foreign keys of its own now: they need their copies. Answers those keys.
+    /// A table that was a partition has foreign keys of its own now: they need their copies. Answers both.
     pub(super) async fn free_foreign_keys(
         &mut self,
         table: &mut Table,
@@ -204,8 +204,10 @@ impl Ddl<'_> {
             freed.push((table.oid, table.foreign_keys[at].clone()));
             let parent = view.catalog.table(key.references).cloned();
             if let Some(parent) = parent.filter(|parent| parent.is_partitioned()) {
-                let key = table.foreign_keys[at].clone();
+                let (key, first) = (table.foreign_keys[at].clone(), table.foreign_keys.len());
                 self.add_copies(table, &key, &parent).await?;
+                freed
+                    .extend(table.foreign_keys[first..].iter().map(|own| (table.oid, own.clone())));
             }
         }
         Ok(freed)
