@@ -84,12 +84,18 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let Some(table) = self.view().catalog.table(table).cloned() else { return Ok(()) };
         let is_meant = |index: &&Index| named.is_none_or(|oid| oid == index.oid);
-        for index in table.indexes.iter().filter(is_meant) {
+        if table.indexes.iter().filter(is_meant).any(|index| index.id == PRIMARY_INDEX) {
+            let lock =
+                if is_concurrent { TableLock::ShareUpdateExclusive } else { TableLock::Share };
+            fence_wait::wait(self.shared, self.tx, table.oid, lock).await?;
+            Box::pin(self.rebuild_primary_key(&table)).await?;
+        }
+
+        for index in table.indexes_by_age().into_iter().filter(is_meant) {
             if index.id == PRIMARY_INDEX {
-                let lock =
-                    if is_concurrent { TableLock::ShareUpdateExclusive } else { TableLock::Share };
-                fence_wait::wait(self.shared, self.tx, table.oid, lock).await?;
-                Box::pin(self.rebuild_primary_key(&table)).await?;
+                if is_concurrent && table.indexes.len() > 1 && self.can_work_concurrently(&table) {
+                    Box::pin(self.renew_primary_key(table.oid, index.oid)).await?;
+                }
             } else if is_concurrent && index.is_exclusion() {
                 // The statement has told that it leaves these out.
             } else if is_concurrent && named.is_none() && !index.is_valid() {

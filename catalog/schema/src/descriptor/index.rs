@@ -53,7 +53,7 @@ pub struct Index {
     pub exclusion: Vec<String>,
     /// What each of those symbols means: an operator of users, or 0 for a built-in one. Empty if that was not noted.
     pub exclusion_operators: Vec<Oid>,
-    /// An OID drawn when PostgreSQL would have made a unique index anew; 0 if never.
+    /// An OID drawn when PostgreSQL would have made it anew; 0 if never.
     pub renewed_oid: Oid,
     /// WITHOUT OVERLAPS: a primary or unique key that works as an exclusion constraint. Its last column is never empty.
     pub has_period: bool,
@@ -359,7 +359,7 @@ impl Index {
             && columns.iter().all(|column| self.has_column(*column))
     }
 
-    /// Lower for the older of two keys of a table ([`Index::is_key`]).
+    /// Lower for the older of two indexes of a table.
     pub fn creation_order(&self) -> Oid {
         self.oid.max(self.renewed_oid)
     }

@@ -279,13 +279,11 @@ impl Table {
         self.foreign_keys.iter().filter(|key| !key.is_not_enforced)
     }
 
-    /// The indexes in the order in which they are copied, which keeps the age of the keys among them.
+    /// The oldest index first, as PostgreSQL copies and rebuilds them.
     pub fn indexes_by_age(&self) -> Vec<&Index> {
-        let mut keys: Vec<&Index> = self.indexes.iter().filter(|index| index.is_key()).collect();
-        keys.sort_by_key(|index| index.creation_order());
-        let mut keys = keys.into_iter();
-        let place = |index| if Index::is_key(index) { keys.next() } else { Some(index) };
-        self.indexes.iter().filter_map(place).collect()
+        let mut indexes: Vec<&Index> = self.indexes.iter().collect();
+        indexes.sort_by_key(|index| index.creation_order());
+        indexes
     }
 
     /// All indexes, those without entries included.

@@ -71,7 +71,7 @@ impl Ddl<'_> {
         self.require_values(table, &columns)?;
 
         // PostgreSQL lists a constraint and its index as two objects.
-        let oid = self.new_unique_index_oid(table).await?;
+        let oid = self.new_index_oid(table).await?;
         let constraint_oid = self.new_oid_in(table.schema).await?;
 
         // A table without a primary key is stored by a hidden row number, which the key replaces.
@@ -108,10 +108,7 @@ impl Ddl<'_> {
         if let Some(predicate) = &plan.predicate {
             Box::pin(self.lock_predicate(predicate)).await?;
         }
-        let oid = match plan.is_unique || plan.is_constraint {
-            true => self.new_unique_index_oid(table).await?,
-            false => self.new_oid_in(table.schema).await?,
-        };
+        let oid = self.new_index_oid(table).await?;
 
         // PostgreSQL lists a constraint and its index as two objects.
         let constraint_oid =

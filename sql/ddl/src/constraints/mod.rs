@@ -5,7 +5,7 @@
 //! * `redundant`: constraints that repeat the index of another one.
 //! * `check`: CHECK.
 //! * `foreign_key`: FOREIGN KEY.
-//! * `renewal`: the age of unique indexes and foreign keys.
+//! * `renewal`: the age of indexes and foreign keys.
 //! * `not_null`: NOT NULL.
 //! * `temporal`: WITHOUT OVERLAPS and PERIOD.
 //! * `revalidate`: after DDL has changed the values of columns.

@@ -1,4 +1,4 @@
-//! The age of unique indexes and foreign keys: a key takes the oldest index, and older keys fire first.
+//! The age of indexes and foreign keys: a key takes the oldest index, and older keys fire first.
 //!
 //! Some DDL makes them anew in PostgreSQL. Here they keep their OIDs, and note later ones.
 
@@ -15,10 +15,9 @@ use types::SqlResult;
 type TableKey = (Oid, ForeignKey);
 
 impl Ddl<'_> {
-    /// An OID that makes an index the youngest key of its table.
-    pub(crate) async fn new_unique_index_oid(&mut self, table: &Table) -> SqlResult<Oid> {
-        let keys = table.indexes.iter().filter(|index| index.is_key());
-        let last = keys.map(Index::creation_order).max();
+    /// An OID that makes an index the youngest of its table.
+    pub(crate) async fn new_index_oid(&mut self, table: &Table) -> SqlResult<Oid> {
+        let last = table.indexes.iter().map(Index::creation_order).max();
         self.new_oid_in_after(table.schema, last).await
     }
 
@@ -31,8 +30,8 @@ impl Ddl<'_> {
         self.new_oid_in_after(table.schema, last).await
     }
 
-    /// Makes these indexes the youngest keys of their table, in this order.
-    pub(crate) async fn renew_unique_indexes(
+    /// Makes these indexes the youngest of their table, in this order.
+    pub(crate) async fn make_youngest(
         &mut self,
         table: &mut Table,
         renewed: &[Oid],
@@ -40,10 +39,10 @@ impl Ddl<'_> {
         if !self.binds_constraints() {
             return Ok(());
         }
-        let others = table.indexes.iter().filter(|own| own.is_key() && !renewed.contains(&own.oid));
+        let others = table.indexes.iter().filter(|own| !renewed.contains(&own.oid));
         let mut last = others.map(Index::creation_order).max().unwrap_or(0);
         for oid in renewed {
-            let found = table.indexes.iter_mut().find(|own| own.oid == *oid && own.is_key());
+            let found = table.indexes.iter_mut().find(|own| own.oid == *oid);
             let Some(index) = found else { continue };
             if index.creation_order() <= last {
                 index.renewed_oid = self.new_oid_after(last).await?;
@@ -74,7 +73,7 @@ impl Ddl<'_> {
         for table in tables {
             let old = self.lock_table(*table).await?;
             let mut new = (*old).clone();
-            self.renew_unique_indexes(&mut new, &rebuilt_indexes(&old, changed)).await?;
+            self.make_youngest(&mut new, &rebuilt_indexes(&old, changed)).await?;
             if new.indexes != old.indexes {
                 self.replace_table(&old, new).await?;
             }

@@ -54,6 +54,8 @@ pub(super) enum Step<'a> {
     Copy(Oid),
     /// An index and its twin exchange their entries.
     Swap(Oid, Oid),
+    /// The primary key counts as built anew. Its entries are the rows, which stay.
+    Keep(Oid),
     Enter(Oid, IndexState),
     Remove(Oid),
 }
@@ -92,6 +94,15 @@ impl Ddl<'_> {
         self.begin_job(table, Some(index)).await?;
         let built = self.rebuild_beside_writers(table, index).await;
         self.end_job(built).await
+    }
+
+    /// All that REINDEX CONCURRENTLY changes in a sound primary key is its age.
+    pub(crate) async fn renew_primary_key(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
+        self.fence_as(table, TableLock::ShareUpdateExclusive).await?;
+        self.step(table, Step::Keep(index)).await?;
+
+        // With the fence held, the next index could not be rebuilt concurrently.
+        self.unfence().await
     }
 
     pub(super) async fn rebuild_beside_writers(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
@@ -319,14 +330,19 @@ impl Ddl<'_> {
             }
             Step::Renew(index) => {
                 self.renew_index(&mut new, index, IndexState::DeleteOnly).await?;
+                self.make_youngest(&mut new, &[index]).await?;
                 (index, Some(IndexState::DeleteOnly))
+            }
+            Step::Keep(index) => {
+                self.make_youngest(&mut new, &[index]).await?;
+                (index, Some(IndexState::Public))
             }
             Step::Copy(index) => {
                 (self.add_twin(&mut new, index).await?, Some(IndexState::DeleteOnly))
             }
             Step::Swap(index, twin) => {
                 swap_entries(&mut new, index, twin)?;
-                self.renew_unique_indexes(&mut new, &[index]).await?;
+                self.make_youngest(&mut new, &[index]).await?;
                 (twin, Some(IndexState::Incomplete))
             }
             Step::Enter(index, state) => (index, Some(state)),
@@ -356,7 +372,7 @@ impl Ddl<'_> {
         let own = table.index_by_oid(index).cloned().ok_or_else(catalog_changed)?;
         let parts = (own.name.as_str(), "", TWIN);
         let name = free_relation_name(&self.view().catalog, table.schema, &BTreeSet::new(), parts);
-        let oid = self.new_unique_index_oid(table).await?;
+        let oid = self.new_index_oid(table).await?;
 
         // It is no constraint, but writers check it at the same time as the index.
         let twin = Index {

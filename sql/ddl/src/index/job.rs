@@ -108,7 +108,7 @@ impl Build {
             Step::Enter(_, IndexState::Public) | Step::Remove(_) => {
                 (self.stage, JobState::Succeeded)
             }
-            Step::Enter(..) => (self.stage, JobState::Running),
+            Step::Enter(..) | Step::Keep(_) => (self.stage, JobState::Running),
         };
 
         let mut build = Build {

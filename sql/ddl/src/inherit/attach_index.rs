@@ -122,6 +122,20 @@ impl Ddl<'_> {
         Ok(())
     }
 
+    /// A part of this index lacks partitions, and so do the index and those above it.
+    pub(super) async fn mark_incomplete(&mut self, mut index: Oid) -> SqlResult<()> {
+        let view = self.view();
+        while let Some((table, found)) = view.catalog.index(index) {
+            let old = self.lock_table(table.oid).await?;
+            let mut new = (*old).clone();
+            let own = new.indexes.iter_mut().filter(|own| own.oid == index);
+            own.for_each(|own| own.lacks_partitions = true);
+            self.replace_table(&old, new).await?;
+            index = found.parent;
+        }
+        Ok(())
+    }
+
     /// An index of a partitioned table is whole once all partitions have theirs.
     fn complete_index<'a>(&'a mut self, table: Oid, index: Oid) -> BoxFuture<'a, SqlResult<()>> {
         Box::pin(async move {

@@ -105,7 +105,7 @@ impl Ddl<'_> {
             new.children.push(child);
             let parent = self.replace_table(&old, new).await?;
             if parent.is_partitioned() {
-                self.complete_partition(&parent, child, true).await?;
+                self.complete_partition(&parent, child, Some(child)).await?;
             }
         }
         Ok(())

@@ -18,15 +18,16 @@ impl Ddl<'_> {
         &'a mut self,
         parent: &'a Arc<Table>,
         child: Oid,
-        is_new: bool,
+        new_partition: Option<Oid>,
     ) -> BoxFuture<'a, SqlResult<()>> {
         Box::pin(async move {
+            let is_new = new_partition == Some(child);
             let indexes = parent.indexes_by_age();
             for index in indexes.into_iter().filter(|index| is_new || !index.lacks_partitions) {
                 // Each step changes the descriptor, so it is read again.
                 let old = self.lock_table(child).await?;
                 if !old.indexes.iter().any(|own| own.parent == index.oid) {
-                    self.add_partition_index(parent, index, child).await?;
+                    self.add_partition_index(parent, index, child, new_partition.is_some()).await?;
                 }
             }
             self.refer_to_partition(parent, child).await?;
@@ -43,7 +44,7 @@ impl Ddl<'_> {
             let child = self.lock_table(child).await?;
             for below in child.children.iter().filter(|_| child.is_partitioned()) {
                 if self.view().catalog.table(*below).is_some() {
-                    self.complete_partition(&child, *below, is_new).await?;
+                    self.complete_partition(&child, *below, new_partition).await?;
                 }
             }
             Ok(())
@@ -54,7 +55,7 @@ impl Ddl<'_> {
     pub(crate) async fn complete_partitions(&mut self, table: Oid) -> SqlResult<()> {
         let (parent, view) = (self.lock_table(table).await?, self.view());
         for child in children_of(&view.catalog, &parent).filter(|child| child.is_partition()) {
-            self.complete_partition(&parent, child.oid, false).await?;
+            self.complete_partition(&parent, child.oid, None).await?;
         }
         Ok(())
     }
@@ -68,6 +69,7 @@ impl Ddl<'_> {
         parent: &Arc<Table>,
         index: &Index,
         child: Oid,
+        is_joining: bool,
     ) -> SqlResult<()> {
         // Rows that are written during the build would be missing in the index.
         self.fence(child).await?;
@@ -76,15 +78,18 @@ impl Ddl<'_> {
         let wanted = self.counterpart(&mut table, parent, index)?;
         self.check_copy_covers_partition_key(&table, &wanted.columns, index)?;
 
-        // An index that says the same becomes the counterpart.
+        // An index that says the same becomes the counterpart. A new partition must not make the whole invalid.
         let is_same = |own: &&mut Index| {
             own.parent == 0
                 && wanted.is_like(&old, own)
                 && (own.is_constraint || !index.is_constraint)
+                && !(is_joining && own.lacks_partitions)
         };
         if let Some(own) = table.indexes.iter_mut().find(is_same) {
             own.parent = index.oid;
-            return self.replace_table(&old, table).await.map(|_| ());
+            let is_incomplete = own.lacks_partitions;
+            self.replace_table(&old, table).await?;
+            return if is_incomplete { self.mark_incomplete(index.oid).await } else { Ok(()) };
         }
 
         if index.is_primary && has_primary_key(&table) {
