@@ -81,10 +81,10 @@ def node(cluster):
     cluster.session("BEGIN; DELETE FROM numbers; INSERT INTO empty VALUES (1)")
 
 
-def refused(cluster):
+def stopped_node(cluster: Cluster, script: str) -> None:
     """The node is stopped in order."""
     cluster.start(1)
-    cluster.run((HERE / "format-1-refused.sql").read_text())
+    cluster.run((HERE / script).read_text())
     cluster.kill(1, how=signal.SIGTERM)
 
 
@@ -189,7 +189,7 @@ def killed_cluster(cluster, moves):
 # What makes each, the size of its --join list, the nodes that are kept, and its queries.
 FIXTURES = {
     "format-1-node": (node, 1, [1], "format-1-node"),
-    "format-1-refused": (refused, 1, [1], "format-1-refused"),
+    "format-1-refused": (lambda cluster: stopped_node(cluster, "format-1-refused.sql"), 1, [1], "format-1-refused"),
     "format-1-cluster": (lambda cluster: killed_cluster(cluster, True), 3, [1, 2, 3, 4], "cluster"),
     "format-2-cluster": (lambda cluster: killed_cluster(cluster, False), 3, [1, 2, 3], "cluster"),
     "format-6": (featured_node, 1, [1], "format-6"),
@@ -204,6 +204,7 @@ FIXTURES = {
         "format-6 format-7 format-8 format-9",
     ),
     "format-9-standby": (lambda cluster: standby(cluster, "format-8.sql", "format-9.sql"), 1, [1], "format-8 format-9"),
+    "format-9-constraints": (lambda cluster: stopped_node(cluster, "format-9-constraints.sql"), 1, [1], "format-9-constraints"),
     "format-9-cluster": (lambda cluster: killed_cluster(cluster, False), 3, [1, 2, 3], "cluster"),
 }
 

@@ -23,6 +23,30 @@ async fn a_directory_of_format_9_opens() {
     open_and_upgrade("format-9").await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn its_constraints_keep_their_indexes_order_and_operators() {
+    let name = "format-9-constraints";
+    let (folder, mut cluster) = (unpack(name), Cluster::plan(&[None]));
+    std::fs::rename(folder.path().join("n1"), &cluster.nodes[0].dir).expect("moves");
+    cluster.restart(0);
+    let client = cluster.client(0).await;
+    expect_answers(name, &format!("127.0.0.1:{}", cluster.nodes[0].sql)).await;
+
+    for (sql, constraint) in [
+        ("DELETE FROM parents WHERE id = 1", "retyped_b_fkey"),
+        ("DELETE FROM parents WHERE id = 2", "detached_b_fkey"),
+        ("INSERT INTO spans VALUES ('[2,4)')", "spans_r_excl"),
+    ] {
+        let error = client.batch_execute(sql).await.expect_err(sql);
+        assert_eq!(error.as_db_error().and_then(|error| error.constraint()), Some(constraint));
+    }
+
+    let key = "ALTER TABLE guests ADD CONSTRAINT late FOREIGN KEY (late) REFERENCES hosts (id)";
+    client.batch_execute(key).await.expect(key);
+    let index = "SELECT conindid::regclass FROM pg_constraint WHERE conname = 'late'";
+    assert_eq!(value(&client, index).await, "hosts_pkey");
+}
+
 async fn open_and_upgrade(name: &str) {
     let (folder, mut cluster) = (unpack(name), Cluster::plan(&[None]));
     std::fs::rename(folder.path().join("n1"), &cluster.nodes[0].dir).expect("moves");
