@@ -41,6 +41,7 @@ impl Ddl<'_> {
         }
         let others = table.indexes.iter().filter(|own| !renewed.contains(&own.oid));
         let mut last = others.map(Index::creation_order).max().unwrap_or(0);
+
         for oid in renewed {
             let found = table.indexes.iter_mut().find(|own| own.oid == *oid);
             let Some(index) = found else { continue };

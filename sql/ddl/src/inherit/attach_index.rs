@@ -56,9 +56,12 @@ impl Ddl<'_> {
         let table = self.lock_table(table).await?;
         let Some(index) = table.index_by_oid(index).cloned() else { return Ok(()) };
 
-        // PostgreSQL accepts an index that is attached already.
+        // PostgreSQL accepts an index that is attached already. The partitions without one may have left since.
         if index.parent == parent.oid {
-            return Ok(());
+            return match parent.lacks_partitions {
+                true => self.complete_index(above.oid, parent.oid).await,
+                false => Ok(()),
+            };
         }
         self.check_attachable((&above, &parent), (&table, &index))?;
 

@@ -85,7 +85,8 @@ impl Ddl<'_> {
                 && (own.is_constraint || !index.is_constraint)
                 && !(is_joining && own.lacks_partitions)
         };
-        if let Some(own) = table.indexes.iter_mut().find(is_same) {
+        let fitting = table.indexes.iter_mut().filter(is_same);
+        if let Some(own) = fitting.min_by_key(|own| own.creation_order()) {
             own.parent = index.oid;
             let is_incomplete = own.lacks_partitions;
             self.replace_table(&old, table).await?;
