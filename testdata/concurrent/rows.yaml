@@ -314,6 +314,9 @@ accepted:
     findings:
       - '\w+/\w+/(repeatable|serializable)/(.*/)?update_(code\w*|id)/.* (child_\w+|COMMIT): 40001 -> (rows|none)'
       - '\w+/deferred/(repeatable|serializable)/(.*/)?child_\w+/(.*/)?update_code.* COMMIT: 40001 -> none'
+  - manual: a deferred foreign key check above READ COMMITTED, if the transaction has itself inserted the parent's key
+    findings:
+      - 'upgrade/deferred/(repeatable|serializable)/child_(insert|move)/(delete\w*/(insert_same_id|upsert\w*) \w+ COMMIT: 40001 -> none|update_id/(insert_same_id|upsert\w*) \w+ COMMIT: 40001 -> 23505)'
   - manual: a foreign key check or FOR KEY SHARE above READ COMMITTED, if the row was updated under FOR UPDATE
     findings:
       - 'upgrade/\w+/(repeatable|serializable)/lock_update\w*/\w+/(update(_by_index|_all_columns|_all_rows|_period|_overlap|_join)?|upsert|merge) \w+ (child_\w+|lock_key_share\w*|COMMIT): 40001 -> (rows|none)'

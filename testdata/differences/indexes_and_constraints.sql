@@ -137,6 +137,14 @@ SELECT pg_relation_filenode('t_pkey') = :before;
 -- | searches for nearest vectors | may return too few rows under a filter, unless `iterative_scan` is on | always go on until LIMIT is reached, in strict order, whatever `iterative_scan`, `max_scan_tuples` and `max_probes` say. `enable_indexscan = off` makes them exact |
 -- Not shown: it needs pgvector.
 
+-- | ATTACH PARTITION of a table that has an unfinished `ON ONLY` index further below | adopts that index, so some partitions have none | builds a complete one; for a primary key it is refused (42P16) |
+CREATE TABLE t (a int PRIMARY KEY) PARTITION BY LIST (a); CREATE TABLE m (a int NOT NULL) PARTITION BY LIST (a);
+CREATE TABLE n PARTITION OF m DEFAULT PARTITION BY LIST (a); CREATE TABLE leaf PARTITION OF n DEFAULT;
+ALTER TABLE ONLY n ADD PRIMARY KEY (a);
+ALTER TABLE t ATTACH PARTITION m DEFAULT;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  42P16
+
 -- | TRUNCATE or a rewrite of a table with an invalid index | makes it valid | leaves it invalid |
 CREATE TABLE t (a int); INSERT INTO t VALUES (0);
 CREATE INDEX CONCURRENTLY i ON t ((1 / a));

@@ -102,6 +102,9 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- | a table that the transaction has not read, and that was rewritten, has lost a child or its row security, or has a new column under an old name since the snapshot | mixes the new definition with the old rows | is as it was. Writes, row locks and a SERIALIZABLE commit fail with 40001; so do reads if it has new policies too |
 -- Not shown: it needs several sessions.
 
+-- | a SERIALIZABLE transaction that writes, and uses a table whose index was dropped or rebuilt since the snapshot, also CONCURRENTLY | commits, unless it conflicts with another | fails at COMMIT (40001): writers no longer maintain entries that it may have read |
+-- Not shown: it needs several sessions.
+
 -- | a foreign key that is dropped with a table which the transaction has read | holds until the transaction ends, since the DROP waits | ends with the DROP; a SERIALIZABLE commit then fails (40001) |
 -- Not shown: it needs several sessions.
 
@@ -172,6 +175,9 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Not shown: it needs several sessions.
 
 -- | a foreign key check above READ COMMITTED, if another unique key of the parent has changed since the snapshot | fails (40001) | passes |
+-- Not shown: it needs several sessions.
+
+-- | a deferred foreign key check above READ COMMITTED, if the transaction has itself inserted the parent's key after another one removed it | meets the old parent, and fails (40001) | passes: the parent is there |
 -- Not shown: it needs several sessions.
 
 -- | a foreign key check or FOR KEY SHARE above READ COMMITTED, if the row was updated under FOR UPDATE since the snapshot and keeps its keys | fails (40001) | passes |
