@@ -177,10 +177,10 @@ $(PERF): perf-%: $(if $(filter file,$(origin SHARDDB)),build) $(VENV)/perf-insta
 	@PYTHONPATH=tools/perf $(VENV)/bin/python -m compare $* $(SHARDDB) $(ARGS)
 
 # The last release. server/tests/repository/release.rs demands a higher version of Cargo.toml.
-RELEASED := 8a1099b9
-RELEASED_VERSION := 0.3.0
+RELEASED := a7a481c6
+RELEASED_VERSION := 0.3.1
 # Newest first.
-OLD ?= $(foreach commit,$(RELEASED) 53c2bf01,$(TARGET)/released/$(commit)/sharddb)
+OLD ?= $(foreach commit,$(RELEASED) 8a1099b9,$(TARGET)/released/$(commit)/sharddb)
 
 # Built as for a test, and among our own outputs, it shares their dependencies.
 $(TARGET)/released/%/sharddb: | deps rocksdb

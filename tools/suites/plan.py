@@ -152,7 +152,7 @@ def replica_reads(plan: Plan) -> list[Unit]:
 
 def upgrade(plan: Plan) -> list[Unit]:
     """Each release runs at its own cluster version, and is held at each earlier one."""
-    earlier = ["--old-version 7", "--old-version 6"]
+    earlier = ["--old-version 8", "--old-version 7", "--old-version 6"]
     units: list[Unit] = []
     for age, binary in enumerate(plan.old or sys.exit("upgrade needs --old")):
         arguments = f"--upgrade-from ./{plan.snapshot.add(binary)} --nodes 3 --faults kill,power"
