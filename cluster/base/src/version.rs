@@ -149,7 +149,7 @@ impl Version {
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);
     /// The highest version that this program knows.
-    pub const LATEST: Version = Version(9);
+    pub const LATEST: Version = Version(10);
 }
 
 impl fmt::Display for Version {
