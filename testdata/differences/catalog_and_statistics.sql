@@ -1,7 +1,9 @@
 -- | views of statistics, and sizes of relations | the server's | the cluster's: see [monitoring](monitoring.md#postgresqls-views) |
+-- Class: internal
 -- Not shown: it needs several nodes.
 
 -- | table locks in `pg_locks` | every relation that a transaction uses | tables, and views that it writes through; not other views, indexes and relations of the catalog |
+-- Class: internal
 CREATE TABLE t (id int PRIMARY KEY); CREATE VIEW written AS TABLE t; CREATE VIEW only_read AS TABLE t;
 BEGIN; INSERT INTO written VALUES (1); SELECT FROM only_read;
 SELECT DISTINCT relname FROM pg_locks JOIN pg_class c ON c.oid = relation WHERE relnamespace = 'public'::regnamespace ORDER BY 1;
@@ -14,6 +16,7 @@ SELECT DISTINCT relname FROM pg_locks JOIN pg_class c ON c.oid = relation WHERE 
 ROLLBACK;
 
 -- | row estimates in EXPLAIN | – | the same after ANALYZE for conditions and groups of one table; those of joins and of groups over several partitions may differ |
+-- Class: unspecified
 CREATE TABLE t (a int); INSERT INTO t SELECT greatest(g, 900) FROM generate_series(1, 1000) g; ANALYZE t;
 CREATE FUNCTION estimate(query text) RETURNS text LANGUAGE plpgsql AS $$ DECLARE plan json; BEGIN EXECUTE 'EXPLAIN (FORMAT JSON) ' || query INTO plan; RETURN plan #>> '{0,Plan,Plan Rows}'; END $$;
 SELECT estimate('SELECT * FROM t WHERE a = 900');
@@ -23,68 +26,80 @@ SELECT estimate('SELECT * FROM t JOIN t u USING (a)');
 --   ShardDB:    9901
 
 -- | `pg_depend`, `pg_database` and other relations of the catalog | a superuser can write them | are views of the catalog: writes are refused, with [some exceptions](#writes-to-the-catalog) |
+-- Class: stricter
 DELETE FROM pg_depend WHERE false;
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  42501
 
 -- | operator classes of extensions | have rows in `pg_amop` and `pg_amproc` | are only in `pg_opclass` and `pg_opfamily` |
+-- Class: internal
 CREATE EXTENSION pg_trgm;
 SELECT count(*) > 0 FROM pg_amop JOIN pg_opclass ON opcfamily = amopfamily WHERE opcname = 'gin_trgm_ops';
 --   PostgreSQL: t
 --   ShardDB:    f
 
 -- | `pg_control_system()` | reads the control file | has the cluster's identifier, the formats of the reported version, and the start of the node |
+-- Class: internal
 -- Not shown: it needs several nodes.
 
 -- | `pg_class.reltoastrelid` | the table for long values | 0, unless the table has `toast.*` parameters: then a row of `pg_class` shows them |
+-- Class: internal
 CREATE TABLE t (a text);
 SELECT reltoastrelid = 0 FROM pg_class WHERE relname = 't';
 --   PostgreSQL: f
 --   ShardDB:    t
 
 -- | `pg_trigger` | lists the triggers behind foreign keys | lists triggers of users |
+-- Class: internal
 CREATE TABLE t (id int PRIMARY KEY, parent int REFERENCES t);
 SELECT count(*) FROM pg_trigger WHERE tgrelid = 't'::regclass;
 --   PostgreSQL: 4
 --   ShardDB:    0
 
 -- | `pg_rewrite.ev_action` | the whole query as a tree | for a view the list of its columns, with the columns of tables that they show; for other rules the kinds of their statements |
+-- Class: internal
 CREATE VIEW v AS SELECT 1 AS a;
 SELECT ev_action::text LIKE '%:constvalue%' FROM pg_rewrite WHERE ev_class = 'v'::regclass;
 --   PostgreSQL: t
 --   ShardDB:    f
 
 -- | `pg_attrdef.adbin` | the whole expression as a tree | the kind of its root, such as `{CONST` or `{FUNCEXPR`, and then its text |
+-- Class: internal
 CREATE TABLE t (a int DEFAULT 1);
 SELECT left(adbin::text, 20) FROM pg_attrdef WHERE adrelid = 't'::regclass;
 --   PostgreSQL: {CONST :consttype 23
 --   ShardDB:    {CONST :source 1}
 
 -- | CALL in a `BEGIN ATOMIC` body | is refused | is printed as it was written |
+-- Class: lenient
 CREATE PROCEDURE p() LANGUAGE sql AS '';
 CREATE PROCEDURE caller() BEGIN ATOMIC CALL p(); END;
 --   PostgreSQL: ERROR:  0A000
 --   ShardDB:    (no output)
 
 -- | the constructors of a user's range type | are in `pg_proc` | work, and are not listed: they have no OIDs, follow the name of the type, and a dump does not need them |
+-- Class: internal
 CREATE TYPE floats AS RANGE (subtype = float8);
 SELECT floats(1, 2), count(*) FROM pg_proc WHERE proname = 'floats';
 --   PostgreSQL: [1,2)|2
 --   ShardDB:    [1,2)|0
 
 -- | `\d` of a GiST index with an operator class of an extension | shows its internal key type | shows the column's type, since the index has no keys of that type |
+-- Class: internal
 CREATE EXTENSION pg_trgm; CREATE TABLE t (a text); CREATE INDEX i ON t USING gist (a gist_trgm_ops);
 \d i
 --   PostgreSQL: a|gtrgm|yes|a
 --   ShardDB:    a|text|yes|a
 
 -- | `amhandler` and `tmpllexize` of an extension's access method or template | name functions in C | are 0 |
+-- Class: internal
 CREATE EXTENSION bloom;
 SELECT amhandler FROM pg_am WHERE amname = 'bloom';
 --   PostgreSQL: blhandler
 --   ShardDB:    -
 
 -- | the constraint of a constraint trigger on a partitioned table | has a copy for each partition | is listed once |
+-- Class: wrong
 CREATE TABLE t (a int) PARTITION BY LIST (a); CREATE TABLE part PARTITION OF t DEFAULT; CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RETURN NULL; END $$;
 CREATE CONSTRAINT TRIGGER pass AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION pass();
 SELECT count(*) FROM pg_constraint WHERE conname = 'pass';
@@ -92,18 +107,22 @@ SELECT count(*) FROM pg_constraint WHERE conname = 'pass';
 --   ShardDB:    1
 
 -- | the generated name of a not-null constraint that another table has too | gets a number | stays |
+-- Class: unspecified
 -- Not shown: it needs PostgreSQL 18.
 
 -- | the hash partition of an enum's label | follows its OID | follows its OID here, which is another |
+-- Class: unspecified
 -- Not shown: it depends on OIDs, which vary.
 
 -- | printed definitions | | may say the same in other words: without the qualifier `"*VALUES*"`, and with other casts of literals in ROW |
+-- Class: unspecified
 CREATE VIEW v AS VALUES (1, 2) ORDER BY 2 DESC;
 SELECT substring(pg_get_viewdef('v') FROM 'ORDER BY.*');
 --   PostgreSQL: ORDER BY "*VALUES*".column2 DESC;
 --   ShardDB:    ORDER BY column2 DESC;
 
 -- | `citext` in printed definitions | has its own `~~*` | `~~` may stand for ILIKE, and a regular expression is `text` |
+-- Class: unspecified
 CREATE EXTENSION citext; CREATE DOMAIN email AS citext; CREATE TABLE t (c citext, e email);
 CREATE VIEW v AS SELECT c ~~* 'o%' AS a, e ~ '^o' AS b FROM t;
 SELECT pg_get_viewdef('v');
@@ -115,9 +134,11 @@ SELECT pg_get_viewdef('v');
 --   ShardDB:       FROM t;
 
 -- | `pg_restore_relation_stats` and its kin in a read-only transaction | write the statistics | are refused (25006) |
+-- Class: stricter
 -- Not shown: it needs PostgreSQL 18.
 
 -- | comments on large objects | are shown | are kept and not shown, so pg_dump loses them. To list them, each scan of `pg_description` would have to read all large objects' headers |
+-- Class: wrong
 SELECT lo_create(4712); COMMENT ON LARGE OBJECT 4712 IS 'a picture';
 --   both: 4712
 SELECT obj_description(4712, 'pg_largeobject');
@@ -125,12 +146,14 @@ SELECT obj_description(4712, 'pg_largeobject');
 --   ShardDB:    NULL
 
 -- | `pg_largeobject` for an object with gaps, or after `lo_truncate` at the end of a page | has the pages of 2 kB that were written | has all pages of each 16 kB that were written to, and no empty one |
+-- Class: internal
 SELECT lo_put(lo_create(4713), 5000, 'a');
 SELECT count(*) FROM pg_largeobject WHERE loid = 4713;
 --   PostgreSQL: 1
 --   ShardDB:    3
 
 -- | the schema `sharddb` | – | its views are there; the catalog does not list them, so dumps leave them out |
+-- Class: lenient
 SELECT count(*) FROM sharddb.nodes;
 --   PostgreSQL: ERROR:  42P01
 --   ShardDB:    1

@@ -1,10 +1,12 @@
 -- | a type in `public`, or an extension's comparison or operator class, outside the search path | is not found | may be found |
+-- Class: lenient
 CREATE TYPE mood AS ENUM ('calm'); SET search_path = '';
 SELECT 'calm'::mood;
 --   PostgreSQL: ERROR:  42704
 --   ShardDB:    calm
 
 -- | a setting that changes while a cursor is open whose condition reads it | counts for later rows | may keep its value for that cursor |
+-- Class: wrong
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2), (3); SET app.least = 0; SET enable_indexscan = off; SET enable_bitmapscan = off;
 BEGIN; DECLARE c CURSOR FOR SELECT id FROM t WHERE id > current_setting('app.least')::int; MOVE c; SET app.least = 2;
 FETCH ALL FROM c;
@@ -14,12 +16,14 @@ FETCH ALL FROM c;
 ROLLBACK;
 
 -- | an expression that fails for a row that is not returned | fails if its plan computes it | follows its own plan |
+-- Class: unspecified
 CREATE TABLE t (a int); INSERT INTO t VALUES (1), (0);
 SELECT 1 / a FROM t ORDER BY a DESC LIMIT 1;
 --   PostgreSQL: ERROR:  22012
 --   ShardDB:    1
 
 -- | a function's name in the context of errors | has its schema if the search path lacked it at the session's first call | has it if the path lacks it now |
+-- Class: unspecified
 CREATE FUNCTION f() RETURNS text LANGUAGE plpgsql AS $$ DECLARE context text; BEGIN GET DIAGNOSTICS context = PG_CONTEXT; RETURN context; END $$;
 SELECT f(); SET search_path = '';
 --   both: PL/pgSQL function f() line 1 at GET DIAGNOSTICS
@@ -28,18 +32,21 @@ SELECT public.f();
 --   ShardDB:    PL/pgSQL function public.f() line 1 at GET DIAGNOSTICS
 
 -- | a cast behind a constant of CYCLE … TO … DEFAULT, as dumps have it | is refused (42601) | is accepted |
+-- Class: lenient
 WITH RECURSIVE r (n) AS (SELECT 1 UNION ALL SELECT n FROM r) CYCLE n SET seen TO 'y'::text DEFAULT 'n'::text USING path SELECT seen FROM r;
 --   PostgreSQL: ERROR:  42601
 --   ShardDB:    n
 --   ShardDB:    y
 
 -- | a qualified name as a column of CREATE INDEX | is refused (42601) | is refused (42P01) |
+-- Class: stricter
 CREATE TABLE t (a int);
 CREATE INDEX ON t (public.a);
 --   PostgreSQL: ERROR:  42601
 --   ShardDB:    ERROR:  42P01
 
 -- | `statement_timestamp()` in a query string of several statements | is the same for all | is each statement's own |
+-- Class: wrong
 CREATE TABLE t (at timestamptz);
 INSERT INTO t SELECT statement_timestamp() FROM pg_sleep(0.01) \; INSERT INTO t SELECT statement_timestamp();
 SELECT count(DISTINCT at) FROM t;
@@ -47,12 +54,14 @@ SELECT count(DISTINCT at) FROM t;
 --   ShardDB:    2
 
 -- | WITH, ORDER BY, LIMIT or OFFSET both inside and outside the parentheses of a query | is refused (42601) | the outer clauses apply to the rows of the inner query |
+-- Class: lenient
 (SELECT generate_series(1, 5) LIMIT 3) LIMIT 2;
 --   PostgreSQL: ERROR:  42601
 --   ShardDB:    1
 --   ShardDB:    2
 
 -- | a regular expression with a quantified anchor, as `^*`, or with white space within `*?` or `(?:` under the flag `x` | is refused (2201B) | is accepted |
+-- Class: lenient
 SELECT 'a' ~ '^*a';
 --   PostgreSQL: ERROR:  2201B
 --   ShardDB:    t
@@ -61,19 +70,23 @@ SELECT 'a' ~ '(?x)a* ?';
 --   ShardDB:    t
 
 -- | a regular expression with groups nested more than 250 deep | answers | is refused (2201B) |
+-- Class: stricter
 SELECT 'a' ~ (repeat('(?:', 300) || 'a' || repeat(')', 300));
 --   PostgreSQL: t
 --   ShardDB:    ERROR:  2201B
 
 -- | a regular expression whose back references need more than 500 million steps from one position | answers | is refused (54000) |
+-- Class: stricter
 -- Not shown: it is a matter of time.
 
 -- | time zones | come from the system or the release | come from the IANA database that is compiled in; `SHOW sharddb.tzdata_version` tells its release. Places whose clocks have agreed since 1970 share their earlier history (Amsterdam has that of Brussels), and `is_dst` of `Europe/Dublin` is true in summer |
+-- Class: wrong
 SELECT current_setting('sharddb.tzdata_version', true) IS NOT NULL;
 --   PostgreSQL: f
 --   ShardDB:    t
 
 -- | errors in constant parts of a query that no row reaches | are raised by the planner | mostly too, but not those of an IMMUTABLE function in PL/pgSQL |
+-- Class: lenient
 CREATE TABLE t (a int); CREATE FUNCTION fail() RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN 1 / 0; END $$;
 SELECT 1 / 0 FROM t WHERE false;
 --   both: ERROR:  22012
@@ -82,22 +95,26 @@ SELECT fail() FROM t;
 --   ShardDB:    (no output)
 
 -- | results that overflow inside PostgreSQL, such as the difference of timestamps 294,000 years apart | a number that has wrapped around | an error (22008) |
+-- Class: stricter
 SELECT timestamp '294276-01-01' - timestamp '4713-01-01 BC';
 --   PostgreSQL: -104300858 days -08:01:49.551616
 --   ShardDB:    ERROR:  22008
 
 -- | a subquery in a grouped query that repeats an expression of GROUP BY, as in `(SELECT a % 5) … GROUP BY a % 5` | is refused (42803) | gets the value of the group |
+-- Class: lenient
 SELECT (SELECT a % 5) FROM (VALUES (7)) t (a) GROUP BY a % 5;
 --   PostgreSQL: ERROR:  42803
 --   ShardDB:    2
 
 -- | `(x = ANY (a)) IS NOT NULL` in WHERE, for an empty array and an `x` from the missing side of an outer join | loses the row, although the condition is true | keeps it |
+-- Class: unspecified
 CREATE TABLE t (id int, a int[]); CREATE TABLE u (id int, x int); INSERT INTO t VALUES (1, '{}');
 SELECT count(*) FROM t LEFT JOIN u USING (id) WHERE (x = ANY (a)) IS NOT NULL;
 --   PostgreSQL: 0
 --   ShardDB:    1
 
 -- | a new overload of a function that PL/pgSQL has already called in the session | counts once the statement is planned again | counts at once |
+-- Class: unspecified
 CREATE FUNCTION kind(numeric) RETURNS text LANGUAGE plpgsql AS $$ BEGIN RETURN 'numeric'; END $$;
 CREATE FUNCTION caller() RETURNS text LANGUAGE plpgsql AS $$ BEGIN RETURN kind(1); END $$; SELECT caller();
 --   both: numeric
@@ -107,6 +124,7 @@ SELECT caller();
 --   ShardDB:    int
 
 -- | a STABLE set-returning SQL function that calls a volatile one | is inlined | is called, and so has a line in the context of errors |
+-- Class: unspecified
 CREATE FUNCTION context() RETURNS text LANGUAGE plpgsql AS $$ DECLARE lines text; BEGIN GET DIAGNOSTICS lines = PG_CONTEXT; RETURN lines; END $$;
 CREATE FUNCTION probe() RETURNS SETOF text STABLE LANGUAGE sql AS 'SELECT context()';
 SELECT lines LIKE '%probe%' FROM probe() lines;
@@ -114,11 +132,13 @@ SELECT lines LIKE '%probe%' FROM probe() lines;
 --   ShardDB:    t
 
 -- | comparison functions called by name, such as `bttextcmp` | any negative or positive number | -1 or 1 |
+-- Class: unspecified
 SELECT btint2cmp(1::int2, 5::int2);
 --   PostgreSQL: -4
 --   ShardDB:    -1
 
 -- | `satisfies_hash_partition` for a key with a hash function of a user | calls it | calls it if the table is a constant, as in `'t'::regclass`; is refused otherwise (0A000) |
+-- Class: stricter
 CREATE FUNCTION own_hash(int, bigint) RETURNS bigint IMMUTABLE RETURN $1;
 CREATE OPERATOR CLASS own_ops FOR TYPE int USING hash AS OPERATOR 1 =, FUNCTION 2 own_hash(int, bigint);
 CREATE TABLE t (a int) PARTITION BY HASH (a own_ops);
@@ -127,50 +147,60 @@ SELECT satisfies_hash_partition(oid, 1, 0, 7) FROM pg_class WHERE relname = 't';
 --   ShardDB:    ERROR:  0A000
 
 -- | `ts_headline` where words of the query stand often | begins with the first of them | may begin with a later one |
+-- Class: wrong
 SELECT ts_headline('simple', 'cat one cat two cat dog three four cat five six seven dog', 'cat & dog', 'MinWords=2, MaxWords=6');
 --   PostgreSQL: <b>cat</b> one <b>cat</b> two <b>cat</b> <b>dog</b>
 --   ShardDB:    <b>cat</b> <b>dog</b>
 
 -- | `query_to_xml` | takes several queries in one text | takes what can be a subquery |
+-- Class: stricter
 SELECT query_to_xml('SELECT 1 AS a; SELECT 2 AS a', false, true, '') IS NOT NULL;
 --   PostgreSQL: t
 --   ShardDB:    ERROR:  42601
 
 -- | XPath | has `id()` | has no `id()` |
+-- Class: stricter
 SELECT xpath('id("a")', '<r><e xml:id="a"/></r>');
 --   PostgreSQL: {"<e xml:id=\"a\"/>"}
 --   ShardDB:    ERROR:  XX000
 
 -- | `variance` and `stddev` of numbers whose squares exceed the limits of `numeric` | exact | round the squares to 16,383 decimal places, or fail (22003) |
+-- Class: stricter
 SELECT variance(x) > 0 FROM (VALUES (1e70000), (1e70000 + 1)) t (x);
 --   PostgreSQL: t
 --   ShardDB:    ERROR:  22003
 
 -- | `hstore` of a NULL row; `pg_input_is_valid` of a malformed `hstore` | has NULL for each field; is false | are errors |
+-- Class: stricter
 CREATE EXTENSION hstore; CREATE TYPE pair AS (a int);
 SELECT hstore(NULL::pair);
 --   PostgreSQL: "a"=>NULL
 --   ShardDB:    ERROR:  42809
 
 -- | `width_bucket` of a float just below the upper bound of a huge interval | the last bucket, in 18 | may be the one beyond it |
+-- Class: wrong
 -- Not shown: it needs PostgreSQL 18.
 
 -- | random numbers after `setseed` | repeat | repeat, but are other numbers than PostgreSQL's |
+-- Class: wrong
 SELECT setseed(0.5);
 SELECT round(random()::numeric, 4);
 --   PostgreSQL: 0.9852
 --   ShardDB:    0.9544
 
 -- | `=` on a domain over an enum | is not found | works |
+-- Class: lenient
 CREATE TYPE tone AS ENUM ('red'); CREATE DOMAIN paint AS tone;
 SELECT 'red'::paint = 'red'::paint;
 --   PostgreSQL: ERROR:  42883
 --   ShardDB:    t
 
 -- | `=` on the shapes of PostGIS, outside the search path | is ambiguous, or compares them as `bytea` | works on one type, and is not found otherwise |
+-- Class: wrong
 -- Not shown: it needs PostGIS on both servers.
 
 -- | an array as one of the values of `VARIADIC anyarray` | is refused (42704) | is taken for all of them |
+-- Class: wrong
 CREATE FUNCTION dimensions(VARIADIC a anyarray) RETURNS int LANGUAGE sql AS 'SELECT array_ndims(a)';
 SELECT dimensions(ARRAY[1, 2]);
 --   PostgreSQL: ERROR:  42704

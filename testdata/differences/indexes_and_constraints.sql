@@ -1,25 +1,30 @@
 -- | indexes of brin | summarise ranges of pages | have [an entry for each row](planner.md), and are as large as btrees. `brin_summarize_new_values` and `brin_summarize_range` find nothing to do and answer 0, as `gin_clean_pending_list` does |
+-- Class: internal
 CREATE TABLE t (a int) WITH (autovacuum_enabled = false); CREATE INDEX i ON t USING brin (a) WITH (pages_per_range = 1); INSERT INTO t SELECT generate_series(1, 1000);
 SELECT brin_summarize_new_values('i');
 --   PostgreSQL: 4
 --   ShardDB:    0
 
 -- | indexes of gist for `cube` and other types than [those listed](#schema) | find rows | are kept as definitions; queries answer the same without them |
+-- Class: unspecified
 CREATE EXTENSION cube; CREATE TABLE t (c cube); CREATE INDEX ON t USING gist (c); SET enable_seqscan = off;
 EXPLAIN (COSTS OFF) SELECT * FROM t WHERE c @> '(1)' \g |grep -oE '(Seq|Index|Index Only) Scan'
 --   PostgreSQL: Index Only Scan
 --   ShardDB:    Seq Scan
 
 -- | `ORDER BY` a distance, with a gist index | reads the nearest rows | the same for shapes and trigrams under LIMIT; reads all rows for `cube`, for a cursor and with FOR UPDATE |
+-- Class: unspecified
 CREATE EXTENSION cube; CREATE TABLE t (c cube); CREATE INDEX ON t USING gist (c); SET enable_seqscan = off;
 EXPLAIN (COSTS OFF) SELECT * FROM t ORDER BY c <-> '(1)' LIMIT 1 \g |grep -oE '(Seq|Index|Index Only) Scan'
 --   PostgreSQL: Index Only Scan
 --   ShardDB:    Seq Scan
 
 -- | indexes of hnsw | are graphs, which grow with the table | are lists, as those of ivfflat, and `m` and `ef_construction` have no effect ([design](design/storage.md#gist-and-vector-indexes)). They are [built anew](configuration.md#automatic-analyze) as the table grows |
+-- Class: internal
 -- Not shown: it needs pgvector.
 
 -- | ENFORCED or NOT ENFORCED behind PRIMARY KEY or UNIQUE of a column | is refused | is accepted; NOT ENFORCED warns, and the constraint is enforced |
+-- Class: wrong
 CREATE TABLE t (a int UNIQUE NOT ENFORCED);
 --   PostgreSQL: ERROR:  42601
 --   ShardDB:    WARNING:  01000
@@ -28,48 +33,56 @@ INSERT INTO t VALUES (1), (1);
 --   ShardDB:    ERROR:  23505
 
 -- | an operator class in ON CONFLICT that no index has, or one of an extension or a user | is refused, or chooses the index | warns, and has no effect |
+-- Class: wrong
 CREATE TABLE t (a text UNIQUE);
 INSERT INTO t VALUES ('a') ON CONFLICT (a text_pattern_ops) DO NOTHING;
 --   PostgreSQL: ERROR:  42P10
 --   ShardDB:    WARNING:  01000
 
 -- | MATCH PARTIAL | is refused | warns, and means MATCH SIMPLE |
+-- Class: wrong
 CREATE TABLE parent (id int PRIMARY KEY);
 CREATE TABLE child (id int REFERENCES parent MATCH PARTIAL);
 --   PostgreSQL: ERROR:  0A000
 --   ShardDB:    WARNING:  01000
 
 -- | a GiST index on `ltree[]` | has a default operator class | needs `gist__ltree_ops` |
+-- Class: stricter
 CREATE EXTENSION ltree; CREATE TABLE t (paths ltree[]);
 CREATE INDEX ON t USING gist (paths);
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  42704
 
 -- | indexes USING hash | hold hashes | hold the values, in their order |
+-- Class: stricter
 CREATE TABLE t (a text); CREATE INDEX ON t USING hash (a);
 INSERT INTO t SELECT repeat('x', 70000);
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  54000
 
 -- | an UPDATE that gives a row the unique key of another one which gets a new key as well | may be refused (23505), by the order of the rows | is done |
+-- Class: lenient
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2);
 UPDATE t SET id = id + 1;
 --   PostgreSQL: ERROR:  23505
 --   ShardDB:    (no output)
 
 -- | an INSERT of several rows that break different constraints | the first row's error | an error of NOT NULL may come before one of a unique key |
+-- Class: stricter
 CREATE TABLE t (id int PRIMARY KEY, a int NOT NULL); INSERT INTO t VALUES (1, 1);
 INSERT INTO t VALUES (1, 1), (2, NULL);
 --   PostgreSQL: ERROR:  23505
 --   ShardDB:    ERROR:  23502
 
 -- | RETURN QUERY whose error the function catches | keeps the rows that came before the error | returns none of that query's rows |
+-- Class: wrong
 CREATE FUNCTION f() RETURNS SETOF int LANGUAGE plpgsql AS 'BEGIN RETURN QUERY SELECT 6 / (3 - n) FROM generate_series(1, 3) n; EXCEPTION WHEN division_by_zero THEN END';
 SELECT count(*) FROM f();
 --   PostgreSQL: 2
 --   ShardDB:    0
 
 -- | unique keys of a type whose operator class has a comparison function of a user | follow that function | are refused (0A000) |
+-- Class: stricter
 CREATE TYPE pair AS (a int, b int);
 CREATE FUNCTION compare(pair, pair) RETURNS int IMMUTABLE RETURN btint4cmp($1.a, $2.a);
 CREATE FUNCTION less(pair, pair) RETURNS bool IMMUTABLE RETURN $1.a < $2.a; CREATE OPERATOR < (function = less, leftarg = pair, rightarg = pair);
@@ -80,6 +93,7 @@ CREATE TABLE t (p pair UNIQUE);
 --   ShardDB:    ERROR:  0A000
 
 -- | a condition of a domain whose function reads or writes tables | is checked when the value is made | is checked once for equal values, before the statement ends or calls a volatile routine, so it may see the statement's own rows. A violation is an error also in `pg_input_is_valid` and under ON_ERROR |
+-- Class: unspecified
 CREATE TABLE taken (n int); CREATE FUNCTION is_free(int) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN RETURN NOT EXISTS (SELECT FROM taken WHERE n = $1); END $$;
 CREATE DOMAIN free AS int CHECK (is_free(VALUE));
 INSERT INTO taken VALUES (1::free);
@@ -87,6 +101,7 @@ INSERT INTO taken VALUES (1::free);
 --   ShardDB:    ERROR:  23514
 
 -- | the detail of 23505 for a key of `citext` | the value as it was written | the value in lower case |
+-- Class: stricter
 CREATE EXTENSION citext; CREATE TABLE t (a citext PRIMARY KEY); INSERT INTO t VALUES ('ann');
 \set VERBOSITY default
 INSERT INTO t VALUES ('Ann');
@@ -96,6 +111,7 @@ INSERT INTO t VALUES ('Ann');
 --   ShardDB:    DETAIL:  Key (a)=(ann) already exists.
 
 -- | adding or dropping a field of a composite type | touches no table | rewrites the tables that have an index on values of the type |
+-- Class: internal
 CREATE TYPE pair AS (a int); CREATE TABLE t (p pair); CREATE INDEX ON t (p); INSERT INTO t VALUES (ROW(1));
 SELECT pg_relation_filenode('t') AS before \gset
 ALTER TYPE pair ADD ATTRIBUTE b int;
@@ -104,6 +120,7 @@ SELECT pg_relation_filenode('t') = :before;
 --   ShardDB:    f
 
 -- | changing a function or dictionary that an index's expression uses | leaves the index wrong until REINDEX | [rebuilds it](design/catalog.md#expression-indexes), unless the rows store the expression. If that fails, it warns, and leaves the entries |
+-- Class: unspecified
 CREATE FUNCTION f(a int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN a; END $$;
 CREATE TABLE t (a int); CREATE INDEX ON t (f(a)); INSERT INTO t VALUES (1); SET enable_seqscan = off;
 CREATE OR REPLACE FUNCTION f(a int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN -a; END $$;
@@ -112,6 +129,7 @@ SELECT count(*) FROM t WHERE f(a) = -1;
 --   ShardDB:    1
 
 -- | DELETE after dropping or moving an extension that the body of an indexed function names | works unless the function is inlined | fails until the function is replaced or the index dropped |
+-- Class: stricter
 CREATE EXTENSION fuzzystrmatch; CREATE FUNCTION f(a text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN public.soundex(a); END $$;
 CREATE TABLE t (a text); CREATE INDEX ON t (f(a)); INSERT INTO t VALUES ('ann');
 DROP EXTENSION fuzzystrmatch;
@@ -120,6 +138,7 @@ DELETE FROM t;
 --   ShardDB:    ERROR:  42883
 
 -- | changing a function or dictionary that an index's predicate uses | leaves the index wrong until REINDEX | [rebuilds it](design/catalog.md#partial-indexes), and fails if rows then violate it. If the new definition does not run, it warns and leaves the index. 55006 if the index is another session's temporary one, or its concurrent build is unfinished |
+-- Class: stricter
 CREATE FUNCTION f(a int) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN a > 1; END $$;
 CREATE TABLE t (a int); CREATE UNIQUE INDEX ON t (a) WHERE f(a); INSERT INTO t VALUES (1), (1);
 CREATE OR REPLACE FUNCTION f(a int) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN a > 0; END $$;
@@ -127,6 +146,7 @@ CREATE OR REPLACE FUNCTION f(a int) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS $
 --   ShardDB:    ERROR:  23505
 
 -- | REINDEX of a primary key | builds the index anew | reads the rows, which are stored by that key, and rewrites the table only if one is misplaced |
+-- Class: internal
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1);
 SELECT pg_relation_filenode('t_pkey') AS before \gset
 REINDEX INDEX t_pkey;
@@ -135,9 +155,11 @@ SELECT pg_relation_filenode('t_pkey') = :before;
 --   ShardDB:    t
 
 -- | searches for nearest vectors | may return too few rows under a filter, unless `iterative_scan` is on | always go on until LIMIT is reached, in strict order, whatever `iterative_scan`, `max_scan_tuples` and `max_probes` say. `enable_indexscan = off` makes them exact |
+-- Class: unspecified
 -- Not shown: it needs pgvector.
 
 -- | ATTACH PARTITION of a table that has an unfinished `ON ONLY` index further below | adopts that index, so some partitions have none | builds a complete one; for a primary key it is refused (42P16) |
+-- Class: wrong
 CREATE TABLE t (a int PRIMARY KEY) PARTITION BY LIST (a); CREATE TABLE m (a int NOT NULL) PARTITION BY LIST (a);
 CREATE TABLE n PARTITION OF m DEFAULT PARTITION BY LIST (a); CREATE TABLE leaf PARTITION OF n DEFAULT;
 ALTER TABLE ONLY n ADD PRIMARY KEY (a);
@@ -146,6 +168,7 @@ ALTER TABLE t ATTACH PARTITION m DEFAULT;
 --   ShardDB:    ERROR:  42P16
 
 -- | TRUNCATE or a rewrite of a table with an invalid index | makes it valid | leaves it invalid |
+-- Class: wrong
 CREATE TABLE t (a int); INSERT INTO t VALUES (0);
 CREATE INDEX CONCURRENTLY i ON t ((1 / a));
 --   both: ERROR:  22012
@@ -155,6 +178,7 @@ SELECT indisvalid FROM pg_index WHERE indexrelid = 'i'::regclass;
 --   ShardDB:    f
 
 -- | CREATE OPERATOR CLASS | any access method, order and hash | for `btree` and `hash`. The default class of a type that was made with CREATE TYPE decides how its values are sorted and grouped; classes for other types have the order of the type. Their operators and families are not kept, so a dump has only their functions |
+-- Class: wrong
 CREATE OPERATOR CLASS own_ops FOR TYPE int USING btree AS OPERATOR 1 <, OPERATOR 3 =, FUNCTION 1 btint4cmp(int, int);
 SELECT count(*) FROM pg_opfamily WHERE opfname = 'own_ops';
 --   PostgreSQL: 1
@@ -164,12 +188,14 @@ CREATE OPERATOR CLASS own_boxes FOR TYPE box USING gist AS OPERATOR 3 &&;
 --   ShardDB:    ERROR:  0A000
 
 -- | a statement with two faults, such as a row that breaks an exclusion constraint and a younger unique one, or an ALTER TABLE with two impossible parts | reports the one that it meets first | may report the other |
+-- Class: stricter
 CREATE TABLE t (id int PRIMARY KEY, r int4range, n int, EXCLUDE USING gist (r WITH &&)); ALTER TABLE t ADD UNIQUE (n); INSERT INTO t VALUES (1, '[1,5)', 1);
 INSERT INTO t VALUES (2, '[2,3)', 1);
 --   PostgreSQL: ERROR:  23P01
 --   ShardDB:    ERROR:  23505
 
 -- | the comment of a partitioned index, when ALTER COLUMN TYPE builds it again | is copied to the indexes of the partitions | stays with it alone |
+-- Class: wrong
 CREATE TABLE t (k int, a int) PARTITION BY LIST (k); CREATE TABLE p PARTITION OF t DEFAULT; CREATE INDEX i ON t (a); COMMENT ON INDEX i IS 'kept';
 ALTER TABLE t ALTER a TYPE bigint;
 SELECT obj_description('p_a_idx'::regclass);
@@ -177,4 +203,5 @@ SELECT obj_description('p_a_idx'::regclass);
 --   ShardDB:    NULL
 
 -- | a query with the predicate of a partial index, whose function only claims to be immutable | depends on whether the plan uses the index | the same, by its own plan |
+-- Class: unspecified
 -- Not shown: it depends on the plans.

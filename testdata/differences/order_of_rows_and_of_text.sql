@@ -1,7 +1,9 @@
 -- | locales of the C library, such as `en_US.UTF-8` | the order of the machine's library | ICU's order for that language and country. Letters, accents and case sort alike; signs sort differently among each other, and are never skipped: `New York` comes before `Newark`, where glibc 2.36 has it after |
+-- Class: unspecified
 -- Not shown: it needs the machine's locales.
 
 -- | a subquery that is a key of grouping sets, twice in the select list | in 15, the second is computed also for sets without that key | both are NULL there |
+-- Class: wrong
 SELECT (SELECT a), (SELECT a) FROM (VALUES (1)) t (a) GROUP BY GROUPING SETS (((SELECT a)), (a)) ORDER BY 1;
 --   PostgreSQL: 1|NULL
 --   PostgreSQL: NULL|1
@@ -9,11 +11,13 @@ SELECT (SELECT a), (SELECT a) FROM (VALUES (1)) t (a) GROUP BY GROUPING SETS (((
 --   ShardDB:    NULL|NULL
 
 -- | case mapping with the collation `C` | ASCII alone | all letters, as in `C.UTF-8` |
+-- Class: wrong
 SELECT upper('é' COLLATE "C");
 --   PostgreSQL: é
 --   ShardDB:    É
 
 -- | `ORDER BY … USING` | takes the operators of any btree family | takes `<` and `>`; `~<~` and `~>~` mean the same, so they follow the collation |
+-- Class: wrong
 SELECT a FROM (VALUES ('B'), ('a')) t (a) ORDER BY a COLLATE "en-x-icu" USING ~<~;
 --   PostgreSQL: B
 --   PostgreSQL: a
@@ -25,6 +29,7 @@ SELECT r FROM (VALUES (ROW(2)), (ROW(1))) t (r) ORDER BY r USING *<;
 --   ShardDB:    ERROR:  42809
 
 -- | `citext` in Turkish and ICU locales | folds `I`, `İ` and a final `Σ` as `lower` does | folds each letter by itself, as in `C.UTF-8` |
+-- Class: wrong
 CREATE DATABASE turkish TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'tr';
 \connect turkish
 CREATE EXTENSION citext;
@@ -34,31 +39,37 @@ SELECT 'I'::citext = 'ı'::citext, 'I'::citext = 'i'::citext;
 \connect postgres
 
 -- | French stems of words with `ï` | `héroïquement` becomes `héro` | `héroïqu`, by an older Snowball |
+-- Class: wrong
 SELECT ts_lexize('french_stem', 'héroïquement');
 --   PostgreSQL: {héro}
 --   ShardDB:    {héroïqu}
 
 -- | the Turkish stem of a bare suffix, such as `leri` | the word itself | empty |
+-- Class: wrong
 SELECT ts_lexize('turkish_stem', 'leri');
 --   PostgreSQL: {leri}
 --   ShardDB:    {""}
 
 -- | ICU's options `kb`, `kr` and `va` | work | are refused (0A000) |
+-- Class: stricter
 CREATE COLLATION backwards (provider = icu, locale = 'fr-u-kb-true');
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
 -- | `subtype_opclass` of a range type | chooses the order | warns, and has no effect |
+-- Class: wrong
 CREATE TYPE texts AS RANGE (subtype = text, subtype_opclass = text_pattern_ops);
 --   PostgreSQL: (no output)
 --   ShardDB:    WARNING:  01000
 
 -- | a range type over texts with a locale | works | is refused (0A000) |
+-- Class: stricter
 CREATE TYPE texts AS RANGE (subtype = text, collation = "en-x-icu");
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
 -- | a btree index on `jsonb`, in a database with a locale | has that order | has the order of bytes, so it serves equality alone |
+-- Class: unspecified
 CREATE DATABASE english TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en';
 \connect english
 CREATE TABLE t (doc jsonb); CREATE INDEX ON t (doc); SET enable_seqscan = off;
@@ -68,6 +79,7 @@ EXPLAIN (COSTS OFF) SELECT * FROM t ORDER BY doc \g |grep -oE '(Seq|Index|Index 
 \connect postgres
 
 -- | COLLATE on an attribute of a composite type | works | has no effect, and warns where that matters; ALTER TYPE refuses all but `C` and `POSIX` (0A000) |
+-- Class: wrong
 CREATE TYPE named AS (name text COLLATE "en-x-icu");
 --   PostgreSQL: (no output)
 --   ShardDB:    WARNING:  01000
@@ -79,12 +91,14 @@ ALTER TYPE named ADD ATTRIBUTE city text COLLATE "en-x-icu";
 --   ShardDB:    ERROR:  0A000
 
 -- | a field of a view's row, or of a record that PL/pgSQL has copied with `:=` | has the collation of its column | has that of its type |
+-- Class: wrong
 CREATE VIEW v AS SELECT 'a' COLLATE "en-x-icu" AS name;
 SELECT (r).name < 'B' FROM (SELECT v AS r FROM v) s;
 --   PostgreSQL: t
 --   ShardDB:    f
 
 -- | a nondeterministic collation in exclusion constraints, in hash partitions, or in a referenced column but not in the referring one | works | is refused (0A000) |
+-- Class: stricter
 CREATE COLLATION nocase (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
 CREATE TABLE t (a text COLLATE nocase, EXCLUDE (a WITH =));
 --   PostgreSQL: (no output)
@@ -98,6 +112,7 @@ CREATE TABLE child (a text REFERENCES parent);
 --   ShardDB:    ERROR:  0A000
 
 -- | physical order of an unordered SELECT | insertion order, mostly; rows that are updated move | primary key order; without a primary key insertion order, but only among the rows that one node has inserted, also for `ctid`. Large results of several ranges may come out of order |
+-- Class: unspecified
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (2), (3), (1);
 SELECT * FROM t;
 --   PostgreSQL: 2
@@ -108,6 +123,7 @@ SELECT * FROM t;
 --   ShardDB:    3
 
 -- | results that depend on that order: ties in ORDER BY, also of windows and aggregates; which of two source rows with the same key ON CONFLICT DO NOTHING keeps | follow its physical order | follow its own physical order |
+-- Class: unspecified
 CREATE TABLE t (id int PRIMARY KEY, rank int); INSERT INTO t VALUES (2, 0), (3, 0), (1, 0);
 SELECT id FROM t ORDER BY rank;
 --   PostgreSQL: 2
@@ -118,38 +134,45 @@ SELECT id FROM t ORDER BY rank;
 --   ShardDB:    3
 
 -- | the last digits of `sum`, `avg` and the like of floats | follow the order of the rows, or of the parts of a parallel plan | follow its own order; a table of several ranges is summed up by ranges |
+-- Class: unspecified
 CREATE TABLE t (id int PRIMARY KEY, x float8); INSERT INTO t VALUES (3, 0.3), (2, 0.2), (1, 0.1);
 SELECT sum(x) FROM t;
 --   PostgreSQL: 0.6
 --   ShardDB:    0.6000000000000001
 
 -- | TABLESAMPLE … REPEATABLE | picks the same rows for a seed until the table changes | the same, but other rows than PostgreSQL |
+-- Class: unspecified
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 10);
 SELECT array_agg(id ORDER BY id) FROM t TABLESAMPLE BERNOULLI (50) REPEATABLE (1);
 --   PostgreSQL: {2,3,4,9,10}
 --   ShardDB:    {2,4,7,9}
 
 -- | TABLESAMPLE SYSTEM | reads only the chosen pages | reads only the chosen [blocks](design/storage.md#sampling), up to 75 %, and so does SYSTEM_ROWS. With REPEATABLE, under a policy, in a backward scan, or after the transaction has written the table, it may read all rows. |
+-- Class: internal
 -- Not shown: it is a matter of time.
 
 -- | a hash partition key of `regclass` or its kin, `xid8`, a multirange or `citext` | works | is refused (42704); write an expression, such as `(c::oid)` or `(lower(c::text))` |
+-- Class: stricter
 CREATE TABLE t (c regclass) PARTITION BY HASH (c);
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  42704
 CREATE TABLE u (c regclass) PARTITION BY HASH ((c::oid));
 
 -- | a literal with COLLATE in the quoted body of an IMMUTABLE function, or in a definition from before cluster version 9 | takes the type of its place | is `text`, so `citext` and `char(n)` beside it compare as `text`; write `'A'::citext COLLATE "C"` |
+-- Class: wrong
 CREATE FUNCTION padded() RETURNS bool IMMUTABLE LANGUAGE sql AS $$ SELECT 'a'::char(2) = 'a ' COLLATE "C" $$;
 SELECT padded();
 --   PostgreSQL: t
 --   ShardDB:    f
 
 -- | in an array or a row, `xid8` values from 2^63 on, which no transaction has | sort last | sort first |
+-- Class: wrong
 SELECT x FROM unnest('{1,18446744073709551615}'::xid8[]) x ORDER BY ARRAY[x] LIMIT 1;
 --   PostgreSQL: 1
 --   ShardDB:    18446744073709551615
 
 -- | a btree index on `citext` with an operator class of `text` | compares as `text` | compares as `citext`, also if it is unique |
+-- Class: wrong
 CREATE EXTENSION citext;
 CREATE TABLE t (c citext);
 CREATE UNIQUE INDEX ON t (c text_ops);
@@ -158,22 +181,26 @@ INSERT INTO t VALUES ('a'), ('A');
 --   ShardDB:    ERROR:  23505
 
 -- | order of `oidvector` values | shorter ones first | as arrays |
+-- Class: wrong
 SELECT '2'::oidvector < '1 1'::oidvector;
 --   PostgreSQL: t
 --   ShardDB:    f
 
 -- | subscripts of `ARRAY[…]::oidvector` and `int2vector` | start at 1 | start at 0, as those of all other vectors do |
+-- Class: wrong
 SELECT array_lower(ARRAY[1, 2]::oidvector, 1), array_lower(ARRAY[1, 2]::int2vector, 1);
 --   PostgreSQL: 1|1
 --   ShardDB:    0|0
 
 -- | order of `cube` values with different dimensions | by the dimensions that both have, then by the others | by all lower bounds, then all upper ones |
+-- Class: wrong
 CREATE EXTENSION cube;
 SELECT '(1),(2)'::cube < '(1,1),(5,2)'::cube;
 --   PostgreSQL: t
 --   ShardDB:    f
 
 -- | a partition key with `text_pattern_ops` or its kin | keeps the operator class | has COLLATE "C" instead, which sorts alike |
+-- Class: wrong
 CREATE TABLE t (k text) PARTITION BY RANGE (k text_pattern_ops);
 SELECT pg_get_partkeydef('t'::regclass);
 --   PostgreSQL: RANGE (k text_pattern_ops)

@@ -1,4 +1,5 @@
 -- | `ctid` | page and line of a row's version | the row's key: it finds the row again, also after an update, until its primary key changes. Small integer keys and row ids look like a page and a line. Other keys do so in binary and after FOR UPDATE, as `postgres_fdw` needs, but only for that session; else they are hexadecimal ([design](design/catalog.md#ctid)). The first range of pages has the whole table. NULL in relations of the catalog. Not in RETURNING if a row may move between partitions with and without a primary key |
+-- Class: wrong
 CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0);
 SELECT ctid AS before FROM t \gset
 UPDATE t SET n = 1;
@@ -10,18 +11,21 @@ SELECT ctid IS NULL FROM pg_class WHERE relname = 't';
 --   ShardDB:    t
 
 -- | `xmin` | the transaction that wrote the version | a number made of the row's values and of the time of its last UPDATE: it changes with each, which is what optimistic locking asks. Two versions may share it once in two thousand million. For a row that the transaction itself has written, also behind a savepoint, it is the transaction's id in two places: in OLD and NEW, and in an `=`, `<>` or IS DISTINCT FROM whose other side calls `txid_current()` or `pg_current_xact_id()`, unless that stands in ON CONFLICT or in the WHEN of a trigger |
+-- Class: wrong
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2);
 SELECT count(DISTINCT xmin::text) FROM t;
 --   PostgreSQL: 1
 --   ShardDB:    2
 
 -- | `xmax` | the transaction that locked or deleted the version | 0, except for OLD and for rows that INSERT … ON CONFLICT has updated |
+-- Class: wrong
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1); SELECT FROM t FOR UPDATE;
 SELECT xmax::text = '0' FROM t;
 --   PostgreSQL: f
 --   ShardDB:    t
 
 -- | system columns in PL/pgSQL | of any record | `tableoid`, `ctid`, `xmin` and `xmax` of OLD and NEW. The last three are NULL for a row that is not stored yet |
+-- Class: internal
 CREATE TABLE t (id int PRIMARY KEY, place text);
 CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.place := NEW.ctid; RETURN NEW; END $$;
 CREATE TRIGGER note BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION note();
@@ -30,12 +34,14 @@ INSERT INTO t VALUES (1) RETURNING place;
 --   ShardDB:    NULL
 
 -- | WHERE CURRENT OF in a PL/pgSQL loop over a cursor that is not updatable | is refused (24000) | is refused (34000) |
+-- Class: stricter
 CREATE TABLE t (a int); INSERT INTO t VALUES (1);
 DO $$ DECLARE c CURSOR FOR SELECT a FROM t GROUP BY a; BEGIN FOR r IN c LOOP DELETE FROM t WHERE CURRENT OF c; END LOOP; END $$;
 --   PostgreSQL: ERROR:  24000
 --   ShardDB:    ERROR:  34000
 
 -- | WHERE CURRENT OF, after the row was deleted and another one inserted with its key | finds no row | finds the new row |
+-- Class: wrong
 CREATE TABLE t (id int PRIMARY KEY, name text); INSERT INTO t VALUES (1, 'old');
 BEGIN; DECLARE c CURSOR FOR SELECT * FROM t; MOVE c; DELETE FROM t; INSERT INTO t VALUES (1, 'new');
 DELETE FROM t WHERE CURRENT OF c RETURNING name;
@@ -44,9 +50,11 @@ DELETE FROM t WHERE CURRENT OF c RETURNING name;
 ROLLBACK;
 
 -- | `txid_current()` | a number that counts up by one | a number that grows with time, by one every 64 µs. A cluster gives out about 8,000 a second |
+-- Class: internal
 SELECT txid_current() > 2 ^ 62;
 --   PostgreSQL: f
 --   ShardDB:    t
 
 -- | `txid_status()` | tells what became of a transaction until it is old | the same, for the last 10,000 transactions of the node that have asked for their numbers |
+-- Class: wrong
 -- Not shown: it needs several nodes.

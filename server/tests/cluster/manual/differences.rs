@@ -12,6 +12,7 @@ use std::process::Command;
 
 const PAGE: &str = "docs/compatibility.md";
 const TABLE_HEAD: &str = "| what | PostgreSQL | ShardDB |\n|---|---|---|\n";
+const CLASS: &str = "-- Class: ";
 const NOT_SHOWN: &str = "-- Not shown: ";
 const POSTGRES: &str = "--   PostgreSQL: ";
 const SHARDDB: &str = "--   ShardDB:    ";
@@ -33,6 +34,7 @@ RESET client_min_messages;
 /// A paragraph of a script, without the recorded answers.
 struct Difference<'a> {
     row: &'a str,
+    class: &'a str,
     /// The example, or one line that says why there is none.
     lines: Vec<&'a str>,
 }
@@ -43,7 +45,9 @@ impl<'a> Difference<'a> {
         let mut lines = paragraph.lines().filter(|line| !is_answer(line));
         let row = lines.next().and_then(|line| line.strip_prefix("-- "));
         let row = row.unwrap_or_else(|| panic!("no row begins {paragraph}"));
-        Difference { row, lines: lines.collect() }
+        let class = lines.next().and_then(|line| line.strip_prefix(CLASS));
+        let class = class.unwrap_or_else(|| panic!("no class follows {row}"));
+        Difference { row, class, lines: lines.collect() }
     }
 
     fn has_example(&self) -> bool {
@@ -52,7 +56,7 @@ impl<'a> Difference<'a> {
 
     /// The paragraph with these answers to its lines.
     fn print(&self, theirs: &[String], ours: &[String]) -> String {
-        let mut text = format!("-- {}\n", self.row);
+        let mut text = format!("-- {}\n{CLASS}{}\n", self.row, self.class);
         if !self.has_example() {
             return text + self.lines[0] + "\n";
         }
@@ -137,6 +141,7 @@ async fn the_manual_lists_what_both_servers_answer() {
     let mut page = read(PAGE);
     let tables = tables(&page);
     let scripts = std::fs::read_dir(in_repository("testdata/differences")).expect("the scripts");
+    let scripts = scripts.flatten().filter(|file| file.path().extension() == Some("sql".as_ref()));
     assert_eq!(tables.len(), scripts.count(), "each script has a table");
 
     for (file, listed) in tables {
