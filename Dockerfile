@@ -14,13 +14,15 @@ COPY . .
 # For `sharddb --version`: docker build --build-arg SOURCE_COMMIT=$(git rev-parse HEAD) .
 ARG SOURCE_COMMIT
 # The caches keep RocksDB and all objects between builds; the binary is copied out of them.
+# The notices come first, so that a crate without one fails the build before the long compilation.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/usr/local/lib/rocksdb-zstd-11.8.1 \
     --mount=type=cache,target=/build/target \
-    .ci/rocksdb \
+    mkdir /out \
+ && python3 dist/notices.py >/out/copyright \
+ && .ci/rocksdb \
  && cargo build --release --locked --package sharddb-server \
- && install -D target/release/sharddb /out/sharddb \
- && python3 dist/notices.py >/out/copyright
+ && install target/release/sharddb /out/sharddb
 
 FROM debian:bookworm-slim AS run
 # curl, jq and openssl are for the health check and the Helm chart. The home has no files in it: a data directory begins empty.

@@ -76,7 +76,7 @@ deps:
 rocksdb: deps
 	@.ci/rocksdb
 
-test: deps rocksdb fmt python-lints javascript-lints runner-tests model-lints tests console-tests
+test: deps rocksdb fmt notices python-lints javascript-lints runner-tests model-lints tests console-tests
 
 # Our own crates with fewer optimisations: they compile in half the time, and the tests are quick enough.
 QUICKER := --config .ci/tests.toml $(or $(INCREMENTAL),$(MANY_CORES))
@@ -109,6 +109,12 @@ model-lints:
 # With `--package` the dependencies would get other features than in `tests`, and all crates would be compiled twice.
 edges:
 	cargo test $(QUICKER) --release --locked --workspace --test repository -- edges::
+
+# The image and all packages need the notice of every linked crate.
+.PHONY: notices
+notices: deps
+	@.ci/install python
+	python3 dist/notices.py >/dev/null
 
 # Licences, sources, banned crates and advisories (deny.toml).
 deny:

@@ -9,6 +9,8 @@ from pathlib import Path
 from typing import Any
 
 REPOSITORY = Path(__file__).resolve().parent.parent
+# For the crates that ship no licence file.
+KEPT_NOTICES = REPOSITORY / "dist" / "licences"
 NOTICE_FILE = re.compile(r"(un)?licen[cs]e|copying|copyright|notice", re.IGNORECASE)
 
 # What a crate ships but we do not link; and the GPL, where a library offers it beside a permissive licence.
@@ -38,10 +40,13 @@ def notices(crate: Crate) -> dict[str, str]:
     if texts := {name: (root / name).read_text("utf-8").strip() for name in names if not UNUSED.search(name)}:
         return texts
 
+    if (kept := KEPT_NOTICES / f"{crate['name']}.txt").is_file():
+        return {"Cargo.toml": kept.read_text("utf-8").strip()}
+
     # Unlike the others, this licence has a text that does not name the holder.
     if "Apache-2.0" in re.split("/| OR ", crate["license"] or ""):
         return {"Cargo.toml": f"By {', '.join(crate['authors']) or 'its authors'}. Used under the Apache License 2.0, above."}
-    sys.exit(f"{crate['name']} {crate['version']} has no licence file")
+    sys.exit(f"{crate['name']} {crate['version']} has no licence file: put its notice into dist/licences/{crate['name']}.txt")
 
 
 def main() -> None:
