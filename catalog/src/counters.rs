@@ -2,7 +2,8 @@
 //! counter once and then used up in memory by all sessions of the process; what is left of it when
 //! the process ends is skipped for ever. Index numbers are drawn one by one.
 //!
-//! From cluster version 8 on, sequences without CACHE take another way: [`OrderedSequences`].
+//! From cluster version 8 on, sequences without CACHE take another way, [`OrderedSequences`], unless the session has turned
+//! `sharddb.strict_sequences` off.
 //!
 //! A sequence that is in steady use fetches its next block in the background, when a quarter of the last one is left.
 //!
@@ -252,17 +253,15 @@ impl Counters {
     /// Gives back what is left of a block, so that the sequence goes on behind the last value that was handed out.
     /// Nothing happens if another node has used the sequence since.
     pub async fn give_back(&self, client: &TxnClient, sequence: &Sequence) {
-        if OrderedSequences::covers(client, sequence) {
-            return self.ordered.release(client, sequence).await;
-        }
         self.slot(sequence).lock().await.give_back(client, sequence).await;
+        if OrderedSequences::covers(client, sequence) {
+            self.ordered.release(client, sequence).await;
+        }
     }
 
     /// The same after a statement that has `taken` many values, unless others are using the block too.
     pub async fn end_bulk(&self, client: &TxnClient, sequence: &Sequence, taken: i64) {
-        if OrderedSequences::covers(client, sequence) {
-            return self.ordered.end_statement(client, sequence, taken).await;
-        }
+        self.ordered.end_statement(client, sequence).await;
         let slot = self.slot(sequence);
         let mut slot = slot.lock().await;
         if slot.current.is_some_and(|entry| entry.size - entry.block.left <= taken) {

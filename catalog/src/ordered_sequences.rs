@@ -1,16 +1,15 @@
 //! A node's side of the sequences without CACHE, whose leaders hand out the values (`docs/design/catalog.md#sequences`).
 //!
-//! **A caller gets values that were requested after it came, or those of a block that has not expired.** The leader grants
-//! a block only for a time in which the sequence is busy. One request for a sequence is under way at a time, and the callers
-//! that come meanwhile share the next. So the values of a node always ascend.
+//! **A caller gets only values that were requested after it came.** So a call that begins after another has ended gets a later
+//! value, whichever nodes the two run on. One request for a sequence is under way at a time, and the callers that come meanwhile
+//! share the next.
 
 use base::api::increment::Counter;
 use base::api::sequence::{
     GrantId, NextValues, SequenceOp, SequenceRequest, SequenceResponse, UnusedValues,
 };
 use base::codec::Needs;
-use base::zoo::Bug;
-use base::{BoxFuture, KvError, KvResult, MonoTime, Striped, Version};
+use base::{BoxFuture, KvError, KvResult, Striped, Version};
 use futures::channel::oneshot;
 use futures::future::{Either, select};
 use parking_lot::Mutex;
@@ -18,17 +17,10 @@ use rustc_hash::FxHashMap;
 use schema::descriptor::Sequence;
 use schema::layout::sequence_key;
 use std::sync::Arc;
-use std::time::Duration;
 use txn::TxnClient;
 
 /// Most values for one caller.
 const VALUES_MAX: u32 = 65_536;
-
-/// A rate is taken over at least this time, which bounds the growth of blocks.
-const RATE_TIME_MIN: Duration = Duration::from_millis(50);
-
-/// After so long without a request, unused values go back.
-const IDLE_TIME: Duration = Duration::from_secs(1);
 
 /// Consecutive values of a sequence.
 #[derive(Clone, Copy, Debug, Default)]
@@ -72,8 +64,6 @@ pub struct ValueDemand {
     pub count: u32,
     /// It takes so many instead if they cost a round trip.
     pub prefetch: u32,
-    /// It takes none from a block.
-    pub is_strict: bool,
 }
 
 /// Those that this process uses.
@@ -89,12 +79,8 @@ struct Slot {
 
 #[derive(Default)]
 struct SlotState {
-    block: Option<Block>,
+    latest: Option<Grant>,
     waiters: Vec<Waiter>,
-    /// When the leader last called the sequence busy, and whether that was its latest answer.
-    busy_at: Option<MonoTime>,
-    is_busy: bool,
-    has_timer: bool,
 }
 
 struct Waiter {
@@ -103,59 +89,27 @@ struct Waiter {
     reply: oneshot::Sender<SequenceValues>,
 }
 
-/// What is left of the latest grant.
+/// The leader's latest answer to this node.
 #[derive(Clone, Copy)]
-struct Block {
-    rest: SequenceValues,
-    size: u32,
-    grant: GrantId,
+struct Grant {
+    id: GrantId,
     generation: u64,
-    requested: MonoTime,
-    expires: MonoTime,
-    /// Those that the leader does not know of.
-    uses: u32,
+    /// The values at its end that callers have put back. They return to the leader with the next request.
+    unused: SequenceValues,
 }
 
-impl Block {
-    fn taken(&self) -> u32 {
-        self.size.saturating_sub(self.rest.left)
-    }
-
+impl Grant {
     fn unused(&self) -> Option<UnusedValues> {
-        let (last, has_wrapped) = self.rest.next.overflowing_sub(self.rest.by);
-        (!has_wrapped).then_some(UnusedValues { grant: self.grant, last })
+        let (last, has_wrapped) = self.unused.next.overflowing_sub(self.unused.by);
+        (!has_wrapped).then_some(UnusedValues { grant: self.id, last })
     }
 }
 
 impl SlotState {
-    fn take(
-        &mut self,
-        generation: u64,
-        demand: ValueDemand,
-        now: MonoTime,
-    ) -> Option<SequenceValues> {
-        let block = self.block.as_mut().filter(|own| own.generation == generation)?;
-        let is_live = now < block.expires || Bug::ExpiredBlockUsed.is_planted();
-        (is_live && !demand.is_strict && !block.rest.is_empty()).then(|| {
-            block.uses += 1;
-            block.rest.split_off(demand.count)
-        })
-    }
-
-    /// Removes the waiters of a generation, and returns those that the block cannot serve.
-    fn next_batch(&mut self, generation: u64, now: MonoTime) -> Vec<Waiter> {
+    /// Removes the waiters of a generation.
+    fn next_batch(&mut self, generation: u64) -> Vec<Waiter> {
         self.waiters.retain(|waiter| !waiter.reply.is_canceled());
-        let mut batch = Vec::new();
-        for waiter in std::mem::take(&mut self.waiters) {
-            if waiter.generation != generation {
-                self.waiters.push(waiter);
-            } else if let Some(values) = self.take(generation, waiter.demand, now) {
-                let _ = waiter.reply.send(values);
-            } else {
-                batch.push(waiter);
-            }
-        }
-        batch
+        self.waiters.extract_if(.., |waiter| waiter.generation == generation).collect()
     }
 }
 
@@ -163,17 +117,6 @@ impl OrderedSequences {
     /// False for a sequence that [`crate::Counters::next_value`] serves.
     pub fn covers(client: &TxnClient, sequence: &Sequence) -> bool {
         sequence.cache == 1 && client.active_version() >= Version::ORDERED_SEQUENCES
-    }
-
-    /// Values of the node's block, if it may be used.
-    pub fn try_take(
-        &self,
-        sequence: &Sequence,
-        demand: ValueDemand,
-        now: MonoTime,
-    ) -> Option<SequenceValues> {
-        let slots = self.0.get(sequence.storage_id as usize).lock();
-        slots.get(&sequence.storage_id)?.state.lock().take(sequence.generation, demand, now)
     }
 
     /// At least one value, unless the sequence is at its end.
@@ -209,39 +152,21 @@ impl OrderedSequences {
         })
     }
 
-    /// True if other nodes may have had blocks when the leader last answered.
-    pub fn is_busy(&self, sequence: &Sequence) -> bool {
-        self.slot(sequence).state.lock().is_busy
-    }
-
-    /// True if that was so at any time of the last second.
-    pub fn was_busy(&self, sequence: &Sequence, now: MonoTime) -> bool {
-        self.slot(sequence).state.lock().busy_at.is_some_and(|at| now < at + IDLE_TIME)
-    }
-
     /// Takes back values that the caller has not used, unless the node has handed out a later one.
-    pub fn put_back(&self, client: &TxnClient, sequence: &Sequence, values: SequenceValues) {
-        if values.is_empty() {
-            return;
-        }
-        let slot = self.slot(sequence);
-        if let Some(block) = &mut slot.state.lock().block
-            && block.generation == sequence.generation
-            && block.rest.next == values.end()
+    pub fn put_back(&self, sequence: &Sequence, values: SequenceValues) {
+        if !values.is_empty()
+            && let Some(grant) = &mut self.slot(sequence).state.lock().latest
+            && grant.generation == sequence.generation
+            && grant.unused.next == values.end()
         {
-            block.rest = SequenceValues { left: values.left + block.rest.left, ..values };
+            grant.unused = SequenceValues { left: values.left + grant.unused.left, ..values };
         }
-        slot.start_timer(client, sequence);
     }
 
-    /// Returns the node's unused values to the leader after a statement that has `taken` so many, unless others use them.
-    pub async fn end_statement(&self, client: &TxnClient, sequence: &Sequence, taken: i64) {
-        let (slot, now) = (self.slot(sequence), client.clock().now());
-        let is_due = slot.state.lock().block.is_some_and(|block| match now < block.expires {
-            true => i64::from(block.taken()) <= taken,
-            false => !block.rest.is_empty(),
-        });
-        if is_due {
+    /// Returns to the leader what was put back, so that the next caller on another node finds no gap.
+    pub async fn end_statement(&self, client: &TxnClient, sequence: &Sequence) {
+        let slot = self.slot(sequence);
+        if slot.state.lock().latest.is_some_and(|grant| !grant.unused.is_empty()) {
             slot.give_back(client, sequence, SequenceOp::Trim).await;
         }
     }
@@ -251,7 +176,7 @@ impl OrderedSequences {
         self.slot(sequence).give_back(client, sequence, SequenceOp::Release).await;
     }
 
-    /// Where the counter stands, and how many values are reserved beyond that. Blocks of other nodes count as used.
+    /// Where the counter stands, and how many values are reserved beyond that. What running statements have fetched counts as used.
     pub async fn state(
         &self,
         client: &TxnClient,
@@ -268,7 +193,7 @@ impl OrderedSequences {
     ) -> T {
         let slot = self.slot(sequence);
         let _turn = slot.turn.lock().await;
-        slot.state.lock().block = None;
+        slot.state.lock().latest = None;
         write.await
     }
 
@@ -288,13 +213,9 @@ impl OrderedSequences {
 
 impl Slot {
     /// Sends one request for all who wait. The caller has the turn.
-    async fn serve_waiters(
-        self: &Arc<Self>,
-        client: &TxnClient,
-        sequence: &Sequence,
-    ) -> KvResult<()> {
-        let (generation, requested) = (sequence.generation, client.clock().now());
-        let mut batch = self.state.lock().next_batch(generation, requested);
+    async fn serve_waiters(&self, client: &TxnClient, sequence: &Sequence) -> KvResult<()> {
+        let generation = sequence.generation;
+        let mut batch = self.state.lock().next_batch(generation);
         if batch.is_empty() {
             return Ok(());
         }
@@ -306,9 +227,9 @@ impl Slot {
                 demand.count.max(if is_remote { demand.prefetch } else { 0 }).min(VALUES_MAX);
         }
 
-        let last = self.state.lock().block.take();
-        let op = SequenceOp::Next(next_values(sequence, &batch, last, requested));
-        let SequenceResponse::Values { grant, first, count, busy_micros } =
+        let last = self.state.lock().latest.take();
+        let op = SequenceOp::Next(next_values(sequence, &batch));
+        let SequenceResponse::Values { grant, first, count, .. } =
             send(client, sequence, last, op).await?
         else {
             for waiter in batch {
@@ -317,23 +238,15 @@ impl Slot {
             return Ok(());
         };
 
-        if busy_micros > 0 {
-            self.start_timer(client, sequence);
-        }
-        let mut state = self.state.lock();
-        state.is_busy = busy_micros > 0;
-        state.busy_at = state.is_busy.then_some(requested).or(state.busy_at);
-
         // At a bound some get nothing, and ask again.
+        let mut state = self.state.lock();
         let mut rest = SequenceValues { next: first, left: count, by: sequence.increment };
         for waiter in batch {
             if !rest.is_empty() {
                 let _ = waiter.reply.send(rest.split_off(waiter.demand.count));
             }
         }
-        let expires = requested + Duration::from_micros(busy_micros.into());
-        state.block =
-            Some(Block { rest, size: count, grant, generation, requested, expires, uses: 0 });
+        state.latest = Some(Grant { id: grant, generation, unused: rest });
         Ok(())
     }
 
@@ -347,7 +260,7 @@ impl Slot {
     ) -> BoxFuture<'a, KvResult<(Option<Counter>, u32)>> {
         Box::pin(async move {
             let _turn = self.turn.lock().await;
-            let last = self.state.lock().block.take();
+            let last = self.state.lock().latest.take();
             let SequenceResponse::State { counter, reserved, grant } =
                 send(client, sequence, last, op).await?
             else {
@@ -355,10 +268,9 @@ impl Slot {
             };
 
             // They stay forgotten even if the leader has refused them: it may have accepted an earlier copy.
-            self.state.lock().block = last.zip(grant).map(|(last, grant)| Block {
-                rest: SequenceValues { left: 0, ..last.rest },
-                size: last.taken(),
-                grant,
+            self.state.lock().latest = last.zip(grant).map(|(last, id)| Grant {
+                id,
+                unused: SequenceValues { left: 0, ..last.unused },
                 ..last
             });
             Ok((counter.map(|(value, is_called)| Counter { value, is_called }), reserved))
@@ -370,41 +282,11 @@ impl Slot {
             tracing::debug!(%error, sequence = sequence.name, "values are skipped");
         }
     }
-
-    /// Gives back the block once the node has stopped asking.
-    fn start_timer(self: &Arc<Self>, client: &TxnClient, sequence: &Sequence) {
-        if std::mem::replace(&mut self.state.lock().has_timer, true) {
-            return;
-        }
-        let (slot, own, sequence) = (self.clone(), client.clone(), sequence.clone());
-
-        client.clock().spawn(Box::pin(async move {
-            let mut is_idle = false;
-            while !is_idle {
-                let since = own.clock().now();
-                own.clock().sleep(IDLE_TIME).await;
-                let _turn = slot.turn.lock().await;
-                let mut state = slot.state.lock();
-                is_idle = state.block.is_none_or(|block| block.requested <= since);
-                state.has_timer = !is_idle;
-            }
-            slot.give_back(&own, &sequence, SequenceOp::Trim).await;
-        }));
-    }
 }
 
-/// The request for a batch of callers, after the `last` block.
-fn next_values(
-    sequence: &Sequence,
-    batch: &[Waiter],
-    last: Option<Block>,
-    now: MonoTime,
-) -> NextValues {
+/// The request for a batch of callers.
+fn next_values(sequence: &Sequence, batch: &[Waiter]) -> NextValues {
     let Sequence { increment: by, min, max, cycle, .. } = *sequence;
-    let age = last.map_or(Duration::ZERO, |last| now.since(last.requested));
-    let rate =
-        f64::from(last.map_or(0, |last| last.taken())) / age.max(RATE_TIME_MIN).as_secs_f64();
-
     NextValues {
         by,
         min,
@@ -413,19 +295,17 @@ fn next_values(
         cycle,
         count: batch.iter().map(|waiter| waiter.demand.count).fold(0, u32::saturating_add),
         uses: batch.len() as u32,
-        rate: if batch.iter().any(|waiter| waiter.demand.is_strict) { 0 } else { rate as u32 },
-        block_uses: last.map_or(0, |last| last.uses),
-        block_age_micros: u32::try_from(age.as_micros()).unwrap_or(u32::MAX),
+        retired: Default::default(),
     }
 }
 
-/// The caller has removed the block: its values may go back even if no answer arrives.
+/// The caller has removed the grant: its unused values may go back even if no answer arrives.
 fn send<'a>(
     client: &'a TxnClient,
     sequence: &Sequence,
-    block: Option<Block>,
+    last: Option<Grant>,
     op: SequenceOp,
 ) -> BoxFuture<'a, KvResult<SequenceResponse>> {
-    let unused = block.and_then(|block| block.unused());
+    let unused = last.and_then(|grant| grant.unused());
     client.sequence(SequenceRequest { key: sequence_key(sequence), unused, op, needs: Needs })
 }

@@ -1,7 +1,3 @@
--- | the values of a sequence that several nodes use | ascend over all sessions, unless it has a CACHE | likewise below 100 uses a second. A busier one may be [out of order by a second](configuration.md#sequences), unless `sharddb.strict_sequences` is on |
--- Class: wrong
--- Not shown: it needs several nodes.
-
 -- | ALTER COLUMN … TYPE between `integer` and `oid` | changes only the catalog | writes the rows anew, as both do for `integer` to `bigint`: a stored value carries its kind and width, by which shards read it without the catalog. Wider limits, `varchar` to `text`, `timestamp` to `timestamptz` in UTC, and domains without constraints change only the catalog |
 -- Class: internal
 CREATE TABLE t (a int); INSERT INTO t VALUES (1);

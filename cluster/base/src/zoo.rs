@@ -342,8 +342,8 @@ pub enum Bug {
     StaleReservationUsed,
     /// Unused sequence values go back although later ones are out.
     OvertakenValuesReturn,
-    /// A node takes sequence values from a block that has expired.
-    ExpiredBlockUsed,
+    /// A statement goes on with sequence values that it has fetched before it waited for a lock.
+    StaleValuesUsed,
     /// A replica resolves intents before it has written the earlier entries of its batch.
     ResolutionMissesBatch,
     /// A writing fragment writes a row that has changed since its snapshot.

@@ -434,6 +434,12 @@ impl Txn {
     ) {
         if let Some(watch) = &self.watch {
             watch.order.lock().note_locks(keys, strength, values, since);
+            // The checks of foreign keys and of new keys queue behind no writer of a row.
+            let is_row =
+                |own: &LockedValue| matches!(own, LockedValue::Held { value: Some(_), .. });
+            if strength > LockStrength::KeyShared && values.iter().any(is_row) {
+                watch.note_observation();
+            }
         }
 
         let tells_gaps = self.core.env.transport.active_version() >= Version::RETAKEN_LOCKS;

@@ -105,6 +105,7 @@ impl Txn {
                 is_leased,
                 ..Default::default()
             });
+            self.note_observation();
         }
         is_allowed
     }

@@ -44,6 +44,7 @@ impl Txn {
     pub(crate) fn try_snapshot(&mut self) -> Option<Timestamp> {
         if let View::Open = self.view {
             self.view = View::Drawn(self.core.snapshots.pin(self.core.oracle.try_now()?));
+            self.note_observation();
         }
         self.view.ts()
     }
@@ -199,6 +200,7 @@ impl Txn {
             self.advance(ts).await?;
         }
         self.view = View::Drawn(pinned);
+        self.note_observation();
         Ok(ts)
     }
 

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The watch of one session, which it gives to each of its transactions.
 #[derive(Debug, Default)]
@@ -20,6 +20,7 @@ pub struct TxnWatch {
     state: Mutex<WatchState>,
     awaits_request: AtomicBool,
     pub(crate) order: Mutex<LockOrder>,
+    observations: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -32,6 +33,17 @@ struct WatchState {
 }
 
 impl TxnWatch {
+    /// How often the session may have learnt what other sessions have done. Sequence values that it has fetched before that
+    /// may be lower than theirs.
+    pub fn observations(&self) -> u64 {
+        self.observations.load(Ordering::Relaxed)
+    }
+
+    /// Transactions count their snapshots and row locks themselves.
+    pub fn note_observation(&self) {
+        self.observations.fetch_add(1, Ordering::Relaxed);
+    }
+
     /// The id of the running transaction, once it has one.
     pub fn txn(&self) -> Option<TxnId> {
         self.state.lock().txn
@@ -130,5 +142,13 @@ impl TxnClient {
         found.sort_unstable();
         found.dedup();
         Ok(found)
+    }
+}
+
+impl crate::Txn {
+    pub(crate) fn note_observation(&self) {
+        if let Some(watch) = &self.watch {
+            watch.note_observation();
+        }
     }
 }

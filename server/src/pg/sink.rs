@@ -4,13 +4,47 @@ use super::client::{Client, Shape};
 use super::errors;
 use super::value::{self, Form};
 use base::BoxFuture;
+use bytes::Bytes;
+use futures::FutureExt;
 use plan::Batch;
 use sql::{Backpressure, Charset, CopyFormat, CopyInput, Field, Format, Returned, RowSink};
 use std::borrow::Cow;
 use std::sync::Arc;
 use types::memory::OutOfMemory;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
-use wire::{Column, FrontendEvent, RowWriter};
+use wire::{Column, FrontendEvent, RowWriter, WireError};
+
+/// The messages of a COPY are joined up to this size, since a piece may cost a round trip for its sequence values.
+const COPY_PIECE_BYTES: usize = 1 << 20;
+
+impl Client {
+    /// The data of a COPY's message, and that of the further ones which have arrived.
+    fn with_arrived(&mut self, first: Bytes) -> SqlResult<Bytes> {
+        if first.len() >= COPY_PIECE_BYTES / 2 {
+            return Ok(first);
+        }
+        let mut piece = first.to_vec();
+        while piece.len() < COPY_PIECE_BYTES
+            && self.input.input_mut().first().is_none_or(|tag| *tag == b'd')
+            && self.input.message_bytes().is_none_or(|bytes| bytes < COPY_PIECE_BYTES / 2)
+        {
+            if let Some(FrontendEvent::CopyData(data)) = self.next_event().map_err(broken_copy)? {
+                piece.extend_from_slice(&data);
+            } else if self.read().now_or_never().transpose().map_err(failed_read)? != Some(true) {
+                break;
+            }
+        }
+        Ok(piece.into())
+    }
+}
+
+fn broken_copy(error: WireError) -> SqlError {
+    SqlError::new(sqlstate::PROTOCOL_VIOLATION, error.fields.message.into_owned())
+}
+
+fn failed_read(error: std::io::Error) -> SqlError {
+    error.downcast::<OutOfMemory>().map_or_else(|_| gone(), SqlError::from)
+}
 
 impl RowSink for Client {
     fn begin_rows(
@@ -101,26 +135,16 @@ impl RowSink for Client {
     fn copy_data(&mut self) -> BoxFuture<'_, SqlResult<CopyInput>> {
         Box::pin(async move {
             loop {
-                match self.next_event() {
-                    Ok(Some(FrontendEvent::CopyData(data))) => return Ok(CopyInput::Data(data)),
-                    Ok(Some(FrontendEvent::CopyDone)) => return Ok(CopyInput::Done),
-                    Ok(Some(FrontendEvent::CopyFail(reason))) => {
-                        return Ok(CopyInput::Fail(reason));
+                match self.next_event().map_err(broken_copy)? {
+                    Some(FrontendEvent::CopyData(data)) => {
+                        return self.with_arrived(data).map(CopyInput::Data);
                     }
+                    Some(FrontendEvent::CopyDone) => return Ok(CopyInput::Done),
+                    Some(FrontendEvent::CopyFail(reason)) => return Ok(CopyInput::Fail(reason)),
                     // The input gives no other events during COPY.
-                    Ok(Some(_)) => return Err(gone()),
-                    Err(error) => {
-                        let message = error.fields.message.into_owned();
-                        return Err(SqlError::new(sqlstate::PROTOCOL_VIOLATION, message));
-                    }
-                    Ok(None) => {
-                        let failed = |error: std::io::Error| {
-                            error.downcast::<OutOfMemory>().map_or_else(|_| gone(), SqlError::from)
-                        };
-                        if !self.read().await.map_err(failed)? {
-                            return Err(gone());
-                        }
-                    }
+                    Some(_) => return Err(gone()),
+                    None if self.read().await.map_err(failed_read)? => {}
+                    None => return Err(gone()),
                 }
             }
         })

@@ -1,10 +1,13 @@
 //! Sequences that several nodes use: they ascend, what one fetches in bulk leaves no gap, and no value comes twice.
 
 use crate::common::{Cluster, eventually, value};
+use bytes::Bytes;
+use futures::SinkExt;
 use futures::future::join_all;
+use std::pin::pin;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn last_value_covers_all_nodes_and_falls_back_after_a_burst() {
+async fn last_value_covers_all_nodes() {
     let cluster = Cluster::start(3).await;
     let (first, second) = (cluster.client(0).await, cluster.client(1).await);
     let last = async |client| -> i64 {
@@ -21,10 +24,8 @@ async fn last_value_covers_all_nodes_and_falls_back_after_a_burst() {
     second.simple_query(&thirty_two.repeat(10)).await.expect("draws");
     assert_eq!(last(&second).await, 353);
 
-    // A burst of statements gets blocks.
     second.simple_query(&"SELECT nextval('s');".repeat(500)).await.expect("draws");
-    assert!(last(&first).await >= 853);
-    eventually("the rest goes back", async || last(&first).await == 853).await;
+    assert_eq!(last(&first).await, 853);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -66,18 +67,9 @@ async fn ids_ascend_over_all_nodes() {
         .await
         .expect("creates");
 
-    // The first statements are too few to make the sequence busy, however fast they run.
-    for (strict, numbers) in [("off", 0..45), ("on", 45..300)] {
-        for client in &clients {
-            client
-                .simple_query(&format!("SET sharddb.strict_sequences = {strict}"))
-                .await
-                .expect("sets");
-        }
-        for n in numbers {
-            let insert = format!("INSERT INTO t (n) SELECT {n} FROM generate_series(0, {})", n % 4);
-            clients[n % 3].simple_query(&insert).await.expect("inserts");
-        }
+    for n in 0..600 {
+        let insert = format!("INSERT INTO t (n) SELECT {n} FROM generate_series(0, {})", n % 4);
+        clients[n % 3].simple_query(&insert).await.expect("inserts");
     }
     let inversions =
         "SELECT count(*) FROM (SELECT n < lag(n) OVER (ORDER BY id) AS late FROM t) t WHERE late";
@@ -96,4 +88,26 @@ async fn sessions_of_one_node_leave_no_gap() {
     }))
     .await;
     assert_eq!(value(&client, "SELECT count(*) || ' ' || max(id) FROM t").await, "7500 7500");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn copy_draws_for_the_rows_that_have_arrived() {
+    let cluster = Cluster::start(3).await;
+    let other = cluster.client(0).await;
+    other.simple_query("CREATE TABLE t (id serial PRIMARY KEY, n int)").await.expect("creates");
+
+    for node in 0..3 {
+        let (client, n) = (cluster.client(node).await, 3 * node);
+        let mut copy = pin!(client.copy_in("COPY t (n) FROM STDIN").await.expect("begins"));
+        copy.send(Bytes::from(format!("{n}\n").repeat(500))).await.expect("sends");
+        let (last, drawn) = ("SELECT last_value FROM t_id_seq", (1_001 * node + 500).to_string());
+        eventually("it has drawn", async || value(&other, last).await == drawn).await;
+
+        other.simple_query(&format!("INSERT INTO t (n) VALUES ({n} + 1)")).await.expect("inserts");
+        copy.send(Bytes::from(format!("{}\n", n + 2).repeat(500))).await.expect("sends");
+        copy.finish().await.expect("ends");
+    }
+    let late = "SELECT max(id) || ' ' || count(*) FILTER (WHERE late)
+        FROM (SELECT id, n < lag(n) OVER (ORDER BY id) AS late FROM t) t";
+    assert_eq!(value(&other, late).await, "3003 0");
 }

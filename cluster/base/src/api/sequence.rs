@@ -49,17 +49,14 @@ pub struct NextValues {
     /// How many are needed now, and by how many callers.
     pub count: u32,
     pub uses: u32,
-    /// Values a second that the sender would take from a block. Only a busy sequence adds one.
-    pub rate: u32,
-    /// Uses of the sender's last block, none older than so many microseconds.
-    pub block_uses: u32,
-    pub block_age_micros: u32,
+    /// Zero. The form is positional, and nodes of version 9 ask for a block of further values with these three numbers.
+    pub retired: (u32, u32, u32),
 }
 
 #[derive(Clone, Copy, Debug, Encode, Decode)]
 pub enum SequenceResponse {
-    /// Later callers may get these values for `busy_micros` from the sending of the request.
-    Values { grant: GrantId, first: i64, count: u32, busy_micros: u32 },
+    /// `retired` is zero, which tells a node of version 9 that none of the values may serve a later caller.
+    Values { grant: GrantId, first: i64, count: u32, retired: u32 },
     /// The sequence has reached its bound.
     Exhausted,
     State {

@@ -51,7 +51,7 @@ async fn next(
     wanted: NextValues,
 ) -> KvResult<SequenceResponse> {
     let sequences = &call.replica.sequences;
-    sequences.lock().note_uses(key, &wanted, call.now());
+    sequences.lock().note_uses(key, wanted.uses, call.now());
     let mut given = sequences.lock().next(key, stored, &wanted, (call.now(), None))?;
 
     if given.is_none() {

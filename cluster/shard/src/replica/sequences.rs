@@ -11,12 +11,9 @@ use base::{Key, KvResult, MonoTime, SpanSet, Timestamp};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// A sequence is busy while so many of its uses lie in the last [`WINDOW`].
-const BUSY_USES: usize = 100;
+/// A sequence with so many uses in a [`WINDOW`] is busy. Its reservations grow, so that its callers rarely wait for the log.
+const BUSY_USES: u32 = 100;
 const WINDOW: Duration = Duration::from_secs(1);
-
-/// The longest life of a node's block. Its uses are reported at its end, and have to be in the window then.
-const BLOCK_TIME: Duration = Duration::from_millis(500);
 
 /// Values of a usual reservation, as many as PostgreSQL logs ahead.
 pub(crate) const RESERVED: u32 = 32;
@@ -53,8 +50,11 @@ pub(crate) struct Sequences {
 
 #[derive(Default)]
 struct LeaderState {
-    /// The latest uses, the newest first.
-    uses: Vec<MonoTime>,
+    /// When the present window began, and its uses so far.
+    window: MonoTime,
+    uses: u32,
+    /// Whether the window before it was busy.
+    was_busy: bool,
     reservation: Option<Reservation>,
 }
 
@@ -92,34 +92,27 @@ impl LeaderState {
         self.reservation.as_mut().filter(is_valid)
     }
 
-    fn note_uses(&mut self, count: u32, at: MonoTime) {
-        let place = self.uses.partition_point(|other| *other > at);
-        self.uses.splice(place..place, std::iter::repeat_n(at, BUSY_USES.min(count as usize)));
-        self.uses.truncate(BUSY_USES);
-    }
-
-    /// How long a block may be used: the sequence stays busy so long, even without another use.
-    fn busy_for(&self, now: MonoTime) -> Duration {
-        let until = self.uses.get(BUSY_USES - 1).map_or(now, |oldest| *oldest + WINDOW);
-        until.since(now).min(BLOCK_TIME)
+    fn is_busy(&self) -> bool {
+        self.was_busy || self.uses >= BUSY_USES
     }
 }
 
 impl Sequences {
-    pub(crate) fn note_uses(&mut self, key: &Key, wanted: &NextValues, now: MonoTime) {
+    pub(crate) fn note_uses(&mut self, key: &Key, uses: u32, now: MonoTime) {
         let state = self.state(key);
-        let age = u64::from(wanted.block_age_micros) * 1_000;
-        state.note_uses(wanted.block_uses, MonoTime(now.0.saturating_sub(age)));
-        state.note_uses(wanted.uses, now);
-        state.uses.retain(|at| *at + WINDOW > now);
+        let age = now.since(state.window);
+        if age >= WINDOW {
+            state.was_busy = state.uses >= BUSY_USES && age < 2 * WINDOW;
+            (state.window, state.uses) = (now, 0);
+        }
+        state.uses = state.uses.saturating_add(uses);
     }
 
     fn state(&mut self, key: &Key) -> &mut LeaderState {
         if self.by_key.len() > SEQUENCES_MAX {
-            let last_use = |state: &LeaderState| state.uses.first().copied();
-            let mut times: Vec<_> = self.by_key.values().map(last_use).collect();
+            let mut times: Vec<_> = self.by_key.values().map(|state| state.window).collect();
             let median = *times.select_nth_unstable(SEQUENCES_MAX / 2).1;
-            self.by_key.retain(|_, state| last_use(state) > median);
+            self.by_key.retain(|_, state| state.window > median);
         }
         // The key may share the memory of a whole message.
         self.by_key.entry(Key::copy_from(key)).or_default()
@@ -156,18 +149,13 @@ impl Sequences {
             return Ok(Some((SequenceResponse::Exhausted, None)));
         };
 
-        // A block should run out before it expires: what is left of it is mostly skipped.
         let state = self.state(key);
-        let busy = state.busy_for(now);
-        let block = (f64::from(wanted.rate) * busy.as_secs_f64() * 0.75) as i64;
-        let block = block.min(share(wanted, needed.value));
-        let (first, count) = (given.first.unwrap_or(start), given.count + block);
-        let last = stepped(needed.value, by, block);
+        let (first, count, last) = (given.first.unwrap_or(start), given.count, needed.value);
         let response = |grant| SequenceResponse::Values {
             grant,
             first,
             count: u32::try_from(count).unwrap_or(u32::MAX),
-            busy_micros: busy.as_micros() as u32,
+            retired: 0,
         };
 
         let precedes = |left: i64, right: i64| if by > 0 { left < right } else { left > right };
@@ -180,7 +168,7 @@ impl Sequences {
         }
 
         let Some(at) = at else { return Ok(None) };
-        let previous = state.valid(stored).copied().filter(|_| !busy.is_zero());
+        let previous = state.valid(stored).copied().filter(|_| state.is_busy());
         let ahead = if is_leaving { 0 } else { values_ahead(wanted, (last, count), previous, now) };
         let (bound, grant) = (stepped(last, by, ahead), GrantId { origin: at, serial: 0 });
         state.reservation = Some(Reservation {

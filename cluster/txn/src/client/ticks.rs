@@ -31,6 +31,7 @@ impl Txn {
         if let View::Open = self.view {
             let at = draw(&self.core.meta, Timestamp::SPARE_TICKS).await?;
             self.view = View::Drawn(self.core.snapshots.pin(at));
+            self.note_observation();
         }
         Ok(())
     }

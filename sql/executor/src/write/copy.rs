@@ -3,7 +3,7 @@
 use super::defaults::{value_of, varies};
 use super::foreign::{Deferred, check_references, has_index_checks};
 use super::inherited_write::InheritedRows;
-use super::insert::{begin_statement, end_statement};
+use super::insert::{begin_statement, end_statement, expect_rows};
 use super::inserter::Inserter;
 use super::row_writer::{Destination, RowWriter};
 use crate::Context;
@@ -95,6 +95,16 @@ impl CopyWriter {
         txn.begin_command(self.plan.hides_writes);
         let mut cx = Cx { txn, state: &mut self.state };
         begin_statement(parts(&self.plan)?.0, &mut cx).await.map(drop)
+    }
+
+    /// Announces the rows that have arrived, so that one request fetches their sequence values.
+    pub fn expect_rows(&mut self, count: impl FnOnce() -> usize, txn: &mut dyn TxnOwner) {
+        if let Ok((insert, _)) = parts(&self.plan)
+            && !self.plan.awaited.is_empty()
+        {
+            let values = self.computed.iter().map(|at| &insert.values[*at]);
+            expect_rows(insert, values, count(), &Cx { txn, state: &mut self.state });
+        }
     }
 
     /// Writes a row, whose given values it takes. [`CopyWriter::take_entries`] has what the transaction has not got.

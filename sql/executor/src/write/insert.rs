@@ -4,7 +4,7 @@ use super::defaults::{expect_values, is_computed, value_of};
 use super::inherited_write::InheritedRows;
 use super::inserter::Inserter;
 use super::row_writer::{Destination, RowWriter};
-use super::{ENTRY_BYTES, check_size, spilling};
+use super::{ENTRY_BYTES, check_size, has_triggers_before_rows, spilling};
 use crate::errors::ExecResult;
 use crate::op::{Operator, Step, mismatch};
 use crate::reuse;
@@ -12,6 +12,7 @@ use crate::spill::Store;
 use crate::state::Cx;
 use plan::batch::Batch;
 use plan::eval::{BatchRow, eval_row};
+use plan::expr::Expr;
 use plan::physical::{InsertNode, Op, PhysicalPlan};
 use plan::routes::LeafNode;
 use std::mem::take;
@@ -104,7 +105,7 @@ impl InsertOp {
 
         if let Some(mut store) = self.gather(plan, cx).await? {
             self.writer.expected = None;
-            expect_values(&plan.values, (0..store.len()).map(|at| store.rows(at)).sum(), cx);
+            expect_rows(plan, &plan.values, (0..store.len()).map(|at| store.rows(at)).sum(), cx);
             if !writes_every_row(plan) {
                 spilling::track_writes(cx);
             }
@@ -146,7 +147,7 @@ impl InsertOp {
         }
         self.writer.expected = Some(rows as u64);
         if rows > 1 {
-            expect_values(&plan.values, rows, cx);
+            expect_rows(plan, &plan.values, rows, cx);
         }
         Ok(None)
     }
@@ -228,6 +229,19 @@ impl InsertOp {
             row[*at] = value_of(&whole, &plan.values[*at], &here, cx).await?;
         }
         Ok(())
+    }
+}
+
+/// Announces the sequence values of so many rows, unless a trigger runs between them: what it reads would make them expire.
+pub(super) fn expect_rows<'a>(
+    plan: &InsertNode,
+    values: impl IntoIterator<Item = &'a Expr>,
+    rows: usize,
+    cx: &Cx<'_>,
+) {
+    let leaves = plan.routes.iter().flat_map(|routes| &routes.samples).map(|leaf| &leaf.target);
+    if !leaves.chain([&plan.target]).any(|target| has_triggers_before_rows(target)) {
+        expect_values(values, rows, cx);
     }
 }
 

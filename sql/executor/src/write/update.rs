@@ -168,6 +168,9 @@ impl Work<'_> {
         let (plan, is_distinct) = (self.plan, found.is_distinct());
 
         while let Some(batch) = found.next(cx).await? {
+            if batch.rows > 1 && !self.at_once {
+                super::expect_values(plan.assignments.iter().map(|(_, expr)| expr), batch.rows, cx);
+            }
             for at in 0..batch.rows {
                 cx.state.env().go_on(at)?;
 

@@ -54,6 +54,21 @@ impl BinaryRows {
         }
     }
 
+    /// How many rows have come whole and are not read yet. [`BinaryRows::next`] reports what is wrong with them.
+    pub(super) fn rows_ahead(&mut self) -> usize {
+        if !self.has_header && !self.read_header().unwrap_or(false) {
+            return 0;
+        }
+        fn row_after<'a>(rest: &&'a [u8]) -> Option<&'a [u8]> {
+            let (fields, rest) = rest.split_first_chunk()?;
+            (0..u16::try_from(i16::from_be_bytes(*fields)).ok()?).try_fold(rest, |rest, _| {
+                let (length, rest) = rest.split_first_chunk()?;
+                rest.get(i32::from_be_bytes(*length).max(0) as usize..)
+            })
+        }
+        std::iter::successors(Some(&self.buffer[self.start..]), row_after).count() - 1
+    }
+
     fn read_header(&mut self) -> SqlResult<bool> {
         // The header may arrive in pieces.
         let known = self.buffer.len().min(SIGNATURE.len());

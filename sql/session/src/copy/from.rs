@@ -99,6 +99,14 @@ impl Source {
         }
     }
 
+    /// About how many whole rows it has.
+    fn rows_ahead(&mut self) -> usize {
+        match self {
+            Source::Lines(rows) => rows.lines_ahead(),
+            Source::Binary(rows) => rows.rows_ahead(),
+        }
+    }
+
     fn push(&mut self, data: &[u8]) -> SqlResult<()> {
         match self {
             Source::Lines(rows) => rows.push(data),
@@ -137,6 +145,11 @@ impl Load<'_> {
                 .and_then(|(text, error)| source.push(text.as_bytes()).map(|()| error)),
         };
         let unconverted = pushed.map_err(|error| self.at_line(error, self.line_ahead(source)))?;
+
+        // The client may have sent these rows after others have drawn from a sequence.
+        self.shared.transaction.rows.note_observation();
+        let has_header = self.options.has_header && self.line == 0;
+        self.target.expect_rows(|| source.rows_ahead().saturating_sub(has_header.into()), self.tx);
 
         // Errors in the rows in front of one that cannot be converted come first.
         self.drain(source, is_last && unconverted.is_none()).await?;

@@ -86,6 +86,12 @@ impl Rows {
         self.line
     }
 
+    /// How many lines have come whole and are not read yet.
+    pub(super) fn lines_ahead(&self) -> usize {
+        let end = if self.line_end == Some(LineEnd::Cr) { b'\r' } else { b'\n' };
+        self.buffer[self.seen..].iter().filter(|byte| **byte == end).count()
+    }
+
     /// Adds data.
     pub(super) fn push(&mut self, data: &[u8]) -> SqlResult<()> {
         if self.is_ended {

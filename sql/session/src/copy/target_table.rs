@@ -99,6 +99,11 @@ impl Target {
         Ok(())
     }
 
+    /// So many rows have arrived.
+    pub(super) fn expect_rows(&mut self, count: impl FnOnce() -> usize, tx: &mut Transaction) {
+        self.writer.expect_rows(count, tx);
+    }
+
     /// Runs the triggers BEFORE the statement.
     pub(super) async fn begin(&mut self, tx: &mut Transaction) -> SqlResult<()> {
         self.writer.begin(tx).await.map_err(|error| copy_error(error, tx, &self.view))

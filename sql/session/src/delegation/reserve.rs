@@ -1,10 +1,11 @@
 //! Sequence values and row ids that a gateway draws for a delegated transaction. Each node has blocks of its own, so those of the
-//! executing node would not ascend within the session. A sequence that is ordered and not busy has no blocks: the shadow asks its leader.
+//! executing node would not ascend within the session. An ordered sequence has no blocks: the shadow asks its leader.
 
 use crate::state::engine::Engine;
+use crate::state::session_state::SessionState;
 use base::KvResult;
 use bincode::{Decode, Encode};
-use catalog::{CatalogSnapshot, Oid, OrderedSequences, Sequence, SequenceValues, ValueDemand};
+use catalog::{CatalogSnapshot, Oid, Sequence};
 
 /// A transaction that takes more of one counter is bulk work.
 pub(super) const VALUES_MAX: u32 = 128;
@@ -59,33 +60,14 @@ impl Demand {
     }
 }
 
-/// True if the shadow will presumably ask the leader itself.
+/// True if the shadow asks the leader itself.
 pub(crate) fn is_left_to_shadow(
-    engine: &Engine,
+    shared: &SessionState,
     catalog: &CatalogSnapshot,
     counter: Counter,
-    is_strict: bool,
 ) -> bool {
     let Counter::Sequence(oid) = counter else { return false };
-    catalog.sequence(oid).is_some_and(|sequence| {
-        OrderedSequences::covers(engine.client(), sequence)
-            && (is_strict || !engine.counters().ordered.was_busy(sequence, engine.clock().now()))
-    })
-}
-
-/// Up to `count` values; none at the end of the sequence.
-async fn next_values(engine: &Engine, sequence: &Sequence, count: u32) -> KvResult<SequenceValues> {
-    let (counters, client) = (engine.counters(), engine.client());
-    if !OrderedSequences::covers(client, sequence) {
-        let value = counters.next_value(client, sequence).await?;
-        return Ok(value.map(|value| SequenceValues::single(sequence, value)).unwrap_or_default());
-    }
-
-    let demand = ValueDemand { count, prefetch: 0, is_strict: false };
-    match counters.ordered.try_take(sequence, demand, engine.clock().now()) {
-        Some(values) => Ok(values),
-        None => counters.ordered.take(client, sequence, demand).await,
-    }
+    catalog.sequence(oid).is_some_and(|sequence| shared.draws_in_order(sequence))
 }
 
 /// Draws the values. Fewer are left of a sequence at its end, and none of an object that is gone.
@@ -101,12 +83,10 @@ pub(crate) async fn draw(
         Counter::Sequence(oid) => {
             let Some(sequence) = catalog.sequence(oid) else { return Ok(reserve) };
             reserve.edition = edition(sequence);
-            while let missing @ 1.. = demand.count - reserve.values.len() as u32 {
-                let mut values = next_values(engine, sequence, missing).await?;
-                if values.is_empty() {
-                    break;
-                }
-                reserve.values.extend(std::iter::from_fn(|| values.pop()));
+            while reserve.values.len() < demand.count as usize
+                && let Some(value) = counters.next_value(client, sequence).await?
+            {
+                reserve.values.push(value);
             }
         }
         Counter::RowIds(storage) if catalog.table_by_storage(storage).is_some() => {
@@ -133,18 +113,8 @@ pub(crate) fn put_back(
             Counter::Sequence(oid) => catalog
                 .sequence(oid)
                 .into_iter()
-                .for_each(|sequence| put_back_values(engine, sequence, unused)),
+                .for_each(|sequence| engine.counters().put_back(sequence, unused)),
             Counter::RowIds(storage) => engine.counters().put_back_row_ids(storage, unused),
         }
-    }
-}
-
-pub(crate) fn put_back_values(engine: &Engine, sequence: &Sequence, values: &[i64]) {
-    let (counters, client) = (engine.counters(), engine.client());
-    if !OrderedSequences::covers(client, sequence) {
-        return counters.put_back(sequence, values);
-    }
-    for value in values.iter().rev() {
-        counters.ordered.put_back(client, sequence, SequenceValues::single(sequence, *value));
     }
 }

@@ -121,17 +121,8 @@ impl Shadow {
         Err(self.decline(reason))
     }
 
-    pub(crate) fn has_reserve(&self, counter: Counter) -> bool {
-        self.run.lock().reserves.iter().any(|(own, _)| own.counter == counter)
-    }
-
-    /// Notes a value from the leader. That of a busy sequence may have overtaken the gateway's block.
-    pub(crate) fn note_drawn(
-        &self,
-        sequence: &Arc<Sequence>,
-        value: i64,
-        is_busy: bool,
-    ) -> SqlResult<()> {
+    /// Notes a value from the leader.
+    pub(crate) fn note_drawn(&self, sequence: &Arc<Sequence>, value: i64) -> SqlResult<()> {
         let count = {
             let drawn = &mut self.run.lock().drawn;
             let at = drawn.iter().position(|(own, _)| own == sequence).unwrap_or(drawn.len());
@@ -142,10 +133,7 @@ impl Shadow {
             drawn[at].1.len() as u32
         };
 
-        match is_busy || count > VALUES_MAX {
-            true => Err(self.decline(Decline::NeedsValues(Counter::Sequence(sequence.oid), count))),
-            false => Ok(()),
-        }
+        if count > VALUES_MAX { Err(self.decline(Decline::Unsuited)) } else { Ok(()) }
     }
 
     /// Takes reserved values, and returns the first.

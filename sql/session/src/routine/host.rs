@@ -41,6 +41,7 @@ impl Host for StatementContext {
         args: Vec<Datum>,
         txn: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, ExecResult<Datum>> {
+        self.note_call(function);
         match function.code.is_some() {
             true => Box::pin(language::call(self, function, args, txn)),
             false
@@ -88,6 +89,7 @@ impl Host for StatementContext {
         txn: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, ExecResult<ResultRows>> {
         let one = |value: Datum| ResultRows::from(vec![vec![value]]);
+        self.note_call(function);
         match function.code.is_some() {
             true => Box::pin(language::call_rows(self, function, args, txn)),
             false
@@ -347,6 +349,18 @@ impl Host for StatementContext {
 
     fn table_now(&self, table: &Arc<Table>) -> Option<Arc<Table>> {
         self.catalog.table(table.oid).cloned()
+    }
+}
+
+impl StatementContext {
+    /// A volatile function of the server may wait for other sessions, as the advisory locks do, or ask another server.
+    fn note_call(&self, function: &HostFunction) {
+        if function.code.is_none()
+            && function.volatility == ::functions::Volatility::Volatile
+            && !runs_in_shadow(function)
+        {
+            self.shared.transaction.rows.note_observation();
+        }
     }
 }
 

@@ -298,14 +298,12 @@ impl Session {
         let shared = self.shared.clone();
         let (engine, delegation) = (&shared.engine, &shared.engine.delegation);
 
-        let (is_strict, mut asked) = (shared.guc.lock().derived().strict_sequences, Vec::new());
         for _ in 0..REQUESTS_MAX {
             let catalog = engine.catalog().current();
             let mut provisions = self.profile(target.shape, |profile| profile.provisions.clone());
-            provisions.demands.retain(|own| {
-                asked.contains(&own.counter)
-                    || !reserve::is_left_to_shadow(engine, &catalog, own.counter, is_strict)
-            });
+            provisions
+                .demands
+                .retain(|own| !reserve::is_left_to_shadow(&shared, &catalog, own.counter));
             let request = self.request(target, script.clone(), &provisions, &catalog).await?;
             let (reserves, ticket) = (request.reserves.clone(), request.ticket.clone());
 
@@ -329,9 +327,6 @@ impl Session {
 
             let used = outcome.as_ref().map_or(&[][..], |answer| &answer.used[..]);
             reserve::put_back(engine, &catalog, &reserves, used);
-            if let Err(Decline::NeedsValues(counter, _)) = outcome {
-                asked.push(counter);
-            }
             match outcome {
                 Ok(answer) => {
                     self.profile(target.shape, |profile| profile.note_use(&reserves, &answer.used));

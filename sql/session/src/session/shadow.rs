@@ -5,7 +5,7 @@ use super::pipeline::signature;
 use crate::common::api::BindParams;
 use crate::delegation::message::{BlockModes, Feedback, Principal, Report, Script, Step};
 use crate::delegation::shadow::{Run, Shadow};
-use crate::delegation::{Decline, Request, RequestId, Response, reserve};
+use crate::delegation::{Decline, Request, RequestId, Response};
 use crate::execute::ending::begin_transaction;
 use crate::monitor::statements::Measurement;
 use crate::monitor::traces::Span;
@@ -238,7 +238,10 @@ impl ShadowSession {
             let drawn = std::mem::take(&mut shadow.run.lock().drawn);
             let mut sequences = shared.sequences.lock().end_statement(engine);
             for (sequence, values) in drawn {
-                reserve::put_back_values(engine, &sequence, &values);
+                for value in values.into_iter().rev() {
+                    let unused = catalog::SequenceValues::single(&sequence, value);
+                    engine.counters().ordered.put_back(&sequence, unused);
+                }
                 sequences.push((sequence, 0));
             }
             Box::pin(sequence::end_bulk(engine, sequences)).await;

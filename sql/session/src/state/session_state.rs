@@ -19,6 +19,7 @@ use crate::routine::user_ordering::Orders;
 use crate::transaction::info::TransactionInfo;
 use crate::transaction::referential::ConstraintModes;
 use catalog::{BULK_VALUES, CatalogSnapshot, Database, DdlEvent, FenceOwner, Oid, Role, Sequence};
+use catalog::{OrderedSequences, SequenceValues};
 use executor::spill::ResourceLimits;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
@@ -276,11 +277,16 @@ impl SessionSequences {
     }
 
     pub(crate) fn take_unused(&mut self, sequence: &Sequence) -> Option<i64> {
-        let value = self.unused.get_mut(&sequence.storage_id)?.pop()?;
-        if let Some(own) = self.prefetches.get_mut(&(sequence.storage_id, sequence.generation)) {
-            own.expected = own.expected.saturating_sub(1);
+        self.unused.get_mut(&sequence.storage_id)?.pop()
+    }
+
+    /// Hands the node all values of an ordered sequence that the statement holds, the last one first. Those of an undone attempt
+    /// are older than its snapshot, so they come again only if nobody has drawn since.
+    pub(crate) fn put_back(&mut self, ordered: &OrderedSequences, sequence: &Arc<Sequence>) {
+        ordered.put_back(sequence, std::mem::take(&mut self.prefetch(sequence).values));
+        for value in self.unused.remove(&sequence.storage_id).unwrap_or_default() {
+            ordered.put_back(sequence, SequenceValues::single(sequence, value));
         }
-        Some(value)
     }
 
     pub(crate) fn prefetch(&mut self, sequence: &Arc<Sequence>) -> &mut Prefetch {
@@ -320,7 +326,7 @@ impl SessionSequences {
         }
 
         for own in self.prefetches.values().filter(|own| !own.values.is_empty()) {
-            engine.counters().ordered.put_back(engine.client(), &own.sequence, own.values);
+            engine.counters().ordered.put_back(&own.sequence, own.values);
             self.in_bulk.retain(|other| other.storage_id != own.sequence.storage_id);
             self.in_bulk.push(own.sequence.clone());
         }
@@ -335,6 +341,14 @@ impl SessionSequences {
         self.drawn.clear();
         self.unused.clear();
         in_bulk
+    }
+}
+
+impl SessionState {
+    /// True if the session gets each value of the sequence from its leader, and false if from a block of the node.
+    pub(crate) fn draws_in_order(&self, sequence: &Sequence) -> bool {
+        OrderedSequences::covers(self.engine.client(), sequence)
+            && self.guc.lock().derived().strict_sequences
     }
 }
 

@@ -25,6 +25,7 @@ pub(crate) async fn maintain(
     let tag = statement.tag();
     match statement {
         Statement::Lock(lock) => {
+            shared.transaction.rows.note_observation();
             shared.engine.ddl.lock_tables(shared, tx, lock).await.map(|()| tag)
         }
         Statement::Utility(utility) => run(shared, tx, utility, sql).await.map(|()| tag),

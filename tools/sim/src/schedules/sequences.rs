@@ -118,28 +118,58 @@ pub(super) async fn leaders_change(script: Script) -> Verdict {
     require(after == [8, 9, 10], format!("{after:?} follow 7"))
 }
 
-pub(super) async fn order_returns_after_a_burst(script: Script) -> Verdict {
+pub(super) async fn ascend_at_any_rate(script: Script) -> Verdict {
     let (mut all, mut costs) = (sessions(&script).await, Costs::default());
-    let burst = costs.measure(pin!(draw(&script, &mut all, NEXT, (2_000, 1)))).await;
-    require(costs.round_trips < 200, format!("a busy sequence has no blocks: {costs:?}"))?;
-    require(burst.iter().collect::<BTreeSet<_>>().len() == burst.len(), "a value has come twice")?;
+    let ordered = draw(&script, &mut all, NEXT, (2_000, 0)).await;
+    has_no_gap(&ordered)?;
 
-    // The nodes never stop using it.
-    let slowing = draw(&script, &mut all, NEXT, (20, 50)).await;
-    let mut calm = draw(&script, &mut all, NEXT, (20, 50)).await;
-    require(
-        burst.iter().chain(&slowing).all(|value| *value < calm[0]),
-        "an old value has come late",
-    )?;
-
-    for session in &mut all {
-        session.run("SET sharddb.strict_sequences = on").await.expect("a setting");
+    // Sessions that give up the order take blocks, beside one that does not.
+    for session in &mut all[1..] {
+        session.run("SET sharddb.strict_sequences = off").await.expect("a setting");
     }
-    calm.extend(draw(&script, &mut all, NEXT, (500, 0)).await);
-    has_no_gap(&calm)
+    let mut mixed = costs.measure(pin!(draw(&script, &mut all[1..], NEXT, (600, 1)))).await;
+    require(costs.round_trips < 100, format!("no blocks: {costs:?}"))?;
+    mixed.extend(draw(&script, &mut all, NEXT, (400, 1)).await);
+    let distinct: BTreeSet<_> = mixed.iter().chain(&ordered).collect();
+    require(distinct.len() == 3_000, "a value has come twice")
 }
 
-/// A shadow asks the leader, and gives back what it has drawn if it declines. A busy sequence still ascends in each session.
+/// A function fetches its values in batches. None of them follows a wait, behind which another node has drawn.
+pub(super) async fn fetched_values_expire(script: Script) -> Verdict {
+    let mut all = sessions(&script).await;
+    let [first, .., proxy] = &mut all[..] else { unreachable!("there are four nodes") };
+    first.run("CREATE TABLE account AS SELECT 0 AS n").await.expect("a table");
+
+    let mut costs = Costs::default();
+    let many = "DO 'BEGIN FOR i IN 1..1000 LOOP PERFORM nextval(''t_id_seq''); END LOOP; END'";
+    costs.measure(pin!(proxy.run(many))).await.expect("a loop");
+    require(costs.round_trips < 20, format!("no batches: {costs:?}"))?;
+    has_no_gap(&[1_000, first.rows(NEXT).await.expect("a value")[0][0]])?;
+
+    for (hold, wait) in [
+        ("SELECT FROM account FOR UPDATE", "PERFORM FROM account FOR UPDATE"),
+        ("UPDATE account SET n = n + 1", "UPDATE account SET n = n + 1"),
+        ("SELECT FROM pg_advisory_xact_lock(1)", "PERFORM pg_advisory_xact_lock(1)"),
+        ("LOCK account", "LOCK account"),
+        ("SELECT", "PERFORM pg_sleep(1)"),
+    ] {
+        first.run(&format!("BEGIN; DELETE FROM t; {hold}")).await.expect("a lock");
+        let waiter = format!(
+            "DO 'BEGIN FOR i IN 1..100 LOOP PERFORM nextval(''t_id_seq''); END LOOP;
+             {wait}; INSERT INTO t (n) VALUES (2); END'"
+        );
+        let holder = async {
+            script.sleep(500).await;
+            first.run("INSERT INTO t (n) VALUES (1); COMMIT").await.expect("a row");
+        };
+        join(proxy.run(&waiter), holder).await.0.expect("a row");
+        let order = first.rows("SELECT n FROM t ORDER BY id").await.expect("rows").concat();
+        require(order == [1, 2], format!("{order:?} after {wait}"))?;
+    }
+    Ok(())
+}
+
+/// A shadow asks the leader, and gives back what it has drawn if it declines.
 pub(super) async fn delegated_values(script: Script) -> Verdict {
     let mut all = sessions(&script).await;
     for session in &mut all {
@@ -158,7 +188,7 @@ pub(super) async fn delegated_values(script: Script) -> Verdict {
     require(busy.iter().flatten().collect::<BTreeSet<_>>().len() == 800, "a value has come twice")
 }
 
-/// The values of an INSERT outlast a pause in which their leader changes, but not an error.
+/// An INSERT leaves no gap over a pause in which the sequence's leader changes. Its values do not outlast an error.
 pub(super) async fn insert_pauses(script: Script) -> Verdict {
     let mut all = sessions(&script).await;
     let [first, .., proxy] = &mut all[..] else { unreachable!("there are four nodes") };

@@ -12,7 +12,7 @@ use base::KvError;
 use base::api::increment::Counter;
 use catalog::acl::right;
 use catalog::{CatalogChanges, CatalogError, Descriptor, Sequence, changes, layout, store};
-use catalog::{OrderedSequences, TableLock, ValueDemand};
+use catalog::{OrderedSequences, TableLock};
 use executor::TxnOwner;
 use futures::future::select;
 use std::pin::pin;
@@ -57,30 +57,27 @@ pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datu
     }
     check_writable(view, &sequence, "nextval")?;
 
-    // Values that a gateway has reserved are older than the locks of its shadow.
-    let engine = &view.shared.engine;
-    let counter = reserve::Counter::Sequence(oid);
-    let shadow = view.shared.shadow.as_deref();
-    let is_ordered = OrderedSequences::covers(engine.client(), &sequence)
-        && shadow.is_none_or(|shadow| !shadow.has_reserve(counter));
-    if !is_ordered || shadow.is_none() {
-        view.shared.note_ordered_value()?;
-    }
-
-    let unused = {
-        let mut used = view.shared.sequences.lock();
-        used.count_value(&sequence);
-        used.take_unused(&sequence)
-    };
-    let value = match unused {
-        None if is_ordered => Ok(next_ordered(view, &sequence).await?),
-        None if let Some(shadow) = shadow => {
-            Ok(Some(shadow.take(counter, reserve::edition(&sequence), 1)?))
+    let (shared, engine) = (&view.shared, &view.shared.engine);
+    shared.sequences.lock().count_value(&sequence);
+    let value = if shared.draws_in_order(&sequence) {
+        next_ordered(view, &sequence).await?
+    } else {
+        // Values that a gateway has reserved are older than the locks of its shadow.
+        shared.note_ordered_value()?;
+        let unused = shared.sequences.lock().take_unused(&sequence);
+        match (unused, &shared.shadow) {
+            (Some(value), _) => Some(value),
+            (None, Some(shadow)) => Some(shadow.take(
+                reserve::Counter::Sequence(oid),
+                reserve::edition(&sequence),
+                1,
+            )?),
+            (None, None) => {
+                let value = engine.counters().next_value(engine.client(), &sequence).await;
+                value.map_err(|error| errors::from_kv(error, &view.catalog))?
+            }
         }
-        None => engine.counters().next_value(engine.client(), &sequence).await,
-        unused => Ok(unused),
     };
-    let value = value.map_err(|error| errors::from_kv(error, &view.catalog))?;
     let value = value.ok_or_else(|| exhausted(&sequence))?;
 
     // `currval` and `lastval` answer with it.
@@ -88,35 +85,25 @@ pub(crate) async fn nextval(view: &StatementContext, oid: Oid) -> SqlResult<Datu
     Ok(Datum::Int8(value))
 }
 
-/// The next value from the statement's own, the node's block, or the leader.
+/// The next value from those that the statement has fetched, or from the leader.
 async fn next_ordered(view: &StatementContext, sequence: &Arc<Sequence>) -> SqlResult<Option<i64>> {
     let (shared, engine) = (&view.shared, &view.shared.engine);
-    let (ordered, now) = (&engine.counters().ordered, engine.clock().now());
-    let is_strict = shared.guc.lock().derived().strict_sequences;
+    let ordered = &engine.counters().ordered;
+    let observations = shared.transaction.rows.observations();
 
-    let (mut value, demand) = {
-        let mut used = shared.sequences.lock();
-        let own = used.prefetch(sequence);
-        let value = own.next(now);
-        // The block of a shadow's node does not ascend with the gateway's.
-        let demand = ValueDemand {
-            is_strict: is_strict || shared.shadow.is_some(),
-            ..own.demand(is_strict)
-        };
-        let from_block = || {
-            ordered.put_back(engine.client(), sequence, std::mem::take(&mut own.values));
-            own.fill(ordered.try_take(sequence, demand, now)?, now, now)
-        };
-        (value.or_else(from_block), demand)
-    };
-
+    let mut value = shared.sequences.lock().prefetch(sequence).next(observations);
     if value.is_none() {
+        let demand = {
+            let mut used = shared.sequences.lock();
+            used.put_back(ordered, sequence);
+            used.prefetch(sequence).demand()
+        };
         let values = ordered.take(engine.client(), sequence, demand).await;
         let values = values.map_err(|error| errors::from_kv(error, &view.catalog))?;
-        value = shared.sequences.lock().prefetch(sequence).fill(values, now, engine.clock().now());
+        value = shared.sequences.lock().prefetch(sequence).fill(values);
     }
     if let (Some(shadow), Some(value)) = (&shared.shadow, value) {
-        shadow.note_drawn(sequence, value, !is_strict && ordered.is_busy(sequence))?;
+        shadow.note_drawn(sequence, value)?;
     }
     Ok(value)
 }
@@ -124,9 +111,12 @@ async fn next_ordered(view: &StatementContext, sequence: &Arc<Sequence>) -> SqlR
 /// The statement is about to take so many further values.
 pub(crate) fn expect_values(view: &StatementContext, oid: Oid, count: usize) {
     let Some(sequence) = view.catalog.sequence(oid) else { return };
-    let mut used = view.shared.sequences.lock();
-    let own = used.prefetch(sequence);
-    own.expected = own.expected.saturating_add(u32::try_from(count).unwrap_or(u32::MAX));
+    let (shared, count) = (&view.shared, u32::try_from(count).unwrap_or(u32::MAX));
+    shared
+        .sequences
+        .lock()
+        .prefetch(sequence)
+        .expect(count, shared.transaction.rows.observations());
 }
 
 /// Gives back what a statement has fetched in bulk and not used, before its client can ask another node for a value.
@@ -273,7 +263,7 @@ pub async fn state(
         && !view.shared.is_in_past()
     {
         let own = std::mem::take(&mut view.shared.sequences.lock().prefetch(sequence).values);
-        ordered.put_back(client, sequence, own);
+        ordered.put_back(sequence, own);
         let state = ordered.state(client, sequence).await;
         let (counter, reserved) = state.map_err(|error| errors::from_kv(error, &view.catalog))?;
         (counter, 0, i64::from(reserved))

@@ -47,7 +47,7 @@ pub struct Derived {
     pub(crate) follower_reads: bool,
     /// A setting of our own: whether transactions may run on other nodes.
     pub(crate) delegation: Mode,
-    /// A setting of our own: sequences ascend over all nodes however busy they are.
+    /// A setting of our own: if it is off, all sequences are used as if they had a CACHE.
     pub(crate) strict_sequences: bool,
     /// A setting of our own: the time at which the session wants to read.
     pub(crate) read_at: Option<String>,
@@ -102,7 +102,7 @@ impl Default for Derived {
             is_replica: false,
             follower_reads: false,
             delegation: Mode::On,
-            strict_sequences: false,
+            strict_sequences: true,
             read_at: None,
 
             custom_plans: None,
@@ -171,7 +171,7 @@ impl Derived {
                 .map(|mode| mode == "force_custom_plan"),
             follower_reads: parse_bool(text("sharddb.follower_reads")).unwrap_or(false),
             delegation: Mode::parse(text("sharddb.delegation")).unwrap_or_default(),
-            strict_sequences: parse_bool(text("sharddb.strict_sequences")).unwrap_or(false),
+            strict_sequences: parse_bool(text("sharddb.strict_sequences")).unwrap_or(true),
             read_at: Some(text("sharddb.read_at"))
                 .filter(|text| !text.is_empty())
                 .map(str::to_owned),
