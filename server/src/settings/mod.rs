@@ -397,7 +397,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("advertise_rpc", ""),
     ("region", ""),
     ("zone", ""),
-    ("locale", "C"),
+    ("locale", "C.UTF-8"),
     ("placement_every_ms", "1000"),
     ("roles", "meta,shard,proxy"),
     ("join", ""),

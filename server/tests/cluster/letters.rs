@@ -53,6 +53,44 @@ async fn a_new_cluster_takes_its_locale() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_default_locale_knows_all_letters() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(&client, SETUP).await;
+    assert_eq!(value(&client, EVRY).await, "1");
+    assert_eq!(failure(&client, "INSERT INTO towns VALUES ('київ')").await, "23505");
+    assert_eq!(value(&client, "SELECT similarity('Иван', 'иван')").await, "1");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_database_keeps_the_locale_c_and_the_check_names_keys_that_differ_in_case() {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.restart_with(0, &[("SHARDDB_LOCALE", "C")]);
+    cluster.client(0).await;
+    cluster.roll(0, &[]).await;
+
+    let client = cluster.client(0).await;
+    let tables = "CREATE EXTENSION citext; CREATE DOMAIN login AS citext;
+        CREATE TABLE users (tenant int, name login, UNIQUE (tenant, name));
+        INSERT INTO users VALUES (1, 'müller'), (1, 'MÜLLER'), (2, 'Müller'), (NULL, 'é'), (NULL, 'É');
+        CREATE TABLE parted (name citext PRIMARY KEY) PARTITION BY LIST (name);
+        CREATE TABLE small PARTITION OF parted FOR VALUES IN ('ж'); CREATE TABLE rest PARTITION OF parted DEFAULT;
+        INSERT INTO parted VALUES ('ж'), ('Ж'), ('я')";
+    run(&client, tables).await;
+
+    let found = "SELECT concat_ws(' ', object_name, problem, detail) FROM sharddb.check() ORDER BY 1";
+    assert_eq!(
+        rows(&client, found).await.concat(),
+        [
+            "parted_pkey case_variant_key key (name)=(Ж)",
+            "parted_pkey case_variant_key key (name)=(ж)",
+            "users_tenant_name_key case_variant_key key (tenant, name)=(1, MÜLLER)",
+            "users_tenant_name_key case_variant_key key (tenant, name)=(1, müller)",
+        ]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn older_indexes_keep_their_rules_until_reindex() {
     for locale in ["C.UTF-8", "de-x-icu"] {
         let mut cluster = Cluster::plan(&[None]);

@@ -119,7 +119,7 @@ pub struct StartArgs {
     /// Nodes of one zone may fail together, so replicas are kept in different ones.
     #[arg(long, value_name = "NAME")]
     pub zone: Option<String>,
-    /// The locale of a new cluster's databases, such as en_US.UTF-8 [default: C].
+    /// The locale of a new cluster's databases, such as en_US.UTF-8 [default: C.UTF-8].
     #[arg(long, value_name = "NAME")]
     pub locale: Option<String>,
     /// The roles of this process: meta, shard, proxy, or reader [default: meta,shard,proxy].

@@ -86,10 +86,7 @@ pub fn mixed_nulls(view: &StatementContext, table: &Table, key: &ForeignKey) -> 
 /// The keys of a unique index that several rows have.
 pub(crate) fn duplicate_keys(view: &StatementContext, table: &Table, index: &Index) -> String {
     let (rows, names) = indexed_rows(view, table, index);
-    let present = match index.nulls_not_distinct {
-        true => "true".to_owned(),
-        false => list(&names, " AND ", |name| format!("{name} IS NOT NULL")),
-    };
+    let present = can_conflict(index, &names);
 
     // The index's collation says which texts are equal, not that of the column.
     let keys = names.iter().zip(&index.columns).map(|(name, key)| {
@@ -108,6 +105,42 @@ pub(crate) fn duplicate_keys(view: &StatementContext, table: &Table, index: &Ind
         list(&keys, ", ", |key| format!("{key}::text")),
         keys.join(", ")
     )
+}
+
+/// The keys of a unique index that would be equal if its `citext` ignored the case of all letters. `None` if it does, or
+/// if the index has no such column.
+pub(crate) fn keys_differing_in_case(
+    view: &StatementContext,
+    table: &Table,
+    index: &Index,
+) -> Option<String> {
+    let folds_only_ascii = |key: &catalog::IndexColumn| {
+        table.column(key.column).is_some_and(|own| types::base_oid(own.ty.oid) == types::oid::CITEXT)
+    };
+    if !index.is_unique || !index.columns.iter().any(folds_only_ascii) {
+        return None;
+    }
+
+    let (rows, names) = indexed_rows(view, table, index);
+    let folded = names.iter().zip(&index.columns).map(|(name, key)| match folds_only_ascii(key) {
+        true => format!("pg_catalog.lower({name}::text COLLATE pg_catalog.\"C.utf8\")"),
+        false => name.clone(),
+    });
+    let folded = folded.collect::<Vec<_>>().join(", ");
+    Some(format!(
+        "SELECT {} FROM (SELECT *, pg_catalog.count(*) OVER (PARTITION BY {folded}) AS spellings FROM {rows} r WHERE {}) r \
+         WHERE spellings > 1 ORDER BY {folded}",
+        list(&names, ", ", |name| format!("{name}::text")),
+        can_conflict(index, &names),
+    ))
+}
+
+/// The condition for the keys that a unique index compares.
+fn can_conflict(index: &Index, names: &[String]) -> String {
+    match index.nulls_not_distinct {
+        true => "true".to_owned(),
+        false => list(names, " AND ", |name| format!("{name} IS NOT NULL")),
+    }
 }
 
 /// The rows that an exclusion constraint forbids, each with a row that it conflicts with.
@@ -152,8 +185,8 @@ fn indexed_rows(view: &StatementContext, table: &Table, index: &Index) -> (Strin
         elements.iter().zip(&names).map(|(key, name)| format!("{key} AS {name}")).collect();
     let condition = predicate(index);
 
-    let (named, table) = (named.join(", "), view.display_name(table.oid));
-    (format!("(SELECT ctid::text AS place, {named} FROM ONLY {table} WHERE {condition})"), names)
+    let (named, only, table) = (named.join(", "), only_keyword(table), view.display_name(table.oid));
+    (format!("(SELECT ctid::text AS place, {named} FROM {only}{table} WHERE {condition})"), names)
 }
 
 fn predicate(index: &Index) -> String {

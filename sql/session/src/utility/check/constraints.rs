@@ -3,14 +3,14 @@
 use super::Check;
 use super::report::Problem;
 use crate::access::ServerQuery;
-use crate::execute::violations::{conflicting_rows, duplicate_keys, mixed_nulls, orphan_rows};
+use crate::execute::violations::{conflicting_rows, duplicate_keys, keys_differing_in_case, mixed_nulls, orphan_rows};
 use crate::prepare::planning::plan_server_query;
 use crate::resolve::statement_context::StatementContext;
 use base::layout::PRIMARY_INDEX;
 use catalog::{CatalogSnapshot, ColumnId, Descriptor, IndexState, Oid, Table};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use types::{Datum, SqlResult};
+use types::{Datum, SqlResult, oid};
 
 /// A catalog under which queries neither read secondary indexes nor rely on them.
 pub(super) fn without_indexes(catalog: &CatalogSnapshot) -> CatalogSnapshot {
@@ -85,6 +85,30 @@ impl Check {
             for sql in queries.into_iter().flatten() {
                 self.violations(&view, &constraint, &sql).await?;
             }
+        }
+        Ok(())
+    }
+
+    /// Under the locale `C`, `citext` takes `müller` and `MÜLLER` for two keys, which its users hardly expect.
+    pub(super) async fn citext_keys(&mut self, table: &Table) -> SqlResult<()> {
+        // Such keys lie in one partition, which is checked by itself, unless `citext` is what divides them.
+        let mut parts = table.partition_key.iter().flat_map(|key| &key.parts);
+        if table.is_partitioned() && !parts.any(|part| types::base_oid(part.ty.oid) == oid::CITEXT) {
+            return Ok(());
+        }
+
+        let view = self.query_view(&self.unindexed);
+        for index in table.indexes.iter().filter(|index| index.is_valid()) {
+            let Some(sql) = keys_differing_in_case(&view, table, index) else { continue };
+            let columns: Vec<ColumnId> = index.columns.iter().map(|key| key.column).collect();
+            let constraint = Constraint {
+                table,
+                other: table.oid,
+                name: &index.name,
+                columns: &columns,
+                problem: Problem::CaseVariant,
+            };
+            self.violations(&view, &constraint, &sql).await?;
         }
         Ok(())
     }

@@ -87,7 +87,7 @@ pub(crate) async fn run(
         let object = Descriptor::Table(table.clone());
         check.report.begin(&check.view, &object);
         check.dependencies(&object);
-        if table.has_rows() && !table.is_foreign() {
+        if table.is_partitioned() || table.has_rows() && !table.is_foreign() {
             check.table(&table).await?;
         }
     }
@@ -166,6 +166,11 @@ impl Check {
         let StatementContext { shared, catalog, path_names, .. } = &*self.view;
         self.view =
             Arc::new(StatementContext::new(shared.clone(), catalog.clone(), path_names.clone()));
+        self.citext_keys(table).await?;
+        if table.is_partitioned() {
+            return Ok(());
+        }
+
         self.table_replicas(table).await?;
         for index in &table.indexes {
             if let Some(reason) = self.view.outdated_rules(table, index) {
