@@ -45,6 +45,6 @@ HEALTHCHECK --interval=5s --timeout=3s --start-period=30s --retries=3 \
   CMD curl --fail --silent http://127.0.0.1:8080/ready \
    || curl --fail --silent --insecure https://127.0.0.1:8080/ready
 ENTRYPOINT ["sharddb"]
-# RPC stays on loopback: without certificates, whoever reaches it needs no password. Nodes of a cluster set
+# RPC stays on loopback: without certificates, its traffic is in clear. Nodes of a cluster set
 # SHARDDB_RPC_LISTEN.
 CMD ["start", "--data-dir", "/data", "--sql-listen", "0.0.0.0:5433", "--http-listen", "0.0.0.0:8080"]

@@ -39,7 +39,9 @@ pub(crate) async fn connect(target: &TargetArgs) -> Result<Box<dyn Control>, Fai
 
 pub(crate) fn policy_of(target: &TargetArgs) -> Result<Arc<Policy>, Failure> {
     let certificates = target.tls_dir.as_deref().map(Certificates::load).transpose()?;
-    Ok(Arc::new(Policy::new(certificates.map(|own| own as Arc<dyn Credentials>))))
+    let credentials = certificates.map(|own| own as Arc<dyn Credentials>);
+    let secrets = target.rpc_secret_file.as_deref().map(cli::rpc_secret::read).transpose()?;
+    Ok(Arc::new(Policy::for_asking(credentials, secrets.unwrap_or_default())))
 }
 
 /// Nodes answer other questions only to callers that name the cluster, so this asks for its id. Also returns the addresses

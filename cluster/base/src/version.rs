@@ -146,6 +146,9 @@ impl Version {
     /// A foreign key notes its index and its firing order, an index its age, and an exclusion constraint its operators.
     pub const BOUND_CONSTRAINTS: Version = Version(9);
 
+    /// Processes without certificates prove on the RPC port that they have the cluster's secret.
+    pub const RPC_PROOFS: Version = Version(10);
+
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);
     /// The highest version that this program knows.

@@ -122,6 +122,8 @@ pub enum ControlRequest {
         excerpt: Box<catalog::Excerpt>,
         needs: Needs<{ Version::REGIONS.0 }>,
     },
+    /// Asks for the secret on which the nodes of an upgraded cluster agree.
+    Secret(Needs<{ Version::RPC_PROOFS.0 }>),
 }
 
 impl ControlRequest {
@@ -195,6 +197,7 @@ pub enum ControlResponse {
         Needs<{ Version::LASTING_FAULTS.0 }>,
         Box<base::KvResult<base::meta_api::MetaResponse>>,
     ),
+    Secret(Needs<{ Version::RPC_PROOFS.0 }>, String),
 }
 
 /// One of the nodes with which a cluster began.

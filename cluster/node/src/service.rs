@@ -119,6 +119,7 @@ impl Node {
             | ControlRequest::Claim { .. }
             | ControlRequest::Recovery(..)
             | ControlRequest::Announce(..)
+            | ControlRequest::Secret(_)
             | ControlRequest::Inspect { .. } => {
                 Ok(ControlResponse::Failed("only the host answers this request".into()))
             }

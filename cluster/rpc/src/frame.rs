@@ -53,6 +53,10 @@ pub enum Kind {
     Denied = 13,
     /// A control request that runs SQL, on a connection of its own. Since [`base::Version::INTEGRITY`].
     Statement = 14,
+    /// The server asks for a proof of its secret. Since [`base::Version::RPC_PROOFS`].
+    Challenge = 15,
+    /// The client's answer to that, and then the server's own proof.
+    Proof = 16,
 }
 
 impl Kind {
@@ -73,6 +77,8 @@ impl Kind {
             Cancel,
             Denied,
             Statement,
+            Challenge,
+            Proof,
         ];
 
         kinds.into_iter().find(|kind| *kind as u8 == byte)

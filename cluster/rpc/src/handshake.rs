@@ -7,8 +7,8 @@
 use crate::frame::VERSION;
 use crate::handler::Caller;
 use crate::identity::LocalIdentity;
-use crate::policy::Party;
-use base::{ClusterId, Fingerprint, NodeId, Version, Versions};
+use crate::policy::{Evidence, Party};
+use base::{ClusterId, NodeId, Version, Versions};
 use bincode::{Decode, Encode};
 
 /// Distinguishes this protocol from others that may connect to the port by mistake.
@@ -69,14 +69,9 @@ impl Hello {
     }
 
     /// The client, as the server's policy sees it.
-    fn party(
-        &self,
-        local: &LocalIdentity,
-        versions: Versions,
-        certificate: Option<Fingerprint>,
-    ) -> Party {
+    fn party(&self, local: &LocalIdentity, versions: Versions, evidence: Evidence) -> Party {
         let is_member = self.cluster.is_some() && self.cluster == local.cluster();
-        Party { node: if is_member { self.from } else { NodeId(0) }, versions, certificate }
+        Party { node: if is_member { self.from } else { NodeId(0) }, versions, evidence }
     }
 
     /// Decides on the server whether to accept this client. `id` is that of its frame.
@@ -84,10 +79,10 @@ impl Hello {
         &self,
         local: &LocalIdentity,
         id: u64,
-        certificate: Option<Fingerprint>,
+        evidence: Evidence,
     ) -> Result<(Caller, Party), Refusal> {
         // The policy comes first: the other refusals name the cluster and the node.
-        let party = self.party(local, versions_in(id), certificate);
+        let party = self.party(local, versions_in(id), evidence);
         local.policy().check(&party).map_err(Refusal::Denied)?;
         Ok((self.check(local)?, party))
     }

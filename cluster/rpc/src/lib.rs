@@ -12,7 +12,8 @@
 //! * **Handshake**: both sides name their versions, cluster and node. Another cluster is refused
 //!   with a reason in words; a process without a cluster yet may use control requests only.
 //! * **Who is let in** ([`Policy`]): with certificates, both sides show one before anything else.
-//!   A connection ends as soon as the policy would refuse it.
+//!   Without them, both belong to one user of one machine ([`Ends`]), or prove that they have the same
+//!   [`Secret`]. A connection ends as soon as the policy would refuse it.
 //! * **Separate connections** carry Raft traffic, the node's own requests, those of its sessions, and delegated
 //!   statements. So a snapshot chunk never delays a read.
 //! * **Outcome of a request without an answer**: if its bytes were not handed to the connection
@@ -36,6 +37,7 @@
 mod client;
 mod config;
 mod credentials;
+mod ends;
 mod error;
 pub mod frame;
 mod handler;
@@ -43,13 +45,16 @@ pub mod handshake;
 mod identity;
 mod link;
 mod policy;
+mod secret;
 mod server;
 
 pub use client::{OnRefused, Peer, Pool};
 pub use config::RpcConfig;
 pub use credentials::Credentials;
+pub use ends::{Ends, Origin};
 pub use error::RpcError;
 pub use handler::{Caller, Handler};
 pub use identity::LocalIdentity;
-pub use policy::{Party, Policy, Terms};
+pub use policy::{Evidence, Excused, Party, Policy, Terms};
+pub use secret::Secret;
 pub use server::serve;

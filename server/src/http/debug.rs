@@ -12,9 +12,9 @@ use base::api::snapshot::SnapshotResponse;
 use base::codec::Blob;
 use base::{Key, KvError, Span, Timestamp};
 use futures::{Stream, StreamExt, stream};
+use rpc::Ends;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use std::net::SocketAddr;
 use std::sync::Arc;
 
 const CONTENT_TYPE: &str = "application/x-ndjson";
@@ -30,11 +30,11 @@ pub(super) struct ExportParams {
 /// Streams the rows of `[start, end)`, all at the same new snapshot.
 pub(super) async fn export(
     State(node): Node,
-    ConnectInfo(address): ConnectInfo<SocketAddr>,
+    ConnectInfo(ends): ConnectInfo<Ends>,
     headers: HeaderMap,
     Query(params): Query<ExportParams>,
 ) -> Result<Response, Refusal> {
-    check(&*node, address, &headers)?;
+    check(&*node, ends, &headers)?;
     let span = Span::new(hex::key("start", &params.start)?, hex::key("end", &params.end)?);
     if span.is_empty() {
         return Err(Refusal::bad_request("the range is empty: start must be below end"));
@@ -94,11 +94,11 @@ fn pages(
 /// were written, even if it is an error.
 pub(super) async fn ingest(
     State(node): Node,
-    ConnectInfo(address): ConnectInfo<SocketAddr>,
+    ConnectInfo(ends): ConnectInfo<Ends>,
     headers: HeaderMap,
     body: Body,
 ) -> Result<Json<Value>, Refusal> {
-    check(&*node, address, &headers)?;
+    check(&*node, ends, &headers)?;
 
     // A web page of another site can make the browser send a form here, but not with this content
     // type.
@@ -116,8 +116,8 @@ pub(super) async fn ingest(
 }
 
 /// Refuses callers that may not use these endpoints, and processes without ranges.
-fn check(node: &dyn HttpState, address: SocketAddr, headers: &HeaderMap) -> Result<(), Refusal> {
-    guard::check(node, address, headers)?;
+fn check(node: &dyn HttpState, ends: Ends, headers: &HeaderMap) -> Result<(), Refusal> {
+    guard::check(node, ends, headers)?;
     if node.is_shard() { Ok(()) } else { Err(Refusal::other_role("shard")) }
 }
 

@@ -1,21 +1,22 @@
 //! Access control of `/route` and the debug endpoints. They read and write rows without any check by SQL.
 
 use super::{HttpState, Refusal};
+use crate::pg::{Openness, Trust};
 use axum::http::{HeaderMap, StatusCode, header};
 use ctutils::CtEq;
-use std::net::{IpAddr, SocketAddr};
+use rpc::{Ends, Origin};
+use std::net::IpAddr;
 
-/// Admits callers with the token, and those whom SQL would let in as a superuser without a password.
+/// Admits callers with the token, and trusted ones whom SQL would let in as a superuser without a password.
 ///
-/// A browser may have such an address too, and any web page can make it send requests. Such a
-/// request has an `Origin` header, or a `Host` header with the name of another machine, and is
-/// refused.
-pub(super) fn check(
-    node: &dyn HttpState,
-    address: SocketAddr,
-    headers: &HeaderMap,
-) -> Result<(), Refusal> {
-    let is_trusted = node.trust().admits(address.ip())
+/// A browser may be trusted too, and any web page can make it send requests. Such a request has an
+/// `Origin` header, or a `Host` header with the name of another machine, and is refused.
+pub(super) fn check(node: &dyn HttpState, ends: Ends, headers: &HeaderMap) -> Result<(), Refusal> {
+    // A node that serves no SQL does not know whether a password is set.
+    let is_closed = node.trust() == Trust::Auto
+        && node.sql().is_none_or(|server| server.openness() == Openness::Nobody);
+    let is_trusted = !is_closed
+        && trusts(node, ends)
         && !headers.contains_key(header::ORIGIN)
         && header(headers, header::HOST).is_none_or(is_own_name);
 
@@ -29,8 +30,14 @@ pub(super) fn check(
         return Ok(());
     }
     let reason =
-        "this endpoint is open only to the addresses of sql_trust and to the bearer of http_token";
+        "this endpoint is open only to the bearer of http_token, and as far as sql_trust allows";
     Err(Refusal(StatusCode::FORBIDDEN, reason.into()))
+}
+
+/// True for a caller that `sql_trust` covers. By default that is only the user of the node, or root.
+pub(super) fn trusts(node: &dyn HttpState, ends: Ends) -> bool {
+    let trust = node.trust();
+    trust.covers(ends.peer.ip()) && (trust != Trust::Auto || ends.origin() == Origin::Owner)
 }
 
 pub(super) fn header(headers: &HeaderMap, name: header::HeaderName) -> Option<&str> {

@@ -4,8 +4,8 @@ use super::transport::{Stream, Transport};
 use crate::open_files::{Gate, Place};
 use crate::tls::Certificates;
 use axum::serve::Listener;
+use rpc::Ends;
 use std::io;
-use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -20,16 +20,22 @@ pub(super) struct BoundedListener {
 
 impl Listener for BoundedListener {
     type Io = Connection;
-    type Addr = SocketAddr;
+    type Addr = Ends;
 
-    async fn accept(&mut self) -> (Connection, SocketAddr) {
-        let (stream, address) = Listener::accept(&mut self.listener).await;
+    async fn accept(&mut self) -> (Connection, Ends) {
+        let (stream, ends) = loop {
+            let (stream, _) = Listener::accept(&mut self.listener).await;
+            // A client that has left already has no address.
+            if let Ok(ends) = Ends::of(&stream) {
+                break (stream, ends);
+            }
+        };
         let stream = Transport::new(stream, self.certificates.as_deref());
-        (Connection { stream, place: self.gate.enter().await }, address)
+        (Connection { stream, place: self.gate.enter().await }, ends)
     }
 
-    fn local_addr(&self) -> io::Result<SocketAddr> {
-        self.listener.local_addr()
+    fn local_addr(&self) -> io::Result<Ends> {
+        self.listener.local_addr().map(|local| Ends { local, peer: local })
     }
 }
 

@@ -10,8 +10,7 @@
 //! | `/debug/export?start=HEX&end=HEX` | the rows of a key range at one snapshot (shards) |
 //! | `/debug/ingest` | writes the rows of an export (shards) |
 //!
-//! `/route` and the debug endpoints tell what is in rows. They are open to the addresses of `sql_trust`; others need
-//! the bearer token of the settings.
+//! `/route` and the debug endpoints tell what is in rows. `guard` says who may use them.
 
 mod console;
 mod debug;
@@ -39,7 +38,6 @@ use base::meta_api::RangeStatus;
 use base::{BoxFuture, Key, KvError, KvResult, NodeId, Span, Timestamp};
 use listener::BoundedListener;
 use serde_json::json;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::net::TcpListener;
 
@@ -97,7 +95,7 @@ pub(crate) async fn serve(
     let listener = BoundedListener { listener, gate, certificates }.tap_io(|_| {});
     let service = router(state.clone())
         .merge(console::router(state, sessions))
-        .into_make_service_with_connect_info::<SocketAddr>();
+        .into_make_service_with_connect_info::<rpc::Ends>();
     axum::serve(listener, service).await
 }
 

@@ -6,9 +6,9 @@ use axum::extract::{ConnectInfo, Query, State};
 use axum::http::HeaderMap;
 use base::meta_api::RangeStatus;
 use base::{Key, ReplicaKind, Span};
+use rpc::Ends;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use std::net::SocketAddr;
 
 #[derive(Debug, Deserialize)]
 pub(super) struct Params {
@@ -17,12 +17,12 @@ pub(super) struct Params {
 
 pub(super) async fn route(
     State(node): Node,
-    ConnectInfo(address): ConnectInfo<SocketAddr>,
+    ConnectInfo(ends): ConnectInfo<Ends>,
     headers: HeaderMap,
     Query(params): Query<Params>,
 ) -> Result<Json<Value>, Refusal> {
     // The bounds of a range hold values of rows.
-    guard::check(&*node, address, &headers)?;
+    guard::check(&*node, ends, &headers)?;
     if !node.is_meta() {
         return Err(Refusal::other_role("meta"));
     }

@@ -4,6 +4,7 @@ use super::*;
 use base::{RangeDescriptor, RangeId};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 

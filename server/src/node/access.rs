@@ -5,10 +5,17 @@ use crate::exit::Failure;
 use crate::settings::Settings;
 use base::{RemovedNode, Version, Versions};
 use meta::Standing;
-use rpc::{Credentials, Policy};
+use parking_lot::Mutex;
+use rpc::{Credentials, Excused, Policy, Secret};
+use std::fs::File;
+use std::io::Write;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+
+/// The file in the data directory with the secret on which the nodes have agreed in an upgrade.
+const AGREED_SECRET: &str = "rpc-secret";
 
 /// The node's [`Policy`]. What must hold after a restart is saved before the policy changes.
 pub(crate) struct Access {
@@ -17,6 +24,8 @@ pub(crate) struct Access {
     data_dir: PathBuf,
     /// Where the RPC port listens.
     address: SocketAddr,
+    /// What the file [`AGREED_SECRET`] holds.
+    agreed: Mutex<Option<Secret>>,
 }
 
 impl Access {
@@ -29,6 +38,14 @@ impl Access {
             }
             version => Ok(version.clamp(Version::FLOOR, Version::LATEST)),
         }
+    }
+
+    /// The secrets of the setting, and the agreed one.
+    pub(super) fn secrets(settings: &Settings) -> Result<Vec<Secret>, Failure> {
+        let path = Some(&*settings.rpc_secret_file).filter(|path| !path.as_os_str().is_empty());
+        let mut secrets = path.map(cli::rpc_secret::read).transpose()?.unwrap_or_default();
+        secrets.extend(read_agreed(&settings.data_dir)?);
+        Ok(secrets)
     }
 
     /// Reads the terms of the node's last run.
@@ -61,9 +78,18 @@ impl Access {
         let is_changing_over = has_certificate && !local.is_encrypted()? && local.knows_others()?;
         local.set_encrypted(has_certificate && !is_changing_over)?;
 
+        // Only the nodes of an earlier release have no proof, and an empty directory may be about to join such nodes.
+        let is_alone = local.identity()?.is_some() && !local.knows_others()?;
+        let is_strict = is_alone || local.demands_proofs()?;
+        let excused = if is_strict { Excused::Nobody } else { Excused::DuringUpgrade };
+
         let (policy, removed) = (Arc::new(Policy::new(credentials)), local.removed()?);
-        policy.change(|terms| *terms = rpc::Terms { versions, is_changing_over, removed });
-        let access = Access { policy, local, data_dir, address };
+        let secrets = Access::secrets(settings)?;
+        policy.change(|terms| {
+            *terms = rpc::Terms { versions, is_changing_over, removed, secrets, excused };
+        });
+        let agreed = Mutex::new(read_agreed(&data_dir)?);
+        let access = Access { policy, local, data_dir, address, agreed };
         access.warn_if_open();
         Ok(access)
     }
@@ -74,8 +100,8 @@ impl Access {
             tracing::warn!("RPC port {address} takes nodes in clear until all have certificates");
         } else if self.is_exposed() {
             tracing::warn!(
-                "RPC port {address} is open beyond loopback without certificates: whoever reaches it \
-                 is superuser. See `sharddb cert create` and --tls-dir"
+                "RPC port {address} is open beyond loopback without certificates: rows and passwords \
+                 cross the network in clear. See `sharddb cert create` and --tls-dir"
             );
         }
     }
@@ -117,6 +143,52 @@ impl Access {
         Ok(())
     }
 
+    /// From now on, and after restarts, the port lets in no process that has nothing to show.
+    pub(super) fn demand_proofs(&self) -> Result<(), Failure> {
+        self.local.set_demands_proofs()?;
+        self.policy.change(|terms| terms.excused = Excused::Nobody);
+        Ok(())
+    }
+
+    /// The secret for the nodes of an upgraded cluster. The first call draws it.
+    pub(super) fn agreed_secret(&self) -> Result<Secret, Failure> {
+        // Until the version rises the port is open to other machines, perhaps for a day. None of them gets a lasting key.
+        if self.versions().min < Version::RPC_PROOFS {
+            return Err(Failure::new("the cluster's version has not risen yet"));
+        }
+        let mut agreed = self.agreed.lock();
+        let secret = agreed.clone().unwrap_or_else(Secret::random);
+        self.save_secret(&mut agreed, &secret).map(|()| secret)
+    }
+
+    /// Takes the secret that another node has drawn.
+    pub(super) fn keep_secret(&self, secret: Secret) -> Result<(), Failure> {
+        self.save_secret(&mut self.agreed.lock(), &secret)
+    }
+
+    fn save_secret(&self, agreed: &mut Option<Secret>, secret: &Secret) -> Result<(), Failure> {
+        if agreed.as_ref() == Some(secret) {
+            return Ok(());
+        }
+
+        let path = self.data_dir.join(AGREED_SECRET);
+        let write = || {
+            let draft = path.with_extension("new");
+            let mut file =
+                File::options().write(true).create(true).truncate(true).mode(0o600).open(&draft)?;
+            writeln!(file, "{}", secret.expose())?;
+            file.sync_all()?;
+            std::fs::rename(&draft, &path)?;
+            File::open(&self.data_dir)?.sync_all()
+        };
+        write()
+            .map_err(|error| Failure::new(format!("cannot write {}: {error}", path.display())))?;
+
+        *agreed = Some(secret.clone());
+        self.policy.change(|terms| terms.secrets.push(secret.clone()));
+        Ok(())
+    }
+
     /// Refuses the nodes that meta has named. Its list only grows.
     pub(super) fn refuse(&self, removed: &[RemovedNode]) {
         if removed.len() <= self.policy.terms().removed.len() {
@@ -127,6 +199,16 @@ impl Access {
             tracing::warn!(%error, "cannot remember the removed nodes");
         }
         self.policy.change(|terms| terms.removed = removed.to_vec());
+    }
+}
+
+fn read_agreed(data_dir: &Path) -> Result<Option<Secret>, Failure> {
+    // The directory is private, so the file's own mode does not matter. A copy or a volume's group may have changed it.
+    let path = data_dir.join(AGREED_SECRET);
+    match std::fs::read_to_string(&path) {
+        Ok(text) => Ok(Secret::new(text.trim())),
+        Err(_) if !path.exists() => Ok(None),
+        Err(error) => Err(Failure::new(format!("cannot read {}: {error}", path.display()))),
     }
 }
 

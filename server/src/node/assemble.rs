@@ -5,6 +5,7 @@ use super::host::ProcessHost;
 use super::peer_watch::PeerWatch;
 use super::peers::Peers;
 use super::recovery::fence::Fence;
+use super::secret_agreement::SecretAgreement;
 use super::sizing::Sizing;
 use super::{Foundation, Process, replication, statistics};
 use crate::cli::Role;
@@ -64,6 +65,12 @@ impl Foundation {
             refusal = self.refused(&peers) => return Err(refusal),
         };
         node.clone().start(life).await.map_err(Failure::new)?;
+
+        if !self.local.demands_proofs()? {
+            let (node, peers, access) = (node.clone(), peers.clone(), self.access.clone());
+            let agreement = Arc::new(SecretAgreement { node, peers, access });
+            self.supervisor.spawn("secret_agreement", agreement, SecretAgreement::run);
+        }
 
         if let Some(engine) = &node.engine {
             let input = (self.observed.metrics.jobs.clone(), node.client.clone());

@@ -1,5 +1,6 @@
 //! Passes the requests of other processes to the node.
 
+use super::access::Access;
 use super::admit::Admission;
 use super::recovery::survivor::RecoveryService;
 use crate::observe::Observed;
@@ -22,6 +23,7 @@ use tokio::runtime::Handle;
 /// the questions of `discovery`.
 pub(crate) struct NodeHandler {
     pub(crate) admission: Arc<Admission>,
+    access: Arc<Access>,
     pub(super) observed: Arc<Observed>,
     node: OnceLock<Arc<Node>>,
     long_scans: Arc<LongScans>,
@@ -31,9 +33,14 @@ pub(crate) struct NodeHandler {
 }
 
 impl NodeHandler {
-    pub(crate) fn new(admission: Arc<Admission>, observed: Arc<Observed>) -> NodeHandler {
+    pub(crate) fn new(
+        admission: Arc<Admission>,
+        access: Arc<Access>,
+        observed: Arc<Observed>,
+    ) -> NodeHandler {
         NodeHandler {
             admission,
+            access,
             observed,
             node: OnceLock::new(),
             long_scans: Arc::default(),
@@ -98,7 +105,7 @@ impl Handler for NodeHandler {
     fn control(&self, caller: Caller, payload: Vec<u8>) -> BoxFuture<'static, Vec<u8>> {
         self.observed.metrics.remote_requests.inc();
         let (admission, node) = (self.admission.clone(), self.node.get().cloned());
-        let observed = self.observed.clone();
+        let (observed, access) = (self.observed.clone(), self.access.clone());
         let active = node.as_ref().map_or(Version::INTEGRITY, |node| node.client.active_version());
         let recovery = self.recovery.get().expect("set at the start").clone();
 
@@ -112,6 +119,12 @@ impl Handler for NodeHandler {
                     needs,
                     beside_tasks(|| observed.inspect(with_diagnostics)),
                 ),
+                Ok(ControlRequest::Secret(needs)) => {
+                    match beside_tasks(|| access.agreed_secret()) {
+                        Ok(secret) => ControlResponse::Secret(needs, secret.expose().to_owned()),
+                        Err(failure) => ControlResponse::Failed(failure.to_string()),
+                    }
+                }
                 Ok(ControlRequest::Recovery(_, request)) => recovery.serve(request).await,
                 Ok(request) => answer(request, &admission, node).await,
                 Err(_) => ControlResponse::Failed("the request is of another version".into()),

@@ -8,7 +8,7 @@ use super::found::AskByAddress;
 use super::recovery::fence::Fence;
 use super::{Foundation, RETRY};
 use crate::exit::{Failure, print_error};
-use base::{ClusterId, NodeId};
+use base::{ClusterId, NodeId, Version};
 use node::control::{ControlRequest, ControlResponse, Identity, Member};
 use std::collections::BTreeMap;
 
@@ -58,6 +58,9 @@ impl Foundation {
         let is_founder = identity.members.first().is_some_and(|first| first.node == identity.node);
         let version = if is_founder { self.access.versions().max } else { ask.0.peer_minimum() };
         self.access.raise_min(version)?;
+        if version >= Version::RPC_PROOFS {
+            self.access.demand_proofs()?;
+        }
         Ok(identity)
     }
 

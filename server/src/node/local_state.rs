@@ -16,6 +16,7 @@ const CLAIMS: &[u8] = b"\x00claims";
 const ADDRESSES: &[u8] = b"\x00addresses";
 const META_NODES: &[u8] = b"\x00meta";
 const ENCRYPTED: &[u8] = b"\x00encrypted";
+const DEMANDS_PROOFS: &[u8] = b"\x00proofs";
 const REMOVED: &[u8] = b"\x00removed";
 
 /// Reads and writes the process's own data in `Keyspace::Local`.
@@ -121,6 +122,16 @@ impl LocalState {
         } else {
             self.save(ENCRYPTED, &is_encrypted)
         }
+    }
+
+    /// True if every node of the cluster can prove that it belongs to it.
+    pub(crate) fn demands_proofs(&self) -> Result<bool, Failure> {
+        Ok(self.read(DEMANDS_PROOFS)?.unwrap_or_default())
+    }
+
+    /// Saves that they can. It never changes afterwards.
+    pub(crate) fn set_demands_proofs(&self) -> Result<(), Failure> {
+        self.save(DEMANDS_PROOFS, &true)
     }
 
     /// The nodes that were removed from the cluster.

@@ -26,6 +26,7 @@ mod reclaim;
 pub(crate) mod recovery;
 mod reopening;
 mod replication;
+mod secret_agreement;
 mod sizing;
 mod statistics;
 mod temp;
@@ -158,6 +159,7 @@ impl Foundation {
     ) -> Result<Foundation, Failure> {
         // A wrong setting leaves the directory untouched.
         Access::version_max(&settings)?;
+        let asking = Policy::for_asking(credentials.clone(), Access::secrets(&settings)?);
 
         let (defaults, caches) =
             (Sizing::of(&settings).engine(files.tables), Caches::of(&settings));
@@ -170,9 +172,7 @@ impl Foundation {
             may_begin_own_log: true,
             ..defaults
         };
-        let disk =
-            donors::open_store(&settings, options, Arc::new(Policy::new(credentials.clone())))
-                .await?;
+        let disk = donors::open_store(&settings, options, Arc::new(asking)).await?;
         let local = LocalState::new(disk.clone());
         let access = Arc::new(Access::open(&settings, local.clone(), credentials, rpc_address)?);
 
@@ -190,7 +190,8 @@ impl Foundation {
         })?);
 
         let admission = Arc::new(Admission::new(local.clone()));
-        let handler = Arc::new(NodeHandler::new(admission.clone(), observed.clone()));
+        let handler =
+            Arc::new(NodeHandler::new(admission.clone(), access.clone(), observed.clone()));
         let clock = Arc::new(RealClock::new(runtime));
 
         // Set when the process has found its cluster. Until then other nodes answer only few requests.

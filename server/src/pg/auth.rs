@@ -22,6 +22,7 @@ use super::sso::{Authority, Identity};
 use super::sso_login::SsoLogin;
 use super::throttle::Turn;
 use catalog::Through;
+use rpc::{Ends, Origin};
 use sql::auth::md5;
 use sql::auth::scram::{Binding, Exchange, Failure, MECHANISM, MECHANISM_PLUS};
 use wire::{FrontendEvent, SaslInitial, Startup};
@@ -47,7 +48,9 @@ pub(super) async fn admit(
         is_encrypted: client.tls().is_some(),
         is_member_of: &|role| is_member(server, user, role),
     })?;
-    let (method, client_cert) = (rule.method, rule.client_cert);
+    let is_owner = || origin(client, peer) == Some(Origin::Owner);
+    let method = rule.method_for(&server.engine.catalog().current(), user, is_owner);
+    let client_cert = rule.client_cert;
     let is_mapped = |name: &str| rule.maps(name, user, &|role| is_member(server, user, role));
 
     let certificate = client_cert.and_then(|_| client.tls()?.client());
@@ -87,6 +90,15 @@ pub(super) async fn admit(
         Method::Reject => unreachable!("the rules have refused the client"),
     };
     Ok(identity.map(|identity| format!("{}:{identity}", method.keyword())))
+}
+
+/// `None` for a client behind a load balancer: the socket at the other end is that of the balancer.
+fn origin(client: &Client, peer: Peer) -> Option<Origin> {
+    match peer {
+        Peer::Local(uid) => Some(Origin::of_user(uid)),
+        Peer::Host(_) if client.forwarded_for.is_some() => None,
+        Peer::Host(_) => client.ends().map(|[peer, local]| Ends { local, peer }.origin()),
+    }
 }
 
 async fn sign_on(client: &mut Client, login: &SsoLogin<'_>) -> Result<Identity, Refusal> {

@@ -6,7 +6,9 @@ use super::listener::PgServer;
 use super::refusal::{INVALID_AUTHORIZATION, Refusal, fatal};
 use super::sso::{Authority, AuthorizationRequest, Grant, SsoError};
 use super::sso_login::SsoLogin;
+use super::trust::Openness;
 use crate::time_slices::beside_tasks;
+use rpc::{Ends, Origin};
 use std::net::IpAddr;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, SqlState, sqlstate};
@@ -17,6 +19,7 @@ const NO_PASSWORD: &str = "SCRAM-SHA-256$4096:AAAAAAAAAAAAAAAAAAAAAA==$AAAAAAAAA
 /// Who asks.
 pub(crate) struct Caller<'a> {
     pub peer: IpAddr,
+    pub ends: Ends,
     pub user: &'a str,
     pub database: &'a str,
     /// False if another site's page may have made the browser of this address ask.
@@ -45,7 +48,12 @@ pub(crate) struct Admission {
 impl PgServer {
     /// True if a caller at this address may get in without a password.
     pub(crate) fn trusts(&self, peer: IpAddr) -> bool {
-        self.security.hba.trusts(peer)
+        self.security.hba.trusts(peer, self.openness())
+    }
+
+    /// How far passwords have ended the default trust in this machine.
+    pub(crate) fn openness(&self) -> Openness {
+        Openness::of(&self.engine.catalog().current())
     }
 
     /// True if the login form should offer single sign-on.
@@ -115,7 +123,9 @@ impl PgServer {
         proof: &Proof<'_>,
     ) -> Result<Option<Admission>, Refusal> {
         let (rule, peer, user) = (self.rule_for(caller)?, caller.peer.into(), caller.user);
-        if rule.method == Method::Trust && caller.may_be_trusted {
+        let is_owner = || caller.ends.origin() == Origin::Owner;
+        let method = rule.method_for(&self.engine.catalog().current(), user, is_owner);
+        if method == Method::Trust && caller.may_be_trusted {
             return Ok(None);
         }
         if let Some(authority) = &rule.authority {

@@ -5,6 +5,7 @@ use super::connection;
 use super::connection_slots::{ConnectionSlot, ConnectionSlots, SlotAccess};
 use super::peer::Peer;
 use super::throttle::Throttle;
+use super::trust::Openness;
 use super::unix_socket::UnixSocket;
 use crate::metrics::Metrics;
 use crate::open_files::{Gate, OpenFiles};
@@ -71,8 +72,11 @@ impl PgServer {
         files: OpenFiles,
         metrics: Arc<Metrics>,
     ) -> PgServer {
-        let hba = security.hba.clone();
-        engine.show_hba_rules(move || hba.rows());
+        let (hba, own) = (security.hba.clone(), Arc::downgrade(&engine));
+        engine.show_hba_rules(move || {
+            let catalog = own.upgrade().map(|engine| engine.catalog().current());
+            catalog.map(|catalog| hba.rows(Openness::of(&catalog))).unwrap_or_default()
+        });
         let hba = security.hba.clone();
         engine.show_ident_mappings(move || hba.mapping_rows());
 

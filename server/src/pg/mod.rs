@@ -42,5 +42,5 @@ pub(crate) use listener::{Listeners, PgServer, refuse_while_starting, serve};
 pub(crate) use proxy_protocol::Balancer;
 pub(crate) use sso::install_tls_provider;
 pub(crate) use sso::{AuthorizationRequest, Grant};
-pub(crate) use trust::{Auth, Trust};
+pub(crate) use trust::{Auth, Openness, Trust};
 pub(crate) use unix_socket::UnixSocket;

@@ -1,7 +1,19 @@
 //! Decides which clients may connect without a password, by their addresses, and what becomes of the
 //! others.
+//!
+//! By default, the trust in this machine ends step by step as the operator sets passwords:
+//!
+//! | passwords | a role that has one | any other role |
+//! |---|---|---|
+//! | none | | is open to every user of the machine |
+//! | some, but none for `postgres` | is asked for it | is open to the user of the node, and to root |
+//! | `postgres` has one | is asked for it | is closed |
+//!
+//! Without the second row, `CREATE ROLE app PASSWORD '…'` would either lock its author out, or protect nothing: anybody
+//! could log in as `postgres` and become `app`.
 
 use super::hba::Network;
+use catalog::{CatalogSnapshot, POSTGRES_ROLE};
 use serde::Deserialize;
 use std::net::IpAddr;
 
@@ -19,6 +31,8 @@ pub(crate) enum Auth {
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Trust {
+    /// Clients on this machine, as far as [`Openness`] allows.
+    Auto,
     /// No address.
     None,
     /// Only clients on this machine.
@@ -30,20 +44,56 @@ pub(crate) enum Trust {
 }
 
 impl Trust {
-    /// True if a client with this address may connect.
-    pub(crate) fn admits(self, peer: IpAddr) -> bool {
+    /// True if the setting is about this address.
+    pub(crate) fn covers(self, peer: IpAddr) -> bool {
         self.networks().any(|network| network.contains(peer))
     }
 
     pub(super) fn networks(self) -> impl Iterator<Item = Network> {
         let networks = match self {
             Trust::None => &[][..],
-            Trust::Loopback => &PRIVATE[..2],
+            Trust::Auto | Trust::Loopback => &PRIVATE[..2],
             Trust::Private => &PRIVATE[..],
             Trust::Any => &["all"][..],
         };
         networks.iter().map(|text| Network::parse(text).expect("a network"))
     }
+}
+
+/// To whom [`Trust::Auto`] opens the roles that have no password.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Openness {
+    AllUsers,
+    /// The user of the node, and root.
+    Owner,
+    Nobody,
+}
+
+impl Openness {
+    /// A password that has expired counts too.
+    pub(crate) fn of(catalog: &CatalogSnapshot) -> Openness {
+        if catalog.role(POSTGRES_ROLE).is_none_or(|first| first.password.is_some()) {
+            Openness::Nobody
+        } else if catalog.roles().any(|role| role.password.is_some()) {
+            Openness::Owner
+        } else {
+            Openness::AllUsers
+        }
+    }
+}
+
+/// True if [`Trust::Auto`] lets a client of this machine in as a role, without a password.
+pub(super) fn is_open(
+    catalog: &CatalogSnapshot,
+    role: &str,
+    is_owner: impl FnOnce() -> bool,
+) -> bool {
+    catalog.role_named(role).is_none_or(|role| role.password.is_none())
+        && match Openness::of(catalog) {
+            Openness::AllUsers => true,
+            Openness::Owner => is_owner(),
+            Openness::Nobody => false,
+        }
 }
 
 /// Loopback, then the private and the link-local addresses.
@@ -77,7 +127,7 @@ mod tests {
         ];
         for (peer, expected) in cases {
             let peer: IpAddr = peer.parse().expect("an address");
-            let admitted = [Trust::Loopback, Trust::Private, Trust::Any].map(|t| t.admits(peer));
+            let admitted = [Trust::Loopback, Trust::Private, Trust::Any].map(|t| t.covers(peer));
             assert_eq!(admitted, expected, "{peer}");
         }
     }

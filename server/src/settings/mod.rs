@@ -45,12 +45,14 @@ pub(crate) struct Settings {
     pub join: Vec<String>,
     /// The folder with the certificates; empty: no TLS.
     pub tls_dir: PathBuf,
+    /// The file with the secrets for the RPC port; empty: none.
+    pub rpc_secret_file: PathBuf,
     /// Log filter, as in `RUST_LOG`.
     pub log: String,
     #[serde(deserialize_with = "word")]
     pub log_format: LogFormat,
     /// From where SQL clients are let in without a password: `none`, `loopback`, `private` networks too, or
-    /// `any`.
+    /// `any`. With `auto`, those of this machine are until passwords are set.
     #[serde(deserialize_with = "word")]
     pub sql_trust: Trust,
     /// What becomes of the others: `trust` refuses them, `scram` asks for their passwords.
@@ -402,9 +404,10 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("roles", "meta,shard,proxy"),
     ("join", ""),
     ("tls_dir", ""),
+    ("rpc_secret_file", ""),
     ("log", "warn,audit=info,query=info"),
     ("log_format", "text"),
-    ("sql_trust", "loopback"),
+    ("sql_trust", "auto"),
     ("sql_auth", "trust"),
     ("hba_file", ""),
     ("ident_file", ""),
@@ -484,6 +487,7 @@ fn flags(args: &StartArgs) -> Vec<(&'static str, String)> {
         ("http_listen", args.http_listen.clone()),
         ("advertise_rpc", args.advertise_rpc.clone()),
         ("tls_dir", args.tls_dir.as_ref().map(|p| p.display().to_string())),
+        ("rpc_secret_file", args.rpc_secret_file.as_ref().map(|p| p.display().to_string())),
         ("region", args.region.clone()),
         ("zone", args.zone.clone()),
         ("locale", args.locale.clone()),

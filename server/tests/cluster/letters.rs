@@ -78,7 +78,8 @@ async fn a_database_keeps_the_locale_c_and_the_check_names_keys_that_differ_in_c
         INSERT INTO parted VALUES ('ж'), ('Ж'), ('я')";
     run(&client, tables).await;
 
-    let found = "SELECT concat_ws(' ', object_name, problem, detail) FROM sharddb.check() ORDER BY 1";
+    let found =
+        "SELECT concat_ws(' ', object_name, problem, detail) FROM sharddb.check() ORDER BY 1";
     assert_eq!(
         rows(&client, found).await.concat(),
         [

@@ -61,6 +61,7 @@ mod life;
 mod links;
 mod loads;
 mod local_reads;
+mod local_users;
 mod lock_waits;
 mod logins;
 mod manual;

@@ -77,7 +77,7 @@ fn rpc_frames_and_messages() {
 fn hello(bytes: &[u8], local: &LocalIdentity) -> bool {
     let Some((id, payload)) = bytes.split_first_chunk() else { return false };
     let Ok(hello) = from_message::<Hello>(payload) else { return false };
-    if let Ok((caller, _)) = hello.admit(local, u64::from_le_bytes(*id), None) {
+    if let Ok((caller, _)) = hello.admit(local, u64::from_le_bytes(*id), rpc::Evidence::Secret) {
         assert!(caller.cluster.is_none() || caller.cluster == local.cluster());
     }
     message::<Hello>(payload)
@@ -91,7 +91,7 @@ fn rpc_handshake() {
         [(member(7), true), (LocalIdentity::default(), true), (member(u128::MAX), false)]
     {
         let (hello, any_version) = (Hello::new(&peer, local.node()), 0x00ff_u64);
-        assert_eq!(hello.admit(&local, any_version, None).is_ok(), is_admitted);
+        assert_eq!(hello.admit(&local, any_version, rpc::Evidence::Secret).is_ok(), is_admitted);
         samples.push(Input::new(
             "hello",
             [&any_version.to_le_bytes()[..], &to_message(&hello)].concat(),

@@ -128,6 +128,9 @@ pub struct StartArgs {
     /// The advertised addresses of the first nodes, the same list on each of them.
     #[arg(long, value_name = "H:P,…", value_delimiter = ',')]
     pub join: Option<Vec<String>>,
+    /// A file with the cluster's secret, for nodes of several users or machines that have no certificates.
+    #[arg(long, value_name = "FILE")]
+    pub rpc_secret_file: Option<PathBuf>,
     /// A TOML file with the same settings, names with underscores [env: SHARDDB_CONFIG].
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
@@ -194,6 +197,9 @@ pub struct TargetArgs {
         env = "SHARDDB_JOIN"
     )]
     pub join: Vec<String>,
+    /// A file with the cluster's secret, for nodes of another user or machine that have no certificates.
+    #[arg(long, value_name = "FILE", global = true, env = "SHARDDB_RPC_SECRET_FILE")]
+    pub rpc_secret_file: Option<PathBuf>,
     /// `--tls-dir`.
     #[arg(from_global)]
     pub tls_dir: Option<PathBuf>,

@@ -20,6 +20,7 @@ pub mod import;
 mod migrate;
 pub mod remote;
 pub mod report;
+pub mod rpc_secret;
 pub mod signals;
 mod standby;
 pub mod stores;

@@ -12,6 +12,7 @@ mod write;
 
 pub(crate) use tls::Tls;
 
+use crate::ends::Ends;
 use crate::frame::{self, Frame, FrameError, Kind};
 use base::Fingerprint;
 use bytes::BytesMut;
@@ -128,6 +129,10 @@ impl Link {
             heard: AtomicU64::new(0),
         };
         (link, input)
+    }
+
+    pub(crate) fn ends(&self) -> io::Result<Ends> {
+        Ends::of(&self.stream)
     }
 
     /// The other side's certificate; `None` in clear.

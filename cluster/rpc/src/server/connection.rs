@@ -161,6 +161,8 @@ impl Connection {
             | Kind::Refused
             | Kind::OtherCluster
             | Kind::Denied
+            | Kind::Challenge
+            | Kind::Proof
             | Kind::Answer
             | Kind::Pong => {}
         }

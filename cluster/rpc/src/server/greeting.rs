@@ -6,8 +6,11 @@ use crate::handler::Caller;
 use crate::handshake::{self, Hello, Refusal, Welcome};
 use crate::identity::LocalIdentity;
 use crate::link::{self, Link, Tls};
-use crate::policy::{NO_CERTIFICATE, Party};
+use crate::policy::{Evidence, NO_CERTIFICATE, Party};
+use crate::secret::{self, Exchange, Secret};
+use base::Version;
 use base::codec::{from_message, to_message};
+use bincode::Decode;
 use bytes::BytesMut;
 use std::sync::Arc;
 use tokio::net::TcpStream;
@@ -76,26 +79,66 @@ async fn shake_hands(
     local: &LocalIdentity,
 ) -> Result<(Caller, Party), Refusal> {
     let (policy, certificate) = (local.policy(), link.certificate());
-    let (hello, id) = read_hello(link, input).await.map_err(|reason| {
+    let (hello, id) = read::<Hello>(link, input, Kind::Hello).await.map_err(|reason| {
         match policy.credentials().is_some() && certificate.is_none() {
             true => Refusal::Denied(NO_CERTIFICATE.into()),
             false => Refusal::Other(reason),
         }
     })?;
 
-    let (caller, party) = hello.admit(local, id, certificate)?;
-    let versions = handshake::id_of(policy.terms().versions);
-    link.send(Kind::Welcome, versions, &to_message(&Welcome::new(local)))
-        .map_err(|_| "the connection was lost".to_owned())?;
+    let terms = policy.terms();
+    let (evidence, own_proof) = match certificate {
+        Some(certificate) => (Evidence::Certificate(certificate), None),
+        None if handshake::versions_in(id).max < Version::RPC_PROOFS => {
+            examine(link, input, &hello, &[]).await?
+        }
+        None => examine(link, input, &hello, &terms.secrets).await?,
+    };
+    let (caller, party) = hello.admit(local, id, evidence)?;
+
+    // Only a client that is let in gets a proof: any other could pass it on.
+    if let Some(mac) = own_proof {
+        send(link, Kind::Proof, 0, &mac)?;
+    }
+    send(link, Kind::Welcome, handshake::id_of(terms.versions), &to_message(&Welcome::new(local)))?;
     Ok((caller, party))
 }
 
-/// The first message, and the id of its frame.
-async fn read_hello(link: &Link, input: &mut BytesMut) -> Result<(Hello, u64), String> {
+/// Finds out what speaks for a client without a certificate. If that is a secret, this also returns the server's proof.
+async fn examine(
+    link: &Link,
+    input: &mut BytesMut,
+    hello: &Hello,
+    secrets: &[Secret],
+) -> Result<(Evidence, Option<Vec<u8>>), String> {
+    let ends = link.ends().map_err(|error| error.to_string())?;
+    let origin = ends.origin();
+    if secrets.is_empty() {
+        return Ok((Evidence::Origin(origin), None));
+    }
+
+    // Root is asked too, since it may want the proof of a server that belongs to another user.
+    let challenge = secret::nonce();
+    send(link, Kind::Challenge, 0, &challenge)?;
+    let (proof, _) = read(link, input, Kind::Proof).await?;
+    let mac = Exchange { hello, challenge: &challenge, secrets }.confirm(&proof, ends, origin);
+    Ok((if mac.is_some() { Evidence::Secret } else { Evidence::Origin(origin) }, mac))
+}
+
+fn send(link: &Link, kind: Kind, id: u64, payload: &[u8]) -> Result<(), String> {
+    link.send(kind, id, payload).map_err(|_| "the connection was lost".to_owned())
+}
+
+/// The next message of the handshake, and the id of its frame.
+async fn read<T: Decode<()>>(
+    link: &Link,
+    input: &mut BytesMut,
+    kind: Kind,
+) -> Result<(T, u64), String> {
     let frame = link.read_frame(input, handshake::PAYLOAD_BYTES_MAX).await;
     let frame = frame.map_err(|error| error.to_string())?;
-    if frame.kind != Kind::Hello {
-        return Err("the first frame is not a handshake".into());
+    if frame.kind != kind {
+        return Err("the frame is not a handshake".into());
     }
     Ok((from_message(&frame.payload).map_err(|error| error.to_string())?, frame.id))
 }

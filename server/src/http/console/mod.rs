@@ -6,7 +6,7 @@
 mod logins;
 mod query;
 
-use super::guard::{header, is_own_name};
+use super::guard::{header, is_own_name, trusts};
 use super::{HttpState, Refusal};
 use crate::pg::{Admission, AuthorizationRequest, Caller, Grant, PgServer, Proof};
 use axum::extract::{ConnectInfo, DefaultBodyLimit, Request, State};
@@ -15,9 +15,9 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use logins::Logins;
+use rpc::Ends;
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
-use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::runtime::Handle;
 use types::SqlError;
@@ -73,9 +73,10 @@ struct Credentials {
 }
 
 impl Credentials {
-    fn caller(&self, peer: SocketAddr, headers: &HeaderMap) -> Caller<'_> {
+    fn caller(&self, ends: Ends, headers: &HeaderMap) -> Caller<'_> {
         Caller {
-            peer: peer.ip().to_canonical(),
+            peer: ends.peer.ip().to_canonical(),
+            ends,
             user: &self.user,
             database: &self.database,
             may_be_trusted: header(headers, header::HOST).is_some_and(is_own_name),
@@ -133,13 +134,13 @@ async fn refresh_login(State(console): State<Arc<Console>>, request: Request) ->
 /// The role is named in the body, so that is read before the caller is known.
 async fn limit_anonymous(
     State(console): State<Arc<Console>>,
-    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    ConnectInfo(ends): ConnectInfo<Ends>,
     mut request: Request,
 ) -> Request {
     let has_login =
         token(request.headers()).is_some_and(|token| console.logins.get(token).is_some());
     if !has_login
-        && !console.node.sql().is_some_and(|server| server.trusts(peer.ip().to_canonical()))
+        && !console.node.sql().is_some_and(|server| server.trusts(ends.peer.ip().to_canonical()))
     {
         DefaultBodyLimit::max(ANONYMOUS_BYTES_MAX).apply(&mut request);
     }
@@ -169,7 +170,7 @@ impl Console {
     /// The rules are asked at each request.
     async fn admit(
         &self,
-        peer: SocketAddr,
+        ends: Ends,
         headers: &HeaderMap,
         who: &mut Credentials,
     ) -> Result<(Arc<PgServer>, Option<Admission>), Refusal> {
@@ -187,7 +188,7 @@ impl Console {
             .or(login.is_some().then_some(Proof::Earlier(&was_made_with)))
             .unwrap_or(Proof::None);
         let admission = server
-            .admit_to_console(&who.caller(peer, headers), &proof)
+            .admit_to_console(&who.caller(ends, headers), &proof)
             .await
             .map_err(|error| unauthorized(&error))?;
 
@@ -209,12 +210,12 @@ fn unauthorized(error: &SqlError) -> Refusal {
 
 async fn log_in(
     State(console): State<Arc<Console>>,
-    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    ConnectInfo(ends): ConnectInfo<Ends>,
     headers: HeaderMap,
     Json(mut who): Json<Credentials>,
 ) -> Result<Json<Value>, Refusal> {
-    let (server, admission) = console.admit(peer, &headers, &mut who).await?;
-    query::connect(&server, peer, &who, true).await?.close().await;
+    let (server, admission) = console.admit(ends, &headers, &mut who).await?;
+    query::connect(&server, ends.peer, &who, true).await?.close().await;
     let Some(admission) = admission else {
         return Ok(Json(json!({ "node": console.node.node().0 })));
     };
@@ -226,20 +227,21 @@ async fn log_in(
 /// What the login form offers besides a password.
 async fn methods(
     State(console): State<Arc<Console>>,
-    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    ConnectInfo(ends): ConnectInfo<Ends>,
     headers: HeaderMap,
 ) -> Result<Json<Value>, Refusal> {
-    let has_provider = console.server(&headers)?.has_console_provider(peer.ip().to_canonical());
+    let has_provider =
+        console.server(&headers)?.has_console_provider(ends.peer.ip().to_canonical());
     Ok(Json(json!({ "provider": has_provider })))
 }
 
 async fn authorize(
     State(console): State<Arc<Console>>,
-    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    ConnectInfo(ends): ConnectInfo<Ends>,
     headers: HeaderMap,
     Json(wish): Json<SignOn>,
 ) -> Result<Json<AuthorizationRequest>, Refusal> {
-    let (server, caller) = (console.server(&headers)?, wish.who.caller(peer, &headers));
+    let (server, caller) = (console.server(&headers)?, wish.who.caller(ends, &headers));
     let request = server.authorization_request(&caller, &wish.redirect_uri).await;
     request.map(Json).map_err(|error| unauthorized(&error))
 }
@@ -261,19 +263,19 @@ async fn log_out(
 /// The node's own view. Like `sharddb.nodes`, it is for every role that may log in.
 async fn peers(
     State(console): State<Arc<Console>>,
-    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    ConnectInfo(ends): ConnectInfo<Ends>,
     headers: HeaderMap,
     Json(mut who): Json<Credentials>,
 ) -> Result<Json<Value>, Refusal> {
     let node = &console.node;
     let is_trusted =
-        node.trust().admits(peer.ip()) && header(&headers, header::HOST).is_some_and(is_own_name);
+        trusts(&**node, ends) && header(&headers, header::HOST).is_some_and(is_own_name);
     match console.server(&headers) {
-        // A node that is starting knows no roles, so only an address can be let in.
+        // A node that is starting knows no roles, so it can go only by who is calling.
         Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, _)) if is_trusted => {}
         _ => {
-            let (server, _) = console.admit(peer, &headers, &mut who).await?;
-            query::connect(&server, peer, &who, true).await?.close().await;
+            let (server, _) = console.admit(ends, &headers, &mut who).await?;
+            query::connect(&server, ends.peer, &who, true).await?.close().await;
         }
     }
 

@@ -172,17 +172,17 @@ async fn connect_as(
 
 pub(super) async fn run(
     State(console): State<Arc<Console>>,
-    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    ConnectInfo(ends): ConnectInfo<rpc::Ends>,
     headers: HeaderMap,
     Json(mut request): Json<Request>,
 ) -> Result<Json<Answer>, Refusal> {
-    let (server, _) = console.admit(peer, &headers, &mut request.who).await?;
+    let (server, _) = console.admit(ends, &headers, &mut request.who).await?;
     let permit = server
         .admit(&request.who.user, false)
         .map_err(|fields| Refusal(StatusCode::SERVICE_UNAVAILABLE, fields.message.to_string()))?;
     let mut session = match &request.explain_as {
-        Some(author) => connect_as(&server, peer, &request.who, author).await?,
-        None => connect(&server, peer, &request.who, !request.typed).await?,
+        Some(author) => connect_as(&server, ends.peer, &request.who, author).await?,
+        None => connect(&server, ends.peer, &request.who, !request.typed).await?,
     };
     let (_abandoned, drafts) = (Abandoned(session.cancel_token()), session.drafts());
 

@@ -12,7 +12,7 @@ mod rule;
 mod tests;
 
 use super::refusal::{INVALID_AUTHORIZATION, Refusal, fatal};
-use super::trust::{Auth, Trust};
+use super::trust::{Auth, Openness, Trust};
 use crate::exit::Failure;
 use crate::settings::Settings;
 pub(super) use network::Network;
@@ -93,16 +93,18 @@ impl Hba {
     }
 
     /// True if some role needs no proof at this address.
-    pub(super) fn trusts(&self, peer: IpAddr) -> bool {
+    pub(super) fn trusts(&self, peer: IpAddr, openness: Openness) -> bool {
         let rules = self.rules.read();
         rules.iter().any(|rule| {
-            rule.method == Method::Trust && rule.client_cert.is_none() && rule.covers(peer.into())
+            rule.usual_method(openness) == Method::Trust
+                && rule.client_cert.is_none()
+                && rule.covers(peer.into())
         })
     }
 
     /// The rows of `pg_hba_file_rules`.
-    pub(super) fn rows(&self) -> Vec<HbaRule> {
-        self.rules.read().iter().zip(1..).map(|(rule, number)| rule.row(number)).collect()
+    pub(super) fn rows(&self, openness: Openness) -> Vec<HbaRule> {
+        self.rules.read().iter().zip(1..).map(|(rule, number)| rule.row(number, openness)).collect()
     }
 
     /// The rows of `pg_ident_file_mappings`.
@@ -129,6 +131,7 @@ fn short_form(settings: &Settings) -> Vec<Rule> {
         users: vec![Name::All],
         network,
         method,
+        is_auto: false,
         client_cert: None,
         authority: None,
         map: None,
@@ -138,19 +141,17 @@ fn short_form(settings: &Settings) -> Vec<Rule> {
     // `md5` is SCRAM for all passwords but those that are stored as MD5 hashes.
     let others = (auth == Auth::Scram).then(|| rule(Network::All, Method::Md5));
 
+    let trusted = |network| match trust {
+        Trust::Auto => Rule { is_auto: true, ..rule(network, Method::Md5) },
+        _ => rule(network, Method::Trust),
+    };
+
     // The clients of a Unix-domain socket count as those of loopback do.
-    let local = if trust == Trust::None {
-        others.as_ref().map(|own| own.method)
-    } else {
-        Some(Method::Trust)
+    let local = match trust {
+        Trust::None => others.as_ref().map(|own| rule(Network::All, own.method)),
+        _ => Some(trusted(Network::All)),
     };
     let local = local.filter(|_| !settings.unix_socket_directories.is_empty());
-    let local =
-        local.map(|method| Rule { transport: Transport::Local, ..rule(Network::All, method) });
-    trust
-        .networks()
-        .map(|network| rule(network, Method::Trust))
-        .chain(others)
-        .chain(local)
-        .collect()
+    let local = local.map(|own| Rule { transport: Transport::Local, ..own });
+    trust.networks().map(trusted).chain(others).chain(local).collect()
 }

@@ -83,6 +83,7 @@ fn rule(line: usize, mut fields: Fields, has_tls: bool) -> Result<Rule, String> 
         users,
         network,
         method,
+        is_auto: false,
         client_cert,
         authority,
         map: map.map(|name| (name, Vec::new())),

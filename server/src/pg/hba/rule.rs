@@ -4,6 +4,8 @@ use super::Network;
 use super::ident::Mapping;
 use crate::pg::peer::Peer;
 use crate::pg::sso::{Authority, RelyingParty};
+use crate::pg::trust::{self, Openness};
+use catalog::CatalogSnapshot;
 use sql::HbaRule;
 
 /// A client that wants a session.
@@ -24,6 +26,8 @@ pub(in crate::pg) struct Rule {
     pub(super) users: Vec<Name>,
     pub(super) network: Network,
     pub(in crate::pg) method: Method,
+    /// The method gives way to `trust` for the roles that `sql_trust = "auto"` leaves open.
+    pub(super) is_auto: bool,
     pub(in crate::pg) client_cert: Option<ClientCert>,
     /// Set for the methods of single sign-on.
     pub(in crate::pg) authority: Option<Authority>,
@@ -151,6 +155,25 @@ pub(in crate::pg) enum ClientCert {
 }
 
 impl Rule {
+    /// What a client has to show. `is_owner` tells whether it runs as the user of the node, or as root.
+    pub(in crate::pg) fn method_for(
+        &self,
+        catalog: &CatalogSnapshot,
+        user: &str,
+        is_owner: impl FnOnce() -> bool,
+    ) -> Method {
+        if self.is_auto && trust::is_open(catalog, user, is_owner) {
+            Method::Trust
+        } else {
+            self.method
+        }
+    }
+
+    /// The method for most clients.
+    pub(super) fn usual_method(&self, openness: Openness) -> Method {
+        if self.is_auto && openness == Openness::AllUsers { Method::Trust } else { self.method }
+    }
+
     pub(super) fn covers(&self, peer: Peer) -> bool {
         match peer {
             Peer::Host(address) => {
@@ -203,7 +226,7 @@ impl Rule {
             .fold(self.method.keyword().to_owned(), |all, part| all + "\n" + part.as_str())
     }
 
-    pub(super) fn row(&self, number: usize) -> HbaRule {
+    pub(super) fn row(&self, number: usize, openness: Openness) -> HbaRule {
         let (address, netmask) = match self.network {
             Network::All => ("all".to_owned(), None),
             Network::Masked { address, mask } => (address.to_string(), Some(mask.to_string())),
@@ -222,7 +245,7 @@ impl Rule {
             users: self.users.iter().map(Name::text).collect(),
             address: (self.transport != Transport::Local).then_some(address),
             netmask,
-            method: self.method.keyword(),
+            method: self.usual_method(openness).keyword(),
             options: option
                 .map(str::to_owned)
                 .into_iter()

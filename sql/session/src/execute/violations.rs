@@ -115,7 +115,9 @@ pub(crate) fn keys_differing_in_case(
     index: &Index,
 ) -> Option<String> {
     let folds_only_ascii = |key: &catalog::IndexColumn| {
-        table.column(key.column).is_some_and(|own| types::base_oid(own.ty.oid) == types::oid::CITEXT)
+        table
+            .column(key.column)
+            .is_some_and(|own| types::base_oid(own.ty.oid) == types::oid::CITEXT)
     };
     if !index.is_unique || !index.columns.iter().any(folds_only_ascii) {
         return None;
@@ -185,7 +187,8 @@ fn indexed_rows(view: &StatementContext, table: &Table, index: &Index) -> (Strin
         elements.iter().zip(&names).map(|(key, name)| format!("{key} AS {name}")).collect();
     let condition = predicate(index);
 
-    let (named, only, table) = (named.join(", "), only_keyword(table), view.display_name(table.oid));
+    let (named, only, table) =
+        (named.join(", "), only_keyword(table), view.display_name(table.oid));
     (format!("(SELECT ctid::text AS place, {named} FROM {only}{table} WHERE {condition})"), names)
 }
 

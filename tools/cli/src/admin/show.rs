@@ -34,7 +34,7 @@ pub(super) fn remarks(roster: &Roster) -> Vec<String> {
     if !exposed.is_empty() {
         remarks.push(format!(
             "warning: the RPC port of {} is open beyond loopback without certificates: \
-             whoever reaches it is superuser",
+             rows and passwords cross the network in clear",
             node_list(&exposed)
         ));
     }

@@ -21,6 +21,9 @@ impl Target {
     pub(super) fn new(url: &str, tls_dir: Option<&Path>) -> Result<Target, Failure> {
         let wrong = |reason: &str| Failure::new(format!("{url}: {reason}"));
         let mut config: Config = url.parse().map_err(|error| wrong(&describe(&error)))?;
+        if let (None, Ok(password)) = (config.get_password(), std::env::var("PGPASSWORD")) {
+            config.password(password);
+        }
         let tls = match (tls_dir, config.get_ssl_mode()) {
             (None, SslMode::Require) => return Err(wrong("sslmode=require needs --tls-dir")),
             (None, _) => None,

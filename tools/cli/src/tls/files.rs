@@ -72,18 +72,21 @@ pub(crate) fn roots(
     Ok(roots)
 }
 
-/// The key in a file that others cannot read.
-pub(crate) fn key(path: &Path) -> Result<PrivateKeyDer<'static>, Failure> {
+/// The contents of a file that others cannot read.
+pub(crate) fn private(path: &Path) -> Result<Vec<u8>, Failure> {
     let file = std::fs::metadata(path).map_err(|error| unreadable(path, &error))?;
     if !file.is_file() {
         return Err(invalid(path, "not a regular file"));
     }
     check_access(file.uid(), file.mode(), rustix::process::geteuid().as_raw())
         .map_err(|reason| invalid(path, reason))?;
+    std::fs::read(path).map_err(|error| unreadable(path, &error))
+}
 
+/// The key in such a file.
+pub(crate) fn key(path: &Path) -> Result<PrivateKeyDer<'static>, Failure> {
     // The errors of the parser quote the file.
-    let text = std::fs::read(path).map_err(|error| unreadable(path, &error))?;
-    PrivateKeyDer::from_pem_slice(&text).map_err(|error| match error {
+    PrivateKeyDer::from_pem_slice(&private(path)?).map_err(|error| match error {
         pem::Error::NoItemsFound => invalid(path, "no unencrypted private key in PEM format"),
         _ => invalid(path, "damaged PEM format, or an encrypted key"),
     })

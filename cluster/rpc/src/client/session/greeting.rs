@@ -1,10 +1,11 @@
 //! The first messages of a connection.
 
 use crate::error::RpcError;
-use crate::frame::Kind;
+use crate::frame::{Frame, Kind};
 use crate::handshake::{self, Hello, Welcome};
 use crate::link::{self, Link, ReadError, Tls};
-use crate::policy::{Party, Policy};
+use crate::policy::{Evidence, Party, Policy};
+use crate::secret::Exchange;
 use base::codec::{from_message, to_message};
 use bytes::BytesMut;
 use std::io;
@@ -44,17 +45,26 @@ pub(super) async fn shake_hands(
     hello: &Hello,
     policy: &Policy,
 ) -> Result<Party, RpcError> {
-    let versions = handshake::id_of(policy.terms().versions);
-    let sent = link.send(Kind::Hello, versions, &to_message(hello));
-    sent.map_err(|_| unreachable(address, &"closed"))?;
-
-    // The session's writer task does not run yet, so write here while waiting for the answer.
-    let frame = tokio::select! {
-        frame = link.read_frame(input, handshake::PAYLOAD_BYTES_MAX) => frame,
-        () = link.write_rest() => Err(ReadError::Closed),
+    let send = |kind, id, payload: &[u8]| {
+        link.send(kind, id, payload).map_err(|_| unreachable(address, &"closed"))
     };
+    let terms = policy.terms();
+    let ends = link.ends().map_err(|error| unreachable(address, &error))?;
+    send(Kind::Hello, handshake::id_of(terms.versions), &to_message(hello))?;
+    let mut frame = next_frame(address, link, input).await?;
 
-    let frame = frame.map_err(|error| unreachable(address, &error))?;
+    let mut has_secret = false;
+    if frame.kind == Kind::Challenge {
+        let challenge = frame.payload;
+        let exchange = Exchange { hello, challenge: &challenge, secrets: &terms.secrets };
+        let proof = exchange.prove(ends);
+        send(Kind::Proof, 0, &to_message(&proof))?;
+        frame = next_frame(address, link, input).await?;
+        if frame.kind == Kind::Proof {
+            has_secret = exchange.is_confirmed(&proof, &frame.payload);
+            frame = next_frame(address, link, input).await?;
+        }
+    }
 
     let refused = |reason: String| RpcError::Refused { address: address.into(), reason };
     let reason = || String::from_utf8_lossy(&frame.payload).into_owned();
@@ -63,7 +73,12 @@ pub(super) async fn shake_hands(
             let welcome: Welcome =
                 from_message(&frame.payload).map_err(|error| refused(error.to_string()))?;
             let versions = handshake::versions_in(frame.id);
-            let server = Party { node: welcome.node(), versions, certificate: link.certificate() };
+            let evidence = match link.certificate() {
+                Some(certificate) => Evidence::Certificate(certificate),
+                None if has_secret => Evidence::Secret,
+                None => Evidence::Origin(ends.origin()),
+            };
+            let server = Party { node: welcome.node(), versions, evidence };
             policy.check(&server).map(|()| server).map_err(refused)
         }
         Kind::Refused => Err(refused(reason())),
@@ -73,6 +88,15 @@ pub(super) async fn shake_hands(
         }
         other => Err(refused(format!("answered the handshake with {other:?}"))),
     }
+}
+
+/// The session's writer task does not run yet, so this writes while it waits.
+async fn next_frame(address: &str, link: &Link, input: &mut BytesMut) -> Result<Frame, RpcError> {
+    let frame = tokio::select! {
+        frame = link.read_frame(input, handshake::PAYLOAD_BYTES_MAX) => frame,
+        () = link.write_rest() => Err(ReadError::Closed),
+    };
+    frame.map_err(|error| unreachable(address, &error))
 }
 
 fn unreachable(address: &str, reason: &dyn ToString) -> RpcError {

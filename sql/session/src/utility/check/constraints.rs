@@ -3,7 +3,9 @@
 use super::Check;
 use super::report::Problem;
 use crate::access::ServerQuery;
-use crate::execute::violations::{conflicting_rows, duplicate_keys, keys_differing_in_case, mixed_nulls, orphan_rows};
+use crate::execute::violations::{
+    conflicting_rows, duplicate_keys, keys_differing_in_case, mixed_nulls, orphan_rows,
+};
 use crate::prepare::planning::plan_server_query;
 use crate::resolve::statement_context::StatementContext;
 use base::layout::PRIMARY_INDEX;
@@ -93,7 +95,8 @@ impl Check {
     pub(super) async fn citext_keys(&mut self, table: &Table) -> SqlResult<()> {
         // Such keys lie in one partition, which is checked by itself, unless `citext` is what divides them.
         let mut parts = table.partition_key.iter().flat_map(|key| &key.parts);
-        if table.is_partitioned() && !parts.any(|part| types::base_oid(part.ty.oid) == oid::CITEXT) {
+        if table.is_partitioned() && !parts.any(|part| types::base_oid(part.ty.oid) == oid::CITEXT)
+        {
             return Ok(());
         }
 
