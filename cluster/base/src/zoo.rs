@@ -222,6 +222,10 @@ pub enum Bug {
     NewLeaderForgetsChecks,
     /// A leader that has not read all check intents yet goes by those that it has listed.
     UnlistedChecksIgnored,
+    /// An interrupt drops a statement in the middle of its commit.
+    InterruptPassesGuard,
+    /// Two sessions end a prepared transaction at once, and both succeed.
+    PreparedEndsTwice,
     /// A node returns its lease while a commit that rests on it is under way.
     LeaseReturnedEarly,
     /// A merged range does not know the check intents of its right half.

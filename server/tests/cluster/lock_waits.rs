@@ -206,9 +206,9 @@ async fn statements_end_while_a_majority_is_silent() {
     cluster.signal(2, Signal::CONT);
     let (lock, limited, cancelled, ()) = ended.expect("every statement ends");
     assert_eq!(lock, "57P03");
-    for outcome in [&limited, &cancelled] {
-        assert!(["57014", "40003"].contains(&outcome.as_str()), "{outcome}");
-    }
+    // No timeout ends a COMMIT, and a cancel request only one that was not sent.
+    assert!(["57P03", "40003"].contains(&limited.as_str()), "{limited}");
+    assert!(["57014", "40003"].contains(&cancelled.as_str()), "{cancelled}");
 
     // A commit of unknown outcome is complete or absent, and its locks are gone.
     run(&first, &format!("{SOONER}; UPDATE t SET v = v + 10")).await;

@@ -92,6 +92,8 @@ impl Ddl<'_> {
         }
 
         for index in table.indexes_by_age().into_iter().filter(is_meant) {
+            // The last step of the previous index was not that of the statement.
+            self.tx.last_step = None;
             if index.id == PRIMARY_INDEX {
                 if is_concurrent && table.indexes.len() > 1 && self.can_work_concurrently(&table) {
                     Box::pin(self.renew_primary_key(table.oid, index.oid)).await?;
@@ -113,6 +115,7 @@ impl Ddl<'_> {
         // Last, since concurrent rebuilds need a transaction without changes.
         for index in table.indexes.iter().filter(is_meant) {
             if index.is_marked_invalid || index.is_marked_unready {
+                self.tx.last_step = None;
                 let clear = |own: &mut Index| {
                     (own.is_marked_invalid, own.is_marked_unready) = (false, false)
                 };

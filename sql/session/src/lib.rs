@@ -53,7 +53,7 @@ pub use session::gateway::DELEGATED_BYTES_MAX;
 pub use session::shadow::Shadows;
 pub use session::{Failed, Session};
 pub use state::cancel::{
-    CLIENT_CHECK_INTERVAL, CLIENT_GRACE_INTERVALS, CancelToken, transaction_timed_out,
+    CLIENT_CHECK_INTERVAL, CLIENT_GRACE_INTERVALS, CancelToken, Irreversible, transaction_timed_out,
 };
 pub use state::changed_rows::StaleTable;
 pub use state::engine::{Engine, EngineEnv};

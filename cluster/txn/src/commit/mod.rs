@@ -12,8 +12,8 @@
 //! at the commit timestamp. Then it commits at exactly that timestamp, or tries a later one.
 //!
 //! **A commit that has begun runs to its end.** If the caller leaves, it goes on in the background,
-//! because ranges may have taken the writes already. A caller that leaves early learns what is
-//! known: either nothing was sent and nothing will be, or the outcome is unknown ([`stage`]).
+//! because ranges may have taken the writes already. An interrupt stops a commit only while nothing
+//! was sent that could commit ([`stage`]). After that the caller waits for the outcome.
 
 mod batches;
 mod cleanup;
@@ -41,7 +41,7 @@ use base::zoo::Bug;
 use base::{BoxFuture, Key, KvError, KvResult, Timestamp, TxnId, Version};
 pub(crate) use batches::Batches;
 pub(crate) use commit_ids::CommitIds;
-use futures::future::{Either, join, select};
+use futures::future::{Either, select};
 use job::{CommitJob, Done, Next};
 use large_values::{ChunkWait, is_chunk};
 pub use prepared::PreparedTxn;
@@ -58,11 +58,6 @@ use std::time::Duration;
 /// How long a commit itself waits for another transaction's lock. After that it returns to its
 /// caller and waits there, where the wait can be cancelled.
 const COMMIT_LOCK_WAIT: Duration = Duration::from_millis(500);
-
-/// How long an interrupted caller still waits for a commit that was sent. Nearly all commits end
-/// within this time, and then the outcome is known.
-const OUTCOME_WAIT: Duration = Duration::from_millis(100);
-const OUTCOME_WAIT_PER_WRITE: Duration = Duration::from_micros(20);
 
 /// How [`Txn::try_commit`] has ended, unless it has failed.
 pub enum Commit {
@@ -81,8 +76,8 @@ impl Txn {
         Box::pin(async move { self.commit_unless(pending()).await })
     }
 
-    /// Commits the transaction, but stops waiting when `interrupt` completes. `Cancelled` then
-    /// means that nothing was committed, `Ambiguous` that the commit may still succeed.
+    /// Commits the transaction, unless `interrupt` completes in time to prevent that. `Cancelled`
+    /// means that nothing was committed, and that nothing will be.
     pub async fn commit_unless(
         mut self,
         interrupt: impl Future<Output = ()>,
@@ -135,7 +130,10 @@ impl Txn {
             }
         }
 
-        let mut txn = self.ensure_id().await?;
+        let mut txn = match select(pin!(self.ensure_id()), interrupt.as_mut()).await {
+            Either::Left((id, _)) => id?,
+            Either::Right(_) => return Err(KvError::Cancelled),
+        };
         self.count_as_running(txn);
 
         let begun = self.core.env.clock.now();
@@ -259,7 +257,7 @@ impl Txn {
         // An interrupt that has come must not be polled again.
         let (done, chunk_wait) = match select(running, interrupt.as_mut()).await {
             Either::Left((done, _)) => (Ok(done), chunk_wait),
-            Either::Right(((), running)) => (self.leave(txn, stage.give_up(), running).await, None),
+            Either::Right(((), running)) => (self.interrupt_commit(txn, stage.give_up(), running).await, None),
         };
 
         let error = done.as_ref().map_or_else(Some, |done| done.result.as_ref().err());
@@ -274,9 +272,8 @@ impl Txn {
         done
     }
 
-    /// Handles an interrupt of the commit. Ends its waits for locks, which usually brings the outcome at once, and waits
-    /// a little longer for that.
-    async fn leave(
+    /// Handles an interrupt of the commit. If the commit was sent, this ends its waits for locks, and waits for the outcome.
+    async fn interrupt_commit(
         &self,
         txn: TxnId,
         progress: Progress,
@@ -287,30 +284,16 @@ impl Txn {
             return Err(KvError::Cancelled);
         }
         let keys: Vec<Key> = self.buffer.writes().into_iter().map(|write| write.key).collect();
+        release::in_background(&self.core, Release { txn, keys });
         if progress == Progress::Writing {
-            release::in_background(&self.core, Release { txn, keys });
             return Err(KvError::Cancelled);
         }
 
-        let patience = async {
-            let wait = OUTCOME_WAIT + OUTCOME_WAIT_PER_WRITE * keys.len() as u32;
-            let released = release::run(&self.core, Release { txn, keys });
-            join(released, self.core.env.clock.sleep(wait)).await;
-            // This caller cannot go on without the outcome.
-            if self.must_know {
-                pending::<()>().await;
-            }
-        };
-
-        match select(running, pin!(patience)).await {
-            Either::Left((done, _)) => match done.result {
-                // Nothing was committed, as the interrupt demanded.
-                Err(error) if !error.is_ambiguous() => Err(KvError::Cancelled),
-                _ => Ok(done),
-            },
-            Either::Right(_) => {
-                Err(KvError::Ambiguous("COMMIT was interrupted while it was under way".into()))
-            }
+        let done = running.await;
+        match &done.result {
+            // Nothing was committed, as the interrupt demanded.
+            Err(error) if !error.is_ambiguous() => Err(KvError::Cancelled),
+            _ => Ok(done),
         }
     }
 

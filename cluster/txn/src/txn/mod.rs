@@ -103,8 +103,6 @@ pub struct Txn {
     pub(crate) is_alone: bool,
     pub(crate) follower_reads: bool,
     pub(crate) lock_timeout: Option<Duration>,
-    /// Its caller cannot leave a commit whose outcome is open.
-    pub(crate) must_know: bool,
     /// The epoch of the node's lease on which the commit rests, if it does.
     pub(crate) lease: Option<LeaseEpoch>,
     /// What the commit leaves for a gateway ([`crate::ticket`]).
@@ -165,7 +163,6 @@ impl Txn {
             is_alone: false,
             follower_reads: false,
             lock_timeout: None,
-            must_know: false,
             lease: None,
             receipt: None,
 
@@ -217,12 +214,6 @@ impl Txn {
     /// Others see through this watch for whom the transaction waits.
     pub fn set_watch(&mut self, watch: Arc<TxnWatch>) {
         self.watch = Some(watch);
-    }
-
-    /// COMMIT, once sent, answers with its outcome only, however long that takes: for what its caller
-    /// has to undo if nothing was committed.
-    pub fn require_outcome(&mut self) {
-        self.must_know = true;
     }
 
     /// COMMIT fails with `LeaseRevoked` unless its timestamp lies within this epoch of the node's lease.

@@ -19,7 +19,6 @@ impl Txn {
             reads_before: None,
             kept: None,
             is_read_only: false,
-            must_know: false,
             is_doomed: false,
             move_step: 0,
             own_moves: _,

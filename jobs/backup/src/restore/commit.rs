@@ -119,7 +119,6 @@ async fn commit(catalog: &Arc<Catalog>, mut txn: Txn, changes: &CatalogChanges) 
     let draw = catalog.client().now().await?;
     changes::note(&mut txn, changes, &[], draw);
     txn.require_lease(catalog.lease_epoch());
-    txn.require_outcome();
 
     match txn.commit().await {
         Ok(at) => Ok(catalog.publish(draw, at.unwrap_or(draw)).await?),

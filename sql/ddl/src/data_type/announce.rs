@@ -54,7 +54,8 @@ impl Ddl<'_> {
         let draw = engine.client().now().await.map_err(from_kv)?;
         changes::note(&mut txn, &changed, &[], draw);
 
-        // This waits until all nodes have loaded the label.
+        // This waits until all nodes have loaded the label. A later statement would take that for granted.
+        let _guard = sql::Irreversible::begin(self.shared)?;
         if let Some(at) = txn.commit().await.map_err(from_kv)? {
             engine.catalog().publish(draw, at).await.map_err(from_catalog)?;
         }

@@ -9,19 +9,20 @@
 //! writer that adds entries removes them. And once all writers add entries, [`super::backfill`] adds those of the older rows.
 //!
 //! The statement holds a SHARE UPDATE EXCLUSIVE fence, which keeps other DDL out, and all its commits rest on the epoch of
-//! that fence. If it fails or is cancelled, an invalid index stays, as in PostgreSQL. A build is a [job](super::job).
+//! that fence. If it fails or is cancelled, an invalid index stays, as in PostgreSQL. No interrupt is heard during the commit
+//! of a step, nor after that of the last one. A build is a [job](super::job).
 
 use crate::Ddl;
 use crate::names::{free_relation_name, object_name};
-use base::KvError;
 use base::meta_api::LeaseEpoch;
 use base::zoo::Bug;
+use base::{KvError, Timestamp};
 use catalog::{
     Catalog, CatalogChanges, Index, IndexState, Oid, Table, TableKind, TableLock, changes,
 };
-use futures::channel::oneshot;
 use futures::future::select;
 use grammar::ast::CreateIndex;
+use sql::Irreversible;
 use sql::deparse::partition_text::ancestors;
 use sql::depend::{Address, RELATION};
 use sql::state::errors::{self, catalog_changed};
@@ -123,6 +124,7 @@ impl Ddl<'_> {
             found.indexes.iter().find(|other| other.name == name && !other.is_valid())
         {
             self.discard(table, left.oid).await?;
+            self.tx.last_step = None;
         }
 
         // Open transactions may have computed values with a function that has changed since.
@@ -303,13 +305,11 @@ impl Ddl<'_> {
         let Transaction { mut txn, changes, .. } = *own;
         txn.require_lease(epoch);
 
-        // A commit has to be announced even if the statement is cancelled meanwhile.
-        let (catalog, (done, ended)) = (shared.engine.catalog().clone(), oneshot::channel());
-        shared.engine.clock().spawn(Box::pin(async move {
-            let _ = done.send(commit(&catalog, txn, changes).await);
-        }));
-        let ended = ended.await.unwrap_or(Err(KvError::Shutdown));
-        ended.map_err(|error| self.kv(error))?;
+        let guard = Irreversible::begin(shared)?;
+        commit(shared.engine.catalog(), txn, changes).await.map_err(|error| self.kv(error))?;
+        if matches!(step, Step::Enter(_, IndexState::Public) | Step::Remove(_) | Step::Keep(_)) {
+            self.tx.last_step = Some(guard);
+        }
         if let Some((run, build)) = self.job.as_mut().zip(build) {
             run.step_committed(build);
         }
@@ -416,18 +416,28 @@ async fn commit(
 ) -> Result<(), KvError> {
     let draw = catalog.client().now().await?;
     changes::note(&mut txn, &changed, &[], draw);
-    txn.require_outcome();
-    let at = txn.commit().await.inspect_err(|error| {
-        if error.is_ambiguous() {
-            catalog.publish_later(draw);
-        }
-    })?;
+    let mut unannounced = Unannounced { catalog, draw: Some(draw) };
+    let committed = txn.commit().await;
+    let at = committed.inspect_err(|error| _ = unannounced.draw.take_if(|_| !error.is_ambiguous()))?;
+    let published = catalog.publish(draw, at.unwrap_or(draw)).await;
+    unannounced.draw = None;
 
     // A failed announcement goes on in the background, and the lease is back when it has succeeded.
-    let Some(at) = at else { return Ok(()) };
-    match catalog.publish(draw, at).await.is_ok() || catalog.wait_for_lease(ANNOUNCE_PATIENCE).await
-    {
+    match published.is_ok() || catalog.wait_for_lease(ANNOUNCE_PATIENCE).await {
         true => Ok(()),
         false => Err(KvError::Ambiguous("a change of an index could not be announced".into())),
+    }
+}
+
+/// Announces a change in the background that may have been committed: its outcome is unknown, or the runner has dropped
+/// the job in the middle of the commit.
+struct Unannounced<'a> {
+    catalog: &'a Arc<Catalog>,
+    draw: Option<Timestamp>,
+}
+
+impl Drop for Unannounced<'_> {
+    fn drop(&mut self) {
+        self.draw.into_iter().for_each(|draw| self.catalog.publish_later(draw));
     }
 }

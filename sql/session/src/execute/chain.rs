@@ -1,15 +1,17 @@
 //! A statement that ends its transaction and goes on in the next one: a procedure, or REINDEX of several tables.
 
-use super::ending::{self, commit_within_budget};
+use super::ending::{self, Timer};
 use crate::routine::language::finish_loop_queries;
+use crate::state::cancel::Irreversible;
 use crate::state::session_state::SessionState;
-use crate::transaction::Transaction;
+use crate::transaction::{Transaction, begin};
 use base::BoxFuture;
-use futures::channel::oneshot;
 use std::sync::Arc;
-use types::{SqlError, SqlResult};
+use txn::Isolation;
+use types::SqlResult;
 
-/// Commits or rolls back. Another transaction takes the place, also if that fails.
+/// Commits or rolls back, and begins another transaction in the same place. After an error the statement has to fail,
+/// which rolls back whichever transaction is there.
 #[inline(never)]
 pub fn next_transaction<'a>(
     shared: &'a Arc<SessionState>,
@@ -20,13 +22,24 @@ pub fn next_transaction<'a>(
         shared.require_gateway()?;
         finish_loop_queries(transaction).await?;
 
-        // The statement may be cancelled while the old one ends. What that has notified is still to be sent.
-        let pending = std::mem::take(&mut *shared.pending.lock());
-        let between = *ending::begin_transaction(shared, shared.now_micros());
-        *shared.pending.lock() = pending;
-        let mut old = Box::new(std::mem::replace(transaction, between));
-        let (calls, endings) = (std::mem::take(&mut old.calls), old.endings + 1);
-        let result = complete(shared, old, commits).await;
+        // The statement does not run again, even if this commit fails.
+        transaction.endings += 1;
+        let decision = match commits {
+            true => Some(ending::decide(shared, transaction, Timer::Runs).await?),
+            false => None,
+        };
+
+        // No interrupt may find the session between two transactions.
+        let _guard = Irreversible::begin(shared)?;
+        let mut old = take(shared, transaction);
+        let (calls, endings) = (std::mem::take(&mut old.calls), old.endings);
+        let result = match decision {
+            Some(decision) => ending::conclude(shared, old, decision).await,
+            None => {
+                ending::roll_back(shared, old).await;
+                Ok(())
+            }
+        };
 
         // The next one has times of its own.
         *transaction = *ending::begin_transaction(shared, shared.now_micros());
@@ -35,32 +48,10 @@ pub fn next_transaction<'a>(
     })
 }
 
-/// Ends a transaction. It comes to its end even if the statement is cancelled meanwhile.
-async fn complete(
-    shared: &Arc<SessionState>,
-    old: Box<Transaction>,
-    commits: bool,
-) -> SqlResult<()> {
-    let (done, ended) = oneshot::channel();
-    let own = shared.clone();
-    let is_long = !old.deferred.is_empty() || old.txn.commit_bytes() >= types::memory::SMALL_BYTES;
-    let ending = Box::pin(async move {
-        let result = match commits {
-            true => commit_within_budget(&mut executor::Frame::default(), &own, old).await,
-            false => {
-                ending::roll_back(&own, old).await;
-                Ok(())
-            }
-        };
-        let _ = done.send(result);
-    });
-
-    // The memory of long work is charged to the session that has begun it.
-    let clock = shared.engine.clock();
-    if is_long {
-        clock.spawn_long(ending)
-    } else {
-        clock.spawn(ending)
-    }
-    ended.await.unwrap_or_else(|_| Err(SqlError::internal("the end of a transaction was lost")))
+/// Leaves an empty transaction in its place.
+fn take(shared: &Arc<SessionState>, transaction: &mut Transaction) -> Box<Transaction> {
+    let isolation = Isolation::ReadCommitted;
+    let txn = begin(shared, &shared.guc.lock(), isolation);
+    let empty = Transaction::new(shared, txn, isolation, true, transaction.started);
+    Box::new(std::mem::replace(transaction, empty))
 }

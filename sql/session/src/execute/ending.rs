@@ -1,4 +1,8 @@
 //! How transactions begin and end: for clients, and for procedures that end them in the middle.
+//!
+//! A commit has two halves. [`decide`] runs the deferred checks and commits in the store. It only borrows the
+//! transaction, because an interrupt may drop it up to the commit point, and a rollback has to follow. [`conclude`] takes
+//! the transaction and tells the session and the other nodes. It runs under the guard that [`decide`] has taken.
 
 use super::commit_duty::CommitDuty;
 use super::publish::CommittedChange;
@@ -10,7 +14,7 @@ use crate::monitor::events;
 use crate::portal::cursors;
 use crate::resolve::statement_context::StatementContext;
 use crate::routine::language::NestedReader;
-use crate::state::cancel::interruption;
+use crate::state::cancel::{Irreversible, run_statement};
 use crate::state::errors;
 use crate::state::notify::{self, Pending};
 use crate::state::past;
@@ -23,6 +27,7 @@ use base::zoo::Bug;
 use base::{BoxFuture, KvError, KvResult, Timestamp};
 use catalog::{CatalogChanges, CatalogSnapshot, changes};
 use executor::{Frame, FrameFuture};
+use std::pin::pin;
 use std::sync::Arc;
 use txn::{Commit, Isolation};
 use types::{SqlError, SqlResult, sqlstate};
@@ -192,7 +197,7 @@ pub(crate) fn try_commit(shared: &SessionState, transaction: &mut Transaction) -
     has_ended
 }
 
-/// Commits, then does what DDL has left to be done.
+/// Commits a transaction that ends with its client's statement, or rolls it back if that fails.
 #[inline(never)]
 pub(crate) fn commit<'a>(
     frame: &'a mut Frame,
@@ -200,116 +205,166 @@ pub(crate) fn commit<'a>(
     mut transaction: Box<Transaction>,
 ) -> FrameFuture<'a, SqlResult<()>> {
     frame.hold_with(move || async move {
-        let (has_ddl, draw) = match finish(shared, &mut transaction).await {
-            Ok(finished) => finished,
+        match decide(shared, &mut transaction, Timer::Stops).await {
+            Ok(decision) => conclude(shared, transaction, decision).await,
             Err(error) => {
                 roll_back(shared, transaction).await;
-                return Err(error);
+                Err(error)
             }
-        };
-
-        let copied_keys = transaction.copied_keys.take();
-        let id = transaction.id.lock().take();
-        if has_ddl {
-            // Fences go only once the tables certainly are as they were.
-            transaction.txn.require_outcome();
         }
-
-        let actions = events::actions(shared, &transaction.changes);
-        let is_temporary = draw.is_some()
-            && transaction.fences.is_empty()
-            && transaction.changes.are_temporary(&shared.engine.catalog().current());
-        id.iter().for_each(TransactionId::begin_commit);
-        let committed = commit_rows(shared, &mut transaction).await;
-        let Transaction {
-            txn,
-            changes,
-            pins,
-            mut fences,
-            has_garbage,
-            is_read_only,
-            freed_oids,
-            ..
-        } = *transaction;
-        drop(txn);
-
-        if let Some(shadow) = &shared.shadow {
-            shadow.after_commit(&committed);
-        }
-        let result = match committed {
-            Ok(at) => {
-                // A transaction that has written nothing has no time of its own.
-                let outcome = Outcome::Committed(at.unwrap_or_default());
-                id.into_iter().for_each(|id| id.end(outcome));
-                fences.forget_removed();
-                shared.count_in_database(Counter::Commits);
-                shared.commit_settings();
-
-                // No fence has to wait for its rows any more. Who drops what its definitions need has to find those first.
-                let pins = has_ddl.then_some(pins);
-                let change =
-                    at.zip(pins).map(|(at, pins)| CommittedChange { draw, at, pins, is_temporary });
-                tell_others(shared, change, is_read_only).await;
-                release_fences(fences).await;
-                shared.release_oids(freed_oids);
-                if !actions.is_empty() {
-                    events::record(shared, actions).await;
-                }
-                Ok(())
-            }
-            Err(error) => {
-                // If it was committed, this node must not go on with the old definitions.
-                if let Some(draw) = draw.filter(|_| error.is_ambiguous()) {
-                    shared.engine.catalog().publish_later(draw);
-                }
-
-                // The release of the fences may have to wait, and others need not wait for the pins meanwhile.
-                drop(pins);
-                let changes = has_ddl.then_some(changes);
-                let line = copied_keys.and_then(|keys| keys.context(&error));
-                let error = Box::pin(after_failure(shared, error, id, fences, changes)).await;
-                Err(line.into_iter().fold(error, SqlError::with_context))
-            }
-        };
-
-        // The transaction's advisory locks go with its end, even if the commit has failed.
-        if CommitDuty::AdvisoryLocks.is_due(shared) {
-            advisory::end_transaction(shared).await;
-        }
-        sweep(shared, has_garbage);
-        result
     })
+}
+
+/// What the timer of `statement_timeout` does while the deferred checks and triggers of a commit run.
+pub(super) enum Timer {
+    /// As in PostgreSQL after a client's statement. It goes on afterwards, since a lone INSERT leaves its wait for
+    /// a key to the commit in the store.
+    Stops,
+    /// As in PostgreSQL inside of a procedure.
+    Runs,
+}
+
+/// The answer of the store to a commit.
+pub(super) struct Decision {
+    guard: Irreversible,
+    committed: KvResult<Option<Timestamp>>,
+    has_ddl: bool,
+    /// The changes of the catalog are noted under this draw.
+    draw: Option<Timestamp>,
+    /// What the log of events gets if the transaction has committed.
+    actions: Vec<events::Action>,
+    is_temporary: bool,
+}
+
+/// The first half of a commit. After an error, or if this future is dropped, the caller rolls the transaction back.
+pub(super) async fn decide(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    timer: Timer,
+) -> SqlResult<Decision> {
+    let (has_ddl, draw) = {
+        let work = pin!(finish(shared, transaction));
+        let work = run_statement(shared, work);
+        match timer {
+            Timer::Stops => shared.cancel.untimed(&**shared.engine.clock(), work).await?,
+            Timer::Runs => work.await?,
+        }
+    };
+
+    let actions = events::actions(shared, &transaction.changes);
+    let is_temporary = draw.is_some()
+        && transaction.fences.is_empty()
+        && transaction.changes.are_temporary(&shared.engine.catalog().current());
+    let (guard, committed) = commit_rows(shared, transaction).await?;
+    Ok(Decision { guard, committed, has_ddl, draw, actions, is_temporary })
+}
+
+/// The second half of a commit: ends the transaction in its session, and does what DDL has left to be done.
+pub(super) async fn conclude(
+    shared: &Arc<SessionState>,
+    transaction: Box<Transaction>,
+    decision: Decision,
+) -> SqlResult<()> {
+    let Decision { guard: _guard, committed, has_ddl, draw, actions, is_temporary } = decision;
+    let Transaction {
+        txn,
+        changes,
+        pins,
+        mut fences,
+        has_garbage,
+        is_read_only,
+        freed_oids,
+        copied_keys,
+        id,
+        ..
+    } = *transaction;
+    let id = id.lock().take();
+    drop(txn);
+
+    if let Some(shadow) = &shared.shadow {
+        shadow.after_commit(&committed);
+    }
+    let result = match committed {
+        Ok(at) => {
+            // A transaction that has written nothing has no time of its own.
+            let outcome = Outcome::Committed(at.unwrap_or_default());
+            id.into_iter().for_each(|id| id.end(outcome));
+            fences.forget_removed();
+            shared.count_in_database(Counter::Commits);
+            shared.commit_settings();
+
+            // No fence has to wait for its rows any more. Who drops what its definitions need has to find those first.
+            let pins = has_ddl.then_some(pins);
+            let change =
+                at.zip(pins).map(|(at, pins)| CommittedChange { draw, at, pins, is_temporary });
+            tell_others(shared, change, is_read_only).await;
+            release_fences(fences).await;
+            shared.release_oids(freed_oids);
+            if !actions.is_empty() {
+                events::record(shared, actions).await;
+            }
+            Ok(())
+        }
+        Err(error) => {
+            // If it was committed, this node must not go on with the old definitions.
+            if let Some(draw) = draw.filter(|_| error.is_ambiguous()) {
+                shared.engine.catalog().publish_later(draw);
+            }
+
+            // The release of the fences may have to wait, and others need not wait for the pins meanwhile.
+            drop(pins);
+            let changes = has_ddl.then_some(changes);
+            let line = copied_keys.and_then(|keys| keys.context(&error));
+            let error = Box::pin(after_failure(shared, error, id, fences, changes)).await;
+            Err(line.into_iter().fold(error, SqlError::with_context))
+        }
+    };
+
+    // The transaction's advisory locks go with its end, even if the commit has failed.
+    if CommitDuty::AdvisoryLocks.is_due(shared) {
+        advisory::end_transaction(shared).await;
+    }
+    sweep(shared, has_garbage);
+    result
 }
 
 /// The commit in the store. If locks were lost, the constraints that they have guarded are checked again.
 async fn commit_rows(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
-) -> KvResult<Option<Timestamp>> {
-    let (token, clock) = (shared.cancel.clone(), shared.engine.clock().clone());
+) -> SqlResult<(Irreversible, KvResult<Option<Timestamp>>)> {
+    let _reserved = types::memory::reserve(transaction.txn.commit_bytes())?;
+    transaction.id.lock().iter().for_each(TransactionId::begin_commit);
+
     let (mut rechecks_left, mut lost) = (RECHECKS_MAX, None);
     loop {
         // After DDL the checks might read by definitions that no longer hold.
         let may_retake = rechecks_left > 0
             && transaction.rechecks.can_repeat()
             && transaction.changes.is_empty();
-        let conflict =
-            match transaction.txn.try_commit(interruption(&token, &clock), may_retake).await {
-                Ok(Commit::Done(at)) => return Ok(at),
-                Ok(Commit::LocksRetaken(conflict)) => conflict,
-                // A waiter has taken a key whose INSERT had succeeded.
-                Err(error @ KvError::KeyExists { .. }) => return Err(lost.unwrap_or(error)),
-                Err(error) => return Err(error),
-            };
+        let guard = Irreversible::begin(shared)?;
+        let interrupt = guard.interruption(shared.engine.clock());
+        let conflict = match transaction.txn.try_commit(interrupt, may_retake).await {
+            Ok(Commit::Done(at)) => return Ok((guard, Ok(at))),
+            Ok(Commit::LocksRetaken(conflict)) => conflict,
+            // A waiter has taken a key whose INSERT had succeeded.
+            Err(error @ KvError::KeyExists { .. }) => {
+                return Ok((guard, Err(lost.unwrap_or(error))));
+            }
+            Err(error) => return Ok((guard, Err(error))),
+        };
 
+        // Nothing was committed, and the checks may wait for rows.
+        drop(guard);
         rechecks_left -= 1;
         transaction.txn.begin_statement(false);
         let checks = transaction.rechecks.all();
+        let mut recheck = Box::pin(referential::check(shared, transaction, checks));
         if !Bug::RecheckSkipped.is_planted()
-            && Box::pin(referential::check(shared, transaction, checks)).await.is_err()
+            && run_statement(shared, recheck.as_mut()).await.is_err()
         {
             // In PostgreSQL the rival would have failed. A violation would blame this transaction.
-            return Err(if shared.interrupted().is_some() { KvError::Cancelled } else { conflict });
+            return Ok((Irreversible::begin(shared)?, Err(conflict)));
         }
         lost = Some(conflict);
     }
@@ -376,7 +431,7 @@ pub(super) fn commit_error(
     catalog: Arc<CatalogSnapshot>,
 ) -> SqlError {
     // A timeout and the end of the server cancel the commit as well, and have errors of their own.
-    let interrupted = shared.interrupted();
+    let interrupted = shared.cancel.pending(&**shared.engine.clock());
     interrupted.filter(|_| error == KvError::Cancelled).unwrap_or_else(|| {
         let view = StatementContext::new(shared.clone(), catalog, Vec::new());
         errors::without_values(errors::from_write(error, &view), &view)
@@ -479,20 +534,4 @@ pub(super) async fn release_fences(mut fences: Fences) {
         // Tried once more in the background, when they are dropped.
         tracing::warn!(%error, "fences could not be released");
     }
-}
-
-/// Commits if there is memory for it. A commit that has begun cannot be told to stop.
-pub(crate) async fn commit_within_budget(
-    frame: &mut Frame,
-    shared: &Arc<SessionState>,
-    transaction: Box<Transaction>,
-) -> SqlResult<()> {
-    let _reserved = match types::memory::reserve(transaction.txn.commit_bytes()) {
-        Ok(reserved) => reserved,
-        Err(refusal) => {
-            roll_back(shared, transaction).await;
-            return Err(refusal.into());
-        }
-    };
-    commit(frame, shared, transaction).await
 }

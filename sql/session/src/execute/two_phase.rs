@@ -8,13 +8,14 @@ use super::publish::publish;
 use super::storage_checks::secure_reads;
 use crate::portal::cursors;
 use crate::resolve::statement_context::StatementContext;
-use crate::state::cancel::past_cancelling;
+use crate::state::cancel::{Irreversible, run_statement};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::transaction::id::Outcome;
 use crate::transaction::prepared::{self, Entry};
 use crate::transaction::prepared_reads;
 use base::api::TxnStatus;
+use base::meta_api::LeaseEpoch;
 use base::{KvError, Timestamp};
 use catalog::changes;
 use catalog::layout::PREPARED_TABLE;
@@ -31,7 +32,7 @@ pub(crate) async fn prepare(
     mut transaction: Box<Transaction>,
     identifier: &str,
 ) -> SqlResult<()> {
-    let (entry, listed_at) = match list(shared, &mut transaction, identifier).await {
+    let (_guard, entry, listed_at) = match list(shared, &mut transaction, identifier).await {
         Ok(listed) => listed,
         Err(error) => {
             roll_back(shared, transaction).await;
@@ -70,7 +71,42 @@ async fn list(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     identifier: &str,
-) -> SqlResult<(Entry, Timestamp)> {
+) -> SqlResult<(Irreversible, Entry, Timestamp)> {
+    let (entry, lease) =
+        run_statement(shared, Box::pin(check_and_write(shared, transaction, identifier)).as_mut())
+            .await?;
+
+    // The commit that lists the transaction also takes the fences from its session.
+    let guard = Irreversible::begin(shared)?;
+    let (engine, fences) = (&shared.engine, transaction.fences.taken());
+    let listed = async {
+        let (listed_at, fenced_at) = prepared::add(engine, &entry, &fences, lease).await?;
+        match fenced_at {
+            Some(at) if !entry.reads.is_empty() => prepared_reads::drain(engine, at).await?,
+            Some(at) => publish(shared, None, at).await?,
+            None => {}
+        }
+        prepared_reads::check_listed(engine, &entry, &mut transaction.txn).await?;
+        Ok(listed_at)
+    };
+
+    // Others would find the entry of an aborted transaction only after a wait.
+    match Box::pin(listed).await {
+        Ok(listed_at) => Ok((guard, entry, listed_at)),
+        Err(error) => {
+            _ = prepared::end(engine, &entry, false).await;
+            Err(error)
+        }
+    }
+}
+
+/// Makes the checks of COMMIT and writes the intents, which a rollback can still undo. Answers the entry, and the epoch
+/// of the lease under which the checks hold.
+async fn check_and_write(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    identifier: &str,
+) -> SqlResult<(Entry, LeaseEpoch)> {
     run_deferred(shared, transaction).await?;
     check_can_prepare(shared, transaction)?;
     if identifier.len() >= IDENTIFIER_BYTES {
@@ -85,29 +121,10 @@ async fn list(
 
     secure_reads(shared, transaction, true).await?;
     transaction.fences.write_rows(&transaction.fences.tables()).await?;
-    let (engine, fences) = (&shared.engine, transaction.fences.taken());
-    let lease = engine.catalog().lease_epoch();
+    let lease = shared.engine.catalog().lease_epoch();
     require_lease(shared, transaction, false)?;
     let entry = write_intents(shared, transaction, identifier).await?;
-    let listed = async {
-        let (listed_at, fenced_at) = prepared::add(engine, &entry, &fences, lease).await?;
-        match fenced_at {
-            Some(at) if !entry.reads.is_empty() => prepared_reads::drain(engine, at).await?,
-            Some(at) => publish(shared, None, at).await?,
-            None => {}
-        }
-        prepared_reads::check_listed(engine, &entry, &mut transaction.txn).await?;
-        Ok(listed_at)
-    };
-
-    // Others would find the entry of an aborted transaction only after a wait.
-    match Box::pin(listed).await {
-        Ok(listed_at) => Ok((entry, listed_at)),
-        Err(error) => {
-            _ = prepared::end(engine, &entry, false).await;
-            Err(error)
-        }
-    }
+    Ok((entry, lease))
 }
 
 /// Answers the entry by which the transaction is to be listed.
@@ -185,6 +202,7 @@ fn check_can_prepare(shared: &Arc<SessionState>, transaction: &Transaction) -> S
 /// COMMIT PREPARED or ROLLBACK PREPARED, through any node.
 pub(crate) async fn finish(
     shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
     identifier: &str,
     commits: bool,
 ) -> SqlResult<()> {
@@ -200,6 +218,8 @@ pub(crate) async fn finish(
         shared.engine.check_primary("COMMIT PREPARED")?;
     }
     let missing = || fail(sqlstate::UNDEFINED_OBJECT, "does not exist");
+    let busy = || fail(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, "is busy");
+    let turn = prepared::take_turn(&shared.engine, identifier).await?.ok_or_else(busy)?;
     let entry = prepared::find(&shared.engine, identifier).await?.ok_or_else(missing)?;
 
     let view = StatementContext::new(shared.clone(), shared.engine.catalog().current(), Vec::new());
@@ -216,8 +236,9 @@ pub(crate) async fn finish(
             ));
     }
 
-    let end = prepared::end(&shared.engine, &entry, commits);
-    let (status, is_removed) = past_cancelling(shared, end).await?;
+    transaction.last_step = Some(Irreversible::begin(shared)?);
+    let (status, is_removed) = prepared::end(&shared.engine, &entry, commits).await?;
+    turn.rollback().await;
     match status {
         Some(TxnStatus::Committed(_)) if commits => {
             if !is_removed && entry.draw != 0 {
@@ -226,9 +247,7 @@ pub(crate) async fn finish(
             Ok(())
         }
         Some(TxnStatus::Aborted) if !commits => Ok(()),
-        Some(TxnStatus::Pending) => {
-            Err(fail(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, "is busy"))
-        }
+        Some(TxnStatus::Pending) => Err(busy()),
         _ => Err(missing()),
     }
 }

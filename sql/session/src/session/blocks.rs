@@ -3,7 +3,7 @@
 use super::Session;
 use crate::common::names;
 use crate::common::sink::RowSink;
-use crate::execute::ending::{self, commit_within_budget};
+use crate::execute::ending;
 use crate::execute::two_phase;
 use crate::prepare::prepared::Statement;
 use crate::state::guc::isolation;
@@ -45,7 +45,7 @@ impl Session {
             return Ok(());
         }
         self.kept.functions = transaction.functions.take_lasting();
-        commit_within_budget(&mut self.kept.commit, &self.shared, transaction).await
+        ending::commit(&mut self.kept.commit, &self.shared, transaction).await
     }
 
     /// Rolls a transaction back and gives up what it holds.
@@ -171,6 +171,9 @@ impl Session {
 
 impl Session {
     async fn commit_block(&mut self, chain: bool) -> SqlResult<&'static str> {
+        // PostgreSQL stops the timer of `statement_timeout` before a transaction ends.
+        self.shared.cancel.clear_deadline();
+
         // AND CHAIN gives the next transaction the modes of this one.
         let modes = self.chained_modes();
 
@@ -224,6 +227,7 @@ impl Session {
     async fn prepare_block(&mut self, identifier: &str) -> SqlResult<&'static str> {
         match std::mem::take(&mut self.state) {
             State::Block(transaction) => {
+                self.shared.cancel.clear_deadline();
                 let prepared =
                     Box::pin(two_phase::prepare(&self.shared, transaction, identifier)).await;
                 self.end_portals();

@@ -227,10 +227,10 @@ impl Session {
     pub async fn sync(&mut self, sink: &mut dyn RowSink) -> SqlResult<()> {
         self.gateway.delegated_at = None;
 
-        // The client's pause since its last message does not count against the commit.
+        // A cancel request for an earlier message does not end the commit.
         if let State::Implicit(_) = self.state {
             self.shared.cancel.begin_message();
-            self.start_timeouts(&self.shared.guc.lock());
+            self.shared.time_transaction(&self.shared.guc.lock());
         }
 
         let mut result = self
@@ -262,6 +262,9 @@ impl Session {
     async fn end_implicit(&mut self) -> SqlResult<()> {
         match std::mem::take(&mut self.state) {
             State::Implicit(open) => {
+                // PostgreSQL stops the timer of `statement_timeout` before a transaction ends.
+                self.shared.cancel.clear_deadline();
+
                 // Cursors WITH HOLD read their remaining rows while the transaction is open.
                 self.state = State::Implicit(open);
                 let held = Box::pin(self.finish_held_cursors()).await?;

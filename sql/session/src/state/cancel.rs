@@ -1,15 +1,22 @@
 //! How a running statement is told to end: by a cancel request, by its timeout, by shutdown,
 //! by the memory budget, or because its client has disconnected.
+//!
+//! An interrupt drops the future of the statement, which is right for all that a rollback undoes. It is wrong for a
+//! commit: the writes may be on their way to a range, and the client would hear 57014 of a transaction that commits a
+//! moment later. So whatever cannot be taken back runs under the guard [`Irreversible`]
+//! (`docs/design/transactions.md#interrupts`).
 
 use super::errors::{cancelled_by_user, terminated_by_administrator};
 use super::guc::Guc;
 use super::session_state::SessionState;
+use base::zoo::Bug;
 use base::{Clock, MonoTime};
 use functions::with_waiter;
+use futures::future::{Either, select};
 use futures::task::AtomicWaker;
-use std::future::poll_fn;
+use std::future::{pending, poll_fn};
 use std::pin::{Pin, pin};
-use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU8, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::{Poll, Waker};
 use std::time::Duration;
@@ -47,8 +54,8 @@ pub struct CancelToken {
     grace_used: AtomicU8,
     /// How many open blocks of code handle 57014.
     catchers: AtomicU32,
-    /// See [`past_cancelling`].
-    is_too_late: AtomicBool,
+    /// How many [`Irreversible`] guards live.
+    guards: AtomicU32,
     /// A request holds for all later messages too.
     is_sticky: bool,
 }
@@ -173,6 +180,16 @@ impl CancelToken {
         self.deadline.store(0, Ordering::Relaxed);
     }
 
+    /// Runs work whose time does not count for the statement's timeout.
+    pub(crate) async fn untimed<T>(&self, clock: &dyn Clock, work: impl Future<Output = T>) -> T {
+        let deadline = MonoTime(self.deadline.load(Ordering::Relaxed));
+        let left = (deadline.0 != 0).then(|| deadline.since(clock.now()));
+        self.clear_deadline();
+        let done = work.await;
+        left.into_iter().for_each(|left| self.begin_timeout(clock.now() + left));
+        done
+    }
+
     pub(crate) fn transaction_deadline(&self) -> Option<MonoTime> {
         Some(MonoTime(self.transaction_deadline.load(Ordering::Relaxed))).filter(|at| at.0 != 0)
     }
@@ -203,24 +220,32 @@ impl CancelToken {
         }
     }
 
-    /// The error to end with, once there is a reason.
+    /// The error to end with, once there is a reason. There is none under an [`Irreversible`] guard.
     pub(crate) fn interrupted(&self, clock: &dyn Clock) -> Option<SqlError> {
+        if self.guards() > 0 { None } else { self.pending(clock) }
+    }
+
+    fn guards(&self) -> u32 {
+        if Bug::InterruptPassesGuard.is_planted() { 0 } else { self.guards.load(Ordering::Relaxed) }
+    }
+
+    /// The error of an interrupt that has come, even if a guard holds it off.
+    pub(crate) fn pending(&self, clock: &dyn Clock) -> Option<SqlError> {
         if let Err(error) = self.check_transaction(clock) {
             return Some(error);
         }
 
         self.check_client(clock);
-        let is_too_late = self.is_too_late.load(Ordering::Relaxed);
         match self.request.load(Ordering::Acquire) {
-            CANCEL if !is_too_late => return Some(cancelled_by_user()),
+            CANCEL => return Some(cancelled_by_user()),
             CLIENT_LOST => return Some(client_lost()),
-            TERMINATE => return Some(terminated_by_administrator().with_severity(Severity::Fatal)),
+            TERMINATE => return Some(terminated()),
             _ => {}
         }
 
         // A deadline of 0 means that the statement has none.
         let deadline = self.deadline.load(Ordering::Relaxed);
-        (deadline != 0 && !is_too_late && clock.now().0 >= deadline).then(timed_out)
+        (deadline != 0 && clock.now().0 >= deadline).then(timed_out)
     }
 
     fn left(&self, clock: &dyn Clock) -> Option<Duration> {
@@ -277,11 +302,11 @@ pub(crate) async fn interruptible<T>(
 ) -> SqlResult<T> {
     // The server wakes the task of a session that has to give its memory back.
     let mut work = pin!(work);
-    let work = poll_fn(|cx| match out_of_memory() {
+    let work = poll_fn(|cx| match out_of_memory().filter(|_| token.guards() == 0) {
         Some(error) => Poll::Ready(Err(error)),
         None => work.as_mut().poll(cx),
     });
-    until_cancelled(token, clock, work).await
+    until_cancelled(token, clock, 0, work).await
 }
 
 /// Runs code whose handler catches 57014. A cancel request or a timeout ends this code, and not the whole statement.
@@ -300,24 +325,46 @@ pub(crate) async fn catchable<T>(
     debug_assert!(shared.shadow.is_none());
     shared.cancel.catchers.fetch_add(1, Ordering::Relaxed);
     let _catcher = Catcher(&shared.cancel.catchers);
-    until_cancelled(&shared.cancel, shared.engine.clock(), work).await
+    until_cancelled(&shared.cancel, shared.engine.clock(), 0, work).await
 }
 
-/// Runs the last step of a statement, which cannot be taken back. A cancel request or a timeout comes too late then:
-/// 57014 would say that nothing was done.
-pub(crate) async fn past_cancelling<T>(shared: &SessionState, work: impl Future<Output = T>) -> T {
-    struct Hold<'a>(&'a CancelToken);
-    impl Drop for Hold<'_> {
-        fn drop(&mut self) {
-            self.0.is_too_late.store(false, Ordering::Relaxed);
-        }
+/// Holds off all interrupts of a session, during a step that no rollback can undo. They are heard once it is dropped.
+///
+/// What runs under the guard must end by itself, as requests to ranges do after an outage. If the step is the last one
+/// of its statement, an error afterwards would deny its effect: then the guard goes into `Transaction::last_step`.
+#[must_use]
+pub struct Irreversible(Arc<CancelToken>);
+
+impl Irreversible {
+    /// This is the last moment at which the step can be stopped, so it fails if an interrupt has come.
+    pub fn begin(shared: &SessionState) -> SqlResult<Irreversible> {
+        shared.cancel.interrupted(&**shared.engine.clock()).map_or(Ok(()), Err)?;
+        shared.cancel.guards.fetch_add(1, Ordering::Relaxed);
+        Ok(Irreversible(shared.cancel.clone()))
     }
 
-    shared.cancel.is_too_late.store(true, Ordering::Relaxed);
-    let _hold = Hold(&shared.cancel);
-    let done = work.await;
-    shared.cancel.caught(&**shared.engine.clock());
-    done
+    /// Ends when an interrupt comes that no other guard holds off. The store can still stop a commit that it has not sent.
+    pub(crate) async fn interruption(&self, clock: &Arc<dyn Clock>) {
+        let _ = until_cancelled(&self.0, clock, 1, pending::<SqlResult<()>>()).await;
+    }
+}
+
+impl Drop for Irreversible {
+    fn drop(&mut self) {
+        self.0.guards.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+/// Runs code of a user that may follow the last step of a statement. It need not end by itself, so
+/// `pg_terminate_backend` ends it even under a guard.
+pub(crate) async fn terminable<T>(
+    shared: &SessionState,
+    work: impl Future<Output = SqlResult<T>>,
+) -> SqlResult<T> {
+    match select(pin!(work), pin!(shared.cancel.terminated())).await {
+        Either::Left((done, _)) => done,
+        Either::Right(_) => Err(terminated()),
+    }
 }
 
 /// The error of a statement that is the largest taker of a process without memory.
@@ -325,10 +372,11 @@ pub(super) fn out_of_memory() -> Option<SqlError> {
     types::memory::check().err().map(SqlError::from)
 }
 
-/// Runs a future until it ends or the token interrupts it.
+/// Runs a future until it ends or the token interrupts it. `own_guards` of the living guards do not hold that off.
 async fn until_cancelled<T>(
     token: &CancelToken,
     clock: &Arc<dyn Clock>,
+    own_guards: u32,
     work: impl Future<Output = SqlResult<T>>,
 ) -> SqlResult<T> {
     let mut work = pin!(work);
@@ -341,7 +389,9 @@ async fn until_cancelled<T>(
         token.waker.register(cx.waker());
         // Only to be woken: the deadline itself is checked below.
         timer.take_if(|timer| Pin::new(timer).poll(cx).is_ready());
-        if let Some(error) = token.interrupted(&**clock)
+        let is_held_off = token.guards() > own_guards;
+        if !is_held_off
+            && let Some(error) = token.pending(&**clock)
             && (error.code != sqlstate::QUERY_CANCELED
                 || token.catchers.load(Ordering::Relaxed) <= catchers)
         {
@@ -355,15 +405,23 @@ async fn until_cancelled<T>(
             timer = token.left(&**clock).map(|left| clock.sleep(left));
             cx.waker().wake_by_ref();
         }
+        // An interrupt that came under a guard wakes the task no second time.
+        if polled.is_pending() && is_held_off && token.guards() <= own_guards {
+            cx.waker().wake_by_ref();
+        }
         polled
     })
     .await
 }
 
-/// Ends when there is a reason to interrupt a commit. Memory is none: the commit would go on without its caller.
+/// Ends when there is a reason to interrupt work that another node does. Memory is none.
 pub(crate) async fn interruption(token: &CancelToken, clock: &Arc<dyn Clock>) {
     // The caller asks for the reason itself when it gives up.
-    let _ = until_cancelled(token, clock, std::future::pending::<SqlResult<()>>()).await;
+    let _ = until_cancelled(token, clock, 0, pending::<SqlResult<()>>()).await;
+}
+
+fn terminated() -> SqlError {
+    terminated_by_administrator().with_severity(Severity::Fatal)
 }
 
 fn client_lost() -> SqlError {

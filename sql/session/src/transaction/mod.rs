@@ -24,6 +24,7 @@ use crate::locks::advisory::HeldLock;
 use crate::locks::fence::{Fences, HeldLocks};
 use crate::resolve::snapshot_catalog::{FirstUses, StoredCatalog};
 use crate::routine::language::{Cache, CodeStack, Transition};
+use crate::state::cancel::Irreversible;
 use crate::state::guc::{Guc, GucMark};
 use crate::state::session_state::{Modes, SessionState};
 use base::Timestamp;
@@ -131,6 +132,8 @@ pub struct Transaction {
     pub can_end: bool,
     /// How many transactions its statement has ended before: it cannot be run again then.
     pub endings: u32,
+    /// Its statement has committed its last step apart from it, so no interrupt may fail that statement any more.
+    pub last_step: Option<Irreversible>,
 }
 
 /// A SAVEPOINT.
@@ -234,6 +237,7 @@ impl Transaction {
             functions_running: 0,
             can_end: false,
             endings: 0,
+            last_step: None,
         }
     }
 

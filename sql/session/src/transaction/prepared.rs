@@ -28,6 +28,9 @@ use types::{SqlError, SqlResult, sqlstate};
 /// How often DDL looks whether a transaction has ended.
 const POLL: Duration = Duration::from_millis(50);
 
+/// Its keys are only locked, never written: see [`take_turn`].
+const TURN_INDEX: u16 = layout::PRIMARY_INDEX + 1;
+
 /// Starts and ends.
 pub(crate) type Spans = Vec<(Bytes, Bytes)>;
 
@@ -134,9 +137,27 @@ impl Entry {
 }
 
 pub(crate) fn key(identifier: &str) -> Key {
-    let mut out = layout::index_prefix(PREPARED_TABLE, layout::PRIMARY_INDEX);
+    key_in(layout::PRIMARY_INDEX, identifier)
+}
+
+fn key_in(index: u16, identifier: &str) -> Key {
+    let mut out = layout::index_prefix(PREPARED_TABLE, index);
     put_present(&mut out, Direction::Asc, |out| put_bytes(out, identifier.as_bytes()));
     out.into()
+}
+
+/// Keeps other sessions from ending a transaction, as long as the answer lives. Its record would tell each of them the
+/// same outcome, and each would take that for its own success. `None` if another session has the turn for too long.
+pub(crate) async fn take_turn(engine: &Engine, identifier: &str) -> SqlResult<Option<Txn>> {
+    let mut turn = rows::begin(engine.client());
+    if Bug::PreparedEndsTwice.is_planted() {
+        return Ok(Some(turn));
+    }
+    match turn.lock_past_snapshot(key_in(TURN_INDEX, identifier)).await {
+        Ok(_) => Ok(Some(turn)),
+        Err(KvError::LockTimeout { .. } | KvError::LockNotAvailable { .. }) => Ok(None),
+        Err(error) => Err(kv(engine, error)),
+    }
 }
 
 pub(super) fn kv(engine: &Engine, error: KvError) -> SqlError {

@@ -22,6 +22,7 @@ impl Transaction {
             guards: 0,
             functions_running: 0,
             endings: 0,
+            last_step: None,
             txn,
             changes,
             changed_apart,

@@ -7,6 +7,7 @@ use crate::audit::{self, Scope};
 use crate::prepare::classify::{Class, classify};
 use crate::resolve::statement_context::make_view;
 use crate::routine::events;
+use crate::state::cancel::{Irreversible, terminable};
 use crate::state::identity::set_parameter;
 use crate::state::inputs::Inputs;
 use crate::state::past;
@@ -76,6 +77,7 @@ impl Command<'_> {
             };
             audit::admit_command(shared, self.0, &name)?;
             if let Some((switch, values)) = standby_setting::of(shared, self.0) {
+                tx.last_step = Some(Irreversible::begin(shared)?);
                 standby_setting::set(shared, switch, values).await?;
                 audit::log_command(shared, self.0, &[])?;
                 return Ok(name);
@@ -112,7 +114,7 @@ impl Command<'_> {
 
             // Event triggers for the end of a command run only after its success.
             let objects = match watch {
-                Some(watch) => watch.finish(shared, tx, self.0, &tag).await?,
+                Some(watch) => terminable(shared, watch.finish(shared, tx, self.0, &tag)).await?,
                 None => Vec::new(),
             };
             if !is_block {

@@ -54,7 +54,7 @@ async fn run(
         ))),
         // PostgreSQL has none either unless a module brings one.
         Utility::EndPrepared { identifier, commits } => {
-            two_phase::finish(shared, identifier, *commits).await
+            two_phase::finish(shared, tx, identifier, *commits).await
         }
         Utility::Unsupported(command) if command == "SECURITY LABEL" => {
             let message = "no security label providers have been loaded";

@@ -14,6 +14,7 @@ mod disks;
 mod garbage;
 mod hot_spans;
 mod index_builds;
+mod interrupts;
 mod joins;
 mod key_checks;
 mod large_values;
@@ -115,6 +116,16 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         cached_tables::unchecked_commit_arrives_late => Some(Bug::UncheckedCommitNotAwaited),
         cached_tables::holder_stops_in_order => None,
         cached_tables::tables_are_chosen_by_their_use => None,
+        interrupts::lone_writes => None,
+        interrupts::delegated_writes => None,
+        interrupts::commits => None,
+        interrupts::prepared_transactions => None,
+        interrupts::procedures => Some(Bug::InterruptPassesGuard),
+        interrupts::definitions => None,
+        interrupts::concurrent_indexes => None,
+        interrupts::deferred_check_waits => None,
+        interrupts::timeout_meets_a_sent_commit => None,
+        interrupts::two_sessions_end_a_prepared_transaction => Some(Bug::PreparedEndsTwice),
         temporary_tables::commit_after_the_copy => Some(Bug::UnknownOutcomeNotAwaited),
         temporary_tables::commit_between_snapshot_and_copy => Some(Bug::UnknownOutcomeNotAwaited),
         temporary_tables::copies_outlive_their_leader => None,

@@ -5,7 +5,7 @@ use crate::trap::{Catch, Moment, Step};
 use crate::workload::statements::connection::Connection;
 use base::NodeId;
 use base::meta_api::IdKind;
-use types::sqlstate;
+use futures::future::{Either, select};
 
 const BY_ROWS: &str = "SELECT sum(n) FROM t WHERE id + n > 0";
 const BY_INDEX: &str = "SELECT sum(n) FROM t WHERE n BETWEEN 1 AND 99";
@@ -33,13 +33,11 @@ async fn require_sum(session: &mut Connection, queries: &[&str], sum: i64) -> Ve
     Ok(())
 }
 
-/// An INSERT that adds 10 times out while its commit is in the network.
+/// An INSERT that adds 10 is dropped while its commit is in the network, which leaves the outcome unknown.
 async fn leave_a_commit(script: &Script, session: &mut Connection) -> Catch {
-    session.run("SET statement_timeout = 300").await.expect("a setting");
     let trap = script.trap(Step::OnePhase, Moment::Delayed);
-    let error = session.run("INSERT INTO t VALUES (2, 10)").await.expect_err("a timeout");
-    assert_eq!(error.code, sqlstate::T_R_STATEMENT_COMPLETION_UNKNOWN);
-    session.run("RESET statement_timeout").await.expect("a setting");
+    let insert = Box::pin(session.run("INSERT INTO t VALUES (2, 10)"));
+    assert!(matches!(select(insert, Box::pin(script.sleep(300))).await, Either::Right(_)));
     trap.await.expect("the commit")
 }
 

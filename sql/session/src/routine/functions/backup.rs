@@ -2,6 +2,7 @@
 
 use super::{id_arg, text_arg, void};
 use crate::resolve::statement_context::StatementContext;
+use crate::state::cancel::Irreversible;
 use crate::state::engine::Engine;
 use backup::{Archive, BACKUP, Backup, RESTORE, Restore, SCHEDULE, Schedule, public_url};
 use base::{BoxFuture, Version};
@@ -344,6 +345,7 @@ pub(super) async fn order(
 
     let mut txn = rows::begin(engine.client());
     jobs::give(engine.client(), &mut txn, id_arg(args, 0)?, order, check).await?;
+    let _guard = Irreversible::begin(&view.shared)?;
     txn.commit().await?;
     engine.jobs().round().await;
     Ok(void())

@@ -3,6 +3,7 @@
 
 use super::dependencies::{database_by_ties, is_lost_role, roles_of};
 use crate::resolve::statement_context::StatementContext;
+use crate::state::cancel::Irreversible;
 use crate::state::errors::{self, from_job};
 use crate::transaction::misplaced::read_only;
 use catalog::{CatalogChanges, Descriptor, Header, Oid, Role, Schema, store};
@@ -67,5 +68,6 @@ async fn create(view: &StatementContext, mut object: Descriptor) -> SqlResult<()
     let mut changes = CatalogChanges::default();
     let created = store::create(&mut txn, &mut changes, object).await;
     created.map_err(|error| errors::from_catalog(error, &view.catalog))?;
+    let _guard = Irreversible::begin(&view.shared)?;
     backup::commit_and_publish(engine.catalog(), txn, changes).await.map_err(from_job)
 }

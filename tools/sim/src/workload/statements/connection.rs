@@ -8,9 +8,11 @@ use crate::model::{Fate, Model};
 use crate::theme::{Theme, Themes};
 use base::{BoxFuture, KvError, KvResult};
 use sql::{
-    BindParams, ConnectParams, CopyFormat, CopyInput, Engine, Field, Format, Message, RowSink,
+    BindParams, CancelToken, ConnectParams, CopyFormat, CopyInput, Engine, Field, Format, Message, RowSink,
     Session, TxnStatus,
 };
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -67,7 +69,7 @@ impl Connection {
         self.clients.is_over.load(Ordering::Relaxed)
     }
 
-    pub(super) async fn close(self) {
+    pub(crate) async fn close(self) {
         self.session.close().await;
     }
 
@@ -132,6 +134,33 @@ impl Connection {
         let mut sink = Numbers::default();
         let result = self.session.simple_query(&text.into(), &mut sink).await;
         self.judge(text, result, sink)
+    }
+
+    /// Runs a text and calls `at_wait` whenever the session has to wait. COPY FROM STDIN reads `input`.
+    pub(crate) async fn run_watched(
+        &mut self,
+        text: &str,
+        input: &'static str,
+        mut at_wait: impl FnMut(&CancelToken),
+    ) -> SqlResult<()> {
+        let (token, query) = (self.session.cancel_token(), text.into());
+        let mut sink = Numbers { input, ..Numbers::default() };
+        let result = {
+            let mut work = pin!(self.session.simple_query(&query, &mut sink));
+            let watched = poll_fn(|cx| {
+                let polled = work.as_mut().poll(cx);
+                if polled.is_pending() {
+                    at_wait(&token);
+                }
+                polled
+            });
+            watched.await
+        };
+        self.judge(text, result, sink).map(drop)
+    }
+
+    pub(crate) fn cancel_token(&self) -> Arc<CancelToken> {
+        self.session.cancel_token()
     }
 
     /// Runs statements with the same parameters as one pipeline, and returns their rows.
@@ -206,7 +235,7 @@ impl Connection {
         sink: Numbers,
     ) -> SqlResult<Vec<Vec<i64>>> {
         self.world().note(|| match &result {
-            Ok(()) => format!("{text}: {:?}", &sink.0[..sink.0.len().min(3)]),
+            Ok(()) => format!("{text}: {:?}", &sink.rows[..sink.rows.len().min(3)]),
             Err(error) => format!("{text}: {} {}", error.code.0, error.message),
         });
 
@@ -223,7 +252,7 @@ impl Connection {
         if self.session.status() == TxnStatus::Idle {
             self.causes.end_transaction();
         }
-        result.map(|()| sink.0)
+        result.map(|()| sink.rows)
     }
 
     pub(crate) async fn run(&mut self, text: &str) -> SqlResult<()> {
@@ -257,7 +286,11 @@ pub(super) fn fate<T>(result: &SqlResult<T>) -> Fate {
 
 /// Keeps rows as numbers.
 #[derive(Default)]
-struct Numbers(Vec<Vec<i64>>);
+struct Numbers {
+    rows: Vec<Vec<i64>>,
+    /// What COPY FROM STDIN has not read yet.
+    input: &'static str,
+}
 
 impl RowSink for Numbers {
     fn row(&mut self, row: &[Datum]) -> SqlResult<()> {
@@ -266,16 +299,16 @@ impl RowSink for Numbers {
             Datum::Int8(number) => *number,
             _ => 0,
         };
-        self.0.push(row.iter().map(number).collect());
+        self.rows.push(row.iter().map(number).collect());
         Ok(())
     }
 
     fn mark(&self) -> usize {
-        self.0.len()
+        self.rows.len()
     }
 
     fn rewind(&mut self, mark: usize) -> bool {
-        self.0.truncate(mark);
+        self.rows.truncate(mark);
         true
     }
 
@@ -284,7 +317,12 @@ impl RowSink for Numbers {
     }
 
     fn copy_data(&mut self) -> BoxFuture<'_, SqlResult<CopyInput>> {
-        Box::pin(async move { Ok(CopyInput::Done) })
+        Box::pin(async move {
+            Ok(match std::mem::take(&mut self.input) {
+                "" => CopyInput::Done,
+                data => CopyInput::Data(data.into()),
+            })
+        })
     }
 
     fn copy_out(&mut self, _: &[u8]) -> SqlResult<()> {

@@ -3,6 +3,7 @@
 use super::{Interpreter, settings_of};
 use crate::execute::chain::next_transaction;
 use crate::portal::cursors::to_hold;
+use crate::state::session_state::SessionState;
 use crate::transaction::begin;
 use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
@@ -45,11 +46,9 @@ impl Interpreter<'_> {
         // Cursors without HOLD end with their transaction.
         self.shared.portals.retain(|portal| portal.is_held || commits && portal.wants_hold);
 
-        let newly_held = to_hold(self.shared);
-        let result = next_transaction(self.shared, self.transaction, commits).await;
-        if result.is_err() {
-            self.shared.portals.close(&newly_held);
-        }
+        let mut newly_held = NewlyHeld { shared: self.shared, names: to_hold(self.shared) };
+        next_transaction(self.shared, self.transaction, commits).await?;
+        newly_held.names.clear();
         let next = &mut *self.transaction;
 
         // AND CHAIN keeps the modes of the old transaction.
@@ -66,6 +65,18 @@ impl Interpreter<'_> {
 
         // What SET LOCAL has set ended with the old transaction.
         self.settings = settings_of(self.shared, self.transaction);
-        result
+        Ok(())
+    }
+}
+
+/// Closes the cursors WITH HOLD of a transaction whose commit fails or is interrupted.
+struct NewlyHeld<'a> {
+    shared: &'a SessionState,
+    names: Vec<String>,
+}
+
+impl Drop for NewlyHeld<'_> {
+    fn drop(&mut self) {
+        self.shared.portals.close(&self.names);
     }
 }
