@@ -1,7 +1,7 @@
 //! COMMIT: sends everything that the transaction has buffered.
 //!
 //! ```text
-//! nothing written ──────────────► releases the locks; needs no timestamp
+//! nothing written ──────────────► releases the locks; needs no timestamp (but see `Txn::require_locks`)
 //! one range, one command ───────► one_phase: no intents
 //! has spilled ──────────────────► spill: the rest becomes intents too; then the record
 //! otherwise ────────────────────► two_phase: intents and a STAGING record in parallel;
@@ -110,11 +110,10 @@ impl Txn {
                 Either::Right(_) => return Err(KvError::Cancelled),
             }
         }
-        let has_spilled = self.spilled.is_some();
+        let (has_spilled, has_effect) = (self.spilled.is_some(), self.has_effect());
 
-        // A transaction that writes nothing is valid at its snapshot, so there is nothing to
-        // check.
-        if !has_spilled && !self.buffer.has_effect() {
+        // A transaction that writes nothing is valid at its snapshot, so only its locks may need a check.
+        if !has_effect && !self.has_locks_to_check() {
             // Without an id it has no locks to wait for, and its drop does the rest.
             if self.id.is_some() {
                 self.release_all().await;
@@ -166,6 +165,10 @@ impl Txn {
                 // A range says so of a transaction that has ended there: others took it for dead,
                 // and have aborted it.
                 Err(KvError::Cancelled) => return Err(KvError::TxnAborted { txn }),
+                // Nothing is written either way, so the client can simply run it again.
+                Err(KvError::Ambiguous(_)) if !has_effect => {
+                    return Err(KvError::TxnAborted { txn });
+                }
                 result => return result.map(|at| Commit::Done(Some(at))),
             };
 
@@ -181,6 +184,16 @@ impl Txn {
                 Either::Right(_) => return Err(KvError::Cancelled),
             }
         }
+    }
+
+    /// True if a commit would write anything.
+    fn has_effect(&self) -> bool {
+        self.spilled.is_some() || self.buffer.has_effect()
+    }
+
+    /// A lock in a cached table cannot be lost with a leader, and a commit sends no check for it.
+    fn has_locks_to_check(&self) -> bool {
+        self.requires_locks && self.locks.rows().any(|key| !self.is_locked_in_copy(key))
     }
 
     /// For EXPLAIN: what the statement has touched, and to how many Raft groups a commit would write now.
@@ -212,7 +225,9 @@ impl Txn {
         let leases = self.omit_cached_checks();
         let locks = std::mem::take(&mut self.locks);
 
-        let is_exact = self.isolation == Isolation::Serializable && !self.reads.is_empty();
+        let is_exact = self.isolation == Isolation::Serializable
+            && !self.reads.is_empty()
+            && self.has_effect();
         let spilled = self.spilled.take();
         let stage = Arc::new(Stage::default());
 
@@ -257,7 +272,9 @@ impl Txn {
         // An interrupt that has come must not be polled again.
         let (done, chunk_wait) = match select(running, interrupt.as_mut()).await {
             Either::Left((done, _)) => (Ok(done), chunk_wait),
-            Either::Right(((), running)) => (self.interrupt_commit(txn, stage.give_up(), running).await, None),
+            Either::Right(((), running)) => {
+                (self.interrupt_commit(txn, stage.give_up(), running).await, None)
+            }
         };
 
         let error = done.as_ref().map_or_else(Some, |done| done.result.as_ref().err());

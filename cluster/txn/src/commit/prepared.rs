@@ -37,8 +37,7 @@ impl PreparedTxn {
 impl Txn {
     /// The reads that a commit would check, sorted. Those of a transaction that writes nothing hold at its snapshot.
     pub fn checked_reads(&self) -> Vec<Span> {
-        let writes = self.spilled.is_some() || self.buffer.has_effect();
-        if writes && self.isolation == Isolation::Serializable {
+        if self.has_effect() && self.isolation == Isolation::Serializable {
             self.reads.checked().spans()
         } else {
             Vec::new()

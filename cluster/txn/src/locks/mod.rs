@@ -113,6 +113,11 @@ impl LockSet {
         self.held.get(key)
     }
 
+    /// The locked keys that have a row.
+    pub(crate) fn rows(&self) -> impl Iterator<Item = &Key> {
+        self.held.iter().filter(|(_, held)| held.is_live).map(|(key, _)| key)
+    }
+
     /// True when a key of the span may be locked.
     pub(crate) fn is_any_in(&self, span: &Span) -> bool {
         self.held.keys().chain(self.stray.keys()).any(|key| span.contains(key))

@@ -103,6 +103,8 @@ pub struct Txn {
     pub(crate) is_alone: bool,
     pub(crate) follower_reads: bool,
     pub(crate) lock_timeout: Option<Duration>,
+    /// See [`Txn::require_locks`].
+    pub(crate) requires_locks: bool,
     /// The epoch of the node's lease on which the commit rests, if it does.
     pub(crate) lease: Option<LeaseEpoch>,
     /// What the commit leaves for a gateway ([`crate::ticket`]).
@@ -163,6 +165,7 @@ impl Txn {
             is_alone: false,
             follower_reads: false,
             lock_timeout: None,
+            requires_locks: false,
             lease: None,
             receipt: None,
 
@@ -214,6 +217,12 @@ impl Txn {
     /// Others see through this watch for whom the transaction waits.
     pub fn set_watch(&mut self, watch: Arc<TxnWatch>) {
         self.watch = Some(watch);
+    }
+
+    /// COMMIT checks the row locks even if nothing was written, and fails if another transaction has passed a lost one.
+    /// This is for a client that has acted on its locks, and costs a commit in the ranges.
+    pub fn require_locks(&mut self) {
+        self.requires_locks = true;
     }
 
     /// COMMIT fails with `LeaseRevoked` unless its timestamp lies within this epoch of the node's lease.

@@ -19,6 +19,7 @@ impl Txn {
             reads_before: None,
             kept: None,
             is_read_only: false,
+            requires_locks: false,
             is_doomed: false,
             move_step: 0,
             own_moves: _,

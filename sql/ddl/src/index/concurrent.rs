@@ -418,7 +418,8 @@ async fn commit(
     changes::note(&mut txn, &changed, &[], draw);
     let mut unannounced = Unannounced { catalog, draw: Some(draw) };
     let committed = txn.commit().await;
-    let at = committed.inspect_err(|error| _ = unannounced.draw.take_if(|_| !error.is_ambiguous()))?;
+    let at =
+        committed.inspect_err(|error| _ = unannounced.draw.take_if(|_| !error.is_ambiguous()))?;
     let published = catalog.publish(draw, at.unwrap_or(draw)).await;
     unannounced.draw = None;
 

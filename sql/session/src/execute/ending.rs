@@ -336,6 +336,11 @@ async fn commit_rows(
     let _reserved = types::memory::reserve(transaction.txn.commit_bytes())?;
     transaction.id.lock().iter().for_each(TransactionId::begin_commit);
 
+    // The locks of a lone statement end before its client can rely on them.
+    if transaction.has_run || transaction.endings > 0 {
+        transaction.txn.require_locks();
+    }
+
     let (mut rechecks_left, mut lost) = (RECHECKS_MAX, None);
     loop {
         // After DDL the checks might read by definitions that no longer hold.

@@ -268,7 +268,13 @@ pub(super) async fn prepared_transactions(script: Script) -> Verdict {
             after_success: RESET_ROWS,
             ..end
         },
-        Case { statement: "ROLLBACK PREPARED 'p'", done: 0, failed: &[1], after_success: "", ..end },
+        Case {
+            statement: "ROLLBACK PREPARED 'p'",
+            done: 0,
+            failed: &[1],
+            after_success: "",
+            ..end
+        },
     ];
     Bench::new(script).await.sweep(&cases, &[Interrupt::Cancel, Interrupt::Terminate]).await
 }
@@ -277,8 +283,11 @@ pub(super) async fn prepared_transactions(script: Script) -> Verdict {
 pub(super) async fn procedures(script: Script) -> Verdict {
     let block = "DO $$ BEGIN
         UPDATE t SET v = 5; ROLLBACK; UPDATE t SET v = 1; COMMIT; UPDATE t SET v = 2; END $$";
-    let cases = ["CALL add_two()", block]
-        .map(|text| Case { failed: &[0, 2], after_error: RESET_ROWS, ..Case::of_rows(text, 4) });
+    let cases = ["CALL add_two()", block].map(|text| Case {
+        failed: &[0, 2],
+        after_error: RESET_ROWS,
+        ..Case::of_rows(text, 4)
+    });
     Bench::new(script).await.sweep(&cases, &ALL).await
 }
 
@@ -294,7 +303,11 @@ pub(super) async fn definitions(script: Script) -> Verdict {
             "SELECT count(*) FROM pg_attribute WHERE attrelid = 't'::regclass AND attname = 'w'",
             "ALTER TABLE t DROP w",
         ),
-        Case::of_ddl("TRUNCATE t", "SELECT 1 - count(*) / 2 FROM t", "INSERT INTO t VALUES (1, 0), (200, 0)"),
+        Case::of_ddl(
+            "TRUNCATE t",
+            "SELECT 1 - count(*) / 2 FROM t",
+            "INSERT INTO t VALUES (1, 0), (200, 0)",
+        ),
         Case::of_ddl(
             "GRANT SELECT ON t TO tenant",
             "SELECT has_table_privilege('tenant', 't', 'SELECT')::int",
@@ -312,7 +325,8 @@ pub(super) async fn concurrent_indexes(script: Script) -> Verdict {
         "SELECT count(*) FROM pg_index WHERE indexrelid = to_regclass('i') AND indisvalid",
         drop,
     );
-    let remove = Case::of_ddl("DROP INDEX CONCURRENTLY i", "SELECT (to_regclass('i') IS NULL)::int", "");
+    let remove =
+        Case::of_ddl("DROP INDEX CONCURRENTLY i", "SELECT (to_regclass('i') IS NULL)::int", "");
     let cases = [
         Case { after_error: drop, ..create },
         Case { before: "CREATE INDEX i ON t (v)", after_error: drop, ..remove },

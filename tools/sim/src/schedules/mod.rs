@@ -103,6 +103,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         rechecks::sharers_precede_a_stronger_lock => None,
         rechecks::for_update_is_not_retaken => None,
         rechecks::mutex_was_passed => Some(Bug::NoLockMark),
+        rechecks::holder_has_written_nothing => None,
         rechecks::one_of_two_leaders_dies => None,
         recoveries::counters_lag_behind_rows => Some(Bug::RecoveryReusesIds),
         cached_tables::holder_is_cut_off => Some(Bug::ExpiredCopyRead),

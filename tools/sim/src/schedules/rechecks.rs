@@ -113,6 +113,27 @@ pub(super) async fn mutex_was_passed(script: Script) -> Verdict {
     require(is_conflict(&outcome), format!("{outcome:?}"))
 }
 
+/// The client has acted on its lock outside of the database. It has to learn whether another transaction got the row.
+pub(super) async fn holder_has_written_nothing(script: Script) -> Verdict {
+    let mut sessions = set_up(&script).await;
+    sessions.1.run("INSERT INTO rank VALUES (1, 1), (2, 2)").await.expect("rows");
+    let (update, delete) =
+        ("UPDATE rank SET n = n + 2 WHERE id = 1", "DELETE FROM rank WHERE id = 1");
+    for (strength, rival, is_passed) in [
+        ("UPDATE", update, true),
+        ("SHARE", update, true),
+        ("UPDATE", "BEGIN; SELECT FROM rank WHERE id = 1 FOR UPDATE; COMMIT", true),
+        ("NO KEY UPDATE", "UPDATE rank SET n = 0 WHERE id = 2", false),
+        ("KEY SHARE", delete, true),
+    ] {
+        let lock = format!("SELECT FROM rank WHERE id = 1 FOR {strength}");
+        let outcome = commit_late(&script, &mut sessions, &lock, rival).await;
+        let is_right = if is_passed { is_conflict(&outcome) } else { outcome.is_ok() };
+        require(is_right, format!("{lock} beside {rival}: {outcome:?}"))?;
+    }
+    Ok(())
+}
+
 /// The range that keeps its leader takes the first prewrite, and with it the transaction's own lock marks.
 pub(super) async fn one_of_two_leaders_dies(script: Script) -> Verdict {
     let (mut slow, mut other) = set_up(&script).await;

@@ -8,8 +8,8 @@ use crate::model::{Fate, Model};
 use crate::theme::{Theme, Themes};
 use base::{BoxFuture, KvError, KvResult};
 use sql::{
-    BindParams, CancelToken, ConnectParams, CopyFormat, CopyInput, Engine, Field, Format, Message, RowSink,
-    Session, TxnStatus,
+    BindParams, CancelToken, ConnectParams, CopyFormat, CopyInput, Engine, Field, Format, Message,
+    RowSink, Session, TxnStatus,
 };
 use std::future::poll_fn;
 use std::pin::pin;
