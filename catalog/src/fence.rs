@@ -12,7 +12,7 @@
 use crate::{Catalog, CatalogError, Claim};
 use base::codec::{CodecError, Direction, KeyReader};
 use base::zoo::Bug;
-use base::{Key, KvError, layout};
+use base::{Key, KvError, Version, layout};
 use schema::descriptor::Oid;
 use schema::fence::{VERSION, is_in_the_way};
 use schema::layout::{FENCE_TABLE, counter_key};
@@ -23,41 +23,59 @@ use txn::{Txn, TxnScan};
 /// Version of a list of fences.
 const LIST_VERSION: u8 = 2;
 
-fn encode(fences: &[Fence]) -> Vec<u8> {
+/// A fence in a row. Its mode keeps the number that its owner has written: a node of release 0.3.1 has two numbers for some
+/// modes, and finds its fences by them.
+#[derive(Clone, Copy)]
+struct Entry {
+    fence: Fence,
+    number: u8,
+}
+
+impl Entry {
+    fn new(fence: Fence) -> Entry {
+        Entry { fence, number: fence.lock.number() }
+    }
+}
+
+fn encode(entries: &[Entry]) -> Vec<u8> {
     let mut out = vec![LIST_VERSION];
-    for fence in fences {
-        out.push(fence.lock.number());
-        out.extend(fence.owner.encode());
+    for entry in entries {
+        out.push(entry.number);
+        out.extend(entry.fence.owner.encode());
     }
     out
 }
 
-fn decode(bytes: &[u8]) -> Result<Vec<Fence>, CodecError> {
+fn decode(bytes: &[u8]) -> Result<Vec<Entry>, CodecError> {
     let (version, mut rest) = bytes.split_first().ok_or(CodecError("fence"))?;
 
     // The older form has a single fence, of a change of definitions.
     if *version == VERSION {
-        let (owner, lock) = (FenceOwner::decode(bytes)?, TableLock::Definition);
-        return Ok(vec![Fence { owner, lock }]);
+        let (owner, lock) = (FenceOwner::decode(bytes)?, TableLock::AccessExclusive);
+        return Ok(vec![Entry::new(Fence { owner, lock })]);
     }
     if *version != LIST_VERSION {
         return Err(CodecError("fence version"));
     }
 
     let mut out = Vec::new();
-    while let Some((lock, owner)) = rest.split_first() {
+    while let Some((&number, owner)) = rest.split_first() {
         let (owner, more) = owner.split_at_checked(FenceOwner::BYTES).ok_or(CodecError("fence"))?;
-        let lock = TableLock::of_number(*lock).ok_or(CodecError("lock of a fence"))?;
-        out.push(Fence { owner: FenceOwner::decode(owner)?, lock });
+        let lock = TableLock::of_number(number).ok_or(CodecError("lock of a fence"))?;
+        out.push(Entry { fence: Fence { owner: FenceOwner::decode(owner)?, lock }, number });
         rest = more;
     }
     Ok(out)
 }
 
+fn entries_of(row: Option<&[u8]>) -> Result<Vec<Entry>, CatalogError> {
+    row.map_or(Ok(Vec::new()), |row| decode(row).map_err(damaged))
+}
+
 /// Locks the row of a table and reads it.
-async fn fences(txn: &mut Txn, key: Key) -> Result<Vec<Fence>, CatalogError> {
+async fn entries(txn: &mut Txn, key: Key) -> Result<Vec<Entry>, CatalogError> {
     // A fence is newer than the snapshot of the transaction that it belongs to.
-    of_row(txn.lock_past_snapshot(key).await?.as_deref())
+    entries_of(txn.lock_past_snapshot(key).await?.as_deref())
 }
 
 /// A session's claim on its fences of a table, made before it takes one.
@@ -76,25 +94,27 @@ pub async fn take(
     table: Oid,
     fence: Fence,
     held: &[TableLock],
+    active: Version,
 ) -> Result<Option<FenceOwner>, CatalogError> {
     let key = counter_key(FENCE_TABLE, table);
-    let mut fences = fences(txn, key.clone()).await?;
+    let mut entries = entries(txn, key.clone()).await?;
     let is_passed = |other: &Fence| held.iter().any(|held| held.conflicts(other.lock));
-    if let Some(other) =
-        fences.iter().find(|other| is_in_the_way(other, fence) && !is_passed(other))
-    {
+    let mut fences = entries.iter().map(|entry| entry.fence);
+    if let Some(other) = fences.find(|other| is_in_the_way(other, fence) && !is_passed(other)) {
         return Ok(Some(other.owner));
     }
 
     // A session may lock the same table several times, also in different modes.
-    for lock in held.iter().filter(|lock| TableLock::WEAK.contains(lock)).chain([&fence.lock]) {
-        let own = Fence { lock: *lock, ..fence };
-        fences.retain(|other| *other != own);
-        fences.insert(0, own);
+    let pinned = held.iter().filter(|lock| TableLock::WEAK.contains(lock));
+    let pinned = pinned
+        .map(|&lock| Entry { fence: Fence { lock, ..fence }, number: lock.number_of_held(active) });
+    for own in pinned.chain([Entry::new(fence)]) {
+        entries.retain(|other| other.fence != own.fence);
+        entries.insert(0, own);
     }
 
     // Also if the row stays as it is: another session may be about to remove the owner as abandoned.
-    txn.put(key, encode(&fences).into());
+    txn.put(key, encode(&entries).into());
     Ok(None)
 }
 
@@ -104,7 +124,7 @@ pub async fn take_all(txn: &mut Txn, tables: &[Oid], fence: Fence) -> Result<boo
     if txn.lock_all_past_snapshot(keys.clone()).await?.iter().any(Option::is_some) {
         return Ok(false);
     }
-    keys.into_iter().for_each(|key| txn.put(key, encode(&[fence]).into()));
+    keys.into_iter().for_each(|key| txn.put(key, encode(&[Entry::new(fence)]).into()));
     Ok(true)
 }
 
@@ -116,10 +136,10 @@ pub async fn hand_over(
     heir: FenceOwner,
 ) -> Result<bool, CatalogError> {
     let key = counter_key(FENCE_TABLE, table);
-    let mut fences = fences(txn, key.clone()).await?;
-    let Some(own) = fences.iter_mut().find(|own| **own == fence) else { return Ok(false) };
-    own.owner = heir;
-    txn.put(key, encode(&fences).into());
+    let mut entries = entries(txn, key.clone()).await?;
+    let Some(own) = entries.iter_mut().find(|own| own.fence == fence) else { return Ok(false) };
+    own.fence.owner = heir;
+    txn.put(key, encode(&entries).into());
     Ok(true)
 }
 
@@ -147,9 +167,9 @@ pub async fn release_all(
 
     let mut had_all = true;
     for ((key, row), table) in keys.into_iter().zip(rows).zip(tables) {
-        let before = of_row(row.as_deref())?;
-        let after: Vec<Fence> =
-            before.iter().filter(|fence| fence.owner != owner).copied().collect();
+        let before = entries_of(row.as_deref())?;
+        let after: Vec<Entry> =
+            before.iter().filter(|entry| entry.fence.owner != owner).copied().collect();
         match after.len() {
             unchanged if unchanged == before.len() => had_all &= optional.contains(table),
             0 => txn.delete(key),
@@ -167,11 +187,11 @@ pub async fn weaken(
     is_kept: impl Fn(TableLock) -> bool,
 ) -> Result<(), CatalogError> {
     let key = counter_key(FENCE_TABLE, table);
-    let mut fences = fences(txn, key.clone()).await?;
-    fences.retain(|fence| fence.owner != owner || is_kept(fence.lock));
-    match fences.is_empty() {
+    let mut entries = entries(txn, key.clone()).await?;
+    entries.retain(|entry| entry.fence.owner != owner || is_kept(entry.fence.lock));
+    match entries.is_empty() {
         true => txn.delete(key),
-        false => txn.put(key, encode(&fences).into()),
+        false => txn.put(key, encode(&entries).into()),
     }
     Ok(())
 }
@@ -183,14 +203,14 @@ pub async fn release_abandoned(
     table: Oid,
     owner: FenceOwner,
 ) -> Result<bool, CatalogError> {
-    let standing = fences(txn, counter_key(FENCE_TABLE, table)).await?;
-    let is_there = standing.iter().any(|fence| fence.owner == owner);
+    let standing = entries(txn, counter_key(FENCE_TABLE, table)).await?;
+    let is_there = standing.iter().any(|entry| entry.fence.owner == owner);
     Ok(is_there && is_abandoned(catalog, table, owner).await && release(txn, table, owner).await?)
 }
 
 /// Those in the row of a table.
 pub(crate) fn of_row(row: Option<&[u8]>) -> Result<Vec<Fence>, CatalogError> {
-    row.map_or(Ok(Vec::new()), |row| decode(row).map_err(damaged))
+    Ok(entries_of(row)?.into_iter().map(|entry| entry.fence).collect())
 }
 
 /// All fences at the transaction's snapshot.
@@ -206,7 +226,7 @@ pub async fn load(txn: &mut Txn) -> Result<BTreeMap<Oid, Vec<Fence>>, CatalogErr
             reader.present(Direction::Asc).map_err(damaged)?;
             let table = reader.i64().map_err(damaged)?;
             let table = Oid::try_from(table).map_err(|_| damaged(CodecError("fence key")))?;
-            out.insert(table, decode(value).map_err(damaged)?);
+            out.insert(table, of_row(Some(value))?);
         }
         next = page.resume;
     }
@@ -215,4 +235,20 @@ pub async fn load(txn: &mut Txn) -> Result<BTreeMap<Oid, Vec<Fence>>, CatalogErr
 
 pub(crate) fn damaged(error: CodecError) -> CatalogError {
     CatalogError::Kv(KvError::Fatal(error.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_row_of_release_0_3_1_is_written_back_as_it_was() {
+        let owner = FenceOwner { node: base::NodeId(2), session: 7, process_started: 1 };
+        let row = [vec![LIST_VERSION, 8], owner.encode(), vec![9], owner.encode()].concat();
+
+        let entries = decode(&row).expect("it decodes");
+        let locks: Vec<TableLock> = entries.iter().map(|entry| entry.fence.lock).collect();
+        assert_eq!(locks, [TableLock::AccessExclusive, TableLock::AccessShare]);
+        assert_eq!(encode(&entries), row);
+    }
 }

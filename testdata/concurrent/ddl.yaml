@@ -1,6 +1,6 @@
 # DDL beside readers, writers and other DDL. rows.yaml explains the fields.
 
-# The tables are made anew for each history, so they are not split. DDL may pass a plain query, whose name begins with `read`.
+# The tables are made anew for each history, so they are not split.
 has_ddl: true
 
 # Each schema has `parent` and `child`. `part` is a partition, a child or a stranger, and `spare` could become one.
@@ -187,8 +187,8 @@ schedules:
     limit: 1500
     sample: 3
 
-  # DDL passes a reader, or a snapshot that has not yet met the table.
-  passed:
+  # DDL behind a reader, and beside a snapshot that has not yet met the table.
+  reader:
     slots: [&reading 'read.*', *ddl]
     levels: *all
     steps: [a BEGIN, a $1, b $2, a $1, a COMMIT]
@@ -212,8 +212,9 @@ schedules:
     steps: [a BEGIN, a DECLARE c CURSOR FOR $1, b $2, a FETCH ALL c, a COMMIT]
     limit: 500
     sample: 3
+  # A STABLE function locks its tables after the snapshot is drawn, so PostgreSQL itself gives it no serial order.
   polled:
-    slots: ['migrate.*|ddl_(rewrite|attach|detach|inherit|replace_view|truncate_cascade)', *reading]
+    slots: ['migrate.*|ddl_(rewrite|attach|detach|inherit|replace_view|truncate_cascade)', 'read_(rows|sum|by_.*|part|join|view|as_guest)']
     levels: [committed]
     steps: [a BEGIN, a $1, b* $2 & a COMMIT]
     sample: 8
@@ -228,10 +229,10 @@ regressions:
   - behind/partitioned/committed/ddl_materialize/ddl_drop_cascade
   - behind/partitioned/committed/ddl_attach/ddl_add_reference
   - behind/partitioned/committed/ddl_add_reference/ddl_drop_part
-  - passed/plain/repeatable/read_sum/migrate_column
-  - passed/plain/repeatable/read_by_index/ddl_drop_column
-  - passed/plain/repeatable/read_view/ddl_drop_spare
-  - passed/plain/serializable/read_view/ddl_replace_view
+  - reader/plain/repeatable/read_sum/migrate_column
+  - reader/plain/repeatable/read_by_index/ddl_drop_column
+  - reader/plain/repeatable/read_view/ddl_drop_spare
+  - reader/plain/serializable/read_view/ddl_replace_view
   - used/plain/repeatable/ddl_rename/read_rows
   - used/plain/repeatable/migrate_swap/write_delete
   - used/plain/committed/ddl_restart_sequence/write_nextval
@@ -269,15 +270,16 @@ accepted:
   - manual: DROP of a function, type or sequence
     findings:
       - '.*/(ddl_drop_sequence/ddl_set_default|ddl_set_default/ddl_drop_sequence) \w+ ddl_\w+: none -> waits'
-  - manual: has lost a child or its row security
+  - manual: the first use of a table that was rewritten since the snapshot
     findings:
-      - '(unread|outdated)/referenced/.*/ddl_disinherit/\w+ \w+ \w+: no conflict -> 40001'
+      - '(used|unread|outdated)/\w+/(repeatable|serializable)/(\w+/)?(ddl_rewrite|migrate_column)/\w+ \w+ \w+: \w+ -> 40001'
+      - 'cursor/\w+/\w+/read_function/(ddl_rewrite|migrate_column) \w+ FETCH: (rows -> )?40001'
+  - manual: a statement at READ COMMITTED whose STABLE function meets such a table
+    findings:
+      - '(used|between)/\w+/committed/(\w+/)?(ddl_rewrite|migrate_column)/read_function \w+ read_function: rows -> rows'
   - manual: 40001 for the same histories or more
     findings:
       - '(unread|outdated)/\w+/serializable/(\w+/)?(migrate_(rotate|reload)|ddl_inherit)/store_sum \w+ COMMIT: none -> 40001, in no serial order'
-  - manual: a foreign key that is dropped with a table which the transaction has read
-    findings:
-      - 'outdated/.*/ddl_drop_cascade/write_orphan \w+ write_orphan: 23503 -> rows, in no serial order'
   - manual: a DROP that a dependent makes fail, beside DDL on that dependent
     findings:
       - 'behind/.*/ddl_drop\w* \w+ ddl_drop\w*: 2BP01 -> waits'

@@ -2,7 +2,7 @@
 -- Class: wrong
 -- Not shown: it needs several nodes.
 
--- | a node that is silent for 5 s while another one needs one of its table locks or advisory locks | – | its transactions that have written or locked a table fail with 40001; its sessions that hold advisory locks end with 57P01 |
+-- | a node that is silent for 5 s while another one needs one of its table locks or advisory locks | – | its transactions fail with 40001 if they have written to a table, or have read one that DDL has changed meanwhile; its sessions that hold advisory locks end with 57P01 |
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
@@ -114,20 +114,20 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Class: stricter, lenient
 -- Not shown: it needs several sessions.
 
--- | ALTER and DROP of a table or view, and transactions that have read it | wait for them | wait only for those that have locked rows, checked a foreign key, or run LOCK TABLE without a snapshot. A snapshot goes on to see it as it was ([design](design/catalog.md#definitions-of-a-snapshot)), and a write to it fails with 40001 unless it has only gained columns; so does a read if it has another owner too |
--- Class: wrong
+-- | the first use of a table that was rewritten since the snapshot, or has a new column under an old name | finds the table or the column empty | fails with 40001 ([design](design/catalog.md#definitions-of-a-snapshot)). At READ COMMITTED that can happen only in a STABLE function of a cursor, or of a query that has sent rows already |
+-- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | a table that the transaction has not read, and that was rewritten, has lost a child or its row security, or has a new column under an old name since the snapshot | mixes the new definition with the old rows | is as it was. Writes, row locks and a SERIALIZABLE commit fail with 40001; so do reads if it has new policies too |
--- Class: wrong
+-- | a statement at READ COMMITTED whose STABLE function meets such a table | finds it empty | runs again, as if it had begun after the DDL |
+-- Class: unspecified
+-- Not shown: it needs several sessions.
+
+-- | the first use of a materialized view that was refreshed since the snapshot, without CONCURRENTLY | sees the new rows, since they are stored frozen | sees the rows of its snapshot |
+-- Class: internal
 -- Not shown: it needs several sessions.
 
 -- | a SERIALIZABLE transaction that writes, and uses a table whose index was dropped or rebuilt since the snapshot, also CONCURRENTLY | commits, unless it conflicts with another | fails at COMMIT (40001): writers no longer maintain entries that it may have read |
 -- Class: stricter
--- Not shown: it needs several sessions.
-
--- | a foreign key that is dropped with a table which the transaction has read | holds until the transaction ends, since the DROP waits | ends with the DROP; a SERIALIZABLE commit then fails (40001) |
--- Class: wrong
 -- Not shown: it needs several sessions.
 
 -- | DROP of a function, type or sequence, and an open transaction that makes something depend on it | neither waits, which leaves a dangling dependency | the later one waits, and finds the dependent or misses the object |
@@ -174,7 +174,7 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | CREATE INDEX on a [stored expression](design/catalog.md#expression-indexes), such as a function that reads a table or a setting | lets others lock rows | rewrites the table, so it waits for row locks and keeps them out |
+-- | CREATE INDEX on a [stored expression](design/catalog.md#expression-indexes), such as a function that reads a table or a setting | lets others read and lock rows | rewrites the table, so it waits for readers and keeps them waiting |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
@@ -210,8 +210,8 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | a statement that refers to so many parents that their keys spill, from 131,072 at the latest | checks them in the order of the rows | checks them in key order, so it may wait for one although an earlier row has none |
--- Class: stricter
+-- | a statement that refers to so many parents that their keys spill, from 131,072 at the latest | checks them, and waits for them, in the order of the rows | checks them in key order, so it may wait for one although an earlier row has none |
+-- Class: stricter, lenient
 -- Not shown: it needs several sessions.
 
 -- | a second UPDATE of a row in one transaction that keeps its foreign key | checks the key again, and may wait for the parent or deadlock | is not checked |
@@ -235,7 +235,7 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Not shown: it needs several sessions.
 
 -- | a row that violates an exclusion constraint with both a committed row and one of an open transaction | may wait or deadlock first, by the order of the index | fails at once (23P01) |
--- Class: stricter
+-- Class: stricter, lenient
 -- Not shown: it needs several sessions.
 
 -- | ON CONFLICT DO NOTHING on an exclusion constraint above READ COMMITTED, if other columns of the row have changed since the snapshot | fails (40001) | skips the row |
@@ -247,7 +247,7 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Not shown: it needs several sessions.
 
 -- | a deferred unique or exclusion constraint that two open transactions violate together | the later writer waits at COMMIT, sometimes into a deadlock | the first COMMIT does not wait; the later one fails (23505, 23P01) |
--- Class: stricter
+-- Class: stricter, lenient
 -- Not shown: it needs several sessions.
 
 -- | an UPDATE that keeps the values of a deferred unique or exclusion constraint | is checked again if it changes an indexed column, and may wait | is not checked |

@@ -54,7 +54,6 @@ pub(super) fn is_pinned(
 ) -> bool {
     let Drain { table, lock } = drain;
 
-    // ALTER TABLE waits for transactions that write to the table, but not for those that read.
     let in_the_way = TableLock::WEAK.iter().filter(|weak| weak.conflicts(lock));
     in_the_way.copied().any(|weak| {
         // Pins at `below` or later already follow the new definition.

@@ -1,4 +1,4 @@
-//! What tables and views were before their recent changes, kept while a snapshot of this process is older than the change.
+//! What tables and views were before their recent changes, kept while a snapshot or pin of this process is older than the change.
 //!
 //! A change is dated by the load that has found it, which is a little later than its commit. So "unchanged since" is certain,
 //! while "was this table" is a guess that readers check ([`super::lifetime`]).
@@ -75,6 +75,13 @@ impl History {
     /// The table has not changed since then.
     pub(super) fn last_change_of(&self, table: Oid) -> Timestamp {
         self.latest.get(&table).copied().unwrap_or(self.floor)
+    }
+
+    /// A relation as it was at a time, if it has changed since.
+    pub(super) fn relation_at(&self, table: Oid, at: Timestamp) -> Option<&Descriptor> {
+        self.latest.get(&table).filter(|latest| **latest > at)?;
+        let later = self.changes.iter().rev().take_while(|change| change.at > at);
+        later.filter(|change| change.table == table).last()?.before.as_ref()
     }
 
     /// The relations that have changed since a time, as they were then.

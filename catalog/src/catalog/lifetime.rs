@@ -1,7 +1,8 @@
 //! Which definition a relation has at a timestamp (`docs/design/catalog.md#definitions-of-a-snapshot`).
 //!
-//! Readers do not keep DDL out, so a plan may be older or younger than its snapshot. **Rows count only under a descriptor that fits
-//! the one at the snapshot.** Mostly that is known without a read, because DDL has made its fence known before it commits.
+//! A snapshot may be older than a transaction's pin, and a paused node may lose its pins. So a plan may be younger or older than its
+//! snapshot. **Rows count only under a descriptor that fits the one at the snapshot.** Mostly that is known without a read, because
+//! DDL has made its fence known before it commits.
 
 use super::Catalog;
 use crate::{CatalogError, Garbage, store};
@@ -45,6 +46,11 @@ impl Catalog {
     /// The tables and views that have changed since a time, as the process knew them then.
     pub fn earlier_relations(&self, at: Timestamp) -> BTreeMap<Oid, Descriptor> {
         self.history.lock().relations_at(at)
+    }
+
+    /// One of these; `None` if it has not changed, or was made later.
+    pub fn earlier_relation(&self, relation: Oid, at: Timestamp) -> Option<Descriptor> {
+        self.history.lock().relation_at(relation, at).cloned()
     }
 
     /// Reads descriptors at a timestamp; `None` for objects that did not exist.

@@ -125,7 +125,7 @@ impl Catalog {
                 let mut current = self.current.write();
                 let mut history = self.history.lock();
                 history.note(&current.snapshot, &next.snapshot, at);
-                history.trim(self.client.oldest_snapshot().min(at));
+                history.trim(self.client.oldest_snapshot().min(self.oldest_pin()).min(at));
                 self.last_change.store(history.last_change().0, Ordering::Release);
 
                 if current.snapshot.id() != next.snapshot.id() {

@@ -65,6 +65,13 @@ impl Catalog {
         self.pins.iter().map(|counts| counts.lock()).collect()
     }
 
+    /// The oldest version of the catalog under which a pin was made that still exists.
+    pub(super) fn oldest_pin(&self) -> Timestamp {
+        let pins = self.lock_pins();
+        let times = pins.iter().flat_map(|counts| counts.keys().map(|(_, _, at)| *at));
+        times.min().unwrap_or(Timestamp::MAX)
+    }
+
     /// A transaction is about to write to a table under this snapshot; `None` when the snapshot is
     /// no longer current and the statement has to be planned again.
     pub fn pin(self: &Arc<Self>, table: Oid, snapshot: u64) -> Option<Pin> {

@@ -101,7 +101,7 @@ impl Version {
     pub const STANDBY_SETTINGS: Version = Version(9);
     /// Tables keep parameters of expiry without a column, and the time before which no row expires.
     pub const EXPIRY_GRACE: Version = Version(9);
-    /// A lock mode keeps out only changes of definitions.
+    /// At this version alone, ACCESS SHARE has a second number, which keeps out changes of definitions.
     pub const DEPENDENCY_LOCKS: Version = Version(9);
     /// Stores have holes, and replicas repair and compare each other.
     pub const REPLICA_REPAIR: Version = Version(9);

@@ -40,8 +40,10 @@ pub enum Bug {
     OutdatedDefinitionRead,
     /// A new definition does not pin what it depends on.
     DependencyNotPinned,
-    /// DDL abandons storage in which others hold row locks.
-    RowLocksAbandoned,
+    /// ACCESS EXCLUSIVE does not wait for readers.
+    ReadersNotAwaited,
+    /// A transaction goes on although DDL has passed its pin of an earlier lease.
+    LostPinIgnored,
     /// A DELETE does not pin the tables in which it looks for referencing rows.
     ReferencingNotPinned,
     /// SERIALIZABLE commits although the storage that it has read was abandoned.

@@ -1,4 +1,4 @@
-//! Transactions beside DDL for which PostgreSQL would make one side wait. `testdata/sessions/abandoned_storage.txt` has the rest.
+//! Snapshots that are older than the storage of a table. `testdata/sessions/abandoned_storage.txt` has the rest.
 
 use crate::common::{Cluster, value};
 use tokio_postgres::Client;
@@ -16,18 +16,11 @@ const TABLES: &str = "
     INSERT INTO whole TABLE t";
 
 /// DDL that moves the rows of a table.
-const MOVES: [(&str, &str); 8] = [
+const MOVES: [(&str, &str); 4] = [
     ("t", "CREATE INDEX ON t ((v::float8::text))"),
-    ("t", "ALTER TABLE t ALTER v TYPE text"),
-    ("t", "DROP TABLE t"),
-    (
-        "t",
-        "CREATE TABLE next AS TABLE t; ALTER TABLE t RENAME TO last; ALTER TABLE next RENAME TO t",
-    ),
+    ("t", "ALTER TABLE t ALTER v TYPE bigint USING v + 1"),
     ("heap", "ALTER TABLE heap ADD PRIMARY KEY (id)"),
-    ("whole", "ALTER TABLE whole ADD r float8; CREATE INDEX ON low ((v::float8::text))"),
-    ("whole", "ALTER TABLE whole DETACH PARTITION low"),
-    ("whole", "DROP TABLE low"),
+    ("whole", "CREATE INDEX ON low ((v::float8::text))"),
 ];
 
 async fn run(client: &Client, sql: &str) {
@@ -41,16 +34,16 @@ async fn cannot_serialize(client: &Client, sql: &str, beside: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_snapshot_reads_the_table_as_it_was_and_cannot_write_to_it() {
+async fn an_older_snapshot_neither_reads_nor_writes_a_rewritten_table() {
     let cluster = Cluster::start(3).await;
     let (reader, other) = (cluster.client(0).await, cluster.client(1).await);
     for (table, ddl) in MOVES {
-        let count = format!("SELECT count(*) + (SELECT id FROM {table} WHERE v = 7) FROM {table}");
-        run(&other, TABLES).await;
-        run(&reader, &format!("BEGIN ISOLATION LEVEL REPEATABLE READ; {count}")).await;
-        run(&other, ddl).await;
-        assert_eq!(value(&reader, &count).await, "307", "{ddl}");
-        cannot_serialize(&reader, &format!("INSERT INTO {table} VALUES (0)"), ddl).await;
+        for sql in [format!("TABLE {table}"), format!("INSERT INTO {table} VALUES (0)")] {
+            run(&other, TABLES).await;
+            run(&reader, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1").await;
+            run(&other, ddl).await;
+            cannot_serialize(&reader, &sql, ddl).await;
+        }
     }
 }
 
@@ -74,7 +67,7 @@ async fn a_snapshot_is_imported_on_a_node_that_has_started_after_the_ddl() {
         .await;
         run(&importer, "DECLARE c CURSOR FOR SELECT count(*) FROM t WHERE v = 7").await;
         assert_eq!(value(&importer, "FETCH c").await, "1");
-        assert_eq!(value(&importer, "SELECT v FROM heap WHERE id = 7").await, "7");
+        cannot_serialize(&importer, "SELECT v FROM heap WHERE id = 7", "a new key").await;
     }
 }
 
@@ -82,8 +75,11 @@ async fn a_snapshot_is_imported_on_a_node_that_has_started_after_the_ddl() {
 async fn serializable_does_not_commit_on_reads_of_abandoned_storage() {
     let cluster = Cluster::start(1).await;
     let (writer, other) = (cluster.client(0).await, cluster.client(0).await);
+
+    // The return to the savepoint unlocks the table, but what was read still counts.
     let begin =
-        "BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO heap SELECT count(*) FROM t WHERE w = 'y'";
+        "BEGIN ISOLATION LEVEL SERIALIZABLE; SAVEPOINT s; SELECT count(*) FROM t WHERE w = 'y';
+        ROLLBACK TO s; INSERT INTO heap VALUES (0)";
     for end in ["COMMIT", "PREPARE TRANSACTION 'p'"] {
         for ddl in [
             "DROP INDEX t_w",

@@ -4,9 +4,7 @@ use super::messages::{action_refused, not_of_kind, system_catalog, unsupported_f
 use super::passes::{Step, steps};
 use super::related::tables_needing;
 use super::table_facts::refers_to;
-use super::writers::{
-    changes_own_key, leaves_children_alone, lets_others_lock_rows, lets_others_write,
-};
+use super::writers::{changes_own_key, leaves_children_alone, lock_for};
 use super::{Ddl, typed, view_options};
 use catalog::acl::right;
 use catalog::{Descriptor, NameKind, Oid, Relation, Table, TableKind, TableLock};
@@ -53,6 +51,7 @@ impl Ddl<'_> {
         let changes = alter.operations.as_slice();
         let renames_column = matches!(changes, [AlterTableOperation::RenameColumn { .. }]);
         let kind = if renames_column { ObjectType::Table } else { alter.kind };
+        let lock = changes.iter().map(lock_for).max().unwrap_or(TableLock::AccessExclusive);
         let table = match self.find_to_alter(kind, &alter.name)? {
             // For example `ALTER TABLE pg_class …`.
             catalog::Relation::Table(table) if table.kind == TableKind::Virtual => {
@@ -61,6 +60,14 @@ impl Ddl<'_> {
             catalog::Relation::Table(table) if table.materialized.is_none() => table,
             // PostgreSQL lets ALTER TABLE rename other relations and their columns, too.
             other => {
+                match &other {
+                    // The options of a view change its meaning.
+                    Relation::View(view) => {
+                        self.fence_shared(view.oid, TableLock::AccessExclusive).await?
+                    }
+                    Relation::Table(table) => self.fence_shared(table.oid, lock).await?,
+                    Relation::Sequence(_) | Relation::Index(..) => {}
+                }
                 for change in changes {
                     // An earlier action may have changed the relation.
                     let now = self.view().catalog.relation_by_oid(other.oid());
@@ -93,11 +100,6 @@ impl Ddl<'_> {
             self.check_unused("ALTER TABLE", &table)?;
         }
 
-        let lock = match all(lets_others_lock_rows) {
-            true => TableLock::ShareRowExclusive,
-            false => TableLock::Definition,
-        };
-
         let mut tables = vec![table.oid];
         for change in changes {
             if let AlterTableOperation::AddConstraint { constraint, .. } = change {
@@ -113,7 +115,7 @@ impl Ddl<'_> {
         }
 
         let stays_here = |change| leaves_children_alone(change) || changes_own_key(&table, change);
-        match all(lets_others_write) {
+        match lock == TableLock::ShareUpdateExclusive {
             // Another session may have the table's fence, and change the table.
             true => self.await_fence(table.oid, lock).await?,
             // From the first change on: a later one must not wait for writers that wait for this transaction.

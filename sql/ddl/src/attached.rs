@@ -1,7 +1,7 @@
 //! What tables and views have with a name of its own: triggers and rules. Both act in the order of their names.
 
 use super::Ddl;
-use catalog::{Descriptor, Oid, Relation, Rule, Trigger};
+use catalog::{Descriptor, Oid, Relation, Rule, TableLock, Trigger};
 use grammar::ast::{Ident, ObjectName};
 use sql::common::names::{fold, parts};
 use sql::depend::Address;
@@ -12,6 +12,8 @@ use types::{SqlError, SqlResult, sqlstate};
 pub(super) trait Attached: Sized {
     /// What messages call it.
     const KIND: &'static str;
+    /// The lock on the relation under which one is made.
+    const LOCK: TableLock;
     fn name(&self) -> &str;
     /// Those of a table or view; nothing has any besides.
     fn list(relation: &Relation) -> &[Self];
@@ -33,6 +35,7 @@ pub(super) fn taken<T: Attached>(name: &str, relation: &Relation) -> SqlError {
 
 impl Attached for Trigger {
     const KIND: &'static str = "trigger";
+    const LOCK: TableLock = TableLock::ShareRowExclusive;
 
     fn name(&self) -> &str {
         &self.name
@@ -57,6 +60,7 @@ impl Attached for Trigger {
 
 impl Attached for Rule {
     const KIND: &'static str = "rule";
+    const LOCK: TableLock = TableLock::AccessExclusive;
 
     fn name(&self) -> &str {
         &self.name
@@ -80,18 +84,23 @@ impl Attached for Rule {
 }
 
 impl Ddl<'_> {
+    /// Who writes to a relation has to know its triggers and rules. Partitions have those of the whole table.
+    pub(super) async fn fence_attached(&mut self, relation: Oid, lock: TableLock) -> SqlResult<()> {
+        match self.view().catalog.table(relation).cloned() {
+            Some(table) if table.is_partitioned() => {
+                self.keep_writers_out_below(&table, lock).await
+            }
+            _ => self.fence_shared(relation, lock).await,
+        }
+    }
+
     /// Changes the triggers or the rules of a relation.
     pub(super) async fn change_attached<T: Attached>(
         &mut self,
         relation: Oid,
         change: impl FnOnce(&mut Vec<T>),
     ) -> SqlResult<()> {
-        // Who writes to the table has to know its triggers and rules. Partitions have those of the whole table.
-        let lock = catalog::TableLock::ShareRowExclusive;
-        if let Some(table) = self.view().catalog.table(relation).cloned() {
-            self.keep_writers_out_below(&table, lock).await?;
-        }
-
+        self.fence_attached(relation, T::LOCK).await?;
         let old = self.lock(relation).await?;
         let mut new = old.clone();
         let attached = T::of(&mut new).ok_or_else(|| {

@@ -180,7 +180,7 @@ impl Ddl<'_> {
             return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
         }
         if table > types::BUILT_IN_MAX {
-            self.fence(table).await?;
+            self.fence_as(table, catalog::TableLock::ShareRowExclusive).await?;
         }
         let old = self.lock_table(table).await?;
         let mut new = (*old).clone();

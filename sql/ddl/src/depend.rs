@@ -32,7 +32,7 @@ impl Ddl<'_> {
 
         // Another session may be dropping a dependent.
         for oid in self.dropped_from(targets.iter().rev().map(|target| target.address)) {
-            self.await_fence(oid, TableLock::Dependency).await?;
+            self.await_fence(oid, TableLock::AccessShare).await?;
         }
         self.check_extension_stays(&targets)?;
         self.report(named, &targets, &graph, cascade)?;

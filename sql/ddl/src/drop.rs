@@ -94,12 +94,12 @@ impl Ddl<'_> {
     async fn drop_relations(&mut self, found: &[Relation], cascade: bool) -> SqlResult<()> {
         // Rows that others write from now on belong into a table that may take the place of a dropped one.
         let named: Vec<Oid> = found.iter().map(Relation::oid).collect();
-        self.keep_writers_out_together(&named, catalog::TableLock::Definition).await?;
+        self.keep_writers_out_together(&named, catalog::TableLock::AccessExclusive).await?;
         for relation in found {
             if let Relation::Table(table) = relation {
                 self.check_unused("DROP TABLE", table)?;
                 self.fence_ancestors(table).await?;
-                self.keep_writers_out_below(table, catalog::TableLock::Definition).await?;
+                self.keep_writers_out_below(table, catalog::TableLock::AccessExclusive).await?;
             }
         }
 

@@ -12,7 +12,7 @@ use futures::future::{select, try_join};
 use sql::execute::pins::is_own_temporary;
 use sql::locks::deadlock::{LOOK_AFTER, check_deadlock_again};
 use sql::locks::fence_wait::{self, FenceWaiter, lock_timeout, timed_out};
-use sql::resolve::snapshot_catalog::has_storage_of;
+use sql::resolve::definitions::has_storage_of;
 use sql::state::errors::{self, catalog_changed};
 use sql::transaction::info::{AwaitedLock, Wait};
 use sql::transaction::prepared;
@@ -31,23 +31,26 @@ pub(super) fn reached_children(table: &Table, lock: TableLock) -> &[Oid] {
 // How a DDL statement gets a fence: it is taken, then other transactions are waited for.
 
 impl Ddl<'_> {
-    /// From now on to the end of the transaction no other session writes to the table. Nor does one lock its rows, unless a
-    /// weaker lock keeps writers out already: that is enough up to [`Ddl::fence_abandoned`].
+    /// From now on to the end of the transaction no other session writes to the table. Nor does one read it, unless a
+    /// weaker lock keeps writers out already: that is enough up to [`Ddl::fence_abandoned`] and [`Ddl::fence_redefined`].
     pub(super) async fn fence(&mut self, table: Oid) -> SqlResult<()> {
         let lock = match self.tx.fences.has(table) {
             true => TableLock::ShareRowExclusive,
-            false => TableLock::Definition,
+            false => TableLock::AccessExclusive,
         };
         self.fence_as(table, lock).await
     }
 
-    /// Before a change that abandons keys of a fenced table: row locks and foreign key checks on those would protect nothing.
+    /// Before a change that abandons keys of a fenced table: other transactions may have read or locked those.
     pub(super) async fn fence_abandoned(&mut self, old: &Table, new: &Table) -> SqlResult<()> {
         let is_kept = has_storage_of(new, old) && new.children.len() >= old.children.len();
-        let has_no_lockers = self.tx.fences.has_taken(old.oid, TableLock::Exclusive);
-        match is_kept || has_no_lockers || !self.tx.fences.has(old.oid) {
+
+        // REFRESH CONCURRENTLY lets readers go on with the old storage.
+        let is_refreshed =
+            old.materialized.is_some() && self.tx.fences.has_taken(old.oid, TableLock::Exclusive);
+        match is_kept || is_refreshed || !self.tx.fences.has(old.oid) {
             true => Ok(()),
-            false => self.fence_as(old.oid, TableLock::Definition).await,
+            false => self.fence_as(old.oid, TableLock::AccessExclusive).await,
         }
     }
 
@@ -67,7 +70,7 @@ impl Ddl<'_> {
         // Other partitions may be read.
         let above = match lock {
             TableLock::Exclusive => TableLock::ShareRowExclusive,
-            TableLock::AccessExclusive => TableLock::Definition,
+            TableLock::AccessExclusive => TableLock::Exclusive,
             _ => lock,
         };
         for table in self.pinned_for(&view.catalog, found).iter().rev() {
@@ -97,9 +100,8 @@ impl Ddl<'_> {
     pub(super) fn has_fenced(&self, table: Oid, lock: TableLock) -> bool {
         let fences = &self.tx.fences;
         match lock {
-            TableLock::Exclusive | TableLock::AccessExclusive => fences.has_taken(table, lock),
-            TableLock::Definition => {
-                fences.locks_on(table).any(|held| held >= TableLock::AccessExclusive)
+            TableLock::Exclusive | TableLock::AccessExclusive => {
+                fences.locks_on(table).any(|held| held >= lock)
             }
             _ => fences.has(table) || fences.has_taken(table, lock),
         }
@@ -275,7 +277,7 @@ impl Ddl<'_> {
     /// Fences a table that no other session writes to. Only an earlier run of the same restore can be in the way, or
     /// DDL that checks the rows of a temporary table.
     pub(super) async fn fence_own(&mut self, table: Oid) -> SqlResult<()> {
-        let lock = TableLock::Definition;
+        let lock = TableLock::AccessExclusive;
         if self.tx.fences.has(table) {
             return Ok(());
         }
@@ -320,7 +322,7 @@ impl Ddl<'_> {
             return Ok(Err(other.owner));
         }
 
-        let take = fence::take(&mut txn, table, fence, &held);
+        let take = fence::take(&mut txn, table, fence, &held, engine.client().active_version());
         let (taken, draw) = changes::draw_beside(engine.client(), take).await.map_err(to_sql)?;
         if let Some(other) = taken.map_err(|e| errors::from_catalog(e, &catalog))? {
             txn.rollback().await;

@@ -9,9 +9,9 @@ use base::layout::FIRST_USER_OID;
 use base::zoo::Bug;
 use catalog::{CatalogSnapshot, Descriptor, Fence, Oid, PUBLIC, TableLock};
 use sql::depend::{Address, STATISTICS};
-use sql::execute::pins::{dependency_lock, pin_after_ddl};
+use sql::execute::pins::{pin_after_ddl, pin_dependency};
 use sql::locks::fence_wait;
-use sql::resolve::definitions::has_same_meaning;
+use sql::resolve::definitions::{has_same_meaning, has_same_shape};
 use sql::state::errors::catalog_changed;
 use std::collections::BTreeSet;
 use types::{SqlError, SqlResult};
@@ -140,7 +140,7 @@ impl Ddl<'_> {
         {
             return Ok(());
         }
-        pin_after_ddl(self.shared, self.tx, oid, dependency_lock(self.shared)).await?;
+        pin_dependency(self.shared, self.tx, oid).await?;
 
         let (first, now) = (&self.first_catalog, self.shared.engine.catalog().current());
         let is_current = match first.object(oid) {
@@ -154,26 +154,36 @@ impl Ddl<'_> {
         if is_current && has_same_name(first, &now, oid) { Ok(()) } else { Err(self.outdated()) }
     }
 
-    /// Before a descriptor is replaced. Readers compare a definition with their snapshot only while it has a fence.
+    /// Before a descriptor is replaced: waits for the readers of a relation that changes its meaning. Most statements have done so
+    /// already, before they locked the descriptor.
     pub(super) async fn fence_redefined(
         &mut self,
         old: &Descriptor,
         new: &Descriptor,
     ) -> SqlResult<()> {
         let oid = old.oid();
-        if self.tx.fences.locks_on(oid).next().is_some()
-            || has_same_meaning(old, new)
-            || !self.is_shared(oid)
-        {
+        if has_same_meaning(old, new) || !self.is_shared(oid) {
             return Ok(());
         }
 
-        // What calls a function does not mind another body.
-        let lock = match old {
-            Descriptor::Function(_) => TableLock::ShareRowExclusive,
-            _ => TableLock::Definition,
+        // Callers of a function do not mind another body, nor readers of a table a new child. They only look for a fence.
+        let is_fenced = self.tx.fences.locks_on(oid).next().is_some();
+        let lock = match (old, new) {
+            (Descriptor::Function(_), _) if is_fenced => return Ok(()),
+            (Descriptor::Function(_), _) => TableLock::ShareRowExclusive,
+            (Descriptor::Table(old), Descriptor::Table(new))
+                if is_fenced && has_same_shape(old, new) =>
+            {
+                return Ok(());
+            }
+            _ => TableLock::AccessExclusive,
         };
         self.fence_as(oid, lock).await
+    }
+
+    /// Locks a relation, unless only this session can use it.
+    pub(super) async fn fence_shared(&mut self, relation: Oid, lock: TableLock) -> SqlResult<()> {
+        if self.is_shared(relation) { self.fence_as(relation, lock).await } else { Ok(()) }
     }
 
     /// The shared objects that lose a part or go, in the order of the addresses.
@@ -205,9 +215,9 @@ impl Ddl<'_> {
 
     /// Waits for all that use these objects or have made something depend on them, and keeps new ones out.
     pub(super) async fn fence_dropped(&mut self, objects: &[Oid]) -> SqlResult<()> {
-        self.fence_together(objects, TableLock::Definition, false).await?;
+        self.fence_together(objects, TableLock::AccessExclusive, false).await?;
         for oid in objects {
-            self.fence_as(*oid, TableLock::Definition).await?;
+            self.fence_as(*oid, TableLock::AccessExclusive).await?;
         }
         Ok(())
     }

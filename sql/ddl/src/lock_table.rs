@@ -6,7 +6,7 @@
 use super::Ddl;
 use super::messages::unsupported_for;
 use catalog::acl::right;
-use catalog::{Descriptor, Fence, Relation, Table, TableKind, TableLock, View};
+use catalog::{Descriptor, Fence, Oid, Relation, Table, TableLock, View};
 use futures::future::{Either, select};
 use grammar::ast::{Lock, LockMode};
 use plan::CatalogView;
@@ -71,8 +71,8 @@ fn mode_of(mode: LockMode) -> TableLock {
     }
 }
 
-/// A table, or those that a view reads. The view's owner needs one of these privileges for each relation in it.
-fn tables_of(view: &StatementContext, found: Relation, needed: u32) -> SqlResult<Vec<Arc<Table>>> {
+/// A table, or a view and the relations that it reads. The view's owner needs one of these privileges for each relation in it.
+fn relations_of(view: &StatementContext, found: Relation, needed: u32) -> SqlResult<Vec<Relation>> {
     let refusal =
         |kind: &str, name: &str| unsupported_for(kind, format!("cannot lock relation \"{name}\""));
 
@@ -81,17 +81,18 @@ fn tables_of(view: &StatementContext, found: Relation, needed: u32) -> SqlResult
     }
 
     // Concurrent replacements can make views read each other.
-    let (mut open, mut seen, mut tables) = (vec![found], BTreeSet::new(), Vec::new());
+    let (mut open, mut seen, mut relations) = (vec![found], BTreeSet::new(), Vec::new());
     while let Some(next) = open.pop() {
         match &next {
-            _ if !seen.insert(next.oid()) => {}
-            Relation::Table(table) => tables.push(table.clone()),
+            _ if !seen.insert(next.oid()) => continue,
+            Relation::Table(_) => {}
             Relation::View(of) => open.extend(lockable_in(view, of, needed)?.into_iter().rev()),
             Relation::Sequence(_) => return Err(refusal("sequences", next.name())),
             Relation::Index(..) => return Err(refusal("indexes", next.name())),
         }
+        relations.push(next);
     }
-    Ok(tables)
+    Ok(relations)
 }
 
 /// The tables and views that a view names.
@@ -124,12 +125,14 @@ impl Ddl<'_> {
             let found = self.find(&target.name)?;
             self.view().need_of(found.oid(), needed)?;
 
-            // For a view, these are the tables that it reads. Nobody can change those of the past.
+            // Nobody can change the relations of the past.
             let is_in_past = self.shared.is_in_past();
-            for table in tables_of(&self.view, found, needed)?.into_iter().filter(|_| !is_in_past) {
-                self.lock_in_mode(&table, mode, lock.nowait).await?;
-                if !target.only {
-                    self.lock_below(&table, mode, lock.nowait).await?;
+            for next in relations_of(&self.view, found, needed)?.iter().filter(|_| !is_in_past) {
+                self.lock_in_mode(next, mode, lock.nowait).await?;
+                if let Relation::Table(table) = next
+                    && !target.only
+                {
+                    self.lock_below(table, mode, lock.nowait).await?;
                 }
             }
         }
@@ -147,7 +150,7 @@ impl Ddl<'_> {
 
             // Only the session that has made a temporary table can use it.
             if !view.is_anothers(child) {
-                self.lock_in_mode(child, lock, nowait).await?;
+                self.lock_in_mode(&Relation::Table(child.clone()), lock, nowait).await?;
                 below.extend(&child.children);
             }
         }
@@ -156,61 +159,61 @@ impl Ddl<'_> {
 
     async fn lock_in_mode(
         &mut self,
-        table: &Table,
+        relation: &Relation,
         lock: TableLock,
         nowait: bool,
     ) -> SqlResult<()> {
-        // No other session can use a temporary table, or one that this transaction has made.
-        if table.kind != TableKind::Ordinary || self.is_own(table.oid) {
+        // No other session can use a temporary relation, or one that this transaction has made.
+        let oid = relation.oid();
+        if !self.is_shared(oid) {
             return Ok(());
         }
 
         // What this node knows already saves the question to the others.
-        if nowait && self.is_locked_out(table, lock) {
-            return Err(not_available(table));
+        if nowait && self.is_locked_out(oid, lock) {
+            return Err(not_available(relation));
         }
 
+        let catalog = self.view().catalog.clone();
         match (lock, nowait) {
-            (TableLock::AccessShare | TableLock::RowShare, _) => {
-                pins::pin_explicitly(self.shared, self.tx, table.oid, lock).await
+            (TableLock::RowExclusive, _) if matches!(relation, Relation::Table(_)) => {
+                pins::pin_table(self.shared, self.tx, &catalog, oid).await
             }
-            (TableLock::RowExclusive, _) => {
-                let catalog = self.view().catalog.clone();
-                pins::pin_table(self.shared, self.tx, &catalog, table.oid).await
+            _ if TableLock::WEAK.contains(&lock) => {
+                pins::pin_explicitly(self.shared, self.tx, &catalog, oid, lock).await
             }
-            (_, false) => self.fence_as(table.oid, lock).await,
+            (_, false) => self.fence_as(oid, lock).await,
             (_, true) => {
                 // Other nodes have to say that they do not use the table, which takes a moment.
                 let clock = self.shared.engine.clock().clone();
                 let patience = clock.sleep(NOWAIT_PATIENCE);
-                match select(pin!(self.fence_as(table.oid, lock)), patience).await {
+                match select(pin!(self.fence_as(oid, lock)), patience).await {
                     Either::Left((fenced, _)) => fenced,
-                    Either::Right(_) => Err(not_available(table)),
+                    Either::Right(_) => Err(not_available(relation)),
                 }
             }
         }
     }
 
     /// True when this node knows of another session that does not allow the lock.
-    fn is_locked_out(&self, table: &Table, lock: TableLock) -> bool {
+    fn is_locked_out(&self, relation: Oid, lock: TableLock) -> bool {
         let engine = &self.shared.engine;
         let wanted = Fence { owner: self.shared.fence_owner(), lock };
-        if engine.catalog().current().in_the_way(table.oid, wanted).is_some() {
+        if engine.catalog().current().in_the_way(relation, wanted).is_some() {
             return true;
         }
 
         // Statements hold their tables without a fence, and only this node knows of its own ones.
         let own = self.shared.session_id;
-        let is_in_the_way = |(used, other): &(catalog::Oid, TableLock)| {
-            *used == table.oid && lock.conflicts(*other)
-        };
+        let is_in_the_way =
+            |(used, other): &(Oid, TableLock)| *used == relation && lock.conflicts(*other);
         let others = engine.sessions_and_shadows();
         let mut others = others.iter().filter(|session| session.id != own);
         others.any(|session| session.transaction.tables().iter().any(is_in_the_way))
     }
 }
 
-fn not_available(table: &Table) -> SqlError {
-    let message = format!("could not obtain lock on relation \"{}\"", table.name);
+fn not_available(relation: &Relation) -> SqlError {
+    let message = format!("could not obtain lock on relation \"{}\"", relation.name());
     SqlError::new(sqlstate::LOCK_NOT_AVAILABLE, message)
 }

@@ -91,8 +91,8 @@ impl Ddl<'_> {
         if has_parameter { Err(SqlError::not_supported(message)) } else { Ok(()) }
     }
 
-    /// REFRESH MATERIALIZED VIEW: the query's rows of now, in new storage. Readers go on with the rows
-    /// that their snapshots show, so CONCURRENTLY changes no more than what it asks for.
+    /// REFRESH MATERIALIZED VIEW: the query's rows of now, in new storage. With CONCURRENTLY, readers go on
+    /// with the storage that their snapshots show.
     pub(super) async fn refresh(
         &mut self,
         name: &ObjectName,
@@ -111,7 +111,7 @@ impl Ddl<'_> {
 
         match is_concurrent {
             true => self.fence_as(table.oid, catalog::TableLock::Exclusive).await?,
-            false => self.fence(table.oid).await?,
+            false => self.fence_as(table.oid, catalog::TableLock::AccessExclusive).await?,
         }
         let old = self.lock_table(table.oid).await?;
         self.check_unused("REFRESH MATERIALIZED VIEW", &old)?;

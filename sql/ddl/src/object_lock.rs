@@ -15,7 +15,7 @@ impl Ddl<'_> {
 
         // The callers know which fence a change of a table needs. GRANT needs none.
         if self.view.catalog.table(oid).is_none() {
-            self.await_fence(oid, TableLock::Dependency).await?;
+            self.await_fence(oid, TableLock::AccessShare).await?;
         }
 
         // A fence that is taken later must not wait for a session that waits for this lock.

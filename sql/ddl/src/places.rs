@@ -8,7 +8,6 @@ use super::{Ddl, storage_options};
 use catalog::{Column, Oid, Relation, Table, TableLock};
 use grammar::ast::{Ident, ObjectName, ReplicaIdentity, StorageChange};
 use sql::common::names::fold;
-use sql::locks::fence_wait;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// Largest target of SET STATISTICS.
@@ -89,7 +88,7 @@ impl Ddl<'_> {
         self.view().need_maintain(table.oid)?;
 
         // PostgreSQL moves the rows under a lock, after others that have locked the table.
-        fence_wait::wait(self.shared, self.tx, table.oid, TableLock::AccessExclusive).await?;
+        self.fence_shared(table.oid, TableLock::AccessExclusive).await?;
         match index {
             // Partitions have indexes of their own.
             Some(index) if table.is_partitioned() => self.index_of(&table, index).map(|_| ()),

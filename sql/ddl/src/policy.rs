@@ -46,7 +46,7 @@ impl Ddl<'_> {
     /// A table that the session's role owns. It is locked, so that its policies stay as they are.
     async fn table_with_policies(&mut self, name: &ObjectName) -> SqlResult<Arc<Table>> {
         let table = self.find_owned_table(name)?;
-        self.keep_writers_out(&table, catalog::TableLock::Definition).await?;
+        self.keep_writers_out(&table, catalog::TableLock::AccessExclusive).await?;
         self.lock_table(table.oid).await
     }
 

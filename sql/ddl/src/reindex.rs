@@ -85,9 +85,13 @@ impl Ddl<'_> {
         let Some(table) = self.view().catalog.table(table).cloned() else { return Ok(()) };
         let is_meant = |index: &&Index| named.is_none_or(|oid| oid == index.oid);
         if table.indexes.iter().filter(is_meant).any(|index| index.id == PRIMARY_INDEX) {
-            let lock =
-                if is_concurrent { TableLock::ShareUpdateExclusive } else { TableLock::Share };
-            fence_wait::wait(self.shared, self.tx, table.oid, lock).await?;
+            if is_concurrent {
+                let lock = TableLock::ShareUpdateExclusive;
+                fence_wait::wait(self.shared, self.tx, table.oid, lock).await?;
+            } else {
+                // PostgreSQL locks the index exclusively, and its planner opens every index of a table.
+                self.fence_shared(table.oid, TableLock::AccessExclusive).await?;
+            }
             Box::pin(self.rebuild_primary_key(&table)).await?;
         }
 

@@ -284,8 +284,8 @@ impl Ddl<'_> {
         self.check_moves_alone(relation)?;
 
         // With the lock of its descriptor it could not wait for other fences.
-        if let Relation::Table(table) = relation {
-            self.keep_writers_out(table, catalog::TableLock::Definition).await?;
+        if matches!(relation, Relation::Table(_) | Relation::View(_)) {
+            self.fence_shared(relation.oid(), catalog::TableLock::AccessExclusive).await?;
         }
 
         let view = self.view();

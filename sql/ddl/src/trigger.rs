@@ -113,6 +113,7 @@ impl Ddl<'_> {
                 return Err(taken::<Trigger>(&to, partition));
             }
         }
+        self.fence_attached(relation.oid(), catalog::TableLock::AccessExclusive).await?;
         self.change_attached(relation.oid(), |triggers: &mut Vec<Trigger>| {
             triggers.iter_mut().filter(|t| t.oid == oid).for_each(|t| t.name.clone_from(&to));
         })

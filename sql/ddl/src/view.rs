@@ -199,6 +199,7 @@ impl Ddl<'_> {
     /// CREATE OR REPLACE VIEW for a view that is there.
     async fn replace_view(&mut self, found: &View, mut view: View) -> SqlResult<()> {
         self.view().need_owner(found.oid)?;
+        self.fence_shared(found.oid, catalog::TableLock::AccessExclusive).await?;
         check_replacement(found, &view)?;
         self.check_same_collations(found, &view)?;
         self.check_no_circle(found, &view)?;

@@ -5,12 +5,12 @@
 
 use super::Ddl;
 use catalog::{Oid, Table, TableKind, TableLock};
-use grammar::ast::{AlterTableOperation, TableConstraint};
+use grammar::ast::{AlterTableOperation, StorageChange, TableConstraint};
 use sql::common::names::fold;
 use types::SqlResult;
 
 impl Ddl<'_> {
-    /// Waits for transactions that have written to the table, and lets no others write until this one ends.
+    /// Waits for the transactions that this lock conflicts with, and keeps others out until this one ends.
     pub(super) async fn keep_writers_out(
         &mut self,
         table: &Table,
@@ -59,32 +59,26 @@ impl Ddl<'_> {
     }
 }
 
-/// Operations of ALTER TABLE that leave row locks alone: PostgreSQL takes at most a SHARE ROW EXCLUSIVE lock for them.
-pub(super) fn lets_others_lock_rows(operation: &AlterTableOperation) -> bool {
+/// The lock that PostgreSQL takes on the table for an operation of ALTER TABLE.
+pub(super) fn lock_for(operation: &AlterTableOperation) -> TableLock {
     use AlterTableOperation as Op;
-    matches!(
-        operation,
-        Op::AddConstraint { constraint: TableConstraint::ForeignKey(_), .. } | Op::FireTrigger(..)
-    ) || lets_others_write(operation)
-}
-
-/// Operations of ALTER TABLE that leave writers alone: PostgreSQL takes a SHARE UPDATE EXCLUSIVE lock for them.
-pub(super) fn lets_others_write(operation: &AlterTableOperation) -> bool {
-    use AlterTableOperation as Op;
-    matches!(
-        operation,
+    match operation {
+        Op::Storage(StorageChange::Storage(..) | StorageChange::Compression(..)) => {
+            TableLock::AccessExclusive
+        }
         // New rows are held to the constraint already.
         Op::ValidateConstraint(_)
-            // The partition itself is locked when its part of the work begins.
-            | Op::AttachPartition { .. }
-            | Op::DetachPartition { .. }
-            // SET STATISTICS, CLUSTER ON and the like.
-            | Op::Storage(_)
-            | Op::SetTablespace(_)
-            | Op::Nothing(_)
-            | Op::SetOptions(_)
-            | Op::ResetOptions(_)
-    )
+        // These take stronger locks when their part of the work begins.
+        | Op::AttachPartition { .. }
+        | Op::DetachPartition { .. }
+        // SET STATISTICS, CLUSTER ON and the like.
+        | Op::Storage(_)
+        | Op::SetOptions(_)
+        | Op::ResetOptions(_) => TableLock::ShareUpdateExclusive,
+        Op::AddConstraint { constraint: TableConstraint::ForeignKey(_), .. }
+        | Op::FireTrigger(..) => TableLock::ShareRowExclusive,
+        _ => TableLock::AccessExclusive,
+    }
 }
 
 /// Operations of ALTER TABLE that concern only the table that it names.
@@ -95,6 +89,8 @@ pub(super) fn leaves_children_alone(operation: &AlterTableOperation) -> bool {
         Op::Rename(_)
             | Op::OwnerTo(_)
             | Op::SetTablespace(_)
+            | Op::Nothing(_)
+            | Op::Storage(StorageChange::Compression(..))
             | Op::RowSecurity(_)
             | Op::ForceRowSecurity(_)
             | Op::ReplicaIdentity(_)

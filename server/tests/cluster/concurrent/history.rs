@@ -31,11 +31,6 @@ impl Statement {
     pub(super) fn ends_transaction(&self) -> bool {
         self.kind == "COMMIT" || self.sql == "ROLLBACK"
     }
-
-    /// It neither writes nor locks.
-    pub(super) fn is_plain_query(&self) -> bool {
-        self.kind.starts_with("read")
-    }
 }
 
 #[derive(Clone)]

@@ -2,8 +2,7 @@
 //!
 //! They have to be equal up to a point at which PostgreSQL has a choice itself: the victim of a deadlock, the winner
 //! among waiters that wake together, and who fails at SERIALIZABLE. **From there on a [`witness`] has to give the
-//! same results, and each abort needs a [`cause`].** DDL may pass a reader, if the results are those of PostgreSQL or
-//! of a serial order.
+//! same results, and each abort needs a [`cause`].**
 
 use super::player::Player;
 use super::spec::Level;
@@ -54,24 +53,25 @@ async fn explain_rows(postgres: &mut Player<'_>, case: Case<'_>) -> Explanation 
     Ok(choice)
 }
 
+/// Statements with DDL lock several tables in turn, so their witness is an order of whole transactions.
 async fn explain_ddl(postgres: &mut Player<'_>, case: Case<'_>) -> Explanation {
     let Case { level, theirs, ours, .. } = case;
     if let Some(victim) = ours.find(DEADLOCK).filter(|_| theirs.find(DEADLOCK).is_none()) {
         return Err(vec![format!("{}: no deadlock -> {DEADLOCK}", victim.kind)]);
     }
 
-    let choice = match other_result(theirs, ours) {
-        None => "the same results with other waits",
-        Some(_) if witness::serial_order(postgres, level, ours).await => {
-            cause::of_serialization_failures(postgres, ours).await?;
-            "the results of a serial order"
+    // Other waits may be accepted, but they must not hide other results.
+    let (choice, other) = (first_choice(case), other_result(theirs, ours));
+    if let Some(difference) = &other {
+        if !witness::serial_order(postgres, level, ours).await {
+            return Err(vec![format!("{difference}, in no serial order")]);
         }
-        Some(difference) => return Err(vec![format!("{difference}, in no serial order")]),
-    };
-    match first_choice(case) {
-        Err(difference) if difference.ends_with("-> waits") => Err(vec![difference]),
-        _ => Ok(choice),
+        cause::of_serialization_failures(postgres, ours).await?;
     }
+    choice.map_err(|first| match other {
+        Some(other) if other != first => vec![format!("{first}, then {other}")],
+        _ => vec![first],
+    })
 }
 
 /// The first result that is not PostgreSQL's, whoever has waited.

@@ -123,19 +123,15 @@ async fn an_abort_needs_a_cause() {
 }
 
 #[tokio::test]
-async fn ddl_that_passes_a_reader_excuses_no_wrong_answer() {
+async fn ddl_must_not_pass_a_reader() {
     let (server, spec) = (start(), Spec::load("ddl"));
     let mut bench =
-        Bench::new(&server, &spec, "passed/plain/repeatable/read_sum/migrate_column").await;
+        Bench::new(&server, &spec, "reader/plain/repeatable/read_sum/migrate_column").await;
 
     // The reader keeps no lock on the table, so PostgreSQL shows it the new column with its old rows.
     let ours = bench.with_sql(1, "SELECT 30").await;
     bench.finds(&ours, "read_sum: rows -> rows, in no serial order").await;
-    let repeated = with_last_rows(&ours, "(30)");
-    assert_eq!(
-        bench.verdict(&repeated).await,
-        Verdict::Choice("the same results with other waits")
-    );
+    bench.finds(&with_last_rows(&ours, "(30)"), "migrate_column: waits -> none").await;
 }
 
 /// A statement that always fails would test nothing.

@@ -128,17 +128,9 @@ pub(super) async fn serial_order_of_commits(postgres: &mut Player<'_>, trace: &T
     serial(postgres, Level::Serializable, &committed, trace).await
 }
 
-/// The same for all transactions. At READ COMMITTED, the queries with which one begins count as transactions of their own.
+/// The same for all transactions.
 pub(super) async fn serial_order(postgres: &mut Player<'_>, level: Level, trace: &Trace) -> bool {
-    let mut units = Vec::new();
-    for Transaction(mut calls) in trace.transactions() {
-        let is_query = |call: &Call<'_>| call.statement.is_plain_query() && call.outcome.is_done();
-        while level == Level::Committed && calls.get(1).is_some_and(is_query) {
-            units.push(Transaction(vec![calls.remove(1)]));
-        }
-        units.push(Transaction(calls));
-    }
-    serial(postgres, level, &units, trace).await
+    serial(postgres, level, &trace.transactions(), trace).await
 }
 
 async fn serial(

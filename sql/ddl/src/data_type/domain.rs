@@ -386,7 +386,7 @@ impl Ddl<'_> {
         for (table, column) in self.columns_of(ty.oid) {
             // No other session may write a value under the old conditions while the rows are read,
             // nor later.
-            self.fence(table.oid).await?;
+            self.fence_as(table.oid, catalog::TableLock::Share).await?;
             if is_unpopulated(&table) {
                 continue;
             }

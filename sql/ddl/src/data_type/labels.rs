@@ -162,7 +162,7 @@ impl Ddl<'_> {
     pub(super) async fn fence_label(&mut self, ty: &Type, name: &str) -> SqlResult<()> {
         if !is_former(ty, name)
             || !self.is_shared(ty.oid)
-            || self.has_fenced(ty.oid, TableLock::Definition)
+            || self.has_fenced(ty.oid, TableLock::AccessExclusive)
         {
             return Ok(());
         }

@@ -33,7 +33,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         for table in self.typed_tables(ty.oid) {
             self.view().need_owner(table.oid)?;
-            self.keep_writers_out(&table, catalog::TableLock::Definition).await?;
+            self.keep_writers_out(&table, catalog::TableLock::AccessExclusive).await?;
 
             // A typed table refuses changes of its own. For the moment it has no type.
             let old = self.lock_table(table.oid).await?;

@@ -76,7 +76,7 @@ impl Ddl<'_> {
         let lock = if self.keeps_rows(&found, create) {
             catalog::TableLock::ShareRowExclusive
         } else {
-            catalog::TableLock::Definition
+            catalog::TableLock::AccessExclusive
         };
         match found.is_partitioned() && !create.table.only {
             true => self.fence_all_below(found.oid, lock).await?,

@@ -13,7 +13,7 @@ use txn::TxnScan;
 use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 impl Ddl<'_> {
-    /// Rebuilds a secondary index, and keeps writers out meanwhile.
+    /// Rebuilds a secondary index, and keeps others out of the table meanwhile.
     pub(crate) async fn rebuild_index(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
         self.fence(table).await?;
         let old = self.lock_table(table).await?;

@@ -59,7 +59,7 @@ impl Ddl<'_> {
             self.view().need_owner(found.oid)?;
 
             // Writers come to the default partition and to referenced tables by way of the parent, so it is fenced first.
-            self.fence_as(found.oid, catalog::TableLock::Definition).await?;
+            self.fence_as(found.oid, catalog::TableLock::AccessExclusive).await?;
             let parent = self.lock_table(found.oid).await?;
             ancestry.bound = Some(self.new_bound(&parent, name, values).await?);
             ancestry.parents.push(parent);

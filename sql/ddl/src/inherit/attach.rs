@@ -301,7 +301,7 @@ impl Ddl<'_> {
         // Other sessions may be writing rows to the table by way of its parent.
         self.fence(child).await?;
         if self.view().catalog.table(child).is_some_and(|table| table.is_partitioned()) {
-            self.fence_all_below(child, catalog::TableLock::Definition).await?;
+            self.fence_all_below(child, catalog::TableLock::AccessExclusive).await?;
         }
         let old = self.lock_table(child).await?;
         if old.is_partition() {

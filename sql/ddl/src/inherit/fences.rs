@@ -27,7 +27,7 @@ impl Ddl<'_> {
         }
     }
 
-    /// As in PostgreSQL, DROP and DETACH keep writers out of the whole table: another partition may take over the rows.
+    /// As in PostgreSQL, DROP and DETACH keep others out of the whole table: another partition may take over the rows.
     pub(crate) async fn fence_ancestors(&mut self, partition: &Table) -> SqlResult<()> {
         let tables: Vec<Oid> =
             self.view().catalog.partition_ancestors(partition).map(|table| table.oid).collect();
@@ -51,7 +51,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         // Writers of a referenced table rely on the bounds to find the referencing rows.
         let keys = parent.enforced_keys().filter(|key| !parent.is_copy_for_partition(key));
-        let mut wanted = vec![(partition.oid, TableLock::Definition)];
+        let mut wanted = vec![(partition.oid, TableLock::AccessExclusive)];
         wanted.extend(keys.map(|key| (key.references, TableLock::ShareRowExclusive)));
         if is_concurrent {
             return self.fence_beside_writers(parent.oid, wanted).await;
@@ -102,7 +102,7 @@ impl Ddl<'_> {
     /// True if the statement has locked the descriptor of an ancestor that another session has fenced.
     pub(crate) fn blocks_ddl_above(&self, partition: Oid) -> bool {
         let catalog = self.shared.engine.catalog().current();
-        let own = Fence { owner: self.shared.fence_owner(), lock: TableLock::Definition };
+        let own = Fence { owner: self.shared.fence_owner(), lock: TableLock::AccessExclusive };
         let mut ancestors = catalog
             .table(partition)
             .into_iter()

@@ -1,18 +1,15 @@
 //! Before a plan runs: its tables are pinned in the catalog, and what it writes is checked.
 
-use super::storage_checks::{self, concurrent_ddl};
+use super::{lost_pins, storage_checks};
 use crate::locks::fence_wait;
 use crate::prepare::planning::CachedPlan;
-use crate::resolve::snapshot_catalog::{has_storage_of, is_restored, is_superseded};
-use crate::resolve::statement_context::statement_view;
+use crate::resolve::definitions::has_storage_of;
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::transaction::misplaced::read_only;
-use base::Version;
 use base::api::lock::LockStrength;
-use catalog::acl::right;
-use catalog::{CatalogSnapshot, Fence, Oid, Table, TableKind, TableLock, View};
+use catalog::{CatalogSnapshot, Descriptor, Fence, Oid, Table, TableKind, TableLock};
 pub(crate) use executor::transaction_too_large as too_large;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -57,10 +54,16 @@ pub(crate) async fn prepare_write(
         transaction.rechecks.abandon();
     }
 
+    if shared.engine.catalog().is_standby() && !planned.read.is_empty() && !shared.is_in_past() {
+        storage_checks::check_replayed(shared, transaction, planned).await?;
+    }
+
     // The strongest locks first: a transaction that waits for one of them should not hold a weaker one on the table.
-    let known = &planned.view.catalog;
-    for view in written_views(planned) {
-        Box::pin(pin_view(shared, transaction, view)).await?;
+    let (known, first_epoch) = (&planned.view.catalog, transaction.pins.first_epoch());
+    for (view, lock) in &planned.views {
+        if pin_to_read(shared, transaction, *view, *lock).await? {
+            check_pinned(shared, transaction, known, *view, *lock)?;
+        }
     }
     for table in &planned.written {
         refuse_materialized(planned, *table)?;
@@ -68,10 +71,16 @@ pub(crate) async fn prepare_write(
         pin_table(shared, transaction, known, *table).await?;
     }
     for (table, lock) in &planned.read {
-        pin_to_read(shared, transaction, *table, *lock).await?;
+        let is_new = pin_to_read(shared, transaction, *table, *lock).await?;
         if *lock == TableLock::RowShare {
-            check_current(shared, transaction, known, *table)?;
+            storage_checks::refuse_young_rows(shared, transaction, *table)?;
         }
+        if is_new || *lock == TableLock::RowShare {
+            check_pinned(shared, transaction, known, *table, *lock)?;
+        }
+    }
+    if let Some(epoch) = first_epoch {
+        lost_pins::check(shared, transaction, epoch)?;
     }
 
     for (schema, span) in &planned.temporary {
@@ -84,38 +93,39 @@ pub(crate) async fn prepare_write(
     Ok(())
 }
 
-/// Row locks and foreign keys go by the newest rows, so the table must not have changed between the plan and its pin.
-fn check_current(
+/// A pin keeps a relation as it is from then on, so it must not have changed between the plan and the pin.
+fn check_pinned(
     shared: &SessionState,
     transaction: &Transaction,
     known: &CatalogSnapshot,
-    table: Oid,
+    relation: Oid,
+    lock: TableLock,
 ) -> SqlResult<()> {
-    refuse_superseded(known, table)?;
     let catalog = shared.engine.catalog();
     if catalog.current_id() == known.base_id()
-        || transaction.changes.has_changed(table)
+        || transaction.changes.has_changed(relation)
         || shared.is_in_past()
     {
         return Ok(());
     }
 
-    match (known.table(table), catalog.current().table(table)) {
-        (Some(planned), Some(now))
-            if has_storage_of(now, planned) && now.children == planned.children =>
+    let current = catalog.current();
+    let holds = match (known.object(relation), current.object(relation)) {
+        (None, _) => true,
+        (Some(_), None) => false,
+        (Some(planned), Some(now)) if planned.header().version == now.header().version => true,
+        // Row locks and foreign keys go by the newest rows.
+        (Some(Descriptor::Table(planned)), Some(Descriptor::Table(now)))
+            if lock == TableLock::RowShare =>
         {
-            Ok(())
+            has_storage_of(now, planned) && now.children == planned.children
         }
-        (None, _) => Ok(()),
-        _ => Err(catalog_changed()),
-    }
-}
-
-pub(super) fn refuse_superseded(known: &CatalogSnapshot, table: Oid) -> SqlResult<()> {
-    match known.is_private().then(|| known.table(table)).flatten() {
-        Some(table) if is_superseded(table) => Err(concurrent_ddl(&table.name)),
-        _ => Ok(()),
-    }
+        // A write through a view also rests on its defaults, rules and triggers.
+        (Some(planned), Some(now)) => {
+            lock == TableLock::AccessShare && storage_checks::is_still_right(planned, now)
+        }
+    };
+    if holds { Ok(()) } else { Err(catalog_changed()) }
 }
 
 /// Fails if a read-only transaction may not run the plan. As in PostgreSQL, it may write to temporary
@@ -194,7 +204,7 @@ pub async fn pin_table(
     snapshot: &CatalogSnapshot,
     table: Oid,
 ) -> SqlResult<()> {
-    refuse_superseded(snapshot, table)?;
+    storage_checks::refuse_young_rows(shared, transaction, table)?;
     transaction.written.insert(table);
     let is_own = transaction.changes.has_created(table);
     let lock = TableLock::RowExclusive;
@@ -219,11 +229,8 @@ pub async fn pin_table(
         return Err(catalog_changed());
     }
 
-    // There is no pin if the catalog has changed since the statement was planned. A read-only transaction keeps its first
-    // one, and writes only to temporary tables.
-    let planned_under =
-        if transaction.is_read_only { catalog.current_id() } else { snapshot.base_id() };
-    let pin = catalog.pin(table, planned_under);
+    // There is no pin if the catalog has changed since the statement was planned.
+    let pin = catalog.pin(table, snapshot.base_id());
     transaction.pins.push(pin.ok_or_else(catalog_changed)?);
     if snapshot.in_the_way(table, wanted).is_some() {
         transaction.pins.rest_on_earlier(table);
@@ -238,13 +245,13 @@ fn refuse_beside(transaction: &mut Transaction) -> SqlResult<()> {
     Err(SqlError::not_supported("this transaction uses no tables"))
 }
 
-/// A transaction is about to read a table, or to lock rows of it. Only the latter keeps DDL out.
+/// A transaction is about to read a relation, or to lock rows of it. True if that has taken a new pin.
 pub async fn pin_to_read(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
     table: Oid,
     lock: TableLock,
-) -> SqlResult<()> {
+) -> SqlResult<bool> {
     refuse_beside(transaction)?;
     let is_own = transaction.changes.has_created(table);
 
@@ -254,7 +261,7 @@ pub async fn pin_to_read(
         || transaction.fences.has(table)
         || transaction.has_pinned(table, lock)
     {
-        return Ok(());
+        return Ok(false);
     }
 
     let wanted = Fence { owner: shared.fence_owner(), lock };
@@ -265,7 +272,7 @@ pub async fn pin_to_read(
             if lock > TableLock::AccessShare && !held.is_empty() {
                 transaction.pins.rest_on_earlier(table);
             }
-            Ok(())
+            Ok(true)
         }
         // The table may be another one by then.
         Err(_) => {
@@ -287,61 +294,32 @@ pub async fn pin_after_ddl(
             Err(error) if errors::is_catalog_changed(&error) => {
                 shared.interrupted().map_or(Ok(()), Err)?
             }
-            other => return other,
+            other => return other.map(drop),
         }
     }
 }
 
-/// The mode that keeps a definition as it is. The one of older versions also keeps EXCLUSIVE out.
-pub fn dependency_lock(shared: &SessionState) -> TableLock {
-    match shared.engine.client().active_version() >= Version::DEPENDENCY_LOCKS {
-        true => TableLock::Dependency,
-        false => TableLock::RowShare,
-    }
-}
-
-/// LOCK TABLE in a mode for reading. A snapshot keeps the definition by itself. Without one, DDL has to wait.
-pub async fn pin_explicitly(
+/// Keeps an object as it is until the commit of something that depends on it.
+pub async fn pin_dependency(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
-    table: Oid,
-    lock: TableLock,
+    object: Oid,
 ) -> SqlResult<()> {
-    if transaction.first_catalog.is_none() || transaction.txn.snapshot_ts().is_none() {
-        return pin_to_read(shared, transaction, table, lock.max(dependency_lock(shared))).await;
-    }
-    pin_to_read(shared, transaction, table, lock).await?;
-    let catalog = statement_view(shared, Some(transaction)).catalog;
-    transaction.first_uses.note(table, &catalog);
+    pin_after_ddl(shared, transaction, object, TableLock::AccessShare).await?;
+    transaction.pins.rest_on_earlier(object);
     Ok(())
 }
 
-/// The views that a plan writes through. One that was replaced may lead to a table that nobody reads any more.
-fn written_views(planned: &CachedPlan) -> impl Iterator<Item = &Arc<View>> {
-    let accesses = planned.needs.accesses().iter();
-    accesses
-        .filter(|own| own.privileges & (right::INSERT | right::UPDATE | right::DELETE) != 0)
-        .filter(|own| planned.written.first() != Some(&own.relation))
-        .filter_map(|own| planned.view.catalog.view(own.relation))
-}
-
-async fn pin_view(
+/// LOCK TABLE in a mode that statements take by themselves, except ROW EXCLUSIVE on a table.
+pub async fn pin_explicitly(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
-    view: &View,
+    known: &CatalogSnapshot,
+    relation: Oid,
+    lock: TableLock,
 ) -> SqlResult<()> {
-    if is_restored(view) {
-        return Err(concurrent_ddl(&view.name));
+    match pin_to_read(shared, transaction, relation, lock).await? {
+        true => check_pinned(shared, transaction, known, relation, lock),
+        false => Ok(()),
     }
-    pin_to_read(shared, transaction, view.oid, TableLock::RowExclusive).await?;
-
-    let is_current = transaction.changes.has_changed(view.oid)
-        || transaction.is_read_only
-        || shared
-            .engine
-            .catalog()
-            .current()
-            .view(view.oid)
-            .is_some_and(|now| now.version == view.version);
-    if is_current { Ok(()) } else { Err(catalog_changed()) }
 }

@@ -3,9 +3,10 @@
 //! **A row is written only under a pin, and by descriptors that were current after that pin was taken.** DDL may have changed
 //! the partition since the statement began. Then the statement runs again, or COPY goes on with a new plan.
 
-use super::pins::{pin_after_ddl, refuse_superseded};
+use super::pins::pin_after_ddl;
+use super::storage_checks::refuse_young_rows;
 use crate::prepare::leaf_plan::LeafPlan;
-use crate::resolve::snapshot_catalog::{has_storage_of, is_superseded};
+use crate::resolve::definitions::has_storage_of;
 use crate::resolve::statement_context::{StatementContext, statement_view};
 use crate::state::errors::catalog_changed;
 use crate::transaction::Transaction;
@@ -73,7 +74,6 @@ pub(crate) async fn pin_partitions(
     }
 
     let now = statement_view(&view.shared, Some(transaction));
-    tables.iter().try_for_each(|table| refuse_superseded(&now.catalog, *table))?;
     let holds =
         tables.iter().all(|table| keeps_rows(*table, &view.catalog, &now.catalog, transaction));
     Ok(if holds { None } else { Some(Arc::new(now)) })
@@ -125,7 +125,7 @@ pub(super) fn writer(txn: &mut dyn TxnOwner) -> SqlResult<&mut Transaction> {
 
 fn keeps_storage(table: Oid, then: &CatalogSnapshot, now: &CatalogSnapshot) -> bool {
     let both = then.table(table).zip(now.table(table));
-    both.is_some_and(|(then, now)| has_storage_of(now, then) && !is_superseded(now))
+    both.is_some_and(|(then, now)| has_storage_of(now, then))
 }
 
 /// Waits for DDL on the table, if need be.
@@ -135,9 +135,9 @@ async fn pin(
     table: Oid,
     lock: TableLock,
 ) -> SqlResult<()> {
-    refuse_superseded(&view.catalog, table)?;
     transaction.written.extend((lock == TableLock::RowExclusive).then_some(table));
-    pin_after_ddl(&view.shared, transaction, table, lock).await
+    pin_after_ddl(&view.shared, transaction, table, lock).await?;
+    refuse_young_rows(&view.shared, transaction, table)
 }
 
 /// True if all tables from a leaf up to the root still have their places.

@@ -81,7 +81,7 @@ impl Savepoint {
             let fenced =
                 transaction.fences.tables().into_iter().map(|table| (table, base::Timestamp::MAX));
             let stays = |table: Oid| {
-                let modes = (table, TableLock::AccessShare)..=(table, TableLock::Definition);
+                let modes = (table, TableLock::AccessShare)..=(table, TableLock::AccessExclusive);
                 self.locks.range(modes).next().is_some()
             };
             for (table, at) in pinned.chain(fenced).filter(|(table, _)| !stays(*table)) {

@@ -3,9 +3,10 @@
 
 use crate::prepare::planning::CachedPlan;
 use crate::resolve::definitions::{
-    has_same_meaning, has_storage_of, is_projection_of, may_be_null_in, misreads,
+    has_replaced_column, has_same_meaning, has_storage_of, is_projection_of, is_rewritten,
+    may_be_null_in,
 };
-use crate::resolve::snapshot_catalog::{is_older, is_repeatable, is_superseded, lacks_policies};
+use crate::resolve::young_storage::is_older;
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
@@ -27,36 +28,34 @@ pub(super) async fn before_reading(
     transaction: &mut Transaction,
     planned: &CachedPlan,
 ) -> SqlResult<()> {
-    if shared.engine.catalog().is_standby() && !planned.read.is_empty() && !shared.is_in_past() {
-        check_replayed(shared, transaction, planned).await?;
-    }
-
     let snapshot = transaction.txn.read_ts();
     let doubtful = doubtful(shared, transaction, planned, snapshot.unwrap_or(Timestamp::MAX));
     if !doubtful.is_empty() {
         check_snapshot(shared, transaction, planned, doubtful).await?;
     }
-
-    if transaction.first_catalog.is_some() {
-        let known = &planned.view.catalog;
-        if known.is_private() {
-            let now = shared.engine.catalog().current();
-            let mut tables = relations_of(planned).filter_map(|oid| known.table(oid));
-            if let Some(table) = tables.find(|own| lacks_policies(transaction, own, &now)) {
-                return Err(concurrent_ddl(&table.name));
-            }
-        }
-        for oid in relations_of(planned) {
-            transaction.first_uses.note(oid, known);
-        }
-    }
     Ok(())
+}
+
+/// Before rows are written or locked, or a foreign key looks for them: a snapshot finds none in a table that was rewritten since.
+pub(super) fn refuse_young_rows(
+    shared: &SessionState,
+    transaction: &Transaction,
+    table: Oid,
+) -> SqlResult<()> {
+    let catalog = shared.engine.catalog();
+    let earlier = |at| catalog.earlier_relation(table, at);
+    let Some(then) = transaction.old_snapshot(shared).and_then(earlier) else { return Ok(()) };
+
+    match Table::of(&then).zip(catalog.current().table(table)) {
+        Some((then, now)) if is_rewritten(then, now) => Err(concurrent_ddl(&now.name)),
+        _ => Ok(()),
+    }
 }
 
 /// A standby commits DDL without fences, and together with the rows that followed it. So a plan must know all DDL that its
 /// snapshot shows.
 #[inline(never)]
-fn check_replayed<'a>(
+pub(super) fn check_replayed<'a>(
     shared: &'a SessionState,
     transaction: &'a mut Transaction,
     planned: &'a CachedPlan,
@@ -143,7 +142,7 @@ fn doubtful<'a>(
         let settled = catalog.settled(object.oid(), since, shared.fence_owner());
         settled.is_some_and(|settled| {
             settled.header().version == object.header().version
-                || since != Timestamp::MAX && fits(transaction, known, object, &settled)
+                || since != Timestamp::MAX && fits(object, &settled)
         })
     };
 
@@ -177,32 +176,17 @@ fn add_partitioned_below(oids: &mut BTreeSet<Oid>, known: &CatalogSnapshot, now:
     oids.extend(fenced);
 }
 
-/// True if a plan's definition reads the rows that were written under `then` as the transaction has to see them.
-fn fits(
-    transaction: &Transaction,
-    known: &CatalogSnapshot,
-    planned: &Descriptor,
-    then: &Descriptor,
-) -> bool {
+/// True if a plan's definition can read the rows that were written under `then`. As in PostgreSQL, a newer definition holds for
+/// older rows too, and TRUNCATE empties a table for every snapshot.
+fn fits(planned: &Descriptor, then: &Descriptor) -> bool {
+    if is_older(planned, then) {
+        return is_still_right(planned, then);
+    }
     let tables = Table::of(planned).zip(Table::of(then));
-    let is_truncated = tables.is_some_and(|(planned, then)| then.truncations < planned.truncations);
-    if !is_truncated && tables.is_some_and(|(planned, then)| !has_rows_of(then, planned)) {
-        return false;
-    }
-
-    match transaction.first_uses.of(planned).and_then(|first| first.object(planned.oid())) {
-        Some(first) => is_repeatable(transaction, first, planned, known),
-        None if is_older(planned, then) => is_still_right(planned, then),
-        // As in PostgreSQL, a snapshot does not keep the bodies of functions.
-        None if matches!(planned, Descriptor::Function(_)) => true,
-        None if tables.is_some_and(|(own, _)| is_superseded(own)) => {
-            tables.is_some_and(|(own, then)| !misreads(then, own) && own.children == then.children)
-        }
-        None if transaction.first_catalog.is_none() => {
-            is_repeatable(transaction, then, planned, known)
-        }
-        None => tables.is_none_or(|(planned, then)| !misreads(then, planned)),
-    }
+    tables.is_none_or(|(planned, then)| {
+        then.truncations < planned.truncations
+            || has_rows_of(then, planned) && !has_replaced_column(then, planned)
+    })
 }
 
 /// True if the storage and the not-null constraints that a plan relies on are there under another descriptor.
@@ -212,7 +196,7 @@ fn has_rows_of(other: &Table, planned: &Table) -> bool {
 
 /// True if a later definition changes nothing for a plan. It may overlook new columns, since its client may have been told of the
 /// old ones. But the partitions that it has pruned may have other bounds.
-fn is_still_right(planned: &Descriptor, later: &Descriptor) -> bool {
+pub(super) fn is_still_right(planned: &Descriptor, later: &Descriptor) -> bool {
     let (Descriptor::Table(planned), Descriptor::Table(later)) = (planned, later) else {
         return has_same_meaning(planned, later);
     };
@@ -244,58 +228,39 @@ fn check_snapshot<'a>(
         }
         let oids = objects.iter().map(|object| object.oid());
         read_stored(catalog, transaction, oids, at).await.map_err(failed)?;
+        let mut misfits = Vec::new();
         for object in objects {
-            if fits_stored(catalog, transaction, known, object, at).await.map_err(failed)? {
-                continue;
+            if !fits_stored(catalog, transaction, object, at).await.map_err(failed)? {
+                misfits.push(object);
             }
-            if transaction.stored.catalog_at(at).is_some() {
-                return Err(concurrent_ddl(object.name()));
-            }
-
-            catalog.adopt(at, None).await.map_err(failed)?;
-            if stays {
-                load_exact(catalog, transaction, object, at).await.map_err(failed)?;
-            }
-            return Err(catalog_changed());
         }
-        Ok(())
+        if misfits.is_empty() {
+            return Ok(());
+        }
+
+        // The next plan knows the newest catalog and the stored descriptors. If that does not help, the rows have moved.
+        catalog.adopt(at, None).await.map_err(failed)?;
+        if stays {
+            let noted = &mut transaction.stored.at(at).misfits;
+            if let Some(again) = misfits.into_iter().find(|own| !noted.insert(own.oid())) {
+                return Err(concurrent_ddl(again.name()));
+            }
+            transaction.changed();
+        }
+        Err(catalog_changed())
     })
-}
-
-/// The next plan goes by the newest catalog and the process's history. Unless an outdated plan was the only fault, a snapshot that
-/// stays gets its exact catalog.
-async fn load_exact(
-    catalog: &Catalog,
-    transaction: &mut Transaction,
-    misfit: &Descriptor,
-    at: Timestamp,
-) -> Result<(), CatalogError> {
-    let keeps_first = transaction.is_read_only && transaction.first_catalog.is_some();
-    let then = transaction.stored.at(at).objects.get(&misfit.oid()).and_then(Option::as_ref);
-    if !keeps_first && then.is_some_and(|then| is_older(misfit, then)) {
-        return Ok(());
-    }
-
-    let whole = catalog.as_of(at).await?;
-    if keeps_first {
-        transaction.first_catalog = Some(Arc::new(whole.clone()));
-    }
-    transaction.stored.at(at).whole = Some(Box::new(whole));
-    transaction.changed();
-    Ok(())
 }
 
 /// [`fits`] for the descriptor that [`read_stored`] has found.
 async fn fits_stored(
     catalog: &Catalog,
     transaction: &mut Transaction,
-    known: &CatalogSnapshot,
     planned: &Descriptor,
     at: Timestamp,
 ) -> Result<bool, CatalogError> {
     let then = transaction.stored.at(at).objects.get(&planned.oid()).cloned().flatten();
     let is_right = match &then {
-        Some(then) => fits(transaction, known, planned, then),
+        Some(then) => fits(planned, then),
         None => !is_dropped(catalog, planned.oid(), at).await?,
     };
     let is_younger = |table: &&Arc<Table>| {
@@ -437,7 +402,7 @@ async fn secure_table(
 }
 
 /// The transaction cannot go on with its snapshot.
-pub(super) fn concurrent_ddl(table: &str) -> SqlError {
+fn concurrent_ddl(table: &str) -> SqlError {
     SqlError::new(
         sqlstate::T_R_SERIALIZATION_FAILURE,
         "could not serialize access due to concurrent DDL",

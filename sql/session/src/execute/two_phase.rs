@@ -150,14 +150,14 @@ async fn write_intents(
     let fenced = list.into_iter().chain(transaction.fences.tables()).collect();
     let txn = transaction.txn.write_intents(&prepared::key(identifier)).await.map_err(failed)?;
 
-    let pins = transaction.pins.iter();
+    let (pins, active) = (transaction.pins.iter(), shared.engine.client().active_version());
     Ok(Entry {
         identifier: identifier.to_owned(),
         owner: StatementContext::new(shared.clone(), catalog, Vec::new()).role,
         database: shared.database,
         prepared: shared.guc.lock().derived().types.statement_timestamp,
         number: transaction.id.lock().as_ref().map_or(txn.begun.0, |id| id.number),
-        tables: pins.map(|pin| (pin.table(), pin.lock().number().into())).collect(),
+        tables: pins.map(|pin| (pin.table(), pin.lock().number_of_held(active).into())).collect(),
         fenced,
         draw: draw.0,
         reads,

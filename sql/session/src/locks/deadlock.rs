@@ -173,7 +173,8 @@ impl Engine {
             return None;
         }
 
-        let uses = transaction.tables().into_iter().map(|(table, lock)| (table, lock.number()));
+        let (tables, active) = (transaction.tables(), self.client().active_version());
+        let uses = tables.into_iter().map(|(table, lock)| (table, lock.number_of_held(active)));
         let held = if tells_advisory { transaction.advisory.lock().held() } else { Vec::new() };
         Some(SessionWait {
             session: (self.node(), session.id),

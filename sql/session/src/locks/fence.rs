@@ -108,7 +108,8 @@ impl Fences {
         self.epoch().into_iter().for_each(|epoch| txn.require_lease(epoch));
         for own in &wanted {
             // It is granted, so it passes all that wait in the row.
-            let taken = fence::take(&mut txn, own.table, own.fence(), &[own.fence().lock]).await;
+            let (held, active) = ([own.fence().lock], client.active_version());
+            let taken = fence::take(&mut txn, own.table, own.fence(), &held, active).await;
             taken.map_err(|error| errors::from_catalog(error, &catalog))?;
         }
         let draw = client.now().await.map_err(|error| errors::from_kv(error, &catalog))?;
@@ -136,7 +137,7 @@ impl Fences {
 
     /// The locks that are granted on a table.
     pub fn locks_on(&self, table: Oid) -> impl Iterator<Item = TableLock> {
-        let of_table = (table, TableLock::AccessShare)..=(table, TableLock::Definition);
+        let of_table = (table, TableLock::AccessShare)..=(table, TableLock::AccessExclusive);
         self.held.range(of_table).filter(|(_, is_taken)| **is_taken).map(|((_, lock), _)| *lock)
     }
 

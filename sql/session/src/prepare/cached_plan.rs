@@ -16,6 +16,7 @@ use crate::routine::large_objects;
 use crate::transaction::referential::{WrittenTables, add_acting};
 use base::Span;
 use base::api::lock::LockStrength;
+use catalog::acl::right;
 use catalog::{Oid, Table, TableKind, TableLock};
 use executor::Execution;
 use functions::with_waiter;
@@ -59,6 +60,8 @@ pub struct PlannedStatement {
     pub(crate) targets: Vec<Oid>,
     /// Tables that it reads, and how it locks them.
     pub read: Vec<(Oid, TableLock)>,
+    /// Views that it reads or writes through, and how it locks them.
+    pub(crate) views: Vec<(Oid, TableLock)>,
     /// The indexes of the temporary ones among all these, each with its schema.
     pub temporary: Vec<(Oid, Span)>,
     /// Tables of which it locks rows that it reads: FOR UPDATE and the like.
@@ -516,6 +519,22 @@ pub(super) fn read_tables(view: &StatementContext, rel: &LogicalPlan) -> Vec<(Oi
 
     visit_all(rel, &mut look);
     out
+}
+
+/// The views of users among the relations that a statement needs privileges for.
+pub(super) fn used_views(
+    view: &StatementContext,
+    needs: &RequiredPrivileges,
+) -> Vec<(Oid, TableLock)> {
+    let writes = right::INSERT | right::UPDATE | right::DELETE;
+    let is_view = |oid: Oid| oid > types::BUILT_IN_MAX && view.catalog.view(oid).is_some();
+    let accesses = needs.accesses().iter().filter(|own| is_view(own.relation));
+    accesses
+        .map(|own| match own.privileges & writes {
+            0 => (own.relation, TableLock::AccessShare),
+            _ => (own.relation, TableLock::RowExclusive),
+        })
+        .collect()
 }
 
 fn inherits(view: &StatementContext, table: &Table, ancestors: &[Oid]) -> bool {

@@ -331,6 +331,7 @@ pub(super) fn plan_expanded(
         written,
         targets,
         read,
+        views: super::cached_plan::used_views(view, &needs),
         locked,
         runs_code,
         refusal,

@@ -1,8 +1,7 @@
 //! What a change of a definition means to a query that reads rows from before it, or from after it.
 
 use base::layout::PRIMARY_INDEX;
-use catalog::{Column, Descriptor, Index, Oid, Table, View};
-use std::collections::BTreeSet;
+use catalog::{Column, Descriptor, Index, Table, View};
 
 /// True if queries give the same answers under both. Privileges do not count: those of now always hold.
 pub fn has_same_meaning(one: &Descriptor, other: &Descriptor) -> bool {
@@ -20,23 +19,8 @@ pub fn has_same_meaning(one: &Descriptor, other: &Descriptor) -> bool {
     }
 }
 
-/// True if a query that has run under `old` gives the same answer under `new`, at the same snapshot. As in PostgreSQL, a table
-/// may gain children, unless `may_lose_rows` holds of an old one.
-pub(super) fn keeps_meaning(
-    old: &Descriptor,
-    new: &Descriptor,
-    may_lose_rows: impl Fn(&Oid) -> bool,
-) -> bool {
-    let (Descriptor::Table(old), Descriptor::Table(new)) = (old, new) else {
-        return has_same_meaning(old, new);
-    };
-    has_same_shape(old, new)
-        && (old.children == new.children
-            || !has_lost_child(old, new) && !old.children.iter().any(may_lose_rows))
-}
-
 /// Names, columns and row security.
-pub(super) fn has_same_shape(one: &Table, other: &Table) -> bool {
+pub fn has_same_shape(one: &Table, other: &Table) -> bool {
     is_projection_of(one, other) && one.visible_columns().count() == other.visible_columns().count()
 }
 
@@ -67,25 +51,17 @@ fn is_same_view(one: &View, other: &View) -> bool {
         && one.columns.iter().map(|own| &own.name).eq(other.columns.iter().map(|own| &own.name))
 }
 
-fn has_lost_child(old: &Table, new: &Table) -> bool {
-    let children: BTreeSet<&Oid> = new.children.iter().collect();
-    old.children.iter().any(|child| !children.contains(child))
+/// True if the rows that were written under `then` are not where `now` looks for them. TRUNCATE does not count: as in PostgreSQL,
+/// it empties a table for older snapshots too.
+pub(crate) fn is_rewritten(then: &Table, now: &Table) -> bool {
+    now.storage_id != then.storage_id && now.truncations <= then.truncations
 }
 
-/// True if the rows that were written under `then` are not where `now` looks for them, or mean something else there. Other
-/// changes hold at once for a transaction that has not used the table, as in PostgreSQL.
-pub(crate) fn misreads(then: &Table, now: &Table) -> bool {
+/// True if another column has taken a name since. A migration has filled it, which the older rows do not show.
+pub(crate) fn has_replaced_column(then: &Table, now: &Table) -> bool {
     let is_replaced =
         |own: &Column| now.column_named(&own.name).is_some_and(|named| named.id != own.id);
-    let is_less_secure = !now.row_security || then.force_row_security && !now.force_row_security;
-
-    // As in PostgreSQL, TRUNCATE empties a table for older snapshots too.
-    now.truncations <= then.truncations
-        && (now.storage_id != then.storage_id
-            || then.visible_columns().any(is_replaced)
-            || then.row_security && is_less_secure)
-        || has_lost_child(then, now)
-        || then.bound.is_some() && now.bound.is_some() && then.bound != now.bound
+    then.visible_columns().any(is_replaced)
 }
 
 /// True if all that a plan can read of a table is complete under another descriptor of it.

@@ -2,7 +2,7 @@
 
 use super::plan_dependencies::{Notes, PlanDependencies};
 use super::search_path::{find_schema, on_path};
-use super::snapshot_catalog;
+use super::young_storage;
 use crate::access::{EffectiveRole, SecurityContext};
 use crate::routine::language::Transition;
 use crate::state::guc::PlannerSettings;
@@ -387,7 +387,6 @@ pub(crate) fn view_at(
 
     // Relations of the catalog show what was there at the snapshot.
     if let Some(first) = &transaction.first_catalog
-        && !transaction.is_read_only
         && first.id() != catalog.current_id()
     {
         let before = transaction.changes.over(first);
@@ -396,25 +395,14 @@ pub(crate) fn view_at(
     }
 
     if let Some(at) = snapshot.filter(|_| !Bug::YoungStorageRead.is_planted())
-        && let Some(fitted) = snapshot_catalog::fit(catalog, &view.catalog, transaction, at)
+        && let Some(restricted) = young_storage::hide(catalog, &view.catalog, transaction, at)
     {
-        view.catalog = Arc::new(fitted);
-
-        // A schema may have come back.
-        view.path = resolved(shared, &view.catalog, view.role, &view.path_names);
-        if !view.is_superuser {
-            view.leave_out_forbidden();
-        }
+        view.catalog = Arc::new(restricted);
     }
 
     for table in &transaction.rewritten {
         let old = Some(catalog::Descriptor::Table(table.clone()));
         view.catalog = Arc::new(view.catalog.with_changes([(&table.oid, &old)]));
-    }
-
-    // Values of row types find their fields by the type alone.
-    if snapshot.is_some() && transaction.first_catalog.is_some() {
-        transaction.uncommitted_types.follow_snapshot(&transaction.changes, &view.catalog);
     }
     view
 }
@@ -426,12 +414,6 @@ pub fn make_view(
 ) -> StatementContext {
     let mut catalog = shared.engine.catalog().current();
     if let Some(transaction) = transaction {
-        // One that only reads at its snapshot finds there what others have dropped since: `pg_dump` reads
-        // a database as it was at one moment.
-        if let Some(first) = transaction.first_catalog.as_ref().filter(|_| transaction.is_read_only)
-        {
-            catalog = first.clone();
-        }
         catalog = transaction.changes.over(&catalog);
     }
     let catalog = shared.past().map_or(catalog, |past| past.catalog.clone());

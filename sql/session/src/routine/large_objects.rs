@@ -405,8 +405,7 @@ impl Objects<'_> {
         if role < base::layout::FIRST_USER_OID || self.transaction.changes.has_changed(role) {
             return Ok(());
         }
-        let lock = pins::dependency_lock(shared);
-        Box::pin(pins::pin_after_ddl(shared, self.transaction, role, lock)).await?;
+        Box::pin(pins::pin_dependency(shared, self.transaction, role)).await?;
 
         if shared.engine.catalog().current().role(role).is_none() {
             let message = format!("role {role} was concurrently dropped");

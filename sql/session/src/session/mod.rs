@@ -83,6 +83,7 @@ mod named_statements;
 mod open;
 mod parameters;
 mod parse;
+mod parse_wait;
 mod pipeline;
 mod portals;
 mod prepare;

@@ -24,7 +24,12 @@ impl Session {
                 None => {
                     self.begin_planning();
                     self.follow_read_at().await;
-                    self.prepared(name, sql, params).await
+                    match self.prepared(name, sql, params).await {
+                        Ok(statement) if !self.view.catalog.fences().is_empty() => {
+                            Box::pin(self.prepared_after_ddl(statement, (name, sql, params))).await
+                        }
+                        prepared => prepared,
+                    }
                 }
             };
 

@@ -91,6 +91,11 @@ pub fn is_retryable(error: &SqlError) -> bool {
 
 const ABORTED: &str = "could not serialize access: the transaction was aborted";
 
+/// A serialization failure that no other attempt of the statement can avoid.
+pub(crate) fn aborted(detail: String) -> SqlError {
+    SqlError::new(sqlstate::T_R_SERIALIZATION_FAILURE, ABORTED).with_detail(detail)
+}
+
 /// True if only a new transaction can succeed.
 pub(crate) fn is_aborted(error: &SqlError) -> bool {
     error.message == ABORTED
@@ -315,7 +320,7 @@ fn not_serializable(error: &KvError) -> SqlError {
                 )
                 .with_hint("The transaction might succeed if retried.")
         }
-        KvError::TxnAborted { .. } => failed(ABORTED).with_detail(error.to_string()),
+        KvError::TxnAborted { .. } => aborted(error.to_string()),
         KvError::LeaseRevoked => {
             failed("could not serialize access: a lease was revoked").with_detail(error.to_string())
         }

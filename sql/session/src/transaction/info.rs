@@ -78,23 +78,25 @@ impl Drop for Wait {
     }
 }
 
-/// Tables that a transaction uses. The definitions of those that it writes to stay as they are until
-/// its end.
+/// Tables that a transaction uses. Their definitions stay as they are until its end.
 pub struct Pins {
     /// In the order of their tables: a statement may use thousands of partitions.
     pins: Vec<Pin>,
     info: Arc<TransactionInfo>,
     /// The epoch of the first pin for more than a read. It stays when a fence takes the place of the pin.
     write_epoch: Option<LeaseEpoch>,
+    /// The epoch of the first pin of all.
+    first_epoch: Option<LeaseEpoch>,
 }
 
 impl Pins {
     pub(crate) fn new(info: Arc<TransactionInfo>) -> Pins {
-        Pins { pins: Vec::new(), info, write_epoch: None }
+        Pins { pins: Vec::new(), info, write_epoch: None, first_epoch: None }
     }
 
     pub(crate) fn push(&mut self, pin: Pin) {
         self.info.tables.lock().push((pin.table(), pin.lock()));
+        self.first_epoch.get_or_insert(pin.epoch());
         if pin.lock() > TableLock::AccessShare {
             self.write_epoch.get_or_insert(pin.epoch());
         }
@@ -102,15 +104,20 @@ impl Pins {
         self.pins.insert(at, pin);
     }
 
-    /// The transaction writes to a table before a fence that waits for its earlier pins. A revocation ends that wait.
+    /// The commit rests on all pins of an object, also those for reading: a new definition depends on it, or the transaction
+    /// writes before a fence that waits for them. A revocation ends that wait.
     pub(crate) fn rest_on_earlier(&mut self, table: Oid) {
         self.write_epoch = self.on(table).map(Pin::epoch).chain(self.write_epoch).min();
     }
 
-    /// The epoch of the lease on which the transaction's writes rest. Reads need none: their snapshot fits
-    /// the definition that they know.
+    /// The epoch of the lease on which the transaction's writes rest. Reads need none: the next statement finds
+    /// a pin that was lost ([`crate::execute::lost_pins`]).
     pub(crate) fn write_epoch(&self) -> Option<LeaseEpoch> {
         self.write_epoch
+    }
+
+    pub(crate) fn first_epoch(&self) -> Option<LeaseEpoch> {
+        self.first_epoch
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Pin> {
@@ -147,6 +154,7 @@ impl Pins {
     }
 
     pub(super) fn clear(&mut self) {
+        self.first_epoch = None;
         if !self.pins.is_empty() {
             self.info.tables.lock().clear();
             self.pins.clear();

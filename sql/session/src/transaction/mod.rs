@@ -22,7 +22,7 @@ mod uncommitted_types;
 use crate::depend::Address;
 use crate::locks::advisory::HeldLock;
 use crate::locks::fence::{Fences, HeldLocks};
-use crate::resolve::snapshot_catalog::{FirstUses, StoredCatalog};
+use crate::resolve::young_storage::StoredCatalog;
 use crate::routine::language::{Cache, CodeStack, Transition};
 use crate::state::cancel::Irreversible;
 use crate::state::guc::{Guc, GucMark};
@@ -94,10 +94,8 @@ pub struct Transaction {
     pub placed_storages: Vec<txn::PlacedStorage>,
     /// True once a statement has run: the isolation level is settled.
     pub has_run: bool,
-    /// With one snapshot for all statements: the catalog before it was drawn.
+    /// With one snapshot for all statements: the catalog before it was drawn, which the system relations show.
     pub(crate) first_catalog: Option<Arc<CatalogSnapshot>>,
-    /// In such a transaction: the definitions that it has read by.
-    pub(crate) first_uses: FirstUses,
     /// What it has read of the catalog at its snapshot.
     pub(crate) stored: StoredCatalog,
     /// SERIALIZABLE: the tables that a return to a savepoint has unlocked, with their first use. Their reads still count.
@@ -219,7 +217,6 @@ impl Transaction {
             placed_storages: Vec::new(),
             has_run: false,
             first_catalog: None,
-            first_uses: FirstUses::default(),
             stored: StoredCatalog::default(),
             unlocked_tables: Default::default(),
             is_in_stable_function: false,
@@ -255,7 +252,7 @@ impl Transaction {
 
         let has_own_ddl = self.isolation != Isolation::ReadCommitted && !self.changes.is_empty();
         let is_old = has_own_ddl || !shared.engine.catalog().is_unchanged_since(at);
-        (is_old || self.stored.catalog_at(at).is_some()).then_some(at)
+        (is_old || self.stored.corrections(at).next().is_some()).then_some(at)
     }
 
     /// True when it uses the table already in this way, or in one that keeps more others out.

@@ -254,7 +254,7 @@ pub(crate) async fn add(
     loop {
         let mut txn = rows::begin(engine.client());
         txn.require_lease(lease);
-        let stand = take_fences(&mut txn, entry, fences).await;
+        let stand = take_fences(engine, &mut txn, entry, fences).await;
         if !stand.map_err(|error| of_catalog(engine, error))? {
             return Err(kv(engine, KvError::LeaseRevoked));
         }
@@ -281,14 +281,15 @@ pub(crate) async fn add(
 
 /// False if one that the session had is gone.
 async fn take_fences(
+    engine: &Engine,
     txn: &mut Txn,
     entry: &Entry,
     fences: &[(Oid, Fence)],
 ) -> Result<bool, CatalogError> {
     let owner = entry.fence_owner();
     if !entry.reads.is_empty() {
-        fence::take(txn, PREPARED_TABLE, Fence { owner, lock: TableLock::AccessShare }, &[])
-            .await?;
+        let own = Fence { owner, lock: TableLock::AccessShare };
+        fence::take(txn, PREPARED_TABLE, own, &[], engine.client().active_version()).await?;
     }
     for (table, own) in fences.iter().filter(|_| !Bug::PreparedLosesFences.is_planted()) {
         if !fence::hand_over(txn, *table, *own, owner).await? {

@@ -39,7 +39,6 @@ impl Transaction {
             deferred,
             rechecks,
             first_catalog,
-            first_uses,
             stored,
             unlocked_tables,
             exported,
@@ -83,8 +82,7 @@ impl Transaction {
         if has_ended {
             *first_catalog = None;
             *rechecks = Default::default();
-            first_uses.clear();
-            uncommitted_types.reset();
+            uncommitted_types.clear();
             pins.clear();
             calls.clear();
             functions.keep_lasting();

@@ -5,14 +5,10 @@
 //! SELECT 'blue'::mood;       -- this session: by the draft
 //! SELECT 'sad'::mood;        -- all others, until the commit
 //! ```
-//!
-//! So it does with the row types of relations that its snapshot keeps as they were.
 
-use crate::resolve::definitions::has_same_meaning;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::session_state::SessionState;
 use catalog::{CatalogChanges, CatalogSnapshot, Descriptor, Oid};
-use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
@@ -23,43 +19,26 @@ pub(crate) struct UncommittedTypes {
     shared: Arc<SessionState>,
     /// A session has other transactions beside its own at times. Those must leave its drafts alone.
     has_drafts: AtomicBool,
-    /// The last catalog that was fitted to the transaction's snapshot.
-    fitted: Mutex<Option<Arc<CatalogSnapshot>>>,
 }
 
 impl UncommittedTypes {
     pub(crate) fn new(shared: Arc<SessionState>) -> UncommittedTypes {
-        UncommittedTypes { shared, has_drafts: AtomicBool::new(false), fitted: Mutex::new(None) }
+        UncommittedTypes { shared, has_drafts: AtomicBool::new(false) }
     }
 
     /// These are the transaction's changes from now on.
     pub(super) fn follow(&self, changes: &CatalogChanges) {
-        let fitted = self.fitted.lock().clone();
-        if changes.is_empty() && fitted.is_none() {
+        if changes.is_empty() {
             return self.clear();
         }
 
         let (changes, committed) = (changes.clone(), self.shared.engine.catalog().current());
-        self.drafts().set(move |oid| {
-            draft(&changes, &committed, oid)
-                .or_else(|| earlier_rows(fitted.as_deref()?, &committed, oid))
-        });
+        self.drafts().set(move |oid| draft(&changes, &committed, oid));
         self.has_drafts.store(true, Relaxed);
     }
 
-    /// The transaction's statements see this catalog from now on.
-    pub(crate) fn follow_snapshot(&self, changes: &CatalogChanges, fitted: &Arc<CatalogSnapshot>) {
-        *self.fitted.lock() = Some(fitted.clone());
-        self.follow(changes);
-    }
-
-    /// The transaction has ended.
-    pub(super) fn reset(&mut self) {
-        *self.fitted.get_mut() = None;
-        self.clear();
-    }
-
-    fn clear(&self) {
+    /// The transaction has no changes any more.
+    pub(super) fn clear(&self) {
         if self.has_drafts.load(Relaxed) {
             self.has_drafts.store(false, Relaxed);
             self.drafts().clear();
@@ -92,18 +71,6 @@ fn draft(changes: &CatalogChanges, base: &Arc<CatalogSnapshot>, oid: Oid) -> Opt
         labels.iter_mut().for_each(|label| label.is_pending |= !is_usable(label, &committed));
     }
     Some(definition)
-}
-
-/// The row type of a relation, if a snapshot keeps it with other columns than the committed ones.
-fn earlier_rows(
-    fitted: &CatalogSnapshot,
-    committed: &CatalogSnapshot,
-    oid: Oid,
-) -> Option<Definition> {
-    let object = fitted.object_with(oid)?;
-    let is_current =
-        committed.object(object.oid()).is_some_and(|own| has_same_meaning(object, own));
-    fitted.rows_of(object).filter(|_| !is_current)
 }
 
 fn is_usable(label: &EnumLabel, committed: &[EnumLabel]) -> bool {

@@ -28,6 +28,7 @@ mod nodes;
 mod non_voters;
 mod periods;
 mod read_leases;
+mod readers;
 mod reads;
 mod rechecks;
 mod recoveries;
@@ -195,6 +196,11 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         joins::restart_between_pages => Some(Bug::LostExchangeIgnored),
         joins::faults_at_each_moment => None,
         joins::abandoned_joins_end => None,
+        readers::swap_behind_a_reader => Some(Bug::ReadersNotAwaited),
+        readers::swap_during_a_pause => Some(Bug::LostPinIgnored),
+        readers::new_column_during_a_draw => Some(Bug::OutdatedDefinitionRead),
+        readers::storage_behind_a_snapshot => Some(Bug::YoungStorageRead),
+        readers::rewrite_behind_a_serializable_read => Some(Bug::AbandonedReadsPass),
         leases::rewrite_during_a_draw => Some(Bug::SettledBeforeDraw),
         leases::rewrite_during_a_draw => Some(Bug::StalePlanReads),
         leases::unlogged_fence_during_a_pause => Some(Bug::UnloggedFencesLost),
