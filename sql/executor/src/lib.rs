@@ -154,6 +154,12 @@ impl Execution {
         self.state.is_read_lazily = true;
     }
 
+    /// The reader keeps its rows after an error, so an expression that fails for one row of a batch must not take the
+    /// earlier rows with it.
+    pub fn give_rows_before_error(&mut self) {
+        self.state.gives_rows_before_error = true;
+    }
+
     /// No other statement shares its snapshot, so it may find the rows to lock without a draw. The storage of its tables was
     /// complete at `floor`.
     pub fn search_optimistically(&mut self, floor: base::Timestamp) {
@@ -362,6 +368,7 @@ impl Execution {
         let mut fresh = start(&self.plan, self.state.params.clone(), self.state.context());
         fresh.wanted = self.wanted.saturating_add(taken);
         fresh.state.is_read_lazily = self.state.is_read_lazily;
+        fresh.state.gives_rows_before_error = self.state.gives_rows_before_error;
         fresh.holds_rows = self.holds_rows;
         fresh.stopwatch = self.stopwatch.take();
         *self = fresh;

@@ -58,6 +58,8 @@ pub struct State {
     pub affected: u64,
     /// The reader of the plan may stop before its end.
     pub(crate) is_read_lazily: bool,
+    /// See [`crate::Execution::give_rows_before_error`].
+    pub(crate) gives_rows_before_error: bool,
     /// See [`crate::Execution::search_optimistically`].
     pub(crate) search_floor: Option<base::Timestamp>,
     /// An operator, and how many of its rows that reader is sure to ask for.
@@ -177,6 +179,7 @@ impl State {
             settings: context.settings,
             affected: 0,
             is_read_lazily: false,
+            gives_rows_before_error: false,
             search_floor: None,
             demand: None,
             direction: None,

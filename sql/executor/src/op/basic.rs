@@ -56,7 +56,7 @@ impl Step for ValuesOp {
                 let mut builder = BatchBuilder::new(&node.types);
 
                 // A function in a later row may see what the earlier rows have done.
-                let most = if cx.state.plan.row_by_row || cx.state.is_paced(node.id) {
+                let most = if cx.state.plan.row_by_row || cx.state.is_paced(node.id) || cx.state.gives_rows_before_error {
                     1
                 } else {
                     BATCH_ROWS
@@ -107,7 +107,10 @@ impl Step for FilterOp {
             _ => predicate,
         };
         while let Some(batch) = self.input.next(node, input, from_ref(predicate), cx).await? {
-            let batch = cx.filtered(predicate, batch).await?;
+            let batch = match cx.filtered(predicate, batch).await {
+                Err(_) if self.input.repeat_singly() => continue,
+                filtered => filtered?,
+            };
             self.input.adapt(cx.state);
             if batch.rows > 0 {
                 return Ok(Some(batch));
@@ -130,15 +133,20 @@ impl Step for ProjectOp {
 
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::Project { input, exprs } = &node.op else { return mismatch() };
-        let Some(batch) = self.input.next(node, input, exprs, cx).await? else { return Ok(None) };
-        if batch.rows > 1 {
-            crate::write::expect_values(exprs, batch.rows, cx);
+        while let Some(batch) = self.input.next(node, input, exprs, cx).await? {
+            if batch.rows > 1 {
+                crate::write::expect_values(exprs, batch.rows, cx);
+            }
+            let columns = match cx.columns(exprs, &batch).await {
+                Err(_) if self.input.repeat_singly() => continue,
+                columns => columns?,
+            };
+            self.input.adapt(cx.state);
+            let out = Batch::new(columns, batch.rows);
+            cx.state.pool.recycle(batch);
+            return Ok(Some(out));
         }
-        let columns = cx.columns(exprs, &batch).await?;
-        self.input.adapt(cx.state);
-        let out = Batch::new(columns, batch.rows);
-        cx.state.pool.recycle(batch);
-        Ok(Some(out))
+        Ok(None)
     }
 }
 

@@ -8,7 +8,7 @@ use crate::errors::ExecResult;
 use crate::state::{Cx, State};
 use plan::batch::Batch;
 use plan::expr::{Expr, ExprKind};
-use plan::physical::{Op, PhysicalPlan};
+use plan::physical::{Awaited, Op, PhysicalPlan};
 use types::oid;
 
 /// Rows with which an operator finds out how large its values are.
@@ -26,15 +26,19 @@ pub(super) struct Portions {
     rows_max: usize,
     /// The size of the values is known, or does not matter.
     is_tried: bool,
+    /// The last portion, if its rows may come again: see [`Portions::repeat_singly`].
+    given: Option<Batch>,
+    is_repeating: bool,
 }
 
 impl Portions {
     pub(super) fn new(input: Box<dyn Operator>) -> Portions {
-        Portions { input, rest: None, rows_max: usize::MAX, is_tried: false }
+        Portions { input, rest: None, rows_max: usize::MAX, is_tried: false, given: None, is_repeating: false }
     }
 
     pub(super) fn reset(&mut self) -> bool {
         (self.rest, self.rows_max, self.is_tried) = (None, usize::MAX, false);
+        (self.given, self.is_repeating) = (None, false);
         self.input.reset()
     }
 
@@ -58,16 +62,37 @@ impl Portions {
             },
         };
 
-        let is_single = cx.state.plan.row_by_row && exprs.iter().any(|e| cx.depends_on_row(e));
+        let is_exact = cx.state.gives_rows_before_error;
+        let is_single = self.is_repeating
+            || cx.state.plan.row_by_row && exprs.iter().any(|e| cx.depends_on_row(e))
+            || is_exact && exprs.iter().any(|expr| calls_routine(expr, cx.state));
         let most = if is_single { 1 } else { self.most_rows(owner, batch.rows) };
-        if at == 0 && batch.rows <= most {
-            return Ok(Some(batch));
-        }
 
-        let portion = batch.slice(at, most.min(batch.rows - at));
-        let next = at + portion.rows;
-        self.rest = (next < batch.rows).then_some((batch, next));
+        let portion = if at == 0 && batch.rows <= most {
+            batch
+        } else {
+            let portion = batch.slice(at, most.min(batch.rows - at));
+            let next = at + portion.rows;
+            self.rest = (next < batch.rows).then_some((batch, next));
+            portion
+        };
+        if is_exact {
+            let may_repeat = portion.rows > 1 && !exprs.iter().any(|e| cx.depends_on_row(e));
+            self.given = may_repeat.then(|| portion.clone());
+        }
         Ok(Some(portion))
+    }
+
+    /// Called when the expressions have failed for a portion. Answers true if its rows come again, one by one, so that the
+    /// operator can give those before the failing one.
+    pub(super) fn repeat_singly(&mut self) -> bool {
+        let Some(portion) = self.given.take() else { return false };
+        match &mut self.rest {
+            Some((_, next)) => *next -= portion.rows,
+            None => self.rest = Some((portion, 0)),
+        }
+        self.is_repeating = true;
+        true
     }
 
     /// Most rows to take now of a batch that has so many.
@@ -83,6 +108,16 @@ impl Portions {
     pub(super) fn adapt(&mut self, state: &State) {
         self.rows_max = state.largest.fitting_rows().min(self.rows_max.saturating_mul(GROWTH));
     }
+}
+
+/// True if an expression calls code that must not run twice for a row.
+fn calls_routine(expr: &Expr, state: &State) -> bool {
+    expr.any(&|part| match part.kind {
+        ExprKind::Awaited { at, once: false, .. } => {
+            !matches!(state.plan.awaited[at], Awaited::Query(_))
+        }
+        _ => false,
+    })
 }
 
 /// True if the operator calls a function or operator whose results may be of any size.

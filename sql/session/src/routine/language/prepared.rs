@@ -105,6 +105,7 @@ impl NestedReader<'_> {
             is_volatile: true,
             limit: usize::MAX,
             may_spill: false,
+            before_error: None,
         };
 
         let (rows, _) = run.run(&mut frame, planned).await?;

@@ -64,6 +64,8 @@ pub(super) struct NestedRun<'a> {
     pub limit: usize,
     /// Otherwise all rows are among the first.
     pub may_spill: bool,
+    /// Gets the rows that a query has given before it failed.
+    pub before_error: Option<&'a mut ResultRows>,
 }
 
 impl<'a> NestedRun<'a> {
@@ -174,7 +176,21 @@ impl<'a> NestedRun<'a> {
         run.may_read_ahead = self.is_volatile;
 
         let (mut rows, shared) = (ResultRows::default(), self.shared);
-        while let Some(more) = next_rows(self.shared, self.transaction, &mut run).await? {
+        let mut before_error = self.before_error.as_deref_mut().filter(|_| planned.is_query());
+        if before_error.is_some() {
+            run.execution.give_rows_before_error();
+        }
+        loop {
+            let more = match next_rows(self.shared, self.transaction, &mut run).await {
+                Ok(Some(more)) => more,
+                Ok(None) => break,
+                Err(error) => {
+                    if let Some(kept) = before_error.take() {
+                        *kept = rows;
+                    }
+                    return Err(error);
+                }
+            };
             if rows.first.is_empty() {
                 rows.first = Vec::from(more);
             } else if self.may_spill {

@@ -279,6 +279,7 @@ async fn run_plan(
         is_volatile,
         limit,
         may_spill,
+        before_error: None,
     };
     let (rows, _) = run.run(&mut frame, planned).await?;
     call.transaction.functions.keep_frame(frame);

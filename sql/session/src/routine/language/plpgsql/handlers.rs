@@ -96,6 +96,7 @@ impl Interpreter<'_> {
         self.transaction.calls.return_to(calls);
         self.transaction.guards = guards;
         self.handled.truncate(handled);
+        self.before_error = None;
         shared.trigger_depth.store(triggers, Ordering::Relaxed);
         result
     }

@@ -55,6 +55,7 @@ use executor::spill::ResultRows;
 use frame::Frame;
 use program::Program;
 use returns::Returned;
+use run::StatementResult;
 use std::sync::Arc;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
 
@@ -71,6 +72,10 @@ pub(super) struct Interpreter<'a> {
     rows: ResultRows,
     /// The statement that runs may leave rows in a file.
     may_spill: bool,
+    /// While RETURN QUERY runs under a handler, what its query has given before an error.
+    before_error: Option<Box<StatementResult>>,
+    /// How many blocks with handlers enclose the call.
+    outer_guards: u32,
     /// Errors that are being handled, the innermost last.
     handled: Vec<SqlError>,
     /// How many rows the last statement has read or written.
@@ -177,7 +182,8 @@ impl<'a> Interpreter<'a> {
 
         let wanted = ResultType { ty: SqlType::new(oid::VOID), columns: Vec::new() };
         let settings = settings_of(shared, transaction);
-        let is_atomic = !transaction.can_end || transaction.guards > 0;
+        let outer_guards = transaction.guards;
+        let is_atomic = !transaction.can_end || outer_guards > 0;
 
         Interpreter {
             shared,
@@ -188,6 +194,8 @@ impl<'a> Interpreter<'a> {
             wanted,
             rows: ResultRows::default(),
             may_spill: false,
+            before_error: None,
+            outer_guards,
             handled: Vec::new(),
             row_count: 0,
             is_fresh: true,

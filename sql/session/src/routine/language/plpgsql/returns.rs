@@ -65,25 +65,64 @@ impl Interpreter<'_> {
         rows: impl IntoIterator<Item = Vec<Datum>, IntoIter: Send>,
     ) -> SqlResult<()> {
         let shared = self.shared;
+        if self.wanted.columns.is_empty() || types::domain_of(self.wanted.ty.oid).is_none() {
+            return self.rows.extend(rows, || shared.limits()).await;
+        }
+
+        let rows: Vec<_> = rows.into_iter().collect();
+        rows.iter().try_for_each(|row| self.result_row(row.clone()).map(drop))?;
         self.rows.extend(rows, || shared.limits()).await
     }
 
-    /// RETURN QUERY.
+    /// A row of the declared type with these fields. A domain over a composite type has conditions for the whole row.
+    fn result_row(&self, values: Vec<Datum>) -> SqlResult<Datum> {
+        let row_type = Arc::new(columns::row_type(&self.wanted.columns));
+        self.checked(Datum::Record(Arc::new(Record { row_type, values })))
+    }
+
+    fn checked(&self, row: Datum) -> SqlResult<Datum> {
+        if types::domain_of(self.wanted.ty.oid).is_some() {
+            types::check_domain(self.wanted.ty.oid, &row, &self.settings)?;
+        }
+        Ok(row)
+    }
+
+    /// RETURN QUERY. If a handler catches its error, the rows before that stay in the result, as in PostgreSQL.
     pub(super) async fn returned_rows(&mut self, query: &Query) -> SqlResult<()> {
         let (answer, shown) = match query {
             Query::Static(sql) => {
-                self.may_spill = true;
+                self.expect_returned_rows();
                 (self.run_sql(sql, usize::MAX).await, sql.text.clone())
             }
             Query::Dynamic { text, using } => {
                 let (text, types, params) = self.dynamic(text, using).await?;
-                self.may_spill = true;
+                self.expect_returned_rows();
                 (self.run_text(&text, &types, params, usize::MAX).await, text)
             }
         };
         self.may_spill = false;
 
-        let StatementResult { columns: Some(columns), mut rows, mut later, .. } = answer? else {
+        match (answer, self.before_error.take()) {
+            (Err(error), Some(before)) if before.later.count() > 0 => {
+                self.add_result(*before, &shown).await?;
+                Err(error)
+            }
+            (answer, _) => {
+                let count = self.add_result(answer?, &shown).await?;
+                self.note_count(count);
+                Ok(())
+            }
+        }
+    }
+
+    fn expect_returned_rows(&mut self) {
+        self.may_spill = true;
+        self.before_error = (self.transaction.guards > self.outer_guards).then(Box::default);
+    }
+
+    /// Adds the rows of the query with this text to the result, and counts them.
+    async fn add_result(&mut self, result: StatementResult, shown: &str) -> SqlResult<u64> {
+        let StatementResult { columns: Some(columns), mut rows, mut later, .. } = result else {
             let message = "query is not a SELECT";
             return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
         };
@@ -95,16 +134,18 @@ impl Interpreter<'_> {
             columns => columns,
         };
         let what = "structure of query does not match function result type";
-        check(&columns, wanted, what).map_err(|error| added(error, &statement_line(&shown)))?;
+        check(&columns, wanted, what).map_err(|error| added(error, &statement_line(shown)))?;
 
-        self.note_count((rows.len() + later.count()) as u64);
-        while !rows.is_empty() {
+        let count = rows.len() + later.count();
+        loop {
             self.add_rows(rows).await?;
             rows = later.take_part().await?;
             self.check_interrupted()?;
+            if rows.is_empty() {
+                return Ok(count as u64);
+            }
             base::yield_if_due(|| self.shared.is_time_slice_over()).await;
         }
-        Ok(())
     }
 
     /// The row that the caller gets once the code of a function without SETOF has ended.
@@ -154,17 +195,16 @@ impl Interpreter<'_> {
         }
 
         // A row of the declared type has the right fields.
-        if self.wanted.columns.is_empty()
-            || from.oid == self.wanted.ty.oid && from.oid != oid::RECORD
-        {
+        if from.oid == self.wanted.ty.oid && from.oid != oid::RECORD {
             return Ok(value);
+        }
+        if self.wanted.columns.is_empty() {
+            return self.checked(value);
         }
 
         let what = "returned record type does not match expected record type";
         check(&columns::of_row(&record.row_type), &self.wanted.columns, what)?;
-        let row_type = columns::row_type(&self.wanted.columns);
-        let record = Record { row_type: Arc::new(row_type), values: record.values.clone() };
-        Ok(Datum::Record(Arc::new(record)))
+        self.result_row(record.values.clone())
     }
 
     /// The values of the parameters that the code writes to.

@@ -110,6 +110,10 @@ impl Interpreter<'_> {
         limit: usize,
     ) -> SqlResult<StatementResult> {
         let mut frame = self.transaction.functions.take_frame();
+        let before_error = self.before_error.as_mut().map(|kept| {
+            kept.columns.clone_from(&columns);
+            &mut kept.later
+        });
         let run = NestedRun {
             shared: self.shared,
             transaction: &mut *self.transaction,
@@ -118,6 +122,7 @@ impl Interpreter<'_> {
             is_volatile: self.is_fresh,
             limit,
             may_spill: self.may_spill,
+            before_error,
         };
         let result = run.run(&mut frame, planned).await;
         self.transaction.functions.keep_frame(frame);
