@@ -130,7 +130,7 @@ impl Binder<'_> {
         let mut steps: Vec<LogicalPlan> =
             actions.into_iter().map(|action| action.bound.rel).collect();
         steps.insert(at, rel);
-        Ok(BoundQuery { rel: LogicalPlan::Steps { steps, shown: Some(at), rule_queries }, output })
+        Ok(BoundQuery { rel: LogicalPlan::Steps { steps, shown: Some(at), counted: Some(at), rule_queries }, output })
     }
 
     /// The statement itself, without the rows that rules take over.
@@ -189,11 +189,12 @@ impl Binder<'_> {
         returning: Option<usize>,
     ) -> SqlResult<BoundQuery> {
         // The command tag counts the rows of the last action that does the same as the statement.
-        let shown = returning.or_else(|| actions.iter().rposition(|action| action.is_like));
+        let counted = actions.iter().rposition(|action| action.is_like);
+        let shown = returning.or(counted);
         let row = returning.and_then(|at| actions.get(at)).map(|a| a.bound.output.clone());
         let rule_queries = rule_queries(&actions, 0);
         let steps = actions.into_iter().map(|action| action.bound.rel).collect();
-        let rel = LogicalPlan::Steps { steps, shown, rule_queries };
+        let rel = LogicalPlan::Steps { steps, shown, counted, rule_queries };
         let Some(row) = row else { return Ok(BoundQuery { rel, output: Vec::new() }) };
 
         // The action returns a row of the relation, of which the statement returns what it wants.

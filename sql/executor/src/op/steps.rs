@@ -11,13 +11,13 @@ use plan::physical::{Op, PhysicalPlan};
 pub(super) struct StepsOp {
     at: usize,
     running: Option<Box<dyn Operator>>,
-    /// The count of the step that is shown.
+    /// The count of the step that is counted.
     affected: u64,
 }
 
 impl Step for StepsOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
-        let Op::Steps { steps, shown, rule_queries } = &node.op else { return mismatch() };
+        let Op::Steps { steps, shown, counted, rule_queries } = &node.op else { return mismatch() };
 
         while let Some(step) = steps.get(self.at) {
             let is_shown = *shown == Some(self.at);
@@ -50,14 +50,13 @@ impl Step for StepsOp {
 
             // Foreign keys and triggers that run at the end do so for each statement.
             check_references(cx).await?;
-            if is_shown {
+            if *counted == Some(self.at) {
                 self.affected = cx.state.affected;
             }
             self.running = None;
             self.at += 1;
         }
 
-        // The command tag counts the rows of the step that is shown.
         cx.state.affected = self.affected;
         Ok(None)
     }

@@ -246,11 +246,12 @@ pub enum Op {
     },
     /// WITH queries, then the query that uses them.
     With { ctes: Vec<CteNode>, body: Box<PhysicalPlan> },
-    /// Statements that run one after the other; the one shown gives the rows and the count. `told`: places
+    /// Statements that run one after the other; `shown` gives the rows, and `counted` the count. `rule_queries`: places
     /// of queries whose rows a client may see besides, with their columns.
     Steps {
         steps: Vec<PhysicalPlan>,
         shown: Option<usize>,
+        counted: Option<usize>,
         rule_queries: Vec<(usize, Arc<[OutputColumn]>)>,
     },
     /// INSERT.

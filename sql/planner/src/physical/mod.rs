@@ -387,8 +387,8 @@ impl PhysicalPlanner<'_> {
                 self.lock(*input, targets, lock, needed, rows)
             }
             LogicalPlan::With { ctes, body } => self.with(ctes, *body, needed, rows),
-            LogicalPlan::Steps { steps, shown, rule_queries } => {
-                self.steps(steps, shown, rule_queries, needed, rows)
+            LogicalPlan::Steps { steps, shown, counted, rule_queries } => {
+                self.steps(steps, (shown, counted), rule_queries, needed, rows)
             }
             LogicalPlan::Insert(insert) => self.insert(*insert, needed, rows),
             LogicalPlan::Update(update) => self.update(*update, needed, rows),

@@ -421,7 +421,7 @@ impl PhysicalPlanner<'_> {
     pub(super) fn steps(
         &mut self,
         steps: Vec<LogicalPlan>,
-        shown: Option<usize>,
+        (shown, counted): (Option<usize>, Option<usize>),
         rule_queries: Vec<RuleQuery>,
         needed: &NeededColumns,
         rows: f64,
@@ -451,7 +451,7 @@ impl PhysicalPlanner<'_> {
             (query.step, columns.collect())
         };
         let rule_queries = rule_queries.into_iter().map(columns_of).collect();
-        let op = Op::Steps { steps: lowered, shown, rule_queries };
+        let op = Op::Steps { steps: lowered, shown, counted, rule_queries };
         Ok(self.node(op, columns.unwrap_or_default(), rows))
     }
 }
