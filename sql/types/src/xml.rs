@@ -76,14 +76,19 @@ pub fn is_name_character(c: char) -> bool {
 #[derive(Debug)]
 pub enum ParseError {
     Syntax(Error),
-    Limit(&'static str),
+    TooDeep,
+    /// The text may be well-formed, but parsing it would take too long.
+    TooCostly,
 }
 
 impl std::fmt::Display for ParseError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             ParseError::Syntax(error) => write!(f, "{error}"),
-            ParseError::Limit(message) => f.write_str(message),
+            ParseError::TooDeep => f.write_str("Excessive depth in document."),
+            ParseError::TooCostly => {
+                f.write_str("Excessive entities, namespaces or attributes in document.")
+            }
         }
     }
 }
@@ -100,30 +105,35 @@ fn is_too_deep(document: &Document<'_>) -> bool {
 /// The tree of a document without its declaration. Nothing outside of the text is ever read.
 pub fn tree(text: &str) -> Result<Document<'_>, ParseError> {
     if !cost::is_affordable(text) {
-        return Err(ParseError::Limit("Excessive entities, namespaces or attributes in document."));
+        return Err(ParseError::TooCostly);
     }
 
     let options = ParsingOptions { allow_dtd: true, ..ParsingOptions::default() };
     let document = Document::parse_with_options(text, options).map_err(ParseError::Syntax)?;
     match is_too_deep(&document) {
-        true => Err(ParseError::Limit("Excessive depth in document.")),
+        true => Err(ParseError::TooDeep),
         false => Ok(document),
     }
 }
 
-/// What is wrong with a text, if anything.
-fn problem(text: &str, is_document: bool) -> Option<String> {
+fn too_complex(detail: impl Into<String>) -> SqlError {
+    SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, "XML value is too complex").with_detail(detail)
+}
+
+/// What is wrong with a text, if anything. Fails if a limit of this parser keeps it from finding out.
+fn problem(text: &str, is_document: bool) -> SqlResult<Option<String>> {
     let Some((_, text)) = Declaration::of(text) else {
-        return Some("Malformed declaration.".to_owned());
+        return Ok(Some("Malformed declaration.".to_owned()));
     };
     if text.contains("<!DOCTYPE") {
         match tree(text) {
-            Ok(_) => return None,
-            Err(ParseError::Limit(message)) => return Some(message.to_owned()),
+            Ok(_) => return Ok(None),
+            Err(error @ ParseError::TooDeep) => return Ok(Some(error.to_string())),
+            Err(error @ ParseError::TooCostly) => return Err(too_complex(error.to_string())),
             Err(ParseError::Syntax(Error::UnknownEntityReference(..)))
                 if text.contains("SYSTEM") || text.contains("PUBLIC") =>
             {
-                return None;
+                return Ok(None);
             }
             Err(_) => {}
         }
@@ -139,28 +149,29 @@ fn problem(text: &str, is_document: bool) -> Option<String> {
                 let has_text = top().any(|node| {
                     node.is_text() && !node.text().unwrap_or_default().trim().is_empty()
                 });
-                return (has_text || top().filter(|node| node.is_element()).count() != 1)
-                    .then(|| "A document has one root element, and no text beside it.".to_owned());
+                return Ok((has_text || top().filter(|node| node.is_element()).count() != 1)
+                    .then(|| "A document has one root element, and no text beside it.".to_owned()));
             }
-            Ok(_) => return None,
+            Ok(_) => return Ok(None),
+            Err(error @ ParseError::TooCostly) => return Err(too_complex(error.to_string())),
             Err(ParseError::Syntax(Error::UnknownNamespace(prefix, _))) => {
                 declared.push_str(&format!(" xmlns:{prefix}='urn:{prefix}'"))
             }
             // Its places are those of the wrapped text.
             Err(error) => {
-                return Some(error.to_string().split(" at ").next().unwrap_or_default().to_owned());
+                return Ok(error.to_string().split(" at ").next().map(str::to_owned));
             }
         }
     }
-    Some("Too many prefixes have no namespace.".to_owned())
+    Err(too_complex("Too many prefixes have no namespace."))
 }
 
-pub fn is_well_formed(text: &str, is_document: bool) -> bool {
-    problem(text, is_document).is_none()
+pub fn is_well_formed(text: &str, is_document: bool) -> SqlResult<bool> {
+    Ok(problem(text, is_document)?.is_none())
 }
 
 pub fn parse(input: &str, is_document: bool) -> SqlResult<Datum> {
-    let Some(detail) = problem(input, is_document) else { return Ok(Datum::Text(input.into())) };
+    let Some(detail) = problem(input, is_document)? else { return Ok(Datum::Text(input.into())) };
     Err(match is_document {
         true => SqlError::new(sqlstate::INVALID_XML_DOCUMENT, "invalid XML document"),
         false => SqlError::new(sqlstate::INVALID_XML_CONTENT, "invalid XML content"),
@@ -180,13 +191,13 @@ mod tests {
 
     #[test]
     fn depth_is_not_hidden_by_what_looks_like_an_end() {
-        assert!(is_well_formed(&format!("{}{}", "<a>".repeat(200), "</a>".repeat(200)), true));
+        assert!(is_well_formed(&format!("{}{}", "<a>".repeat(200), "</a>".repeat(200)), true).unwrap());
         for open in ["<a>", "<a b='/>'>", "<a><!--</a>-->", "<a><![CDATA[</a>]]>"] {
             assert!(
                 !is_well_formed(
                     &format!("{}{}", open.repeat(100_000), "</a>".repeat(100_000)),
                     false
-                ),
+                ).unwrap(),
                 "{open}"
             );
         }

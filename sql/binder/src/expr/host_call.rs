@@ -26,7 +26,7 @@ impl Binder<'_> {
 
         let (args, poly) = self.converted(args, declared)?;
         // The code of a function sees the values of a VARIADIC parameter as one array.
-        let args = with_variadic_array(&function, args, is_repeated && function.code.is_some());
+        let args = with_variadic_array(&function, args, is_repeated && function.code.is_some())?;
         let function = concrete(function, &args, &poly);
 
         if let Some(value) = self.internal_call(&function, &args)? {
@@ -103,8 +103,18 @@ pub(super) fn with_variadic_array(
     function: &HostFunction,
     args: Vec<Expr>,
     is_repeated: bool,
-) -> Vec<Expr> {
-    if is_repeated { gathered(args, function.args.len().saturating_sub(1)) } else { args }
+) -> SqlResult<Vec<Expr>> {
+    if !is_repeated {
+        return Ok(args);
+    }
+
+    // An array has no array type, so it cannot be one of the values of `VARIADIC anyarray`.
+    let lacks_array = |ty: &types::Oid| types::element_of(*ty).is_some() && types::array_of(*ty).is_none();
+    if let Some(ty) = args.last().map(|value| value.ty.oid).filter(lacks_array) {
+        let message = format!("could not find array type for data type {}", types::sql_name(ty));
+        return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message));
+    }
+    Ok(gathered(args, function.args.len().saturating_sub(1)))
 }
 
 /// A function with actual types in the place of polymorphic ones.

@@ -64,7 +64,7 @@ impl Binder<'_> {
         // What it only writes to is no argument.
         let is_read = |at: &usize| !function.code.iter().any(|code| code.written.contains(at));
         let (args, poly) = self.converted(resolved.args, &resolved.declared)?;
-        let args = with_variadic_array(function, args, resolved.is_repeated);
+        let args = with_variadic_array(function, args, resolved.is_repeated)?;
         let actual = |ty: types::SqlType| poly.actual(ty.oid).map_or(ty, types::SqlType::new);
         let kept: Vec<usize> = (0..args.len()).filter(is_read).collect();
         let args: Vec<_> = kept.iter().map(|at| args[*at].clone()).collect();

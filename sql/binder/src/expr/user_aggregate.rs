@@ -120,7 +120,7 @@ impl Binder<'_> {
         let (args, poly) = self.converted(resolved.args, &resolved.declared)?;
 
         // The functions of the aggregate see the values of a VARIADIC parameter as one array.
-        let mut args = with_variadic_array(&function, args, resolved.is_repeated);
+        let mut args = with_variadic_array(&function, args, resolved.is_repeated)?;
         if let Some(array) = args.pop_if(|_| function.variadic && self.is_recording()) {
             args.push(crate::deparse::record::labelled("VARIADIC ".to_owned(), array));
         }

@@ -251,7 +251,7 @@ fn root(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 /// The value, whether it must be a document, and perhaps INDENT.
 fn serialize(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (value, is_document) = (text_of(&args[0])?, matches!(args[1], Datum::Bool(true)));
-    match !is_document || xml::is_well_formed(value, true) {
+    match !is_document || xml::is_well_formed(value, true)? {
         true if args.len() > 2 => text(indent::indented(value, is_document)?),
         true => Ok(args[0].clone()),
         false => Err(SqlError::new(sqlstate::NOT_AN_XML_DOCUMENT, "not an XML document")),
@@ -259,7 +259,7 @@ fn serialize(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 fn check(args: Args<'_>, is_document: bool) -> SqlResult<Datum> {
-    Ok(Datum::Bool(xml::is_well_formed(text_of(&args[0])?, is_document)))
+    Ok(Datum::Bool(xml::is_well_formed(text_of(&args[0])?, is_document)?))
 }
 
 const BUILDERS: &[Function] = &[

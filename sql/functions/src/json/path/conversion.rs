@@ -96,10 +96,10 @@ impl<'a> Search<'a> {
             }
             (Moment::Timestamp(local), Conversion::TimestampTz) => zoned(local, "timestamp")?,
 
-            // An immutable function must not read the session's zone, although PostgreSQL's does here.
+            // PostgreSQL reads the session's zone here even in an immutable function, which would spoil an index.
             (Moment::ZonedTimestamp { utc, .. }, Conversion::TimeTz) => {
-                let settings = self.session.cloned().unwrap_or_default();
-                Moment::ZonedTime(datetime::timestamptz_to_timetz(utc, &settings)?)
+                let settings = session("timestamptz", "timetz")?;
+                Moment::ZonedTime(datetime::timestamptz_to_timetz(utc, settings)?)
             }
             (Moment::ZonedTimestamp { utc, .. }, _) => {
                 let local =
