@@ -102,7 +102,7 @@ fn parse_tokens(
     for (statement, end) in tokens::statements(tokens) {
         depth::check(&statement)?;
         let text = bytes_of(locator, &statement);
-        let ast = parse_whole(locator, &operators::cut(statement), end.as_ref(), statement::read)?;
+        let ast = parse_whole(locator, &operators::cut(locator, statement), end.as_ref(), statement::read)?;
         out.push(ParsedStatement { ast, text });
     }
     Ok(out)
@@ -138,7 +138,7 @@ pub fn parse_expression(sql: &str) -> SqlResult<Expr> {
     // The catalog names columns by number, as in `[c:3]`. The grammar needs one identifier for each.
     let tokens = tokens::without_blanks(reference::fold(tokenize(sql, &locator)?));
     depth::check(&tokens)?;
-    parse_whole(&locator, &operators::cut(tokens), None, Parser::parse_expr)
+    parse_whole(&locator, &operators::cut(&locator, tokens), None, Parser::parse_expr)
 }
 
 /// Whether two stored expressions are the same but for their spelling, which depends on the release that printed them.

@@ -89,7 +89,7 @@ impl<'a> Locator<'a> {
     }
 
     /// The text of a token.
-    fn written(&self, token: &TokenWithSpan) -> &str {
+    pub(crate) fn written(&self, token: &TokenWithSpan) -> &str {
         let from = self.byte(token.span.start);
         let to = self.byte(token.span.end).max(from);
         &self.sql[from..to]

@@ -2,6 +2,7 @@
 //! long it gets; only a sign at its end may begin the next operand: `a*-b` has two, `a||-b` one.
 
 use crate::expr::precedence::is_operator;
+use crate::locate::Locator;
 use crate::tokens::are_adjacent;
 use sqlparser::tokenizer::{Location, Span, Token, TokenWithSpan};
 
@@ -42,7 +43,7 @@ pub(crate) fn unread(text: &str) -> Option<&'static str> {
 }
 
 /// Cuts a statement's operators as PostgreSQL does.
-pub(crate) fn cut(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
+pub(crate) fn cut(locator: &Locator<'_>, tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
     // Most statements are cut alike by the tokenizer and need no copy.
     if !(0..tokens.len()).any(|at| needs_cut(&tokens, at)) {
         return tokens;
@@ -52,17 +53,17 @@ pub(crate) fn cut(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
     let mut run: Vec<TokenWithSpan> = Vec::new();
     for token in tokens {
         if !is_operator(&token.token) {
-            flush(&mut run, &mut out);
+            flush(locator, &mut run, &mut out);
             out.push(token);
             continue;
         }
         // A blank ends an operator.
         if run.last().is_some_and(|last| !are_adjacent(last, &token)) {
-            flush(&mut run, &mut out);
+            flush(locator, &mut run, &mut out);
         }
         run.push(token);
     }
-    flush(&mut run, &mut out);
+    flush(locator, &mut run, &mut out);
     out
 }
 
@@ -78,7 +79,7 @@ fn needs_cut(tokens: &[TokenWithSpan], at: usize) -> bool {
     }
 }
 
-fn flush(run: &mut Vec<TokenWithSpan>, out: &mut Vec<TokenWithSpan>) {
+fn flush(locator: &Locator<'_>, run: &mut Vec<TokenWithSpan>, out: &mut Vec<TokenWithSpan>) {
     let Some(first) = run.first() else { return };
     if let ([single], false) = (run.as_slice(), needs_cut(run, 0)) {
         out.push(single.clone());
@@ -88,7 +89,12 @@ fn flush(run: &mut Vec<TokenWithSpan>, out: &mut Vec<TokenWithSpan>) {
 
     // The run is cut anew from its text. Each part gets its own place, which errors tell.
     let start = first.span.start;
-    let text: String = run.iter().map(|token| token.token.to_string()).collect();
+    let spelling = |token: &TokenWithSpan| match token.token {
+        // It stands for both `<>` and `!=`, which are the same only as whole operators.
+        Token::Neq => locator.written(token).to_owned(),
+        ref other => other.to_string(),
+    };
+    let text: String = run.iter().map(spelling).collect();
     let place = |at: usize| Location { line: start.line, column: start.column + at as u64 };
 
     let mut from = 0;
