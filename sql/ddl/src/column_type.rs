@@ -506,6 +506,9 @@ impl Ddl<'_> {
         let changed = retyped.iter().filter(|own| !own.keeps_meaning);
         self.forget_statistics(new.oid, &changed.map(|own| own.id).collect::<Vec<_>>());
         self.restore_indexes(new.oid, &indexes).await?;
+        if is_rewritten {
+            self.rebuild_invalid_indexes(new.oid).await?;
+        }
 
         let new = self.lock_table(new.oid).await?;
         for check in new.checks.iter().filter(|check| checks.contains(&check.oid)) {

@@ -186,9 +186,10 @@ impl Ddl<'_> {
     }
 }
 
-/// A sequence with the options of another one.
+/// A sequence with the options of another one. PostgreSQL does not copy the type, so that is `bigint`.
 fn counting_like(known: &Sequence, own: Sequence) -> Sequence {
     Sequence {
+        ty: types::SqlType::INT8,
         start: known.start,
         increment: known.increment,
         min: known.min,

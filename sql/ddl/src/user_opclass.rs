@@ -47,7 +47,25 @@ impl Ddl<'_> {
         for item in &create.items {
             self.add_to_class(&mut class, item, is_usual)?;
         }
+        if class.compare == 0 && input <= types::BUILT_IN_MAX {
+            create.items.iter().try_for_each(|item| self.check_built_in_operator(&class, item))?;
+        }
         self.create(class.into()).await
+    }
+
+    /// Indexes compare the values of a built-in type as the type does, so a class must not promise anything else.
+    fn check_built_in_operator(&mut self, class: &OperatorClass, item: &OperatorClassItem) -> SqlResult<()> {
+        let OperatorClassItem::Operator { operator_name, .. } = item else { return Ok(()) };
+        let is_in_place = match class.method {
+            IndexMethod::Hash => parts(operator_name).last().is_some_and(|name| name == "="),
+            _ => is_usual(item),
+        };
+        if is_in_place && self.operator_named(operator_name, (class.input, class.input)).is_err() {
+            return Ok(());
+        }
+
+        let message = "operator classes that compare a built-in type in another way are not supported";
+        Err(SqlError::not_supported(message).with_hint("Use a collation, or an index on an expression."))
     }
 
     pub(super) async fn drop_operator_classes(

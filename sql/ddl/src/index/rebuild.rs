@@ -22,6 +22,19 @@ impl Ddl<'_> {
         self.fill_and_validate(&old, new, (id, index)).await
     }
 
+    /// Builds the invalid indexes of a table that has got new storage. PostgreSQL builds all indexes anew then, so a unique
+    /// one whose concurrent build had failed is enforced from there on.
+    pub(crate) async fn rebuild_invalid_indexes(&mut self, table: Oid) -> SqlResult<()> {
+        let table = self.lock_table(table).await?;
+        let is_invalid = |index: &&Index| !index.is_valid() || index.is_marked_invalid;
+        for index in table.indexes.iter().filter(is_invalid) {
+            if table.has_rows() && index.id != base::layout::PRIMARY_INDEX {
+                Box::pin(self.rebuild_index(table.oid, index.oid)).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Rebuilds a partial index of a fenced table so that each row stores whether it has an entry.
     pub(super) async fn store_predicate(&mut self, table: Oid, index: Oid) -> SqlResult<()> {
         let old = self.lock_table(table).await?;

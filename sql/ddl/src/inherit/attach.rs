@@ -2,12 +2,15 @@
 
 use crate::Ddl;
 use crate::attached::taken;
+use crate::columns::constraint_name;
+use crate::constraints::sort_checks;
 use crate::messages::{action_refused, unsupported_for};
 use crate::related::{children_of, has_children, parents_of};
 use crate::table_facts::{is_default_partition, refers_to};
-use catalog::{Column, Oid, Relation, Table, TableKind, Trigger};
+use catalog::{Check, Column, Oid, PartitionStrategy, Relation, Table, TableKind, Trigger};
 use grammar::ast::{DetachPartitionMode, ForValues, ObjectName};
-use sql::deparse::partition_text::checked_condition;
+use sql::deparse::partition_text::{checked_condition, stored_condition};
+use sql::resolve::stored::columns_in;
 use sql::state::errors::catalog_changed;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -293,7 +296,36 @@ impl Ddl<'_> {
 
         self.fence_for_detach(&parent, &child, mode.is_some()).await?;
         let parent = self.lock_table(parent.oid).await?;
-        self.leave(&parent, child.oid).await
+        let is_hashed = parent.partition_key.as_ref().is_some_and(|key| key.strategy == PartitionStrategy::Hash);
+        let child = self.lock_table(child.oid).await?;
+        let bound = stored_condition(&self.view().catalog, &child);
+        self.leave(&parent, child.oid).await?;
+
+        // The condition of a hash partition names its parent, so it could not outlive that.
+        match bound.filter(|_| mode.is_some() && !is_hashed) {
+            Some(bound) => self.keep_bound(child.oid, bound).await,
+            None => Ok(()),
+        }
+    }
+
+    /// DETACH CONCURRENTLY leaves the bound as a check of the table. Its rows are known to satisfy that.
+    async fn keep_bound(&mut self, table: Oid, expr: String) -> SqlResult<()> {
+        let old = self.lock_table(table).await?;
+        if old.checks.iter().any(|check| check.expr == expr && !check.is_not_valid) {
+            return Ok(());
+        }
+
+        let column = match columns_in(&expr, &old).as_slice() {
+            [one] => old.column(*one).map_or("", |column| &column.name),
+            _ => "",
+        };
+        let name = constraint_name(&old, None, (column, "check"))?;
+        let oid = self.new_oid_in(old.schema).await?;
+        let mut new = (*old).clone();
+        new.checks.push(Check { oid, name: name.clone(), expr, ..Check::default() });
+        sort_checks(&mut new);
+        self.replace_table(&old, new).await?;
+        self.pass_check(table, &name).await
     }
 
     /// Makes a child a table of its own.

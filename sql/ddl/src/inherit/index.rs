@@ -27,7 +27,7 @@ impl Ddl<'_> {
                 // Each step changes the descriptor, so it is read again.
                 let old = self.lock_table(child).await?;
                 if !old.indexes.iter().any(|own| own.parent == index.oid) {
-                    self.add_partition_index(parent, index, child, new_partition.is_some()).await?;
+                    self.add_partition_index(parent, index, child, new_partition).await?;
                 }
             }
             self.refer_to_partition(parent, child).await?;
@@ -69,7 +69,7 @@ impl Ddl<'_> {
         parent: &Arc<Table>,
         index: &Index,
         child: Oid,
-        is_joining: bool,
+        new_partition: Option<Oid>,
     ) -> SqlResult<()> {
         // Rows that are written during the build would be missing in the index.
         self.fence(child).await?;
@@ -79,13 +79,18 @@ impl Ddl<'_> {
         self.check_copy_covers_partition_key(&table, &wanted.columns, index)?;
 
         // An index that says the same becomes the counterpart. A new partition must not make the whole invalid.
-        let is_same = |own: &&mut Index| {
+        let is_same = |own: &Index| {
             own.parent == 0
                 && wanted.is_like(&old, own)
                 && (own.is_constraint || !index.is_constraint)
-                && !(is_joining && own.lacks_partitions)
         };
-        let fitting = table.indexes.iter_mut().filter(is_same);
+        let is_unfinished = |own: &Index| new_partition.is_some() && own.lacks_partitions;
+        if new_partition != Some(child)
+            && let Some(own) = table.indexes.iter().find(|own| is_same(own) && is_unfinished(own))
+        {
+            return Err(unfinished_below(own));
+        }
+        let fitting = table.indexes.iter_mut().filter(|own| is_same(own) && !is_unfinished(own));
         if let Some(own) = fitting.min_by_key(|own| own.creation_order()) {
             own.parent = index.oid;
             let is_incomplete = own.lacks_partitions;
@@ -102,6 +107,12 @@ impl Ddl<'_> {
             false => self.copy_partition_index(&old, table, index, wanted).await,
         }
     }
+}
+
+/// PostgreSQL adopts such an index below a new partition, and the index of the whole table then misses some partitions.
+fn unfinished_below(index: &Index) -> SqlError {
+    let message = format!("cannot attach a table that has the unfinished index \"{}\" below it", index.name);
+    SqlError::not_supported(message).with_hint("Attach an index of each partition to that index, or drop it.")
 }
 
 // Makes an index of a partition after that of the table above.
