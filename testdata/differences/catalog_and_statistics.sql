@@ -38,9 +38,20 @@ SELECT count(*) > 0 FROM pg_amop JOIN pg_opclass ON opcfamily = amopfamily WHERE
 --   PostgreSQL: t
 --   ShardDB:    f
 
+-- | operator classes of users | have a family, and rows in `pg_amop` | have neither, so a dump has only their functions |
+-- Class: internal
+CREATE OPERATOR CLASS own_ops FOR TYPE int USING btree AS OPERATOR 1 <, OPERATOR 3 =, FUNCTION 1 btint4cmp(int, int);
+SELECT count(*) FROM pg_opfamily WHERE opfname = 'own_ops';
+--   PostgreSQL: 1
+--   ShardDB:    0
+
 -- | `pg_control_system()` | reads the control file | has the cluster's identifier, the formats of the reported version, and the start of the node |
 -- Class: internal
 -- Not shown: it needs several nodes.
+
+-- | row types of catalogs and internal support functions, under version 18 | have fixed OIDs, and rows in `pg_type` and `pg_proc` | the row types of changed catalogs have OIDs of their own, and `pg_proc` lacks the newer internal support functions |
+-- Class: internal
+-- Not shown: it needs PostgreSQL 18.
 
 -- | `pg_class.reltoastrelid` | the table for long values | 0, unless the table has `toast.*` parameters: then a row of `pg_class` shows them |
 -- Class: internal
@@ -99,7 +110,7 @@ SELECT amhandler FROM pg_am WHERE amname = 'bloom';
 --   ShardDB:    -
 
 -- | the constraint of a constraint trigger on a partitioned table | has a copy for each partition | is listed once |
--- Class: wrong
+-- Class: internal
 CREATE TABLE t (a int) PARTITION BY LIST (a); CREATE TABLE part PARTITION OF t DEFAULT; CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RETURN NULL; END $$;
 CREATE CONSTRAINT TRIGGER pass AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION pass();
 SELECT count(*) FROM pg_constraint WHERE conname = 'pass';
@@ -136,6 +147,17 @@ SELECT pg_get_viewdef('v');
 -- | `pg_restore_relation_stats` and its kin in a read-only transaction | write the statistics | are refused (25006) |
 -- Class: stricter
 -- Not shown: it needs PostgreSQL 18.
+
+-- | GRANT ALL on a table, in a session that reports version 15 | includes MAINTAIN from 17 on | leaves it out, as in 15 |
+-- Class: unspecified
+-- Not shown: it needs PostgreSQL 18.
+
+-- | the functions of `pgstattuple`, under row security | count all rows | are refused (42501) |
+-- Class: stricter
+CREATE EXTENSION pgstattuple; CREATE TABLE t (a int); ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE ROLE scanner IN ROLE pg_stat_scan_tables; GRANT SELECT ON t TO scanner; SET ROLE scanner;
+SELECT tuple_count FROM pgstattuple('t');
+--   PostgreSQL: 0
+--   ShardDB:    ERROR:  42501
 
 -- | comments on large objects | are shown | are kept and not shown, so pg_dump loses them. To list them, each scan of `pg_description` would have to read all large objects' headers |
 -- Class: wrong

@@ -63,22 +63,15 @@ ALTER TABLE t ADD b int DEFAULT f();
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  55006
 
--- | the sequence that LIKE … INCLUDING IDENTITY makes | is `bigint` | has the column's type, and the same limits |
--- Class: wrong
-CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY); CREATE TABLE u (LIKE t INCLUDING IDENTITY);
-SELECT data_type, max_value FROM pg_sequences WHERE sequencename = 'u_id_seq';
---   PostgreSQL: bigint|2147483647
---   ShardDB:    integer|2147483647
-
 -- | a COMMUTATOR or NEGATOR that does not exist yet | becomes a shell | is linked only if it names this operator in turn |
--- Class: wrong
+-- Class: internal
 CREATE OPERATOR <<< (function = int4lt, leftarg = int, rightarg = int, commutator = >>>);
 SELECT count(*) FROM pg_operator WHERE oprname = '>>>';
 --   PostgreSQL: 1
 --   ShardDB:    0
 
--- | CREATE UNLOGGED SEQUENCE | makes a sequence that a crash resets | makes a sequence like any other |
--- Class: wrong
+-- | an unlogged sequence | is not written to the WAL, so a crash resets it | is replicated like any other, and is shown as unlogged only if its table is |
+-- Class: internal
 CREATE UNLOGGED SEQUENCE s;
 SELECT relpersistence FROM pg_class WHERE relname = 's';
 --   PostgreSQL: u
@@ -99,13 +92,6 @@ CREATE CONVERSION own FOR 'LATIN1' TO 'UTF8' FROM iso8859_1_to_utf8;
 CREATE OPERATOR FAMILY own USING btree;
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
-
--- | an operator whose name begins with `!=`, such as `!==` | keeps its name | is stored and shown with `<>` there |
--- Class: wrong
-CREATE OPERATOR !== (function = int4ne, leftarg = int, rightarg = int);
-SELECT oprname FROM pg_operator WHERE oprnamespace = 'public'::regnamespace;
---   PostgreSQL: !==
---   ShardDB:    <>=
 
 -- | GRANT and REVOKE ON ALL FUNCTIONS IN SCHEMA pg_catalog | include built-in functions | leave them out, with a warning; name each |
 -- Class: wrong
@@ -134,8 +120,15 @@ ALTER TABLE ONLY t ALTER a DROP NOT NULL;
 --   PostgreSQL: ERROR:  42P16
 --   ShardDB:    (no output)
 
+-- | an identity column of a partitioned table, in an INSERT into a partition | in 15, has no default there, so the row is refused (23502) | draws from the table's sequence, as in 17 |
+-- Class: lenient
+CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY, k int) PARTITION BY LIST (k); CREATE TABLE part PARTITION OF t DEFAULT;
+INSERT INTO part (k) VALUES (1) RETURNING id;
+--   PostgreSQL: ERROR:  23502
+--   ShardDB:    1
+
 -- | ALTER COLUMN … TYPE, and the indexes of partitions on that column | makes them anew, with chosen names and the parent's comment | keeps their names and comments |
--- Class: wrong
+-- Class: unspecified
 CREATE TABLE t (k int, a int) PARTITION BY LIST (k); CREATE TABLE part PARTITION OF t DEFAULT; CREATE INDEX own_name ON part (a); CREATE INDEX ON t (a);
 ALTER TABLE t ALTER a TYPE bigint;
 SELECT indexname FROM pg_indexes WHERE tablename = 'part';
@@ -159,13 +152,9 @@ CREATE TABLE t (a int) PARTITION BY LIST ((t));
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  42703
 
--- | ALTER TABLE … DETACH PARTITION … CONCURRENTLY | takes two transactions, and leaves the bound as a CHECK of the partition | takes one, and adds no CHECK |
--- Class: wrong
-CREATE TABLE t (a int) PARTITION BY LIST (a); CREATE TABLE part PARTITION OF t FOR VALUES IN (1);
-ALTER TABLE t DETACH PARTITION part CONCURRENTLY;
-SELECT count(*) FROM pg_constraint WHERE conrelid = 'part'::regclass;
---   PostgreSQL: 1
---   ShardDB:    0
+-- | writes to a foreign table, and changes of its columns while another table uses its row type | work | are refused (0A000) |
+-- Class: stricter
+-- Not shown: it needs another server.
 
 -- | SET COMPRESSION, CLUSTER ON, `n_distinct` of a column | say how rows are kept or what ANALYZE finds | are shown and dumped, and change nothing |
 -- Class: internal
@@ -240,24 +229,16 @@ INSERT INTO v VALUES (1, 2);
 --   PostgreSQL: ERROR:  23505
 --   ShardDB:    ERROR:  44000
 
--- | the count of a DELETE with RETURNING that a rule turns into an UPDATE | 0 | the updated rows |
--- Class: wrong
-CREATE TABLE t (id int, is_gone bool); INSERT INTO t VALUES (1, false);
-CREATE RULE soft AS ON DELETE TO t DO INSTEAD UPDATE t SET is_gone = true WHERE id = OLD.id RETURNING t.*;
-\set QUIET off
-DELETE FROM t RETURNING id;
---   PostgreSQL: 1
---   PostgreSQL: DELETE 0
---   ShardDB:    1
---   ShardDB:    DELETE 1
-\set QUIET on
-
 -- | COPY … FREEZE | takes a table that the transaction has made or emptied | is COPY |
 -- Class: lenient
 CREATE TABLE t (a int);
 \copy t FROM '/dev/null' (FREEZE)
 --   PostgreSQL: ERROR:  55000
 --   ShardDB:    (no output)
+
+-- | a row that MERGE moves to another partition | is in the transition tables of DELETE and INSERT, or in none | is in those of UPDATE, as after an UPDATE |
+-- Class: unspecified
+-- Not shown: it needs PostgreSQL 18.
 
 -- | EXPLAIN ANALYZE of CREATE TABLE AS | makes the table | is refused (0A000) |
 -- Class: stricter
@@ -266,7 +247,7 @@ EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF, SUMMARY OFF) CREATE TABLE t AS SELECT 1
 --   ShardDB:    ERROR:  0A000
 
 -- | a child's generated column after the parent's has gone with a column that the child keeps; after `ALTER TABLE ONLY parent DROP` also a check | still counts as inherited | is the child's own |
--- Class: wrong
+-- Class: unspecified
 CREATE TABLE t (a int, b int GENERATED ALWAYS AS (a) STORED); CREATE TABLE child () INHERITS (t); SET client_min_messages = warning; ALTER TABLE ONLY t DROP a CASCADE;
 SELECT attislocal FROM pg_attribute WHERE attrelid = 'child'::regclass AND attname = 'b';
 --   PostgreSQL: f

@@ -45,14 +45,6 @@ CREATE INDEX ON t (public.a);
 --   PostgreSQL: ERROR:  42601
 --   ShardDB:    ERROR:  42P01
 
--- | `statement_timestamp()` in a query string of several statements | is the same for all | is each statement's own |
--- Class: wrong
-CREATE TABLE t (at timestamptz);
-INSERT INTO t SELECT statement_timestamp() FROM pg_sleep(0.01) \; INSERT INTO t SELECT statement_timestamp();
-SELECT count(DISTINCT at) FROM t;
---   PostgreSQL: 1
---   ShardDB:    2
-
 -- | WITH, ORDER BY, LIMIT or OFFSET both inside and outside the parentheses of a query | is refused (42601) | the outer clauses apply to the rows of the inner query |
 -- Class: lenient
 (SELECT generate_series(1, 5) LIMIT 3) LIMIT 2;
@@ -106,7 +98,7 @@ SELECT (SELECT a % 5) FROM (VALUES (7)) t (a) GROUP BY a % 5;
 --   PostgreSQL: ERROR:  42803
 --   ShardDB:    2
 
--- | `(x = ANY (a)) IS NOT NULL` in WHERE, for an empty array and an `x` from the missing side of an outer join | loses the row, although the condition is true | keeps it |
+-- | queries that some of PostgreSQL's plans answer wrongly, such as `(x = ANY (a)) IS NOT NULL` for an empty array behind an outer join, IN between timestamps with and without a zone, or a cached plan under changing policies | may lose or repeat rows | gives the rows that the query asks for |
 -- Class: unspecified
 CREATE TABLE t (id int, a int[]); CREATE TABLE u (id int, x int); INSERT INTO t VALUES (1, '{}');
 SELECT count(*) FROM t LEFT JOIN u USING (id) WHERE (x = ANY (a)) IS NOT NULL;
@@ -146,8 +138,8 @@ SELECT satisfies_hash_partition(oid, 1, 0, 7) FROM pg_class WHERE relname = 't';
 --   PostgreSQL: t
 --   ShardDB:    ERROR:  0A000
 
--- | `ts_headline` where words of the query stand often | begins with the first of them | may begin with a later one |
--- Class: wrong
+-- | `ts_headline` where words of the query stand often | in 15, begins with the first of them | may begin with a later one, as in 18 |
+-- Class: unspecified
 SELECT ts_headline('simple', 'cat one cat two cat dog three four cat five six seven dog', 'cat & dog', 'MinWords=2, MaxWords=6');
 --   PostgreSQL: <b>cat</b> one <b>cat</b> two <b>cat</b> <b>dog</b>
 --   ShardDB:    <b>cat</b> <b>dog</b>
@@ -164,7 +156,7 @@ SELECT xpath('id("a")', '<r><e xml:id="a"/></r>');
 --   PostgreSQL: {"<e xml:id=\"a\"/>"}
 --   ShardDB:    ERROR:  XX000
 
--- | `variance` and `stddev` of numbers whose squares exceed the limits of `numeric` | exact | round the squares to 16,383 decimal places, or fail (22003) |
+-- | `variance` and `stddev` of numbers whose squares exceed the limits of `numeric` | answer | fail (22003) |
 -- Class: stricter
 SELECT variance(x) > 0 FROM (VALUES (1e70000), (1e70000 + 1)) t (x);
 --   PostgreSQL: t
@@ -177,16 +169,13 @@ SELECT hstore(NULL::pair);
 --   PostgreSQL: "a"=>NULL
 --   ShardDB:    ERROR:  42809
 
--- | `width_bucket` of a float just below the upper bound of a huge interval | the last bucket, in 18 | may be the one beyond it |
--- Class: wrong
+-- | `width_bucket` of a float just below the upper bound of a huge interval | the last bucket, in 18 | may be the one beyond it, as in 15 |
+-- Class: unspecified
 -- Not shown: it needs PostgreSQL 18.
 
--- | random numbers after `setseed` | repeat | repeat, but are other numbers than PostgreSQL's |
--- Class: wrong
-SELECT setseed(0.5);
-SELECT round(random()::numeric, 4);
---   PostgreSQL: 0.9852
---   ShardDB:    0.9544
+-- | `random(min, max)` of `numeric` after `setseed` | repeats | repeats, but gives other numbers than PostgreSQL |
+-- Class: unspecified
+-- Not shown: it needs PostgreSQL 18.
 
 -- | `=` on a domain over an enum | is not found | works |
 -- Class: lenient
@@ -195,13 +184,10 @@ SELECT 'red'::paint = 'red'::paint;
 --   PostgreSQL: ERROR:  42883
 --   ShardDB:    t
 
--- | `=` on the shapes of PostGIS, outside the search path | is ambiguous, or compares them as `bytea` | works on one type, and is not found otherwise |
--- Class: wrong
--- Not shown: it needs PostGIS on both servers.
+-- | `.time_tz()` of a timestamp with a zone, in a JSON path function without `_tz` | uses the session's zone, although the function is immutable | is refused (0A000) |
+-- Class: stricter
+-- Not shown: it needs PostgreSQL 18.
 
--- | an array as one of the values of `VARIADIC anyarray` | is refused (42704) | is taken for all of them |
--- Class: wrong
-CREATE FUNCTION dimensions(VARIADIC a anyarray) RETURNS int LANGUAGE sql AS 'SELECT array_ndims(a)';
-SELECT dimensions(ARRAY[1, 2]);
---   PostgreSQL: ERROR:  42704
---   ShardDB:    1
+-- | `=` on the shapes of PostGIS, outside the search path | is refused as ambiguous (42725), or compares them as `bytea` | compares two shapes of one type, and is refused otherwise (42883) |
+-- Class: stricter, lenient
+-- Not shown: it needs PostGIS on both servers.

@@ -74,9 +74,10 @@ INSERT INTO t VALUES (1, 1), (2, NULL);
 --   PostgreSQL: ERROR:  23505
 --   ShardDB:    ERROR:  23502
 
--- | RETURN QUERY whose error the function catches | keeps the rows that came before the error | returns none of that query's rows |
--- Class: wrong
-CREATE FUNCTION f() RETURNS SETOF int LANGUAGE plpgsql AS 'BEGIN RETURN QUERY SELECT 6 / (3 - n) FROM generate_series(1, 3) n; EXCEPTION WHEN division_by_zero THEN END';
+-- | RETURN QUERY whose error the function catches, if a write, a subquery, or the condition of a scan or join has failed | keeps the rows that its plan has given before the error | keeps those that its own plan has given, which computes these parts for many rows at once |
+-- Class: unspecified
+CREATE TABLE t (n int PRIMARY KEY); INSERT INTO t VALUES (1), (2), (3);
+CREATE FUNCTION f() RETURNS SETOF int LANGUAGE plpgsql AS 'BEGIN RETURN QUERY SELECT n FROM t WHERE 6 / (3 - n) > 0; EXCEPTION WHEN division_by_zero THEN END';
 SELECT count(*) FROM f();
 --   PostgreSQL: 2
 --   ShardDB:    0
@@ -110,7 +111,7 @@ INSERT INTO t VALUES ('Ann');
 --   ShardDB:    ERROR:  duplicate key value violates unique constraint "t_pkey"
 --   ShardDB:    DETAIL:  Key (a)=(ann) already exists.
 
--- | adding or dropping a field of a composite type | touches no table | rewrites the tables that have an index on values of the type |
+-- | adding or dropping a field of a composite type; a new overload of what the quoted body of an indexed function calls | touches no table | rewrites the tables that have an index on values of the type, or on the function |
 -- Class: internal
 CREATE TYPE pair AS (a int); CREATE TABLE t (p pair); CREATE INDEX ON t (p); INSERT INTO t VALUES (ROW(1));
 SELECT pg_relation_filenode('t') AS before \gset
@@ -158,31 +159,30 @@ SELECT pg_relation_filenode('t_pkey') = :before;
 -- Class: unspecified
 -- Not shown: it needs pgvector.
 
--- | ATTACH PARTITION of a table that has an unfinished `ON ONLY` index further below | adopts that index, so some partitions have none | builds a complete one; for a primary key it is refused (42P16) |
--- Class: wrong
+-- | ATTACH PARTITION of a table that has an unfinished `ON ONLY` index further below | adopts that index, so some partitions have none | is refused (0A000) |
+-- Class: stricter
 CREATE TABLE t (a int PRIMARY KEY) PARTITION BY LIST (a); CREATE TABLE m (a int NOT NULL) PARTITION BY LIST (a);
 CREATE TABLE n PARTITION OF m DEFAULT PARTITION BY LIST (a); CREATE TABLE leaf PARTITION OF n DEFAULT;
 ALTER TABLE ONLY n ADD PRIMARY KEY (a);
 ALTER TABLE t ATTACH PARTITION m DEFAULT;
 --   PostgreSQL: (no output)
---   ShardDB:    ERROR:  42P16
+--   ShardDB:    ERROR:  0A000
 
--- | TRUNCATE or a rewrite of a table with an invalid index | makes it valid | leaves it invalid |
--- Class: wrong
+-- | an invalid index, when its table gets a new file by something other than TRUNCATE or ALTER COLUMN … TYPE | is built anew with all other indexes | stays invalid until REINDEX |
+-- Class: internal
 CREATE TABLE t (a int); INSERT INTO t VALUES (0);
 CREATE INDEX CONCURRENTLY i ON t ((1 / a));
 --   both: ERROR:  22012
-TRUNCATE t;
+DELETE FROM t; VACUUM FULL t;
 SELECT indisvalid FROM pg_index WHERE indexrelid = 'i'::regclass;
 --   PostgreSQL: t
 --   ShardDB:    f
 
--- | CREATE OPERATOR CLASS | any access method, order and hash | for `btree` and `hash`. The default class of a type that was made with CREATE TYPE decides how its values are sorted and grouped; classes for other types have the order of the type. Their operators and families are not kept, so a dump has only their functions |
--- Class: wrong
-CREATE OPERATOR CLASS own_ops FOR TYPE int USING btree AS OPERATOR 1 <, OPERATOR 3 =, FUNCTION 1 btint4cmp(int, int);
-SELECT count(*) FROM pg_opfamily WHERE opfname = 'own_ops';
---   PostgreSQL: 1
---   ShardDB:    0
+-- | CREATE OPERATOR CLASS | takes any access method, order and hash | takes `btree` and `hash`. The default class of a type that was made with CREATE TYPE decides how its values are sorted and grouped. A class that compares a built-in type in another way is refused (0A000) |
+-- Class: stricter
+CREATE OPERATOR CLASS own_bytes FOR TYPE text USING btree AS OPERATOR 1 ~<~, OPERATOR 3 =, FUNCTION 1 bttext_pattern_cmp(text, text);
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000
 CREATE OPERATOR CLASS own_boxes FOR TYPE box USING gist AS OPERATOR 3 &&;
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
@@ -193,14 +193,6 @@ CREATE TABLE t (id int PRIMARY KEY, r int4range, n int, EXCLUDE USING gist (r WI
 INSERT INTO t VALUES (2, '[2,3)', 1);
 --   PostgreSQL: ERROR:  23P01
 --   ShardDB:    ERROR:  23505
-
--- | the comment of a partitioned index, when ALTER COLUMN TYPE builds it again | is copied to the indexes of the partitions | stays with it alone |
--- Class: wrong
-CREATE TABLE t (k int, a int) PARTITION BY LIST (k); CREATE TABLE p PARTITION OF t DEFAULT; CREATE INDEX i ON t (a); COMMENT ON INDEX i IS 'kept';
-ALTER TABLE t ALTER a TYPE bigint;
-SELECT obj_description('p_a_idx'::regclass);
---   PostgreSQL: kept
---   ShardDB:    NULL
 
 -- | a query with the predicate of a partial index, whose function only claims to be immutable | depends on whether the plan uses the index | the same, by its own plan |
 -- Class: unspecified

@@ -31,12 +31,12 @@ SELECT cardinality(array_fill(NULL::bool, ARRAY[26843546]));
 --   PostgreSQL: 26843546
 --   ShardDB:    ERROR:  54000
 
--- | XML | entities expand to about 10 MB | the same; tens of thousands of attributes on one element, or thousands of namespaces in scope, are refused too |
--- Class: wrong
+-- | XML | entities expand to about 10 MB | the same; more is refused (54000), as are tens of thousands of attributes on one element, thousands of namespaces in scope, and over 30 prefixes without a namespace |
+-- Class: stricter
 SELECT string_agg(format('xmlns:n%s="u:%s"', g, g), ' ') AS namespaces FROM generate_series(1, 5000) g \gset
 SELECT xml_is_well_formed('<a ' || :'namespaces' || '>' || repeat('<b xmlns:x="u:x"/>', 5000) || '</a>');
 --   PostgreSQL: t
---   ShardDB:    f
+--   ShardDB:    ERROR:  54000
 
 -- | deep statements and values | are refused (54001) when the stack is full | are refused (54001) beyond 158 levels of parentheses or subqueries, 100 of conditions of domains, 64 of defaults of parameters, 8,000 operators in a row (AND and OR do not count), 1,000 levels of `jsonb`, and 256 of stored arrays and records |
 -- Class: stricter

@@ -8,7 +8,7 @@ SELECT count(tableoid) FROM t;
 --   PostgreSQL: ERROR:  42501
 --   ShardDB:    0
 
--- | EXECUTE on a function in an unread column of a view that has a set-returning function or GROUP BY an expression; privileges for a function or subquery behind a constant that is false | are not needed | are needed |
+-- | EXECUTE on a function in an unread column of a view that has a set-returning function or GROUP BY an expression, or in an exclusion constraint's predicate that the session has used before; privileges for a function or subquery behind a constant that is false | are not needed | are needed |
 -- Class: stricter
 CREATE FUNCTION closed(int) RETURNS int LANGUAGE sql STABLE AS 'SELECT $1'; REVOKE ALL ON FUNCTION closed FROM PUBLIC;
 CREATE VIEW v AS SELECT generate_series(1, 1) AS a, closed(2) AS b; CREATE ROLE outsider; GRANT SELECT ON v TO outsider; SET ROLE outsider;

@@ -1,6 +1,7 @@
 -- Each paragraph is a place of an expression: `{k}` stands for one of rights.sql over `k`. The owner runs the first half with all
 -- rights, and the actor what follows `\act`. Then a superuser reads `t`. COPY gets one row, 7.
--- `\except word` leaves out the rights with that word, for a difference that the manual lists.
+-- `\except word > quotation` accepts a difference for the rights with that word, if the class of the quoted row of
+-- testdata/differences covers it.
 
 -- Statements of the user.
 CREATE TABLE t (k int)
@@ -165,7 +166,7 @@ INSERT INTO t VALUES (7, 1), (8, 1) ON CONFLICT DO NOTHING
 CREATE TABLE t (k int, v int, EXCLUDE (v WITH =) WHERE ({k} > 500))
 INSERT INTO t VALUES (7, 1)
 -- PostgreSQL's session keeps the predicate as it has inlined it for the owner. A new session is refused, as here.
-\except inlined
+\except inlined > EXECUTE on a function in an unread column
 \act
 UPDATE t SET k = 8, v = 3
 
@@ -267,7 +268,7 @@ INSERT INTO t VALUES (1, 1)
 CREATE UNIQUE INDEX ON t (k)
 CREATE TABLE u (k int REFERENCES t (k))
 INSERT INTO u VALUES (1)
-\except hide_rows
+\except hide_rows > by the owner under FORCE ROW LEVEL SECURITY
 \act
 ALTER TABLE t DETACH PARTITION t1
 
@@ -314,16 +315,16 @@ MERGE INTO t USING (VALUES (1)) s ON t.k < 2 WHEN MATCHED THEN UPDATE SET v = 2
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
-\except lcm
-\except of_foreign
+\except lcm > REVOKE on a built-in function that only computes
+\except of_foreign > a condition of a domain whose function reads or writes tables
 \act
 SELECT 7::d
 SELECT k::d FROM t
 
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k d)
-\except lcm
-\except of_foreign
+\except lcm > REVOKE on a built-in function that only computes
+\except of_foreign > a condition of a domain whose function reads or writes tables
 \act
 INSERT INTO t (k) VALUES (7)
 COPY t (k) FROM STDIN
@@ -331,8 +332,8 @@ COPY t (k) FROM STDIN
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
-\except lcm
-\except of_foreign
+\except lcm > REVOKE on a built-in function that only computes
+\except of_foreign > a condition of a domain whose function reads or writes tables
 \act
 SELECT ARRAY[7]::d[]
 
@@ -351,16 +352,16 @@ ALTER TABLE t ADD z d
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
-\except lcm
-\except of_foreign
+\except lcm > REVOKE on a built-in function that only computes
+\except of_foreign > a condition of a domain whose function reads or writes tables
 \act
 ALTER TABLE t ALTER k TYPE d
 
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
-\except lcm
-\except of_foreign
+\except lcm > REVOKE on a built-in function that only computes
+\except of_foreign > a condition of a domain whose function reads or writes tables
 \act
 ALTER TABLE t ADD z d DEFAULT 1
 
@@ -460,7 +461,7 @@ CREATE TABLE p (k int PRIMARY KEY)
 INSERT INTO p VALUES (1), (2), (1001), (1002)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
-\except hide_rows
+\except hide_rows > by the owner under FORCE ROW LEVEL SECURITY
 \act
 ALTER TABLE t ADD FOREIGN KEY (k) REFERENCES p
 
@@ -469,7 +470,7 @@ INSERT INTO p VALUES (1), (2), (1001), (1002)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
 INSERT INTO t VALUES (3)
-\except hide_rows
+\except hide_rows > by the owner under FORCE ROW LEVEL SECURITY
 \act
 ALTER TABLE t ADD FOREIGN KEY (k) REFERENCES p
 
@@ -593,8 +594,8 @@ INSERT INTO p VALUES (1), (2), (1001), (1002)
 CREATE TABLE t (k d DEFAULT 2 REFERENCES p ON DELETE SET DEFAULT ON UPDATE CASCADE)
 INSERT INTO t VALUES (1)
 ALTER DOMAIN d ADD CHECK ({VALUE} < 500) NOT VALID
-\except lcm
-\except of_foreign
+\except lcm > REVOKE on a built-in function that only computes
+\except of_foreign > a condition of a domain whose function reads or writes tables
 \act
 UPDATE p SET k = 0 WHERE k < 2
 DELETE FROM p WHERE k < 2

@@ -1,5 +1,6 @@
 //! The references of the manual list what the program has, and nothing else.
 
+pub(crate) mod classes;
 mod differences;
 
 use crate::common::{Cluster, sharddb};

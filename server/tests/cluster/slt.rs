@@ -12,6 +12,7 @@ mod differential;
 pub(crate) mod keys;
 
 use crate::common::Cluster;
+use crate::manual::classes::{Excuse, Outcome};
 use crate::postgres::Postgres;
 use async_trait::async_trait;
 use sqllogictest::{
@@ -175,6 +176,41 @@ fn no_script_accepts_any_error() {
     let script = "statement error\nA\n\nstatement error 42601\nB\n\nquery error\nC\n";
     assert_eq!(bare_errors(&sqllogictest::parse(script).expect("a script")), [1, 7]);
     assert!(all_files().iter().all(|file| !records(file).is_empty()));
+}
+
+/// The records of a script whose typed rows could hide a wrong answer. Such a query does not name
+/// `sharddb`, and no comment above it or at the head of the script gives it a class.
+fn unclassified_queries(script: &str) -> Vec<&str> {
+    let has_class = |paragraph: &str| {
+        paragraph.lines().any(|line| match line.strip_prefix("# > ") {
+            Some(quotation) => Excuse::quoting(quotation).covers(Outcome::OtherData),
+            None => line.starts_with("# PostgreSQL cannot run "),
+        })
+    };
+    if script.split("\n\n").next().is_some_and(has_class) {
+        return Vec::new();
+    }
+
+    let is_typed = |paragraph: &str| {
+        let is_condition = |line: &&str| line.starts_with("onlyif") || line.starts_with("skipif");
+        let mut record = paragraph.lines().skip_while(|line| !is_condition(line)).skip(1);
+        record.next().is_some_and(|head| head.starts_with("query") && !head.contains(" error"))
+            && !record.any(|line| line.contains("sharddb."))
+    };
+    script.split("\n\n").filter(|paragraph| is_typed(paragraph) && !has_class(paragraph)).collect()
+}
+
+#[test]
+fn no_condition_hides_a_wrong_answer() {
+    let query = "onlyif sharddb\nquery I\nSELECT 1\n----\n2";
+    assert_eq!(unclassified_queries(query), [query]);
+    assert_eq!(unclassified_queries(&format!("# > largest array\n{query}")).len(), 1);
+
+    for file in all_files() {
+        let script = std::fs::read_to_string(&file).expect("a script");
+        let queries = unclassified_queries(&script);
+        assert!(queries.is_empty(), "{}: these need a class: {queries:#?}", file.display());
+    }
 }
 
 async fn open(url: String) -> Result<Connection, SqlFailure> {

@@ -54,7 +54,11 @@ impl Ddl<'_> {
     }
 
     /// Indexes compare the values of a built-in type as the type does, so a class must not promise anything else.
-    fn check_built_in_operator(&mut self, class: &OperatorClass, item: &OperatorClassItem) -> SqlResult<()> {
+    fn check_built_in_operator(
+        &mut self,
+        class: &OperatorClass,
+        item: &OperatorClassItem,
+    ) -> SqlResult<()> {
         let OperatorClassItem::Operator { operator_name, .. } = item else { return Ok(()) };
         let is_in_place = match class.method {
             IndexMethod::Hash => parts(operator_name).last().is_some_and(|name| name == "="),
@@ -64,8 +68,10 @@ impl Ddl<'_> {
             return Ok(());
         }
 
-        let message = "operator classes that compare a built-in type in another way are not supported";
-        Err(SqlError::not_supported(message).with_hint("Use a collation, or an index on an expression."))
+        let message =
+            "operator classes that compare a built-in type in another way are not supported";
+        Err(SqlError::not_supported(message)
+            .with_hint("Use a collation, or an index on an expression."))
     }
 
     pub(super) async fn drop_operator_classes(

@@ -102,7 +102,12 @@ fn parse_tokens(
     for (statement, end) in tokens::statements(tokens) {
         depth::check(&statement)?;
         let text = bytes_of(locator, &statement);
-        let ast = parse_whole(locator, &operators::cut(locator, statement), end.as_ref(), statement::read)?;
+        let ast = parse_whole(
+            locator,
+            &operators::cut(locator, statement),
+            end.as_ref(),
+            statement::read,
+        )?;
         out.push(ParsedStatement { ast, text });
     }
     Ok(out)

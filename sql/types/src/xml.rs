@@ -149,8 +149,9 @@ fn problem(text: &str, is_document: bool) -> SqlResult<Option<String>> {
                 let has_text = top().any(|node| {
                     node.is_text() && !node.text().unwrap_or_default().trim().is_empty()
                 });
-                return Ok((has_text || top().filter(|node| node.is_element()).count() != 1)
-                    .then(|| "A document has one root element, and no text beside it.".to_owned()));
+                return Ok((has_text || top().filter(|node| node.is_element()).count() != 1).then(
+                    || "A document has one root element, and no text beside it.".to_owned(),
+                ));
             }
             Ok(_) => return Ok(None),
             Err(error @ ParseError::TooCostly) => return Err(too_complex(error.to_string())),
@@ -191,13 +192,16 @@ mod tests {
 
     #[test]
     fn depth_is_not_hidden_by_what_looks_like_an_end() {
-        assert!(is_well_formed(&format!("{}{}", "<a>".repeat(200), "</a>".repeat(200)), true).unwrap());
+        assert!(
+            is_well_formed(&format!("{}{}", "<a>".repeat(200), "</a>".repeat(200)), true).unwrap()
+        );
         for open in ["<a>", "<a b='/>'>", "<a><!--</a>-->", "<a><![CDATA[</a>]]>"] {
             assert!(
                 !is_well_formed(
                     &format!("{}{}", open.repeat(100_000), "</a>".repeat(100_000)),
                     false
-                ).unwrap(),
+                )
+                .unwrap(),
                 "{open}"
             );
         }

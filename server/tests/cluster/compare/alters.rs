@@ -4,8 +4,10 @@
 //! `sharddb.check()` has to find nothing. `CASES` keeps the cases whose description contains a text.
 
 use super::generated::{Part, compare, paragraphs, prepare, report, run};
-use super::servers::Servers;
+use super::servers::{Difference, Servers};
+use crate::manual::classes::{Excuse, Outcome};
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 /// The sample has one in so many cases.
 const SAMPLE_STRIDE: usize = 113;
@@ -92,11 +94,31 @@ fn differences(servers: &mut Servers, (offset, stride): Part) -> Vec<String> {
 
     println!("{tally:?} of {number} cases");
     assert!(tally.done > 0, "no action has succeeded: {tally:?}");
-    let accepted = paragraphs("alter/accepted_cases.txt");
-    reports.retain(|report| {
-        !accepted.iter().any(|lines| lines.iter().all(|line| report.contains(line)))
-    });
     reports
+}
+
+/// For each accepted difference, the row that it quotes and the texts that its report contains.
+static ACCEPTED: LazyLock<Vec<(Excuse, Vec<String>)>> = LazyLock::new(|| {
+    let case = |lines: Vec<String>| {
+        (Excuse::quoting(lines[0].strip_prefix("> ").expect("a quotation")), lines[1..].to_vec())
+    };
+    paragraphs("alter/accepted_cases.txt").into_iter().map(case).collect()
+});
+
+/// The report of a difference, unless it is an accepted one.
+fn unaccepted(script: &[String], both: &Difference) -> Option<String> {
+    report(script, both).filter(|report| {
+        !ACCEPTED.iter().any(|(excuse, lines)| {
+            excuse.covers(both.outcome()) && lines.iter().all(|line| report.contains(line))
+        })
+    })
+}
+
+#[test]
+fn no_accepted_case_is_a_wrong_answer() {
+    for (excuse, lines) in ACCEPTED.iter() {
+        assert!(excuse.covers(Outcome::OtherError), "{lines:?}");
+    }
 }
 
 fn names(sql: &str) -> BTreeSet<&str> {
@@ -113,7 +135,6 @@ fn play(
     tally: &mut Tally,
 ) -> Vec<String> {
     let (mut reports, mut is_fresh) = (Vec::new(), false);
-    let accepted = paragraphs("alter/accepted.txt").concat();
     let (tables, dependent) = (format!("{CLEAN_UP} {}", kind.script), kind.fill(dependent));
     for action in actions {
         if !is_fresh {
@@ -131,18 +152,17 @@ fn play(
         is_fresh = both.postgres.error.is_some() && both.sharddb.error.is_some();
         tally.refused += usize::from(is_fresh);
         tally.done += usize::from(!is_fresh);
-        if both.postgres.error.as_ref().is_some_and(|(_, message)| accepted.contains(message)) {
-            continue;
+        if both.kind(&[]).is_some() {
+            reports.extend(unaccepted(std::slice::from_ref(&case), &both));
+        } else if !is_fresh {
+            reports.extend(judge(servers, &case, probes.iter().map(|sql| kind.fill(sql))));
         }
-        reports.extend(report(std::slice::from_ref(&case), &both).or_else(|| match is_fresh {
-            true => None,
-            false => judge(servers, &case, probes.iter().map(|sql| kind.fill(sql))),
-        }));
     }
     reports
 }
 
-/// The first difference after an action that both servers have done.
+/// The first difference after an action that both servers have done. If that one is accepted, later
+/// ones may follow from it.
 fn judge(
     servers: &mut Servers,
     case: &str,
@@ -152,8 +172,11 @@ fn judge(
     for sql in probes {
         // All of them run, since some undo the settings of others.
         let both = run(servers, &sql);
-        first = first.or_else(|| report(&[case.to_owned(), sql], &both));
+        if first.is_none() && both.kind(&[]).is_some() {
+            first = Some((sql, both));
+        }
     }
+    let first = first.and_then(|(sql, both)| unaccepted(&[case.to_owned(), sql], &both));
 
     let found = servers.sharddb.run("SELECT * FROM sharddb.check()").expect("ShardDB answers");
     let is_sound = found.error.is_none() && found.rows.is_empty();

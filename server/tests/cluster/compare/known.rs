@@ -1,5 +1,7 @@
 //! Differences that are known and documented (docs/compatibility.md), each with its reason. All
-//! others fail the test.
+//! others fail the test. These are of the class `stricter`: ShardDB gives an error.
+
+use crate::manual::classes::{Class, Outcome};
 
 /// A kind of difference.
 struct Known {
@@ -20,7 +22,7 @@ const KNOWN: &[Known] = &[
 ];
 
 /// The reason, if the difference is a known one.
-pub(super) fn reason(kind: &str, sql: &str) -> Option<&'static str> {
+pub(super) fn reason(kind: &str, outcome: Outcome, sql: &str) -> Option<&'static str> {
     let known = KNOWN.iter().find(|known| kind.contains(known.kind) && sql.contains(known.sql));
-    known.map(|known| known.why)
+    known.filter(|_| Class::Stricter.covers(outcome)).map(|known| known.why)
 }

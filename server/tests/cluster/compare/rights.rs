@@ -2,9 +2,11 @@
 //! what it may read and call, and which rows a constraint is checked against.
 //!
 //! `testdata/rights` has the schema, the rights and the places. Its statements meet each kind of table with each guard.
+//! `CASES` keeps the rights whose paragraph contains a text.
 
 use super::generated::{Part, compare, paragraphs, prepare, report, run};
 use super::servers::{Difference, Servers};
+use crate::manual::classes::{Excuse, Outcome};
 
 /// The sample has one in so many cases. It is prime, so that all places, rights and roles have their turn.
 const SAMPLE_STRIDE: usize = 29;
@@ -30,7 +32,8 @@ fn differences(servers: &mut Servers, (offset, stride): Part) -> Vec<String> {
 
     let (places, rights) = (paragraphs("rights/places.sql"), paragraphs("rights/rights.sql"));
     let pairs = places.iter().flat_map(|place| rights.iter().map(move |right| (place, right)));
-    let cases = pairs.filter(|(place, right)| !is_excepted(place, right));
+    let wanted = std::env::var("CASES").unwrap_or_default();
+    let cases = pairs.filter(|(_, right)| right.concat().contains(&wanted));
     let cases = cases.flat_map(|(place, right)| ROLES.map(|roles| Case::new(place, right, roles)));
 
     let (mut reports, mut count, mut refused) = (Vec::new(), 0, 0);
@@ -50,9 +53,12 @@ fn differences(servers: &mut Servers, (offset, stride): Part) -> Vec<String> {
             .iter()
             .enumerate()
             .filter(|(at, both)| *at >= case.preparation.len() || both.sharddb.error.is_some());
-        reports.extend(judged.find_map(|(last, both)| {
-            report(&script[..=last].iter().map(|sql| format!("{sql};")).collect::<Vec<_>>(), both)
-        }));
+        if let Some((last, both)) = judged.find(|(_, both)| both.kind(&[]).is_some())
+            && !case.excuses.iter().any(|excuse| excuse.covers(both.outcome()))
+        {
+            let script: Vec<_> = script[..=last].iter().map(|sql| format!("{sql};")).collect();
+            reports.extend(report(&script, both));
+        }
         prepare(servers, "RESET row_security; SET search_path = ''; DROP SCHEMA work CASCADE");
     }
 
@@ -103,11 +109,15 @@ fn guarded_differences(servers: &mut Servers, (offset, stride): Part) -> Vec<Str
 struct Case {
     preparation: Vec<String>,
     action: Vec<String>,
+    /// The rows of the manual that may explain its first difference.
+    excuses: Vec<Excuse>,
 }
 
 impl Case {
     fn new(place: &[String], right: &[String], (owner, actor): (&str, &str)) -> Case {
         let (expression, guards) = right.split_first().expect("a paragraph has lines");
+        let excuses = exceptions(place).filter(|(word, _)| right.concat().contains(word));
+        let excuses = excuses.map(|(_, quotation)| Excuse::quoting(quotation)).collect();
         let place = place.iter().filter(|line| !line.starts_with(EXCEPT));
         let place: Vec<String> = place.map(|sql| filled(sql, expression)).collect();
         let half = place.iter().position(|line| line == "\\act").expect("a place has two halves");
@@ -126,13 +136,21 @@ impl Case {
         let mut action = vec![format!("SET ROLE {actor}")];
         action.extend_from_slice(&place[half + 1..]);
         action.extend(["RESET ROLE", "TABLE t"].map(str::to_owned));
-        Case { preparation, action }
+        Case { preparation, action, excuses }
     }
 }
 
-fn is_excepted(place: &[String], right: &[String]) -> bool {
-    let mut words = place.iter().filter_map(|line| line.strip_prefix(EXCEPT));
-    words.any(|word| right.iter().any(|line| line.contains(word)))
+/// The word and the quotation of each line `\except word > quotation`.
+fn exceptions(place: &[String]) -> impl Iterator<Item = (&str, &str)> {
+    let lines = place.iter().filter_map(|line| line.strip_prefix(EXCEPT));
+    lines.map(|line| line.split_once(" > ").expect("a word and a quotation"))
+}
+
+#[test]
+fn no_exception_is_a_wrong_answer() {
+    for (_, quotation) in exceptions(&paragraphs("rights/places.sql").concat()) {
+        assert!(Excuse::quoting(quotation).covers(Outcome::OtherError), "{quotation}");
+    }
 }
 
 /// Puts the expression over `k` in the place of each `{k}`.

@@ -115,7 +115,7 @@ pub(super) fn run(seed: u64, servers: &mut Servers, tally: &mut Tally) -> Option
         let changes = !is_read || status != 'I';
         if let Some(difference) = difference {
             let kind = difference.kind(&statement.order).unwrap_or_default();
-            let Some(why) = known::reason(&kind, &statement.sql) else {
+            let Some(why) = known::reason(&kind, difference.outcome(), &statement.sql) else {
                 let case = shorten::Case { tables, steps, maker, made: choices.made(), kind };
                 return Some(case.shorten(seed, statement, difference, servers));
             };

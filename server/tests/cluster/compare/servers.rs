@@ -3,6 +3,7 @@
 use super::connection::{Answer, Connection};
 use super::queries::Statement;
 use super::schema::{Step, Table};
+use crate::manual::classes::Outcome;
 
 /// Most rows in one INSERT.
 const ROWS_MAX: usize = 100;
@@ -98,6 +99,10 @@ pub(super) fn statements(steps: &[Step]) -> Vec<(bool, String)> {
 }
 
 impl Difference {
+    pub(super) fn outcome(&self) -> Outcome {
+        Outcome::new(self.postgres.error.is_some(), self.sharddb.error.is_some())
+    }
+
     /// In what the answers differ; `None` when they agree. Rows count in any order, except for the
     /// columns that ORDER BY names.
     pub(super) fn kind(&self, order: &[usize]) -> Option<String> {

@@ -1,22 +1,25 @@
 //! The tables under "What differs" in `docs/compatibility.md` come from the scripts in
 //! `testdata/differences`, one for each table.
 //!
-//! A paragraph of a script is a row of its table, then input for psql that shows the difference,
-//! a statement a line. The answers of both servers follow each line; `UPDATE=1` records them, and
-//! writes the tables. A row that one session cannot show says so instead.
+//! A paragraph of a script is a row of its table, its [class](super::classes), and input for psql
+//! that shows the difference, a statement a line. The answers of both servers follow each line;
+//! `UPDATE=1` records them, and writes the tables. A row that one session cannot show says so instead.
 
+use super::classes::Class;
 use super::{in_repository, read};
 use crate::common::Cluster;
 use crate::postgres::Postgres;
 use std::process::Command;
 
 const PAGE: &str = "docs/compatibility.md";
+const FOLDER: &str = "testdata/differences";
 const TABLE_HEAD: &str = "| what | PostgreSQL | ShardDB |\n|---|---|---|\n";
 const CLASS: &str = "-- Class: ";
 const NOT_SHOWN: &str = "-- Not shown: ";
 const POSTGRES: &str = "--   PostgreSQL: ";
 const SHARDDB: &str = "--   ShardDB:    ";
 const BOTH: &str = "--   both: ";
+const NO_OUTPUT: &str = "(no output)";
 
 /// psql prints it after the answer to each line.
 const END_OF_ANSWER: &str = "<end of answer>";
@@ -31,26 +34,52 @@ GRANT USAGE ON SCHEMA public TO PUBLIC;
 RESET client_min_messages;
 ";
 
-/// A paragraph of a script, without the recorded answers.
-struct Difference<'a> {
-    row: &'a str,
+/// A paragraph of a script.
+pub(super) struct Difference<'a> {
+    pub(super) row: &'a str,
     class: &'a str,
     /// The example, or one line that says why there is none.
     lines: Vec<&'a str>,
+    /// The recorded answers of PostgreSQL and ShardDB, for the lines where they differ.
+    pub(super) recorded: Vec<(String, String)>,
 }
 
 impl<'a> Difference<'a> {
-    fn parse(paragraph: &'a str) -> Difference<'a> {
-        let is_answer = |line: &str| [POSTGRES, SHARDDB, BOTH].iter().any(|a| line.starts_with(a));
-        let mut lines = paragraph.lines().filter(|line| !is_answer(line));
-        let row = lines.next().and_then(|line| line.strip_prefix("-- "));
+    pub(super) fn parse(paragraph: &'a str) -> Difference<'a> {
+        let mut rest = paragraph.lines();
+        let row = rest.next().and_then(|line| line.strip_prefix("-- "));
         let row = row.unwrap_or_else(|| panic!("no row begins {paragraph}"));
-        let class = lines.next().and_then(|line| line.strip_prefix(CLASS));
+        let class = rest.next().and_then(|line| line.strip_prefix(CLASS));
         let class = class.unwrap_or_else(|| panic!("no class follows {row}"));
-        Difference { row, class, lines: lines.collect() }
+
+        let rest: Vec<_> = rest.collect();
+        let is_answer = |line: &str| [POSTGRES, SHARDDB, BOTH].iter().any(|a| line.starts_with(a));
+        let (mut lines, mut recorded) = (Vec::new(), Vec::new());
+        for step in rest.chunk_by(|_, next| is_answer(next)) {
+            let said_by = |speaker: &str| {
+                let said = step.iter().filter_map(|line| line.strip_prefix(speaker));
+                said.filter(|line| *line != NO_OUTPUT).collect::<Vec<_>>().join("\n")
+            };
+            let (theirs, ours) = (said_by(POSTGRES), said_by(SHARDDB));
+            lines.push(step[0]);
+            if theirs != ours {
+                recorded.push((theirs, ours));
+            }
+        }
+        Difference { row, class, lines, recorded }
     }
 
-    fn has_example(&self) -> bool {
+    pub(super) fn classes(&self) -> impl Iterator<Item = Class> {
+        self.class.split(", ").map(Class::parse)
+    }
+
+    /// What the row is about, what PostgreSQL does, and what ShardDB does.
+    pub(super) fn cells(&self) -> [&'a str; 3] {
+        let cells = self.row.trim_matches('|').split(" |").map(str::trim).collect::<Vec<_>>();
+        cells.try_into().unwrap_or_else(|_| panic!("a row has three cells: {}", self.row))
+    }
+
+    pub(super) fn has_example(&self) -> bool {
         !matches!(self.lines[..], [reason] if reason.starts_with(NOT_SHOWN))
     }
 
@@ -74,7 +103,7 @@ impl<'a> Difference<'a> {
 }
 
 fn quoted(speaker: &str, answer: &str) -> String {
-    let answer = if answer.is_empty() { "(no output)" } else { answer };
+    let answer = if answer.is_empty() { NO_OUTPUT } else { answer };
     answer.lines().map(|line| format!("{speaker}{line}\n")).collect()
 }
 
@@ -113,6 +142,13 @@ fn answers(url: &str, differences: &[Difference]) -> Vec<Vec<String>> {
     differences.iter().map(of_one).collect()
 }
 
+/// The paths of all scripts, from the root of the repository.
+pub(super) fn scripts() -> Vec<String> {
+    let files = std::fs::read_dir(in_repository(FOLDER)).expect("the scripts").flatten();
+    let paths = files.map(|file| format!("{FOLDER}/{}", file.file_name().display()));
+    paths.filter(|path| path.ends_with(".sql")).collect()
+}
+
 /// The script of each table, and the table's rows as the page has them.
 fn tables(page: &str) -> Vec<(String, String)> {
     let chapter = page.split("\n## ").find(|text| text.starts_with("What differs"));
@@ -121,7 +157,7 @@ fn tables(page: &str) -> Vec<(String, String)> {
         let name = section.lines().next()?.to_lowercase().replace(' ', "_");
         let rows = section.split_once(TABLE_HEAD)?.1.lines();
         let rows = rows.take_while(|line| line.starts_with('|')).map(|row| format!("{row}\n"));
-        Some((format!("testdata/differences/{name}.sql"), rows.collect()))
+        Some((format!("{FOLDER}/{name}.sql"), rows.collect()))
     });
     tables.collect()
 }
@@ -140,11 +176,12 @@ async fn the_manual_lists_what_both_servers_answer() {
     let cluster = Cluster::start(1).await;
     let mut page = read(PAGE);
     let tables = tables(&page);
-    let scripts = std::fs::read_dir(in_repository("testdata/differences")).expect("the scripts");
-    let scripts = scripts.flatten().filter(|file| file.path().extension() == Some("sql".as_ref()));
-    assert_eq!(tables.len(), scripts.count(), "each script has a table");
+    assert_eq!(tables.len(), scripts().len(), "each script has a table");
 
     for (file, listed) in tables {
+        if !testkit::is_chosen(&file[FOLDER.len() + 1..file.len() - ".sql".len()]) {
+            continue;
+        }
         let script = read(&file);
         let differences: Vec<_> = script.split("\n\n").map(Difference::parse).collect();
         let theirs = answers(&postgres.url(), &differences);

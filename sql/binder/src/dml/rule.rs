@@ -130,7 +130,10 @@ impl Binder<'_> {
         let mut steps: Vec<LogicalPlan> =
             actions.into_iter().map(|action| action.bound.rel).collect();
         steps.insert(at, rel);
-        Ok(BoundQuery { rel: LogicalPlan::Steps { steps, shown: Some(at), counted: Some(at), rule_queries }, output })
+        Ok(BoundQuery {
+            rel: LogicalPlan::Steps { steps, shown: Some(at), counted: Some(at), rule_queries },
+            output,
+        })
     }
 
     /// The statement itself, without the rows that rules take over.

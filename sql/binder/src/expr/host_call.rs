@@ -109,7 +109,8 @@ pub(super) fn with_variadic_array(
     }
 
     // An array has no array type, so it cannot be one of the values of `VARIADIC anyarray`.
-    let lacks_array = |ty: &types::Oid| types::element_of(*ty).is_some() && types::array_of(*ty).is_none();
+    let lacks_array =
+        |ty: &types::Oid| types::element_of(*ty).is_some() && types::array_of(*ty).is_none();
     if let Some(ty) = args.last().map(|value| value.ty.oid).filter(lacks_array) {
         let message = format!("could not find array type for data type {}", types::sql_name(ty));
         return Err(SqlError::new(sqlstate::UNDEFINED_OBJECT, message));

@@ -296,7 +296,10 @@ impl Ddl<'_> {
 
         self.fence_for_detach(&parent, &child, mode.is_some()).await?;
         let parent = self.lock_table(parent.oid).await?;
-        let is_hashed = parent.partition_key.as_ref().is_some_and(|key| key.strategy == PartitionStrategy::Hash);
+        let is_hashed = parent
+            .partition_key
+            .as_ref()
+            .is_some_and(|key| key.strategy == PartitionStrategy::Hash);
         let child = self.lock_table(child.oid).await?;
         let bound = stored_condition(&self.view().catalog, &child);
         self.leave(&parent, child.oid).await?;

@@ -111,8 +111,10 @@ impl Ddl<'_> {
 
 /// PostgreSQL adopts such an index below a new partition, and the index of the whole table then misses some partitions.
 fn unfinished_below(index: &Index) -> SqlError {
-    let message = format!("cannot attach a table that has the unfinished index \"{}\" below it", index.name);
-    SqlError::not_supported(message).with_hint("Attach an index of each partition to that index, or drop it.")
+    let message =
+        format!("cannot attach a table that has the unfinished index \"{}\" below it", index.name);
+    SqlError::not_supported(message)
+        .with_hint("Attach an index of each partition to that index, or drop it.")
 }
 
 // Makes an index of a partition after that of the table above.

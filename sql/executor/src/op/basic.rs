@@ -56,7 +56,10 @@ impl Step for ValuesOp {
                 let mut builder = BatchBuilder::new(&node.types);
 
                 // A function in a later row may see what the earlier rows have done.
-                let most = if cx.state.plan.row_by_row || cx.state.is_paced(node.id) || cx.state.gives_rows_before_error {
+                let most = if cx.state.plan.row_by_row
+                    || cx.state.is_paced(node.id)
+                    || cx.state.gives_rows_before_error
+                {
                     1
                 } else {
                     BATCH_ROWS

@@ -33,7 +33,14 @@ pub(super) struct Portions {
 
 impl Portions {
     pub(super) fn new(input: Box<dyn Operator>) -> Portions {
-        Portions { input, rest: None, rows_max: usize::MAX, is_tried: false, given: None, is_repeating: false }
+        Portions {
+            input,
+            rest: None,
+            rows_max: usize::MAX,
+            is_tried: false,
+            given: None,
+            is_repeating: false,
+        }
     }
 
     pub(super) fn reset(&mut self) -> bool {

@@ -86,7 +86,12 @@ pub enum LogicalPlan {
     /// What rules make of a statement: statements that run one after the other, each over the result of the
     /// former ones. `shown`: the one whose rows are those of the whole. `counted`: the one whose count is in the
     /// command tag. `rule_queries`: those whose rows a client may see besides.
-    Steps { steps: Vec<LogicalPlan>, shown: Option<usize>, counted: Option<usize>, rule_queries: Vec<RuleQuery> },
+    Steps {
+        steps: Vec<LogicalPlan>,
+        shown: Option<usize>,
+        counted: Option<usize>,
+        rule_queries: Vec<RuleQuery>,
+    },
     /// INSERT; its columns are those of the new rows.
     Insert(Box<Insert>),
     /// UPDATE; its columns are those of the new rows, then the input's.

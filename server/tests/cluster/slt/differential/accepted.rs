@@ -1,39 +1,86 @@
 //! The differences that the manual names, such as those in `testdata/differential/accepted.txt`.
 
 use super::{read, testdata};
+use crate::manual::classes::{Excuse, Outcome};
 
-/// Patterns, and whether each has matched.
-pub(super) struct Accepted(Vec<(String, bool)>);
+struct Pattern {
+    text: String,
+    excuse: Excuse,
+    is_used: bool,
+}
+
+pub(super) struct Accepted(Vec<Pattern>);
 
 impl Accepted {
-    /// Each paragraph begins with a quotation from `docs/compatibility.md`.
     pub(super) fn read(file: &str) -> Accepted {
-        let manual = read(&testdata("../../docs/compatibility.md"));
+        Accepted::parse(&read(&testdata(file)))
+    }
+
+    /// Each paragraph begins with a quotation from a row of `testdata/differences`.
+    fn parse(text: &str) -> Accepted {
         let mut patterns = Vec::new();
-        for paragraph in read(&testdata(file)).split("\n\n") {
+        for paragraph in text.split("\n\n") {
             let mut lines = paragraph.lines().filter(|line| !line.starts_with('#'));
             let Some(first) = lines.next() else { continue };
-            let is_quoted =
-                first.strip_prefix("> ").is_some_and(|quotation| manual.contains(quotation));
-            assert!(is_quoted, "no line of docs/compatibility.md says: {first}");
-            patterns.extend(lines.map(|line| (line.to_owned(), false)));
+            let excuse = Excuse::quoting(first.strip_prefix("> ").expect("a quotation"));
+            patterns.extend(lines.map(|line| Pattern {
+                text: line.to_owned(),
+                excuse: excuse.clone(),
+                is_used: false,
+            }));
         }
         Accepted(patterns)
     }
 
-    pub(super) fn accepts(&mut self, difference: &str) -> bool {
-        let Some((_, is_used)) =
-            self.0.iter_mut().find(|(pattern, _)| matches(pattern, difference))
-        else {
+    /// Whether a pattern matches the report, and the class of its row covers it.
+    pub(super) fn accepts(&mut self, report: &str) -> bool {
+        let outcome = outcome(report);
+        let mut patterns = self.0.iter_mut().filter(|pattern| pattern.excuse.covers(outcome));
+        let Some(pattern) = patterns.find(|pattern| matches(&pattern.text, report)) else {
             return false;
         };
-        *is_used = true;
+        pattern.is_used = true;
         true
     }
 
     pub(super) fn unused(&self) -> Vec<&str> {
-        self.0.iter().filter(|(_, is_used)| !is_used).map(|(pattern, _)| pattern.as_str()).collect()
+        let unused = self.0.iter().filter(|pattern| !pattern.is_used);
+        unused.map(|pattern| pattern.text.as_str()).collect()
     }
+}
+
+/// Reads a report such as `views:7 result: Done instead of Error("42601: …") -- SELECT …`.
+/// One that names no error tells of other data.
+fn outcome(report: &str) -> Outcome {
+    let answers = report.split_once(": ").map_or(report, |(_place, answers)| answers);
+    let begins = |starts: &[&str]| starts.iter().any(|start| answers.starts_with(start));
+    let expects_error =
+        begins(&["Error(", "Done", "Rows("]) && answers.contains(" instead of Error(");
+    Outcome::new(
+        expects_error || begins(&["only in PostgreSQL: "]),
+        begins(&["Error(", "pg_dump: error: "]),
+    )
+}
+
+#[test]
+fn each_paragraph_quotes_a_row() {
+    for file in ["accepted.txt", "owner_accepted.txt"] {
+        let patterns = Accepted::read(file).0;
+        let wrong = patterns.iter().filter(|pattern| !pattern.excuse.covers(Outcome::OtherError));
+        let wrong: Vec<_> = wrong.map(|pattern| &pattern.text).collect();
+        assert!(wrong.is_empty(), "{file} accepts wrong answers: {wrong:#?}");
+    }
+}
+
+#[test]
+fn a_row_that_describes_an_error_excuses_no_data() {
+    let mut accepted = Accepted::parse("> largest array\n*");
+    assert!(accepted.accepts(r#"arrays:7 result: Error("54000: too large") instead of Done -- A"#));
+    assert!(
+        !accepted.accepts(r#"arrays:7 result: Done instead of Error("54000: too large") -- A"#)
+    );
+    assert!(!accepted.accepts("arrays:7 result: row 1 is [1] instead of [2] -- A"));
+    assert!(!accepted.accepts("arrays:7 dump: t; Type: TABLE has [a] instead of [b]"));
 }
 
 /// Whether a text begins as the pattern does, in which `*` stands for anything.

@@ -73,8 +73,8 @@ impl Query<'_> {
         pair.execute("SAVEPOINT change").await;
         match pair.run(change).await {
             (Answer::Error(_), _) => {}
-            (_, Answer::Error(error)) => {
-                report.add(check, [format!("{error} for {change:.200} -- {:.400}", self.sql)])
+            (_, error @ Answer::Error(_)) => {
+                report.add(check, [format!("{error:?} for {change:.200} -- {:.400}", self.sql)])
             }
             _ => return true,
         }
