@@ -19,7 +19,9 @@ impl Attempt<'_> {
             return Ok(());
         }
         let subscription = self.run.subscription.clone();
-        let mut publisher = remote::publisher(&subscription.connection, &subscription.name).await?;
+        let mut publisher =
+            remote::publisher(&subscription.connection, &subscription.name, self.needs_password())
+                .await?;
         publisher.lift_timeouts().await?;
         publisher.query("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ").await?;
 

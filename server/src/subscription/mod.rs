@@ -209,6 +209,14 @@ impl Run {
 }
 
 impl Attempt<'_> {
+    /// `password_required`, which PostgreSQL 15 lacks. It counts for an owner who is no superuser any more.
+    fn needs_password(&self) -> bool {
+        let (subscription, catalog) = (&self.run.subscription, self.run.engine.catalog().current());
+        self.session.postgres_version().is_18()
+            && !subscription.waives_password
+            && catalog.role(subscription.owner).is_none_or(|owner| !owner.is_superuser)
+    }
+
     /// With `run_as_owner = false`, the statements that follow run for the owner of their table. Without a table they
     /// run for that of the subscription.
     fn act_for_owner_of(&mut self, table: Option<&catalog::Table>) {

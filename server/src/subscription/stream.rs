@@ -61,7 +61,9 @@ impl Attempt<'_> {
             if subscription.is_binary { ", binary 'true'" } else { "" },
             if subscription.skips_replicated { ", origin 'none'" } else { "" }
         );
-        let mut publisher = remote::publisher(&subscription.connection, &subscription.name).await?;
+        let mut publisher =
+            remote::publisher(&subscription.connection, &subscription.name, self.needs_password())
+                .await?;
         publisher.begin_copy(&command).await?;
 
         let ((relations, targets, statements, current, open, time, bytes), now) =

@@ -38,7 +38,7 @@ pub(crate) struct Accesses {
     pub(crate) paused: usize,
     /// For each write through views: the relations from the one that it names to its table.
     ways: Vec<TargetAccess>,
-    /// Relations of which a system column is read. That needs no privilege, but counts for policies.
+    /// Relations of which a system column is read. That counts for policies.
     glimpsed: Vec<usize>,
     /// The columns that the text reads, where those are wanted.
     pub(crate) read_columns: Option<Vec<ColId>>,
@@ -182,11 +182,18 @@ impl Binder<'_> {
         }
     }
 
-    /// A system column of the table reference with this first column is read.
-    pub(crate) fn note_glimpsed(&mut self, first: ColId) {
+    /// A system column of the table reference with this first column is read. `is_shown`: the statement names it, which
+    /// WHERE CURRENT OF does not.
+    pub(crate) fn note_glimpsed(&mut self, first: ColId, is_shown: bool) {
         let accesses = self.accesses.get_mut();
         let known = accesses.columns.get(&first).filter(|_| accesses.paused == 0);
-        accesses.glimpsed.extend(known.into_iter().flatten().map(|(access, _)| *access));
+        for (access, _) in known.into_iter().flatten() {
+            accesses.glimpsed.push(*access);
+            if is_shown {
+                accesses.list[*access].privileges |= right::SELECT;
+                accesses.list[*access].reads_system_column = true;
+            }
+        }
     }
 
     /// Binds something for the role as which a table reference with these columns is looked at.

@@ -159,6 +159,8 @@ pub struct Binder<'a> {
     locks_rows: bool,
     /// The query is only written down.
     is_definition: bool,
+    /// The text is the quoted body of a function, whose names nobody has looked up before.
+    is_quoted_body: bool,
     /// For a statement of a rule: the rows that it is run for.
     given: Option<dml::RuleRows>,
     /// The rules that are being followed, one inside the other.
@@ -231,6 +233,7 @@ impl<'a> Binder<'a> {
             guarded: Vec::new(),
             locks_rows: false,
             is_definition: false,
+            is_quoted_body: false,
             given: None,
             followed: Vec::new(),
             excepted: Vec::new(),

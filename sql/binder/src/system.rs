@@ -66,7 +66,7 @@ impl Binder<'_> {
         if is_shown && matches!(name, "ctid" | "xmin") {
             self.note_read_row(item);
         }
-        self.note_glimpsed(first);
+        self.note_glimpsed(first, is_shown);
         if self.clause() == Clause::Trigger(TriggerTiming::Before) && item.name == "new" {
             let message = "BEFORE trigger's WHEN condition cannot reference NEW system columns";
             return Err(SqlError::not_supported(message));

@@ -119,7 +119,9 @@ impl Ddl<'_> {
             }
 
             let view = self.view();
-            let wholes = new_dependencies(old, new)
+            let needed = new_dependencies(old, new);
+            view.need_types_among(&needed)?;
+            let wholes = needed
                 .into_iter()
                 .filter_map(|oid| view.catalog.object_with(oid).map(Descriptor::oid));
             for oid in wholes.collect::<BTreeSet<Oid>>() {

@@ -86,6 +86,7 @@ impl Ddl<'_> {
             settings.retain(|setting| !setting.name.eq_ignore_ascii_case(&name));
             return Ok(());
         };
+        self.view().need_to_keep_parameter(&name)?;
 
         // The value is checked as SET does it, and the session stays as it is.
         if database == Some(0) && guc::system::is_cluster_wide(&name)

@@ -182,11 +182,16 @@ fn required_by_trigger_above(name: &str, table: &str, above: &str) -> SqlError {
 fn check_system_triggers(view: &StatementContext, table: &Table) -> SqlResult<()> {
     let others = view.catalog.referencing_tables(table.oid).flat_map(|other| &other.foreign_keys);
     let referring = others.filter(|key| key.references == table.oid).map(|key| ('a', key));
-    match referring.chain(table.foreign_keys.iter().map(|key| ('c', key))).next() {
-        Some((side, key)) if !view.is_superuser => Err(sql::access::refused(format!(
-            "permission denied: \"RI_ConstraintTrigger_{side}_{}\" is a system trigger",
-            key.oid
-        ))),
+    let keys = referring.chain(table.foreign_keys.iter().map(|key| ('c', key)));
+    let of_keys = keys.map(|(side, key)| format!("RI_ConstraintTrigger_{side}_{}", key.oid));
+
+    // In PostgreSQL a trigger checks a deferrable key, too.
+    let deferrable = table.indexes.iter().filter(|index| index.is_deferrable);
+    let of_indexes = deferrable.map(|index| format!("Unique_ConstraintTrigger_{}", index.oid));
+    match of_keys.chain(of_indexes).next() {
+        Some(name) if !view.is_superuser => {
+            Err(sql::access::refused(format!("permission denied: \"{name}\" is a system trigger")))
+        }
         _ => Ok(()),
     }
 }
@@ -262,6 +267,7 @@ impl Ddl<'_> {
                 own.triggers.is_empty()
                     && own.foreign_keys.is_empty()
                     && !own.skips_foreign_keys
+                    && !own.indexes.iter().any(|index| index.is_deferrable)
                     && !own.is_partition()
                     && !own.is_partitioned()
             })

@@ -47,7 +47,7 @@ fn retain(condition: &Expr, batch: &Batch, rows: &mut [u32], env: &Env<'_>) -> S
 fn uses_settings(expr: &Expr) -> bool {
     expr.any(&|part| match &part.kind {
         ExprKind::Call(Callee::Function(function), _) => {
-            function.name == "current_setting" || sets_state(function)
+            matches!(function.name, "current_setting" | "current_user") || sets_state(function)
         }
         _ => false,
     })

@@ -104,6 +104,8 @@ pub struct Access {
     pub privileges: u32,
     /// Columns that are read, by their places in the descriptor.
     pub read: BTreeSet<usize>,
+    /// A system column is read. Those have no privileges of their own, so SELECT on columns is not enough.
+    pub reads_system_column: bool,
     pub inserted: BTreeSet<usize>,
     pub updated: BTreeSet<usize>,
 }

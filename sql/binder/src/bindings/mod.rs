@@ -50,7 +50,7 @@ impl Binder<'_> {
     /// False for a stored definition, whose names were looked up with the privileges of its author.
     pub(crate) fn is_new_text(&self) -> bool {
         // Only this setting marks a stored function body that has neither bindings nor tables.
-        let is_body = self.context.settings.reads_former_labels;
+        let is_body = self.context.settings.reads_former_labels && !self.is_quoted_body;
         !is_body && self.bindings.is_none() && !self.has_legacy_resolution()
     }
 

@@ -78,6 +78,7 @@ impl Binder<'_> {
         self.inside(&context, |inner| {
             inner.parameters = Some(parameters);
             inner.sources = body.sources;
+            inner.is_quoted_body = body.search_path.is_none() && body.oid > types::BUILT_IN_MAX;
             inner.active = active;
             let bound = bind(inner)?;
             Ok((bound, std::mem::take(&mut inner.parameter_uses)))

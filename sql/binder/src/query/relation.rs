@@ -73,6 +73,11 @@ impl Binder<'_> {
         // A definition reads nothing yet.
         if !self.is_kept() {
             check_populated(&table)?;
+            if self.context.catalog.is_anothers(&table) {
+                return Err(types::SqlError::not_supported(
+                    "cannot access temporary tables of other sessions",
+                ));
+            }
         }
         let aliases = alias_columns(reference.alias);
         let (mut item, columns) =

@@ -30,7 +30,10 @@ impl Ddl<'_> {
                 return self.create_range_type(schema.oid, &name, options).await;
             }
             // Functions can name the type before it has any.
-            TypeDefinition::Shell => TypeBody::Base(shell()),
+            TypeDefinition::Shell if self.view().is_superuser => TypeBody::Base(shell()),
+            TypeDefinition::Shell => {
+                return Err(sql::access::refused("must be superuser to create a base type"));
+            }
         };
         self.new_type(schema.oid, &name, body).await.map(|_| ())
     }

@@ -126,7 +126,10 @@ impl Ddl<'_> {
         for member in view.catalog.extension_members(extension.oid) {
             let schema = member.header().schema;
             if schema == extension.schema {
-                // The members of a built-in script follow their extension.
+                // In PostgreSQL the members of a built-in extension belong to the first superuser, whoever has installed it.
+                if !extension.is_stored && !view.current().has(catalog::POSTGRES_ROLE) {
+                    return Err(sql::access::not_owner(sql::access::word(member), member.name()));
+                }
                 if member.header().dependencies.iter().any(|own| own.kind == DependencyKind::Member)
                 {
                     view.need_owner(member.oid())?;

@@ -2,13 +2,13 @@
 
 use crate::Ddl;
 use crate::data_type::TypeLookup;
-use crate::role::needs::column_acls;
 use crate::schema::existing_schema;
 use base::Version;
 use catalog::{
     CatalogSnapshot, Dependency, DependencyKind, Descriptor, Extension, Header, InitialAcl, Oid,
 };
 use grammar::utility::ExtensionMember;
+use sql::access::role_dependencies::column_acls;
 use sql::common::names::fold;
 use sql::depend::{Address, EXTENSION, Graph, describe};
 use types::{SqlError, SqlResult, sqlstate};

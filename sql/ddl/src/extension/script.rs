@@ -26,10 +26,7 @@ impl Ddl<'_> {
     ) -> SqlResult<Option<Oid>> {
         let (view, control) = (self.view(), &script.control);
         let is_update = script.step.from.is_some();
-        if view.is_superuser
-            || !control.needs_superuser
-            || package.is_built_in() && control.is_trusted && is_update
-        {
+        if view.is_superuser || !control.needs_superuser {
             return Ok(None);
         }
 

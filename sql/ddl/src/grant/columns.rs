@@ -10,7 +10,7 @@ use catalog::{AclItem, BuiltInAcl, Descriptor};
 use sql::access::built_in::COLUMNS;
 use sql::access::{column_acl, refused};
 use std::sync::Arc;
-use types::SqlResult;
+use types::{SqlError, SqlResult};
 
 /// Columns whose lists change: place, privileges, and whether the statement names the column. REVOKE from
 /// a table takes the same from each column that has a list.
@@ -35,8 +35,14 @@ pub(super) fn concerned(
     }
 
     for (name, privileges) in &wanted.columns {
-        // Who may read some column of a table may read its system columns.
         if matches!(object, Descriptor::Table(_)) && SYSTEM_COLUMNS.contains(&name.as_str()) {
+            if is_grant {
+                let message = format!("privileges for system column \"{name}\" are not supported");
+                return Err(
+                    SqlError::not_supported(message).with_hint("Grant SELECT on the whole table.")
+                );
+            }
+            // There is nothing to revoke.
             continue;
         }
         let at = names.iter().position(|known| *known == Some(name.as_str()));

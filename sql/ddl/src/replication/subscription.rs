@@ -24,6 +24,11 @@ fn not_now(message: &str) -> SqlError {
     SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
 }
 
+fn of_non_superuser() -> SqlError {
+    SqlError::not_supported("subscriptions of non-superusers are not supported")
+        .with_hint("Run the statement as a superuser.")
+}
+
 impl Ddl<'_> {
     pub(super) async fn create_subscription(
         &mut self,
@@ -102,9 +107,7 @@ impl Ddl<'_> {
         let view = self.view();
         match view.current().has(catalog::builtin_roles::PG_CREATE_SUBSCRIPTION) {
             _ if view.is_superuser => Ok(()),
-            true => {
-                Err(SqlError::not_supported("subscriptions of non-superusers are not supported"))
-            }
+            true => Err(of_non_superuser()),
             false => Err(refused("must be superuser to create subscriptions")),
         }
     }
@@ -144,6 +147,7 @@ impl Ddl<'_> {
         if let Some(is_on) = set_options(&mut new, options, SETTABLE)?.given("failover") {
             self.set_failover(&mut new, is_on).await?;
         }
+        self.check_may_waive_password(&new)?;
         if new.is_enabled && new.slot.is_none() {
             return Err(not_now("cannot set slot_name = NONE for enabled subscription"));
         }
@@ -158,6 +162,10 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let ((old, mut new), mut refresh) = (self.lock_subscription(name).await?, None);
         match change {
+            // The node would log in for the role, perhaps to itself and without a password.
+            SubscriptionChange::Connection(_) if !self.view().is_superuser => {
+                return Err(of_non_superuser());
+            }
             SubscriptionChange::Connection(connection) => {
                 self.shared.engine.publishers()?.check(connection)?;
                 new.connection.clone_from(connection);
@@ -235,7 +243,17 @@ impl Ddl<'_> {
             return Err(SqlError::internal("no subscription"));
         };
         let new = Subscription::clone(known);
+        self.check_may_waive_password(&new)?;
         Ok((old, new))
+    }
+
+    fn check_may_waive_password(&mut self, subscription: &Subscription) -> SqlResult<()> {
+        if !subscription.waives_password || self.view().is_superuser {
+            return Ok(());
+        }
+        Err(refused("password_required=false is superuser-only").with_hint(
+            "Subscriptions with the password_required option set to false may only be created or modified by the superuser.",
+        ))
     }
 
     /// What acts on the publisher cannot be rolled back.
@@ -253,6 +271,10 @@ impl Ddl<'_> {
         subscription: &Subscription,
         command: &str,
     ) -> SqlResult<Vec<Oid>> {
+        // It would have to prove that the publisher asks for a password.
+        if self.view.version.is_18() && !self.view().is_superuser {
+            return Err(of_non_superuser());
+        }
         if !subscription.is_enabled {
             return Err(not_now(&format!("{command} is not allowed for disabled subscriptions")));
         }

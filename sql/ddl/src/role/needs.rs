@@ -3,8 +3,8 @@
 use catalog::large_objects::{self, LargeObject};
 use catalog::{AclItem, BuiltInAcl, DefaultAcl, Descriptor, Oid, Role};
 use sql::access::built_in::{COLUMNS, RELATIONS};
-use sql::access::owner_of;
-use sql::depend::{Address, Graph, POLICY, STATISTICS, describe};
+use sql::access::role_dependencies::{Reason, database_of, dependencies};
+use sql::depend::{Address, Graph, describe};
 use sql::resolve::statement_context::StatementContext;
 use std::collections::BTreeMap;
 
@@ -81,64 +81,13 @@ pub(super) fn needs_of(
 }
 
 /// What a role has to do with an object and with its parts.
-pub(super) fn reasons(object: &Descriptor, role: Oid) -> Vec<(&'static str, Address)> {
-    let header = object.header();
-    let whole = Address::new(object.class(), object.oid());
-    let mut out = Vec::new();
-
-    // The privileges of an owner follow from the ownership, so they have no line of their own.
-    if owner_of(object) == Some(role) {
-        out.push(("owner of", whole));
-    } else if header.acl.as_ref().is_some_and(|acl| names(acl, role)) {
-        out.push(("privileges for", whole));
-    }
-    if let Some((row_type, _)) =
-        sql::access::row_type::granted(object).filter(|(_, acl)| names(acl, role))
-        && header.owner != role
-    {
-        out.push(("privileges for", Address::new(sql::depend::TYPE, row_type)));
-    }
-
-    let columns = column_acls(object).into_iter();
-    let named = columns.filter(|(_, acl)| header.owner != role && names(acl, role));
-    out.extend(named.map(|(part, _)| ("privileges for", Address { part, ..whole })));
-    if let Descriptor::Table(table) = object {
-        let policies = table.policies.iter().filter(|policy| policy.roles.contains(&role));
-        out.extend(policies.map(|policy| ("target of", Address::new(POLICY, policy.oid))));
-        let statistics = table.statistics.iter().filter(|own| own.owner == role);
-        out.extend(statistics.map(|own| ("owner of", Address::new(STATISTICS, own.oid))));
-    }
-    out
+pub(super) fn reasons(object: &Descriptor, role: Oid) -> Vec<(Reason, Address)> {
+    let own = dependencies(object).into_iter().filter(|(known, ..)| *known == role);
+    own.map(|(_, reason, address)| (reason, address)).collect()
 }
 
 pub(crate) fn names(acl: &[AclItem], role: Oid) -> bool {
     acl.iter().any(|item| item.grantee == role || item.grantor == role)
-}
-
-/// The lists of columns by their numbers.
-pub(crate) fn column_acls(object: &Descriptor) -> Vec<(i16, &Vec<AclItem>)> {
-    match object {
-        Descriptor::Table(table) => {
-            table.columns.iter().filter_map(|c| Some((c.attnum, c.acl.as_ref()?))).collect()
-        }
-        Descriptor::View(view) => {
-            view.columns.iter().zip(1..).filter_map(|(c, at)| Some((at, c.acl.as_ref()?))).collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
-/// The database that an object is in; `None` for databases and roles.
-pub(super) fn database_of(view: &StatementContext, object: &Descriptor) -> Option<Oid> {
-    match object {
-        Descriptor::Database(_) | Descriptor::Role(_) | Descriptor::Tablespace(_) => None,
-        Descriptor::Schema(schema) => Some(schema.database),
-        Descriptor::Publication(_) | Descriptor::Subscription(_) | Descriptor::EventTrigger(_) => {
-            view.catalog.database_of(object)
-        }
-        other if other.is_foreign_object() => view.catalog.database_of(object),
-        other => view.catalog.schema(other.header().schema).map(|schema| schema.database),
-    }
 }
 
 /// The memberships of a member that depend on a grantor.

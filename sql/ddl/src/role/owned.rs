@@ -1,11 +1,12 @@
 //! REASSIGN OWNED and DROP OWNED.
 
 use super::super::Ddl;
-use super::needs::{database_of, reasons};
+use super::needs::reasons;
 use crate::grant::is_usual;
 use catalog::acl::{AclChange, changed, with_owner};
 use catalog::{AclItem, Descriptor, Oid, Role};
 use grammar::utility::role::RoleName;
+use sql::access::role_dependencies::database_of;
 use sql::access::{owner_of, refused};
 use sql::depend::{Address, STATISTICS};
 use std::sync::Arc;

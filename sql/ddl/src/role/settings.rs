@@ -48,6 +48,9 @@ impl Ddl<'_> {
         };
 
         let value = joined_values(self.shared, &name, &change.values)?;
+        if value.is_some() {
+            self.view().need_to_keep_parameter(&name)?;
+        }
         self.check_setting(&name, value.as_deref())?;
 
         let name = kept_name(name);

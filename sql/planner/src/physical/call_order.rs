@@ -207,7 +207,7 @@ fn call_of(expr: &Expr, awaited: &[Awaited]) -> Option<Call> {
     };
 
     let (reads, changes) = match name {
-        "currval" | "lastval" | "current_setting" => (true, false),
+        "currval" | "lastval" | "current_setting" | "current_user" => (true, false),
         "nextval" | "set_config" => (false, true),
         "setval" => (true, true),
         _ => return None,

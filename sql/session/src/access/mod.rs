@@ -12,6 +12,7 @@ mod inquire;
 mod maintenance;
 mod object;
 mod policy;
+pub mod role_dependencies;
 pub mod row_type;
 mod server_query;
 mod statement;
@@ -182,6 +183,31 @@ impl StatementContext {
     /// elements count.
     pub fn need_type(&self, ty: Oid) -> SqlResult<()> {
         self.need_of(types::element_of(ty).unwrap_or(ty), right::USAGE)
+    }
+
+    /// PostgreSQL 18 asks the same for the types among the objects that a definition begins to depend on, such as those of
+    /// casts in a view or a check.
+    pub fn need_types_among<'a>(
+        &self,
+        objects: impl IntoIterator<Item = &'a Oid>,
+    ) -> SqlResult<()> {
+        if self.is_superuser || !(self.version.is_18() || self.database_version().is_18()) {
+            return Ok(());
+        }
+        let mut types =
+            objects.into_iter().filter(|oid| self.catalog.get::<catalog::Type>(**oid).is_some());
+        types.try_for_each(|ty| self.need_type(*ty))
+    }
+
+    /// A parameter that the server does not know may turn out to be one for superusers. So in PostgreSQL only they keep a
+    /// value for it with a function, a role or a database, although any role may SET it.
+    pub fn need_to_keep_parameter(&self, name: &str) -> SqlResult<()> {
+        let is_custom =
+            name.split_once('.').is_some_and(|(prefix, _)| !prefix.eq_ignore_ascii_case("sharddb"));
+        match is_custom && !self.is_superuser && crate::state::guc::parameter(name).is_none() {
+            true => Err(refused(format!("permission denied to set parameter \"{name}\""))),
+            false => Ok(()),
+        }
     }
 
     /// The session's role has to own an object, or what it is a part of.

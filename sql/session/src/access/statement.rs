@@ -86,7 +86,8 @@ impl StatementContext {
         });
 
         // Others, such as DELETE, cannot be granted for columns.
-        let others = missing & !(right::SELECT | right::INSERT | right::UPDATE);
+        let of_columns = if access.reads_system_column { 0 } else { right::SELECT };
+        let others = missing & !(of_columns | right::INSERT | right::UPDATE);
         if others == 0 && is_allowed {
             return Ok(());
         }

@@ -58,6 +58,7 @@ pub const AVAILABLE: &[Available] = &[
         name: "bloom",
         release: "1.0",
         comment: "bloom access method - signature file based index",
+        is_trusted: false,
         ..PLAIN
     },
     Available {
@@ -101,6 +102,7 @@ pub const AVAILABLE: &[Available] = &[
         comment: "calculate great-circle distances on the surface of the Earth",
         script: || include_str!("earthdistance.sql"),
         requires: &["cube"],
+        is_trusted: false,
         ..PLAIN
     },
     Available {
@@ -151,6 +153,7 @@ pub const AVAILABLE: &[Available] = &[
         release: "1.0",
         comment: "functions for tracking last modification time",
         script: || include_str!("moddatetime.sql"),
+        is_trusted: false,
         ..PLAIN
     },
     Available {
@@ -158,6 +161,7 @@ pub const AVAILABLE: &[Available] = &[
         release: "1.7.0",
         comment: "optimizer hints for queries, by their identifiers",
         script: || include_str!("pg_hint_plan.sql"),
+        is_trusted: false,
         ..PLAIN
     },
     Available {
@@ -177,6 +181,7 @@ pub const AVAILABLE: &[Available] = &[
         release: "1.10",
         comment: "track planning and execution statistics of all SQL statements executed",
         script: || include_str!("pg_stat_statements.sql"),
+        is_trusted: false,
         ..PLAIN
     },
     Available {
@@ -190,6 +195,7 @@ pub const AVAILABLE: &[Available] = &[
         name: "pgaudit",
         release: "1.7",
         comment: "provides auditing functionality",
+        is_trusted: false,
         ..PLAIN
     },
     Available {
@@ -204,6 +210,7 @@ pub const AVAILABLE: &[Available] = &[
         release: "1.5",
         comment: "show tuple-level statistics",
         script: || include_str!("pgstattuple.sql"),
+        is_trusted: false,
         ..PLAIN
     },
     Available {

@@ -34,6 +34,8 @@ pub struct StatementContext {
     /// The role whose privileges count: `current_user`.
     pub role: Oid,
     pub is_superuser: bool,
+    /// That role is the session's own, so `set_config('role', …)` changes `current_user` within the statement.
+    pub(crate) follows_set_role: bool,
     /// The role that functions act for, if it is another one.
     pub(crate) lent: Option<Oid>,
     /// Set while a query of the server's own is planned.
@@ -126,6 +128,7 @@ impl StatementContext {
             analysed: PendingStatistics::default(),
             role,
             is_superuser,
+            follows_set_role: !identity.is_definer && identity.lent.is_none(),
             lent: identity.lent,
             security: None,
             row_security: identity.row_security,
@@ -198,6 +201,7 @@ impl StatementContext {
             analysed: self.analysed.clone(),
             role: self.role,
             is_superuser: self.is_superuser,
+            follows_set_role: self.follows_set_role,
             lent: self.lent,
             security: self.security.clone(),
             row_security: self.row_security,
@@ -232,7 +236,14 @@ impl StatementContext {
     /// The same view for another role.
     pub fn of_role(&self, role: Oid) -> StatementContext {
         let is_superuser = is_superuser_role(&self.catalog, role);
-        StatementContext { role, is_superuser, acting: OnceLock::new(), ..self.without_notes() }
+        let follows_set_role = self.follows_set_role && role == self.role;
+        StatementContext {
+            role,
+            is_superuser,
+            follows_set_role,
+            acting: OnceLock::new(),
+            ..self.without_notes()
+        }
     }
 
     /// The view that functions get which are called with this one: it is that of the role for which they run.

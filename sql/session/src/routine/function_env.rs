@@ -50,7 +50,9 @@ impl FunctionEnv for StatementContext {
     }
 
     fn current_user(&self) -> String {
-        self.role_name(self.role)
+        let now = self.follows_set_role.then(|| self.shared.identity());
+        let own = now.filter(|now| !now.is_definer && now.lent.is_none());
+        self.role_name(own.map_or(self.role, |now| now.current))
     }
 
     fn session_user(&self) -> String {

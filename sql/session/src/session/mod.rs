@@ -270,6 +270,11 @@ impl Session {
         self.shared.engine.clock()
     }
 
+    /// The version of PostgreSQL that it answers as.
+    pub fn postgres_version(&self) -> types::PostgresVersion {
+        self.shared.postgres_version()
+    }
+
     /// `pg_backend_pid()`.
     pub fn process_id(&self) -> i32 {
         self.info.process_id

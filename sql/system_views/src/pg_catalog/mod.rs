@@ -58,6 +58,7 @@ mod pg_sequence;
 mod pg_sequences;
 mod pg_settings;
 mod pg_shadow;
+mod pg_shdepend;
 mod pg_shdescription;
 pub(super) mod pg_stat_activity;
 mod pg_stat_all_indexes;
@@ -165,6 +166,7 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &pg_sequences::SOURCE,
     &pg_settings::SOURCE,
     &pg_shadow::SOURCE,
+    &pg_shdepend::SOURCE,
     &pg_shdescription::SOURCE,
     &pg_stat_activity::SOURCE,
     &pg_stat_all_indexes::SOURCE,

@@ -270,12 +270,17 @@ fn unexpected(tag: u8) -> SqlError {
     )
 }
 
-/// Opens a replication connection. The name is for the publisher's views.
+/// Opens a replication connection. The name is for the publisher's views. With `needs_password`, a publisher that asks for
+/// none is left at once.
 #[inline(never)]
-pub fn publisher<'a>(connection: &'a str, name: &'a str) -> BoxFuture<'a, SqlResult<Connection>> {
+pub fn publisher<'a>(
+    connection: &'a str,
+    name: &'a str,
+    needs_password: bool,
+) -> BoxFuture<'a, SqlResult<Connection>> {
     Box::pin(async move {
-        let opened =
-            Address::parse(connection)?.connect(&[("replication", "database")], name).await;
+        let parameters = [&SETTINGS[..], &[("replication", "database")]].concat();
+        let opened = Address::parse(connection)?.open(&parameters, name, needs_password).await;
         opened
             .map_err(|error| lost(format!("could not connect to the publisher: {}", error.message)))
     })
@@ -291,7 +296,7 @@ impl Publishers for Network {
 
     fn run<'a>(&'a self, connection: &'a str, command: &'a str) -> BoxFuture<'a, SqlResult<Rows>> {
         Box::pin(async move {
-            let mut publisher = publisher(connection, "sharddb").await?;
+            let mut publisher = publisher(connection, "sharddb", false).await?;
             let rows = publisher.query(command).await;
             publisher.close().await;
             rows
