@@ -41,7 +41,7 @@ const SEQUENCES_MAX: usize = 256;
 /// Most requests for one transaction, while the gateway learns what it has to provide.
 const REQUESTS_MAX: u32 = 12;
 
-/// How long an interrupted session waits for its shadow, and then for its ticket.
+/// How long an interrupted session waits for its shadow, before it settles its ticket.
 const PATIENCE: Duration = Duration::from_millis(400);
 
 /// A cancel request may overtake its transaction, so it is sent so often meanwhile.
@@ -488,17 +488,11 @@ async fn settle(shared: &SessionState, ticket: Option<Ticket>) -> SqlResult<Opti
         return Ok(None);
     };
     let engine = &shared.engine;
-    let give_up = pin!(async {
-        interruption(&shared.cancel, engine.clock()).await;
-        engine.clock().sleep(PATIENCE).await;
-    });
 
-    let settling = pin!(engine.client().settle_ticket(&ticket));
-    match select(settling, give_up).await {
-        Either::Left((TicketOutcome::Fenced, _)) => Ok(None),
-        Either::Left((TicketOutcome::Committed(Some(bytes)), _))
-            if let Ok(answer) = from_message::<Answer>(&bytes) =>
-        {
+    // The commit may have been sent, so no interrupt ends this wait.
+    match engine.client().settle_ticket(&ticket).await {
+        TicketOutcome::Fenced => Ok(None),
+        TicketOutcome::Committed(Some(bytes)) if let Ok(answer) = from_message::<Answer>(&bytes) => {
             Ok(Some(answer))
         }
         _ => {
