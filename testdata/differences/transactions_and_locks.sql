@@ -1,5 +1,5 @@
--- | row locks when the leader of their range fails, or their node is silent for some seconds | – | lost; COMMIT fails with 40001 if another transaction has changed or locked the row and committed since, or has written a row that a constraint forbids now. A lost FOR KEY SHARE fails it only if the row is gone. The loss alone fails FOR UPDATE and DELETE if the new leader has restarted since, or the range was split or merged. After a spill, DDL or FOR UPDATE, and at PREPARE TRANSACTION, the loss alone fails a transaction that removes a row that foreign keys may reference, or writes under an exclusion or deferrable unique constraint. A transaction that writes nothing is not checked |
--- Class: wrong
+-- | row locks when the leader of their range fails, or their node is silent for some seconds | – | lost; COMMIT fails with 40001 if another transaction has changed or locked the row and committed since, or has written a row that a constraint forbids now. A lost FOR KEY SHARE fails it only if the row is gone. The loss alone fails FOR UPDATE and DELETE if the new leader has restarted since, or the range was split or merged. After a spill, DDL or FOR UPDATE, and at PREPARE TRANSACTION, the loss alone fails a transaction that removes a row that foreign keys may reference, or writes under an exclusion or deferrable unique constraint |
+-- Class: stricter
 -- Not shown: it needs several nodes.
 
 -- | a node that is silent for 5 s while another one needs one of its table locks or advisory locks | – | its transactions fail with 40001 if they have written to a table, or have read one that DDL has changed meanwhile; its sessions that hold advisory locks end with 57P01 |
@@ -10,9 +10,9 @@
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
--- | a cancel or a statement timeout that meets COMMIT | comes too late | ends it; 40003 if its outcome is not known within a tenth of a second, plus 20 µs for each written key |
--- Class: wrong
--- Not shown: it is a matter of time.
+-- | `statement_timeout` while the deferred checks of a [delegated](delegation.md) transaction wait | has stopped | ends the transaction with 57014, and nothing is committed |
+-- Class: stricter
+-- Not shown: it needs several nodes.
 
 -- | most nodes do not answer | – | statements wait for 10 s, then fail with 57P03 or 40003: see [a lost node](operations.md#a-lost-node) |
 -- Class: stricter

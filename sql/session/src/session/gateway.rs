@@ -492,7 +492,9 @@ async fn settle(shared: &SessionState, ticket: Option<Ticket>) -> SqlResult<Opti
     // The commit may have been sent, so no interrupt ends this wait.
     match engine.client().settle_ticket(&ticket).await {
         TicketOutcome::Fenced => Ok(None),
-        TicketOutcome::Committed(Some(bytes)) if let Ok(answer) = from_message::<Answer>(&bytes) => {
+        TicketOutcome::Committed(Some(bytes))
+            if let Ok(answer) = from_message::<Answer>(&bytes) =>
+        {
             Ok(Some(answer))
         }
         _ => {
