@@ -6,7 +6,7 @@ SELECT 'calm'::mood;
 --   ShardDB:    calm
 
 -- | a setting that changes while a cursor is open whose condition reads it | counts for later rows | may keep its value for that cursor |
--- Class: wrong
+-- Class: unspecified
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2), (3); SET app.least = 0; SET enable_indexscan = off; SET enable_bitmapscan = off;
 BEGIN; DECLARE c CURSOR FOR SELECT id FROM t WHERE id > current_setting('app.least')::int; MOVE c; SET app.least = 2;
 FETCH ALL FROM c;

@@ -19,7 +19,7 @@
 -- Not shown: it needs several nodes.
 
 -- | FOR UPDATE of a changed row under IN or EXISTS, if its table has a policy or the subquery is joined by more than equalities | the row has to match the same row of the subquery as before | any row of the subquery will do |
--- Class: wrong
+-- Class: unspecified
 -- Not shown: it needs several sessions.
 
 -- | a write at READ COMMITTED that waited for a row behind a join, a sort, or a condition with a subquery or a user-defined function | goes on with the row as it is now, and with what its subqueries gave before | runs again as a whole, with a newer snapshot; in a function, only that statement does. Parameters, advisory locks, deferred checks, `currval`, cursors and open large objects are restored first. Sequences may get a gap. It fails with 40001 if it has fetched from an older cursor whose query calls a volatile function, or has run DDL after a procedure's COMMIT |
@@ -40,7 +40,7 @@ SELECT last_value FROM calls;
 --   ShardDB:    1000
 
 -- | a time zone or format that a statement sets while it runs | counts at once | counts for the rows that are sent afterwards, which may be a whole batch if a user-defined function sets it. The statement's own expressions follow only a `set_config` in a select list, from the next column on |
--- Class: wrong
+-- Class: unspecified
 SET TimeZone = 'UTC';
 CREATE FUNCTION zone(name text) RETURNS text LANGUAGE plpgsql AS $$ BEGIN RETURN set_config('TimeZone', name, false); END $$;
 CREATE TABLE t (id int PRIMARY KEY, name text, at timestamptz DEFAULT '2020-01-01 00:00+00'); INSERT INTO t VALUES (1, 'Asia/Tokyo'), (2, 'Europe/Paris');
@@ -56,19 +56,6 @@ CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int REFERENCES 
 WITH added AS (INSERT INTO child VALUES (1)) DELETE FROM parent;
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  23503
-
--- | AFTER triggers of a row that foreign keys refer to | run before the foreign keys act for the next row | run after they have acted for all rows |
--- Class: wrong
-CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int REFERENCES parent ON DELETE CASCADE); CREATE TABLE seen (id int, children bigint);
-INSERT INTO parent VALUES (1), (2); INSERT INTO child VALUES (1), (2);
-CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO seen SELECT OLD.id, count(*) FROM child; RETURN NULL; END $$;
-CREATE TRIGGER note AFTER DELETE ON parent FOR EACH ROW EXECUTE FUNCTION note();
-DELETE FROM parent;
-SELECT * FROM seen ORDER BY id;
---   PostgreSQL: 1|1
---   PostgreSQL: 2|0
---   ShardDB:    1|0
---   ShardDB:    2|0
 
 -- | a write to a table in a STABLE function | is refused (0A000) | runs |
 -- Class: lenient
@@ -187,7 +174,7 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Not shown: it needs several sessions.
 
 -- | a transaction that deletes a row and inserts one with the same key | makes another row: an UPDATE that has waited for the old one does not change it, a MERGE finds no match, and a foreign key check fails | changes the row |
--- Class: wrong
+-- Class: unspecified
 -- Not shown: it needs several sessions.
 
 -- | an UPDATE or DELETE that waited for a row which has moved to another partition | fails | looks for its rows anew |

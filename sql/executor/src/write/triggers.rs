@@ -1,10 +1,10 @@
 //! Triggers.
 //!
 //! Those that run before a row is written decide what is written, or that it is not. Those that run
-//! afterwards stand in the queue of the statement, behind what foreign keys have to say (`foreign`), so
+//! afterwards stand in the queue of the statement, among what foreign keys have to say (`foreign`), so
 //! that they see all that it has done.
 
-use super::foreign::{Event, References};
+use super::foreign::{Event, References, precedes_keys};
 use super::row::is_member;
 use super::system_columns;
 use super::transition_rows::TransitionRows;
@@ -275,9 +275,13 @@ async fn note_each(
     let (width, is_replica) = (target.table.columns.len(), cx.state.host.is_replica());
     for (old, new) in written {
         let system = system_columns::after(target, (old.as_deref(), new.as_deref()), cx)?;
+        let mut unreleased = old.as_deref();
         for (at, trigger, condition) in
             triggers_at(triggers, target, TriggerTiming::After, true, trigger_op)
         {
+            if let Some(old) = unreleased.take_if(|_| !precedes_keys(trigger)) {
+                cx.state.references.release_row(target, trigger_op.event, old);
+            }
             if !trigger.firing.fires(is_replica)
                 || !holds(trigger, condition, old.as_deref(), new.as_deref(), width, cx).await?
             {
@@ -297,6 +301,9 @@ async fn note_each(
                 tables: tables.clone(),
             };
             cx.state.references.note(event, is_deferred);
+        }
+        if let Some(old) = unreleased {
+            cx.state.references.release_row(target, trigger_op.event, old);
         }
     }
     Ok(())

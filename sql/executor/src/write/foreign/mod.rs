@@ -20,6 +20,7 @@ mod periods;
 mod recheck;
 mod statement_writes;
 mod stored;
+mod trigger_order;
 mod unique;
 mod unreferenced;
 mod wanted;
@@ -29,6 +30,7 @@ pub(super) use exclusion::{ExclusionCheck, check_exclusions, excludes_at_once, m
 pub(super) use parents::{note_changed, note_deleted, note_moved};
 pub use periods::{PeriodQuery, empty_period};
 pub use recheck::Rechecks;
+pub(super) use trigger_order::precedes_keys;
 
 use super::changes::{keeps_columns, keeps_key};
 use super::triggers::TransitionTables;
@@ -46,6 +48,7 @@ use statement_writes::{StatementWrites, join};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, OnceLock};
 use stored::{Spool, StoredEvents, is_large};
+use trigger_order::HeldEvents;
 use txn::Txn;
 use types::{Datum, Oid, Record, Settings, SqlResult};
 pub(crate) use wanted::ParentChecks;
@@ -182,6 +185,7 @@ pub(super) fn may_concern(target: &WriteTarget, old: &[Datum], new: &[Datum]) ->
 /// Moves what the writes have noted out of memory, if it is much.
 pub(super) async fn bound(cx: &mut Cx<'_>) -> ExecResult<()> {
     cx.state.seen.hand_over(&mut cx.state.references);
+    cx.state.references.release_all();
     if let Some(mut checks) =
         cx.state.references.parents.take_if(|checks| checks.is_large(&*cx.txn))
     {
@@ -210,6 +214,7 @@ pub struct References {
     /// The statement is the action of a foreign key, so all of this goes to the queue of another one.
     pub(super) is_action: bool,
     now: VecDeque<Event>,
+    held: HeldEvents,
     spool: Spool,
     later: Deferred,
     /// Writes of this statement whose triggers for the whole statement have been looked at.
@@ -269,6 +274,7 @@ impl References {
     }
 
     fn with_parents_queued(mut self) -> References {
+        self.release_all();
         if let Some(event) = self.parents.take().and_then(|checks| Event::wanted(checks.wanted)) {
             self.spool.bytes += event.memory();
             self.now.push_front(event);
@@ -420,6 +426,7 @@ impl Deferred {
 /// Looks at what the statement's writes have noted.
 pub(crate) async fn check_references(cx: &mut Cx<'_>) -> ExecResult<()> {
     super::spilling::settle(cx).await?;
+    cx.state.references.release_all();
     cx.state.references.writes = StatementWrites::default();
     if let Some(mut checks) = cx.state.references.parents.take_if(|checks| !checks.is_empty()) {
         checks.check_all(cx).await?;

@@ -7,8 +7,9 @@ use super::keys::{
     shown_values, type_of, values_of,
 };
 use super::unreferenced::may_have_rows;
-use super::{Event, QueueRun, References, recheck};
+use super::{Event, QueueRun, References, recheck, trigger_order};
 use crate::errors::ExecResult;
+use crate::host::TriggerEvent;
 use crate::kv::is_changed;
 use crate::op::RowKeys;
 use crate::rows::RowDecoder;
@@ -68,7 +69,11 @@ impl RemovedKey {
 }
 
 /// The values of a row that a foreign key refers to. For a temporal one those of the row's key follow: they find its lock.
-fn referenced_values(target: &WriteTarget, child: &ChildKey, row: &[Datum]) -> Vec<Datum> {
+pub(super) fn referenced_values(
+    target: &WriteTarget,
+    child: &ChildKey,
+    row: &[Datum],
+) -> Vec<Datum> {
     let mut values = values_of(&target.table, &child.key.referenced_columns, row);
     if child.key.has_period {
         let key = target.table.key.iter().filter_map(|part| target.table.position(part.column));
@@ -102,8 +107,12 @@ fn note_in_order(
     is_update: bool,
     cx: &mut Cx<'_>,
 ) {
+    let kind = if is_update { TriggerEvent::Update } else { TriggerEvent::Delete };
+    let has_actions = removed.iter().flatten().any(|(_, key)| key.change().is_some());
+    let among = trigger_order::is_needed(target, kind, has_actions, cx).then_some(kind);
+
     let mut ordered = BTreeSet::new();
-    if removed.iter().flatten().any(|(row, _)| *row > 0) {
+    if among.is_none() && removed.iter().flatten().any(|(row, _)| *row > 0) {
         let concerned = target.children.iter().zip(&removed).filter(|(_, keys)| !keys.is_empty());
         let concerned: Vec<&ChildKey> = concerned.map(|(child, _)| child).collect();
         ordered = cx.state.host.ordered_keys(&concerned, is_update);
@@ -111,7 +120,7 @@ fn note_in_order(
 
     let mut events: Vec<(usize, usize, Vec<RemovedKey>)> = Vec::new();
     for (number, keys) in removed.into_iter().enumerate() {
-        if ordered.contains(&target.children[number].key.oid) {
+        if among.is_some() || ordered.contains(&target.children[number].key.oid) {
             events.extend(keys.into_iter().map(|(row, key)| (row, number, vec![key])));
         } else if let Some(&(first, _)) = keys.first() {
             events.push((first, number, keys.into_iter().map(|(_, key)| key).collect()));
@@ -119,7 +128,7 @@ fn note_in_order(
     }
     events.sort_by_key(|(row, ..)| *row);
     for (_, number, left) in events {
-        note_left(target, number, left, cx);
+        note_left(target, number, left, among, cx);
     }
 }
 
@@ -182,7 +191,7 @@ pub(in crate::write) fn note_moved(
                 });
             }
         }
-        note_left(target, number, left, cx);
+        note_left(target, number, left, None, cx);
     }
     Ok(())
 }
@@ -203,7 +212,14 @@ fn referenced_between(child: &ChildKey, routes: &RoutesNode, root: &Table) -> Sq
     .with_hint(format!("Consider defining the foreign key on table \"{root}\"."))
 }
 
-fn note_left(target: &Arc<WriteTarget>, number: usize, mut left: Vec<RemovedKey>, cx: &mut Cx<'_>) {
+/// `among`: the event waits for the triggers of its row, for this kind of change.
+fn note_left(
+    target: &Arc<WriteTarget>,
+    number: usize,
+    mut left: Vec<RemovedKey>,
+    among: Option<TriggerEvent>,
+    cx: &mut Cx<'_>,
+) {
     left.retain(|left| !has_null(&left.values));
     let Some(first) = left.first().filter(|_| !cx.state.host.is_replica()) else { return };
 
@@ -213,7 +229,10 @@ fn note_left(target: &Arc<WriteTarget>, number: usize, mut left: Vec<RemovedKey>
         first.action == ForeignKeyAction::NoAction && cx.state.host.is_deferred(key.timing());
     let event = Event::Left { target: target.clone(), number, left };
     recheck::note(|| event.clone(), cx);
-    cx.state.references.note(event, is_deferred);
+    match among.filter(|_| !is_deferred) {
+        Some(kind) => cx.state.references.held.push(target, kind, event),
+        None => cx.state.references.note(event, is_deferred),
+    }
 }
 
 /// The keys that a transaction would have to lock to add a reference.
