@@ -1,6 +1,7 @@
 //! The job that looks after a place. In each period it has a full layer written, verifies what is new, and prunes.
 //!
 //! **Nothing is pruned before a newer full layer has been read back**, nor while another job may depend on old layers.
+//! **No failure of verifying or pruning delays a backup that is due.**
 
 use crate::archive::is_damage;
 use crate::{Archive, BACKUP, Backup, Env, Location, Pruned, RESTORE, SCHEDULE, public_url};
@@ -8,7 +9,7 @@ use base::Clock;
 use catalog::UnknownFields;
 use catalog::record::{get_field, record};
 use catalog::wire::Wire;
-use jobs::{Claim, Job, JobResult, rows};
+use jobs::{Claim, Job, JobError, JobResult, rows};
 use std::time::Duration;
 
 /// Microseconds from a failed run to the next attempt, unless the period is shorter.
@@ -59,26 +60,40 @@ pub(crate) async fn run(env: Env, claim: Claim) -> JobResult<()> {
             start_backup(&claim, &schedule, &mut progress).await?;
         }
 
-        let outcome = match jobs::wait(&claim.client, progress.backup, |_| false).await {
-            Ok(backup) => match tend(&env, &claim, &schedule, &mut progress, backup.as_of).await {
-                Err(error) if error.is_transient() => return Err(error),
-                other => other.map(|from| (from, backup.as_of)),
-            },
-            Err(error) => Err(error),
+        let mut restorable = None;
+        let (tended, taken) = match jobs::wait(&claim.client, progress.backup, |_| false).await {
+            Ok(Job { as_of, .. }) => {
+                let tended = tend(&env, &claim, &schedule, &mut progress, as_of, &mut restorable);
+                (tended.await, Some(as_of))
+            }
+            Err(error) => (Err(error), None),
         };
 
         let now = clock.wall_micros();
-        (progress.backup, progress.next) = (0, schedule.next_after(now));
-        if let Err(error) = &outcome {
-            tracing::warn!(job = claim.job.id, %error, "a scheduled backup has failed");
-            progress.next = progress.next.min(now + RETRY);
+        let failure = tended.err();
+        let is_outage = taken.is_some() && failure.as_ref().is_some_and(JobError::is_transient);
+        let next = match taken.filter(|_| is_outage) {
+            Some(taken) => schedule.next_after(taken),
+            None if restorable.is_none() => schedule.next_after(now).min(now + RETRY),
+            // Another full layer would not mend a pruning that has failed.
+            None => schedule.next_after(now),
+        };
+        match failure {
+            // The runner repeats the upkeep, but only until the next backup is due.
+            Some(error) if is_outage && now < next => return Err(error),
+            Some(ref error) => {
+                tracing::warn!(job = claim.job.id, %error, "a scheduled backup has failed");
+            }
+            None => {}
         }
+
+        (progress.backup, progress.next) = (0, next);
         let record = |job: &mut Job| {
             job.checkpoint = progress.to_bytes();
-            match &outcome {
-                Ok(span) => ((job.restorable_from, job.as_of), job.due) = (*span, progress.next),
-                Err(error) => job.note(error),
+            if let Some(span) = restorable {
+                ((job.restorable_from, job.as_of), job.due) = (span, next);
             }
+            failure.iter().for_each(|error| job.note(error));
         };
         claim.save(record).await?;
     }
@@ -111,20 +126,23 @@ async fn start_backup(
     Ok(())
 }
 
-/// Verifies and prunes after the full layer of this time. Returns the earliest moment that leads up to it.
+/// Verifies and prunes after the full layer of this time. Once that layer is verified, `restorable` has the first and the
+/// last moment that the place can restore, also if the pruning fails.
 async fn tend(
     env: &Env,
     claim: &Claim,
     schedule: &Schedule,
     progress: &mut Progress,
     time: u64,
-) -> JobResult<u64> {
+    restorable: &mut Option<(u64, u64)>,
+) -> JobResult<()> {
     let archive = Archive::at(&*env.stores, &schedule.location).await?;
     let verified = archive.verify_from(time.min(progress.checked + 1), |_, _| {}).await;
     if verified.as_ref().err().is_none_or(is_damage) {
         progress.checked = time;
     }
     verified?;
+    *restorable = Some((archive.restorable_from(time).await?, time));
 
     if let Some(retention) = retention(env, claim, schedule).await? {
         // The schedule may have been cancelled, or given a longer retention.
@@ -134,9 +152,10 @@ async fn tend(
         if layers + files > 0 {
             let (job, place) = (claim.job.id, public_url(&schedule.location.url));
             tracing::info!(target: "audit", job, place, layers, files, bytes, "a backup was pruned");
+            *restorable = Some((archive.restorable_from(time).await?, time));
         }
     }
-    archive.restorable_from(time).await
+    Ok(())
 }
 
 /// The longest retention that a job at the schedule's place needs; `None` if nothing may be pruned.

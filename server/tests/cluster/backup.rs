@@ -4,6 +4,7 @@ mod demotion;
 mod guarantees;
 mod histories;
 mod object_keys;
+mod refused_deletes;
 mod retention;
 mod single_database;
 mod standby;

@@ -38,6 +38,9 @@ pub(super) fn open(url: &Url) -> SqlResult<AmazonS3> {
         builder = builder.with_config(key, value);
     }
 
+    // Files are deleted one by one. S3 refuses a bulk delete with status 200, which would pass for an outage.
+    builder = builder.with_disable_bulk_delete(true);
+
     // It fails only if there is a provider already.
     let _ = Arc::unwrap_or_clone(crate::tls::provider()).install_default();
     builder.with_bucket_name(bucket).with_retry(retry).build().map_err(invalid)
