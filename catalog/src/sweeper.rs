@@ -8,7 +8,7 @@
 use crate::garbage::{self, Garbage};
 use crate::{Catalog, CatalogError};
 use base::zoo::Bug;
-use base::{BoxFuture, Key, KvResult, Timestamp};
+use base::{BoxFuture, Key, KvError, KvResult, Timestamp};
 use futures::task::AtomicWaker;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
@@ -41,6 +41,8 @@ pub struct Sweeper {
     /// There may be garbage that no sweep has seen.
     is_due: AtomicBool,
     waker: AtomicWaker,
+    /// See [`Sweeper::set_clears_all`].
+    clears_all: AtomicBool,
     /// Large pieces that wait for the safe point.
     waiting: Arc<Mutex<BTreeSet<Garbage>>>,
 }
@@ -52,6 +54,7 @@ impl Sweeper {
             catalog,
             is_due: AtomicBool::new(false),
             waker: AtomicWaker::new(),
+            clears_all: AtomicBool::new(false),
             waiting: Arc::default(),
         })
     }
@@ -60,6 +63,11 @@ impl Sweeper {
     pub fn wake(&self) {
         self.is_due.store(true, Ordering::SeqCst);
         self.waker.wake();
+    }
+
+    /// Lets ranges clear small pieces as a whole too. Only that takes a damaged block out of the way of reads.
+    pub fn set_clears_all(&self, clears_all: bool) {
+        self.clears_all.store(clears_all, Ordering::Relaxed);
     }
 
     /// Waits for [`Sweeper::wake`], and sweeps once. One background loop of the node calls it.
@@ -134,11 +142,19 @@ impl Sweeper {
     /// The keys of a small piece of garbage. `None` for a large one, which ranges clear as a whole:
     /// that would slow down their reads if it were done for every table.
     async fn keys_of(&self, garbage: &Garbage) -> KvResult<Option<Vec<Key>>> {
+        if self.clears_all.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
+
         let mut next = Some(garbage.span());
         while let Some(span) = next {
             let mut txn = self.client.begin(Isolation::ReadCommitted, true);
             let request = TxnScan { limit_rows: DELETE_BATCH, ..TxnScan::forward(span) };
-            let page = txn.scan(request).await?;
+            let page = match txn.scan(request).await {
+                // The keys are damaged. To clear them needs no read.
+                Err(KvError::Fatal(_)) => return Ok(None),
+                page => page?,
+            };
             next = page.resume;
             if !page.rows.is_empty() {
                 // Copies, because a key may share the memory of its page.

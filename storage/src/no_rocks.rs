@@ -44,6 +44,7 @@ uninhabited!(RocksEngine {
     fn damage_log(self: &Self) -> &DamageLog;
     fn is_replicated(self: &Self) -> bool;
     fn set_replicated(self: &Self, bool) -> StorageResult<()>;
+    fn damaged_spans(self: &Self) -> StorageResult<Vec<(Keyspace, base::Span)>>;
     fn begin_repairs(self: &Self, &mut Vec<crate::DamagedFile>) -> StorageResult<()>;
     fn drop_file(self: &Self, &mut crate::DamagedFile) -> StorageResult<bool>;
     fn end_repairs(self: &Self, bool) -> StorageResult<()>;

@@ -188,6 +188,14 @@ impl Engine {
         Ok(())
     }
 
+    /// The stored keys of each table file that is known to be damaged.
+    pub fn damaged_spans(&self) -> StorageResult<Vec<(Keyspace, Span)>> {
+        match &self.inner {
+            Inner::Rocks(engine) => engine.damaged_spans(),
+            Inner::Memory(_) => Ok(Vec::new()),
+        }
+    }
+
     /// Begins the repair of each damaged table file that is not in `begun`. Fails if one cannot begin now.
     pub fn begin_repairs(&self, begun: &mut Vec<DamagedFile>) -> StorageResult<()> {
         match &self.inner {

@@ -178,6 +178,30 @@ async fn a_single_copy_serves_what_is_not_damaged() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_damage_of_a_single_copy_goes_with_its_table() {
+    let mut cluster = Cluster::start(1).await;
+    let kept = "CREATE TABLE kept AS SELECT generate_series(1, 100) i";
+    cluster.client(0).await.batch_execute(kept).await.expect("creates");
+    fill_and_damage(&mut cluster, &[]).await;
+    cluster.restart_with(0, &SCRUBBING);
+    cluster.logs(0, "the only copy of some keys is damaged, in or behind table").await;
+
+    let drop = "SELECT sharddb.set_setting('gc.retention_ms', '1000'); DROP TABLE t";
+    cluster.client(0).await.batch_execute(drop).await.expect("drops");
+    let node = &cluster.nodes[0];
+    eventually("the damage is gone", async || !node.dir.join("DAMAGED").exists()).await;
+
+    // The scrub reads all files that are left.
+    cluster.roll(0, &SCRUBBING).await;
+    let (client, port) = (cluster.client(0).await, cluster.nodes[0].http);
+    let scrubbed = || metric(port, "sharddb_scrub_timestamp_seconds");
+    let before = scrubbed();
+    eventually("a pass ends", async || scrubbed() > before).await;
+    assert_eq!((ask(port, "GET /health", "").0, metric(port, ERRORS)), (200, 0.0));
+    assert_eq!(value(&client, "SELECT sum(i) FROM kept").await, "5050");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_scrub_finds_damage_and_a_restart_remembers_it() {
     let mut cluster = Cluster::start(1).await;
     fill_and_damage(&mut cluster, &[]).await;

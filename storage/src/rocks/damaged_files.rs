@@ -139,6 +139,12 @@ impl RocksEngine {
         Ok(try_flush_all(&self.db, true)?)
     }
 
+    pub(crate) fn damaged_spans(&self) -> StorageResult<Vec<(Keyspace, Span)>> {
+        let files = self.db.live_files()?;
+        let damaged = files.iter().filter(|file| self.damage_log().names(name_of(file)));
+        Ok(damaged.filter_map(|file| Some((keyspace_of(file)?, span_of(file)))).collect())
+    }
+
     pub(crate) fn begin_repairs(&self, begun: &mut Vec<DamagedFile>) -> StorageResult<()> {
         let (files, hidden) = (self.db.live_files()?, hidden_files(&self.db)?);
         let is_hidden = |name: &str| hidden.iter().any(|file| name_of(file) == name);

@@ -2,9 +2,13 @@
 //!
 //! It fills holes, and writes all keys of a damaged file anew: from its own store where that is readable, and from
 //! another replica where not. **Nothing is deleted before its replacement has arrived.**
+//!
+//! A node that has the only copy of some rows can still get rid of a damaged file once their table is dropped: see
+//! [`single_copy`].
 
 pub(crate) mod comparison;
 mod requests;
+mod single_copy;
 
 pub(crate) use requests::{Request, Response};
 
@@ -38,6 +42,7 @@ struct Repair {
     done: std::collections::BTreeMap<String, Key>,
     /// The node that has last sent a patch. It is asked first.
     donor: Option<NodeId>,
+    trial: single_copy::Trial,
 }
 
 pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
@@ -69,6 +74,7 @@ fn note_copies(node: &Node) -> KvResult<()> {
 
 impl Repair {
     async fn round(&mut self, node: &Arc<Node>) -> KvResult<()> {
+        single_copy::tell_sweeper(node);
         if !node.disk.is_damaged() {
             return Ok(());
         }
@@ -76,8 +82,11 @@ impl Repair {
         for keyspace in ORDER {
             outcome = outcome.and(self.fill_holes(node, keyspace).await);
         }
-        if node.disk.is_replicated() {
-            outcome = outcome.and(self.replace_files(node).await);
+        if node.disk.is_replicated() || node.client.active_version() >= Version::REPLICA_REPAIR {
+            outcome = outcome.and(match self.trial.run(node).await {
+                Ok(()) => self.replace_files(node).await,
+                lost => lost,
+            });
             if node.disk.has_damaged_blobs() {
                 outcome = outcome.and(drop_blobs(node).await);
             }
