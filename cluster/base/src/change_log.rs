@@ -4,9 +4,16 @@
 //! key     prefix(CHANGE_LOG_TABLE, 1) | database | bucket | transaction | chunk number
 //! chunks  header, entry, entry, …       each a message behind its length; chunks are cut anywhere
 //! ```
+//!
+//! The rows of a *confined* table must not reach the regions of the system tables. A chunk with such rows keeps its number,
+//! and lies in the storage of their table:
+//!
+//! ```text
+//! key     prefix(storage, FORWARDING_INDEX) | CONFINED | transaction | chunk number
+//! ```
 
-use crate::codec::{Blob, CodecError, Needs, from_message, to_message};
-use crate::layout::{PRIMARY_INDEX, index_prefix, split_key};
+use crate::codec::{Blob, CodecError, Needs, Since, from_message, to_message};
+use crate::layout::{FORWARDING_INDEX, PRIMARY_INDEX, index_prefix, split_key};
 use crate::{Key, Span, Timestamp, TxnId, Version};
 use bincode::{Decode, Encode};
 
@@ -18,6 +25,17 @@ pub const BLOCK_POSITIONS: u64 = 1_000_000;
 
 /// Logs are appended at so many places, between which a busy range can split.
 const BUCKETS: u64 = 16;
+
+/// No key of a row begins with this byte, and thus no forwarding entry does.
+const CONFINED: u8 = 0;
+
+/// Where the changes of a published table are logged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LogPlace {
+    pub database: u32,
+    /// The storage of the table, if it is confined.
+    pub storage: Option<u32>,
+}
 
 /// What is known only at the end of a transaction.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -33,6 +51,8 @@ pub struct LogHeader {
     /// A subscription has applied the transaction.
     pub is_replicated: bool,
     pub needs: Needs<{ Version::INTEGRITY.0 }>,
+    /// The storages that may have some of its chunks.
+    pub storages: Since<{ Version::CONFINED_LOGS.0 }, Vec<u32>>,
 }
 
 /// One step of a transaction. Tables are named by their OIDs.
@@ -72,23 +92,42 @@ fn prefix(database: u32) -> Vec<u8> {
     key
 }
 
-/// All logs of a database.
+fn confined_prefix(storage: u32) -> Vec<u8> {
+    let mut key = index_prefix(storage, FORWARDING_INDEX);
+    key.push(CONFINED);
+    key
+}
+
+/// All logs of a database, without the chunks that are confined.
 pub fn log_span(database: u32) -> Span {
     Span::prefix(prefix(database).into())
 }
 
+/// All chunks that lie in the storage of a table.
+pub fn confined_span(storage: u32) -> Span {
+    Span::prefix(confined_prefix(storage).into())
+}
+
 /// The key of a chunk. Number 0 begins with the header.
-pub fn chunk_key(database: u32, txn: TxnId, number: u64) -> Key {
-    let mut key = prefix(database);
-    key.push((txn.unique() % BUCKETS) as u8);
+pub fn chunk_key(place: LogPlace, txn: TxnId, number: u64) -> Key {
+    let mut key = match place.storage {
+        Some(storage) => confined_prefix(storage),
+        None => [prefix(place.database), vec![(txn.unique() % BUCKETS) as u8]].concat(),
+    };
     key.extend(txn.0.to_be_bytes());
     key.extend(number.to_be_bytes());
     key.into()
 }
 
-/// The number of a chunk; `None` for the keys of other tables.
+/// True for the keys of [`confined_span`], and for its start.
+pub fn is_confined(key: &[u8]) -> bool {
+    matches!(split_key(key), Some((_, FORWARDING_INDEX, [CONFINED, ..])))
+}
+
+/// The number of a chunk; `None` for other keys.
 pub fn chunk_number(key: &[u8]) -> Option<u64> {
-    let (_, _, rest) = split_key(key).filter(|(table, ..)| *table == CHANGE_LOG_TABLE)?;
+    let (_, _, rest) =
+        split_key(key).filter(|(table, ..)| *table == CHANGE_LOG_TABLE || is_confined(key))?;
     rest.last_chunk().copied().map(u64::from_be_bytes)
 }
 

@@ -14,7 +14,8 @@ use crate::{Key, Span};
 pub const TABLE_DATA: u8 = 0x08;
 /// The primary index of every table.
 pub const PRIMARY_INDEX: u16 = 1;
-/// No index: its keys tell where rows have moved, and are never more than tombstones.
+/// No index: its keys tell where rows have moved, and are never more than tombstones. Before them lie the chunks of
+/// [change logs](crate::change_log) that must stay with the table.
 pub const FORWARDING_INDEX: u16 = 0;
 /// No index either: the [chunks](crate::chunks) of a table's large values.
 pub const CHUNK_INDEX: u16 = u16::MAX;

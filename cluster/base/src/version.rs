@@ -148,6 +148,14 @@ impl Version {
 
     /// Processes without certificates prove on the RPC port that they have the cluster's secret.
     pub const RPC_PROOFS: Version = Version(10);
+    /// The change log of a table that must stay in its regions lies in that table's storage.
+    pub const CONFINED_LOGS: Version = Version(10);
+    /// Backups have the list of prepared transactions.
+    pub const PREPARED_IN_BACKUPS: Version = Version(10);
+    /// Row expiry waits for the triggers and foreign keys of a dump.
+    pub const EXPIRY_AWAITS: Version = Version(10);
+    /// A database notes whether one of its large objects has got a comment.
+    pub const LARGE_OBJECT_COMMENTS: Version = Version(10);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);

@@ -2,13 +2,17 @@
 //!
 //! **The log commits with the rows, and holds exactly the changes that were not rolled back.** Its chunks are writes of the
 //! transaction. They may spill under a savepoint too, since the header can disown them.
+//!
+//! **No chunk mixes the rows of a confined table with other entries**, so each chunk can lie where its rows may.
 
 use crate::meta_client::mismatch;
 use crate::reply::Reply;
 use crate::txn::Txn;
 use base::api::{Write, WriteCondition, WriteOp};
-use base::change_log::{BLOCK_POSITIONS, LogEntry, LogHeader, chunk_key, put_frame};
-use base::codec::{Blob, Needs};
+use base::change_log::{
+    BLOCK_POSITIONS, LogEntry, LogHeader, LogPlace, RowChange, chunk_key, put_frame,
+};
+use base::codec::{Blob, Needs, Since};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{Key, KvResult, Timestamp, TxnId, Version};
 use bytes::Bytes;
@@ -21,13 +25,18 @@ const CHUNK_BYTES: usize = 256 << 10;
 /// About how many bytes spill together.
 const PORTION_BYTES: usize = 2 << 20;
 
+/// Encoded entries that follow each other and belong into one place: see [`LogPlace::storage`].
+type Run = (Option<u32>, Vec<u8>);
+
 /// Entries are numbered from 0.
 #[derive(Default)]
 pub(crate) struct ChangeLog {
     database: u32,
-    /// Those that have not spilled, and the size of their rows.
-    entries: VecDeque<LogEntry>,
+    /// Those that have not spilled, each with its [`LogPlace::storage`], and the size of their rows.
+    entries: VecDeque<(LogEntry, Option<u32>)>,
     bytes: usize,
+    /// All such storages so far.
+    storages: BTreeSet<u32>,
     /// How many entries have spilled, and in how many chunks.
     spilled: u64,
     chunks: u64,
@@ -65,7 +74,7 @@ impl ChangeLog {
             return;
         }
         let undone = self.entries.drain(mark.saturating_sub(self.spilled) as usize..);
-        self.bytes -= undone.map(|entry| row_bytes(&entry)).sum::<usize>();
+        self.bytes -= undone.map(|(entry, _)| row_bytes(&entry)).sum::<usize>();
         if mark < self.spilled {
             self.undone.truncate(self.undone.partition_point(|(from, _)| *from < mark));
             self.undone.push((mark, self.spilled));
@@ -78,25 +87,39 @@ impl ChangeLog {
     }
 
     /// Takes out the oldest entries, until they have `bytes_min`.
-    fn encode(&mut self, bytes_min: usize) -> Vec<u8> {
-        let mut out = Vec::new();
-        while out.len() < bytes_min
-            && let Some(entry) = self.entries.pop_front()
+    fn encode(&mut self, bytes_min: usize) -> Vec<Run> {
+        let (mut runs, mut bytes) = (Vec::<Run>::new(), 0);
+        while bytes < bytes_min
+            && let Some((entry, storage)) = self.entries.pop_front()
         {
-            put_frame(&entry, &mut out);
+            let mut run = runs.pop_if(|run| run.0 == storage).unwrap_or((storage, Vec::new()));
+            let before = run.1.len();
+            put_frame(&entry, &mut run.1);
+            bytes += run.1.len() - before;
+            runs.push(run);
+
             self.bytes -= row_bytes(&entry);
             self.spilled += 1;
         }
-        out
+        runs
     }
 
-    /// Cuts encoded entries into the next chunks.
-    fn cut(&mut self, txn: TxnId, encoded: Bytes) -> Vec<(Key, Bytes)> {
-        let chunk = |part| {
-            self.chunks += 1;
-            (chunk_key(self.database, txn, self.chunks), encoded.slice_ref(part))
-        };
-        encoded.chunks(CHUNK_BYTES).map(chunk).collect()
+    fn key(&self, storage: Option<u32>, txn: TxnId, number: u64) -> Key {
+        chunk_key(LogPlace { database: self.database, storage }, txn, number)
+    }
+
+    /// Cuts encoded entries into the next chunks, and sorts those by their keys.
+    fn cut(&mut self, txn: TxnId, runs: Vec<Run>) -> Vec<(Key, Bytes)> {
+        let mut chunks = Vec::new();
+        for (storage, encoded) in runs {
+            let encoded = Bytes::from(encoded);
+            for part in encoded.chunks(CHUNK_BYTES) {
+                self.chunks += 1;
+                chunks.push((self.key(storage, txn, self.chunks), encoded.slice_ref(part)));
+            }
+        }
+        chunks.sort_by(|a, b| a.0.cmp(&b.0));
+        chunks
     }
 }
 
@@ -106,20 +129,36 @@ impl Txn {
         self.core.env.transport.active_version() >= Version::INTEGRITY
     }
 
-    /// Logs a change of published tables.
-    pub fn log_change(&mut self, database: u32, entry: LogEntry) {
-        match entry {
-            LogEntry::Row(row) if !self.can_log() => self.note_unlogged(row.table, 1),
-            LogEntry::Truncate { tables, .. } if !self.can_log() => {
-                tables.into_iter().for_each(|table| self.note_unlogged(table, 1));
-            }
-            entry => {
-                self.log_descriptors();
-                self.log.database = database;
-                self.log.bytes += row_bytes(&entry);
-                self.log.entries.push_back(entry);
-            }
+    /// Logs the change of a row of a published table.
+    pub fn log_row(&mut self, place: LogPlace, row: RowChange) {
+        let needed = place.storage.map_or(Version::INTEGRITY, |_| Version::CONFINED_LOGS);
+        match self.core.env.transport.active_version() >= needed {
+            true => self.log_entry(place, LogEntry::Row(row)),
+            false => self.note_unlogged(row.table, 1),
         }
+    }
+
+    /// Logs a TRUNCATE of published tables.
+    pub fn log_truncation(
+        &mut self,
+        database: u32,
+        tables: Vec<u32>,
+        cascades: bool,
+        restarts_identity: bool,
+    ) {
+        if !self.can_log() {
+            return tables.into_iter().for_each(|table| self.note_unlogged(table, 1));
+        }
+        let entry = LogEntry::Truncate { tables, cascades, restarts_identity };
+        self.log_entry(LogPlace { database, storage: None }, entry);
+    }
+
+    fn log_entry(&mut self, place: LogPlace, entry: LogEntry) {
+        self.log_descriptors();
+        self.log.database = place.database;
+        self.log.bytes += row_bytes(&entry);
+        self.log.storages.extend(place.storage);
+        self.log.entries.push_back((entry, place.storage));
     }
 
     /// Notes changes of a table that is not published. Another transaction may publish it before this one commits.
@@ -132,7 +171,7 @@ impl Txn {
         self.log.unlogged_rows += rows;
         if let Entry::Vacant(place) = self.log.unlogged.entry(table) {
             place.insert(number);
-            self.log.entries.push_back(LogEntry::Unlogged { table });
+            self.log.entries.push_back((LogEntry::Unlogged { table }, None));
         }
     }
 
@@ -147,7 +186,7 @@ impl Txn {
             let Some(slot) = self.buffer.get(&key) else { continue };
             let value = slot.change.value().cloned().map(Blob);
             self.log.descriptors.push((self.log.mark(), key.clone()));
-            self.log.entries.push_back(LogEntry::Descriptor { key, value });
+            self.log.entries.push_back((LogEntry::Descriptor { key, value }, None));
         }
     }
 
@@ -161,7 +200,7 @@ impl Txn {
     pub fn needs_log(&self, has_context: impl FnOnce() -> bool) -> bool {
         let is_change =
             |entry: &&LogEntry| matches!(entry, LogEntry::Row(_) | LogEntry::Truncate { .. });
-        let mut changes = self.log.entries.iter().filter(is_change);
+        let mut changes = self.log.entries.iter().map(|(entry, _)| entry).filter(is_change);
         match (changes.next(), changes.next()) {
             _ if self.log.spilled > 0 => true,
             (None, _) => false,
@@ -183,12 +222,12 @@ impl Txn {
 
     async fn spill_entries(&mut self) -> KvResult<()> {
         let txn = self.ensure_id().await?;
-        self.begin_spilling(&chunk_key(self.log.database, txn, self.log.chunks + 1)).await?;
+        self.begin_spilling(&self.log.key(None, txn, self.log.chunks + 1)).await?;
         let condition = WriteCondition::NotNewerThan(Timestamp::MAX);
         let write = |(key, chunk)| Write { key, op: WriteOp::Put(Blob(chunk)), condition };
         while !self.log.entries.is_empty() {
-            let encoded = self.log.encode(PORTION_BYTES);
-            let chunks = self.log.cut(txn, encoded.into());
+            let runs = self.log.encode(PORTION_BYTES);
+            let chunks = self.log.cut(txn, runs);
             self.spill_for_good(chunks.into_iter().map(write).collect()).await?;
         }
         Ok(())
@@ -208,19 +247,23 @@ impl Txn {
         // An unlogged update may be sent as two changes.
         let blocks = self.draw_positions(self.log.mark() + 2 * self.log.unlogged_rows).await?;
         let (undone, unlogged) = (self.log.undone.clone(), self.unlogged_tables().collect());
+        let storages = Since(self.log.storages.iter().copied().collect());
         let mut first = Vec::new();
         put_frame(
-            &LogHeader { blocks, xid, undone, unlogged, is_replicated, needs: Needs },
+            &LogHeader { blocks, xid, undone, unlogged, is_replicated, needs: Needs, storages },
             &mut first,
         );
 
         // Most logs are one key.
         let mut rest = self.log.encode(usize::MAX);
-        if self.log.chunks == 0 && rest.len() <= CHUNK_BYTES {
-            first.append(&mut rest);
+        if let Some((None, run)) = rest.first_mut()
+            && self.log.chunks == 0
+            && run.len() <= CHUNK_BYTES
+        {
+            first.append(run);
         }
-        self.put_unconditional(chunk_key(database, txn, 0), first.into());
-        for (key, chunk) in self.log.cut(txn, rest.into()) {
+        self.put_unconditional(self.log.key(None, txn, 0), first.into());
+        for (key, chunk) in self.log.cut(txn, rest) {
             self.put_unconditional(key, chunk);
         }
         Ok(())

@@ -229,6 +229,11 @@ impl LayerWriter {
     }
 
     fn push(&mut self, key: &Key, life: Life, value: Option<&[u8]>) {
+        // Change logs belong to the slots of their cluster, also where they lie in the storage of a table.
+        if base::change_log::is_confined(key) {
+            return;
+        }
+
         let passed = self.cuts[self.next_cut..].iter().take_while(|cut| *cut <= key).count();
         self.next_cut += passed;
 

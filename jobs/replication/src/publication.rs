@@ -1,5 +1,6 @@
 //! What publications say of a table.
 
+use base::change_log::LogPlace;
 use catalog::{
     Actions, CatalogSnapshot, Column, ColumnId, Index, NameKind, Oid, Publication, PublishedSchema,
     PublishedTable, Table, TableKind,
@@ -47,10 +48,11 @@ pub fn published_in(catalog: &CatalogSnapshot, table: &Arc<Table>) -> Option<Oid
     all.find(|own| Membership::of(catalog, own, table).is_some()).map(|own| own.database)
 }
 
-/// The same if its changes go into a log. That lies with the system tables, so a table that must stay out of their regions is
-/// decoded from its versions.
-pub fn logged_in(catalog: &CatalogSnapshot, table: &Arc<Table>) -> Option<Oid> {
-    published_in(catalog, table).filter(|_| !catalog.is_confined(table))
+/// Where the changes of such a table are logged. A log lies with the system tables, except for rows that must stay out of
+/// their regions.
+pub fn logged_in(catalog: &CatalogSnapshot, table: &Arc<Table>) -> Option<LogPlace> {
+    let database = published_in(catalog, table)?;
+    Some(LogPlace { database, storage: catalog.is_confined(table).then_some(table.storage_id) })
 }
 
 /// A table, and the partitioned tables above it.

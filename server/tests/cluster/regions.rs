@@ -91,7 +91,7 @@ async fn rows_stay_in_their_region() {
     );
     assert_eq!(failure(&client, "DROP TABLESPACE west").await, "55000");
 
-    // The slot has no log of these rows.
+    // The log of these rows has stayed with them.
     let changes = "SELECT string_agg(chr(get_byte(data, 0)), '') FROM pg_logical_slot_get_binary_changes('reader', NULL, NULL,
         'proto_version', '1', 'publication_names', 'everything') WHERE chr(get_byte(data, 0)) IN ('T', 'I', 'U', 'D')";
     assert_eq!(value(&client, changes).await, "U".repeat(50));
@@ -103,7 +103,18 @@ async fn rows_stay_in_their_region() {
     )
     .await;
     run(&client, "BEGIN; INSERT INTO moved VALUES (1); ALTER TABLE moved SET TABLESPACE west; INSERT INTO moved VALUES (2); COMMIT").await;
-    assert_eq!(value(&client, changes).await, "ITII");
+    assert_eq!(value(&client, changes).await, "II");
+
+    // Chunks in several places keep their order, also when they have spilled, and outlast their storage.
+    run(&client, "ALTER PUBLICATION everything ADD TABLE usual").await;
+    let event = format!("INSERT INTO pinned VALUES (3, '', '{secret}'); DELETE FROM pinned WHERE id = 3");
+    let large = "INSERT INTO pinned SELECT g, '', repeat('x', 10000) FROM generate_series(10, 1009) g";
+    run(&client, &format!(
+        "BEGIN; {event}; UPDATE usual SET v = v; {large}; SAVEPOINT s; DELETE FROM moved; UPDATE pinned SET n = 'undone';
+        ROLLBACK TO s; DELETE FROM usual; TRUNCATE pinned; {event}; TRUNCATE pinned; COMMIT"
+    )).await;
+    assert_eq!(value(&client, changes).await, format!("IDU{}DTIDT", "I".repeat(1000)));
+    assert!(!has_on_disk(&cluster, 0, secret));
 
     run(&client, "CREATE TABLESPACE later LOCATION ''").await;
     let early =

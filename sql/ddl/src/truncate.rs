@@ -3,7 +3,6 @@
 use super::Ddl;
 use super::related::children_of;
 use super::table_facts::refers_to;
-use base::change_log::LogEntry;
 use catalog::acl::right;
 use catalog::{Descriptor, Oid, Statistics, Table, TableLock, TriggerTiming, statistics};
 use grammar::ast::Truncate;
@@ -61,8 +60,7 @@ impl Ddl<'_> {
 
         others.into_iter().for_each(|table| self.tx.txn.note_unlogged(table, 1));
         if !tables.is_empty() {
-            let entry = LogEntry::Truncate { tables, cascades, restarts_identity };
-            self.tx.txn.log_change(self.shared.database, entry);
+            self.tx.txn.log_truncation(self.shared.database, tables, cascades, restarts_identity);
         }
     }
 

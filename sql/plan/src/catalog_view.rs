@@ -44,8 +44,8 @@ pub trait CatalogView: Send + Sync {
     fn is_anothers(&self, _table: &Table) -> bool {
         false
     }
-    /// The database of a table, if a publication has the table.
-    fn published_in(&self, _table: &Arc<Table>) -> Option<Oid> {
+    /// Where the changes of a table are logged, if a publication has the table.
+    fn published_in(&self, _table: &Arc<Table>) -> Option<base::change_log::LogPlace> {
         None
     }
     /// Hears of a constant whose value depends on when it is read, such as `'today'::date`.

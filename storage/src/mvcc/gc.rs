@@ -244,7 +244,8 @@ mod tests {
     #[test]
     fn change_logs_go_when_the_safe_point_has_passed_them() {
         let (engine, mut batch) = (Engine::in_memory(MemDisk::new()), WriteBatch::new());
-        let key = base::change_log::chunk_key(5, base::TxnId(7), 0);
+        let place = base::change_log::LogPlace { database: 5, storage: None };
+        let key = base::change_log::chunk_key(place, base::TxnId(7), 0);
         put_version(&mut batch, &key, Timestamp(5), Some(b"v"), None);
         engine.write(batch, Durability::Buffered).expect("writes");
 

@@ -22,7 +22,8 @@ enum Origin {
         is_empty: bool,
     },
     Versions,
-    /// The log has its first changes but not the later ones, as when those had to stay in their region.
+    /// The log has its first changes but not the later ones, as when those had to stay in their region before
+    /// [`base::Version::CONFINED_LOGS`].
     Refill {
         is_empty: bool,
     },
@@ -32,6 +33,8 @@ enum Origin {
 #[derive(Default)]
 pub(super) struct LogReader {
     has_header: bool,
+    /// How many chunks have come.
+    chunks: u32,
     undone: VecDeque<(u64, u64)>,
     /// The tables of which it lacks some changes.
     unlogged: Vec<Oid>,
@@ -59,6 +62,15 @@ impl LogReader {
 
     pub(super) fn has_header(&self) -> bool {
         self.has_header
+    }
+
+    /// Fails if a chunk is missing before this one. Chunks end between entries, so nothing else would tell.
+    pub(super) fn expect_chunk(&mut self, number: u32) -> JobResult<()> {
+        if number != self.chunks {
+            return Err(Malformed("change log").into());
+        }
+        self.chunks += 1;
+        Ok(())
     }
 
     /// Sends the entries that end in the next chunk. After false or an error, a call with an empty one sends the rest.

@@ -22,19 +22,20 @@ use crate::pgoutput::Message;
 use crate::slot::SlotStatistics;
 use crate::{EPOCH_MICROS, Lsn};
 use base::api::changes::Change;
-use base::change_log::{chunk_number, log_span};
+use base::change_log::{chunk_number, confined_span, log_span};
 use base::chunks::has_references;
 use base::layout::table_of;
 use base::oracle_time::{ClockSample, wall_at};
 use base::{BoxFuture, MonoTime, Span, Timestamp};
 use catalog::layout::row_span;
-use catalog::{Catalog, CatalogSnapshot, Oid, Table};
+use catalog::{Catalog, CatalogSnapshot, Malformed, Oid, Table};
 use catalogs::Catalogs;
 use jobs::JobResult;
 use log::LogReader;
 use net::NetChanges;
 use output::Output;
 use sorter::{Record, Sorter, Step};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use txn::{Feed, Isolation, TxnClient, TxnScan};
@@ -96,6 +97,8 @@ struct Window {
     catalogs: Catalogs,
     /// `None` once all changes are gathered.
     feed: Option<Feed>,
+    /// The storages in which the logs so far have further chunks. A second feed gathers those.
+    confined: BTreeSet<u32>,
     /// A page and a record that the next step goes on with.
     page: Option<Vec<Change>>,
     unfinished: Option<Record>,
@@ -187,6 +190,7 @@ impl Decoder {
             upto,
             catalogs,
             feed,
+            confined: BTreeSet::new(),
             page: None,
             unfinished: None,
             sorter,
@@ -213,6 +217,12 @@ impl Decoder {
                 .sorter
                 .spill_if_full(&**self.client.clock(), limits, statistics)
                 .await?);
+        }
+
+        if !window.confined.is_empty() {
+            let spans = std::mem::take(&mut window.confined).into_iter().map(confined_span);
+            window.feed = Some(self.client.feed(spans.collect(), self.position, window.upto));
+            return Ok(());
         }
 
         let now = self.client.clock().now();
@@ -279,14 +289,20 @@ impl Window {
     /// Takes a page of the feed. The keys of logs come before those of rows.
     fn add(&mut self, changes: Vec<Change>, options: &Options) -> JobResult<()> {
         for change in changes {
-            let (Some(number), Some(chunk)) = (chunk_number(&change.key), &change.value) else {
+            let Some(number) = chunk_number(&change.key) else {
                 self.net.add(change, (&self.catalogs, options), &mut self.sorter)?;
                 continue;
             };
+
+            // The sweeper deletes the chunks of a dropped table along with its rows.
+            let Some(chunk) = change.value else { continue };
             if number == 0 {
-                self.net.note_log(change.ts, log::header_of(chunk)?.0.unlogged);
+                let (header, _) = log::header_of(&chunk)?;
+                self.confined.extend(header.storages.0);
+                self.net.note_log(change.ts, header.unlogged);
             }
-            self.sorter.push(Record::new(change.ts, Step::Log, 0, None, Some(chunk.0.clone())));
+            let number = u32::try_from(number).map_err(|_| Malformed("change log"))?;
+            self.sorter.push(Record::new(change.ts, Step::Log, number, None, Some(chunk.0)));
         }
         self.net.end_page(&mut self.sorter);
         Ok(())
@@ -295,6 +311,9 @@ impl Window {
     async fn send(&mut self, record: Record, output: &mut Output) -> JobResult<()> {
         match record.step {
             Step::Log => {
+                if record.new.is_some() {
+                    self.log.expect_chunk(record.number)?;
+                }
                 self.unfinished = Some(Record::new(record.ts, Step::Log, 0, None, None));
                 let around = [record.ts.prev(), record.ts].map(|ts| &**self.catalogs.at(ts));
                 if self.log.send(&record.new.unwrap_or_default(), around, output).await? {

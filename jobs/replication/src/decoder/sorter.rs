@@ -37,7 +37,7 @@ wire_enum!(Step { Catalog = 1, Delete = 2, Vacate = 3, Update = 4, Insert = 5, L
 pub(super) struct Record {
     pub ts: Timestamp,
     pub step: Step,
-    /// The storage of a version, or a count.
+    /// The storage of a version, the number of a chunk, or a count.
     pub number: u32,
     pub old: Option<Bytes>,
     pub new: Option<Bytes>,
@@ -71,11 +71,15 @@ pub(super) struct Sorter {
 
 impl Sorter {
     /// Changes come in the order of their keys, and thus older tables first. Foreign keys mostly point to those, so
-    /// deletions go the other way.
+    /// deletions go the other way. The chunks of a log may lie in several tables, so their numbers count.
     pub(super) fn push(&mut self, record: Record) {
         self.count += 1;
         self.commits.insert(record.ts);
-        let order = if record.step == Step::Delete { !self.count } else { self.count };
+        let order = match record.step {
+            Step::Log => record.number.into(),
+            Step::Delete => !self.count,
+            _ => self.count,
+        };
         let key = [record.ts.0, record.step as u64, order].map(u64::to_be_bytes);
 
         let mut value = Vec::with_capacity(record.bytes());

@@ -55,11 +55,11 @@ impl Ddl<'_> {
         self.rewrite(&old, &new, &mut crate::rewrite::NoChange).await
     }
 
-    /// Waits for the writers of the published tables whose changes are no longer logged: a slot needs all or none of a transaction's.
+    /// Waits for the writers of the published tables that become confined: they would go on logging rows in `pg_default`.
     pub(crate) async fn fence_newly_confined(&mut self, before: &CatalogSnapshot) -> SqlResult<()> {
         let after = self.view().catalog.clone();
         let is_meant =
-            |table: &&Arc<Table>| after.is_confined(table) && logged_in(before, table).is_some();
+            |table: &&Arc<Table>| after.is_confined(table) && logged_in(before, table).is_some_and(|place| place.storage.is_none());
         for oid in Vec::from_iter(after.tables().filter(is_meant).map(|table| table.oid)) {
             self.fence_as(oid, TableLock::Share).await?;
         }

@@ -13,7 +13,7 @@ use crate::reuse;
 use crate::state::Cx;
 use base::Key;
 use base::api::lock::{LockStrength, LockWait};
-use base::change_log::{LogEntry, RowChange};
+use base::change_log::RowChange;
 use bytes::Bytes;
 use plan::batch::BATCH_ROWS;
 use plan::eval::Env;
@@ -53,8 +53,8 @@ pub(super) struct Changes {
     has_new_keys: bool,
     /// Such a key was taken when the changes had half of this size.
     blocked_until: usize,
-    /// The database and the changed rows, if the table is published.
-    logged: Option<(Oid, Vec<LoggedChange>)>,
+    /// The changed rows of published tables.
+    logged: Option<Vec<LoggedChange>>,
     exclusions: ExclusionOrder,
     /// A row waits for a later one: that still has its new key, or it is published and violates an exclusion constraint.
     pub(super) is_held: bool,
@@ -214,8 +214,8 @@ impl Changes {
         before: (usize, usize),
         env: &Env<'_>,
     ) -> SqlResult<()> {
-        let Some(database) = target.published_in else { return Ok(()) };
-        let at = self.logged.as_ref().map_or(0, |(_, rows)| rows.len());
+        let Some(place) = target.published_in else { return Ok(()) };
+        let at = self.logged.as_ref().map_or(0, Vec::len);
         self.has_new_keys |= self.exclusions.note(at, target, (old, row), env)?;
 
         let (gone, new) = (&self.gone[before.0..], &self.new[before.1..]);
@@ -233,8 +233,8 @@ impl Changes {
             _ => None,
         });
         self.bytes += change.old.as_ref().map_or(0, |old| old.len());
-        let logged = LoggedChange { change, leaves: leaves.collect(), takes: takes.collect() };
-        self.logged.get_or_insert((database, Vec::new())).1.push(logged);
+        let logged = LoggedChange { place, change, leaves: leaves.collect(), takes: takes.collect() };
+        self.logged.get_or_insert_default().push(logged);
         Ok(())
     }
 
@@ -576,9 +576,9 @@ impl Changes {
                 cx.txn.note_unlogged(table, inserted + updated + deleted);
             }
         }
-        if let Some((database, rows)) = self.logged.take() {
-            in_applicable_order(rows, std::mem::take(&mut self.exclusions).dependencies(), |row| {
-                cx.txn.log_change(database, LogEntry::Row(row))
+        if let Some(rows) = self.logged.take() {
+            in_applicable_order(rows, std::mem::take(&mut self.exclusions).dependencies(), |place, row| {
+                cx.txn.log_row(place, row)
             });
         }
 

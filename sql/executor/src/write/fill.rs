@@ -12,13 +12,13 @@ use plan::physical::{Op, WriteTarget};
 use schema::layout::IndexEntry;
 use schema::{Index, IndexState, Table};
 use std::sync::Arc;
-use types::{Datum, Oid, SqlError, SqlResult};
+use types::{Datum, SqlError, SqlResult};
 
 /// What the rows are to their table.
 #[derive(Clone, Copy)]
 pub enum RowOrigin {
-    /// They are inserted: in the change log of this database, if the table is published.
-    New(Option<Oid>),
+    /// They are inserted: in the change log at this place, if the table is published.
+    New(Option<base::change_log::LogPlace>),
     /// It has had them before.
     Stored,
 }
@@ -70,7 +70,7 @@ impl FillWriter {
         let (mut writer, mut published_in) = (RowWriter::default(), None);
         writer.is_unwatched = true;
         match origin {
-            RowOrigin::New(database) => published_in = database,
+            RowOrigin::New(place) => published_in = place,
             // Below all that the counter of the storage gives.
             RowOrigin::Stored => writer.own_ids = Some(i64::MIN + 1..0),
         }

@@ -6,7 +6,7 @@
 
 use super::exclusion_order::Dependencies;
 use base::Key;
-use base::change_log::RowChange;
+use base::change_log::{LogPlace, RowChange};
 use base::codec::Blob;
 use schema::Table;
 use schema::descriptor::{Column, Index};
@@ -15,6 +15,7 @@ use types::{Datum, tuple};
 
 /// A change with the unique keys that it leaves and takes.
 pub(super) struct LoggedChange {
+    pub(super) place: LogPlace,
     pub(super) change: RowChange,
     pub(super) leaves: Vec<Key>,
     pub(super) takes: Vec<Key>,
@@ -37,12 +38,17 @@ pub(super) fn identity_of(table: &Table, row: &[Datum]) -> Blob {
 pub(super) fn in_applicable_order(
     changes: Vec<LoggedChange>,
     exclusions: Dependencies,
-    mut log: impl FnMut(RowChange),
+    mut log: impl FnMut(LogPlace, RowChange),
 ) {
+    let places: Vec<LogPlace> = changes.iter().map(|own| own.place).collect();
+    let mut log = |at: usize, change: Option<RowChange>| {
+        change.into_iter().for_each(|change| log(places[at], change));
+    };
+
     let mut leavers: BTreeMap<Key, usize> = BTreeMap::new();
     let mut taking = Vec::with_capacity(changes.len());
     let has_takers = changes.iter().any(|own| !own.takes.is_empty());
-    for (at, LoggedChange { change, leaves, takes }) in changes.into_iter().enumerate() {
+    for (at, LoggedChange { change, leaves, takes, .. }) in changes.into_iter().enumerate() {
         leavers.extend(leaves.into_iter().filter(|_| has_takers).map(|key| (key, at)));
         taking.push((change, takes));
     }
@@ -58,7 +64,7 @@ pub(super) fn in_applicable_order(
         waiting[at].1.push(leaver);
     }
     for at in exclusions.deleted_first {
-        split_deletion(&mut waiting[at].0).into_iter().for_each(&mut log);
+        log(at, split_deletion(&mut waiting[at].0));
     }
 
     // A depth-first search, whose path may be as long as the statement.
@@ -68,7 +74,7 @@ pub(super) fn in_applicable_order(
         while let Some(&at) = path.last() {
             is_visited[at] = true;
             let Some(leaver) = waiting[at].1.pop() else {
-                waiting[at].0.take().into_iter().for_each(&mut log);
+                log(at, waiting[at].0.take());
                 path.pop();
                 continue;
             };
@@ -76,7 +82,7 @@ pub(super) fn in_applicable_order(
             if !is_visited[leaver] {
                 path.push(leaver);
             } else if leaver != at {
-                split_deletion(&mut waiting[leaver].0).into_iter().for_each(&mut log);
+                log(leaver, split_deletion(&mut waiting[leaver].0));
             }
         }
     }

@@ -27,8 +27,8 @@ pub struct WriteTarget {
     pub triggers: Option<TargetTriggers>,
     /// Set if triggers of the table that the statement names want to see the rows.
     pub seen_by: Option<PlaceInNamed>,
-    /// The database in whose change log the rows go, if the table is published.
-    pub published_in: Option<types::Oid>,
+    /// Where its changes are logged, if the table is published.
+    pub published_in: Option<base::change_log::LogPlace>,
 }
 
 impl WriteTarget {

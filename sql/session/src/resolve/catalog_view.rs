@@ -49,7 +49,7 @@ impl CatalogView for StatementContext {
         self.shared.engine.partitions.tree(&self.catalog, table)
     }
 
-    fn published_in(&self, table: &Arc<Table>) -> Option<Oid> {
+    fn published_in(&self, table: &Arc<Table>) -> Option<base::change_log::LogPlace> {
         // A table above it may enter a published schema or table.
         self.catalog.all::<catalog::Publication>().next()?;
         publication::with_ancestors(&self.catalog, table).for_each(|own| self.note_object(own.oid));
