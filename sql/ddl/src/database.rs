@@ -45,9 +45,9 @@ impl Ddl<'_> {
             None => self.shared.engine.client().active_version() >= base::Version::INTEGRITY,
         };
 
-        database.has_stems_of_18 = match template.as_ref().filter(|_| !is_bare) {
-            Some(template) => template.has_stems_of_18,
-            None => self.wants_stems_of_18(0),
+        database.has_stems_of_18 = match template.as_ref() {
+            Some(template) if !is_bare => template.has_stems_of_18,
+            bare => self.wants_stems_of_18(bare.map_or(0, |template| template.oid)),
         };
 
         database.tablespace = template.as_ref().map_or(0, |template| template.tablespace);

@@ -10,11 +10,11 @@ use base::Key;
 use base::api::increment::{Counter, IncrementOp};
 use base::layout::{CHUNK_INDEX, PRIMARY_INDEX, index_span};
 use catalog::layout::{IndexEntry, row_id_key, sequence_key};
-use catalog::{CatalogSnapshot, Database, Descriptor, Oid, Table, TableKind, large_objects};
+use catalog::{CatalogSnapshot, Database, DbRoleSetting, Descriptor, Header, Oid, Table, TableKind, large_objects};
 use sql::state::errors::catalog_changed;
 use std::collections::{BTreeMap, BTreeSet};
 use txn::{Isolation, Txn, TxnScan};
-use types::{BUILT_IN_MAX, SqlError, SqlResult};
+use types::{BUILT_IN_MAX, PostgresVersion, SqlError, SqlResult};
 
 /// Bytes that are read at once.
 const PAGE_BYTES: u64 = 4 << 20;
@@ -96,9 +96,22 @@ impl Ddl<'_> {
         self.rebuild_copies(rows, Some(template.oid)).await?;
 
         self.copy_defaults(template.oid, &|oid| numbers.of(oid)).await?;
+        self.copy_reported_version(template.oid, database).await?;
         self.copy_counters(counters).await?;
         self.copy_large_objects(&mut source, template.oid, database).await?;
         self.check_unchanged(&objects, template.oid).await
+    }
+
+    /// PostgreSQL copies no settings. But a copy runs on the same server there, so it answers as its template does.
+    async fn copy_reported_version(&mut self, template: Oid, database: Oid) -> SqlResult<()> {
+        let preset = self.view().catalog.db_role_setting(template, 0).cloned();
+        let mut settings = preset.map(|preset| preset.settings.clone()).unwrap_or_default();
+        settings.retain(|own| own.name == PostgresVersion::PARAMETER);
+        if settings.is_empty() {
+            return Ok(());
+        }
+        let header = Header::new(self.new_oid().await?, 0, "");
+        self.create(DbRoleSetting { header, database, settings, ..Default::default() }.into()).await
     }
 
     /// Rows were read under these descriptors.

@@ -51,3 +51,21 @@ async fn a_filled_template_survives_pg_dumpall_and_a_restore() {
         check_templates(&first).await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copy_reports_the_version_of_its_template_and_gets_no_other_setting() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    for sql in [
+        "CREATE DATABASE newer",
+        "ALTER DATABASE newer SET sharddb.postgres_version = 18",
+        "ALTER DATABASE newer SET DateStyle = German",
+        "CREATE DATABASE copy TEMPLATE newer",
+    ] {
+        run(&client, sql).await;
+    }
+
+    let copy = connect_to(&in_database(&cluster.url(0), "copy")).await.expect("connects");
+    let shown = "SELECT left(current_setting('server_version_num'), 2), current_setting('DateStyle')";
+    assert_eq!(rows(&copy, shown).await, [["18", "ISO, MDY"]]);
+}
