@@ -67,6 +67,46 @@ async fn a_dump_of_version_15_keeps_them_or_warns() {
     assert_eq!(value(&copy, newer).await, "5");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_dump_of_version_15_fails_where_it_would_change_rows_or_rights() {
+    let cluster = Cluster::start(1).await;
+    let (client, url) = (cluster.client(0).await, cluster.url(0));
+    let refusal = |program: &str, options: &[&str]| {
+        // The programs are recognised under any name.
+        let mut command = Command::new(program);
+        let output = command.env("PGAPPNAME", "nightly").args(options).args(["-d", &url]).output();
+        let output = output.expect("runs");
+        (!output.status.success()).then(|| String::from_utf8_lossy(&output.stderr).into_owned())
+    };
+    run(&client, "CREATE ROLE payroll; CREATE ROLE ann; GRANT payroll TO ann WITH INHERIT TRUE, SET TRUE;
+        CREATE TABLE other (); CREATE TABLE t (n int, g int GENERATED ALWAYS AS (5) STORED)").await;
+
+    for (program, change, undo, lost) in [
+        ("pg_dumpall", "GRANT payroll TO ann WITH INHERIT FALSE", "REVOKE payroll FROM ann", "INHERIT FALSE"),
+        ("pg_dumpall", "GRANT payroll TO ann WITH SET FALSE", "REVOKE payroll FROM ann", "SET FALSE"),
+        ("pg_dump", "GRANT MAINTAIN ON t TO ann", "REVOKE MAINTAIN ON t FROM ann", "the privilege MAINTAIN"),
+        (
+            "pg_dump",
+            "CREATE TABLE c (g int GENERATED ALWAYS AS (10) STORED) INHERITS (t)",
+            "DROP TABLE c",
+            "the generation expression",
+        ),
+        (
+            "pg_dump",
+            "ALTER TABLE t ADD NOT NULL n NO INHERIT; CREATE TABLE c () INHERITS (t)",
+            "DROP TABLE c",
+            "the NOT NULL NO INHERIT",
+        ),
+    ] {
+        run(&client, change).await;
+        let said = refusal(program, &[]).expect(change);
+        assert!(said.contains(&format!("version 15 cannot keep {lost}")), "{said}");
+        assert_eq!(refusal("pg_dump", &["--table=other"]), None);
+        run(&client, undo).await;
+    }
+    assert_eq!(refusal("pg_dumpall", &[]), None);
+}
+
 const HOTEL: &str = "
     CREATE EXTENSION btree_gist;
     CREATE TABLE guest (id int PRIMARY KEY);

@@ -150,6 +150,7 @@ pub(crate) async fn rows(
     wanted: &ScanRequest<'_>,
 ) -> SqlResult<Vec<Vec<Datum>>> {
     let Some(source) = SOURCES.get(&wanted.table.oid) else { return Ok(Vec::new()) };
+    older_dump::refuse_losses(view, wanted)?;
 
     // A stored query reads the relation as it is in the version of its making.
     let other = version_of(wanted.table).filter(|version| *version != view.version);

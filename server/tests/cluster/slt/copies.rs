@@ -27,7 +27,7 @@ pub(super) async fn compare(cluster: &Cluster, original: &str, is_newer: bool) -
     let (admin, dir) = (cluster.client(0).await, tempfile::tempdir().expect("a folder"));
     let url = |database: &str| in_database(&cluster.url(0), database);
     rows(&admin, &format!("ALTER DATABASE {original} RESET sharddb.postgres_version")).await;
-    let (script, mut failures) = (dump(&url(original)), Vec::new());
+    let (script, mut failures) = (dump(&url(original), is_newer), Vec::new());
     let (queries, materialized) = queries(&url(original)).await;
     let expected = answers(&url(original), &queries).await;
     let stored = [answers(&url(original), &materialized).await, lines(&script)].concat();
@@ -67,7 +67,7 @@ pub(super) async fn compare(cluster: &Cluster, original: &str, is_newer: bool) -
 
         // As in PostgreSQL, loading a dump refreshes materialized views, and may reword definitions.
         if copy != "from_dump" {
-            let own = [answers(&url, &materialized).await, lines(&dump(&url))].concat();
+            let own = [answers(&url, &materialized).await, lines(&dump(&url, is_newer))].concat();
             found.extend(difference(&stored, &own));
         }
         failures.extend(found.iter().map(|line| format!("{copy}: {line}")));
@@ -120,9 +120,15 @@ fn program(name: &str) -> Command {
     Command::new(programs().expect("PostgreSQL 15 is installed (see .ci/install)").join(name))
 }
 
-fn dump(url: &str) -> String {
+/// With `is_newer`, a refusal stands in for the dump: the copies must be refused for the same reason.
+fn dump(url: &str, is_newer: bool) -> String {
     let output = program("pg_dump").args(["--no-subscriptions", url]).output().expect("runs");
-    assert!(output.status.success(), "{url}: {}", String::from_utf8_lossy(&output.stderr));
+    let errors = String::from_utf8_lossy(&output.stderr);
+    let refusal = errors.lines().find(|line| line.contains("a dump of version 15 cannot keep"));
+    if let Some(refusal) = refusal.filter(|_| is_newer) {
+        return refusal.to_owned();
+    }
+    assert!(output.status.success(), "{url}: {errors}");
     String::from_utf8(output.stdout).expect("text")
 }
 

@@ -4,6 +4,7 @@ pub mod case_folding;
 mod catalog_view;
 pub mod defined;
 pub mod definitions;
+mod dumping;
 mod object_names;
 pub mod operator_class;
 mod other_databases;
