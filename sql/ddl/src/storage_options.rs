@@ -74,6 +74,9 @@ impl Ddl<'_> {
 
     /// Nodes of earlier releases refuse to alter such a table.
     fn check_expiry_version(&self, table: &Table) -> SqlResult<()> {
+        if sql::common::expiry_awaits::of(table).is_some() {
+            self.shared.engine.require_version(Version::EXPIRY_AWAITS, "expire_awaits")?;
+        }
         if !Expiry::lacks_column(table) {
             return Ok(());
         }
@@ -266,6 +269,7 @@ const TABLE: Parameters = &[
     ("cached", Word(&["auto", "on", "off", "true", "false"])),
     ("colocation", Kind::Colocation),
     ("expire_after", Kind::Text),
+    ("expire_awaits", Kind::Text),
     ("expire_batch_rows", Int(1, 10_000)),
     ("expire_column", Kind::Text),
     ("expire_every", Kind::Text),

@@ -321,3 +321,43 @@ async fn a_partition_or_child_keeps_its_rows_for_its_own_longer_time() {
     run(&app, "ALTER TABLE held RESET (expire_after)").await;
     until(&app, "SELECT k FROM t", "3").await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_row_of_a_dump_expires_before_its_triggers_and_foreign_keys() {
+    let cluster = Cluster::start(1).await;
+    let (admin, url) = (cluster.client(0).await, cluster.url(0));
+    run(&admin, "CREATE USER app").await;
+    run(&admin, "CREATE DATABASE copy").await;
+    run(&admin, "ALTER DATABASE copy OWNER TO app").await;
+    run(&admin, "ALTER SYSTEM SET sharddb.row_expiry = off").await;
+    run(&admin, &format!(
+        "CREATE TABLE cart {EXPIRES}; CREATE TABLE \"item, old\" (cart int REFERENCES cart ON DELETE CASCADE);
+        CREATE TABLE omitted (cart int REFERENCES cart ON DELETE CASCADE); CREATE TABLE archive (id int);
+        INSERT INTO cart VALUES (1); INSERT INTO \"item, old\" VALUES (1)"
+    )).await;
+    run(&admin, "CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.archive VALUES (OLD.cart); RETURN OLD; END';
+        CREATE TRIGGER keep AFTER DELETE ON \"item, old\" FOR EACH ROW EXECUTE FUNCTION keep()").await;
+
+    let sections = ["pre-data", "data", "post-data"].map(|section| {
+        let options = ["--no-owner", "--inserts", "--exclude-table=omitted", "--section", section, &url];
+        let output = Command::new("pg_dump").args(options).output().expect("runs");
+        let script = String::from_utf8(output.stdout).expect("text");
+        Vec::from_iter(script.lines().filter(|line| !line.starts_with('\\'))).join("\n")
+    });
+    run(&admin, "DROP TABLE cart CASCADE").await;
+    run(&admin, "ALTER SYSTEM RESET sharddb.row_expiry").await;
+
+    let url = crate::backup::in_database(&url, "copy").replace("postgres@", "app@");
+    let owner = crate::common::connect_to(&url).await.expect("connects");
+    run(&owner, &sections[..2].join("\n")).await;
+    let waits = "SELECT error ~ 'until the dump has restored constraint' FROM sharddb.jobs WHERE description = 'copy.public.cart'";
+    until(&admin, waits, "t").await;
+    assert_eq!(value(&owner, "SELECT count(*) FROM public.cart").await, "1");
+
+    run(&owner, &sections[2]).await;
+    empties(&owner, "public.cart").await;
+    assert_eq!(rows(&owner, "TABLE public.archive").await, [["1"]]);
+    let is_gone = "SELECT reloptions::text !~ 'expire_awaits' FROM pg_class WHERE relname = 'cart'";
+    run(&owner, "RESET ALL").await;
+    until(&owner, is_gone, "t").await;
+}

@@ -3,6 +3,7 @@
 pub mod api;
 pub mod checksum;
 pub mod expiry;
+pub mod expiry_awaits;
 pub mod missing;
 pub mod names;
 pub mod place;

@@ -3,6 +3,7 @@
 //! **A row is deleted only if it has expired under its lock**, so a pass that is repeated or late does no harm.
 
 use crate::common::expiry::Expiry;
+use crate::common::expiry_awaits;
 use crate::common::quote::{literal, qualified};
 use crate::state::engine::Engine;
 use crate::state::guc::system;
@@ -138,7 +139,31 @@ impl Pass<'_> {
         target.filter(goes_on).ok_or(JobError::Lost)
     }
 
+    /// Fails while the table's dump is still being loaded. Afterwards the parameter that says so has to go, or expiry would stop
+    /// again when one of its triggers or foreign keys is dropped.
+    async fn await_dump(&mut self) -> JobResult<()> {
+        let catalog = self.engine.catalog().current();
+        let table = catalog.table(self.table).filter(|own| expiry_awaits::of(own).is_some());
+        let Some(table) = table else { return Ok(()) };
+        if let Some(item) = expiry_awaits::missing(&catalog, table).first() {
+            let message = format!(
+                "no row expires until the dump has restored {item}; to go on without it, reset expire_awaits"
+            );
+            return Err(JobError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+        }
+
+        let target = self.target()?;
+        let reset = format!("ALTER TABLE {} RESET (expire_awaits)", target.name);
+        match self.execute(&target, &reset, BATCH).await {
+            Err(JobError::Sql(error)) => self.failure = Some(error),
+            other => drop(other?),
+        }
+        Ok(())
+    }
+
     async fn run(&mut self) -> JobResult<()> {
+        self.await_dump().await?;
+
         // Rows that stay must not hide those behind them.
         let mut kept = 0;
         loop {

@@ -8,6 +8,8 @@ use crate::{not_null, own};
 use catalog::{CheckOption, Header, Index, Oid, Relation, Sequence, Table, TableKind, View};
 use sql::access::acl_value;
 use sql::deparse::partition_text::bound_text;
+use sql::common::expiry::Expiry;
+use sql::common::expiry_awaits;
 use sql::resolve::statement_context::StatementContext;
 use sql::resolve::toast;
 use types::Datum;
@@ -127,6 +129,9 @@ source! {
                 .or(header(other).acl.as_ref()),
         }),
         reloptions => match relation {
+            Relation::Table(table) if is_dumped_with_expiry(view, table) => {
+                texts(&expiry_awaits::dumped_options(&view.catalog, table))
+            }
             Relation::Table(table) => texts(&table.options),
             Relation::View(view) => texts(&view_options(view)),
             Relation::Index(table, oid) => {
@@ -225,6 +230,12 @@ fn row_count(view: &StatementContext, relation: &Relation) -> i64 {
         Relation::Sequence(_) => 1,
         Relation::View(_) => 0,
     }
+}
+
+fn is_dumped_with_expiry(view: &StatementContext, table: &catalog::Table) -> bool {
+    Expiry::column_name(table).is_some()
+        && view.is_of_pg_dump()
+        && view.shared.engine.client().active_version() >= base::Version::EXPIRY_AWAITS
 }
 
 /// What `pg_restore_relation_stats` was given.
