@@ -159,14 +159,6 @@ SELECT tuple_count FROM pgstattuple('t');
 --   PostgreSQL: 0
 --   ShardDB:    ERROR:  42501
 
--- | comments on large objects | are shown | are kept and not shown, so pg_dump loses them. To list them, each scan of `pg_description` would have to read all large objects' headers |
--- Class: wrong
-SELECT lo_create(4712); COMMENT ON LARGE OBJECT 4712 IS 'a picture';
---   both: 4712
-SELECT obj_description(4712, 'pg_largeobject');
---   PostgreSQL: a picture
---   ShardDB:    NULL
-
 -- | `pg_largeobject` for an object with gaps, or after `lo_truncate` at the end of a page | has the pages of 2 kB that were written | has all pages of each 16 kB that were written to, and no empty one |
 -- Class: internal
 SELECT lo_put(lo_create(4713), 5000, 'a');

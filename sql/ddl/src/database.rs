@@ -50,6 +50,8 @@ impl Ddl<'_> {
             bare => self.wants_stems_of_18(bare.map_or(0, |template| template.oid)),
         };
 
+        database.has_large_object_comments =
+            template.as_ref().is_some_and(|template| template.has_large_object_comments);
         database.tablespace = template.as_ref().map_or(0, |template| template.tablespace);
         if let Some(name) = option_of(options, "tablespace") {
             database.tablespace = self.usable_by_database(name, database.tablespace)?;

@@ -48,6 +48,10 @@ pub trait CatalogView: Send + Sync {
     fn published_in(&self, _table: &Arc<Table>) -> Option<base::change_log::LogPlace> {
         None
     }
+    /// True if a large object of the session's database may have a comment.
+    fn has_large_object_comments(&self) -> bool {
+        false
+    }
     /// Hears of a constant whose value depends on when it is read, such as `'today'::date`.
     fn note_time_constant(&self) {}
     /// Sends the client a warning.

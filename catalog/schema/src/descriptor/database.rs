@@ -26,6 +26,9 @@ pub struct Database {
     pub has_stems_of_18: bool,
     /// That of its tables unless they name another; 0 for `pg_default`. Since [`base::Version::REGIONS`].
     pub tablespace: Oid,
+    /// One of its large objects has got a comment, so a list of all comments has to read those objects. Since
+    /// [`base::Version::LARGE_OBJECT_COMMENTS`].
+    pub has_large_object_comments: bool,
     pub unknown: UnknownFields,
 }
 record!(Database {
@@ -37,7 +40,8 @@ record!(Database {
     6: locale,
     7: has_revised_stems,
     8: has_stems_of_18,
-    9: tablespace
+    9: tablespace,
+    20: has_large_object_comments
 });
 
 impl Database {

@@ -2,6 +2,7 @@
 //! of the session, and types used as functions.
 
 use super::arguments::Args;
+use super::host_call::session_function;
 use super::resolve_call::{AnyFunction, Meaning, ResolvedCall};
 use crate::Binder;
 use crate::coerce::category;
@@ -113,6 +114,13 @@ impl Binder<'_> {
             Meaning::Cast(cast) => return Ok(cast),
         };
         let ResolvedCall { function, args, declared, is_repeated, written } = resolved;
+        let function = match function {
+            AnyFunction::Builtin(own) if self.may_describe_large_object(own, &args) => {
+                AnyFunction::Host(session_function(own).into())
+            }
+            other => other,
+        };
+
         let mut result_name = None;
         let built = match function {
             AnyFunction::Builtin(function) => {
@@ -132,6 +140,16 @@ impl Binder<'_> {
             Some(written) => self.with_written_args(built, &written),
             None => built,
         })
+    }
+
+    /// The comment of a large object is not in the catalog, so only the session can read it, by its transaction.
+    fn may_describe_large_object(&self, function: &Function, args: &[Expr]) -> bool {
+        function.name == "obj_description"
+            && !self.is_recording()
+            && match args.get(1).and_then(Expr::as_const) {
+                Some(class) => matches!(class, Datum::Text(name) if &**name == "pg_largeobject"),
+                None => self.context.catalog.has_large_object_comments(),
+            }
     }
 
     /// `is_repeated`: the last parameter is given value by value.

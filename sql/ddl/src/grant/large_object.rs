@@ -5,10 +5,12 @@ use super::super::Ddl;
 use super::change::Change;
 use super::wanted::PrivilegeSet;
 use crate::role::needs::names;
+use base::Version;
 use catalog::acl::{self, AclKind};
 use catalog::large_objects::{self as store, Address, LargeObject};
-use catalog::{CatalogError, Oid};
+use catalog::{CatalogError, Database, Descriptor, Oid};
 use grammar::utility::role::RoleName;
+use plan::CatalogView;
 use sql::access::refused;
 use sql::routine::large_objects::missing;
 use sql::state::errors;
@@ -84,7 +86,17 @@ impl Ddl<'_> {
         let mut object = self.owned_large_object(oid).await?;
         object.comment = text;
         self.save_large_object(oid, &object);
-        Ok(())
+
+        let is_first = object.comment.is_some()
+            && !self.view().has_large_object_comments()
+            && self.shared.engine.client().active_version() >= Version::LARGE_OBJECT_COMMENTS;
+        if !is_first {
+            return Ok(());
+        }
+        let old = self.lock(self.shared.database).await?;
+        let Descriptor::Database(database) = &old else { return Ok(()) };
+        let new = Database { has_large_object_comments: true, ..Database::clone(database) };
+        self.replace(&old, new.into()).await
     }
 
     /// Those of a database that a role owns, or whose privileges name it.

@@ -56,6 +56,11 @@ impl CatalogView for StatementContext {
         publication::logged_in(&self.catalog, table)
     }
 
+    fn has_large_object_comments(&self) -> bool {
+        self.note_object(self.shared.database);
+        self.catalog.database(self.shared.database).is_some_and(|own| own.has_large_object_comments)
+    }
+
     fn warn(&self, message: &str) {
         self.shared
             .notice(crate::transaction::misplaced::warning(types::sqlstate::WARNING, message));

@@ -2,7 +2,7 @@
 
 use super::language::extension_functions;
 use super::{
-    functions, language, large_objects, row_functions, statistics, transaction_functions,
+    functions, language, large_object_comments, large_objects, row_functions, statistics, transaction_functions,
     user_ordering,
 };
 use crate::delegation::reserve::Counter;
@@ -70,6 +70,9 @@ impl Host for StatementContext {
             false if user_ordering::has(function) => {
                 Box::pin(async move { user_ordering::call(self, &function.name, &args, txn).await })
             }
+            false if function.name == "obj_description" => Box::pin(async move {
+                large_object_comments::describe(self, &args, txn.as_mut()).await
+            }),
             false if large_objects::has(&function.name) => {
                 Box::pin(async move { large_objects::call(self, &function.name, &args, txn).await })
             }
@@ -105,6 +108,9 @@ impl Host for StatementContext {
             }),
             false if extension_functions::has(&function.name) => Box::pin(async move {
                 Ok(one(extension_functions::call(self, function, &args, txn).await?))
+            }),
+            false if function.name == "obj_description" => Box::pin(async move {
+                Ok(one(large_object_comments::describe(self, &args, txn.as_mut()).await?))
             }),
             false if large_objects::has(&function.name) => Box::pin(async move {
                 Ok(one(large_objects::call(self, &function.name, &args, txn).await?))
@@ -173,6 +179,12 @@ impl Host for StatementContext {
             }
             Relation::Table(table) if table.name == "pg_largeobject_metadata" => {
                 Some(Box::pin(large_objects::metadata(self.shown(), wanted.columns, txn)))
+            }
+            Relation::Table(table)
+                if table.name == "pg_description"
+                    && large_object_comments::are_wanted(self.shown(), wanted) =>
+            {
+                Some(Box::pin(large_object_comments::descriptions(self, wanted, txn)))
             }
             _ => None,
         }

@@ -103,7 +103,7 @@ pub(super) async fn pieces(
     Ok(pieces.into_iter().map(row).collect())
 }
 
-fn failed_read(error: CatalogError, view: &StatementContext) -> ExecError {
+pub(super) fn failed_read(error: CatalogError, view: &StatementContext) -> ExecError {
     match error {
         CatalogError::Kv(error) => ExecError::from(error),
         other => errors::from_catalog(other, &view.catalog).into(),

@@ -5,6 +5,7 @@ mod function_env;
 pub mod functions;
 mod host;
 pub mod language;
+mod large_object_comments;
 pub mod large_objects;
 mod row_functions;
 mod statistics;
