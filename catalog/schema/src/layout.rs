@@ -50,6 +50,8 @@ pub const JOB_TABLE: u32 = 14;
 pub const SLOT_TABLE: u32 = 15;
 /// System table of prepared transactions, by their identifiers.
 pub const PREPARED_TABLE: u32 = 16;
+/// System table of a standby: the rows of its primary's [`PREPARED_TABLE`].
+pub const REPLAYED_PREPARED_TABLE: u32 = 17;
 /// System table of the rows that have changed since the last automatic ANALYZE, by table OID.
 pub const CHANGE_COUNT_TABLE: u32 = 24;
 

@@ -246,7 +246,7 @@ async fn share(
 ) -> JobResult<Progress> {
     let client = &claim.client;
     let layer = Layer::new(previous.map_or(Timestamp::ZERO, |last| last.upto), upto, 0);
-    let mut spans = spans();
+    let mut spans = spans(client.active_version());
     if layer.is_full() {
         garbage::list(client, layer.upto)
             .await?
@@ -283,12 +283,15 @@ async fn share(
 }
 
 /// All that a backup has. Storage that no descriptor names yet is among it: loads are committed before theirs.
-pub(crate) fn spans() -> Vec<Span> {
+pub(crate) fn spans(active: Version) -> Vec<Span> {
     let users = Span::new(table_span(FIRST_USER_OID).start, Key::max());
     let mut spans: Vec<Span> = SYSTEM_TABLES.into_iter().map(table_span).chain([users]).collect();
 
     // Ranges clear large garbage without versions, so a standby goes by the notes. A restore skips them.
     spans.push(index_span(GARBAGE_TABLE, PRIMARY_INDEX));
+    if active >= Version::PREPARED_IN_BACKUPS {
+        spans.extend(crate::prepared::spans());
+    }
     spans.sort_by(|a, b| a.start.cmp(&b.start));
     spans
 }
@@ -338,7 +341,8 @@ async fn follow(
 ) -> JobResult<Layer> {
     let layer = Layer::new(previous.upto, claim.client.now().await?, 0);
     let mut writer = LayerWriter::new(&claim.client, archive.clone());
-    let (files, bytes) = writer.write(&layer, spans(), |_| async { Ok(()) }).await?;
+    let spans = spans(claim.client.active_version());
+    let (files, bytes) = writer.write(&layer, spans, |_| async { Ok(()) }).await?;
 
     let (mut layer, mut manifest) = describe(claim, layer, previous.name(), files).await?;
     if claim.client.active_version() >= Version::MERGED_LAYERS {

@@ -25,6 +25,7 @@ mod history;
 mod lineage;
 mod manifest;
 mod place;
+mod prepared;
 mod reader;
 mod restore;
 mod rows;

@@ -78,13 +78,32 @@ async fn a_dump_of_version_15_fails_where_it_would_change_rows_or_rights() {
         let output = output.expect("runs");
         (!output.status.success()).then(|| String::from_utf8_lossy(&output.stderr).into_owned())
     };
-    run(&client, "CREATE ROLE payroll; CREATE ROLE ann; GRANT payroll TO ann WITH INHERIT TRUE, SET TRUE;
-        CREATE TABLE other (); CREATE TABLE t (n int, g int GENERATED ALWAYS AS (5) STORED)").await;
+    run(
+        &client,
+        "CREATE ROLE payroll; CREATE ROLE ann; GRANT payroll TO ann WITH INHERIT TRUE, SET TRUE;
+        CREATE TABLE other (); CREATE TABLE t (n int, g int GENERATED ALWAYS AS (5) STORED)",
+    )
+    .await;
 
     for (program, change, undo, lost) in [
-        ("pg_dumpall", "GRANT payroll TO ann WITH INHERIT FALSE", "REVOKE payroll FROM ann", "INHERIT FALSE"),
-        ("pg_dumpall", "GRANT payroll TO ann WITH SET FALSE", "REVOKE payroll FROM ann", "SET FALSE"),
-        ("pg_dump", "GRANT MAINTAIN ON t TO ann", "REVOKE MAINTAIN ON t FROM ann", "the privilege MAINTAIN"),
+        (
+            "pg_dumpall",
+            "GRANT payroll TO ann WITH INHERIT FALSE",
+            "REVOKE payroll FROM ann",
+            "INHERIT FALSE",
+        ),
+        (
+            "pg_dumpall",
+            "GRANT payroll TO ann WITH SET FALSE",
+            "REVOKE payroll FROM ann",
+            "SET FALSE",
+        ),
+        (
+            "pg_dump",
+            "GRANT MAINTAIN ON t TO ann",
+            "REVOKE MAINTAIN ON t FROM ann",
+            "the privilege MAINTAIN",
+        ),
         (
             "pg_dump",
             "CREATE TABLE c (g int GENERATED ALWAYS AS (10) STORED) INHERITS (t)",

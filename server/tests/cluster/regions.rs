@@ -107,8 +107,10 @@ async fn rows_stay_in_their_region() {
 
     // Chunks in several places keep their order, also when they have spilled, and outlast their storage.
     run(&client, "ALTER PUBLICATION everything ADD TABLE usual").await;
-    let event = format!("INSERT INTO pinned VALUES (3, '', '{secret}'); DELETE FROM pinned WHERE id = 3");
-    let large = "INSERT INTO pinned SELECT g, '', repeat('x', 10000) FROM generate_series(10, 1009) g";
+    let event =
+        format!("INSERT INTO pinned VALUES (3, '', '{secret}'); DELETE FROM pinned WHERE id = 3");
+    let large =
+        "INSERT INTO pinned SELECT g, '', repeat('x', 10000) FROM generate_series(10, 1009) g";
     run(&client, &format!(
         "BEGIN; {event}; UPDATE usual SET v = v; {large}; SAVEPOINT s; DELETE FROM moved; UPDATE pinned SET n = 'undone';
         ROLLBACK TO s; DELETE FROM usual; TRUNCATE pinned; {event}; TRUNCATE pinned; COMMIT"

@@ -10,7 +10,10 @@ use base::Key;
 use base::api::increment::{Counter, IncrementOp};
 use base::layout::{CHUNK_INDEX, PRIMARY_INDEX, index_span};
 use catalog::layout::{IndexEntry, row_id_key, sequence_key};
-use catalog::{CatalogSnapshot, Database, DbRoleSetting, Descriptor, Header, Oid, Table, TableKind, large_objects};
+use catalog::{
+    CatalogSnapshot, Database, DbRoleSetting, Descriptor, Header, Oid, Table, TableKind,
+    large_objects,
+};
 use sql::state::errors::catalog_changed;
 use std::collections::{BTreeMap, BTreeSet};
 use txn::{Isolation, Txn, TxnScan};

@@ -31,6 +31,9 @@ pub(crate) enum StandbyAction {
         /// Leave the primary as it is. Otherwise it turns read-only.
         #[arg(long)]
         trial: bool,
+        /// Promote although the primary has prepared transactions, which are lost then.
+        #[arg(long, conflicts_with = "trial")]
+        roll_back_prepared: bool,
         #[command(flatten)]
         server: ServerArgs,
     },
@@ -45,12 +48,13 @@ pub(crate) async fn run(action: &StandbyAction) -> Result<(), Failure> {
         }
         StandbyAction::Status(server) => status(connect(server).await?).await?,
 
-        StandbyAction::Promote { wait_for, no_catch_up, trial, server } => {
+        StandbyAction::Promote { wait_for, no_catch_up, trial, roll_back_prepared, server } => {
             let function = if *trial { "promote_for_trial" } else { "promote" };
             let call = format!(
-                "SELECT sharddb.{function}({}, {})",
+                "SELECT sharddb.{function}({}, {}{})",
                 !no_catch_up,
-                nullable(wait_for.as_ref())
+                nullable(wait_for.as_ref()),
+                if *roll_back_prepared { ", roll_back_prepared => true" } else { "" }
             );
             let (time, notices) = connect(server).await?.value_and_notices(&call).await?;
             let warnings: Vec<String> = notices.iter().map(with_hint).collect();

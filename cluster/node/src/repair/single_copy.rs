@@ -75,7 +75,9 @@ fn lost(node: &Node, keyspace: Keyspace, key: &Key) -> KvError {
         Some(engine.catalog().current().table_by_storage(storage)?.name.clone())
     });
     unavailable(match name {
-        Some(name) => format!("the only copy of some keys is damaged, in or behind table \"{name}\""),
+        Some(name) => {
+            format!("the only copy of some keys is damaged, in or behind table \"{name}\"")
+        }
         None => "the only copy of some keys is damaged".to_owned(),
     })
 }

@@ -84,8 +84,10 @@ fn place(change: &Change) -> (&Key, Reverse<Timestamp>) {
 /// Where changes may be: the keys of the journal, or all.
 fn candidates(call: &Call, request: &ChangesRequest, parts: &[Span], bounds: &Span) -> Vec<Span> {
     // Who follows a few rows should not make the range keep a journal.
-    let is_forwarding =
-        |part: &Span| matches!(split_key(&part.start), Some((_, FORWARDING_INDEX, _))) && !base::change_log::is_confined(&part.start);
+    let is_forwarding = |part: &Span| {
+        matches!(split_key(&part.start), Some((_, FORWARDING_INDEX, _)))
+            && !base::change_log::is_confined(&part.start)
+    };
     let journal = (!parts.iter().all(is_forwarding)).then_some(&call.replica.journal);
     let Some(keys) = journal.and_then(|journal| journal.keys(bounds, request.after, call.now()))
     else {

@@ -48,6 +48,8 @@ pub(super) async fn run(
     let mut txn = rows::begin(client);
     super::tablespaces::lock_present(&mut txn, &contents, &selection).await?;
     let mut report = RoleReport::default();
+    let lost = contents.prepared.values().filter(|own| selection.databases.contains(&own.database));
+    report.prepared = lost.map(|own| own.identifier.clone()).collect();
     for (old, object) in objects(&contents, &restore, &selection, client.active_version())? {
         let is_there = selection.existing.contains(&old);
         if !is_there && restore.database.is_some() && matches!(object, Descriptor::Role(_)) {

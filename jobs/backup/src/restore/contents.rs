@@ -3,6 +3,7 @@
 use crate::Archive;
 use crate::chain::Chain;
 use crate::manifest::DataFile;
+use crate::prepared::{self, PreparedEntry};
 use crate::reader::{FileReader, in_order};
 use crate::rows::RowReader;
 use base::codec::{Direction, KeyReader};
@@ -24,6 +25,8 @@ pub(super) struct Contents {
     pub statistics: BTreeMap<Oid, Statistics>,
     /// By database.
     pub large_objects: BTreeMap<Oid, LargeObjects>,
+    /// The transactions that were prepared, by their keys.
+    pub prepared: BTreeMap<Vec<u8>, PreparedEntry>,
 }
 
 /// What the large objects of a database need of a cluster.
@@ -42,8 +45,11 @@ impl Contents {
     ) -> JobResult<Contents> {
         let spans = [DESCRIPTOR_TABLE, STATISTICS_TABLE, LARGE_OBJECT_TABLE]
             .map(|table| index_span(table, PRIMARY_INDEX));
+        let lists = prepared::spans();
+        let spans = [&spans[..], &lists].concat();
         let (mut descriptors, mut statistics) = (BTreeMap::new(), BTreeMap::new());
         let mut large_objects: BTreeMap<Oid, LargeObjects> = BTreeMap::new();
+        let mut prepared = BTreeMap::new();
 
         let mut files = in_order(files);
         files.retain(|(_, file)| spans.iter().any(|span| span.overlaps(&file.span)));
@@ -56,6 +62,14 @@ impl Contents {
                 {
                     continue;
                 }
+                if lists.iter().any(|list| list.contains(key)) {
+                    match value {
+                        Some(value) => prepared.insert(key.to_vec(), get_field(&value)?),
+                        None => prepared.remove(key),
+                    };
+                    continue;
+                }
+
                 let ((table, ..), (id, rest)) =
                     split_key(key).zip(counter_id(key)).ok_or(Malformed("key"))?;
                 match (table, value) {
@@ -79,7 +93,7 @@ impl Contents {
         descriptors.remove(&catalog::standby::MARKER);
         descriptors.remove(&catalog::DbRoleSetting::OF_STANDBY);
         let catalog = abandon_needed_schemas(&CatalogSnapshot::new(descriptors.into_values()));
-        Ok(Contents { catalog, statistics, large_objects })
+        Ok(Contents { catalog, statistics, large_objects, prepared })
     }
 
     /// What belongs to some databases, but for the temporary objects that no other needs.

@@ -1,4 +1,5 @@
-//! What a restore does to the logins of existing roles, and what it reports about roles, settings and scheduled work.
+//! What a restore does to the logins of existing roles, and what it reports about roles, settings, prepared transactions and
+//! scheduled work.
 
 use catalog::{Oid, Role};
 
@@ -6,6 +7,7 @@ const CREATED: &str = "roles created without login, password or attributes: ";
 const CHANGED: &str = "roles changed by the backup: ";
 const KEPT: &str = "roles that keep their present login: ";
 const SETTINGS: &str = "settings that keep their present value: ";
+const PREPARED: &str = "prepared transactions that are rolled back: ";
 const EXPIRING: &str =
     "tables whose rows expire after one expire_every, unless sharddb.row_expiry is set to off: ";
 const CRON: &str = "cron jobs run, unless cron.launch_active_jobs is set to off";
@@ -15,7 +17,7 @@ const TABLES_MAX: usize = 20;
 
 /// The notice in the description of a restore that has ended.
 pub fn role_notice(description: &str) -> Option<&str> {
-    [CREATED, CHANGED, KEPT, SETTINGS, EXPIRING, CRON]
+    [CREATED, CHANGED, KEPT, SETTINGS, PREPARED, EXPIRING, CRON]
         .iter()
         .find_map(|lead| description.find(lead))
         .map(|at| &description[at..])
@@ -28,6 +30,7 @@ pub(super) struct RoleReport {
     changed: Vec<String>,
     kept: Vec<String>,
     pub settings: Vec<String>,
+    pub prepared: Vec<String>,
     pub expiring: Vec<String>,
     pub runs_jobs: bool,
 }
@@ -60,6 +63,7 @@ impl RoleReport {
             (CHANGED, &self.changed),
             (KEPT, &self.kept),
             (SETTINGS, &self.settings),
+            (PREPARED, &self.prepared),
             (EXPIRING, expiring),
         ] {
             if !names.is_empty() {

@@ -3,7 +3,7 @@
 use super::promotion::{Mark, Promoted, Promotion};
 use super::{Progress, Source, not_ready};
 use crate::restore::commit_and_publish;
-use crate::{Archive, Layer, RESTORE, STANDBY, Stores, public_url};
+use crate::{Archive, Layer, RESTORE, STANDBY, Stores, prepared, public_url};
 use base::codec::Needs;
 use base::layout::FIRST_USER_OID;
 use base::meta_api::{IdKind, MetaRequest};
@@ -139,8 +139,20 @@ pub async fn catch_up(client: &TxnClient, stores: &dyn Stores, time: u64) -> Job
     }
 }
 
-/// Lets the cluster take writes. Unless it is a trial, the old primary is told to turn read-only.
-pub async fn promote(catalog: &Arc<Catalog>, is_trial: bool) -> JobResult<Promoted> {
+/// How a standby is promoted.
+#[derive(Clone, Copy, Default)]
+pub struct PromoteOptions {
+    /// The old primary is not told to turn read-only, and so keeps its prepared transactions.
+    pub is_trial: bool,
+    /// Otherwise a prepared transaction of the primary makes the promotion fail.
+    pub rolls_back_prepared: bool,
+}
+
+/// Lets the cluster take writes.
+pub async fn promote(
+    catalog: &Arc<Catalog>,
+    PromoteOptions { is_trial, rolls_back_prepared }: PromoteOptions,
+) -> JobResult<Promoted> {
     let client = catalog.client();
     let Status { job: Job { id, .. }, position } = status(client).await?;
 
@@ -172,6 +184,13 @@ pub async fn promote(catalog: &Arc<Catalog>, is_trial: bool) -> JobResult<Promot
     };
     jobs::give(client, &mut txn, id, Order::Resume, end_replay).await?;
 
+    // No step can change the list any more.
+    let rolled_back = prepared::remove_all(&mut txn).await?;
+    if !rolled_back.is_empty() && !is_trial && !rolls_back_prepared {
+        txn.rollback().await;
+        return Err(prepared::refusal(&rolled_back).into());
+    }
+
     let mut job = None;
     if !is_trial && client.active_version() >= Version::DEMOTION {
         job = Some(jobs::create(client, &mut txn, promotion.job()).await?);
@@ -185,7 +204,10 @@ pub async fn promote(catalog: &Arc<Catalog>, is_trial: bool) -> JobResult<Promot
     commit_and_publish(catalog, txn, changes).await?;
     let as_of = crate::shown(promotion.mark.time);
     tracing::info!(target: "audit", as_of, is_trial, "the standby was promoted");
-    Ok(Promoted { promotion, job })
+    for identifier in &rolled_back {
+        tracing::warn!(target: "audit", identifier, "the promotion has rolled back a prepared transaction");
+    }
+    Ok(Promoted { promotion, job, rolled_back })
 }
 
 /// Transaction ids and LSNs are timestamps, and users keep them. After an outage the oracle is behind the primary's.

@@ -7,7 +7,7 @@ use crate::reader::{FileReader, in_order};
 use crate::rows::RowReader;
 use crate::{Archive, Layer};
 use base::layout::table_span;
-use base::{Key, Span};
+use base::{Key, Span, Version};
 use bytes::Bytes;
 use catalog::garbage;
 use catalog::layout::GARBAGE_TABLE;
@@ -29,6 +29,7 @@ pub(super) async fn apply(
     files.retain(|file| file.span.start < end);
     let (files, client) = (in_order(std::slice::from_ref(&files)), step.client().clone());
     let mut local = LocalRows::open(&client, &end).await?;
+    step.forget_prepared().await?;
 
     let mut reader = FileReader::new(archive, &files);
     while let Some(((_, file), body)) = reader.next().await? {
@@ -63,8 +64,10 @@ struct LocalRows {
 
 impl LocalRows {
     async fn open(client: &TxnClient, end: &Key) -> JobResult<LocalRows> {
-        let (mut txn, mut spans) = (client.begin(Isolation::RepeatableRead, true), spans());
+        let (mut txn, mut spans) =
+            (client.begin(Isolation::RepeatableRead, true), spans(Version::LATEST));
         spans.retain(|span| span.start < *end);
+        crate::prepared::spans().iter().for_each(|list| subtract(&mut spans, list));
 
         // These belong to the sweeper.
         subtract(&mut spans, &table_span(GARBAGE_TABLE));

@@ -12,7 +12,7 @@ mod replay;
 mod settings;
 mod step;
 
-pub use control::{Status, catch_up, follow, is_following, promote, status};
+pub use control::{PromoteOptions, Status, catch_up, follow, is_following, promote, status};
 pub use demotion::look_for_promotion;
 pub(crate) use demotion::{revert_demotion, run_demotion, watching};
 pub use promotion::Promoted;

@@ -4,7 +4,7 @@
 
 use super::{Source, retried};
 use crate::archive::damaged;
-use crate::{Archive, Env, PROMOTION, Stores, public_url, shown};
+use crate::{Archive, Env, PROMOTION, Stores, prepared, public_url, shown};
 use base::{Clock, Timestamp, timeout};
 use bytes::Bytes;
 use catalog::UnknownFields;
@@ -89,12 +89,21 @@ pub struct Promoted {
     pub(super) promotion: Promotion,
     /// The one that writes the mark. A trial has none, nor has a cluster whose upgrade is not complete.
     pub(super) job: Option<u64>,
+    /// The identifiers of the primary's prepared transactions.
+    pub(super) rolled_back: Vec<String>,
 }
 
 impl Promoted {
     /// The primary's time up to which the cluster has all commits.
     pub fn time(&self) -> u64 {
         self.promotion.mark.time
+    }
+
+    /// Names the prepared transactions that are lost, if there are any.
+    pub fn rollback_warning(&self) -> Option<SqlError> {
+        let names = (!self.rolled_back.is_empty()).then(|| prepared::listed(&self.rolled_back))?;
+        let message = format!("prepared transactions of the primary are rolled back here: {names}");
+        Some(SqlError::new(sqlstate::WARNING, message).with_severity(Severity::Warning))
     }
 
     /// What may leave two primaries. It takes a few seconds, while the cluster takes writes already.

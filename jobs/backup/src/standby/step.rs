@@ -2,6 +2,7 @@
 
 use super::{Progress, leftovers};
 use crate::lineage::Lineage;
+use crate::prepared;
 use crate::restore::{abandon, commit_and_publish, detach, drawn_oid};
 use base::layout::{FIRST_USER_OID, FORWARDING_INDEX, PRIMARY_INDEX, split_key, table_span};
 use base::{Key, Timestamp, Version, yield_if_due};
@@ -91,7 +92,9 @@ impl<'a> Step<'a> {
     pub(super) async fn write(&mut self, key: &[u8], value: Option<Bytes>) -> JobResult<()> {
         let (table, index, _) = split_key(key).ok_or(Malformed("key"))?;
         self.highest = self.highest.max(table);
-        if table < FIRST_USER_OID {
+        if prepared::TABLES.contains(&table) {
+            self.buffer(prepared::replayed_key(key), value);
+        } else if table < FIRST_USER_OID {
             self.write_system(key, (table, index), value)?;
         } else if index != FORWARDING_INDEX {
             self.buffer(Key::copy_from(key), value);
@@ -103,6 +106,11 @@ impl<'a> Step<'a> {
         let clock = self.replica.claim.client.clock();
         yield_if_due(|| clock.is_time_slice_over()).await;
         Ok(())
+    }
+
+    /// Before a full layer, which lists all prepared transactions anew.
+    pub(super) async fn forget_prepared(&mut self) -> JobResult<()> {
+        prepared::remove_all(&mut self.txn).await.map(drop)
     }
 
     /// The value is copied, or it would keep its whole file in memory.

@@ -2,10 +2,10 @@
 
 use super::guarantees::of_job;
 use crate::common::{Cluster, eventually, value};
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
-use parking_lot::Mutex;
 use std::sync::Arc;
 
 /// As much of S3 as a schedule needs.
@@ -48,7 +48,9 @@ impl Bucket {
                 self.files.insert(key, body);
                 (200, Vec::new())
             }
-            ("GET", None) => self.files.get(&key).map_or((404, Vec::new()), |own| (200, own.clone())),
+            ("GET", None) => {
+                self.files.get(&key).map_or((404, Vec::new()), |own| (200, own.clone()))
+            }
             ("GET", Some(_)) => (200, self.list(url).into_bytes()),
             ("DELETE", _) => {
                 self.layers_at_refusal = self.layers_at_refusal.or(Some(self.layers()));
@@ -64,7 +66,9 @@ impl Bucket {
         let mut listing = String::new();
         for (key, bytes) in &self.files {
             let Some(rest) = key.strip_prefix(field("prefix")) else { continue };
-            if key.as_str() > field("start-after") && !(field("delimiter") == "/" && rest.contains('/')) {
+            if key.as_str() > field("start-after")
+                && !(field("delimiter") == "/" && rest.contains('/'))
+            {
                 listing += &format!(
                     "<Contents><Key>{key}</Key><Size>{}</Size><LastModified>2100-01-01T00:00:00Z</LastModified></Contents>",
                     bytes.len()

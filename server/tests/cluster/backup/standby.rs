@@ -333,3 +333,41 @@ async fn a_standby_stores_no_definition_of_a_later_version() {
     eventually("the upgrade", async || upgrade().expect("runs").status.success()).await;
     eventually("the replay", async || rows(&standby, "TABLE t").await == [["2"]]).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_prepared_transaction_is_lost_without_a_word() {
+    let (first, second) = tokio::join!(Cluster::start(1), Cluster::start(1));
+    let dir = tempfile::tempdir().expect("a folder");
+    let (place, url) = (url_of(dir.path()), second.url(0));
+    let (primary, standby) = (first.client(0).await, second.client(0).await);
+    let prepare = async |name: &str| {
+        let sql =
+            format!("BEGIN; INSERT INTO paid VALUES ('{name}'); PREPARE TRANSACTION '{name}'");
+        run(&primary, &sql).await;
+    };
+    let refusal = || fails(&["standby", "promote", "--url", &url]).1;
+
+    // One comes with the full layer, and one with the changes.
+    run(&primary, "CREATE TABLE paid (name text)").await;
+    prepare("early").await;
+    run(&primary, &format!("SELECT sharddb.backup('{place}')")).await;
+    run(&standby, &format!("SELECT sharddb.follow_backup('{place}')")).await;
+    prepare("late").await;
+    ship(&primary, &standby, &place).await;
+    assert_eq!(value(&standby, "SELECT count(*) FROM pg_prepared_xacts").await, "0");
+    assert_eq!(failure(&standby, "SELECT pg_promote()").await, "55000");
+    assert!(refusal().contains(r#"primary: "early", "late""#), "{}", refusal());
+
+    run(&primary, "COMMIT PREPARED 'early'").await;
+    ship(&primary, &standby, &place).await;
+    assert!(refusal().contains(r#"primary: "late""#), "{}", refusal());
+    let restore = ["backup", "restore", &place, "--database", "postgres", "--new-name", "copy"];
+    let said = succeeds(&[&restore[..], &["--url", &first.url(0)]].concat());
+    assert!(said.contains(r#"prepared transactions that are rolled back: "late""#), "{said}");
+
+    let (_, said) = json_of(&["standby", "promote", "--roll-back-prepared", "--url", &url]);
+    assert!(said["warnings"][0].as_str().is_some_and(|text| text.ends_with(r#"here: "late""#)));
+    run(&standby, "BEGIN; INSERT INTO paid VALUES ('again'); PREPARE TRANSACTION 'late'").await;
+    run(&standby, "COMMIT PREPARED 'late'").await;
+    assert_eq!(rows(&standby, "TABLE paid ORDER BY 1").await, [["again"], ["early"]]);
+}

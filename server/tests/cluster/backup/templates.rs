@@ -66,6 +66,7 @@ async fn a_copy_reports_the_version_of_its_template_and_gets_no_other_setting() 
     }
 
     let copy = connect_to(&in_database(&cluster.url(0), "copy")).await.expect("connects");
-    let shown = "SELECT left(current_setting('server_version_num'), 2), current_setting('DateStyle')";
+    let shown =
+        "SELECT left(current_setting('server_version_num'), 2), current_setting('DateStyle')";
     assert_eq!(rows(&copy, shown).await, [["18", "ISO, MDY"]]);
 }

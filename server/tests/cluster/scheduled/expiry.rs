@@ -339,7 +339,8 @@ async fn no_row_of_a_dump_expires_before_its_triggers_and_foreign_keys() {
         CREATE TRIGGER keep AFTER DELETE ON \"item, old\" FOR EACH ROW EXECUTE FUNCTION keep()").await;
 
     let sections = ["pre-data", "data", "post-data"].map(|section| {
-        let options = ["--no-owner", "--inserts", "--exclude-table=omitted", "--section", section, &url];
+        let options =
+            ["--no-owner", "--inserts", "--exclude-table=omitted", "--section", section, &url];
         let output = Command::new("pg_dump").args(options).output().expect("runs");
         let script = String::from_utf8(output.stdout).expect("text");
         Vec::from_iter(script.lines().filter(|line| !line.starts_with('\\'))).join("\n")

@@ -58,8 +58,10 @@ impl Ddl<'_> {
     /// Waits for the writers of the published tables that become confined: they would go on logging rows in `pg_default`.
     pub(crate) async fn fence_newly_confined(&mut self, before: &CatalogSnapshot) -> SqlResult<()> {
         let after = self.view().catalog.clone();
-        let is_meant =
-            |table: &&Arc<Table>| after.is_confined(table) && logged_in(before, table).is_some_and(|place| place.storage.is_none());
+        let is_meant = |table: &&Arc<Table>| {
+            after.is_confined(table)
+                && logged_in(before, table).is_some_and(|place| place.storage.is_none())
+        };
         for oid in Vec::from_iter(after.tables().filter(is_meant).map(|table| table.oid)) {
             self.fence_as(oid, TableLock::Share).await?;
         }

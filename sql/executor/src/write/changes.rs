@@ -233,7 +233,8 @@ impl Changes {
             _ => None,
         });
         self.bytes += change.old.as_ref().map_or(0, |old| old.len());
-        let logged = LoggedChange { place, change, leaves: leaves.collect(), takes: takes.collect() };
+        let logged =
+            LoggedChange { place, change, leaves: leaves.collect(), takes: takes.collect() };
         self.logged.get_or_insert_default().push(logged);
         Ok(())
     }
@@ -577,9 +578,11 @@ impl Changes {
             }
         }
         if let Some(rows) = self.logged.take() {
-            in_applicable_order(rows, std::mem::take(&mut self.exclusions).dependencies(), |place, row| {
-                cx.txn.log_row(place, row)
-            });
+            in_applicable_order(
+                rows,
+                std::mem::take(&mut self.exclusions).dependencies(),
+                |place, row| cx.txn.log_row(place, row),
+            );
         }
 
         if !self.moves.is_empty() {

@@ -48,7 +48,9 @@ pub(crate) fn missing<'a>(catalog: &CatalogSnapshot, table: &'a Table) -> Vec<&'
         letter == ',' && !is_quoted
     };
     let items = of(table).unwrap_or_default().split(is_separator).map(str::trim);
-    items.filter(|item| !item.is_empty() && is_settled(catalog, database, item) != Some(true)).collect()
+    items
+        .filter(|item| !item.is_empty() && is_settled(catalog, database, item) != Some(true))
+        .collect()
 }
 
 fn is_settled(catalog: &CatalogSnapshot, database: Oid, item: &str) -> Option<bool> {
@@ -75,7 +77,8 @@ fn triggers_and_rules(table: &Table) -> impl Iterator<Item = Part<'_>> {
 
 /// Those of a partition come with that of its table, perhaps under another name than they had.
 fn foreign_keys(table: &Table, is_meant: impl Fn(Oid) -> bool) -> impl Iterator<Item = Part<'_>> {
-    let own = table.foreign_keys.iter().filter(move |key| key.parent == 0 && is_meant(key.references));
+    let own =
+        table.foreign_keys.iter().filter(move |key| key.parent == 0 && is_meant(key.references));
     own.map(|key| ("constraint", &key.name))
 }
 
@@ -99,7 +102,9 @@ fn set_off_by_deletion(catalog: &CatalogSnapshot, table: &Table) -> BTreeSet<Str
                 foreign_keys(child, |to| to == holder.oid).for_each(|part| note(child, part));
                 let mut keys = child.foreign_keys.iter().filter(|key| key.references == holder.oid);
                 let only_checks = [ForeignKeyAction::NoAction, ForeignKeyAction::Restrict];
-                open.extend(keys.any(|key| !only_checks.contains(&key.on_delete)).then_some(child.oid));
+                open.extend(
+                    keys.any(|key| !only_checks.contains(&key.on_delete)).then_some(child.oid),
+                );
             }
         }
     }

@@ -2,8 +2,8 @@
 
 use super::language::extension_functions;
 use super::{
-    functions, language, large_object_comments, large_objects, row_functions, statistics, transaction_functions,
-    user_ordering,
+    functions, language, large_object_comments, large_objects, row_functions, statistics,
+    transaction_functions, user_ordering,
 };
 use crate::delegation::reserve::Counter;
 use crate::execute::{constraint_statement, periods, routing};
@@ -70,9 +70,11 @@ impl Host for StatementContext {
             false if user_ordering::has(function) => {
                 Box::pin(async move { user_ordering::call(self, &function.name, &args, txn).await })
             }
-            false if function.name == "obj_description" => Box::pin(async move {
-                large_object_comments::describe(self, &args, txn.as_mut()).await
-            }),
+            false if function.name == "obj_description" => {
+                Box::pin(
+                    async move { large_object_comments::describe(self, &args, txn.as_mut()).await },
+                )
+            }
             false if large_objects::has(&function.name) => {
                 Box::pin(async move { large_objects::call(self, &function.name, &args, txn).await })
             }

@@ -39,7 +39,9 @@ pub(super) async fn descriptions(
     for (oid, object) in all.map_err(|error| failed_read(error, view))? {
         let Some(comment) = object.comment else { continue };
         let row = [Datum::Oid(oid), Datum::Oid(CLASS), Datum::Int4(0), Datum::Text(comment.into())];
-        rows.push(wanted.columns.iter().map(|at| row.get(*at).cloned().unwrap_or(Datum::Null)).collect());
+        rows.push(
+            wanted.columns.iter().map(|at| row.get(*at).cloned().unwrap_or(Datum::Null)).collect(),
+        );
     }
     Ok(rows)
 }

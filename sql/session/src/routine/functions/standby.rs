@@ -7,7 +7,7 @@ use crate::resolve::statement_context::StatementContext;
 use crate::state::engine::Engine;
 use crate::state::errors::from_job;
 use crate::transaction::misplaced::warning;
-use backup::standby::{self, Promoted, Status};
+use backup::standby::{self, PromoteOptions, Promoted, Status};
 use base::BoxFuture;
 use futures::channel::oneshot;
 use futures::future::{Either, select};
@@ -36,12 +36,15 @@ pub(super) fn has(name: &str) -> bool {
 }
 
 pub(super) fn promote_declaration(name: &str) -> HostFunction {
-    let args = [oid::BOOL, oid::TIMESTAMPTZ];
+    // A trial loses no prepared transaction, since the primary stays.
+    let count = if name == "promote" { 3 } else { 2 };
+    let texts = |all: [&str; 3]| all[..count].iter().map(|text| (*text).to_owned()).collect();
+    let args = &[oid::BOOL, oid::TIMESTAMPTZ, oid::BOOL][..count];
     HostFunction {
-        names: ["catch_up", "wait_for"].map(str::to_owned).into(),
-        defaults: ["true", "NULL"].map(str::to_owned).into(),
+        names: texts(["catch_up", "wait_for", "roll_back_prepared"]),
+        defaults: texts(["true", "NULL", "false"]),
         strict: false,
-        ..HostFunction::new("sharddb", name, &args, SqlType::TIMESTAMPTZ)
+        ..HostFunction::new("sharddb", name, args, SqlType::TIMESTAMPTZ)
     }
 }
 
@@ -135,7 +138,7 @@ async fn follow(engine: &Engine, args: &[Datum]) -> JobResult<Datum> {
     Ok(Datum::Int8(id as i64))
 }
 
-/// `sharddb.promote(catch_up, wait_for)`
+/// `sharddb.promote(catch_up, wait_for, roll_back_prepared)`
 async fn promote_and_warn(
     view: &StatementContext,
     args: &[Datum],
@@ -147,7 +150,10 @@ async fn promote_and_warn(
         _ => return Err(invalid("catch_up must be true, or false without wait_for")),
     };
 
-    let promoted = promote(&view.shared.engine, time, is_trial).await?;
+    let rolls_back_prepared = matches!(args.get(2), Some(Datum::Bool(true)));
+    let options = PromoteOptions { is_trial, rolls_back_prepared };
+    let promoted = promote(&view.shared.engine, time, options).await?;
+    promoted.rollback_warning().into_iter().for_each(|warning| view.shared.notice(warning));
     if !is_trial {
         warn(view, &promoted).await?;
     }
@@ -164,7 +170,11 @@ async fn warn(view: &StatementContext, promoted: &Promoted) -> JobResult<()> {
 }
 
 /// With a time, it first replays up to that, and all that the place holds.
-async fn promote(engine: &Engine, time: Option<u64>, is_trial: bool) -> JobResult<Promoted> {
+async fn promote(
+    engine: &Engine,
+    time: Option<u64>,
+    options: PromoteOptions,
+) -> JobResult<Promoted> {
     if let Some(time) = time
         && let Err(error) = standby::catch_up(engine.client(), &**engine.stores()?, time).await
     {
@@ -174,7 +184,7 @@ async fn promote(engine: &Engine, time: Option<u64>, is_trial: bool) -> JobResul
             "To promote it with the data that it has, use catch_up => false (--no-catch-up).";
         return Err(error.with_hint(hint).into());
     }
-    standby::promote(engine.catalog(), is_trial).await
+    standby::promote(engine.catalog(), options).await
 }
 
 /// `pg_promote(wait, wait_seconds)`: the promotion goes on without its caller.
@@ -187,7 +197,9 @@ async fn promote_within(view: &StatementContext, args: &[Datum]) -> JobResult<bo
 
     let ((sender, outcome), clock) = (oneshot::channel(), view.shared.engine.clock());
     clock.spawn(Box::pin(async move {
-        if let Err(Err(error)) = sender.send(promote(&engine, Some(0), false).await) {
+        if let Err(Err(error)) =
+            sender.send(promote(&engine, Some(0), PromoteOptions::default()).await)
+        {
             tracing::warn!(%error, "the standby was not promoted");
         }
     }));
