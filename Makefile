@@ -148,7 +148,7 @@ $(VENV)/installed: tools/torture/requirements.txt
 	$(VENV)/bin/pip install --quiet --disable-pip-version-check --requirement $<
 	touch $@
 
-PYTHON_PACKAGES := tools/suites tools/torture tools/perf/compare tools/containers examples dist sql/spatial/data
+PYTHON_PACKAGES := tools/suites tools/torture tools/perf/compare tools/containers examples dist sql/spatial/data sql/types/data
 
 python-lints: $(VENV)/installed
 	$(VENV)/bin/ruff format --no-cache --check $(PYTHON_PACKAGES)

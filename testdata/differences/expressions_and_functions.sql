@@ -71,12 +71,6 @@ SELECT 'a' ~ (repeat('(?:', 300) || 'a' || repeat(')', 300));
 -- Class: stricter
 -- Not shown: it is a matter of time.
 
--- | time zones | come from the system or the release | come from the IANA database that is compiled in; `SHOW sharddb.tzdata_version` tells its release. Places whose clocks have agreed since 1970 share their earlier history (Amsterdam has that of Brussels), and `is_dst` of `Europe/Dublin` is true in summer |
--- Class: wrong
-SELECT current_setting('sharddb.tzdata_version', true) IS NOT NULL;
---   PostgreSQL: f
---   ShardDB:    t
-
 -- | errors in constant parts of a query that no row reaches | are raised by the planner | mostly too, but not those of an IMMUTABLE function in PL/pgSQL |
 -- Class: lenient
 CREATE TABLE t (a int); CREATE FUNCTION fail() RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN 1 / 0; END $$;
