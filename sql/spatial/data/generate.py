@@ -1,6 +1,7 @@
 """Writes the built-in coordinate systems from PROJ's database. Needs Debian's python3-gdal and proj-data.
 
 `definitions.z` has a line for each system: SRID, authority, datum and PROJ string. `texts.z` has its WKT.
+`shifts.z` has a line for each datum whose shift depends on the place: see `local_shifts`.
 Expression indexes rest on the definitions: a later run may add systems, but must change none.
 """
 
@@ -19,6 +20,9 @@ DATABASE = sqlite3.connect("file:/usr/share/proj/proj.db?mode=ro", uri=True)
 TARGETS = [4326, 4258, 4269, 4283, 4674]
 TRANSLATION, POSITION_VECTOR, COORDINATE_FRAME = 9603, 9606, 9607
 
+# La Canoa. Where its direct shift ends, PROJ goes through another datum, to nearly the same result.
+CHAINED = {"EPSG6247"}
+
 # West, south, east and north.
 Area = tuple[float, float, float, float]
 
@@ -28,6 +32,8 @@ class Shift(NamedTuple):
     accuracy: float
     area: Area
     parameters: list[float]
+    # It is ESRI's, or EPSG has replaced it.
+    is_second_choice: bool
 
 
 def shifts() -> dict[str, list[Shift]]:
@@ -35,7 +41,10 @@ def shifts() -> dict[str, list[Shift]]:
     rows = DATABASE.execute(f"""
         SELECT g.datum_auth_name || g.datum_code, h.target_crs_code, h.method_code, coalesce(h.accuracy, 999),
             e.west_lon, e.south_lat, e.east_lon, e.north_lat, h.tx, h.ty, h.tz, h.rx, h.ry, h.rz, h.scale_difference,
-            t.conv_factor, coalesce(r.conv_factor, 0), coalesce(s.conv_factor, 0)
+            t.conv_factor, coalesce(r.conv_factor, 0), coalesce(s.conv_factor, 0),
+            h.auth_name <> 'EPSG' OR EXISTS (SELECT 1 FROM supersession WHERE same_source_target_crs
+                AND (superseded_table_name, replacement_table_name) = ('helmert_transformation', 'helmert_transformation')
+                AND (superseded_auth_name, superseded_code) = (h.auth_name, h.code))
         FROM helmert_transformation h
         JOIN geodetic_crs g ON (g.auth_name, g.code) = (h.source_crs_auth_name, h.source_crs_code)
         JOIN usage u ON (u.object_table_name, u.object_auth_name, u.object_code)
@@ -51,11 +60,11 @@ def shifts() -> dict[str, list[Shift]]:
         ORDER BY h.auth_name, h.code DESC""")
 
     found: dict[str, list[Shift]] = {}
-    for datum, target, method, accuracy, west, south, east, north, *values, metres, radians, unity in rows:
+    for datum, target, method, accuracy, west, south, east, north, *values, metres, radians, unity, is_second in rows:
         seconds = math.degrees(radians) * 3600 * (-1 if method == COORDINATE_FRAME else 1)
         factors = [metres] * 3 + [seconds] * 3 + [unity * 1e6]
         parameters = [(value or 0) * factor + 0.0 for value, factor in zip(values, factors, strict=True)]
-        found.setdefault(datum, []).append(Shift(target, accuracy, (west, south, east, north), parameters))
+        found.setdefault(datum, []).append(Shift(target, accuracy, (west, south, east, north), parameters, is_second))
     return found
 
 
@@ -72,6 +81,40 @@ def best(candidates: list[Shift], area: Area) -> Shift:
     most = max(share(area, own.area) for own in candidates)
     wide = [own for own in candidates if share(area, own.area) >= 0.75 * most]
     return min(wide, key=lambda own: (TARGETS.index(own.target), own.accuracy))
+
+
+def area_of(code: str, authority: str) -> Area:
+    query = """SELECT west_lon, south_lat, east_lon, north_lat FROM usage u
+        JOIN extent e ON (e.auth_name, e.code) = (u.extent_auth_name, u.extent_code)
+        WHERE object_table_name LIKE '%_crs' AND (object_auth_name, object_code) = (?, ?) AND west_lon IS NOT NULL"""
+    row: Area | None = DATABASE.execute(query, [authority, code]).fetchone()
+    return row or (-180, -90, 180, 90)
+
+
+def local_shifts(definitions: list[str]) -> list[str]:
+    """For each datum that is more than some metres from WGS 84: its name, the systems whose area no single shift
+    covers, and its shifts in the order in which PROJ prefers them. A shift is its area and its seven parameters."""
+    systems: dict[str, list[tuple[str, str]]] = {}
+    for code, authority, datum, text in (line.split("\t") for line in definitions):
+        if "+towgs84=" in text:
+            systems.setdefault(datum, []).append((code, authority))
+
+    lines = []
+    for datum, candidates in sorted(shifts().items()):
+        if datum not in systems or all(math.hypot(*own.parameters[:3]) < 5 for own in candidates):
+            continue
+        direct = [own for own in candidates if own.target == TARGETS[0]] or candidates
+        current = [own for own in direct if not own.is_second_choice] or direct
+        current.sort(key=lambda own: (own.accuracy, -share((-180, -90, 180, 90), own.area)))
+
+        partial = [
+            code
+            for code, authority in systems[datum]
+            if datum not in CHAINED and all(share(area_of(code, authority), own.area) < 1 - 1e-9 for own in current)
+        ]
+        listed = [",".join(f"{number:.10g}" for number in [*own.area, *own.parameters]) for own in current]
+        lines.append(f"{datum}\t{' '.join(partial)}\t{' '.join(listed)}\n")
+    return lines
 
 
 def datum_of(system: osr.SpatialReference) -> str:
@@ -125,7 +168,7 @@ def main() -> None:
         definitions.append(f"{code}\t{authority}\t{datum}\t{text}\n")
         texts.append(well_known_text(system) + "\n")
 
-    for name, lines in [("definitions.z", definitions), ("texts.z", texts)]:
+    for name, lines in [("definitions.z", definitions), ("texts.z", texts), ("shifts.z", local_shifts(definitions))]:
         Path(__file__).with_name(name).write_bytes(zlib.compress("".join(lines).encode(), 9))
 
 

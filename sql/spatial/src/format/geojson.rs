@@ -11,7 +11,7 @@ use types::{Jsonb, SqlError, SqlResult, jsonb, numeric};
 const WITH_BOX: i32 = 1;
 pub(crate) const SHORT_CRS: i32 = 2;
 const LONG_CRS: i32 = 4;
-const SHORT_CRS_UNLESS_WGS84: i32 = 8;
+pub(crate) const SHORT_CRS_UNLESS_WGS84: i32 = 8;
 
 fn malformed(what: &str) -> SqlError {
     failed(format!("invalid GeoJSON: {what}"))

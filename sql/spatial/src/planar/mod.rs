@@ -5,6 +5,7 @@ pub(crate) mod buffer;
 pub(crate) mod distance;
 pub(crate) mod edges;
 pub(crate) mod edit;
+mod faces;
 pub(crate) mod hull;
 pub(crate) mod linear;
 pub(crate) mod measure;

@@ -1,33 +1,33 @@
 //! `ST_MakeValid`: no vertex is lost. What has collapsed stays as a line or a point.
 
 use super::areas::{self, FillRule, Ring};
-use super::edges::{Edges, Location};
+use super::edges::Edges;
 use super::noding::Noded;
-use super::{overlay, validity};
+use super::{faces, overlay, validity};
 use crate::errors::filter;
 use crate::model::{Body, Kind, Shape, distinct};
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashSet;
 use types::SqlResult;
 
-/// A point is inside if a ray from it crosses an odd number of edges.
+/// As in PostGIS, edges that coincide count as one. Those that then bound nothing stay as lines.
 fn polygons(body: &Body) -> SqlResult<Body> {
-    let rings: Vec<Ring> = body.polygons().into_iter().flatten().cloned().collect();
-    let mut filled = areas::filled(&rings, FillRule::EvenOdd)?;
-    if filled.is_empty() {
-        // A ring that is there twice cancels itself.
-        filled = areas::filled(&areas::rings_of(&body.polygons()), FillRule::NonZero)?;
-    }
+    let edges = Edges::of(body);
+    let (noded, mut seen) = (Noded::new(&edges)?, FxHashSet::default());
+    let pieces = Vec::from_iter(noded.pieces.iter().filter(|piece| seen.insert(piece.key())));
+
+    // Without such edges the rings themselves give the layers, and no rounded crossing enters the overlay.
+    let (rings, loose): (Vec<Ring>, FxHashSet<_>) = if pieces.len() == noded.pieces.len() {
+        (body.polygons().into_iter().flatten().cloned().collect(), FxHashSet::default())
+    } else {
+        let layers = faces::layers(&pieces)?;
+        let loose = pieces.iter().zip(layers.are_borders).filter(|(_, is_border)| !is_border);
+        (layers.rings, loose.map(|(piece, _)| piece.key()).collect())
+    };
+    let filled = areas::filled(&rings, FillRule::EvenOdd)?;
     let mut result = Edges::default();
     filled.iter().for_each(|own| result.add_polygon(own));
 
-    // An edge that is there an even number of times bounds nothing.
-    let edges = Edges::of(body);
-    let (noded, mut is_odd) = (Noded::new(&edges)?, FxHashMap::<_, bool>::default());
-    noded.pieces.iter().for_each(|piece| *is_odd.entry(piece.key()).or_default() ^= true);
-    let pieces = Vec::from_iter(noded.pieces.iter().filter(|piece| !is_odd[&piece.key()]));
-    let outside = filter(&pieces, |piece| result.locate(piece.middle()) == Location::Outside)?;
-    let outside: FxHashSet<_> = outside.into_iter().map(|piece| piece.key()).collect();
-    let lines = noded.lines(&mut |piece| outside.contains(&piece.key()));
+    let lines = noded.lines(&mut |piece| loose.contains(&piece.key()));
     let points = filter(&edges.list, |own| own.is_point() && !result.holds(own.a))?
         .into_iter()
         .map(|own| own.a);

@@ -82,7 +82,13 @@ pub(crate) fn geography(mut shape: Shape) -> SqlResult<(Shape, bool)> {
         own if own <= -180.0 => own + 360.0,
         own => own,
     };
+    // Borders in public data end a rounding error beyond the limit. Such a vertex must not go to the other side of the map.
+    let nudged = |degrees: f64, limit: f64| match degrees.abs() - limit {
+        0.0..=1e-10 => limit.copysign(degrees),
+        _ => degrees,
+    };
     shape.body.each_coord_mut(&mut |at| {
+        (at.x, at.y) = (nudged(at.x, 180.0), nudged(at.y, 90.0));
         if at.x.abs() > 180.0 || at.y.abs() > 90.0 {
             let y = wrapped(at.y);
             (at.x, at.y) =

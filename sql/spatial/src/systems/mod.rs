@@ -1,6 +1,7 @@
 //! The built-in coordinate systems. Shards have no catalog, so these are in the binary; `spatial_ref_sys` shows them.
 //! `data/generate.py` writes the files, and NOTICE has their terms.
 
+mod shifts;
 pub(crate) mod transform;
 
 use miniz_oxide::inflate::decompress_to_vec_zlib;

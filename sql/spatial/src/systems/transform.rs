@@ -1,5 +1,6 @@
 //! From one coordinate system into another. Longitude comes first, whatever EPSG says.
 
+use super::shifts::{Choice, LocalShifts};
 use super::{find, named};
 use crate::errors::{Pulse, failed};
 use crate::model::{Coord, Shape};
@@ -82,6 +83,7 @@ pub(crate) struct End {
     projection: Rc<Projection>,
     /// Known for a built-in system.
     datum: Option<&'static str>,
+    shifts: Option<LocalShifts>,
 }
 
 impl End {
@@ -95,6 +97,7 @@ impl End {
             Some(own) => Ok(Some(End {
                 projection: Projection::of(own.definition)?,
                 datum: Some(own.datum),
+ shifts: LocalShifts::of(own),
             })),
         }
     }
@@ -107,7 +110,16 @@ impl End {
             .flatten()
         {
             Some(end) => Ok(end),
-            None => Ok(End { projection: Projection::of(text)?, datum: None }),
+            None => Ok(End { projection: Projection::of(text)?, datum: None, shifts: None }),
+        }
+    }
+
+    /// The system with the shift for a longitude and a latitude; `None` if no shift is known there.
+    fn at(&self, place: Coord) -> SqlResult<Option<Rc<Projection>>> {
+        match self.shifts.map_or(Choice::Own, |shifts| shifts.at(place)) {
+            Choice::Own => Ok(Some(self.projection.clone())),
+            Choice::Other(definition) => Projection::of(&definition).map(Some),
+            Choice::Missing => Ok(None),
         }
     }
 }
@@ -125,7 +137,20 @@ fn at_pole(at: Coord, moved: &dyn Fn(Coord) -> SqlResult<Coord>) -> SqlResult<Co
     Ok(moved(near)?.towards(moved(nearer)?, (own - from) / (to - from)))
 }
 
-/// The result has this SRID. Heights change only to and from geocentric systems.
+/// Heights change only to and from geocentric systems.
+fn move_point(at: Coord, source: &Proj, target: &Proj) -> SqlResult<Coord> {
+    if source.is_latlong() && at.y.abs() > 90.0 {
+        return Err(failed("transform: the latitude is out of range"));
+    }
+    let is_spatial = source.is_geocent() || target.is_geocent();
+    let (x, y) = if source.is_latlong() { (at.x.to_radians(), at.y.to_radians()) } else { (at.x, at.y) };
+    let result = transform_xyz(source, target, x, y, if is_spatial { at.z } else { 0.0 });
+    let (x, y, z) = result.map_err(|error| failed(format!("transform: {error}")))?;
+    let (x, y) = if target.is_latlong() { (x.to_degrees(), y.to_degrees()) } else { (x, y) };
+    Ok(Coord { x, y, z: if is_spatial { z } else { at.z }, m: at.m })
+}
+
+/// The result has this SRID.
 pub(crate) fn transform(mut shape: Shape, from: &End, to: &End, srid: i32) -> SqlResult<Shape> {
     let (source, target) = match from.datum.zip(to.datum) {
         Some((own, other)) if own == other => (&from.projection.bare, &to.projection.bare),
@@ -136,18 +161,16 @@ pub(crate) fn transform(mut shape: Shape, from: &End, to: &End, srid: i32) -> Sq
         }
         _ => (&from.projection.bound, &to.projection.bound),
     };
-    let is_spatial = source.is_geocent() || target.is_geocent();
 
+    let is_local = from.datum != to.datum && (from.shifts.is_some() || to.shifts.is_some());
+    let degrees = is_local.then(|| Projection::of("+proj=longlat +ellps=WGS84")).transpose()?;
     let moved = |at: Coord| {
-        if source.is_latlong() && at.y.abs() > 90.0 {
-            return Err(failed("transform: the latitude is out of range"));
+        let Some(degrees) = &degrees else { return move_point(at, source, target) };
+        let place = move_point(at, &from.projection.bare, &degrees.bare)?;
+        match from.at(place)?.zip(to.at(place)?) {
+            Some((from, to)) => move_point(at, &from.bound, &to.bound),
+            None => move_point(at, &from.projection.bare, &to.projection.bare),
         }
-        let (x, y) =
-            if source.is_latlong() { (at.x.to_radians(), at.y.to_radians()) } else { (at.x, at.y) };
-        let result = transform_xyz(source, target, x, y, if is_spatial { at.z } else { 0.0 });
-        let (x, y, z) = result.map_err(|error| failed(format!("transform: {error}")))?;
-        let (x, y) = if target.is_latlong() { (x.to_degrees(), y.to_degrees()) } else { (x, y) };
-        Ok(Coord { x, y, z: if is_spatial { z } else { at.z }, m: at.m })
     };
 
     let is_mercator = source.is_latlong() && target.projname() == "merc";
