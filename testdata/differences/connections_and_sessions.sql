@@ -36,13 +36,6 @@ SET transaction_timeout = '1h';
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
--- | binary format, for a client with another `client_encoding` than UTF8 | all texts are converted | values of the text types are converted. Texts within other values, and those of COPY, are UTF-8 |
--- Class: wrong
-CREATE TABLE t (a text); INSERT INTO t VALUES ('é'); SET client_encoding = 'LATIN1';
-\copy t TO PROGRAM 'tail -c +26 | od -An -tx1' (FORMAT binary)
---   PostgreSQL:  e9 ff ff
---   ShardDB:     c3 a9 ff ff
-
 -- | WHERE CURRENT OF a portal of the protocol | works | needs a named portal whose first Execute asks for fewer than 10 rows; is refused otherwise (0A000) |
 -- Class: stricter
 -- Not shown: it needs the extended protocol.

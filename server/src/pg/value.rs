@@ -32,12 +32,9 @@ pub(super) fn encode<'b>(
 
     binary.clear();
     types::binary::encode(value, form.ty, binary);
-    match value {
-        // A text looks the same in both formats. Strings of bits do not.
-        Datum::Text(plain) if form.charset.is_some() && plain.as_bytes() == binary.as_slice() => {
-            Ok(Cow::Owned(converted(plain, form.charset)?.into_owned()))
-        }
-        _ => Ok(Cow::Borrowed(binary)),
+    match form.charset {
+        Some(charset) => charset.encode_binary(form.ty.oid, binary),
+        None => Ok(Cow::Borrowed(binary)),
     }
 }
 

@@ -20,6 +20,7 @@ mod bound_definitions;
 mod cached_tables;
 mod cert_manager;
 mod check;
+mod client_encoding;
 mod column_blocks;
 mod commands;
 mod common;

@@ -1,5 +1,6 @@
 //! Functions and operators of text.
 
+mod binary_charset;
 mod bits;
 mod build;
 mod case;

@@ -33,6 +33,8 @@ pub(super) struct CopyOptions {
     pub(super) force_null: Vec<String>,
     /// The character set of the data, if it is not UTF-8.
     pub(super) charset: Option<Charset>,
+    /// The same for the texts within values of the binary form. It is the client's, whatever the statement says.
+    pub(super) binary_charset: Option<Charset>,
     /// The text that stands for the default of a column.
     pub(super) default: Option<String>,
     pub(super) errors: ErrorOptions,
@@ -72,7 +74,7 @@ impl CopyOptions {
         for option in options {
             said.take(option)?;
         }
-        said.settle()
+        Ok(CopyOptions { binary_charset: client.and_then(Charset::if_foreign), ..said.settle()? })
     }
 
     /// True when FORCE_QUOTE names a column.
@@ -315,7 +317,7 @@ impl RawOptions {
             errors: self.errors,
             freezes: self.freezes,
             is_18: self.is_18,
-            // In the binary form the texts are those of the server.
+            binary_charset: None,
             charset: self
                 .encoding
                 .and_then(Charset::if_foreign)

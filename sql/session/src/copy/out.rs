@@ -68,7 +68,7 @@ pub(super) async fn copy_out(
             if row.iter().any(is_large) {
                 writer = write_offloaded(writer, row.clone())?;
             } else {
-                writer.row(row);
+                writer.row(row)?;
             }
             writer.flush(sink)?;
             count += 1;
@@ -95,7 +95,7 @@ fn write_offloaded(mut writer: Writer, row: Vec<Datum>) -> SqlResult<Writer> {
     offload(&NoEnv, move || {
         // The text of a value, the line, and the output.
         let _reserved = (reserve_output(&row)?, reserve_output(&row)?);
-        writer.row(&row);
+        writer.row(&row)?;
         Ok(writer)
     })
 }
@@ -224,7 +224,7 @@ impl Writer {
         }
     }
 
-    fn row(&mut self, row: &[Datum]) {
+    fn row(&mut self, row: &[Datum]) -> SqlResult<()> {
         if self.options.form == CopyForm::Binary {
             return self.binary_row(row);
         }
@@ -246,6 +246,7 @@ impl Writer {
         }
 
         self.line.push(b'\n');
+        Ok(())
     }
 
     fn delimit(&mut self, at: usize) {
@@ -316,7 +317,7 @@ impl Writer {
         text == self.options.null || is_end || text.bytes().any(is_special)
     }
 
-    fn binary_row(&mut self, row: &[Datum]) {
+    fn binary_row(&mut self, row: &[Datum]) -> SqlResult<()> {
         self.line.extend_from_slice(&(row.len() as i16).to_be_bytes());
         for (value, field) in row.iter().zip(self.fields.iter()) {
             if matches!(value, Datum::Null) {
@@ -328,8 +329,13 @@ impl Writer {
             // The length is known once the value is written.
             self.line.extend_from_slice(&[0; 4]);
             types::binary::encode(value, field.ty, &mut self.line);
+            if let Some(charset) = self.options.binary_charset {
+                let written = self.line.split_off(at + 4);
+                self.line.extend_from_slice(&charset.encode_binary(field.ty.oid, &written)?);
+            }
             let len = (self.line.len() - at - 4) as u32;
             self.line[at..at + 4].copy_from_slice(&len.to_be_bytes());
         }
+        Ok(())
     }
 }

@@ -218,24 +218,17 @@ impl Session {
         offload::run(&self.shared, move || decode(ty, format, &bytes, &settings))
     }
 
-    /// A text of the binary format in UTF-8, if it came in another character set. The protocol has converted those of
+    /// A value of the binary format with its texts in UTF-8, if they came in another character set. The protocol has converted those of
     /// the text format; here it does not know the types.
     fn binary_text(&self, ty: SqlType, format: Format, bytes: &Bytes) -> SqlResult<Option<Bytes>> {
-        // ASCII is the same in all character sets.
-        if format == Format::Text || bytes.is_ascii() || !is_text(ty) {
+        // Numbers are the usual values of this format, and they need no look at the session.
+        let is_number = matches!(ty.oid, oid::INT2 | oid::INT4 | oid::INT8 | oid::FLOAT4 | oid::FLOAT8);
+        if format == Format::Text || is_number || bytes.is_ascii() {
             return Ok(None);
         }
         let charset = self.shared.guc.lock().derived().charset;
-        charset.map(|charset| charset.decode(bytes).map(Bytes::from)).transpose()
+        charset.map(|charset| Ok(charset.decode_binary(ty.oid, bytes)?.into_owned().into())).transpose()
     }
-}
-
-/// True for types whose binary format is a text.
-fn is_text(ty: SqlType) -> bool {
-    matches!(
-        types::plain_type(ty).oid,
-        oid::TEXT | oid::VARCHAR | oid::BPCHAR | oid::NAME | oid::JSON | oid::JSONB | oid::XML
-    )
 }
 
 fn decode(ty: SqlType, format: Format, bytes: &Bytes, settings: &Settings) -> SqlResult<Datum> {
