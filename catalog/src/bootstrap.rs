@@ -1,7 +1,7 @@
 //! The objects that exist from the start.
 
 use crate::pending::CatalogChanges;
-use crate::templates::{TEMPLATES, Template};
+use crate::templates::TEMPLATES;
 use crate::{CatalogError, changes, store};
 use base::{KvError, Version};
 use schema::acl::{AclKind, EVERYBODY, right};
@@ -72,11 +72,12 @@ fn first_objects(active: Version) -> Vec<Descriptor> {
     let header = Header::new(POSTGRES_DATABASE, 0, "postgres")
         .with_comment("default administrative connection database");
     let has_revised_stems = active >= Version::INTEGRITY;
-    let database = Database { header, has_revised_stems, ..Database::default() };
+    let has_revised_text_rules = active >= Version::REVISED_TEXT_RULES;
+    let database = Database { header, has_revised_stems, has_revised_text_rules, ..Database::default() };
     let mut objects =
         vec![role.into(), database.into(), public_schema(PUBLIC, POSTGRES_DATABASE).into()];
     if active >= Version::INTEGRITY {
-        objects.extend(TEMPLATES.iter().flat_map(Template::objects));
+        objects.extend(TEMPLATES.iter().flat_map(|template| template.objects(active)));
     }
     objects
 }

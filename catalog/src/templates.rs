@@ -40,7 +40,7 @@ pub(crate) const TEMPLATES: &[Template] = &[
 ];
 
 impl Template {
-    pub(crate) fn objects(&self) -> [Descriptor; 2] {
+    pub(crate) fn objects(&self, active: Version) -> [Descriptor; 2] {
         // Others may connect, but make no temporary tables.
         let mut acl = AclKind::Database.default(POSTGRES_ROLE);
         acl.iter_mut()
@@ -55,6 +55,7 @@ impl Template {
             is_closed: self.is_closed,
             is_template: true,
             has_revised_stems: true,
+            has_revised_text_rules: active >= Version::REVISED_TEXT_RULES,
             ..Database::default()
         };
         [database.into(), public_schema(self.schema, self.oid).into()]
@@ -103,7 +104,7 @@ impl Catalog {
             self.adopt(client.now().await?, None).await?;
             let missing = self.missing_templates();
             for template in &missing {
-                for object in template.objects() {
+                for object in template.objects(client.active_version()) {
                     store::create(&mut txn, &mut changed, object).await?;
                 }
             }

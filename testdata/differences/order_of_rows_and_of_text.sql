@@ -2,53 +2,28 @@
 -- Class: unspecified
 -- Not shown: it needs the machine's locales.
 
--- | a subquery that is a key of grouping sets, twice in the select list | in 15, the second is computed also for sets without that key | both are NULL there |
--- Class: wrong
+-- | a subquery that is a key of grouping sets, twice in the select list | in 15, the second is computed also for sets without that key; 18 has corrected that | both are NULL there, as in 18 |
+-- Class: unspecified
 SELECT (SELECT a), (SELECT a) FROM (VALUES (1)) t (a) GROUP BY GROUPING SETS (((SELECT a)), (a)) ORDER BY 1;
---   PostgreSQL: 1|NULL
---   PostgreSQL: NULL|1
---   ShardDB:    1|1
---   ShardDB:    NULL|NULL
 
--- | case mapping with the collation `C` | ASCII alone | all letters, as in `C.UTF-8` |
--- Class: wrong
-SELECT upper('é' COLLATE "C");
---   PostgreSQL: é
---   ShardDB:    É
-
--- | `ORDER BY … USING` | takes the operators of any btree family | takes `<` and `>`; `~<~` and `~>~` mean the same, so they follow the collation |
--- Class: wrong
-SELECT a FROM (VALUES ('B'), ('a')) t (a) ORDER BY a COLLATE "en-x-icu" USING ~<~;
---   PostgreSQL: B
---   PostgreSQL: a
---   ShardDB:    a
---   ShardDB:    B
+-- | `ORDER BY … USING` | takes the operators of any btree family | takes `<`, `>`, `~<~` and `~>~`; others are refused (42809) |
+-- Class: stricter
 SELECT r FROM (VALUES (ROW(2)), (ROW(1))) t (r) ORDER BY r USING *<;
---   PostgreSQL: (1)
---   PostgreSQL: (2)
---   ShardDB:    ERROR:  42809
 
--- | `citext` in Turkish and ICU locales | folds `I`, `İ` and a final `Σ` as `lower` does | folds each letter by itself, as in `C.UTF-8` |
--- Class: wrong
+-- | `citext` in a Turkish or Azerbaijani locale | works | is refused (0A000) |
+-- Class: stricter
 CREATE DATABASE turkish TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'tr';
 \connect turkish
 CREATE EXTENSION citext;
-SELECT 'I'::citext = 'ı'::citext, 'I'::citext = 'i'::citext;
---   PostgreSQL: t|f
---   ShardDB:    f|t
 \connect postgres
 
--- | French stems of words with `ï` | `héroïquement` becomes `héro` | `héroïqu`, by an older Snowball |
--- Class: wrong
-SELECT ts_lexize('french_stem', 'héroïquement');
---   PostgreSQL: {héro}
---   ShardDB:    {héroïqu}
-
--- | the Turkish stem of a bare suffix, such as `leri` | the word itself | empty |
--- Class: wrong
-SELECT ts_lexize('turkish_stem', 'leri');
---   PostgreSQL: {leri}
---   ShardDB:    {""}
+-- | `citext` in a locale of ICU | folds `İ` and a final `Σ` as ICU's `lower` does | folds each letter by itself, as PostgreSQL does in the locales of the C library |
+-- Class: unspecified
+CREATE DATABASE greek TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'el';
+\connect greek
+CREATE EXTENSION citext;
+SELECT 'ΟΔΟΣ'::citext = 'οδος'::citext;
+\connect postgres
 
 -- | ICU's options `kb`, `kr` and `va` | work | are refused (0A000) |
 -- Class: stricter
@@ -89,13 +64,6 @@ SELECT (ROW('a')::named).name < 'B';
 ALTER TYPE named ADD ATTRIBUTE city text COLLATE "en-x-icu";
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
-
--- | a field of a view's row, or of a record that PL/pgSQL has copied with `:=` | has the collation of its column | has that of its type |
--- Class: wrong
-CREATE VIEW v AS SELECT 'a' COLLATE "en-x-icu" AS name;
-SELECT (r).name < 'B' FROM (SELECT v AS r FROM v) s;
---   PostgreSQL: t
---   ShardDB:    f
 
 -- | a nondeterministic collation in exclusion constraints, in hash partitions, or in a referenced column but not in the referring one | works | is refused (0A000) |
 -- Class: stricter
@@ -158,50 +126,8 @@ CREATE TABLE t (c regclass) PARTITION BY HASH (c);
 --   ShardDB:    ERROR:  42704
 CREATE TABLE u (c regclass) PARTITION BY HASH ((c::oid));
 
--- | a literal with COLLATE in the quoted body of an IMMUTABLE function, or in a definition from before cluster version 9 | takes the type of its place | is `text`, so `citext` and `char(n)` beside it compare as `text`; write `'A'::citext COLLATE "C"` |
--- Class: wrong
-CREATE FUNCTION padded() RETURNS bool IMMUTABLE LANGUAGE sql AS $$ SELECT 'a'::char(2) = 'a ' COLLATE "C" $$;
-SELECT padded();
---   PostgreSQL: t
---   ShardDB:    f
-
--- | in an array or a row, `xid8` values from 2^63 on, which no transaction has | sort last | sort first |
--- Class: wrong
-SELECT x FROM unnest('{1,18446744073709551615}'::xid8[]) x ORDER BY ARRAY[x] LIMIT 1;
---   PostgreSQL: 1
---   ShardDB:    18446744073709551615
-
--- | a btree index on `citext` with an operator class of `text` | compares as `text` | compares as `citext`, also if it is unique |
--- Class: wrong
+-- | a unique index on `citext` with an operator class of `text` | compares as `text` | is refused (0A000); index `(c::text)` instead |
+-- Class: stricter
 CREATE EXTENSION citext;
 CREATE TABLE t (c citext);
 CREATE UNIQUE INDEX ON t (c text_ops);
-INSERT INTO t VALUES ('a'), ('A');
---   PostgreSQL: (no output)
---   ShardDB:    ERROR:  23505
-
--- | order of `oidvector` values | shorter ones first | as arrays |
--- Class: wrong
-SELECT '2'::oidvector < '1 1'::oidvector;
---   PostgreSQL: t
---   ShardDB:    f
-
--- | subscripts of `ARRAY[…]::oidvector` and `int2vector` | start at 1 | start at 0, as those of all other vectors do |
--- Class: wrong
-SELECT array_lower(ARRAY[1, 2]::oidvector, 1), array_lower(ARRAY[1, 2]::int2vector, 1);
---   PostgreSQL: 1|1
---   ShardDB:    0|0
-
--- | order of `cube` values with different dimensions | by the dimensions that both have, then by the others | by all lower bounds, then all upper ones |
--- Class: wrong
-CREATE EXTENSION cube;
-SELECT '(1),(2)'::cube < '(1,1),(5,2)'::cube;
---   PostgreSQL: t
---   ShardDB:    f
-
--- | a partition key with `text_pattern_ops` or its kin | keeps the operator class | has COLLATE "C" instead, which sorts alike |
--- Class: wrong
-CREATE TABLE t (k text) PARTITION BY RANGE (k text_pattern_ops);
-SELECT pg_get_partkeydef('t'::regclass);
---   PostgreSQL: RANGE (k text_pattern_ops)
---   ShardDB:    RANGE (k)

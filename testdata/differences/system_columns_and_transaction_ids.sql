@@ -1,24 +1,23 @@
--- | `ctid` | page and line of a row's version | the row's key: it finds the row again, also after an update, until its primary key changes. Small integer keys and row ids look like a page and a line. Other keys do so in binary and after FOR UPDATE, as `postgres_fdw` needs, but only for that session; else they are hexadecimal ([design](design/catalog.md#ctid)). The first range of pages has the whole table. NULL in relations of the catalog. Not in RETURNING if a row may move between partitions with and without a primary key |
--- Class: wrong
+-- | `ctid` | page and line of a row's version | the row's key, and the time of its last UPDATE. A row that is deleted and inserted with the same key may get its old value again, and further updates by one transaction do not change it. Small integer keys and row ids look like a page and a line. Other keys do so in binary and after FOR UPDATE, as `postgres_fdw` needs, but only for that session; else they are hexadecimal ([design](design/catalog.md#ctid)). The first range of pages has the whole table. NULL in relations of the catalog. Not in RETURNING if a row may move between partitions with and without a primary key |
+-- Class: internal
 CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0);
-SELECT ctid AS before FROM t \gset
-UPDATE t SET n = 1;
-SELECT count(*) FROM t WHERE ctid = :'before';
---   PostgreSQL: 0
---   ShardDB:    1
+SELECT ctid = '(0,1)' FROM t;
 SELECT ctid IS NULL FROM pg_class WHERE relname = 't';
---   PostgreSQL: f
---   ShardDB:    t
 
 -- | `xmin` | the transaction that wrote the version | a number made of the row's values and of the time of its last UPDATE: it changes with each, which is what optimistic locking asks. Two versions may share it once in two thousand million. For a row that the transaction itself has written, also behind a savepoint, it is the transaction's id in two places: in OLD and NEW, and in an `=`, `<>` or IS DISTINCT FROM whose other side calls `txid_current()` or `pg_current_xact_id()`, unless that stands in ON CONFLICT or in the WHEN of a trigger |
--- Class: wrong
+-- Class: internal
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2);
 SELECT count(DISTINCT xmin::text) FROM t;
 --   PostgreSQL: 1
 --   ShardDB:    2
 
+-- | order and arithmetic on `xmin`, such as `xmin::text::bigint > $1`, `age(xmin)` or `pg_xact_status` | work | are refused (0A000), also through casts, functions, subqueries and views. To find changed rows, use a [replication slot](replication.md), or a column that holds `pg_current_xact_id()` |
+-- Class: stricter
+CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1);
+SELECT id FROM t WHERE xmin::text::bigint > 2;
+
 -- | `xmax` | the transaction that locked or deleted the version | 0, except for OLD and for rows that INSERT … ON CONFLICT has updated |
--- Class: wrong
+-- Class: internal
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1); SELECT FROM t FOR UPDATE;
 SELECT xmax::text = '0' FROM t;
 --   PostgreSQL: f
@@ -40,21 +39,12 @@ DO $$ DECLARE c CURSOR FOR SELECT a FROM t GROUP BY a; BEGIN FOR r IN c LOOP DEL
 --   PostgreSQL: ERROR:  24000
 --   ShardDB:    ERROR:  34000
 
--- | WHERE CURRENT OF, after the row was deleted and another one inserted with its key | finds no row | finds the new row |
--- Class: wrong
-CREATE TABLE t (id int PRIMARY KEY, name text); INSERT INTO t VALUES (1, 'old');
-BEGIN; DECLARE c CURSOR FOR SELECT * FROM t; MOVE c; DELETE FROM t; INSERT INTO t VALUES (1, 'new');
-DELETE FROM t WHERE CURRENT OF c RETURNING name;
---   PostgreSQL: (no output)
---   ShardDB:    new
-ROLLBACK;
-
 -- | `txid_current()` | a number that counts up by one | a number that grows with time, by one every 64 µs. A cluster gives out about 8,000 a second |
 -- Class: internal
 SELECT txid_current() > 2 ^ 62;
 --   PostgreSQL: f
 --   ShardDB:    t
 
--- | `txid_status()` | tells what became of a transaction until it is old | the same, for the last 10,000 transactions of the node that have asked for their numbers |
--- Class: wrong
+-- | `txid_status()` | tells what became of a transaction until it is old | tells it for the node's last 10,000 transactions that have asked for their numbers since it started; for others it is refused (0A000) |
+-- Class: stricter
 -- Not shown: it needs several nodes.

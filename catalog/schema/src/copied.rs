@@ -170,6 +170,8 @@ impl Descriptor {
             || active < Version::REGIONS && names_tablespace(self)
             || active < Version::FOREIGN_DATA && self.is_foreign_object()
             || active < Version::STORED_EXTENSIONS && is_of_stored_extension(self)
+            || active < Version::REVISED_TEXT_RULES
+                && matches!(self, Descriptor::Database(own) if own.has_revised_text_rules)
             || active < Version::POSTGIS
                 && matches!(self, Descriptor::Extension(own) if own.name == "postgis")
         {

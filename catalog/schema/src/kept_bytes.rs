@@ -48,6 +48,7 @@ fn fields_of_indexes() {
 #[test]
 fn fields_of_databases() {
     assert_field(Database::default(), |own| own.has_stems_of_18 = true, &[8, 1, 1]);
+    assert_field(Database::default(), |own| own.has_revised_text_rules = true, &[10, 1, 1]);
     assert_field(BuiltInAcl::default(), |own| own.column = "c".into(), &[4, 2, 1, b'c']);
 }
 

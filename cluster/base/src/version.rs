@@ -156,6 +156,10 @@ impl Version {
     pub const EXPIRY_AWAITS: Version = Version(10);
     /// A database notes whether one of its large objects has got a comment.
     pub const LARGE_OBJECT_COMMENTS: Version = Version(10);
+    /// The `ctid` of an updated row has a version.
+    pub const VERSIONED_TIDS: Version = Version(10);
+    /// A database may map case under the collation `C`, and stem French and Turkish words, as PostgreSQL does.
+    pub const REVISED_TEXT_RULES: Version = Version(10);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);

@@ -63,6 +63,20 @@ impl Txn {
         Ok(Some(key))
     }
 
+    /// Tells the cursors of the rows that are deleted, since other rows may take their keys. Of the keys that are `left`,
+    /// those of `moves` do not count.
+    pub fn note_deletions<'k>(&mut self, left: impl Iterator<Item = &'k Key>, moves: &[RowMove]) {
+        self.own_moves.take_if(|moves| Arc::strong_count(moves) == 1);
+        let Some(mut known) = self.own_moves.as_ref().map(|moves| moves.lock()) else { return };
+
+        self.move_step += 1;
+        let step = self.move_step;
+        known.extend(left.map(|key| ((key.clone(), step), None)));
+        for own in moves {
+            known.remove(&(own.from.clone(), step));
+        }
+    }
+
     pub(crate) fn note_own_moves(&mut self, moves: &[RowMove]) {
         self.own_moves.take_if(|moves| Arc::strong_count(moves) == 1);
         let Some(mut known) = self.own_moves.as_ref().map(|moves| moves.lock()) else { return };

@@ -120,3 +120,33 @@ async fn older_indexes_keep_their_rules_until_reindex() {
         assert!(rows(&other, OUTDATED).await.is_empty());
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_database_keeps_the_case_mapping_and_the_stems_that_its_rows_rest_on() {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "9")]);
+    let setup = "CREATE TABLE names (name text COLLATE \"C\"); CREATE UNIQUE INDEX ON names (lower(name)); INSERT INTO names VALUES ('É');
+        CREATE TABLE texts AS SELECT to_tsvector('french', 'mosaïque') v";
+    run(&cluster.client(0).await, setup).await;
+
+    cluster.roll(0, &[]).await;
+    crate::common::succeeds(&["cluster", "--join", &cluster.rpc_address(0), "upgrade"]);
+    wait_for_version(&cluster, base::Version::LATEST.0).await;
+    let client = cluster.client(0).await;
+    let rules = "SELECT lower('É' COLLATE \"C\") || ts_lexize('french_stem', 'mosaïque')::text";
+    assert_eq!(value(&client, rules).await, "é{mosaïqu}");
+    assert_eq!(failure(&client, "INSERT INTO names VALUES ('é')").await, "23505");
+
+    run(&client, "CREATE DATABASE later").await;
+    let url = format!("{}later", cluster.url(0).trim_end_matches("postgres"));
+    let later = crate::common::connect_to(&url).await.expect("connects");
+    assert_eq!(value(&later, rules).await, "É{mosa}");
+
+    let refresh = "ALTER DATABASE postgres REFRESH COLLATION VERSION";
+    for obstacle in ["DROP TABLE texts", "DROP INDEX names_lower_idx"] {
+        assert_eq!(failure(&client, refresh).await, "0A000");
+        run(&client, obstacle).await;
+    }
+    run(&client, refresh).await;
+    assert_eq!(value(&client, rules).await, "É{mosa}");
+}

@@ -21,6 +21,7 @@ impl Binder<'_> {
     /// For ORDER BY.
     pub(crate) fn check_order(&self, ty: SqlType, span: Span) -> SqlResult<()> {
         if self.has_order(ty) {
+            self.note_sorted(ty);
             return Ok(());
         }
         let error = self.place(unidentified("an ordering operator", ty.name()), span);

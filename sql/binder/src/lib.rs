@@ -53,6 +53,7 @@ mod uses;
 mod variables;
 mod virtual_columns;
 mod written_key;
+mod xmin_uses;
 
 pub use access::role_of;
 pub use bindings::literal_bindings;
@@ -124,6 +125,8 @@ pub struct Binder<'a> {
     has_collations: Cell<bool>,
     /// Those that the code around the statement gives its parameters.
     param_collations: Vec<(usize, Oid)>,
+    /// The same for the fields of parameters that are records.
+    param_field_collations: Vec<(usize, Vec<Oid>)>,
     /// The row types of the statement's records: see `record`.
     row_types: Vec<Arc<RowType>>,
     facts: TableFacts,
@@ -171,6 +174,10 @@ pub struct Binder<'a> {
     found_item: Option<scope::Item>,
     /// The statement compares values of a type whose order a function of a user decides.
     has_user_ordering: Cell<bool>,
+    /// The statement reads `xmin`, or a variable that may hold it: see `xmin_uses`.
+    reads_xmin: bool,
+    /// The parameters that bring such variables.
+    xmin_params: Vec<usize>,
     /// The text is kept with a table: it was bound before, and means the same under any search path.
     is_stored: bool,
     /// The expression is bound to see whether it is immutable. What a function declares counts then, not its body.
@@ -215,6 +222,7 @@ impl<'a> Binder<'a> {
             keep_unknown: false,
             has_collations: Cell::new(context.catalog.has_locale()),
             param_collations: Vec::new(),
+            param_field_collations: Vec::new(),
             row_types: Vec::new(),
             facts: TableFacts::default(),
             marks: Vec::new(),
@@ -239,6 +247,8 @@ impl<'a> Binder<'a> {
             excepted: Vec::new(),
             found_item: None,
             has_user_ordering: Cell::new(false),
+            reads_xmin: false,
+            xmin_params: Vec::new(),
             is_stored: false,
             checks_immutability: false,
             outer_follows_zone: None,

@@ -1,4 +1,4 @@
-//! Stamps: what an UPDATE leaves in a row so that its `xmin` changes, whatever becomes of its values.
+//! Stamps: what an UPDATE leaves in a row so that its `xmin` and its `ctid` change, whatever becomes of its values.
 //!
 //! No table lists the column ([`STAMP`]). A scan that has to read it gets a copy of its table that does.
 

@@ -44,6 +44,7 @@ pub fn bind_in_function<'a>(
     binder.sources = sources;
     for (at, value) in parameters.values.iter().enumerate() {
         binder.collate_param(at, value.ty, parameters.collation);
+        binder.note_xmin_param(at, value.ty);
     }
     binder.parameters = Some(parameters);
     binder.statement(statement)
@@ -52,6 +53,7 @@ pub fn bind_in_function<'a>(
 impl<'a> Binder<'a> {
     /// The last passes over every plan that is to run.
     pub(crate) fn finish_plan(&mut self, rel: &mut LogicalPlan) -> SqlResult<()> {
+        self.check_xmin_uses(rel)?;
         self.apply_collations(rel)?;
         self.add_security_quals(rel);
         self.apply_user_orderings(rel);

@@ -7,7 +7,7 @@ use crate::make::{cast_expr, function_call, oid_constant, session_call};
 use crate::query::Clause;
 use crate::scope::{Item, fold};
 use crate::stored::Stored;
-use functions::ROW_VERSION;
+use functions::{ROW_PLACE, ROW_VERSION};
 use grammar::ast::Ident;
 use plan::expr::{Callee, ColId, Expr, ExprKind};
 use schema::descriptor::{TableKind, TriggerTiming};
@@ -73,7 +73,7 @@ impl Binder<'_> {
         }
         if let Some(own) = self
             .recorded_system_column(first, name, &item.name)
-            .or_else(|| self.told_by_rows(name, table, first))
+            .or_else(|| self.told_by_rows(name, is_shown, table, first))
         {
             return Ok(Some(own));
         }
@@ -84,6 +84,7 @@ impl Binder<'_> {
             "xmin" => {
                 let args = item.values().chain([self.stamp(first)]).collect();
                 self.note_version(table, first);
+                self.reads_xmin = true;
                 function_call(&ROW_VERSION, args, SqlType::new(oid::XID))
             }
             "xmax" => Expr::constant(Datum::Oid(0), SqlType::new(oid::XID)),
@@ -138,17 +139,22 @@ impl Binder<'_> {
     }
 
     /// A system column that each row of a table reference tells by itself.
-    fn told_by_rows(&mut self, name: &str, table: types::Oid, first: ColId) -> Option<Expr> {
+    fn told_by_rows(&mut self, name: &str, is_shown: bool, table: types::Oid, first: ColId) -> Option<Expr> {
         let noted = |columns: &[(ColId, ColId)]| {
             columns.iter().find(|(column, _)| *column == first).map(|(_, noted)| *noted)
         };
         let column = match name {
             "tableoid" => self.holder_of(first)?,
             "xmax" => noted(&self.facts.replaced)?,
-            // PostgreSQL's `ctid` is the place of a row. Here the row's key takes its part.
+            // PostgreSQL's `ctid` is the place of a row's version. Here the row's key and its stamp take that part.
             "ctid" if self.has_row_keys(table) => {
                 let key = self.mark(first);
-                return Some(cast_expr(self.column_expr(key), SqlType::new(oid::TID), true));
+                let mut place = self.column_expr(key);
+                // A cursor follows its row through updates.
+                if is_shown {
+                    place = function_call(&ROW_PLACE, vec![place, self.stamp(first)], SqlType::BYTEA);
+                }
+                return Some(cast_expr(place, SqlType::new(oid::TID), true));
             }
             _ => return None,
         };

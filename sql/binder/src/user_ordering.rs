@@ -3,9 +3,11 @@
 //! Sorts and groups compare the bytes of values. For such a type they get other values to compare. The session asks
 //! the function, and has for each value a key that stands in its order ([`ORDER_KEY`]), and the first value that is
 //! equal to it ([`ORDER_VALUE`]).
+//!
+//! A few built-in types need other sort keys too, because their stored keys do not have the order of their operators.
 
 use crate::Binder;
-use crate::make::{add_columns, oid_constant};
+use crate::make::{add_columns, function_call, oid_constant};
 use functions::Volatility;
 use plan::catalog_view::{HostFunction, TypeOrder};
 use plan::expr::{ColId, Expr, ExprKind};
@@ -102,22 +104,43 @@ impl Binder<'_> {
     }
 
     fn order_key(&self, expr: &Expr) -> Option<Expr> {
-        self.ordered(expr, ORDER_KEY, SqlType::BYTEA)
+        if self.needs_sortable(expr.ty) {
+            return Some(function_call(&functions::SORTABLE, vec![expr.clone()], expr.ty));
+        }
+        let compare = self.comparison_of(expr.ty).or_else(|| self.cube_comparison(expr.ty))?;
+        Some(ordered(expr, compare, ORDER_KEY, SqlType::BYTEA))
+    }
+
+    /// Notes that values of a type are sorted.
+    pub(crate) fn note_sorted(&self, ty: SqlType) {
+        if types::base_oid(ty.oid) == oid::CUBE || self.needs_sortable(ty) {
+            self.has_user_ordering.set(true);
+        }
+    }
+
+    /// See [`functions::SORTABLE`]. A sort knows a plain `xid8` by itself.
+    fn needs_sortable(&self, ty: SqlType) -> bool {
+        let is_special = |own: Oid| {
+            matches!(own, oid::XID8 | oid::XID8_ARRAY | oid::OIDVECTOR | oid::OIDVECTOR_ARRAY)
+        };
+        let has_special = |own: SqlType| types::has_part(own.oid, &is_special);
+        match types::base_oid(ty.oid) {
+            oid::XID8 => false,
+            oid::RECORD => self.row_type(ty).is_some_and(|row| row.fields.iter().any(|own| has_special(own.ty))),
+            _ => has_special(ty),
+        }
+    }
+
+    /// No key can have the order of cubes of different dimensions, so the extension's function is asked.
+    fn cube_comparison(&self, ty: SqlType) -> Option<Oid> {
+        if types::base_oid(ty.oid) != oid::CUBE {
+            return None;
+        }
+        self.context.catalog.cube_comparison()
     }
 
     fn order_value(&self, expr: &Expr) -> Option<Expr> {
-        self.ordered(expr, ORDER_VALUE, expr.ty)
-    }
-
-    /// `None` for types that are compared by their bytes.
-    fn ordered(&self, expr: &Expr, name: &str, returns: SqlType) -> Option<Expr> {
-        let compare = self.comparison_of(expr.ty)?;
-        let function = HostFunction {
-            volatility: Volatility::Stable,
-            ..HostFunction::new("sharddb", name, &[expr.ty.oid, oid::OID], returns)
-        };
-        let args = vec![expr.clone(), oid_constant(compare)];
-        Some(Expr::new(ExprKind::Host(Arc::new(function), args), returns))
+        Some(ordered(expr, self.comparison_of(expr.ty)?, ORDER_VALUE, expr.ty))
     }
 
     /// The function that compares values of a type.
@@ -136,4 +159,14 @@ impl Binder<'_> {
             false => TypeOrder::Usual,
         }
     }
+}
+
+/// A call of one of the session's functions.
+fn ordered(expr: &Expr, compare: Oid, name: &str, returns: SqlType) -> Expr {
+    let function = HostFunction {
+        volatility: Volatility::Stable,
+        ..HostFunction::new("sharddb", name, &[expr.ty.oid, oid::OID], returns)
+    };
+    let args = vec![expr.clone(), oid_constant(compare)];
+    Expr::new(ExprKind::Host(Arc::new(function), args), returns)
 }

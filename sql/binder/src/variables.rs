@@ -37,6 +37,8 @@ pub struct Variable {
     pub names: usize,
     /// 0 leaves it that of its type, or of its column.
     pub collation: Oid,
+    /// For a record: the same for each of its fields. Mostly empty.
+    pub field_collations: Vec<Oid>,
     /// For a field: the type of its row, and its place there.
     pub field_of: Option<(Oid, usize)>,
 }
@@ -146,6 +148,9 @@ impl Binder<'_> {
 
         // In `r.a.b`, fields follow the name of the variable.
         let fields = &idents[found.names..];
+        if names.last().is_some_and(|name| name != "xmax") {
+            self.note_xmin_param(found.parameter, found.ty);
+        }
         let mut value = self.use_variable(found);
         for field in fields {
             value = self.field(value, field)?;
@@ -165,6 +170,7 @@ impl Binder<'_> {
 
         let of_column = found.field_of.and_then(|(row, at)| self.field_collation(row, at));
         self.collate_param(found.parameter, ty, of_column.unwrap_or(found.collation));
+        self.collate_param_fields(found.parameter, found.field_collations);
         Expr::new(ExprKind::Param(found.parameter), ty)
     }
 

@@ -52,6 +52,11 @@ impl Ddl<'_> {
 
         database.has_large_object_comments =
             template.as_ref().is_some_and(|template| template.has_large_object_comments);
+        database.has_revised_text_rules = match template.as_ref().filter(|_| !is_bare) {
+            Some(template) => template.has_revised_text_rules,
+            None => self.shared.engine.client().active_version() >= base::Version::REVISED_TEXT_RULES,
+        };
+
         database.tablespace = template.as_ref().map_or(0, |template| template.tablespace);
         if let Some(name) = option_of(options, "tablespace") {
             database.tablespace = self.usable_by_database(name, database.tablespace)?;
@@ -115,6 +120,10 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let database = self.existing_database(name)?;
         self.view().need_owner(database.oid)?;
+
+        if option_of(options, "refresh collation").is_some() {
+            return Box::pin(self.revise_text_rules(&database)).await;
+        }
 
         // All options are checked on a copy before anything is locked.
         let changed = with_options(&database, options)?;

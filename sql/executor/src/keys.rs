@@ -315,9 +315,12 @@ fn named_rows<R: Row + ?Sized>(
     row: &R,
     env: &Env<'_>,
 ) -> SqlResult<KeySet> {
-    // A key of another table finds nothing here.
+    // WHERE CURRENT OF has a plain key. A key of another table finds nothing here.
+    let are_tids = wanted.values.iter().all(|value| value.ty != SqlType::BYTEA);
     let own = |value: Datum| match value {
-        Datum::Bytea(key) if key.starts_with(prefix) => Some(Key(key)),
+        Datum::Bytea(key) if key.starts_with(prefix) => {
+            Some(Key(if are_tids { types::tid::key_of(&key) } else { key }))
+        }
         _ => None,
     };
     let mut keys = equal_values(wanted, row, env)?.into_iter().filter_map(own).collect();
@@ -331,9 +334,9 @@ fn tid_span<R: Row + ?Sized>(range: &KeyRange, row: &R, env: &Env<'_>) -> SqlRes
     for (at, (bound, _)) in range.low.iter().chain(&range.high).enumerate() {
         match (eval_row(bound, row, env)?, at < range.low.len()) {
             (Datum::Bytea(tid), true) if types::tid::precedes_rows(&tid) => {}
-            (Datum::Bytea(tid), true) => span.start = span.start.max(Key(tid)),
+            (Datum::Bytea(tid), true) => span.start = span.start.max(Key(types::tid::key_of(&tid))),
             (Datum::Bytea(tid), false) if !types::tid::precedes_rows(&tid) => {
-                span.end = span.end.min(Key(tid).after())
+                span.end = span.end.min(Key(types::tid::key_of(&tid)).after())
             }
             _ => span.end = Key::MIN,
         }

@@ -8,7 +8,7 @@ use crate::set_rows::{no_rows, one_column};
 use crate::text::nondeterministic;
 use crate::{AggState, Aggregate, Eval, EvalContext, Function, Operator};
 use std::cmp::Ordering;
-use types::collation::Rules;
+use types::collation::{BuiltinLocale, Rules};
 use types::oid::*;
 use types::{Datum, Direction, SqlError, SqlResult, compare, sqlstate, tuple};
 
@@ -26,6 +26,11 @@ fn rules_in(args: Args<'_>) -> SqlResult<Rules> {
 /// The rules that the type of the first argument stands for.
 pub(crate) fn rules_of_call(context: Context<'_, '_>) -> Option<Rules> {
     context.arg_types.first().and_then(|ty| Rules::of(ty.oid))
+}
+
+/// True if a search by a pattern runs under the collation `C`. The type of the text or of the pattern tells that.
+pub(crate) fn knows_only_ascii(context: Context<'_, '_>) -> bool {
+    context.arg_types.iter().take(2).any(|ty| ty.oid == BuiltinLocale::Ascii.case_rules().oid())
 }
 
 /// Runs code that asks for [`rules_of_call`], with the rules in the last argument.

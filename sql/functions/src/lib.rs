@@ -90,9 +90,10 @@ pub use registry::{
 pub use sample::{SAMPLE_ROWS, SAMPLE_SEED, SAMPLE_SHARE, SAMPLE_SYSTEM};
 pub use server::COLLATED;
 pub use system::{
-    LABELLED, ROW_VERSION, UNDIGESTED_BYTES_MAX, UPDATE_STAMP, row_version, update_stamp,
+    LABELLED, ROW_PLACE, ROW_VERSION, UNDIGESTED_BYTES_MAX, UPDATE_STAMP, row_version, update_stamp,
     with_modifier,
 };
 pub use text::{Charset, like_matches, md5, quote_identifier, regex_first_group, regex_matches};
 pub use textsearch::{Dictionary, KINDS as TOKEN_KINDS};
 pub use waiter::{BoxedCall, Waiter, waiter_interrupted, with_waiter};
+pub use comparison::SORTABLE;

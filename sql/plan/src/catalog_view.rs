@@ -64,6 +64,10 @@ pub trait CatalogView: Send + Sync {
     fn type_order(&self, _ty: Oid) -> TypeOrder {
         TypeOrder::Usual
     }
+    /// The function `cube_cmp` of the extension `cube`.
+    fn cube_comparison(&self) -> Option<Oid> {
+        None
+    }
     /// Finds a collation by name; without a schema the search path decides.
     fn collation_named(&self, _schema: Option<&str>, name: &str) -> Option<Arc<Collation>> {
         Collation::built_in_named(name)
@@ -76,6 +80,10 @@ pub trait CatalogView: Send + Sync {
     }
     /// True if the database has another locale than C.
     fn has_locale(&self) -> bool {
+        false
+    }
+    /// See [`schema::descriptor::Database::has_revised_text_rules`].
+    fn has_revised_text_rules(&self) -> bool {
         false
     }
     /// See [`types::ObjectNames::stems`].

@@ -85,12 +85,14 @@ pub struct ColumnMeta {
     pub origin: Option<(Oid, i16)>,
     /// Its collation, 0 if those of its sources conflict. `None`: that of its type.
     pub collation: Option<Oid>,
+    /// For a row that the statement has made: the collations of its fields, 0 for that of the type. Mostly empty.
+    pub field_collations: Vec<Oid>,
 }
 
 /// Adds a computed column to those of a statement.
 pub fn add_column(columns: &mut Vec<ColumnMeta>, name: &str, ty: SqlType) -> ColId {
     let (relation, name) = (String::new(), name.to_owned());
-    columns.push(ColumnMeta { relation, name, ty, origin: None, collation: None });
+    columns.push(ColumnMeta { relation, name, ty, origin: None, collation: None, field_collations: Vec::new() });
     ColId(columns.len() as u32 - 1)
 }
 

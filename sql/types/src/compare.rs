@@ -64,7 +64,7 @@ pub fn cmp_as(type_oid: Oid, a: &Datum, b: &Datum) -> Ordering {
         // An `xid8` has no sign.
         (oid::XID8, Datum::Int8(a), Datum::Int8(b)) => (*a as u64).cmp(&(*b as u64)),
         // By the keys, so that indexes and comparisons cannot disagree.
-        (oid::VECTOR | oid::HALFVEC | oid::CUBE, ..) => {
+        (oid::VECTOR | oid::HALFVEC | oid::CUBE | oid::OIDVECTOR, ..) => {
             key_of(type_oid, a).cmp(&key_of(type_oid, b))
         }
         _ if Rules::of(type_oid).is_some() => key_of(type_oid, a).cmp(&key_of(type_oid, b)),
@@ -107,8 +107,8 @@ pub fn is_folded(type_oid: Oid) -> bool {
 }
 
 fn cmp_lists(element: Oid, a: &[Datum], b: &[Datum]) -> Ordering {
-    let is_folded = is_folded(element);
-    let order = |(a, b)| if is_folded { cmp_as(element, a, b) } else { cmp(a, b) };
+    let needs_type = is_folded(element) || matches!(element, oid::XID8 | oid::OIDVECTOR);
+    let order = |(a, b)| if needs_type { cmp_as(element, a, b) } else { cmp(a, b) };
     a.iter().zip(b).map(order).find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
 }
 
@@ -174,7 +174,7 @@ pub fn hash_as<H: Hasher>(type_oid: Oid, value: &Datum, state: &mut H) {
         (oid::UNICODE_CITEXT, Datum::Text(text)) => {
             crate::collation::simple_lowercase(text).hash(state)
         }
-        (oid::VECTOR | oid::HALFVEC | oid::CUBE, _) => key_of(type_oid, value).hash(state),
+        (oid::VECTOR | oid::HALFVEC | oid::CUBE | oid::OIDVECTOR, _) => key_of(type_oid, value).hash(state),
         _ if Rules::of(type_oid).is_some() => key_of(type_oid, value).hash(state),
         _ => hash(value, state),
     }

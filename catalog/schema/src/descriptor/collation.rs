@@ -100,6 +100,11 @@ impl Locale {
         !matches!(self.ctype.as_deref(), None | Some("C" | "POSIX"))
     }
 
+    /// True if LC_CTYPE was given as `C`. The default of earlier releases only goes by that name: it maps all letters.
+    pub fn is_written_as_c(&self) -> bool {
+        self.ctype.is_some() && !self.has_unicode_case()
+    }
+
     /// Whether its provider maps the case of letters beyond ASCII.
     pub fn has_unicode_case(&self) -> bool {
         match self.builtin.as_deref() {

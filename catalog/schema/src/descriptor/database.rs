@@ -24,6 +24,10 @@ pub struct Database {
     pub has_revised_stems: bool,
     /// Since [`base::Version::UNICODE_KEYS`].
     pub has_stems_of_18: bool,
+    /// Since [`base::Version::REVISED_TEXT_RULES`]: the collation `C` knows only the letters of ASCII, French and Turkish
+    /// words have PostgreSQL's stems, and a literal with COLLATE has the type of its place in all functions. Rows and index
+    /// entries rest on these rules, so an older database keeps its own.
+    pub has_revised_text_rules: bool,
     /// That of its tables unless they name another; 0 for `pg_default`. Since [`base::Version::REGIONS`].
     pub tablespace: Oid,
     /// One of its large objects has got a comment, so a list of all comments has to read those objects. Since
@@ -41,12 +45,15 @@ record!(Database {
     7: has_revised_stems,
     8: has_stems_of_18,
     9: tablespace,
+    10: has_revised_text_rules,
     20: has_large_object_comments
 });
 
 impl Database {
     pub fn stems(&self) -> Stems {
         match (self.has_stems_of_18, self.has_revised_stems) {
+            (true, _) if self.has_revised_text_rules => Stems::Revised18,
+            (_, true) if self.has_revised_text_rules => Stems::Revised15,
             (true, _) => Stems::Postgres18,
             (_, true) => Stems::Postgres15,
             _ => Stems::Legacy,

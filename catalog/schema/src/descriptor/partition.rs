@@ -44,9 +44,12 @@ pub struct PartitionKeyPart {
     pub collation: Oid,
     /// The rules by which a locale compares the values; 0 for the order of their type.
     pub order: Oid,
+    /// The operator class for patterns that it names, such as `text_pattern_ops`; else 0. It is only shown, since it
+    /// sorts as the collation `C` does.
+    pub pattern_class: Oid,
     pub unknown: UnknownFields,
 }
-record!(PartitionKeyPart { 1: column, 2: expression, 3: ty, 4: hash, 5: collation, 6: order });
+record!(PartitionKeyPart { 1: column, 2: expression, 3: ty, 4: hash, 5: collation, 6: order, 7: pattern_class });
 
 impl PartitionKeyPart {
     /// The type as which values are compared.

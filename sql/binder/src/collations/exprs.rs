@@ -6,11 +6,11 @@ use super::{
 use crate::make::{function_call, oid_constant};
 use functions::{COLLATED, Operator};
 use plan::HostFunction;
-use plan::expr::{Callee, Expr, ExprKind, SubqueryKind};
+use plan::expr::{Callee, ColId, Expr, ExprKind, SubqueryKind};
 use plan::walk::deep;
 use std::sync::Arc;
-use types::collation::{DEFAULT, Rules};
-use types::{Datum, SqlError, SqlResult, SqlType, oid};
+use types::collation::{BuiltinLocale, DEFAULT, Rules};
+use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid};
 
 /// A call of one of the functions that stand in for others.
 fn own_call(name: &str, args: Vec<Expr>, ty: SqlType) -> SqlResult<Expr> {
@@ -37,9 +37,64 @@ fn by_bytes(name: &str) -> Option<&'static str> {
     })
 }
 
+pub(super) fn maps_case(name: &str) -> bool {
+    matches!(name, "lower" | "upper" | "initcap" | "casefold")
+}
+
+/// True for ILIKE and the searches by regular expressions. The pattern is their second argument.
+pub(super) fn matches_pattern(name: &str) -> bool {
+    name == "substring" || matches!(by_bytes(name), Some("ILIKE" | "regular expressions"))
+}
+
+/// False if the call surely neither ignores case nor has a class of characters.
+fn may_know_letters(name: &str, args: &[Expr]) -> bool {
+    let is_plain = |pattern: &str| {
+        let has_class = |rest: &str| rest.starts_with(['w', 'W', 's', 'S', 'm', 'M', 'y', 'Y']);
+        !pattern.contains("[:") && !pattern.contains("(?") && !pattern.split('\\').skip(1).any(has_class)
+    };
+    name.ends_with('*')
+        || args.len() > 2
+        || !matches!(args[1].as_const(), Some(Datum::Text(pattern)) if is_plain(pattern))
+}
+
 impl Assigner<'_, '_> {
     pub(super) fn expr(&mut self, expr: &mut Expr) -> SqlResult<Derived> {
         deep(|| self.node(expr))
+    }
+
+    /// Also answers the collations of the fields, if it is a row that the statement or its code has made.
+    pub(super) fn with_fields(&mut self, expr: &mut Expr) -> SqlResult<(Derived, Vec<Oid>)> {
+        let derived = self.expr(expr)?;
+        let fields = if types::is_row_type(types::base_oid(expr.ty.oid)) { self.fields_of(expr) } else { Vec::new() };
+        Ok((derived, fields))
+    }
+
+    /// Of an expression that has just been walked.
+    fn fields_of(&self, row: &Expr) -> Vec<Oid> {
+        let of_column = |column: &ColId| self.binder.meta(*column).field_collations.clone();
+        let first_known = |all: &mut dyn Iterator<Item = &Expr>| {
+            all.map(|own| self.fields_of(own)).find(|own| !own.is_empty()).unwrap_or_default()
+        };
+        match &row.kind {
+            ExprKind::Row(_, fields) if fields.len() == self.last_row.len() => self.last_row.clone(),
+            ExprKind::Column(column, _) => of_column(column),
+            ExprKind::Subquery(subquery) => subquery.columns.first().map(of_column).unwrap_or_default(),
+            ExprKind::Param(at) => {
+                let own = self.binder.param_field_collations.iter().find(|(own, _)| own == at);
+                own.map(|(_, fields)| fields.clone()).unwrap_or_default()
+            }
+            // A named type has its own, and an outer join puts a CASE around its rows.
+            ExprKind::Cast { arg, .. } if row.ty.oid == oid::RECORD || matches!(arg.kind, ExprKind::Row(..)) && self.is_view_row(row.ty) => self.fields_of(arg),
+            ExprKind::Coalesce(all) => first_known(&mut all.iter()),
+            ExprKind::Case { whens, otherwise } => {
+                first_known(&mut whens.iter().map(|(_, result)| result).chain(otherwise.as_deref()))
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn is_view_row(&self, ty: SqlType) -> bool {
+        matches!(self.binder.context.catalog.relation_of_rows(ty.oid), Some(plan::Relation::View(_)))
     }
 
     /// That of several together.
@@ -86,6 +141,7 @@ impl Assigner<'_, '_> {
                     .iter_mut()
                     .map(|field| self.expr(field))
                     .collect::<SqlResult<Vec<_>>>()?;
+                self.last_row = all.iter().map(|own| own.collation().unwrap_or(0)).collect();
                 let given = all
                     .iter()
                     .filter_map(|own| own.collation())
@@ -93,8 +149,9 @@ impl Assigner<'_, '_> {
                 given.map_or(Derived::Nothing, Derived::Implicit)
             }
             ExprKind::Field(row, at) => {
-                self.expr(row)?;
-                let own = self.binder.field_collation(row.ty.oid, *at);
+                let (_, fields) = self.with_fields(row)?;
+                let given = fields.get(*at).copied().filter(|own| *own != 0);
+                let own = self.binder.field_collation(row.ty.oid, *at).or(given);
                 own.map_or(Derived::Nothing, Derived::Implicit)
             }
             ExprKind::Param(at) => {
@@ -170,6 +227,10 @@ impl Assigner<'_, '_> {
                 if functions::collation::operator(op.symbol).is_some() =>
             {
                 self.compare(op, vec![arg], inputs)
+            }
+            ExprKind::AnyAll { op, arg, .. } if matches_pattern(op.symbol) && self.knows_only_ascii(inputs) => {
+                relabel(arg, Some(BuiltinLocale::Ascii.case_rules()));
+                Ok(())
             }
             ExprKind::AnyAll { op, .. } => self.check_by_bytes(op.symbol, inputs),
             ExprKind::NullIf(eq, args) => self.compare(eq, args.iter_mut().collect(), inputs),
@@ -263,17 +324,24 @@ impl Assigner<'_, '_> {
         }
         self.check_by_bytes(name, inputs)?;
 
-        let case = self.collation(inputs).and_then(|found| found.locale.case_rules());
+        if matches_pattern(name) && self.knows_only_ascii(inputs) {
+            // The function or operator stays, so that indexes serve it. The type of its pattern tells it the rules.
+            if is_collatable(args[1].ty) && may_know_letters(name, args) {
+                relabel(&mut args[1], Some(BuiltinLocale::Ascii.case_rules()));
+            }
+            return Ok(());
+        }
+
+        let case = self.case_rules(inputs);
         let mapped = |name: &str, arg: &Expr, rules: Rules| {
             own_call(name, vec![arg.clone(), oid_constant(rules.oid())], SqlType::TEXT)
         };
         match (name, case) {
-            ("lower" | "upper" | "initcap" | "casefold", None)
-                if matches!(inputs, Derived::Conflict(..)) =>
+            (_, None) if maps_case(name) && matches!(inputs, Derived::Conflict(..)) =>
             {
                 fail_without_collation(&mut args[0], &format!("{name}() function"))?;
             }
-            ("lower" | "upper" | "initcap" | "casefold", Some(rules)) => {
+            (_, Some(rules)) if maps_case(name) => {
                 *expr = mapped(name, &args[0], rules)?
             }
             ("~~*" | "!~~*", Some(rules)) if rules.has_dotless_i() => {

@@ -15,7 +15,7 @@ use schema::descriptor::{Collation, Table};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use types::collation::{DEFAULT, Rules};
+use types::collation::{BuiltinLocale, DEFAULT, Rules};
 use types::{Oid, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Where an expression has its collation from. The stronger one of two operands counts.
@@ -60,6 +60,10 @@ struct Assigner<'b, 'a> {
     columns: BTreeMap<ColId, (Derived, bool)>,
     /// Of the columns of WITH queries.
     ctes: BTreeMap<usize, Vec<Derived>>,
+    /// These columns themselves.
+    cte_columns: BTreeMap<usize, Vec<ColId>>,
+    /// Of the fields of the row constructor that was walked last.
+    last_row: Vec<Oid>,
     known: BTreeMap<Oid, Option<Arc<Collation>>>,
     /// Another walk may follow, and has to find each COLLATE.
     keeps_written: bool,
@@ -71,6 +75,8 @@ impl<'b, 'a> Assigner<'b, 'a> {
             binder,
             columns: BTreeMap::new(),
             ctes: BTreeMap::new(),
+            cte_columns: BTreeMap::new(),
+            last_row: Vec::new(),
             known: BTreeMap::new(),
             keeps_written,
         }
@@ -93,6 +99,18 @@ impl<'b, 'a> Assigner<'b, 'a> {
     /// The same for equality.
     fn equality(&mut self, derived: Derived, ty: SqlType) -> Option<Rules> {
         self.order(derived, ty).filter(|rules| !rules.is_deterministic())
+    }
+
+    /// The rules for small and capital letters; `None` where each letter is mapped by itself, in every language alike.
+    fn case_rules(&mut self, derived: Derived) -> Option<Rules> {
+        let ascii = self.knows_only_ascii(derived).then(|| BuiltinLocale::Ascii.case_rules());
+        ascii.or_else(|| self.collation(derived)?.locale.case_rules())
+    }
+
+    /// True for the collation `C` and its kin.
+    fn knows_only_ascii(&mut self, derived: Derived) -> bool {
+        self.binder.context.catalog.has_revised_text_rules()
+            && self.collation(derived).is_some_and(|found| found.locale.is_written_as_c())
     }
 
     /// That of two operands together.
@@ -147,6 +165,13 @@ impl<'b, 'a> Assigner<'b, 'a> {
         computed.or(meta.collation.map(Derived::Implicit)).unwrap_or_else(|| self.of_type(meta.ty))
     }
 
+    /// A row keeps the collations of the values that it was made of.
+    fn note_fields(&mut self, column: ColId, fields: Vec<Oid>) {
+        if !fields.is_empty() {
+            self.binder.meta_mut(column).field_collations = fields;
+        }
+    }
+
     fn note(&mut self, column: ColId, derived: Derived, is_output: bool) {
         let ty = self.binder.meta(column).ty;
         if !has_texts(ty) {
@@ -186,6 +211,15 @@ impl Binder<'_> {
         Ok(expr)
     }
 
+    /// The type `name` has the collation `C`, which matters to the functions and operators that know letters.
+    pub(crate) fn note_name_arguments(&self, callee: &str, args: &[Expr]) {
+        if (exprs::maps_case(callee) || exprs::matches_pattern(callee))
+            && args.iter().any(|arg| arg.any(&|part| part.ty.oid == types::oid::NAME))
+        {
+            self.has_collations.set(true);
+        }
+    }
+
     /// The collation of a column, or else of its domain; `None` if COLLATE gave it none.
     pub(crate) fn declared_collation(&self, own: Oid, ty: SqlType) -> Option<Oid> {
         let of_domain = || {
@@ -211,6 +245,14 @@ impl Binder<'_> {
         if collation != 0 && is_collatable(ty) && !self.param_collations.contains(&(at, collation))
         {
             self.param_collations.push((at, collation));
+            self.has_collations.set(true);
+        }
+    }
+
+    /// Gives the fields of a parameter that brings a record their collations.
+    pub(crate) fn collate_param_fields(&mut self, at: usize, fields: Vec<Oid>) {
+        if !fields.is_empty() {
+            self.param_field_collations.push((at, fields));
             self.has_collations.set(true);
         }
     }

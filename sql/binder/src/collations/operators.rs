@@ -19,6 +19,7 @@ impl Assigner<'_, '_> {
             LogicalPlan::With { ctes, body } => {
                 for cte in ctes {
                     self.rel(&mut cte.rel)?;
+                    self.cte_columns.insert(cte.cte, cte.columns.clone());
                     self.ctes.insert(
                         cte.cte,
                         cte.columns.iter().map(|column| self.of_column(*column)).collect(),
@@ -57,8 +58,9 @@ impl Assigner<'_, '_> {
             }
             LogicalPlan::Project { exprs, .. } | LogicalPlan::Extend { exprs, .. } => {
                 for (column, expr) in exprs {
-                    let derived = self.expr(expr)?;
+                    let (derived, fields) = self.with_fields(expr)?;
                     self.note(*column, derived, is_output);
+                    self.note_fields(*column, fields);
                 }
             }
             LogicalPlan::Values { columns, rows } => {
@@ -75,6 +77,10 @@ impl Assigner<'_, '_> {
                 }
             }
             LogicalPlan::CteRef { cte, columns, .. } => {
+                let sources = self.cte_columns.get(cte).cloned().unwrap_or_default();
+                for (column, source) in columns.iter().filter_map(|(own, at)| Some((own, sources.get(*at)?))) {
+                    self.note_fields(*column, self.binder.meta(*source).field_collations.clone());
+                }
                 let all = self.ctes.get(cte).cloned().unwrap_or_default();
                 columns.iter().for_each(|(column, at)| {
                     self.note(
@@ -294,6 +300,7 @@ impl Assigner<'_, '_> {
             let derived = self
                 .both(self.of_column(op.left_columns[at]), self.of_column(op.right_columns[at]))?;
             self.note(column, derived.weakened(), true);
+            self.note_fields(column, self.binder.meta(op.left_columns[at]).field_collations.clone());
             if op.is_union_all() {
                 continue;
             }

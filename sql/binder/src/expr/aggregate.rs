@@ -217,7 +217,8 @@ impl Binder<'_> {
             }
             order => order,
         };
-        Ok(order?.key(self.decided(expr)?))
+        let (order, expr) = (order?, self.decided(expr)?);
+        Ok(order.key(self, expr))
     }
 
     /// Fails if an aggregate with DISTINCT orders by something else than its arguments.

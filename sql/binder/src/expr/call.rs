@@ -173,21 +173,23 @@ impl Binder<'_> {
             }
         }
 
-        // Shards know the built-in configurations of text search alone.
+        self.note_name_arguments(function.name, &args);
 
+        // Shards know the built-in configurations of text search alone.
         let function = match declared.first() {
             Some(&(oid::REGCONFIG | oid::REGDICTIONARY)) if !self.checks_immutability => {
                 args[0] = self.implicit(args[0].clone(), SqlType::new(declared[0]))?;
                 let stems = self.context.catalog.stems();
                 if let ExprKind::Const(Datum::Oid(own)) = &mut args[0].kind
-                    && stems == Stems::Postgres18
+                    && stems.unrevised() == Stems::Postgres18
+                    && !stems.revise(*own, declared[0])
                     && !self.is_kept()
                     && !function.name.starts_with("reg")
                 {
                     *own = config::twin_of(*own, declared[0]).unwrap_or(*own);
                 }
                 let is_revised =
-                    |own: Oid| config::is_revised(own, declared[0]) && stems != Stems::Legacy;
+                    |own: Oid| config::is_revised(own, declared[0]) && stems != Stems::Legacy || stems.revise(own, declared[0]);
                 let is_built_in = matches!(args[0].as_const(), Some(&Datum::Oid(own @ ..=types::BUILT_IN_MAX)) if !is_revised(own));
                 if is_built_in { function } else { functions::with_catalog(function) }
             }
@@ -270,22 +272,29 @@ pub(super) fn spread_all<'f>(
 pub(crate) struct SortOrder {
     desc: bool,
     nulls_first: bool,
+    /// `USING ~<~` or `USING ~>~`, which sort texts by their bytes.
+    is_bytewise: bool,
 }
 
 impl SortOrder {
     pub(crate) fn of(item: &ast::OrderByExpr) -> SqlResult<SortOrder> {
-        if let Some(ast::OrderBySort::Using(operator)) = &item.sort {
-            let message =
-                format!("operator {} is not a valid ordering operator", operator.symbol());
+        let using = match &item.sort {
+            Some(ast::OrderBySort::Using(operator)) => Some(operator.symbol()),
+            _ => None,
+        };
+        if let Some(symbol) = using.filter(|symbol| !matches!(*symbol, "~<~" | "~>~")) {
+            let message = format!("operator {symbol} is not a valid ordering operator");
             return Err(SqlError::new(sqlstate::WRONG_OBJECT_TYPE, message).with_hint(
                 "Ordering operators must be \"<\" or \">\" members of btree operator families.",
             ));
         }
-        let desc = matches!(item.sort, Some(ast::OrderBySort::Desc));
-        Ok(SortOrder { desc, nulls_first: item.nulls_first.unwrap_or(desc) })
+        let desc = matches!(item.sort, Some(ast::OrderBySort::Desc)) || using == Some("~>~");
+        Ok(SortOrder { desc, nulls_first: item.nulls_first.unwrap_or(desc), is_bytewise: using.is_some() })
     }
 
-    pub(crate) fn key(self, expr: Expr) -> SortKey {
+    pub(crate) fn key(self, binder: &mut Binder<'_>, expr: Expr) -> SortKey {
+        let is_collated = self.is_bytewise && crate::collations::is_collatable(expr.ty);
+        let expr = if is_collated { binder.bytewise(expr) } else { expr };
         SortKey { expr, desc: self.desc, nulls_first: self.nulls_first, rules: None }
     }
 }

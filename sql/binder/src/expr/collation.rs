@@ -42,6 +42,17 @@ impl Binder<'_> {
         Ok(function_call(&COLLATED, vec![arg, oid_constant(collation.oid)], ty))
     }
 
+    /// `value COLLATE "C"`.
+    pub(crate) fn bytewise(&mut self, value: Expr) -> Expr {
+        let Some(collation) = Collation::built_in_named("C") else { return value };
+        if self.is_recording() {
+            return self.recorded_collate(value, collation.clone());
+        }
+        self.has_collations.set(true);
+        let ty = value.ty;
+        function_call(&COLLATED, vec![value, oid_constant(collation.oid)], ty)
+    }
+
     /// The printer has to know the collation.
     pub(crate) fn recorded_collate(&mut self, arg: Expr, collation: Arc<Collation>) -> Expr {
         // The same value under another collation is another expression.
@@ -57,13 +68,14 @@ impl Binder<'_> {
         }
     }
 
-    /// As without COLLATE, the place of a literal gives it its type. In older definitions and in the quoted bodies of
-    /// IMMUTABLE functions it is `text`, since stored rows and index entries may rest on that.
+    /// As without COLLATE, the place of a literal gives it its type. A database of an earlier release has older
+    /// definitions and quoted bodies of IMMUTABLE functions in which it is `text`, since stored rows and index entries may rest on that.
     fn leaves_literal_open(&self) -> bool {
         let is_new_definition = self.notes.is_some()
             || self.parameters.is_none() && (self.is_kept() || self.checks_immutability);
         let is_open = match &self.bindings {
             Some(bindings) => bindings.iter().any(|own| *own == Binding::OpenLiterals),
+            None if self.context.catalog.has_revised_text_rules() => true,
             None if self.has_legacy_resolution() => false,
             None if is_new_definition => self.context.catalog.stores_later_bindings(),
             None => self.follows_session_zone(),

@@ -115,6 +115,7 @@ impl Binder<'_> {
             self.check_fields(b.ty, symbol)?;
         }
         let (mut args, ty) = self.operator_args(op, a, b)?;
+        self.note_name_arguments(op.symbol, &args);
         let callee =
             self.revise(op.symbol, &mut args).map_or(Callee::Operator(op), Callee::Function);
         Ok(Expr::new(ExprKind::Call(callee, args), ty))

@@ -212,7 +212,7 @@ impl Binder<'_> {
 
             // For example, values of the type json have no order.
             self.check_order(expr.ty, item.expr.span())?;
-            keys.push(SortOrder::of(item)?.key(expr));
+            keys.push(SortOrder::of(item)?.key(self, expr));
         }
 
         self.record_clause(|query| query.order.clone_from(&keys));

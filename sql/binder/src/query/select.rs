@@ -364,7 +364,8 @@ impl Binder<'_> {
         let mut sort = Vec::with_capacity(keys.len());
         for (place, options) in keys {
             let id = self.placed(place, exprs)?;
-            sort.push(options.key(self.column_expr(id)));
+            let key = self.column_expr(id);
+            sort.push(options.key(self, key));
         }
         Ok(sort)
     }

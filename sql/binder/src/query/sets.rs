@@ -136,7 +136,7 @@ impl Binder<'_> {
         for (expr, (place, options)) in by.into_iter().zip(keys.drain(..)) {
             let expr = self.decided(expr)?;
             let (id, ty) = (self.new_column("?sort?", expr.ty), expr.ty);
-            sort.push(options.key(Expr::column(id, ty)));
+            sort.push(options.key(self, Expr::column(id, ty)));
             computed.push((id, expr));
 
             // A volatile output shows the value that was sorted by.

@@ -113,6 +113,7 @@ impl<'a> Binder<'a> {
         self.facts.sample_ranks.append(&mut inner.facts.sample_ranks);
         self.next_cte = inner.next_cte;
         self.bound = inner.bound;
+        self.reads_xmin |= inner.reads_xmin;
         self.has_collations.set(self.has_collations.get() || inner.has_collations.get());
         self.has_user_ordering.set(self.has_user_ordering.get() || inner.has_user_ordering.get());
         bound

@@ -111,6 +111,14 @@ impl Ddl<'_> {
         let Some(code) = types::extension_code(&name) else {
             return Err(SqlError::internal(format!("no code for type {name}")));
         };
+        let database = self.view.catalog.database(self.shared.database);
+        let case = database.and_then(|own| own.locale.case_rules());
+        if code == types::oid::CITEXT && case.is_some_and(types::collation::Rules::has_dotless_i) {
+            let message = "type citext is not supported in a Turkish or Azerbaijani locale";
+            return Err(SqlError::not_supported(message)
+                .with_hint("Use a nondeterministic collation, or an index on lower()."));
+        }
+
         let is_unicode = code == types::oid::CITEXT && self.view.folds_all_letters();
         let code = if is_unicode { types::oid::UNICODE_CITEXT } else { code };
         let body = TypeBody::Coded(CodedBody { code, ..CodedBody::default() });

@@ -62,12 +62,8 @@ impl Ddl<'_> {
             };
             self.set_class(&mut part, method, element.operator_class.as_ref())?;
 
-            // The key keeps no class. "C" orders as those for patterns do, also after a dump.
-            let class = element
-                .operator_class
-                .as_ref()
-                .and_then(|name| sql::common::names::parts(name).pop());
-            if part.order != 0 && class.is_some_and(|name| name.ends_with("_pattern_ops")) {
+            // "C" orders as the classes for patterns do.
+            if part.order != 0 && part.pattern_class != 0 {
                 (part.collation, part.order) = (BYTEWISE, 0);
             }
 
@@ -88,11 +84,11 @@ impl Ddl<'_> {
             match self.written_class(method, name)? {
                 Some(written) => part.hash = written.hash,
                 None => {
-                    self.class_of(
-                        method,
-                        part.ty,
-                        sql::common::names::parts(name).last().map(String::as_str),
-                    )?;
+                    let name = sql::common::names::parts(name).pop();
+                    let class = self.class_of(method, part.ty, name.as_deref())?;
+                    if name.is_some_and(|name| name.ends_with("_pattern_ops")) {
+                        part.pattern_class = class;
+                    }
                 }
             }
         }

@@ -31,6 +31,7 @@ pub(super) fn show(expr: &Expr, names: &Names<'_>) -> String {
         ExprKind::Call(Callee::Function(f), args) if f.name == functions::collation::RELABEL => {
             list(args, names)
         }
+        ExprKind::Call(callee, args) if callee.is(&functions::ROW_PLACE) => show(&args[0], names),
         ExprKind::Call(Callee::Function(f), args) => format!("{}({})", f.name, list(args, names)),
         ExprKind::Cast { arg, .. } => format!("({})::{}", show(arg, names), expr.ty),
         ExprKind::And(parts) => joined(parts, " AND ", names),

@@ -585,6 +585,13 @@ impl Changes {
             );
         }
 
+        if !self.gone.is_empty() {
+            let left = self.gone.iter().filter_map(|gone| match gone {
+                RemovedEntry::Row(key) => Some(key),
+                RemovedEntry::Entry(_) => None,
+            });
+            cx.txn.note_deletions(left, &self.moves);
+        }
         if !self.moves.is_empty() {
             cx.txn.forward_rows(std::mem::take(&mut self.moves));
         }

@@ -7,7 +7,7 @@ use plan::physical::{TargetTriggers, WriteTarget};
 use schema::TriggerTiming;
 use schema::layout::{STAMP, row_key};
 use txn::ViewScope;
-use types::{Datum, SqlResult};
+use types::{Datum, Settings, SqlResult};
 
 /// What a row trigger is told beside the values of its rows. Each is NULL without such a row.
 #[derive(Clone)]
@@ -44,12 +44,7 @@ pub(super) async fn before(
         return Ok(None);
     };
     let key = row_key(&target.table, old)?;
-    let old_xmin = Box::pin(xmin(&key, triggers.shown(old), cx)).await?;
-    Ok(Some(Box::new(SystemColumns {
-        old_ctid: Datum::Bytea(key.0),
-        old_xmin,
-        new_ctid: Datum::Null,
-    })))
+    Ok(Some(Box::new(Box::pin(of_old(&key, triggers.shown(old), cx)).await?)))
 }
 
 /// Precedes the update or deletion of a locked row. Its version is gone when [`after`] needs it.
@@ -60,8 +55,8 @@ pub(super) async fn note_replaced(
 ) -> ExecResult<()> {
     if let Some(triggers) = readers(target, TriggerTiming::After) {
         let key = row_key(&target.table, old)?;
-        let version = Box::pin(xmin(&key, triggers.shown(old), cx)).await?;
-        cx.state.references.replaced.insert(key, version);
+        let columns = Box::pin(of_old(&key, triggers.shown(old), cx)).await?;
+        cx.state.references.replaced.insert(key, columns);
     }
     Ok(())
 }
@@ -78,21 +73,23 @@ pub(super) fn after(
 
     let key = |row: Option<&[Datum]>| row.map(|row| row_key(&target.table, row)).transpose();
     let (old, new) = (key(old)?, key(new)?);
-    let old_xmin = old.as_ref().and_then(|key| cx.state.references.replaced.remove(key));
-    let [old_ctid, new_ctid] =
-        [old, new].map(|key| key.map_or(Datum::Null, |key| Datum::Bytea(key.0)));
-    Ok(Some(Box::new(SystemColumns {
-        old_ctid,
-        old_xmin: old_xmin.unwrap_or(Datum::Null),
-        new_ctid,
-    })))
+    let replaced = old.as_ref().and_then(|key| cx.state.references.replaced.remove(key));
+
+    let settings = &cx.state.settings;
+    let place = |key: Option<Key>, stamp: Datum| key.map_or(Datum::Null, |key| ctid(&key, &stamp, settings));
+    let new_ctid = place(new, if old.is_some() { functions::update_stamp(settings) } else { Datum::Null });
+    let (old_ctid, old_xmin) =
+        replaced.map_or_else(|| (place(old, Datum::Null), Datum::Null), |own| (own.old_ctid, own.old_xmin));
+    Ok(Some(Box::new(SystemColumns { old_ctid, old_xmin, new_ctid })))
 }
 
-/// What a query reads as `xmin` of a locked row with these values; NULL for one that the transaction has written.
-async fn xmin(key: &Key, mut values: Vec<Datum>, cx: &mut Cx<'_>) -> ExecResult<Datum> {
-    if cx.txn.has_written(key).await? {
-        return Ok(Datum::Null);
-    }
+fn ctid(key: &Key, stamp: &Datum, settings: &Settings) -> Datum {
+    Datum::Bytea(types::tid::of_row(&key.0, stamp, settings))
+}
+
+/// What a query reads of a locked row with these values.
+async fn of_old(key: &Key, mut values: Vec<Datum>, cx: &mut Cx<'_>) -> ExecResult<SystemColumns> {
+    let is_own = cx.txn.has_written(key).await?;
 
     // The statement may have waited for a version that its snapshot does not show.
     let stored =
@@ -101,6 +98,9 @@ async fn xmin(key: &Key, mut values: Vec<Datum>, cx: &mut Cx<'_>) -> ExecResult<
     if let Some(stored) = stored {
         types::tuple::read_into(&stored, &[(STAMP, 0)], &mut stamp)?;
     }
+
+    let old_ctid = ctid(key, &stamp[0], &cx.state.settings);
     values.extend(stamp);
-    Ok(functions::row_version(&values, &cx.state.settings))
+    let old_xmin = if is_own { Datum::Null } else { functions::row_version(&values, &cx.state.settings) };
+    Ok(SystemColumns { old_ctid, old_xmin, new_ctid: Datum::Null })
 }

@@ -2,12 +2,17 @@
 
 mod moments;
 mod rows;
+mod sortable;
+
+pub use sortable::SORTABLE;
 
 use super::native::{bytes_of, integer_of, mismatch};
 use super::{EvalContext, Operator};
 use moments::{Moments, ZonedMoments};
 use rows::{Images, Rows};
+use sortable::sortable;
 use std::cmp::Ordering;
+use types::extension::cube::Cube;
 use types::oid::*;
 use types::textsearch::TsQuery;
 use types::{Datum, SqlError, SqlResult, compare};
@@ -95,6 +100,24 @@ impl Comparator for Tids {
     }
 }
 
+/// The shorter one comes first.
+struct OidVectors;
+
+impl Comparator for OidVectors {
+    fn cmp(a: &Datum, b: &Datum, _: &EvalContext<'_>) -> SqlResult<Ordering> {
+        let [a, b] = [a, b].map(|own| sortable(own, OIDVECTOR));
+        Ok(compare::cmp(&a, &b))
+    }
+}
+
+struct Cubes;
+
+impl Comparator for Cubes {
+    fn cmp(a: &Datum, b: &Datum, _: &EvalContext<'_>) -> SqlResult<Ordering> {
+        Ok(Cube::read(bytes_of(a)?).compare(&Cube::read(bytes_of(b)?)))
+    }
+}
+
 /// `citext`: case does not count.
 struct Folded;
 
@@ -104,7 +127,7 @@ impl Comparator for Folded {
     }
 }
 
-/// Vectors, cubes and paths, whose bytes are not in their order.
+/// Vectors and paths, whose bytes are not in their order.
 struct Typed<const TYPE: types::Oid>;
 
 impl<const TYPE: types::Oid> Comparator for Typed<TYPE> {
@@ -211,7 +234,7 @@ pub(super) const OPERATORS: &[&[Operator]] = &[
         Operator::test("~>=~", BPCHAR, BPCHAR, ge::<Padded>),
         Operator::test("~>~", BPCHAR, BPCHAR, gt::<Padded>),
     ],
-    &six!(OIDVECTOR),
+    &six!(OIDVECTOR, OIDVECTOR, OidVectors),
     &six!(PG_LSN),
     &six!(EAN13),
     &six!(ISBN13),
@@ -234,7 +257,7 @@ pub(super) const OPERATORS: &[&[Operator]] = &[
     &six!(LTREE, LTREE, Typed<LTREE>),
     &six!(VECTOR, VECTOR, Typed<VECTOR>),
     &six!(HALFVEC, HALFVEC, Typed<HALFVEC>),
-    &six!(CUBE, CUBE, Typed<CUBE>),
+    &six!(CUBE, CUBE, Cubes),
     &six!(GEOMETRY),
     &six!(GEOGRAPHY),
     &[

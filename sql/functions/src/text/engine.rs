@@ -70,7 +70,8 @@ impl Engine {
             (tree.groups, tree.is_unambiguous, tree.root.is_anchored());
         let (nfa, root) = Nfa::compile(tree)?;
 
-        let is_supported = nfa.look_arounds.is_empty()
+        let is_supported = !flags.is_c
+            && nfa.look_arounds.is_empty()
             && !root.has_back_references
             && nfa.edges.len() <= ACCELERATED_EDGES_MAX
             && groups <= ACCELERATED_GROUPS_MAX;

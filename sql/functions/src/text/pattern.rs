@@ -2,6 +2,7 @@
 
 use super::case::lower_case;
 use super::long_escape;
+use crate::collation::knows_only_ascii;
 use crate::long_work::Steps;
 use crate::native::{bytes_of, text as text_result, text_of};
 use crate::{EvalContext, Function, Operator};
@@ -90,17 +91,18 @@ fn not_like(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     Ok(Datum::Bool(!like_matches(text.as_bytes(), pattern.as_bytes())?))
 }
 
-fn ilike_matches(args: &[Datum]) -> SqlResult<bool> {
+fn ilike_matches(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<bool> {
+    let lower_case = if knows_only_ascii(context) { str::to_ascii_lowercase } else { lower_case };
     let (text, pattern) = (lower_case(text_of(&args[0])?), lower_case(text_of(&args[1])?));
     like_matches(text.as_bytes(), pattern.as_bytes())
 }
 
-fn ilike(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(ilike_matches(args)?))
+fn ilike(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
+    Ok(Datum::Bool(ilike_matches(args, context)?))
 }
 
-fn not_ilike(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(!ilike_matches(args)?))
+fn not_ilike(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
+    Ok(Datum::Bool(!ilike_matches(args, context)?))
 }
 
 fn bytea_like(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {

@@ -118,6 +118,7 @@ const WORD: &str = r"\p{Alphabetic}\p{Nd}_";
 pub(super) fn members(letter: char, ascii: bool) -> &'static str {
     match letter {
         'd' | 'D' => "0-9",
+        's' | 'S' if ascii => "[:space:]",
         's' | 'S' => SPACE,
         _ if ascii => "[:word:]",
         _ => WORD,

@@ -47,13 +47,17 @@ fn is_rare(pattern: &str) -> bool {
     })
 }
 
-fn for_text(flags: Flags, text: &str) -> Flags {
-    Flags { ascii: text.len() <= CHECKED_BYTES_MAX && text.is_ascii(), ..flags }
+fn for_text(flags: Flags, pattern: &str, text: &str) -> Flags {
+    let is_ascii = text.len() <= CHECKED_BYTES_MAX && text.is_ascii();
+
+    // Within ASCII all collations agree, and only the usual one has an accelerator.
+    let is_c = flags.is_c && !(is_ascii && pattern.is_ascii());
+    Flags { ascii: is_ascii || is_c, is_c, ..flags }
 }
 
 /// A pattern for searches in this text.
 pub(super) fn compile(pattern: &str, flags: Flags, text: &str) -> SqlResult<Arc<Engine>> {
-    let flags = for_text(flags, text);
+    let flags = for_text(flags, pattern, text);
     if let Some(regex) = cached(pattern, flags) {
         return Ok(regex);
     }

@@ -1,5 +1,7 @@
 //! Flags of regular expressions.
 
+use crate::EvalContext;
+use crate::collation::knows_only_ascii;
 use crate::errors::invalid_parameter;
 use types::SqlResult;
 
@@ -21,12 +23,19 @@ pub(super) struct Flags {
     pub(super) global: bool,
     /// Only ASCII texts are searched. Classes without all letters of Unicode compile many times faster.
     pub(super) ascii: bool,
+    /// The collation is `C`: only characters of ASCII have a case, or belong to a class.
+    pub(super) is_c: bool,
 }
 
 impl Flags {
+    /// Those that follow from the collation of a call.
+    pub(super) fn of_call(context: &EvalContext<'_>) -> Flags {
+        Flags { is_c: knows_only_ascii(context), ..Flags::default() }
+    }
+
     /// Reads the flags argument.
-    pub(super) fn parse(text: &str) -> SqlResult<Flags> {
-        let mut flags = Flags::default();
+    pub(super) fn parse(text: &str, context: &EvalContext<'_>) -> SqlResult<Flags> {
+        let mut flags = Flags::of_call(context);
         for c in text.chars() {
             match c {
                 // This one is about the call: it asks for all matches, not only for the first one.

@@ -193,7 +193,11 @@ impl Parser<'_> {
                 let (own, rest) =
                     text.split_at(class_length(text).ok_or_else(unbalanced_brackets)?);
                 self.rest = rest;
-                self.class(cached_class(own, flags.case_insensitive)?)
+                let class = cached_class(own, flags.case_insensitive && !flags.is_c)?;
+                self.class(match flags.case_insensitive && flags.is_c {
+                    true => Arc::new(with_ascii_cases(&class, own.starts_with("[^"))),
+                    false => class,
+                })
             }
             c => self.literal(c),
         }))
@@ -246,13 +250,15 @@ impl Parser<'_> {
     }
 
     fn escape(&mut self) -> SqlResult<Label> {
+        let is_c = self.flags.is_c;
+        let boundary = |ascii, unicode| anchor(if is_c { ascii } else { unicode });
         Ok(match self.next_char()? {
             'A' => anchor(Look::Start),
             'z' => anchor(Look::End),
-            'b' if self.eat("{start}") => anchor(Look::WordStartUnicode),
-            'b' if self.eat("{end}") => anchor(Look::WordEndUnicode),
-            'b' => anchor(Look::WordUnicode),
-            'B' => anchor(Look::WordUnicodeNegate),
+            'b' if self.eat("{start}") => boundary(Look::WordStartAscii, Look::WordStartUnicode),
+            'b' if self.eat("{end}") => boundary(Look::WordEndAscii, Look::WordEndUnicode),
+            'b' => boundary(Look::WordAscii, Look::WordUnicode),
+            'B' => boundary(Look::WordAsciiNegate, Look::WordUnicodeNegate),
             c => Label::Char(c),
         })
     }
@@ -262,7 +268,10 @@ impl Parser<'_> {
             return Label::Char(c);
         }
         let mut cases = class_of([c]);
-        cases.case_fold_simple();
+        match self.flags.is_c {
+            true => cases = with_ascii_cases(&cases, false),
+            false => cases.case_fold_simple(),
+        }
         self.class(Arc::new(cases))
     }
 
@@ -278,6 +287,17 @@ fn anchor(look: Look) -> Label {
 
 fn class_of(members: impl IntoIterator<Item = char>) -> ClassUnicode {
     ClassUnicode::new(members.into_iter().map(|c| ClassUnicodeRange::new(c, c)))
+}
+
+/// A class that has each letter of ASCII in both cases or in none. One case is enough to be in it, or else to be left out.
+fn with_ascii_cases(class: &ClassUnicode, is_negated: bool) -> ClassUnicode {
+    let has = |c: char| class.iter().any(|range| (range.start()..=range.end()).contains(&c));
+    let pairs = ('a'..='z').map(|c| [c, c.to_ascii_uppercase()]);
+    let halves = class_of(pairs.filter(|[small, capital]| has(*small) != has(*capital)).flatten());
+
+    let mut class = class.clone();
+    if is_negated { class.difference(&halves) } else { class.union(&halves) }
+    class
 }
 
 /// The length of `[…]`, which may hold further brackets.

@@ -29,8 +29,8 @@ pub(crate) fn like_regex(text: &str, pattern: &str, flags: &str) -> SqlResult<bo
     has_match(pattern, flags, text)
 }
 
-fn is_match(args: Args<'_>, case_insensitive: bool) -> SqlResult<bool> {
-    let flags = Flags { case_insensitive, ..Flags::default() };
+fn is_match(args: Args<'_>, context: Context<'_, '_>, case_insensitive: bool) -> SqlResult<bool> {
+    let flags = Flags { case_insensitive, ..Flags::of_call(context) };
     has_match(text_of(&args[1])?, flags, text_of(&args[0])?)
 }
 
@@ -45,29 +45,29 @@ pub fn regex_matches(text: &str, pattern: &str) -> SqlResult<bool> {
     has_match(pattern, Flags::default(), text)
 }
 
-fn matches(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(is_match(args, false)?))
+fn matches(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    Ok(Datum::Bool(is_match(args, context, false)?))
 }
 
-fn not_matches(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(!is_match(args, false)?))
+fn not_matches(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    Ok(Datum::Bool(!is_match(args, context, false)?))
 }
 
-fn matches_any_case(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(is_match(args, true)?))
+fn matches_any_case(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    Ok(Datum::Bool(is_match(args, context, true)?))
 }
 
-fn not_matches_any_case(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(!is_match(args, true)?))
+fn not_matches_any_case(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    Ok(Datum::Bool(!is_match(args, context, true)?))
 }
 
-pub(super) fn flags_at(args: Args<'_>, at: usize) -> SqlResult<Flags> {
-    args.get(at).map_or(Ok(Flags::default()), |flags| Flags::parse(text_of(flags)?))
+pub(super) fn flags_at(args: Args<'_>, context: Context<'_, '_>, at: usize) -> SqlResult<Flags> {
+    Flags::parse(args.get(at).map_or(Ok(""), text_of)?, context)
 }
 
 /// `substring(text from pattern)`: the first group, or the whole match.
-fn substring(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let regex = compile(text_of(&args[1])?, Flags::default(), text_of(&args[0])?)?;
+fn substring(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    let regex = compile(text_of(&args[1])?, Flags::of_call(context), text_of(&args[0])?)?;
     let Some(found) = regex.find(text_of(&args[0])?, 0)? else { return Ok(Datum::Null) };
     Ok(group(&found, usize::from(found.len() > 1)))
 }
@@ -84,8 +84,8 @@ fn groups(found: &RegexMatch<'_>) -> Datum {
 }
 
 /// The flags of a function that refuses the option `g`.
-pub(super) fn flags_without_global(args: Args<'_>, at: usize, function: &str) -> SqlResult<Flags> {
-    let flags = flags_at(args, at)?;
+pub(super) fn flags_without_global(args: Args<'_>, context: Context<'_, '_>, at: usize, function: &str) -> SqlResult<Flags> {
+    let flags = flags_at(args, context, at)?;
     if flags.global { Err(no_global(function)) } else { Ok(flags) }
 }
 
@@ -94,8 +94,8 @@ fn no_global(function: &str) -> SqlError {
 }
 
 /// `regexp_match(text, pattern [, flags])`.
-fn first_match(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let flags = flags_at(args, 2)?;
+fn first_match(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    let flags = flags_at(args, context, 2)?;
     if flags.global {
         return Err(no_global("regexp_match").with_hint("Use the regexp_matches function instead."));
     }
@@ -105,8 +105,8 @@ fn first_match(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 /// `regexp_matches(text, pattern [, flags])`.
-fn all_matches(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
-    let flags = flags_at(args, 2)?;
+fn all_matches(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
+    let flags = flags_at(args, context, 2)?;
     let regex = compile(text_of(&args[1])?, Flags { global: false, ..flags }, text_of(&args[0])?)?;
     let limit = if flags.global { usize::MAX } else { 1 };
     let found = regex.find_all(text_of(&args[0])?, Some(0), limit)?;
@@ -120,7 +120,7 @@ fn all_matches(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
 /// The pieces between matches; empty matches at the ends and beside others cut nothing.
 fn split(args: Args<'_>, function: &str) -> SqlResult<Vec<Datum>> {
     // These functions always cut at all matches, so PostgreSQL refuses the option `g`.
-    let flags = flags_without_global(args, 2, function)?;
+    let flags = flags_without_global(args, context, 2, function)?;
     let text = text_of(&args[0])?;
     let regex = compile(text_of(&args[1])?, flags, text_of(&args[0])?)?;
     let mut pieces = Vec::new();
@@ -140,12 +140,12 @@ fn split(args: Args<'_>, function: &str) -> SqlResult<Vec<Datum>> {
     Ok(pieces)
 }
 
-fn split_to_array(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+fn split_to_array(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let pieces = split(args, "regexp_split_to_array")?;
     Ok(plain_array(TEXT, pieces))
 }
 
-fn split_to_table(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
+fn split_to_table(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
     let pieces = split(args, "regexp_split_to_table")?;
     one_column(pieces.into_iter())
 }

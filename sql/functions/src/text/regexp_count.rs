@@ -12,25 +12,25 @@ use types::oid::*;
 use types::{Datum, SqlResult};
 
 /// `regexp_count(text, pattern [, start [, flags]])`.
-fn count(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+fn count(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let start = positive("start", args.get(2))?;
-    let flags = flags_without_global(args, 3, "regexp_count")?;
+    let flags = flags_without_global(args, context, 3, "regexp_count")?;
     let found = find_from(args, flags, start, usize::MAX)?;
     Ok(Datum::Int4(found.len() as i32))
 }
 
 /// `regexp_like(text, pattern [, flags])`.
-fn like(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let flags = flags_without_global(args, 2, "regexp_like")?;
+fn like(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    let flags = flags_without_global(args, context, 2, "regexp_like")?;
     has_match(text_of(&args[1])?, flags, text_of(&args[0])?).map(Datum::Bool)
 }
 
 /// `regexp_substr(text, pattern [, start [, N [, flags [, subexpression]]]])`.
-fn substr(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+fn substr(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let start = positive("start", args.get(2))?;
     let occurrence = positive("n", args.get(3))?;
     let part = group_number(args.get(5))?;
-    let flags = flags_without_global(args, 4, "regexp_substr")?;
+    let flags = flags_without_global(args, context, 4, "regexp_substr")?;
 
     // Matches behind the wanted one are not looked for.
     let found = find_from(args, flags, start, occurrence as usize)?;
@@ -39,7 +39,7 @@ fn substr(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 /// `regexp_instr(text, pattern [, start [, N [, endoption [, flags [, subexpression]]]]])`.
-fn position(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+fn position(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let start = positive("start", args.get(2))?;
     let occurrence = positive("n", args.get(3))?;
 
@@ -50,7 +50,7 @@ fn position(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     }
 
     let part = group_number(args.get(6))?;
-    let flags = flags_without_global(args, 5, "regexp_instr")?;
+    let flags = flags_without_global(args, context, 5, "regexp_instr")?;
 
     // Matches behind the wanted one are not looked for.
     let found = find_from(args, flags, start, occurrence as usize)?;

@@ -12,21 +12,21 @@ use types::oid::*;
 use types::{Datum, SqlResult};
 
 /// `regexp_replace(text, pattern, replacement [, flags])`.
-fn replace(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+fn replace(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     // A digit would be the start of the longer form.
-    let flags = flags_at(args, 3)?;
+    let flags = flags_at(args, context, 3)?;
     let occurrence = if flags.global { 0 } else { 1 };
     replace_occurrence(args, 1, occurrence, flags)
 }
 
 /// `regexp_replace(text, pattern, replacement, start [, N [, flags]])`.
-fn replace_from(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+fn replace_from(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let start = positive("start", args.get(3))?;
     let number = args.get(4).map(int4_of).transpose()?;
     if let Some(negative) = number.filter(|number| *number < 0) {
         return Err(parameter_problem("n", negative));
     }
-    let flags = flags_at(args, 5)?;
+    let flags = flags_at(args, context, 5)?;
     let occurrence = match number {
         Some(number) => number,
         // Without a number, the option `g` replaces all matches.

@@ -19,7 +19,7 @@ type Mappings = Vec<Vec<Dictionary>>;
 pub(super) struct Configuration(Cow<'static, [Vec<Dictionary>]>);
 
 /// Those of the languages, and then `simple`: each with all kinds of [`Stems`].
-static BUILT_IN: LazyLock<Vec<[Mappings; 3]>> = LazyLock::new(|| {
+static BUILT_IN: LazyLock<Vec<[Mappings; Stems::ALL.len()]>> = LazyLock::new(|| {
     let of = |language: usize, stems: Stems| {
         let mut mappings = vec![vec![Dictionary::SIMPLE]; KINDS.len() + 1];
         [Kind::Space, Kind::Tag, Kind::Protocol, Kind::Entity]
@@ -41,7 +41,7 @@ static BUILT_IN: LazyLock<Vec<[Mappings; 3]>> = LazyLock::new(|| {
         mappings
     };
     (0..=LANGUAGES.len())
-        .map(|at| [Stems::Legacy, Stems::Postgres15, Stems::Postgres18].map(|stems| of(at, stems)))
+        .map(|at| Stems::ALL.map(|stems| of(at, stems)))
         .collect()
 });
 

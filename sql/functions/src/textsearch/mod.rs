@@ -8,6 +8,7 @@
 mod configuration;
 mod dictionary;
 mod documents;
+mod french;
 mod headline;
 mod ispell;
 mod json;

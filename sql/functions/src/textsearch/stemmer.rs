@@ -10,14 +10,19 @@ pub(super) fn of_database(settings: &Settings) -> Stems {
 
 /// The same as [`stem`], with the changes that Snowball had made by a release of PostgreSQL.
 pub(super) fn stem_by(stems: Stems, language: &str, word: &str) -> String {
+    let or_word = |stem: String| if stem.is_empty() { word.to_owned() } else { stem };
     match (stems, language) {
         (Stems::Legacy, _) => stem(language, word),
+        (Stems::Revised15 | Stems::Revised18, "french") if word.contains(['ë', 'ï']) => {
+            super::french::stem(word)
+        }
+        (Stems::Revised15 | Stems::Revised18, "turkish") => {
+            or_word(stem_by(stems.unrevised(), language, word))
+        }
         (_, "russian") => stem(language, &word.replace('ё', "е")),
-        (_, "greek") => Some(stem(language, word))
-            .filter(|stem| !stem.is_empty())
-            .unwrap_or_else(|| word.to_owned()),
-        (Stems::Postgres15, _) => stem(language, word),
-        (Stems::Postgres18, _) => super::stems_18::stem(language, word),
+        (_, "greek") => or_word(stem(language, word)),
+        (Stems::Postgres15 | Stems::Revised15, _) => stem(language, word),
+        (Stems::Postgres18 | Stems::Revised18, _) => super::stems_18::stem(language, word),
     }
 }
 

@@ -103,11 +103,11 @@ impl Parser<'_> {
     }
 }
 
-/// `USING >` is DESC. Operators that no order comes from stay.
+/// `USING >` is DESC. Operators with another order, or with none, stay.
 fn sorted_by(operator: BinaryOperator) -> OrderBySort {
     match operator.symbol() {
-        "<" | "~<~" => OrderBySort::Asc,
-        ">" | "~>~" => OrderBySort::Desc,
+        "<" => OrderBySort::Asc,
+        ">" => OrderBySort::Desc,
         _ => OrderBySort::Using(operator),
     }
 }

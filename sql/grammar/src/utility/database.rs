@@ -75,9 +75,9 @@ fn alter(parser: &mut Parser<'_>) -> Parsed<Utility> {
         let to = parser.qualified_name()?;
         return Ok(Utility::RenameDatabase { name, to });
     }
-    // Each index keeps the version of its sort keys, so there is none to refresh.
     if parser.take("refresh collation version") {
-        return Ok(Utility::AlterDatabase { name, options: Vec::new() });
+        let options = vec![("refresh collation".to_owned(), Some("version".to_owned()))];
+        return Ok(Utility::AlterDatabase { name, options });
     }
     if parser.take("set tablespace") {
         let options = vec![("tablespace".to_owned(), value(parser)?)];

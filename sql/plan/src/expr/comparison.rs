@@ -49,8 +49,9 @@ impl<'e> Comparison<'e> {
         let is_array = matches!(condition.kind, ExprKind::AnyAll { .. });
         let value_type = if is_array { types::base_oid(types::element_of(first)?) } else { first };
 
-        // Geometric types compare their areas, and the operators of `tid` do not follow its bytes.
+        // Geometric types compare their areas, and the operators of the others do not follow their keys.
         let is_unordered = value_type == oid::TID
+            || matches!(value_type, oid::OIDVECTOR | oid::CUBE) && !matches!(symbol, "=" | "<>")
             || types::type_by_oid(value_type).is_some_and(|info| info.category == 'G');
         let rules = Rules::of(operand.ty.oid);
         let operand = if rules.is_some() { operand.without_label() } else { operand };

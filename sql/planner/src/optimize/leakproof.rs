@@ -62,7 +62,7 @@ pub fn leaks(expr: &Expr) -> bool {
         | ExprKind::Coalesce(_)
         | ExprKind::Row(..) => false,
         ExprKind::Call(Callee::Function(function), _) => {
-            function.name != functions::collation::RELABEL
+            ![functions::collation::RELABEL, functions::ROW_PLACE.name].contains(&function.name)
                 && !postgres::is_leakproof(function.oid())
         }
         ExprKind::Call(Callee::Operator(eq), _)

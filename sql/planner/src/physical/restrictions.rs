@@ -124,17 +124,26 @@ pub(super) fn by_row_key(get: &Get, parts: &[Expr], own: &BTreeSet<ColId>) -> Op
         })?;
         let spec = KeySpec { row: Some(row), unique: true, ..KeySpec::default() };
         let share = points as f64 / table_rows(get.rows());
-        Some(IndexMatch { spec, used: vec![part], exact: vec![part], share, points })
+
+        // The key finds the row in any version, so a condition on `ctid` has to look at it again.
+        let is_exact = !expr.any(&|own| key_in_place(own).is_some());
+        let exact = Vec::from_iter(is_exact.then_some(part));
+        Some(IndexMatch { spec, used: vec![part], exact, share, points })
     })
 }
 
 fn is_row_key(expr: &Expr, row_key: ColId) -> bool {
-    // `ctid` is the row's key as another type.
     let column = match &expr.kind {
-        ExprKind::Cast { arg, .. } if expr.ty.oid == oid::TID => arg,
+        ExprKind::Cast { arg, .. } if expr.ty.oid == oid::TID => key_in_place(arg).unwrap_or(arg),
         _ => expr,
     };
     column.as_column() == Some(row_key)
+}
+
+/// The key that the bytes of a `ctid` are made of.
+fn key_in_place(expr: &Expr) -> Option<&Expr> {
+    let ExprKind::Call(callee, args) = &expr.kind else { return None };
+    args.first().filter(|_| callee.is(&functions::ROW_PLACE))
 }
 
 /// Bounds on `ctid`, by which tools read a table in parts.
@@ -255,7 +264,8 @@ fn compared(symbol: &str, value: &Expr) -> Option<Test> {
         ("<>", Some(Datum::Bool(value))) => Test::Equal(vec![Expr::bool(!value)]),
         ("~", _) => Test::Equal(vec![whole_pattern(value)?]),
         // An index has the keys of rows before `(0,0)`, and the operators behind it.
-        _ if types::base_oid(value.ty.oid) == oid::TID => return None,
+        // The keys of vectors and cubes do not have the order of their operators either.
+        _ if matches!(types::base_oid(value.ty.oid), oid::TID | oid::OIDVECTOR | oid::CUBE) => return None,
         ("<" | "~<~", _) => Test::High(own(), false),
         ("<=" | "~<=~", _) => Test::High(own(), true),
         (">" | "~>~", _) => Test::Low(own(), false),

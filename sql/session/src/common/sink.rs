@@ -22,12 +22,14 @@ pub struct Field {
     pub ty: SqlType,
     /// Its collation; 0 where the statement has had no need to find it.
     pub collation: Oid,
+    /// For a record: the same for each of its fields. Mostly empty.
+    pub field_collations: Vec<Oid>,
 }
 
 impl Field {
     /// A column that comes from no table.
     pub(crate) fn computed(name: &str, ty: SqlType) -> Field {
-        Field { name: name.to_owned(), table_oid: 0, attnum: 0, ty, collation: 0 }
+        Field { name: name.to_owned(), table_oid: 0, attnum: 0, ty, collation: 0, field_collations: Vec::new() }
     }
 }
 

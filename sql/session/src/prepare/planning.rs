@@ -389,6 +389,7 @@ fn fields_of(bound: &BoundStatement) -> Option<Arc<[Field]>> {
     }
     let fields = bound.output.iter().map(|(id, column)| Field {
         collation: bound.columns[id.0 as usize].collation.unwrap_or(0),
+        field_collations: bound.columns[id.0 as usize].field_collations.clone(),
         ..field_of(column)
     });
     Some(fields.collect())
@@ -401,6 +402,7 @@ pub(crate) fn field_of(column: &plan::OutputColumn) -> Field {
         table_oid: column.table_oid,
         attnum: column.attnum,
         collation: 0,
+        field_collations: Vec::new(),
         // The modifier of a record's type means something to the binder alone.
         ty: if column.ty.oid == types::oid::RECORD { SqlType::RECORD } else { column.ty },
     }

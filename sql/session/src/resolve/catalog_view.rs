@@ -83,7 +83,18 @@ impl CatalogView for StatementContext {
     }
 
     fn has_locale(&self) -> bool {
-        types::ObjectNames::has_locale(self)
+        let is_ascii = |own: &Arc<catalog::Database>| own.has_revised_text_rules && own.locale.is_written_as_c();
+        types::ObjectNames::has_locale(self) || self.catalog.database(self.shared.database).is_some_and(is_ascii)
+    }
+
+    fn has_revised_text_rules(&self) -> bool {
+        self.catalog.database(self.shared.database).is_some_and(|own| own.has_revised_text_rules)
+    }
+
+    fn cube_comparison(&self) -> Option<Oid> {
+        let extension = self.catalog.extension(self.shared.database, "cube")?;
+        let mut members = self.catalog.referencing(extension.oid);
+        members.find(|own| own.name() == "cube_cmp").map(|own| own.header().oid)
     }
 
     fn stems(&self) -> types::textsearch::config::Stems {

@@ -110,5 +110,13 @@ pub(super) async fn status(engine: &Arc<Engine>, args: &[Datum]) -> SqlResult<Da
         let message = format!("transaction ID {asked} is in the future");
         return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
     }
-    Ok(Datum::Null)
+
+    // NULL means that the transaction is very old. Only ids from before this cluster surely are.
+    if asked <= u64::from(u32::MAX) {
+        return Ok(Datum::Null);
+    }
+    let message = format!("the status of transaction {asked} is not known on this node");
+    Err(SqlError::not_supported(message)
+        .with_detail("A node knows only its own recent transactions, until it restarts.")
+        .with_hint("Ask the node that ran the transaction, or look for a row that it has written."))
 }

@@ -455,6 +455,7 @@ impl SessionState {
         let mut settings = guc.derived().types.clone();
         settings.allows_newer_values = active >= base::Version::INTEGRITY;
         settings.digests_long_values = active >= base::Version::DEFERRED_VALUES;
+        settings.has_versioned_tids = active >= base::Version::VERSIONED_TIDS;
         settings.inline_bytes_max =
             (active >= base::Version::LARGE_VALUES).then_some(guc.derived().inline_bytes_max);
         settings
@@ -481,6 +482,7 @@ impl SessionState {
             allows_newer_values: known.allows_newer_values,
             inline_bytes_max: known.inline_bytes_max,
             digests_long_values: known.digests_long_values,
+            has_versioned_tids: known.has_versioned_tids,
             ..now.clone()
         })
     }

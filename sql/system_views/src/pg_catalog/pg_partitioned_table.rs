@@ -45,6 +45,9 @@ fn parts(table: &Table) -> &[PartitionKeyPart] {
 }
 
 fn class(view: &StatementContext, table: &Table, part: &PartitionKeyPart) -> catalog::Oid {
+    if part.pattern_class != 0 {
+        return part.pattern_class;
+    }
     if table.partition_key.as_ref().is_none_or(|key| key.strategy != PartitionStrategy::Hash) {
         return default_class(IndexMethod::Btree, part.ty);
     }

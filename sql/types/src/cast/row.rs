@@ -26,14 +26,13 @@ pub(super) fn cast_array(
         })
         .collect::<SqlResult<Vec<_>>>()?;
 
-    // A vector has one dimension, which starts at 0, and no NULL.
-    let mut dimensions = array.dimensions.clone();
-    if matches!(to.oid, oid::INT2VECTOR | oid::OIDVECTOR) {
-        if dimensions.len() > 1 || values.iter().any(|value| matches!(value, Datum::Null)) {
-            let message = format!("array is not a valid {to}");
-            return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
-        }
-        dimensions.iter_mut().for_each(|dimension| dimension.lower_bound = 0);
+    // A vector has one dimension and no NULL.
+    let dimensions = array.dimensions.clone();
+    if matches!(to.oid, oid::INT2VECTOR | oid::OIDVECTOR)
+        && (dimensions.len() > 1 || values.iter().any(|value| matches!(value, Datum::Null)))
+    {
+        let message = format!("array is not a valid {to}");
+        return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
     }
     Ok(Datum::Array(Arc::new(Array { element_oid: element.oid, dimensions, values })))
 }

@@ -1,6 +1,9 @@
 //! `cube`: a box of any dimension. The value is its two corners as floats, the high byte first.
 
+use crate::compare::cmp_float;
 use crate::{Datum, SqlError, SqlResult, float, sqlstate};
+use std::cmp::Ordering;
+use std::ops::Range;
 
 pub const DIMENSIONS_MAX: usize = 100;
 
@@ -36,7 +39,19 @@ impl Cube {
         self.0.get(at).map_or((0.0, 0.0), |(a, b)| (a.min(*b), a.max(*b)))
     }
 
-    /// The numbers by which cubes are ordered.
+    /// The order of the operators. The dimensions that both have come first, and then the others are compared with zero.
+    pub fn compare(&self, other: &Cube) -> Ordering {
+        let (fewer, more) = (self.0.len().min(other.0.len()), self.0.len().max(other.0.len()));
+        let over = |dimensions: Range<usize>| {
+            let sides = dimensions.map(|at| (self.side(at), other.side(at)));
+            let lows = sides.clone().map(|(a, b)| cmp_float(a.0, b.0));
+            let mut all = lows.chain(sides.map(|(a, b)| cmp_float(a.1, b.1)));
+            all.find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
+        };
+        over(0..fewer).then_with(|| over(fewer..more)).then(self.0.len().cmp(&other.0.len()))
+    }
+
+    /// The numbers in its key. They have the order of [`Cube::compare`] only among cubes of as many dimensions.
     pub(crate) fn order(&self) -> Vec<f64> {
         let sides = (0..self.0.len()).map(|at| self.side(at));
         sides.clone().map(|(low, _)| low).chain(sides.map(|(_, high)| high)).collect()

@@ -28,6 +28,9 @@ const HIGHEST: u8 = 0x02;
 /// True if a value that is read back from a key may look different from the one that was written.
 pub fn is_lossy(type_oid: Oid) -> bool {
     let type_oid = crate::base_oid(type_oid);
+    if matches!(type_oid, oid::OIDVECTOR | oid::OIDVECTOR_ARRAY) {
+        return true;
+    }
 
     // An array, a range or a multirange is lossy if its elements are.
     let scalar = crate::element_of(type_oid).map_or(type_oid, crate::base_oid);
@@ -112,6 +115,12 @@ fn put_value(value: &Datum, type_oid: Oid, out: &mut Vec<u8>) {
         Datum::Jsonb(value) => jsonb::put_key(value, true, out),
         Datum::Oid(value) => out.extend_from_slice(&value.to_be_bytes()),
         Datum::Char(value) => out.push(*value),
+        // A vector that was cast from an array keeps its bounds, but they do not count.
+        Datum::Array(value) if type_oid == oid::OIDVECTOR => {
+            let mut vector = Array::clone(value);
+            vector.dimensions.iter_mut().for_each(|dimension| dimension.lower_bound = 0);
+            put_array(&vector, type_oid, out);
+        }
         Datum::Array(value) => put_array(value, type_oid, out),
         Datum::Range(range) => put_range(range, out),
         Datum::Record(record) => put_record(record, out),

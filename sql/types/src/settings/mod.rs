@@ -56,6 +56,8 @@ pub struct Settings {
     pub inline_bytes_max: Option<u32>,
     /// `xmin` is made of the digests of long values. False while the cluster may have nodes that take the values.
     pub digests_long_values: bool,
+    /// An UPDATE changes the row's `ctid`. False while the cluster may have nodes that know only its key.
+    pub has_versioned_tids: bool,
 }
 
 /// Names of the objects of a catalog.
@@ -149,6 +151,7 @@ impl Default for Settings {
             allows_newer_values: true,
             inline_bytes_max: None,
             digests_long_values: false,
+            has_versioned_tids: false,
         }
     }
 }

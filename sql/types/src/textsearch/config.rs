@@ -65,6 +65,29 @@ pub enum Stems {
     Legacy,
     Postgres15,
     Postgres18,
+    /// The two before, with the French and Turkish stems of cluster version 10.
+    Revised15,
+    Revised18,
+}
+
+impl Stems {
+    pub const ALL: [Stems; 5] =
+        [Stems::Legacy, Stems::Postgres15, Stems::Postgres18, Stems::Revised15, Stems::Revised18];
+
+    /// The same without the corrections of cluster version 10.
+    pub fn unrevised(self) -> Stems {
+        match self {
+            Stems::Revised15 => Stems::Postgres15,
+            Stems::Revised18 => Stems::Postgres18,
+            other => other,
+        }
+    }
+
+    /// True if these rules have corrected a built-in configuration or dictionary with cluster version 10.
+    pub fn revise(self, object: Oid, type_oid: Oid) -> bool {
+        let language = language_of(object, type_oid).map(|at| LANGUAGES[at]);
+        self != self.unrevised() && matches!(language, Some("french" | "turkish"))
+    }
 }
 
 /// True for the configurations and dictionaries whose stems were corrected with cluster version 7. Only the catalog knows

@@ -71,9 +71,10 @@ impl Binder<'_> {
         self.record_body(|| Body::Select(Box::new(select)));
 
         // `ORDER BY 1` is printed with the expression that it means.
-        let key = |(place, order): &(Place, SortOrder)| order.key(parts.expr_at(place));
+        let key = |(place, order): &(Place, SortOrder)| order.key(self, parts.expr_at(place));
+        let order = keys.iter().map(key).collect();
         self.record_clause(|query| {
-            query.order = keys.iter().map(key).collect();
+            query.order = order;
             query.locks = locks;
         });
         Ok(())

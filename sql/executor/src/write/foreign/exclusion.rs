@@ -288,11 +288,12 @@ impl QueueRun<'_> {
 
             // The query also finds the row itself.
             for row in &found {
-                let [Datum::Bytea(key), values @ ..] = &row[..] else { return mismatch() };
-                if *key != own.0 {
+                let [Datum::Bytea(ctid), values @ ..] = &row[..] else { return mismatch() };
+                let key = types::tid::key_of(ctid);
+                if key != own.0 {
                     return Ok(Some(Conflict {
                         place,
-                        key: Key(key.clone()),
+                        key: Key(key),
                         values: values.to_vec(),
                     }));
                 }

@@ -219,8 +219,8 @@ pub struct References {
     later: Deferred,
     /// Writes of this statement whose triggers for the whole statement have been looked at.
     writes: StatementWrites,
-    /// `xmin` of replaced rows by their keys, until their triggers are noted.
-    pub(super) replaced: BTreeMap<Key, Datum>,
+    /// The system columns of replaced rows by their keys, until their triggers are noted.
+    pub(super) replaced: BTreeMap<Key, crate::write::system_columns::SystemColumns>,
 }
 
 /// What waits for the end of the transaction.

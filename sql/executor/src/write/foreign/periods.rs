@@ -102,10 +102,10 @@ impl QueueRun<'_> {
             for (at, values) in references.iter().enumerate() {
                 let rows = self.query(plan, values).await?;
                 for row in &rows {
-                    let [Datum::Bytea(key), Datum::Bool(true)] = &row[..] else {
+                    let [Datum::Bytea(ctid), Datum::Bool(true)] = &row[..] else {
                         return Ok(Some(at));
                     };
-                    wanted.insert(Key(key.clone()));
+                    wanted.insert(Key(types::tid::key_of(ctid)));
                 }
                 if rows.is_empty() {
                     return Ok(Some(at));

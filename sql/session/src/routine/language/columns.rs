@@ -30,6 +30,14 @@ impl Columns {
 pub(super) struct Collations(Option<Arc<[Oid]>>);
 
 impl Collations {
+    pub(super) fn new(all: &[Oid]) -> Collations {
+        Collations(all.iter().any(|own| *own != 0).then(|| all.into()))
+    }
+
+    pub(super) fn to_vec(&self) -> Vec<Oid> {
+        self.0.as_deref().unwrap_or_default().to_vec()
+    }
+
     /// 0 for the type's own.
     pub(super) fn of(&self, at: usize) -> Oid {
         self.0.as_ref().and_then(|all| all.get(at)).copied().unwrap_or(0)

@@ -113,6 +113,7 @@ impl Interpreter<'_> {
                     self.cast_and_assign(place, new, from)
                         .await
                         .map_err(|error| self.in_assignment(error, value))?;
+                    self.collate_assigned(place, value);
                     return Ok(Flow::Next);
                 }
 
@@ -129,6 +130,7 @@ impl Interpreter<'_> {
                     self.cast_and_assign(place, new, from)
                         .await
                         .map_err(|error| self.in_assignment(error, value))?;
+                    self.collate_assigned(place, value);
                 }
             }
             Action::If { arms, otherwise } => {

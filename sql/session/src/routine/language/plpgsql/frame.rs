@@ -4,6 +4,7 @@ use super::null_not_allowed;
 use super::program::VariableUse;
 use super::row_value::{nulls, row_value, whole_row};
 use crate::common::values::needs_no_cast;
+use crate::common::sink::Field;
 use crate::routine::language::columns::{Collations, Columns};
 use functions::{NoEnv, cast_value};
 use grammar::plpgsql::{Code, Place, Target, is_row};
@@ -171,6 +172,16 @@ impl Frame {
         };
 
         assign_field(slot, &variable.name, name, value, from, settings)
+    }
+
+    /// A record that was just assigned takes the collations of the value's fields.
+    pub(super) fn collate_record(&mut self, place: &Place, value: &Field) {
+        if let Place::Variable(variable) = place
+            && !value.field_collations.is_empty()
+            && self.slots[*variable].ty.oid == oid::RECORD
+        {
+            self.slots[*variable].collations = Collations::new(&value.field_collations);
+        }
     }
 
     /// Stores a row where INTO or a loop says; NULLs without one.

@@ -72,6 +72,7 @@ impl Variables for VariableScope<'_> {
                 row_type: None,
                 names: taken,
                 collation,
+                field_collations: Vec::new(),
                 field_of: None,
             }));
         }
@@ -90,6 +91,7 @@ impl Variables for VariableScope<'_> {
                 row_type,
                 names: taken,
                 collation: 0,
+                field_collations: self.frame.slots[variable].collations.to_vec(),
                 field_of: None,
             }));
         };
@@ -104,7 +106,7 @@ impl Variables for VariableScope<'_> {
 
         let collation = at.map_or(0, |at| slot.collations.of(at));
         let field_of = at.map(|at| (slot.seen_type().oid, at));
-        Ok(Some(Variable { parameter, ty, row_type: None, names: taken + 1, collation, field_of }))
+        Ok(Some(Variable { parameter, ty, row_type: None, names: taken + 1, collation, field_collations: Vec::new(), field_of }))
     }
 
     fn prefers_variables(&self) -> Option<bool> {

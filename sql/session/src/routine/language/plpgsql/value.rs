@@ -51,6 +51,14 @@ impl Interpreter<'_> {
         Some(value.map(|value| (value, field.ty)).map_err(|error| in_prepared(error, prepared)))
     }
 
+    /// After the value of an expression was assigned: a record keeps the collations of its fields.
+    pub(super) fn collate_assigned(&mut self, place: &grammar::plpgsql::Place, sql: &Sql) {
+        let planned = self.own.plans[sql.number].as_ref().map(|(_, planned)| planned);
+        if let Some([value]) = planned.and_then(|own| own.fields.as_deref()) {
+            self.frame.collate_record(place, value);
+        }
+    }
+
     /// True if an expression needs no run of its plan. A run settles an optimistic snapshot ahead of effects.
     pub(super) fn is_simple(&self, prepared: &Prepared, planned: &CachedPlan) -> bool {
         prepared.is_simple && !(self.transaction.txn.is_optimistic() && planned.has_effects())
