@@ -162,7 +162,6 @@ impl Settings {
     pub(crate) fn first_locale(&self) -> Result<catalog::Locale, SettingsError> {
         let name = self.locale.as_str();
         let found = match name {
-            "C" | "POSIX" => Some(catalog::Locale::default()),
             _ if name.ends_with("-x-icu") => catalog::Collation::built_in_named(name).map(|own| {
                 let libc = Some("C.UTF-8".to_owned());
                 catalog::Locale { collate: libc.clone(), ctype: libc, ..own.locale.clone() }

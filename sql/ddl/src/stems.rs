@@ -99,7 +99,7 @@ fn may_rest_on_c(table: &Table, is_c: bool) -> bool {
     let generated = table.stored_columns().filter_map(|own| own.generated.as_ref());
     let predicates = table.indexes.iter().filter_map(|index| index.predicate.as_ref());
     let keys = table.partition_key.iter().flat_map(|key| &key.parts);
-    let checks = table.checks.iter().map(|check| &check.expression);
+    let checks = table.checks.iter().map(|check| &check.expr);
     generated.chain(predicates).chain(keys.filter_map(|part| part.expression.as_ref())).chain(checks).any(may_rest)
 }
 

@@ -72,8 +72,8 @@ impl Assigner<'_, '_> {
     /// Of an expression that has just been walked.
     fn fields_of(&self, row: &Expr) -> Vec<Oid> {
         let of_column = |column: &ColId| self.binder.meta(*column).field_collations.clone();
-        let first_known = |all: &mut dyn Iterator<Item = &Expr>| {
-            all.map(|own| self.fields_of(own)).find(|own| !own.is_empty()).unwrap_or_default()
+        let first_known = |all: Vec<&Expr>| {
+            all.into_iter().map(|own| self.fields_of(own)).find(|own| !own.is_empty()).unwrap_or_default()
         };
         match &row.kind {
             ExprKind::Row(_, fields) if fields.len() == self.last_row.len() => self.last_row.clone(),
@@ -85,9 +85,9 @@ impl Assigner<'_, '_> {
             }
             // A named type has its own, and an outer join puts a CASE around its rows.
             ExprKind::Cast { arg, .. } if row.ty.oid == oid::RECORD || matches!(arg.kind, ExprKind::Row(..)) && self.is_view_row(row.ty) => self.fields_of(arg),
-            ExprKind::Coalesce(all) => first_known(&mut all.iter()),
+            ExprKind::Coalesce(all) => first_known(all.iter().collect()),
             ExprKind::Case { whens, otherwise } => {
-                first_known(&mut whens.iter().map(|(_, result)| result).chain(otherwise.as_deref()))
+                first_known(whens.iter().map(|(_, result)| result).chain(otherwise.as_deref()).collect())
             }
             _ => Vec::new(),
         }

@@ -293,7 +293,7 @@ impl SortOrder {
     }
 
     pub(crate) fn key(self, binder: &mut Binder<'_>, expr: Expr) -> SortKey {
-        let is_collated = self.is_bytewise && crate::collations::is_collatable(expr.ty);
+        let is_collated = self.is_bytewise && binder.has_collations.get() && crate::collations::is_collatable(expr.ty);
         let expr = if is_collated { binder.bytewise(expr) } else { expr };
         SortKey { expr, desc: self.desc, nulls_first: self.nulls_first, rules: None }
     }

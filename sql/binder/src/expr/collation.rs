@@ -34,10 +34,10 @@ impl Binder<'_> {
         let stays_open = arg.ty.oid == oid::UNKNOWN && self.leaves_literal_open();
         let arg = if stays_open { arg } else { self.decided(arg)? };
 
+        self.has_collations.set(true);
         if self.is_recording() {
             return Ok(self.recorded_collate(arg, collation));
         }
-        self.has_collations.set(true);
         let ty = arg.ty;
         Ok(function_call(&COLLATED, vec![arg, oid_constant(collation.oid)], ty))
     }
@@ -48,7 +48,6 @@ impl Binder<'_> {
         if self.is_recording() {
             return self.recorded_collate(value, collation.clone());
         }
-        self.has_collations.set(true);
         let ty = value.ty;
         function_call(&COLLATED, vec![value, oid_constant(collation.oid)], ty)
     }

@@ -134,7 +134,7 @@ impl<'a> Walk<'a> {
         for _ in 0..self.number::<4>()? {
             match self.copy(2)? {
                 [WORD, _] => self.copy(1).and_then(|_| self.word())?,
-                [_, PHRASE] => drop(self.copy(2)?),
+                [_, PHRASE] => self.copy(2).map(drop)?,
                 _ => {}
             }
         }

@@ -118,7 +118,7 @@ fn all_matches(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
 }
 
 /// The pieces between matches; empty matches at the ends and beside others cut nothing.
-fn split(args: Args<'_>, function: &str) -> SqlResult<Vec<Datum>> {
+fn split(args: Args<'_>, context: Context<'_, '_>, function: &str) -> SqlResult<Vec<Datum>> {
     // These functions always cut at all matches, so PostgreSQL refuses the option `g`.
     let flags = flags_without_global(args, context, 2, function)?;
     let text = text_of(&args[0])?;
@@ -141,12 +141,12 @@ fn split(args: Args<'_>, function: &str) -> SqlResult<Vec<Datum>> {
 }
 
 fn split_to_array(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let pieces = split(args, "regexp_split_to_array")?;
+    let pieces = split(args, context, "regexp_split_to_array")?;
     Ok(plain_array(TEXT, pieces))
 }
 
 fn split_to_table(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
-    let pieces = split(args, "regexp_split_to_table")?;
+    let pieces = split(args, context, "regexp_split_to_table")?;
     one_column(pieces.into_iter())
 }
 
