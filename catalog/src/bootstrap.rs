@@ -73,7 +73,8 @@ fn first_objects(active: Version) -> Vec<Descriptor> {
         .with_comment("default administrative connection database");
     let has_revised_stems = active >= Version::INTEGRITY;
     let has_revised_text_rules = active >= Version::REVISED_TEXT_RULES;
-    let database = Database { header, has_revised_stems, has_revised_text_rules, ..Database::default() };
+    let database =
+        Database { header, has_revised_stems, has_revised_text_rules, ..Database::default() };
     let mut objects =
         vec![role.into(), database.into(), public_schema(PUBLIC, POSTGRES_DATABASE).into()];
     if active >= Version::INTEGRITY {

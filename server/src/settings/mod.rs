@@ -161,12 +161,12 @@ impl Settings {
     /// What `locale` names: one of the C library, or one of ICU as its collation is called.
     pub(crate) fn first_locale(&self) -> Result<catalog::Locale, SettingsError> {
         let name = self.locale.as_str();
-        let found = match name {
-            _ if name.ends_with("-x-icu") => catalog::Collation::built_in_named(name).map(|own| {
+        let found = match name.ends_with("-x-icu") {
+            true => catalog::Collation::built_in_named(name).map(|own| {
                 let libc = Some("C.UTF-8".to_owned());
                 catalog::Locale { collate: libc.clone(), ctype: libc, ..own.locale.clone() }
             }),
-            _ => catalog::Locale::of_libc(name, name).ok(),
+            false => catalog::Locale::of_libc(name, name).ok(),
         };
         found.ok_or_else(|| SettingsError(format!("locale: \"{name}\" is not known")))
     }

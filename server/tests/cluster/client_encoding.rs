@@ -30,7 +30,8 @@ async fn texts_within_binary_values_are_converted() {
     sink.as_mut().finish().await.expect("copies");
 
     // The driver knows only UTF-8, in which the two bytes of `é` are two letters of LATIN1.
-    let both_ways = ours.query_one("SELECT $1::text[], length(($1::text[])[1])", &[&vec!["é"]]).await;
+    let both_ways =
+        ours.query_one("SELECT $1::text[], length(($1::text[])[1])", &[&vec!["é"]]).await;
     let row = both_ways.expect("runs");
     assert_eq!((row.get::<_, Vec<&str>>(0), row.get::<_, i32>(1)), (vec!["é"], 2));
 

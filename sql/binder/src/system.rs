@@ -139,7 +139,13 @@ impl Binder<'_> {
     }
 
     /// A system column that each row of a table reference tells by itself.
-    fn told_by_rows(&mut self, name: &str, is_shown: bool, table: types::Oid, first: ColId) -> Option<Expr> {
+    fn told_by_rows(
+        &mut self,
+        name: &str,
+        is_shown: bool,
+        table: types::Oid,
+        first: ColId,
+    ) -> Option<Expr> {
         let noted = |columns: &[(ColId, ColId)]| {
             columns.iter().find(|(column, _)| *column == first).map(|(_, noted)| *noted)
         };
@@ -152,7 +158,8 @@ impl Binder<'_> {
                 let mut place = self.column_expr(key);
                 // A cursor follows its row through updates.
                 if is_shown {
-                    place = function_call(&ROW_PLACE, vec![place, self.stamp(first)], SqlType::BYTEA);
+                    place =
+                        function_call(&ROW_PLACE, vec![place, self.stamp(first)], SqlType::BYTEA);
                 }
                 return Some(cast_expr(place, SqlType::new(oid::TID), true));
             }

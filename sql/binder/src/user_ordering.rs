@@ -126,7 +126,9 @@ impl Binder<'_> {
         let has_special = |own: SqlType| types::has_part(own.oid, &is_special);
         match types::base_oid(ty.oid) {
             oid::XID8 => false,
-            oid::RECORD => self.row_type(ty).is_some_and(|row| row.fields.iter().any(|own| has_special(own.ty))),
+            oid::RECORD => self
+                .row_type(ty)
+                .is_some_and(|row| row.fields.iter().any(|own| has_special(own.ty))),
             _ => has_special(ty),
         }
     }

@@ -143,7 +143,9 @@ impl Tracer<'_, '_> {
             LogicalPlan::Values { columns, rows } => {
                 self.computed(rows.iter().flat_map(|row| columns.iter().copied().zip(row)))?
             }
-            LogicalPlan::Function(scan) => self.set_call(&scan.source, &scan.args, &scan.columns)?,
+            LogicalPlan::Function(scan) => {
+                self.set_call(&scan.source, &scan.args, &scan.columns)?
+            }
             LogicalPlan::ProjectSet { calls, .. } => {
                 for (column, source, args) in calls {
                     self.set_call(source, args, &[*column])?;
@@ -178,7 +180,9 @@ impl Tracer<'_, '_> {
                     self.all(call.partition.iter().chain(&call.filter))?;
                     self.sorted(&call.order)?;
                     let taint = match call.function {
-                        WindowFunction::Aggregate(own) => self.aggregate(own.name, &call.args, call.ty)?,
+                        WindowFunction::Aggregate(own) => {
+                            self.aggregate(own.name, &call.args, call.ty)?
+                        }
                         _ => self.all(&call.args)?,
                     };
                     self.note(call.column, taint);
@@ -205,13 +209,22 @@ impl Tracer<'_, '_> {
         self.all(keys.iter().map(|key| &key.expr))?.refuse()
     }
 
-    fn set_call(&mut self, source: &FunctionSource, args: &[Expr], columns: &[ColId]) -> SqlResult<()> {
+    fn set_call(
+        &mut self,
+        source: &FunctionSource,
+        args: &[Expr],
+        columns: &[ColId],
+    ) -> SqlResult<()> {
         for (at, column) in columns.iter().enumerate() {
             let ty = self.binder.meta(*column).ty;
             let taint = match source {
-                FunctionSource::Host(function) if function.code.is_some() => self.user_call(args, ty)?,
+                FunctionSource::Host(function) if function.code.is_some() => {
+                    self.user_call(args, ty)?
+                }
                 _ if source.name() == "unnest" => match self.all(args)? {
-                    Taint::Fields(fields) if !is_row(ty) => fields.get(at).cloned().unwrap_or_default(),
+                    Taint::Fields(fields) if !is_row(ty) => {
+                        fields.get(at).cloned().unwrap_or_default()
+                    }
                     taint => taint,
                 },
                 _ => self.call(source.name(), args, ty)?,
@@ -259,18 +272,23 @@ impl Tracer<'_, '_> {
                 let taint = self.all(operands.iter().copied())?;
                 let has_numbers = operands.iter().any(|operand| is_number(operand.ty));
                 let is_equality = matches!(op.symbol, "=" | "<>");
-                if is_ordering(op.symbol) || has_numbers && !is_equality && !matches!(op.symbol, "||" | "->" | "->>") {
+                if is_ordering(op.symbol)
+                    || has_numbers && !is_equality && !matches!(op.symbol, "||" | "->" | "->>")
+                {
                     taint.refuse()?;
                 }
                 taint
             }
             ExprKind::Call(callee, args) => self.call(callee.name(), args, expr.ty)?,
-            ExprKind::Host(function, args) if function.code.is_some() => self.user_call(args, expr.ty)?,
+            ExprKind::Host(function, args) if function.code.is_some() => {
+                self.user_call(args, expr.ty)?
+            }
             ExprKind::Host(function, args) => self.call(&function.name, args, expr.ty)?,
             ExprKind::Extreme(_, args) => self.all(args)?.refuse().map(|()| Taint::None)?,
 
             ExprKind::Row(_, fields) => {
-                let fields = fields.iter().map(|own| self.expr(own)).collect::<SqlResult<Vec<_>>>()?;
+                let fields =
+                    fields.iter().map(|own| self.expr(own)).collect::<SqlResult<Vec<_>>>()?;
                 let has_any = fields.iter().any(|own| *own != Taint::None);
                 if has_any { Taint::Fields(fields) } else { Taint::None }
             }
@@ -281,7 +299,10 @@ impl Tracer<'_, '_> {
             ExprKind::Subquery(subquery) => {
                 self.rel(&subquery.rel)?;
                 self.all(operands)?;
-                let first = subquery.columns.first().filter(|_| !matches!(subquery.kind, SubqueryKind::Exists));
+                let first = subquery
+                    .columns
+                    .first()
+                    .filter(|_| !matches!(subquery.kind, SubqueryKind::Exists));
                 first.map(|column| self.of(*column)).unwrap_or_default()
             }
             _ => self.all(operands)?,
@@ -304,12 +325,13 @@ impl Tracer<'_, '_> {
             all = all.or(taint);
         }
 
-        let is_cast = matches!(name, "int4" | "int8" | "numeric" | "float8" | "oid" | "xid" | "to_number");
+        let is_cast =
+            matches!(name, "int4" | "int8" | "numeric" | "float8" | "oid" | "xid" | "to_number");
         let computes = is_number(ty) || ty.oid == oid::BOOL || types::subtype_of(ty.oid).is_some();
         Ok(match name {
             "age" if all == Taint::OfCatalog => Taint::None,
-            "length" | "char_length" | "octet_length" | "cardinality" | "array_length" | "pg_typeof"
-            | "pg_column_size" | "num_nulls" | "num_nonnulls" => Taint::None,
+            "length" | "char_length" | "octet_length" | "cardinality" | "array_length"
+            | "pg_typeof" | "pg_column_size" | "num_nulls" | "num_nonnulls" => Taint::None,
             _ if is_cast || name.starts_with("xideq") || name.starts_with("xidneq") => all,
             _ if computes || name.contains("xact_") || name == "txid_status" => {
                 of_numbers.refuse().map(|()| all)?
@@ -347,7 +369,8 @@ fn is_xid(ty: SqlType) -> bool {
 
 fn is_number(ty: SqlType) -> bool {
     let own = types::base_oid(ty.oid);
-    matches!(own, oid::XID | oid::XID8) || types::type_by_oid(own).is_some_and(|info| info.category == 'N')
+    matches!(own, oid::XID | oid::XID8)
+        || types::type_by_oid(own).is_some_and(|info| info.category == 'N')
 }
 
 /// Also true for an array of rows.

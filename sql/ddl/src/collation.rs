@@ -162,7 +162,8 @@ impl Ddl<'_> {
         index: &Index,
     ) -> SqlResult<Vec<IndexColumn>> {
         let view = self.view();
-        let is_known = view.catalog.table(table.oid).is_some_and(|own| own.index_by_oid(index.oid).is_some());
+        let is_known =
+            view.catalog.table(table.oid).is_some_and(|own| own.index_by_oid(index.oid).is_some());
         let ordered = index.columns.iter().enumerate().map(|(place, key)| {
             let rules =
                 table.column(key.column).and_then(|column| view.order_of(key.collation, column.ty));
@@ -182,16 +183,21 @@ impl Ddl<'_> {
                 }
             }
 
-            let is_citext = |column: &catalog::Column| types::oid::is_citext(types::base_oid(column.ty.oid));
-            if let Some((name @ ("text_ops" | "varchar_ops" | "text_pattern_ops" | "varchar_pattern_ops"), _)) =
-                operator_class_name(index.class(place))
+            let is_citext =
+                |column: &catalog::Column| types::oid::is_citext(types::base_oid(column.ty.oid));
+            if let Some((
+                name @ ("text_ops" | "varchar_ops" | "text_pattern_ops" | "varchar_pattern_ops"),
+                _,
+            )) = operator_class_name(index.class(place))
                 && index.is_unique
                 && table.column(key.column).is_some_and(is_citext)
                 && !is_known
             {
-                let message = format!("a unique index on citext cannot have operator class \"{name}\"");
-                return Err(SqlError::not_supported(message)
-                    .with_hint("Index the expression (column::text), which tells the cases apart."));
+                let message =
+                    format!("a unique index on citext cannot have operator class \"{name}\"");
+                return Err(SqlError::not_supported(message).with_hint(
+                    "Index the expression (column::text), which tells the cases apart.",
+                ));
             }
 
             // Other indexes only tell equal texts, and the bytes are enough for that.

@@ -54,7 +54,9 @@ impl Ddl<'_> {
             template.as_ref().is_some_and(|template| template.has_large_object_comments);
         database.has_revised_text_rules = match template.as_ref().filter(|_| !is_bare) {
             Some(template) => template.has_revised_text_rules,
-            None => self.shared.engine.client().active_version() >= base::Version::REVISED_TEXT_RULES,
+            None => {
+                self.shared.engine.client().active_version() >= base::Version::REVISED_TEXT_RULES
+            }
         };
 
         database.tablespace = template.as_ref().map_or(0, |template| template.tablespace);

@@ -78,7 +78,11 @@ impl Ddl<'_> {
         }
 
         let Descriptor::Database(own) = &old else { return Ok(()) };
-        let new = Database { has_revised_stems: true, has_revised_text_rules: true, ..Database::clone(own) };
+        let new = Database {
+            has_revised_stems: true,
+            has_revised_text_rules: true,
+            ..Database::clone(own)
+        };
         self.replace(&old, new.into()).await
     }
 }
@@ -90,9 +94,20 @@ fn may_rest_on_c(table: &Table, is_c: bool) -> bool {
         own.collation != 0 || own.ty.oid == oid::NAME || types::domain_of(own.ty.oid).is_some()
     });
     let may_rest = |text: &String| {
-        let words = ["lower", "upper", "initcap", "casefold", "ilike", "~", "regexp_", "similar", "substring"];
+        let words = [
+            "lower",
+            "upper",
+            "initcap",
+            "casefold",
+            "ilike",
+            "~",
+            "regexp_",
+            "similar",
+            "substring",
+        ];
         let small = text.to_ascii_lowercase();
-        (is_c || has_collations || small.contains("collate")) && words.iter().any(|own| small.contains(own))
+        (is_c || has_collations || small.contains("collate"))
+            && words.iter().any(|own| small.contains(own))
             || !grammar::References::of(text).functions.is_empty()
     };
 
@@ -100,7 +115,11 @@ fn may_rest_on_c(table: &Table, is_c: bool) -> bool {
     let predicates = table.indexes.iter().filter_map(|index| index.predicate.as_ref());
     let keys = table.partition_key.iter().flat_map(|key| &key.parts);
     let checks = table.checks.iter().map(|check| &check.expr);
-    generated.chain(predicates).chain(keys.filter_map(|part| part.expression.as_ref())).chain(checks).any(may_rest)
+    generated
+        .chain(predicates)
+        .chain(keys.filter_map(|part| part.expression.as_ref()))
+        .chain(checks)
+        .any(may_rest)
 }
 
 /// True if rows or index entries may follow from stems. A user-defined function may compute them.

@@ -68,6 +68,7 @@ pub use aggregate::hypothetical::{DESCENDING, NULLS_FIRST};
 pub use aggregate::start as start_aggregate;
 pub use array::{ARRAY_SLICE, NAME_ELEMENT, UNNEST_SEVERAL};
 pub use array_assign::{ARRAY_ASSIGN, ARRAY_ASSIGN_SLICE, POINT_ASSIGN};
+pub use comparison::SORTABLE;
 pub use context::{EvalContext, FunctionEnv, NoEnv};
 pub use declare::{
     AggState, AggStates, Aggregate, Begin, Body, Eval, Function, Operator, SetEval, SetRows,
@@ -90,10 +91,9 @@ pub use registry::{
 pub use sample::{SAMPLE_ROWS, SAMPLE_SEED, SAMPLE_SHARE, SAMPLE_SYSTEM};
 pub use server::COLLATED;
 pub use system::{
-    LABELLED, ROW_PLACE, ROW_VERSION, UNDIGESTED_BYTES_MAX, UPDATE_STAMP, row_version, update_stamp,
-    with_modifier,
+    LABELLED, ROW_PLACE, ROW_VERSION, UNDIGESTED_BYTES_MAX, UPDATE_STAMP, row_version,
+    update_stamp, with_modifier,
 };
 pub use text::{Charset, like_matches, md5, quote_identifier, regex_first_group, regex_matches};
 pub use textsearch::{Dictionary, KINDS as TOKEN_KINDS};
 pub use waiter::{BoxedCall, Waiter, waiter_interrupted, with_waiter};
-pub use comparison::SORTABLE;

@@ -159,12 +159,13 @@ pub fn row_version(args: &[Datum], settings: &types::Settings) -> Datum {
 }
 
 /// The bytes of `ctid`, from the key of a row and its stamp. Shards lack the settings for it, so it is only stable.
-pub static ROW_PLACE: Function = Function::new("row_place", &[BYTEA, INT4], BYTEA, |args, context| {
-    let Datum::Bytea(key) = &args[0] else { return Ok(Datum::Null) };
-    Ok(Datum::Bytea(types::tid::of_row(key, &args[1], context.settings)))
-})
-.null_aware()
-.stable();
+pub static ROW_PLACE: Function =
+    Function::new("row_place", &[BYTEA, INT4], BYTEA, |args, context| {
+        let Datum::Bytea(key) = &args[0] else { return Ok(Datum::Null) };
+        Ok(Datum::Bytea(types::tid::of_row(key, &args[1], context.settings)))
+    })
+    .null_aware()
+    .stable();
 
 /// The stamp that the transaction gives to the rows that it updates, if both arguments are the same; else NULL.
 pub static UPDATE_STAMP: Function =

@@ -92,7 +92,14 @@ pub struct ColumnMeta {
 /// Adds a computed column to those of a statement.
 pub fn add_column(columns: &mut Vec<ColumnMeta>, name: &str, ty: SqlType) -> ColId {
     let (relation, name) = (String::new(), name.to_owned());
-    columns.push(ColumnMeta { relation, name, ty, origin: None, collation: None, field_collations: Vec::new() });
+    columns.push(ColumnMeta {
+        relation,
+        name,
+        ty,
+        origin: None,
+        collation: None,
+        field_collations: Vec::new(),
+    });
     ColId(columns.len() as u32 - 1)
 }
 

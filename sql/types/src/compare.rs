@@ -174,7 +174,9 @@ pub fn hash_as<H: Hasher>(type_oid: Oid, value: &Datum, state: &mut H) {
         (oid::UNICODE_CITEXT, Datum::Text(text)) => {
             crate::collation::simple_lowercase(text).hash(state)
         }
-        (oid::VECTOR | oid::HALFVEC | oid::CUBE | oid::OIDVECTOR, _) => key_of(type_oid, value).hash(state),
+        (oid::VECTOR | oid::HALFVEC | oid::CUBE | oid::OIDVECTOR, _) => {
+            key_of(type_oid, value).hash(state)
+        }
         _ if Rules::of(type_oid).is_some() => key_of(type_oid, value).hash(state),
         _ => hash(value, state),
     }

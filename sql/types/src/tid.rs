@@ -38,7 +38,11 @@ pub fn of_row(key: &Bytes, stamp: &Datum, settings: &Settings) -> Bytes {
         Datum::Int4(stamp) if settings.has_versioned_tids => (stamp & i32::MAX).max(1) as u32,
         _ => 0,
     };
-    if version == 0 && !key.ends_with(&VERSIONED) { key.clone() } else { joined(key, version).into() }
+    if version == 0 && !key.ends_with(&VERSIONED) {
+        key.clone()
+    } else {
+        joined(key, version).into()
+    }
 }
 
 /// The key of the row that a value names, in whichever version.

@@ -49,7 +49,15 @@ pub struct PartitionKeyPart {
     pub pattern_class: Oid,
     pub unknown: UnknownFields,
 }
-record!(PartitionKeyPart { 1: column, 2: expression, 3: ty, 4: hash, 5: collation, 6: order, 7: pattern_class });
+record!(PartitionKeyPart {
+    1: column,
+    2: expression,
+    3: ty,
+    4: hash,
+    5: collation,
+    6: order,
+    7: pattern_class
+});
 
 impl PartitionKeyPart {
     /// The type as which values are compared.

@@ -50,7 +50,9 @@ pub(super) fn matches_pattern(name: &str) -> bool {
 fn may_know_letters(name: &str, args: &[Expr]) -> bool {
     let is_plain = |pattern: &str| {
         let has_class = |rest: &str| rest.starts_with(['w', 'W', 's', 'S', 'm', 'M', 'y', 'Y']);
-        !pattern.contains("[:") && !pattern.contains("(?") && !pattern.split('\\').skip(1).any(has_class)
+        !pattern.contains("[:")
+            && !pattern.contains("(?")
+            && !pattern.split('\\').skip(1).any(has_class)
     };
     name.ends_with('*')
         || args.len() > 2
@@ -65,7 +67,11 @@ impl Assigner<'_, '_> {
     /// Also answers the collations of the fields, if it is a row that the statement or its code has made.
     pub(super) fn with_fields(&mut self, expr: &mut Expr) -> SqlResult<(Derived, Vec<Oid>)> {
         let derived = self.expr(expr)?;
-        let fields = if types::is_row_type(types::base_oid(expr.ty.oid)) { self.fields_of(expr) } else { Vec::new() };
+        let fields = if types::is_row_type(types::base_oid(expr.ty.oid)) {
+            self.fields_of(expr)
+        } else {
+            Vec::new()
+        };
         Ok((derived, fields))
     }
 
@@ -73,28 +79,43 @@ impl Assigner<'_, '_> {
     fn fields_of(&self, row: &Expr) -> Vec<Oid> {
         let of_column = |column: &ColId| self.binder.meta(*column).field_collations.clone();
         let first_known = |all: Vec<&Expr>| {
-            all.into_iter().map(|own| self.fields_of(own)).find(|own| !own.is_empty()).unwrap_or_default()
+            all.into_iter()
+                .map(|own| self.fields_of(own))
+                .find(|own| !own.is_empty())
+                .unwrap_or_default()
         };
         match &row.kind {
-            ExprKind::Row(_, fields) if fields.len() == self.last_row.len() => self.last_row.clone(),
+            ExprKind::Row(_, fields) if fields.len() == self.last_row.len() => {
+                self.last_row.clone()
+            }
             ExprKind::Column(column, _) => of_column(column),
-            ExprKind::Subquery(subquery) => subquery.columns.first().map(of_column).unwrap_or_default(),
+            ExprKind::Subquery(subquery) => {
+                subquery.columns.first().map(of_column).unwrap_or_default()
+            }
             ExprKind::Param(at) => {
                 let own = self.binder.param_field_collations.iter().find(|(own, _)| own == at);
                 own.map(|(_, fields)| fields.clone()).unwrap_or_default()
             }
             // A named type has its own, and an outer join puts a CASE around its rows.
-            ExprKind::Cast { arg, .. } if row.ty.oid == oid::RECORD || matches!(arg.kind, ExprKind::Row(..)) && self.is_view_row(row.ty) => self.fields_of(arg),
-            ExprKind::Coalesce(all) => first_known(all.iter().collect()),
-            ExprKind::Case { whens, otherwise } => {
-                first_known(whens.iter().map(|(_, result)| result).chain(otherwise.as_deref()).collect())
+            ExprKind::Cast { arg, .. }
+                if row.ty.oid == oid::RECORD
+                    || matches!(arg.kind, ExprKind::Row(..)) && self.is_view_row(row.ty) =>
+            {
+                self.fields_of(arg)
             }
+            ExprKind::Coalesce(all) => first_known(all.iter().collect()),
+            ExprKind::Case { whens, otherwise } => first_known(
+                whens.iter().map(|(_, result)| result).chain(otherwise.as_deref()).collect(),
+            ),
             _ => Vec::new(),
         }
     }
 
     fn is_view_row(&self, ty: SqlType) -> bool {
-        matches!(self.binder.context.catalog.relation_of_rows(ty.oid), Some(plan::Relation::View(_)))
+        matches!(
+            self.binder.context.catalog.relation_of_rows(ty.oid),
+            Some(plan::Relation::View(_))
+        )
     }
 
     /// That of several together.
@@ -228,7 +249,9 @@ impl Assigner<'_, '_> {
             {
                 self.compare(op, vec![arg], inputs)
             }
-            ExprKind::AnyAll { op, arg, .. } if matches_pattern(op.symbol) && self.knows_only_ascii(inputs) => {
+            ExprKind::AnyAll { op, arg, .. }
+                if matches_pattern(op.symbol) && self.knows_only_ascii(inputs) =>
+            {
                 relabel(arg, Some(BuiltinLocale::Ascii.case_rules()));
                 Ok(())
             }
@@ -337,13 +360,10 @@ impl Assigner<'_, '_> {
             own_call(name, vec![arg.clone(), oid_constant(rules.oid())], SqlType::TEXT)
         };
         match (name, case) {
-            (_, None) if maps_case(name) && matches!(inputs, Derived::Conflict(..)) =>
-            {
+            (_, None) if maps_case(name) && matches!(inputs, Derived::Conflict(..)) => {
                 fail_without_collation(&mut args[0], &format!("{name}() function"))?;
             }
-            (_, Some(rules)) if maps_case(name) => {
-                *expr = mapped(name, &args[0], rules)?
-            }
+            (_, Some(rules)) if maps_case(name) => *expr = mapped(name, &args[0], rules)?,
             ("~~*" | "!~~*", Some(rules)) if rules.has_dotless_i() => {
                 let like = functions::operator(name.trim_end_matches('*'), oid::TEXT, oid::TEXT);
                 *args =

@@ -78,7 +78,9 @@ impl Assigner<'_, '_> {
             }
             LogicalPlan::CteRef { cte, columns, .. } => {
                 let sources = self.cte_columns.get(cte).cloned().unwrap_or_default();
-                for (column, source) in columns.iter().filter_map(|(own, at)| Some((own, sources.get(*at)?))) {
+                for (column, source) in
+                    columns.iter().filter_map(|(own, at)| Some((own, sources.get(*at)?)))
+                {
                     self.note_fields(*column, self.binder.meta(*source).field_collations.clone());
                 }
                 let all = self.ctes.get(cte).cloned().unwrap_or_default();
@@ -300,7 +302,10 @@ impl Assigner<'_, '_> {
             let derived = self
                 .both(self.of_column(op.left_columns[at]), self.of_column(op.right_columns[at]))?;
             self.note(column, derived.weakened(), true);
-            self.note_fields(column, self.binder.meta(op.left_columns[at]).field_collations.clone());
+            self.note_fields(
+                column,
+                self.binder.meta(op.left_columns[at]).field_collations.clone(),
+            );
             if op.is_union_all() {
                 continue;
             }

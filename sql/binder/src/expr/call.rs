@@ -188,8 +188,10 @@ impl Binder<'_> {
                 {
                     *own = config::twin_of(*own, declared[0]).unwrap_or(*own);
                 }
-                let is_revised =
-                    |own: Oid| config::is_revised(own, declared[0]) && stems != Stems::Legacy || stems.revise(own, declared[0]);
+                let is_revised = |own: Oid| {
+                    config::is_revised(own, declared[0]) && stems != Stems::Legacy
+                        || stems.revise(own, declared[0])
+                };
                 let is_built_in = matches!(args[0].as_const(), Some(&Datum::Oid(own @ ..=types::BUILT_IN_MAX)) if !is_revised(own));
                 if is_built_in { function } else { functions::with_catalog(function) }
             }
@@ -289,11 +291,17 @@ impl SortOrder {
             ));
         }
         let desc = matches!(item.sort, Some(ast::OrderBySort::Desc)) || using == Some("~>~");
-        Ok(SortOrder { desc, nulls_first: item.nulls_first.unwrap_or(desc), is_bytewise: using.is_some() })
+        Ok(SortOrder {
+            desc,
+            nulls_first: item.nulls_first.unwrap_or(desc),
+            is_bytewise: using.is_some(),
+        })
     }
 
     pub(crate) fn key(self, binder: &mut Binder<'_>, expr: Expr) -> SortKey {
-        let is_collated = self.is_bytewise && binder.has_collations.get() && crate::collations::is_collatable(expr.ty);
+        let is_collated = self.is_bytewise
+            && binder.has_collations.get()
+            && crate::collations::is_collatable(expr.ty);
         let expr = if is_collated { binder.bytewise(expr) } else { expr };
         SortKey { expr, desc: self.desc, nulls_first: self.nulls_first, rules: None }
     }

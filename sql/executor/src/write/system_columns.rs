@@ -76,10 +76,13 @@ pub(super) fn after(
     let replaced = old.as_ref().and_then(|key| cx.state.references.replaced.remove(key));
 
     let settings = &cx.state.settings;
-    let place = |key: Option<Key>, stamp: Datum| key.map_or(Datum::Null, |key| ctid(&key, &stamp, settings));
-    let new_ctid = place(new, if old.is_some() { functions::update_stamp(settings) } else { Datum::Null });
-    let (old_ctid, old_xmin) =
-        replaced.map_or_else(|| (place(old, Datum::Null), Datum::Null), |own| (own.old_ctid, own.old_xmin));
+    let place = |key: Option<Key>, stamp: Datum| {
+        key.map_or(Datum::Null, |key| ctid(&key, &stamp, settings))
+    };
+    let new_ctid =
+        place(new, if old.is_some() { functions::update_stamp(settings) } else { Datum::Null });
+    let (old_ctid, old_xmin) = replaced
+        .map_or_else(|| (place(old, Datum::Null), Datum::Null), |own| (own.old_ctid, own.old_xmin));
     Ok(Some(Box::new(SystemColumns { old_ctid, old_xmin, new_ctid })))
 }
 
@@ -101,6 +104,7 @@ async fn of_old(key: &Key, mut values: Vec<Datum>, cx: &mut Cx<'_>) -> ExecResul
 
     let old_ctid = ctid(key, &stamp[0], &cx.state.settings);
     values.extend(stamp);
-    let old_xmin = if is_own { Datum::Null } else { functions::row_version(&values, &cx.state.settings) };
+    let old_xmin =
+        if is_own { Datum::Null } else { functions::row_version(&values, &cx.state.settings) };
     Ok(SystemColumns { old_ctid, old_xmin, new_ctid: Datum::Null })
 }

@@ -46,8 +46,8 @@ impl<'a> Walk<'a> {
     /// All that is left is one value.
     fn value(&mut self, ty: Oid) -> SqlResult<()> {
         match types::base_oid(ty) {
-            TEXT | VARCHAR | BPCHAR | NAME | UNKNOWN | CSTRING | REFCURSOR | JSON | XML | CITEXT
-            | UNICODE_CITEXT => self.text(self.rest.len())?,
+            TEXT | VARCHAR | BPCHAR | NAME | UNKNOWN | CSTRING | REFCURSOR | JSON | XML
+            | CITEXT | UNICODE_CITEXT => self.text(self.rest.len())?,
             own if types::labels_of(own).is_some() => self.text(self.rest.len())?,
             // The version of the layout comes first.
             JSONB | JSONPATH | LTREE | LQUERY | LTXTQUERY => {

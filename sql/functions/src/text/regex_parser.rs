@@ -296,7 +296,11 @@ fn with_ascii_cases(class: &ClassUnicode, is_negated: bool) -> ClassUnicode {
     let halves = class_of(pairs.filter(|[small, capital]| has(*small) != has(*capital)).flatten());
 
     let mut class = class.clone();
-    if is_negated { class.difference(&halves) } else { class.union(&halves) }
+    if is_negated {
+        class.difference(&halves)
+    } else {
+        class.union(&halves)
+    }
     class
 }
 

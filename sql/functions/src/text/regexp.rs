@@ -84,7 +84,12 @@ fn groups(found: &RegexMatch<'_>) -> Datum {
 }
 
 /// The flags of a function that refuses the option `g`.
-pub(super) fn flags_without_global(args: Args<'_>, context: Context<'_, '_>, at: usize, function: &str) -> SqlResult<Flags> {
+pub(super) fn flags_without_global(
+    args: Args<'_>,
+    context: Context<'_, '_>,
+    at: usize,
+    function: &str,
+) -> SqlResult<Flags> {
     let flags = flags_at(args, context, at)?;
     if flags.global { Err(no_global(function)) } else { Ok(flags) }
 }

@@ -40,9 +40,7 @@ static BUILT_IN: LazyLock<Vec<[Mappings; Stems::ALL.len()]>> = LazyLock::new(|| 
         }
         mappings
     };
-    (0..=LANGUAGES.len())
-        .map(|at| Stems::ALL.map(|stems| of(at, stems)))
-        .collect()
+    (0..=LANGUAGES.len()).map(|at| Stems::ALL.map(|stems| of(at, stems))).collect()
 });
 
 impl Configuration {

@@ -43,5 +43,6 @@ pub(super) fn stem(word: &str) -> String {
 /// The algorithm also looks for one in front of `ment`, but `issement` is a suffix by itself.
 fn is_verb_ending(rest: &str) -> bool {
     let front = rest.strip_suffix("ment").or_else(|| rest.strip_suffix("ments"));
-    VERB_ENDINGS.contains(&rest) || front.is_some_and(|front| front != "sse" && VERB_ENDINGS.contains(&front))
+    VERB_ENDINGS.contains(&rest)
+        || front.is_some_and(|front| front != "sse" && VERB_ENDINGS.contains(&front))
 }

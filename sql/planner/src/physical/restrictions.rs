@@ -265,7 +265,9 @@ fn compared(symbol: &str, value: &Expr) -> Option<Test> {
         ("~", _) => Test::Equal(vec![whole_pattern(value)?]),
         // An index has the keys of rows before `(0,0)`, and the operators behind it.
         // The keys of vectors and cubes do not have the order of their operators either.
-        _ if matches!(types::base_oid(value.ty.oid), oid::TID | oid::OIDVECTOR | oid::CUBE) => return None,
+        _ if matches!(types::base_oid(value.ty.oid), oid::TID | oid::OIDVECTOR | oid::CUBE) => {
+            return None;
+        }
         ("<" | "~<~", _) => Test::High(own(), false),
         ("<=" | "~<=~", _) => Test::High(own(), true),
         (">" | "~>~", _) => Test::Low(own(), false),

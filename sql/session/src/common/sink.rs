@@ -29,7 +29,14 @@ pub struct Field {
 impl Field {
     /// A column that comes from no table.
     pub(crate) fn computed(name: &str, ty: SqlType) -> Field {
-        Field { name: name.to_owned(), table_oid: 0, attnum: 0, ty, collation: 0, field_collations: Vec::new() }
+        Field {
+            name: name.to_owned(),
+            table_oid: 0,
+            attnum: 0,
+            ty,
+            collation: 0,
+            field_collations: Vec::new(),
+        }
     }
 }
 

@@ -405,8 +405,9 @@ impl Load<'_> {
             let (name, ty) = self.target.column(at);
             values.push(match field {
                 None => self.null_in(name, ty)?,
-                Some(bytes) => self.receive(ty, bytes)
-                    .map_err(|error| self.in_column(error, name, None))?,
+                Some(bytes) => {
+                    self.receive(ty, bytes).map_err(|error| self.in_column(error, name, None))?
+                }
             });
         }
         self.values = values;
@@ -414,7 +415,8 @@ impl Load<'_> {
     }
 
     fn receive(&self, ty: SqlType, bytes: &[u8]) -> SqlResult<Datum> {
-        let converted = self.options.binary_charset.map(|own| own.decode_binary(ty.oid, bytes)).transpose()?;
+        let converted =
+            self.options.binary_charset.map(|own| own.decode_binary(ty.oid, bytes)).transpose()?;
         types::binary::receive(ty, converted.as_deref().unwrap_or(bytes), &self.settings)
     }
 

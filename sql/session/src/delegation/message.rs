@@ -182,7 +182,14 @@ impl Column {
 
     pub(crate) fn into_field(self) -> Field {
         let Column(name, table_oid, attnum, oid, typmod, collation) = self;
-        Field { name, table_oid, attnum, ty: SqlType { oid, typmod }, collation, field_collations: Vec::new() }
+        Field {
+            name,
+            table_oid,
+            attnum,
+            ty: SqlType { oid, typmod },
+            collation,
+            field_collations: Vec::new(),
+        }
     }
 }
 

@@ -148,7 +148,9 @@ pub fn key_text(view: &StatementContext, table: &Table) -> Option<String> {
 /// The collation and the operator class of a part of the key, where they are not those of its column.
 fn key_options(view: &StatementContext, table: &Table, part: &PartitionKeyPart) -> String {
     // Such a class ignores the collation, and has put `C` in its place.
-    if let Some((class, _)) = crate::resolve::operator_class::operator_class_name(part.pattern_class) {
+    if let Some((class, _)) =
+        crate::resolve::operator_class::operator_class_name(part.pattern_class)
+    {
         return format!(" {class}");
     }
 

@@ -222,12 +222,15 @@ impl Session {
     /// the text format; here it does not know the types.
     fn binary_text(&self, ty: SqlType, format: Format, bytes: &Bytes) -> SqlResult<Option<Bytes>> {
         // Numbers are the usual values of this format, and they need no look at the session.
-        let is_number = matches!(ty.oid, oid::INT2 | oid::INT4 | oid::INT8 | oid::FLOAT4 | oid::FLOAT8);
+        let is_number =
+            matches!(ty.oid, oid::INT2 | oid::INT4 | oid::INT8 | oid::FLOAT4 | oid::FLOAT8);
         if format == Format::Text || is_number || bytes.is_ascii() {
             return Ok(None);
         }
         let charset = self.shared.guc.lock().derived().charset;
-        charset.map(|charset| Ok(charset.decode_binary(ty.oid, bytes)?.into_owned().into())).transpose()
+        charset
+            .map(|charset| Ok(charset.decode_binary(ty.oid, bytes)?.into_owned().into()))
+            .transpose()
     }
 }
 

@@ -40,7 +40,9 @@ pub(super) fn layers(pieces: &[&Piece]) -> SqlResult<Layers> {
         }
         cycles.extend((!cycle.is_empty()).then_some(cycle));
     }
-    let ring = |cycle: &Vec<usize>| Ring::from_iter(cycle.iter().chain(&cycle[..1]).map(|half| start(*half)));
+    let ring = |cycle: &Vec<usize>| {
+        Ring::from_iter(cycle.iter().chain(&cycle[..1]).map(|half| start(*half)))
+    };
     let rings: Vec<Ring> = cycles.iter().map(ring).collect();
 
     // Of each group of lines that hang together, the cycle around its outside has the lowest area, and so comes first.
@@ -72,7 +74,8 @@ fn successors(count: usize, start: &dyn Fn(usize) -> Coord) -> Vec<usize> {
     let mut leaving = FxHashMap::<Place, Vec<usize>>::default();
     (0..count).for_each(|half| leaving.entry(start(half).place()).or_default().push(half));
 
-    let angle = |half: usize| (start(half ^ 1).y - start(half).y).atan2(start(half ^ 1).x - start(half).x);
+    let angle =
+        |half: usize| (start(half ^ 1).y - start(half).y).atan2(start(half ^ 1).x - start(half).x);
     let mut next = vec![0; count];
     for around in leaving.values_mut() {
         around.sort_by(|a, b| angle(*a).total_cmp(&angle(*b)));

@@ -116,7 +116,9 @@ fn feature(a: &Arguments<'_>) -> SqlResult<String> {
     let at = shape_column(row, a.text(1))?;
     let shape = match &row.values[at] {
         Datum::Null => r#"{"type": null}"#.to_owned(),
-        value => geojson::write(&wkb::read(bytes_of(value)?)?, a.int(2), geojson::SHORT_CRS_UNLESS_WGS84),
+        value => {
+            geojson::write(&wkb::read(bytes_of(value)?)?, a.int(2), geojson::SHORT_CRS_UNLESS_WGS84)
+        }
     };
 
     let to_json = functions::lookup("to_json")

@@ -74,12 +74,17 @@ impl LocalShifts {
     /// `None` if the system's own shift serves everywhere.
     pub(super) fn of(system: &System) -> Option<LocalShifts> {
         let (front, rest) = system.definition.split_once("+towgs84=")?;
-        let datum = &DATUMS[DATUMS.binary_search_by(|own| own.name.as_str().cmp(system.datum)).ok()?];
+        let datum =
+            &DATUMS[DATUMS.binary_search_by(|own| own.name.as_str().cmp(system.datum)).ok()?];
         let (parameters, back) = rest.split_once(' ')?;
         let is_partly_covered = datum.partly_covered.contains(&system.srid);
         let own = numbers(parameters).try_into().ok()?;
-        (is_partly_covered || datum.shifts.len() > 1)
-            .then_some(LocalShifts { all: &datum.shifts, around: (front, back), own, is_partly_covered })
+        (is_partly_covered || datum.shifts.len() > 1).then_some(LocalShifts {
+            all: &datum.shifts,
+            around: (front, back),
+            own,
+            is_partly_covered,
+        })
     }
 
     /// For a longitude and a latitude in degrees.
@@ -109,7 +114,8 @@ fn distance(a: &Helmert, b: &Helmert, place: Coord) -> f64 {
     let [dx, dy, dz, rx, ry, rz, _]: Helmert = std::array::from_fn(|at| a[at] - b[at]);
     let [rx, ry, rz] = [rx, ry, rz].map(|seconds| (seconds / 3600.0).to_radians() * EARTH_RADIUS);
     let (longitude, latitude) = (place.x.to_radians(), place.y.to_radians());
-    let [x, y, z] = [latitude.cos() * longitude.cos(), latitude.cos() * longitude.sin(), latitude.sin()];
+    let [x, y, z] =
+        [latitude.cos() * longitude.cos(), latitude.cos() * longitude.sin(), latitude.sin()];
 
     let moved = [dx - rz * y + ry * z, dy + rz * x - rx * z, dz - ry * x + rx * y];
     let up = moved[0] * x + moved[1] * y + moved[2] * z;

@@ -97,7 +97,7 @@ impl End {
             Some(own) => Ok(Some(End {
                 projection: Projection::of(own.definition)?,
                 datum: Some(own.datum),
- shifts: LocalShifts::of(own),
+                shifts: LocalShifts::of(own),
             })),
         }
     }
@@ -143,7 +143,8 @@ fn move_point(at: Coord, source: &Proj, target: &Proj) -> SqlResult<Coord> {
         return Err(failed("transform: the latitude is out of range"));
     }
     let is_spatial = source.is_geocent() || target.is_geocent();
-    let (x, y) = if source.is_latlong() { (at.x.to_radians(), at.y.to_radians()) } else { (at.x, at.y) };
+    let (x, y) =
+        if source.is_latlong() { (at.x.to_radians(), at.y.to_radians()) } else { (at.x, at.y) };
     let result = transform_xyz(source, target, x, y, if is_spatial { at.z } else { 0.0 });
     let (x, y, z) = result.map_err(|error| failed(format!("transform: {error}")))?;
     let (x, y) = if target.is_latlong() { (x.to_degrees(), y.to_degrees()) } else { (x, y) };

@@ -36,7 +36,8 @@ static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| {
 
 fn entry(name: &str) -> Option<&'static Entry> {
     let small = |byte: u8| byte.to_ascii_lowercase();
-    let at = ENTRIES.binary_search_by(|own| own.name.bytes().map(small).cmp(name.bytes().map(small)));
+    let at =
+        ENTRIES.binary_search_by(|own| own.name.bytes().map(small).cmp(name.bytes().map(small)));
     ENTRIES.get(at.ok()?)
 }
 

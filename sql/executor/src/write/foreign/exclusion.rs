@@ -291,11 +291,7 @@ impl QueueRun<'_> {
                 let [Datum::Bytea(ctid), values @ ..] = &row[..] else { return mismatch() };
                 let key = types::tid::key_of(ctid);
                 if key != own.0 {
-                    return Ok(Some(Conflict {
-                        place,
-                        key: Key(key),
-                        values: values.to_vec(),
-                    }));
+                    return Ok(Some(Conflict { place, key: Key(key), values: values.to_vec() }));
                 }
             }
         }

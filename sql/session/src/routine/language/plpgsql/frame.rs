@@ -3,8 +3,8 @@
 use super::null_not_allowed;
 use super::program::VariableUse;
 use super::row_value::{nulls, row_value, whole_row};
-use crate::common::values::needs_no_cast;
 use crate::common::sink::Field;
+use crate::common::values::needs_no_cast;
 use crate::routine::language::columns::{Collations, Columns};
 use functions::{NoEnv, cast_value};
 use grammar::plpgsql::{Code, Place, Target, is_row};

@@ -106,7 +106,15 @@ impl Variables for VariableScope<'_> {
 
         let collation = at.map_or(0, |at| slot.collations.of(at));
         let field_of = at.map(|at| (slot.seen_type().oid, at));
-        Ok(Some(Variable { parameter, ty, row_type: None, names: taken + 1, collation, field_collations: Vec::new(), field_of }))
+        Ok(Some(Variable {
+            parameter,
+            ty,
+            row_type: None,
+            names: taken + 1,
+            collation,
+            field_collations: Vec::new(),
+            field_of,
+        }))
     }
 
     fn prefers_variables(&self) -> Option<bool> {
