@@ -53,7 +53,8 @@ fn contents(folder: &Path) -> BTreeMap<PathBuf, (SystemTime, Vec<u8>)> {
 
 /// Starts the node on the new directory, and compares its answers with the old binary's.
 async fn start_and_compare(cluster: &mut Cluster, fixture: &str) -> Client {
-    cluster.restart(0);
+    // In one fixture `postgres` has a password.
+    cluster.restart_with(0, &[("SHARDDB_SQL_TRUST", "loopback")]);
     let client = cluster.client(0).await;
     expect_answers(fixture, &format!("127.0.0.1:{}", cluster.nodes[0].sql)).await;
     client

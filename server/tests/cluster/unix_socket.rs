@@ -67,7 +67,9 @@ async fn its_clients_count_as_those_of_loopback() {
     assert_eq!(server.path().metadata().expect("a socket").permissions().mode() & 0o777, 0o770);
 
     let sql = "SELECT inet_client_addr() IS NULL, current_setting('unix_socket_directories')";
-    let psql = Command::new("psql").args(["-XAtc", sql, &server.address("postgres")]).output();
+    server.refuses("postgres password=q", "password authentication failed").await;
+    let psql =
+        Command::new("psql").args(["-XAtc", sql, &server.address("postgres password=p")]).output();
     assert_eq!(
         String::from_utf8_lossy(&psql.expect("psql runs").stdout),
         format!("t|{}\n", server.sockets.path().display())
