@@ -91,6 +91,17 @@ impl Ddl<'_> {
         self.fence_dropped(&objects).await?;
         let dropped: FxHashSet<Address> = targets.iter().map(|target| target.address).collect();
 
+        // PostgreSQL drops the triggers of a foreign key from the referenced table, which it locks for that.
+        let view = self.view();
+        let mut referenced = Vec::new();
+        for table in objects.iter().filter_map(|oid| view.catalog.table(*oid)) {
+            let is_dropped = |oid| dropped.contains(&Address::new(CONSTRAINT, oid));
+            let keys = table.enforced_keys().filter(|key| table.acts_by(key) && is_dropped(key.oid));
+            referenced.extend(keys.map(|key| key.references));
+        }
+        referenced.retain(|oid| self.is_shared(*oid));
+        self.fence_dropped(&referenced).await?;
+
         // What goes away with its table needs no step of its own.
         for target in targets {
             if !goes_with_another(target.address, &dropped, graph) {
