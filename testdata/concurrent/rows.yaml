@@ -295,7 +295,7 @@ regressions:
   - ring/primary/committed/advisory_shared/update/advisory_shared/advisory
   - ring/primary/committed/advisory_shared/advisory/advisory/advisory_shared
 
-# Differences that docs/compatibility.md admits in the words of `manual`. A finding reads
+# Differences that a row of testdata/differences admits in the words of `manual`, if its class covers them. A finding reads
 # `history OneRange|SplitRanges statement: PostgreSQL's outcome -> ShardDB's`.
 accepted:
   - manual: a statement that refers to so many parents that their keys spill

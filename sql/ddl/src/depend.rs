@@ -96,7 +96,8 @@ impl Ddl<'_> {
         let mut referenced = Vec::new();
         for table in objects.iter().filter_map(|oid| view.catalog.table(*oid)) {
             let is_dropped = |oid| dropped.contains(&Address::new(CONSTRAINT, oid));
-            let keys = table.enforced_keys().filter(|key| table.acts_by(key) && is_dropped(key.oid));
+            let keys =
+                table.enforced_keys().filter(|key| table.acts_by(key) && is_dropped(key.oid));
             referenced.extend(keys.map(|key| key.references));
         }
         referenced.retain(|oid| self.is_shared(*oid));

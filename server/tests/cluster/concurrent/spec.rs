@@ -1,5 +1,6 @@
 //! The files of `testdata/concurrent`. `rows.yaml` explains the fields.
 
+use crate::manual::classes::{Excuse, Outcome};
 use regex::Regex;
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -76,11 +77,29 @@ impl Spec {
         serde_yaml_ng::from_str(&read(&format!("testdata/concurrent/{name}.yaml"))).expect(name)
     }
 
-    /// The words in which the manual admits a finding.
+    /// The words of the row of `testdata/differences` that admits a finding, and whose class covers it.
     pub(super) fn accepts(&self, finding: &str) -> Option<&str> {
-        let admits =
-            |own: &&AcceptedDifference| own.findings.iter().any(|own| own.matches(finding));
+        let admits = |own: &&AcceptedDifference| {
+            own.findings.iter().any(|own| own.matches(finding))
+                && Excuse::quoting(&own.manual).covers(outcome(finding))
+        };
         self.accepted.iter().find(admits).map(|own| own.manual.as_str())
+    }
+}
+
+/// Reads the last difference of a finding, such as `update: waits -> rows`. A wait counts like an error.
+fn outcome(finding: &str) -> Outcome {
+    let fails = |answer: &str| {
+        answer == "waits" || answer.len() == 5 && answer.starts_with(|c: char| c.is_ascii_digit())
+    };
+    let finding = finding.trim_end_matches(", in no serial order");
+    match finding.rsplit_once(": ") {
+        _ if finding.ends_with("other final rows") => Outcome::OtherData,
+        None => Outcome::OtherData,
+        Some((_, answers)) => {
+            let (theirs, ours) = answers.split_once(" -> ").unwrap_or(("", answers));
+            Outcome::new(fails(theirs), fails(ours))
+        }
     }
 }
 
@@ -121,9 +140,29 @@ fn read(file: &str) -> String {
 }
 
 #[test]
-fn accepted_differences_are_in_the_manual() {
-    let manual = read("docs/compatibility.md");
+fn each_accepted_difference_quotes_a_row_that_may_stay() {
     for accepted in Spec::NAMES.into_iter().flat_map(|name| Spec::load(name).accepted) {
-        assert!(manual.contains(&accepted.manual), "not in the manual: {}", accepted.manual);
+        let may_stay = Excuse::quoting(&accepted.manual).covers(Outcome::OtherError);
+        assert!(may_stay, "a wrong answer is accepted: {}", accepted.manual);
+    }
+}
+
+#[test]
+fn a_row_that_describes_an_error_excuses_no_data() {
+    let mut spec = Spec::load("ddl");
+    let anything = Pattern::try_from(".*".to_owned()).expect("a pattern");
+    let manual = "the first use of a table that was rewritten".to_owned();
+    spec.accepted = vec![AcceptedDifference { manual, findings: vec![anything] }];
+
+    let accepts = |difference| spec.accepts(&format!("history OneRange {difference}")).is_some();
+    assert!(accepts("read: rows -> 40001") && accepts("read: rows -> waits"));
+    assert!(accepts("FETCH: 40001"));
+    for difference in [
+        "read: rows -> rows, in no serial order",
+        "read: rows -> waits, then read: rows -> none",
+        "read: rows -> waits, then other final rows",
+        "read: waits -> rows",
+    ] {
+        assert!(!accepts(difference), "{difference}");
     }
 }

@@ -82,7 +82,8 @@ impl Ddl<'_> {
 
         let view = self.view();
         let mut keys = renewed_keys(&view.catalog, tables, changed);
-        for end in keys.iter().flat_map(|(table, key)| [*table, key.references]).collect::<Vec<_>>() {
+        for end in keys.iter().flat_map(|(table, key)| [*table, key.references]).collect::<Vec<_>>()
+        {
             self.fence_shared(end, catalog::TableLock::AccessExclusive).await?;
         }
         for (table, key) in keys.iter_mut().filter(|(_, key)| key.index != 0) {
