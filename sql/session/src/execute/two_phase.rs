@@ -76,23 +76,26 @@ async fn list(
         run_statement(shared, Box::pin(check_and_write(shared, transaction, identifier)).as_mut())
             .await?;
 
-    // The commit that lists the transaction also takes the fences from its session.
-    let guard = Irreversible::begin(shared)?;
     let (engine, fences) = (&shared.engine, transaction.fences.taken());
     let listed = async {
+        // The entry must not appear after the rollback has tried to remove it.
+        let guard = Irreversible::begin(shared)?;
         let (listed_at, fenced_at) = prepared::add(engine, &entry, &fences, lease).await?;
+        drop(guard);
+
         match fenced_at {
             Some(at) if !entry.reads.is_empty() => prepared_reads::drain(engine, at).await?,
             Some(at) => publish(shared, None, at).await?,
             None => {}
         }
         prepared_reads::check_listed(engine, &entry, &mut transaction.txn).await?;
-        Ok(listed_at)
+        Ok((Irreversible::begin(shared)?, listed_at))
     };
 
     // Others would find the entry of an aborted transaction only after a wait.
-    match Box::pin(listed).await {
-        Ok(listed_at) => Ok((guard, entry, listed_at)),
+    let listed = run_statement(shared, Box::pin(listed).as_mut()).await;
+    match listed {
+        Ok((guard, listed_at)) => Ok((guard, entry, listed_at)),
         Err(error) => {
             _ = prepared::end(engine, &entry, false).await;
             Err(error)
