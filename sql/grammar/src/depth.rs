@@ -1,4 +1,9 @@
 //! A guard against statements whose tree would be too deep: trees are walked, copied and dropped by recursion.
+//!
+//! There are two limits. Brackets may nest `DEPTH_MAX` deep, and the whole tree may be [`TREE_MAX`] deep. Definitions are
+//! printed with parentheses around each operation, so `a || b || c` comes back from a dump as `((a || b) || c)`, and joins
+//! and set operations likewise. The parentheses of such a left-deep chain are its *links*. They count for neither limit, so
+//! the chain may be as long as it may be without them.
 
 use super::{DEPTH_MAX, too_deep};
 use crate::expr::precedence::is_operator;
@@ -10,6 +15,9 @@ use types::SqlResult;
 /// The deepest tree of a statement. Each operator of a chain makes it deeper by one: `1 + 1 + 1 …`.
 pub(crate) const TREE_MAX: usize = 8000;
 
+/// The most levels that the ANDs and ORs of one expression make: see `expr::infix`.
+const CONDITION_LEVELS_MAX: usize = 160;
+
 /// Runs one level of a recursion over the tree, on a new stack segment if little is left of this one.
 pub(crate) fn with_stack<T>(step: impl FnOnce() -> T) -> T {
     stacker::maybe_grow(128 << 10, 2 << 20, step)
@@ -19,6 +27,19 @@ pub(crate) fn with_stack<T>(step: impl FnOnce() -> T) -> T {
 #[derive(Default)]
 struct Level {
     is_case: bool,
+    /// Its parenthesis directly follows another one, so it may be a link.
+    is_leading: bool,
+    /// How many of the levels around it, and it itself, cannot be links.
+    nesting: usize,
+    /// How deep brackets nest in its leading parentheses, and in all others.
+    nesting_in_first: usize,
+    nesting_in_others: usize,
+    has_comma: bool,
+    /// It has ORDER BY, LIMIT or the like.
+    has_clause: bool,
+    has_operator: bool,
+    /// AND and OR.
+    conditions: usize,
     /// The depth of the expression that is being read.
     chain: usize,
     /// The depth of the deepest expression in front of it.
@@ -32,6 +53,18 @@ struct Level {
 impl Level {
     fn depth(&self) -> usize {
         self.deepest.max(self.chain) + self.queries
+    }
+
+    fn add_operator(&mut self) {
+        self.has_operator = true;
+        self.chain += 1;
+    }
+
+    /// How deep brackets nest in it. A row, or a query with clauses, holds its first part and does not continue it.
+    fn nesting_inside(&self) -> usize {
+        let is_chain = !self.has_clause && (!self.has_comma || self.queries > 0);
+        let first = self.nesting_in_first.saturating_sub(usize::from(is_chain));
+        first.max(self.nesting_in_others)
     }
 
     /// What follows has a tree of its own.
@@ -49,9 +82,13 @@ pub(super) fn check(tokens: &[TokenWithSpan]) -> SqlResult<()> {
     let mut outer: Vec<Level> = Vec::new();
     let mut level = Level::default();
 
-    for token in tokens {
+    for (at, token) in tokens.iter().enumerate() {
         match &token.token {
-            Token::LParen | Token::LBracket => enter(&mut level, &mut outer, false)?,
+            Token::LParen => {
+                let is_leading = at > 0 && tokens[at - 1].token == Token::LParen;
+                enter(&mut level, &mut outer, Level { is_leading, ..Level::default() })?;
+            }
+            Token::LBracket => enter(&mut level, &mut outer, Level::default())?,
             Token::RParen | Token::RBracket => {
                 // CASE may be a name as well, and then it has no END.
                 while level.is_case {
@@ -62,33 +99,37 @@ pub(super) fn check(tokens: &[TokenWithSpan]) -> SqlResult<()> {
                 // `int[][]` is an array of arrays.
                 level.chain += usize::from(token.token == Token::RBracket);
             }
-            Token::Comma | Token::SemiColon => level.end_expression(),
-            Token::DoubleColon => level.chain += 1,
+            Token::Comma | Token::SemiColon => {
+level.has_comma = true;
+level.end_expression();
+}
+            Token::DoubleColon => level.add_operator(),
             Token::Word(found) if found.keyword == Keyword::CASE => {
-                enter(&mut level, &mut outer, true)?;
+                enter(&mut level, &mut outer, Level { is_case: true, ..Level::default() })?;
             }
             Token::Word(found) if found.keyword == Keyword::END && level.is_case => {
                 leave(&mut level, &mut outer);
             }
             Token::Word(found) => word(&mut level, &token.token, found),
             // Operands make the tree no deeper; the operators between them do.
-            operator if is_operator(operator) => level.chain += 1,
+            operator if is_operator(operator) => level.add_operator(),
             _ => {}
         }
 
-        if level.depth() > TREE_MAX {
+        if level.depth() > TREE_MAX || level.nesting_inside() > DEPTH_MAX {
             return Err(too_deep());
         }
     }
     Ok(())
 }
 
-fn enter(level: &mut Level, outer: &mut Vec<Level>, is_case: bool) -> SqlResult<()> {
-    // Each level costs the grammar at least one step down, and it has no more of them.
-    if outer.len() == DEPTH_MAX {
+fn enter(level: &mut Level, outer: &mut Vec<Level>, mut inner: Level) -> SqlResult<()> {
+    // The grammar descends into brackets that are never closed, too.
+    inner.nesting = level.nesting + usize::from(!inner.is_leading);
+    if inner.nesting > DEPTH_MAX || outer.len() == TREE_MAX + DEPTH_MAX {
         return Err(too_deep());
     }
-    outer.push(std::mem::replace(level, Level { is_case, ..Level::default() }));
+    outer.push(std::mem::replace(level, inner));
     Ok(())
 }
 
@@ -97,14 +138,29 @@ fn leave(level: &mut Level, outer: &mut Vec<Level>) {
     // A parenthesis too many is an error that the grammar reports.
     let Some(around) = outer.pop() else { return };
     let inner = std::mem::replace(level, around);
-    level.chain = level.chain.max(inner.depth() + 1);
+    let nesting = inner.nesting_inside() + 1;
+    if !inner.is_leading {
+        level.nesting_in_others = level.nesting_in_others.max(nesting);
+        level.chain = level.chain.max(inner.depth() + 1);
+        return;
+    }
+
+    // The operator of a link stands for its parentheses as well. Conditions count here, since links may be many.
+    let conditions = inner.conditions.min(CONDITION_LEVELS_MAX);
+    let has_step = inner.has_operator || inner.queries > 0 || conditions > 0;
+    level.nesting_in_first = nesting;
+    level.chain = inner.depth() + conditions + usize::from(!has_step);
 }
 
 fn word(level: &mut Level, token: &Token, word: &Word) {
     match word.keyword {
         Keyword::AND if level.between > 0 => level.between -= 1,
         // Long chains of conditions become trees of little depth: see `expr::infix`.
-        Keyword::AND | Keyword::OR => level.end_expression(),
+        Keyword::AND | Keyword::OR => {
+            level.conditions += 1;
+            level.end_expression();
+        }
+        Keyword::ORDER | Keyword::LIMIT | Keyword::OFFSET | Keyword::FETCH | Keyword::FOR => level.has_clause = true,
         Keyword::WHEN | Keyword::THEN | Keyword::ELSE if level.is_case => level.end_expression(),
         Keyword::UNION | Keyword::EXCEPT | Keyword::INTERSECT | Keyword::JOIN => {
             level.end_expression();
@@ -112,7 +168,7 @@ fn word(level: &mut Level, token: &Token, word: &Word) {
         }
         Keyword::BETWEEN => {
             level.between += 1;
-            level.chain += 1;
+            level.add_operator();
         }
         Keyword::NOT
         | Keyword::IS
@@ -124,8 +180,8 @@ fn word(level: &mut Level, token: &Token, word: &Word) {
         | Keyword::OVERLAPS
         | Keyword::OPERATOR
         | Keyword::AT
-        | Keyword::COLLATE => level.chain += 1,
-        _ if is_word(token, "isnull") => level.chain += 1,
+        | Keyword::COLLATE => level.add_operator(),
+        _ if is_word(token, "isnull") => level.add_operator(),
         _ => {}
     }
 }
@@ -154,6 +210,38 @@ mod tests {
             format!("select 1{}", " + f(1)".repeat(7_000)),
         ] {
             assert!(is_accepted(&sql), "{}", &sql[..60]);
+        }
+    }
+
+    /// `((first link) link)`
+    fn chain(first: &str, link: &str, links: usize) -> String {
+        format!("{}{first}{}", "(".repeat(links), format!("{link})").repeat(links))
+    }
+
+    #[test]
+    fn a_chain_in_parentheses_is_as_long_as_one_without() {
+        for (before, first, link) in [
+            ("select ", "a", " || 'b'"),
+            ("select ", "a", "::text"),
+            ("select ", "a", " or f(b, c)"),
+            ("select from ", "a", " join b using (c, d)"),
+            ("", "select 1, 2", " union select 1, 2"),
+        ] {
+            assert!(is_accepted(&format!("{before}{}", chain(first, link, 7_990))), "{link}");
+            assert!(!is_accepted(&format!("{before}{}", chain(first, link, 8_010))), "{link}");
+        }
+    }
+
+    #[test]
+    fn other_parentheses_nest() {
+        for sql in [
+            format!("select {}", chain("1", ", 2", 200)),
+            chain("select 1", " union select 1 limit 1", 200),
+            format!("select {}", chain("a", &" or b".repeat(60), 200)),
+            format!("select {}1", "f((".repeat(200)),
+            format!("select {}", "(".repeat(9_000)),
+        ] {
+            assert!(!is_accepted(&sql), "{}", &sql[sql.len() - 60..]);
         }
     }
 
