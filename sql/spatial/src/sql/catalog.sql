@@ -9,6 +9,24 @@ CREATE TABLE spatial_ref_sys (
 INSERT INTO spatial_ref_sys SELECT srid, authority, srid, srtext, proj4text FROM pg_catalog."postgis.systems."();
 SELECT pg_catalog.pg_extension_config_dump('spatial_ref_sys', 'WHERE NOT pg_catalog."postgis.is_built_in.i"(srid)');
 
+-- Transformations take the built-in systems from the binary, so another row for one of them would not count.
+CREATE FUNCTION _postgis_keep_built_in_systems() RETURNS trigger LANGUAGE plpgsql SET search_path = pg_catalog
+AS $$ DECLARE changed integer; BEGIN
+    IF EXISTS (SELECT FROM written WHERE "postgis.is_built_in.i"(srid)) THEN
+        SELECT min(srid) INTO changed FROM written w JOIN "postgis.systems."() s USING (srid)
+        WHERE (w.auth_name, w.auth_srid, w.srtext, w.proj4text) IS DISTINCT FROM (s.authority, srid, s.srtext, s.proj4text);
+    END IF;
+    IF changed IS NOT NULL THEN
+        RAISE feature_not_supported USING MESSAGE = format('the built-in coordinate system %s cannot be changed', changed),
+            HINT = 'Insert your definition under an SRID of your own, such as 910001.';
+    END IF;
+    RETURN NULL;
+END $$;
+CREATE TRIGGER keep_inserted AFTER INSERT ON spatial_ref_sys REFERENCING NEW TABLE AS written
+    FOR EACH STATEMENT EXECUTE FUNCTION _postgis_keep_built_in_systems();
+CREATE TRIGGER keep_updated AFTER UPDATE ON spatial_ref_sys REFERENCING NEW TABLE AS written
+    FOR EACH STATEMENT EXECUTE FUNCTION _postgis_keep_built_in_systems();
+
 CREATE FUNCTION get_proj4_from_srid(integer) RETURNS text IMMUTABLE STRICT PARALLEL SAFE LANGUAGE sql
 AS $$ SELECT proj4text::pg_catalog.text FROM @extschema@.spatial_ref_sys WHERE srid OPERATOR(pg_catalog.=) $1 $$;
 CREATE FUNCTION _postgis_definition(integer) RETURNS text IMMUTABLE STRICT PARALLEL SAFE LANGUAGE sql
