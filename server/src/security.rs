@@ -1,4 +1,4 @@
-//! What decides who gets in. SIGHUP reads certificates and rules again; changed certificates need no signal.
+//! What decides who gets in. SIGHUP and `pg_reload_conf()` read certificates and rules again; changed certificates need no signal.
 
 use crate::exit::Failure;
 use crate::pg::{Balancer, Hba};
@@ -45,28 +45,33 @@ impl Security {
     pub(crate) async fn reload_at(self, signals: Arc<Mutex<Signal>>, reporter: Reporter) {
         let mut signals = signals.lock().await;
         while signals.recv().await.is_some() {
-            reporter.report(beside_tasks(|| self.reload()));
+            reporter.report(self.reload("SIGHUP"));
         }
     }
 
-    fn reload(&self) -> Result<(), Failure> {
+    /// `cause` is for the log.
+    pub(crate) fn reload(&self, cause: &str) -> Result<(), Failure> {
+        beside_tasks(|| self.read_files(cause))
+    }
+
+    fn read_files(&self, cause: &str) -> Result<(), Failure> {
         let mut all = Ok(());
         if let Some(certificates) = &self.certificates {
-            all = report("certificates", certificates.reload());
+            all = report(cause, "certificates", certificates.reload());
             certificates.warn_of_expiry();
         }
         if let Some(outcome) = self.hba.reload() {
-            all = all.and(report("rules", outcome));
+            all = all.and(report(cause, "rules", outcome));
         }
-        tracing::info!("SIGHUP: settings are read only when the node starts");
+        tracing::info!("{cause}: settings are read only when the node starts");
         all
     }
 }
 
-fn report(what: &str, outcome: Result<(), Failure>) -> Result<(), Failure> {
+fn report(cause: &str, what: &str, outcome: Result<(), Failure>) -> Result<(), Failure> {
     match &outcome {
-        Ok(()) => tracing::info!("SIGHUP: the {what} were reloaded"),
-        Err(failure) => tracing::error!("SIGHUP: the old {what} stay in force: {failure}"),
+        Ok(()) => tracing::info!("{cause}: the {what} were reloaded"),
+        Err(failure) => tracing::error!("{cause}: the old {what} stay in force: {failure}"),
     }
     outcome
 }

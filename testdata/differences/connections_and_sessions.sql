@@ -6,12 +6,12 @@
 -- Class: internal
 -- Not shown: it needs the server's settings.
 
--- | a Unix-domain socket | is there by default; `client_port` is -1 | is there [if it is set](security.md#unix-domain-sockets), without abstract names, a group of its own or a lock file; `client_port` is NULL |
--- Class: wrong
+-- | a Unix-domain socket | is there by default | refuses connections unless [it is set](security.md#unix-domain-sockets); has no abstract names, group of its own or lock file |
+-- Class: stricter
 -- Not shown: it needs the server's settings.
 
--- | `pg_hba_file_rules` | the file as it is now | the rules in force on the node; SIGHUP reloads them, `pg_reload_conf()` does not |
--- Class: wrong
+-- | `pg_hba_file_rules` for a file with mistakes | has a row for each line | has one row, for the first mistake |
+-- Class: internal
 -- Not shown: it needs the server's settings.
 
 -- | many wrong passwords | all are checked | [their rate is limited](security.md#limits-on-logins), so further attempts wait or are refused |
@@ -40,10 +40,6 @@ SET transaction_timeout = '1h';
 -- Class: stricter
 -- Not shown: it needs the extended protocol.
 
--- | the unnamed portal in `pg_cursors` | is listed | is not |
--- Class: wrong
--- Not shown: it needs the extended protocol.
-
 -- | the snapshot of a portal | is taken by Bind | is taken by its first Execute, or before the next statement of its transaction if it has a name |
 -- Class: unspecified
 -- Not shown: it needs the extended protocol.
@@ -56,36 +52,26 @@ FETCH PRIOR FROM c;
 --   ShardDB:    ERROR:  55000
 ROLLBACK;
 
--- | `lc_monetary`, `lc_numeric`, `lc_time` | take the locales of the machine | take those of glibc, which are compiled in; an unknown one warns and means `C`. An amount that is written exactly as `C` prints it, such as `$1,234.50`, is read that way in every locale |
--- Class: wrong
-SET lc_monetary = 'xx_YY';
---   PostgreSQL: ERROR:  22023
---   ShardDB:    WARNING:  01000
+-- | `lc_monetary`, `lc_numeric`, `lc_time` | take the locales of the machine, and refuse others | take those of glibc, which are compiled in. An amount that is written exactly as `C` prints it, such as `$1,234.50`, is read that way in every locale |
+-- Class: lenient
+-- Not shown: it needs the machine's locales.
 
--- | `standard_conforming_strings = off` | also applies inside functions and DO blocks | applies only to the statements of the client, and warns |
--- Class: wrong
-SET standard_conforming_strings = off;
---   PostgreSQL: (no output)
---   ShardDB:    WARNING:  01000
-SET escape_string_warning = off;
-DO $$ BEGIN PERFORM set_config('app.length', length('\n')::text, false); END $$;
-SELECT length('\n'), current_setting('app.length');
---   PostgreSQL: 1|1
---   ShardDB:    1|2
+-- | a string with a backslash in a function, a DO block or EXECUTE, under `standard_conforming_strings = off` | has escapes | is refused (0A000); write `E'…'` |
+-- Class: stricter
+SET standard_conforming_strings = off; SET escape_string_warning = off;
+DO $$ BEGIN PERFORM '\n'; END $$;
 
--- | `array_nulls`, `backslash_quote`, `exit_on_error`, `lc_messages`, `lo_compat_privileges`, `quote_all_identifiers`, `timezone_abbreviations`, `transform_null_equals` | work | keep their default behaviour; another value warns. A client's SET of an unknown `sharddb.` parameter is refused (42602); elsewhere it warns |
--- Class: wrong
-SET transform_null_equals = on;
---   PostgreSQL: (no output)
---   ShardDB:    WARNING:  01000
-SELECT NULL = NULL;
---   PostgreSQL: t
---   ShardDB:    NULL
+-- | other values than the default for `allow_system_table_mods`, `exit_on_error`, `extension_control_path`, `icu_validation_level`, `ignore_checksum_failure`, `lo_compat_privileges`, `log_lock_failures`, `log_min_duration_sample`, `log_parameter_max_length_on_error`, `log_replication_commands`, `log_statement_sample_rate`, `log_temp_files`, `log_transaction_sample_rate`, `output_plugin_libraries`, `pg_stat_statements.track`, `timezone_abbreviations`, `track_activities`, `track_counts`, `track_functions` and `zero_damaged_pages`; `backslash_quote = off`, `stats_fetch_consistency = snapshot`, `lc_messages` other than English, preloading a library that is not built in | work | are refused (0A000). An unknown parameter of `sharddb.`, `cron.` or `pgaudit.` is refused too (42602) |
+-- Class: stricter
+SET timezone_abbreviations = 'India';
 SET sharddb.unknown = 1;
---   PostgreSQL: (no output)
---   ShardDB:    ERROR:  42602
 
--- | parameters that tune the planner, WAL, vacuum and JIT | work | [`enable_seqscan` and its kin](hints.md#disable-a-method) work; most others have no effect, and change no answer |
+-- | `a = NULL` in a new view, constraint or other stored definition, under `transform_null_equals = on` | is stored as `a IS NULL` | is refused (0A000) |
+-- Class: stricter
+SET transform_null_equals = on;
+CREATE VIEW v AS SELECT 1 = NULL;
+
+-- | parameters that tune the planner, WAL, vacuum and JIT | work | [`enable_seqscan` and its kin](hints.md#disable-a-method) work; [those that only tune PostgreSQL](configuration.md#which-parameters-count) have no effect |
 -- Class: unspecified
 CREATE TABLE t (id int PRIMARY KEY, a int); INSERT INTO t SELECT g, g FROM generate_series(1, 1000) g; CREATE INDEX ON t (a); ANALYZE t;
 SET random_page_cost = 1000000;
@@ -93,16 +79,9 @@ EXPLAIN (COSTS OFF) SELECT * FROM t WHERE a = 1 \g |grep -oE '(Seq|Index|Index O
 --   PostgreSQL: Seq Scan
 --   ShardDB:    Index Only Scan
 
--- | ALTER SYSTEM | changes a file, which counts from `pg_reload_conf()` on | sets what new sessions of the cluster begin with; `pg_reload_conf()` warns, and has no effect |
--- Class: wrong
+-- | a session that begins between ALTER SYSTEM and `pg_reload_conf()` | has the new value if anything else has reloaded or restarted the server meanwhile | [always has it](configuration.md#alter-system-and-reloading) |
+-- Class: unspecified
 ALTER SYSTEM SET default_statistics_target = 50;
 \connect postgres
 SHOW default_statistics_target;
---   PostgreSQL: 100
---   ShardDB:    50
 ALTER SYSTEM RESET default_statistics_target;
-SELECT pg_reload_conf();
---   PostgreSQL: t
---   ShardDB:    WARNING:  01000
---   ShardDB:    t
-\connect postgres

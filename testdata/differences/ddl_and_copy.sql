@@ -93,24 +93,10 @@ CREATE OPERATOR FAMILY own USING btree;
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
--- | GRANT and REVOKE ON ALL FUNCTIONS IN SCHEMA pg_catalog | include built-in functions | leave them out, with a warning; name each |
--- Class: wrong
+-- | GRANT and REVOKE ON ALL FUNCTIONS IN SCHEMA pg_catalog | include built-in functions | are refused (0A000); name each function |
+-- Class: stricter
 BEGIN;
 REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA pg_catalog FROM PUBLIC;
---   PostgreSQL: (no output)
---   ShardDB:    WARNING:  01000
-SELECT has_function_privilege('public', 'lcm(int, int)', 'EXECUTE');
---   PostgreSQL: f
---   ShardDB:    t
-ROLLBACK;
-
--- | REVOKE on a built-in function that only computes, such as `lcm`, in a domain's condition without functions of users | refuses the cast | has no effect there |
--- Class: wrong
-CREATE DOMAIN small AS int CHECK (lcm(VALUE, 2) < 10); CREATE ROLE caster;
-BEGIN; REVOKE EXECUTE ON FUNCTION lcm(int, int) FROM PUBLIC; SET ROLE caster;
-SELECT 1::small;
---   PostgreSQL: ERROR:  42501
---   ShardDB:    1
 ROLLBACK;
 
 -- | DROP NOT NULL and DROP CONSTRAINT with ONLY, on a table with partitions; DROP EXPRESSION on a table with grandchildren | are refused in 15 | are done |
@@ -187,32 +173,6 @@ ALTER INDEX i SET (fillfactor = 50), RESET (deduplicate_items);
 CREATE DATABASE german LOCALE_PROVIDER icu ICU_LOCALE 'de';
 --   PostgreSQL: ERROR:  22023
 --   ShardDB:    (no output)
-
--- | an unknown tablespace in a cluster without regions, an unknown table access method | is an error | warns, and has no effect |
--- Class: wrong
-CREATE TABLE t (a int) TABLESPACE fast;
---   PostgreSQL: ERROR:  42704
---   ShardDB:    WARNING:  01000
-CREATE TABLE u (a int) USING columnar;
---   PostgreSQL: ERROR:  42704
---   ShardDB:    WARNING:  01000
-
--- | a reserved word as a name in ALTER TABLE, DROP and some other statements; `CALL p`, `ENUM (a, b)`, DESCRIBE | are syntax errors | are accepted |
--- Class: lenient
-CREATE TABLE "order" (a int);
-DROP TABLE order;
---   PostgreSQL: ERROR:  42601
---   ShardDB:    (no output)
-CREATE TYPE mood AS ENUM (calm, wild);
---   PostgreSQL: ERROR:  42601
---   ShardDB:    (no output)
-
--- | clauses of other dialects, such as AUTO_INCREMENT, CLONE, `CREATE TABLE a LIKE b` and PURGE | are syntax errors | most are errors too; the others warn, and have no effect |
--- Class: wrong
-CREATE TABLE t (a int);
-DROP TABLE t PURGE;
---   PostgreSQL: ERROR:  42601
---   ShardDB:    WARNING:  01000
 
 -- | COPY FROM into a view with an INSTEAD OF trigger | works | is refused (42809) |
 -- Class: stricter

@@ -23,28 +23,10 @@ EXPLAIN (COSTS OFF) SELECT * FROM t ORDER BY c <-> '(1)' LIMIT 1 \g |grep -oE '(
 -- Class: internal
 -- Not shown: it needs pgvector.
 
--- | ENFORCED or NOT ENFORCED behind PRIMARY KEY or UNIQUE of a column | is refused | is accepted; NOT ENFORCED warns, and the constraint is enforced |
--- Class: wrong
-CREATE TABLE t (a int UNIQUE NOT ENFORCED);
---   PostgreSQL: ERROR:  42601
---   ShardDB:    WARNING:  01000
-INSERT INTO t VALUES (1), (1);
---   PostgreSQL: ERROR:  42P01
---   ShardDB:    ERROR:  23505
-
--- | an operator class in ON CONFLICT that no index has, or one of an extension or a user | is refused, or chooses the index | warns, and has no effect |
--- Class: wrong
+-- | in ON CONFLICT, an operator class of an extension or a user, or another one of the family that the index has | chooses the index | is refused (42P10) |
+-- Class: stricter
 CREATE TABLE t (a text UNIQUE);
-INSERT INTO t VALUES ('a') ON CONFLICT (a text_pattern_ops) DO NOTHING;
---   PostgreSQL: ERROR:  42P10
---   ShardDB:    WARNING:  01000
-
--- | MATCH PARTIAL | is refused | warns, and means MATCH SIMPLE |
--- Class: wrong
-CREATE TABLE parent (id int PRIMARY KEY);
-CREATE TABLE child (id int REFERENCES parent MATCH PARTIAL);
---   PostgreSQL: ERROR:  0A000
---   ShardDB:    WARNING:  01000
+INSERT INTO t VALUES ('a') ON CONFLICT (a varchar_ops) DO NOTHING;
 
 -- | a GiST index on `ltree[]` | has a default operator class | needs `gist__ltree_ops` |
 -- Class: stricter

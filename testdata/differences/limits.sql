@@ -38,9 +38,9 @@ SELECT xml_is_well_formed('<a ' || :'namespaces' || '>' || repeat('<b xmlns:x="u
 --   PostgreSQL: t
 --   ShardDB:    ERROR:  54000
 
--- | deep statements and values | are refused (54001) when the stack is full | are refused (54001) beyond 158 levels of parentheses or subqueries, 100 of conditions of domains, 64 of defaults of parameters, 8,000 operators in a row (AND and OR do not count), 1,000 levels of `jsonb`, and 256 of stored arrays and records |
+-- | deep statements and values | are refused (54001) when the stack is full | are refused (54001) beyond 158 levels of parentheses or subqueries, 100 of conditions of domains, 64 of defaults of parameters, 8,000 operators in a row (with or without parentheses around each step; without them AND and OR do not count), 1,000 levels of `jsonb`, and 256 of stored arrays and records |
 -- Class: stricter
-SELECT 'SELECT ' || repeat('(', 200) || '1' || repeat(')', 200) \gexec
+SELECT 'SELECT ' || repeat('abs(', 200) || '1' || repeat(')', 200) \gexec
 --   PostgreSQL: 1
 --   ShardDB:    ERROR:  54001
 SELECT length((repeat('[', 1100) || repeat(']', 1100))::jsonb::text);

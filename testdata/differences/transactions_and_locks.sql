@@ -241,13 +241,6 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Class: lenient
 -- Not shown: it needs several sessions.
 
--- | FOR UPDATE OF a WITH query | is refused (0A000) | locks nothing |
--- Class: wrong
-CREATE TABLE t (a int); INSERT INTO t VALUES (1);
-WITH w AS (SELECT * FROM t) SELECT * FROM w FOR UPDATE OF w;
---   PostgreSQL: ERROR:  0A000
---   ShardDB:    1
-
 -- | FOR UPDATE of the side of an outer join that may be missing | is refused | locks the rows that are there |
 -- Class: lenient
 CREATE TABLE t (a int); CREATE TABLE u (a int); INSERT INTO t VALUES (1);

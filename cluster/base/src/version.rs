@@ -145,6 +145,8 @@ impl Version {
     pub const SUBSCRIPTION_LOCKS: Version = Version(9);
     /// A foreign key notes its index and its firing order, an index its age, and an exclusion constraint its operators.
     pub const BOUND_CONSTRAINTS: Version = Version(9);
+    /// `pg_reload_conf()` asks all nodes to reload.
+    pub const RELOAD: Version = Version(10);
 
     /// Processes without certificates prove on the RPC port that they have the cluster's secret.
     pub const RPC_PROOFS: Version = Version(10);

@@ -75,10 +75,13 @@ impl PgServer {
         let (hba, own) = (security.hba.clone(), Arc::downgrade(&engine));
         engine.show_hba_rules(move || {
             let catalog = own.upgrade().map(|engine| engine.catalog().current());
-            catalog.map(|catalog| hba.rows(Openness::of(&catalog))).unwrap_or_default()
+            catalog.map_or(Ok(Vec::new()), |catalog| hba.rows(Openness::of(&catalog)))
         });
         let hba = security.hba.clone();
         engine.show_ident_mappings(move || hba.mapping_rows());
+        let own = security.clone();
+        let reload = move || own.reload("pg_reload_conf").map_err(|failure| failure.to_string());
+        engine.reload_files.get_or_init(|| Box::new(reload));
 
         let slots = ConnectionSlots::new(
             files.sessions,

@@ -39,7 +39,7 @@ pub(super) fn statements(
         return names
             .iter()
             .zip(named)
-            .map(|(name, table)| (format!("DELETE FROM {name}"), vec![table]))
+            .map(|(name, table)| (format!("DELETE FROM {name} WHERE true"), vec![table]))
             .collect();
     }
     let identity = if restarts { "RESTART" } else { "CONTINUE" };

@@ -101,7 +101,11 @@ async fn a_hangup_takes_new_rules_unless_they_are_bad() {
         log.contains("old rules stay in force") && log.contains("pg_hba.conf, line 2"),
         "{log}"
     );
-    assert_eq!(listed().await, first);
+    assert!(
+        value(&client, "SELECT error FROM pg_hba_file_rules").await.contains("pg_hba.conf, line 2")
+    );
+    assert_eq!(value(&client, "SELECT pg_reload_conf()").await, "f");
+    node.connect("").await.expect("the old rules admit it");
 
     std::fs::write(node.path("pg_hba.conf"), "host all bob all trust").expect("writes");
     node.reload().await;
@@ -110,6 +114,13 @@ async fn a_hangup_takes_new_rules_unless_they_are_bad() {
     let bob = node.connect("user=bob").await.expect("connects");
     let error = bob.batch_execute("TABLE pg_hba_file_rules").await.expect_err("for superusers");
     assert_eq!(error.code().map(|code| code.code()), Some("42501"));
+
+    // The view shows a file before it counts, and the function does what the signal does.
+    std::fs::write(node.path("pg_hba.conf"), "host all bob all reject").expect("writes");
+    assert_eq!(value(&client, "SELECT auth_method FROM pg_hba_file_rules").await, "reject");
+    node.connect("user=bob").await.expect("connects");
+    assert_eq!(value(&client, "SELECT pg_reload_conf()").await, "t");
+    assert!(refusal(node.connect("user=bob").await).starts_with("28000 pg_hba.conf rejects"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

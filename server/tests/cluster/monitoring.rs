@@ -251,10 +251,14 @@ async fn statements_and_waits_are_logged_as_json() {
 
     run(&client, "SET log_statement = 'mod'; CREATE TABLE t (a int PRIMARY KEY);\nTABLE t").await;
     client.execute("INSERT INTO t\nVALUES ($1)", &[&7]).await.expect("runs");
+    for bytes in [2, 0] {
+        run(&client, &format!("SET log_parameter_max_length = {bytes}")).await;
+        client.execute("DELETE FROM t WHERE a = $1", &[&1234]).await.expect("runs");
+    }
     run(&client, "RESET log_statement; SET log_min_duration_statement = '2s'; SELECT 1; SELECT pg_sleep(2.1); RESET log_min_duration_statement").await;
     run(&holder, "BEGIN; DELETE FROM t").await;
     let release = async {
-        eventually("the wait", async || logged().len() == 4).await;
+        eventually("the wait", async || logged().len() == 6).await;
         run(&holder, "COMMIT").await;
     };
     tokio::join!(run(&client, "SET log_lock_waits = on; DELETE FROM t"), release);
@@ -262,6 +266,8 @@ async fn statements_and_waits_are_logged_as_json() {
     let expected = [
         ["statemen", "CREATE TABLE t (a int PRIMARY KEY)", ""],
         ["statemen", "INSERT INTO t\nVALUES ($1)", "'7'"],
+        ["statemen", "DELETE FROM t WHERE a = $1", "'12...'"],
+        ["statemen", "DELETE FROM t WHERE a = $1", ""],
         ["duration", "SELECT pg_sleep(2.1)", ""],
         ["still wa", "SET log_lock_waits = on; DELETE FROM t", ""],
     ];

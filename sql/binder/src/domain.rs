@@ -81,6 +81,13 @@ pub fn check_domain_value(
             {
                 names.0.domain_condition(domain.base, text, value, &violation)?
             }
+            // Nor was it bound for a role.
+            Meaning::Plain(_, text)
+                if let Some(names) =
+                    settings.names.as_ref().filter(|names| names.0.denies_built_in_function()) =>
+            {
+                names.0.domain_condition(domain.base, text, value, &violation)?
+            }
             Meaning::Plain(condition, _) => eval_row(condition, row, &Env::bare(settings))?,
             // Only the session can look up what the text names.
             Meaning::Text(text) => match &settings.names {

@@ -60,6 +60,7 @@ pub use bindings::literal_bindings;
 pub use coerce::can_coerce;
 pub use collations::collation_of_stored;
 pub use context::{BindContext, TextIndex};
+pub use deparse::constant::string_literal;
 pub use deparse::definition::{
     bind_view_query, default_node_tag, print_expression, print_policy, print_view, view_origins,
 };

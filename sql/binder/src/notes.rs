@@ -192,7 +192,12 @@ impl Binder<'_> {
             ty.oid == types::oid::OID && text.trim_start_matches([' ', '+', '-']).starts_with('0');
         let is_weak = self.context.settings.has_weak_isn
             && types::extension::isn::is_isn(types::code_of(ty.oid));
-        if (is_ambiguous(ty.oid) || types::has_labels(ty.oid) || is_octal || is_weak)
+        let has_null_word = !self.context.settings.array_nulls && text.contains('{');
+        if (is_ambiguous(ty.oid)
+            || types::has_labels(ty.oid)
+            || is_octal
+            || is_weak
+            || has_null_word)
             && let Some(span) = self.literal_span(text)
         {
             let text = types::text::to_string(value, ty, &Settings::default());

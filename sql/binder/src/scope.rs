@@ -36,12 +36,22 @@ pub struct Item {
     pub table: Option<Oid>,
     /// The relation whose type its whole rows have, unless that is `table`: a view, or the parent that a write names.
     pub row_of: Option<Oid>,
+    /// What it is, if FOR UPDATE OF cannot name it: "a function".
+    pub unlockable: Option<&'static str>,
 }
 
 impl Item {
     /// A reference to rows that are no table's own: those of a subquery, a function, a view.
     pub(crate) fn new(name: String, columns: Vec<ScopeColumn>) -> Item {
-        Item { name, schema: None, columns, qualified_only: false, table: None, row_of: None }
+        Item {
+            name,
+            schema: None,
+            columns,
+            qualified_only: false,
+            table: None,
+            row_of: None,
+            unlockable: None,
+        }
     }
 }
 

@@ -111,6 +111,9 @@ impl Binder<'_> {
         if (is_stored || self.is_stored) && settings.xml_is_document {
             settings.to_mut().xml_is_document = false;
         }
+        if !settings.array_nulls && self.reads_definition() {
+            settings.to_mut().array_nulls = true;
+        }
 
         // Domains within an array or a row were checked when the text was stored.
         let is_checked = self.bindings.is_some() || self.is_recording();

@@ -203,7 +203,9 @@ impl Ddl<'_> {
             ColumnOption::Foreign(options) => {
                 plan.column.foreign_options = super::foreign::changed(&Default::default(), options)?
             }
-            ColumnOption::Comment(text) => plan.column.comment = Some(text.clone()),
+            ColumnOption::Compression(method) => {
+                plan.column.compression = places::compression(&plan.column, method)?
+            }
             ColumnOption::Constraint(constraint) => plan.constraints.push(constraint.clone()),
         }
         Ok(())

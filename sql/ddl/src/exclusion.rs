@@ -29,6 +29,7 @@ impl Ddl<'_> {
         taken: &mut BTreeSet<String>,
     ) -> SqlResult<()> {
         let method = exclusion_method(constraint)?;
+        self.check_index_tablespace(table, constraint.tablespace.as_ref())?;
 
         let keys = exclusion_keys(table, constraint)?;
 

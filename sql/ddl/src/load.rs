@@ -23,7 +23,7 @@ pub(super) fn fill_writer(
     // The plan of a write has the expressions of the indexes. DELETE needs no values for it.
     let has_expressions = |own: &Index| own.predicate.is_some() || table.has_unstored_key(own);
     let sql = match table.secondary_indexes().any(|own| has_expressions(own) && is_filled(own)) {
-        true => format!("DELETE FROM ONLY {}", view.display_name(table.oid)),
+        true => format!("DELETE FROM ONLY {} WHERE true", view.display_name(table.oid)),
         false => "SELECT".to_owned(),
     };
     let view = Arc::new(view.for_indexes_of(table).without_rules());

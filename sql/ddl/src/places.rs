@@ -230,7 +230,7 @@ pub(super) fn storage(column: &Column, value: &Ident) -> SqlResult<u8> {
 }
 
 /// The letter of SET COMPRESSION.
-fn compression(column: &Column, value: &Ident) -> SqlResult<u8> {
+pub(super) fn compression(column: &Column, value: &Ident) -> SqlResult<u8> {
     if !may_be_long(column) {
         return Err(too_short(column, "does not support compression"));
     }

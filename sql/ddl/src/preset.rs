@@ -89,17 +89,16 @@ impl Ddl<'_> {
         self.view().need_to_keep_parameter(&name)?;
 
         // The value is checked as SET does it, and the session stays as it is.
-        if database == Some(0) && guc::system::is_cluster_wide(&name)
+        let is_of_database = database.is_some_and(|oid| oid != 0);
+        if is_of_database && name.eq_ignore_ascii_case(DbRoleSetting::LEADER_ZONE) {
+            // Placement reads it, and no session can set it.
+        } else if database == Some(0) && guc::system::is_cluster_wide(&name)
             || database.is_some() && name.eq_ignore_ascii_case(types::PostgresVersion::PARAMETER)
         {
             guc::check(&name, &value)?;
         } else {
             let mut trial = self.shared.guc.lock().clone();
             trial.set(&name, Some(&value), false)?;
-        }
-        let is_of_database = database.is_some_and(|oid| oid != 0);
-        if !is_of_database || !name.eq_ignore_ascii_case(DbRoleSetting::LEADER_ZONE) {
-            sql::state::identity::warn_if_ignored(self.shared, &name, Some(&value));
         }
 
         let name = kept_name(name);

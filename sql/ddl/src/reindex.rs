@@ -189,6 +189,12 @@ impl Ddl<'_> {
             let message = format!("unrecognized REINDEX option \"{}\"", option.value);
             return Err(SqlError::new(sqlstate::SYNTAX_ERROR, message));
         }
+        if reindex.tablespace.is_some() {
+            for (oid, _) in self.reindexed(reindex)? {
+                let Some(table) = self.view().catalog.table(oid).cloned() else { continue };
+                self.check_index_tablespace(&table, reindex.tablespace.as_ref())?;
+            }
+        }
         match reindex.of {
             ReindexOf::Index => self.reindex_index(reindex),
             ReindexOf::Table => self.reindex_table(reindex),

@@ -68,25 +68,18 @@ impl Ddl<'_> {
     fn named_tables(&mut self, truncate: &Truncate) -> SqlResult<Vec<Arc<Table>>> {
         let mut tables: Vec<Arc<Table>> = Vec::new();
         for target in &truncate.tables {
-            match self.find_table(&target.name) {
-                Ok(table) => {
-                    self.view().need_of(table.oid, right::TRUNCATE)?;
-                    if table.is_foreign() {
-                        return Err(binder::foreign_write(&table));
-                    }
-                    // A partitioned table has no rows of its own.
-                    if target.only && table.is_partitioned() {
-                        return Err(only_partitioned());
-                    }
-                    tables.push(table.clone());
-                    if !target.only {
-                        self.add_children(&table, &mut tables);
-                    }
-                }
-                Err(error) if truncate.if_exists && error.code == sqlstate::UNDEFINED_TABLE => {
-                    self.skip(&error.message);
-                }
-                Err(error) => return Err(error),
+            let table = self.find_table(&target.name)?;
+            self.view().need_of(table.oid, right::TRUNCATE)?;
+            if table.is_foreign() {
+                return Err(binder::foreign_write(&table));
+            }
+            // A partitioned table has no rows of its own.
+            if target.only && table.is_partitioned() {
+                return Err(only_partitioned());
+            }
+            tables.push(table.clone());
+            if !target.only {
+                self.add_children(&table, &mut tables);
             }
         }
         Ok(tables)

@@ -98,6 +98,8 @@ pub(crate) fn format_type(args: Args<'_>, context: Context<'_, '_>) -> SqlResult
         });
     }
 
+    let quoting = grammar::keywords::Quoting::of(context.settings);
+
     // Without a modifier PostgreSQL shows `character`, with -1 it shows `bpchar`.
     if matches!(args[1], Datum::Null) {
         let name = if type_oid == BPCHAR {
@@ -105,14 +107,14 @@ pub(crate) fn format_type(args: Args<'_>, context: Context<'_, '_>) -> SqlResult
         } else {
             types::format_type(type_oid, -1)
         };
-        return text_result(name);
+        return text_result(quoting.type_name(name));
     }
     let modifier = int4_of(&args[1])?;
     let name = types::format_type(type_oid, modifier);
     text_result(match type_oid {
         // `bit` without a length would mean `bit(1)`.
         BIT | BIT_ARRAY if modifier < 0 => name.replace("bit", "\"bit\""),
-        _ => name,
+        _ => quoting.type_name(name),
     })
 }
 

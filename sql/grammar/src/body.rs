@@ -1,7 +1,7 @@
 //! The bodies of functions in SQL.
 
 use crate::ast::{Select, SelectItem, Statement};
-use crate::{ParsedStatement, parse_stored};
+use crate::{Origin, ParsedStatement, parse_stored};
 use types::SqlResult;
 
 /// The statements of a body: those of a text, or of `RETURN value` and `BEGIN ATOMIC … END`.
@@ -13,7 +13,7 @@ pub fn function_body(text: &str) -> SqlResult<Vec<ParsedStatement>> {
 pub fn body_parts(text: &str) -> SqlResult<Vec<(ParsedStatement, bool)>> {
     match behind(text, "return") {
         Some(value) => {
-            let parsed = parse_stored(&format!("{RETURNED}{value}"))?;
+            let parsed = parse_stored(&format!("{RETURNED}{value}"), Origin::Catalog)?;
             Ok(parsed.into_iter().map(|parsed| (parsed, true)).collect())
         }
         None => Ok(statements(text)?.into_iter().map(returned).collect()),
@@ -33,6 +33,11 @@ pub fn text_of_body(body: &str) -> (String, isize) {
     }
 }
 
+/// False for `RETURN value` and `BEGIN ATOMIC … END`, which were parsed when the function was created.
+pub fn is_quoted_body(body: &str) -> bool {
+    behind(body, "return").is_none() && atomic_block(body).is_none()
+}
+
 /// What stands for RETURN.
 const RETURNED: &str = "SELECT ";
 
@@ -46,11 +51,11 @@ fn returned(parsed: ParsedStatement) -> (ParsedStatement, bool) {
 /// The statements of a text or a block.
 fn statements(text: &str) -> SqlResult<Vec<ParsedStatement>> {
     let (text, _) = crate::Bindings::split(text);
-    let Some(block) = atomic_block(text) else { return parse_stored(text) };
+    let Some(block) = atomic_block(text) else { return parse_stored(text, Origin::User) };
 
     // The block's own END is no statement.
     let end = block.trim_end().len().saturating_sub("end".len());
-    parse_stored(block.get(..end).unwrap_or_default())
+    parse_stored(block.get(..end).unwrap_or_default(), Origin::Catalog)
 }
 
 /// What follows BEGIN ATOMIC, if a body begins so.

@@ -1,10 +1,9 @@
-//! Type names. The spellings of other databases that released versions accept become PostgreSQL's here.
+//! Type names. Those of other dialects, which the catalog may hold, become PostgreSQL's here.
 
 use crate::ast::{
     ArrayBound, DataType, IntervalField, IntervalFields, TypeKeyword, TypeModifier, TypeName,
 };
 use crate::expr::precedence::keyword_of;
-use crate::ignored::note;
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
@@ -26,7 +25,11 @@ impl Parser<'_> {
     pub(crate) fn parse_data_type(&mut self) -> Parsed<DataType> {
         // `ARRAY<int>` is `int[]`.
         let mut open = 0;
-        while self.take("array") {
+        while self.is_ahead(0, "array") {
+            if !self.takes_old_spellings() {
+                return self.unexpected();
+            }
+            self.advance_token();
             self.expect_token(&Token::Lt)?;
             open += 1;
         }
@@ -71,21 +74,16 @@ fn element_type(parser: &mut Parser<'_>) -> Parsed<DataType> {
     if parser.is_any_ahead(1, &["char", "character"]) {
         parser.take("national");
     }
+    let is_old = parser.takes_old_spellings();
     let (modifiers, keyword) = match keyword_of(&parser.next_token().token) {
         Keyword::SMALLINT => (Vec::new(), K::SmallInt),
         Keyword::INT => (Vec::new(), K::Int),
         Keyword::INTEGER => (Vec::new(), K::Integer),
         Keyword::BIGINT => (Vec::new(), K::BigInt),
         Keyword::BOOLEAN => (Vec::new(), K::Boolean),
-        Keyword::REAL | Keyword::FLOAT32 => (Vec::new(), K::Real),
+        Keyword::REAL => (Vec::new(), K::Real),
         Keyword::FLOAT => (float_precision(parser)?, K::Float),
-        Keyword::FLOAT64 => (Vec::new(), K::DoublePrecision),
-        Keyword::DOUBLE => {
-            if !parser.take("precision") {
-                float_precision(parser)?;
-            }
-            (Vec::new(), K::DoublePrecision)
-        }
+        Keyword::DOUBLE if parser.take("precision") => (Vec::new(), K::DoublePrecision),
         Keyword::NUMERIC => (precision_and_scale(parser)?, K::Numeric),
         Keyword::DECIMAL => (precision_and_scale(parser)?, K::Decimal),
         Keyword::DEC => (precision_and_scale(parser)?, K::Dec),
@@ -98,11 +96,18 @@ fn element_type(parser: &mut Parser<'_>) -> Parsed<DataType> {
         Keyword::CHAR | Keyword::NCHAR => (length(parser)?, K::Char),
         Keyword::CHARACTER if parser.take("varying") => (length(parser)?, K::CharacterVarying),
         Keyword::CHARACTER => (length(parser)?, K::Character),
-        Keyword::VARCHAR | Keyword::NVARCHAR => (length(parser)?, K::Varchar),
+        Keyword::VARCHAR => (length(parser)?, K::Varchar),
 
         Keyword::TIME => (precision(parser)?, K::Time(time_zone(parser))),
         Keyword::TIMESTAMP => (precision(parser)?, K::Timestamp(time_zone(parser))),
         Keyword::INTERVAL => return interval(parser),
+
+        Keyword::FLOAT32 if is_old => (Vec::new(), K::Real),
+        Keyword::FLOAT64 if is_old => (Vec::new(), K::DoublePrecision),
+        Keyword::DOUBLE if is_old => {
+            float_precision(parser).map(|_| (Vec::new(), K::DoublePrecision))?
+        }
+        Keyword::NVARCHAR if is_old => (length(parser)?, K::Varchar),
         _ => {
             parser.rewind(start);
             return named(parser);
@@ -115,7 +120,7 @@ fn named(parser: &mut Parser<'_>) -> Parsed<DataType> {
     let first = parser.label()?;
     let name = TypeName::Named(parser.rest_of_name(first)?);
     let modifiers = modifiers(parser, |parser| match parser.ahead(0) {
-        Token::RParen => Ok(Vec::new()),
+        Token::RParen if parser.takes_old_spellings() => Ok(Vec::new()),
         _ => parser.list(modifier),
     })?;
     Ok(DataType { modifiers, ..DataType::new(name) })
@@ -132,20 +137,34 @@ fn modifier(parser: &mut Parser<'_>) -> Parsed<TypeModifier> {
     }
 }
 
-/// The fields and the precision of an interval. Of several precisions, as in `DAY(3) TO SECOND(1)`, the last counts.
+/// The fields and the precision of an interval. In the old spelling `DAY(3) TO SECOND(1)` the last precision counts.
 pub(crate) fn interval(parser: &mut Parser<'_>) -> Parsed<DataType> {
     let mut fields =
         parser.take_one(&INTERVAL_FIELDS).map(|first| IntervalFields { first, last: first });
-    let mut digits = parser.optional_list(unsigned)?.pop();
+    let mut digits = interval_precision(parser, fields)?;
 
     if let Some(fields) = &mut fields
         && fields.first < IntervalField::Second
         && parser.take("to")
     {
         fields.last = parser.need_one(&INTERVAL_FIELDS[fields.first as usize + 1..])?;
-        digits = precision(parser)?.pop().or(digits);
+        digits = interval_precision(parser, Some(*fields))?.or(digits);
     }
     Ok(DataType { modifiers: Vec::from_iter(digits), ..DataType::new(TypeName::Interval(fields)) })
+}
+
+/// Only seconds have a precision.
+fn interval_precision(
+    parser: &mut Parser<'_>,
+    fields: Option<IntervalFields>,
+) -> Parsed<Option<TypeModifier>> {
+    Ok(if parser.takes_old_spellings() {
+        parser.optional_list(unsigned)?.pop()
+    } else if fields.is_none_or(|fields| fields.last == IntervalField::Second) {
+        precision(parser)?.pop()
+    } else {
+        None
+    })
 }
 
 fn time_zone(parser: &mut Parser<'_>) -> Option<bool> {
@@ -179,23 +198,26 @@ fn precision_and_scale(parser: &mut Parser<'_>) -> Modifiers {
 }
 
 fn float_precision(parser: &mut Parser<'_>) -> Modifiers {
+    if !parser.takes_old_spellings() {
+        return precision(parser);
+    }
     let mut given = precision_and_scale(parser)?;
     if given.len() > 1 {
-        note("the scale of a floating-point type");
         given.clear();
     }
     Ok(given)
 }
 
 fn length(parser: &mut Parser<'_>) -> Modifiers {
+    if !parser.takes_old_spellings() {
+        return precision(parser);
+    }
     modifiers(parser, |parser| {
         if parser.take("max") {
             return Ok(Vec::new());
         }
         let length = unsigned(parser)?;
-        if !parser.take("characters") && parser.take("octets") {
-            note("OCTETS");
-        }
+        parser.take_any(&["characters", "octets"]);
         Ok(vec![length])
     })
 }

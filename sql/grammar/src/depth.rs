@@ -100,9 +100,9 @@ pub(super) fn check(tokens: &[TokenWithSpan]) -> SqlResult<()> {
                 level.chain += usize::from(token.token == Token::RBracket);
             }
             Token::Comma | Token::SemiColon => {
-level.has_comma = true;
-level.end_expression();
-}
+                level.has_comma = true;
+                level.end_expression();
+            }
             Token::DoubleColon => level.add_operator(),
             Token::Word(found) if found.keyword == Keyword::CASE => {
                 enter(&mut level, &mut outer, Level { is_case: true, ..Level::default() })?;
@@ -160,7 +160,9 @@ fn word(level: &mut Level, token: &Token, word: &Word) {
             level.conditions += 1;
             level.end_expression();
         }
-        Keyword::ORDER | Keyword::LIMIT | Keyword::OFFSET | Keyword::FETCH | Keyword::FOR => level.has_clause = true,
+        Keyword::ORDER | Keyword::LIMIT | Keyword::OFFSET | Keyword::FETCH | Keyword::FOR => {
+            level.has_clause = true
+        }
         Keyword::WHEN | Keyword::THEN | Keyword::ELSE if level.is_case => level.end_expression(),
         Keyword::UNION | Keyword::EXCEPT | Keyword::INTERSECT | Keyword::JOIN => {
             level.end_expression();

@@ -29,14 +29,43 @@ pub fn quoted(name: &str) -> String {
     let plain = name.starts_with(|c: char| c.is_ascii_lowercase() || c == '_')
         && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_')
         && !is_reserved(name);
-    if plain { name.to_owned() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
+    if plain { name.to_owned() } else { in_quotes(name) }
 }
 
-/// The same for a text that this version of PostgreSQL has to read.
-pub fn quoted_for(name: &str, version: types::PostgresVersion) -> String {
-    let is_keyword =
-        version.is_18() && NEWER.iter().any(|(word, category, _)| *word == name && *category != U);
-    if is_keyword { format!("\"{name}\"") } else { quoted(name) }
+fn in_quotes(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+/// How a session wants names printed.
+#[derive(Clone, Copy, Debug)]
+pub struct Quoting {
+    /// The version of PostgreSQL that has to read them.
+    pub version: types::PostgresVersion,
+    /// `quote_all_identifiers`.
+    pub quotes_all: bool,
+}
+
+impl Quoting {
+    /// What a session's settings ask for.
+    pub fn of(settings: &types::Settings) -> Quoting {
+        Quoting { version: settings.version, quotes_all: settings.quotes_all_identifiers }
+    }
+
+    /// An identifier.
+    pub fn name(self, name: &str) -> String {
+        let is_newer_keyword = self.version.is_18()
+            && NEWER.iter().any(|(word, category, _)| *word == name && *category != U);
+        if self.quotes_all || is_newer_keyword { in_quotes(name) } else { quoted(name) }
+    }
+
+    /// A printed type, such as `text[]`. The names that the standard gives types are keywords, and never have quotes.
+    pub fn type_name(self, printed: String) -> String {
+        let end = printed.find(['(', '[', ' ']).unwrap_or(printed.len());
+        let (name, rest) = printed.split_at(end);
+        let is_keyword =
+            name == "double" || Quoting { quotes_all: false, ..self }.name(name) != name;
+        if self.quotes_all && !is_keyword { in_quotes(name) + rest } else { printed }
+    }
 }
 
 /// The keywords that PostgreSQL 16 to 18 add. The parser takes all of them as names.

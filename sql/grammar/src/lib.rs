@@ -7,6 +7,9 @@
 //! * `statement` and [`utility`]: all other statements.
 //!
 //! `print` turns trees back into text. [`plpgsql`] reads procedural code, around the SQL in it.
+//!
+//! Earlier releases took some spellings of other dialects, such as `FLOAT64`, and the catalog may hold them in views and
+//! expressions. The readers of such texts still take them (`Origin::Catalog`). What a user writes has to be PostgreSQL's.
 
 pub mod ast;
 mod body;
@@ -19,7 +22,6 @@ mod dialect;
 mod escape_string;
 mod escapes;
 mod expr;
-mod ignored;
 pub mod keywords;
 mod locate;
 mod lookahead;
@@ -41,11 +43,10 @@ pub mod utility;
 mod words;
 mod write;
 
-pub use body::{body_parts, function_body, text_of_body};
-pub use ignored::with_warnings;
+pub use body::{body_parts, function_body, is_quoted_body, text_of_body};
 pub use locate::{LineIndex, Locator};
 pub use numbers::has_newer_numbers;
-pub use plain_strings::standard_strings;
+pub use plain_strings::{check_code_strings, standard_strings};
 pub use reference::{
     Binding, Bindings, References, assignment_reference, column_reference, expression_reference,
     function_reference, plain_name, referenced_assignment, referenced_column, referenced_columns,
@@ -58,12 +59,12 @@ pub use tokenizer::{cut_names, raw_tokens};
 pub use utility::Utility;
 
 use ast::{DataType, Expr, Statement};
-use parser::{Parsed, Parser};
+use parser::{Origin, Parsed, Parser};
 use std::ops::Range;
 use tokenizer::tokenize;
 use types::{SqlError, SqlResult, sqlstate};
 
-/// How deep parentheses, subqueries and operators may nest.
+/// How deep parentheses, subqueries and operators may nest. A left-deep chain has a limit of its own: see `depth`.
 const DEPTH_MAX: usize = 160;
 
 /// One statement of a query string.
@@ -78,7 +79,7 @@ pub struct ParsedStatement {
 /// Parses a query string of any number of statements.
 pub fn parse(sql: &str) -> SqlResult<Vec<ParsedStatement>> {
     let locator = Locator::new(sql);
-    parse_tokens(&locator, tokenize(sql, &locator)?)
+    parse_tokens(&locator, tokenize(sql, &locator)?, Origin::User)
 }
 
 /// Cuts a script into its statements, which need not be valid.
@@ -97,31 +98,29 @@ fn bytes_of(locator: &Locator<'_>, tokens: &[TokenWithSpan]) -> Range<usize> {
 fn parse_tokens(
     locator: &Locator<'_>,
     tokens: Vec<TokenWithSpan>,
+    origin: Origin,
 ) -> SqlResult<Vec<ParsedStatement>> {
     let mut out = Vec::new();
     for (statement, end) in tokens::statements(tokens) {
         depth::check(&statement)?;
         let text = bytes_of(locator, &statement);
-        let ast = parse_whole(
-            locator,
-            &operators::cut(locator, statement),
-            end.as_ref(),
-            statement::read,
-        )?;
+        let tokens = operators::cut(locator, statement);
+        let ast =
+            parse_whole(locator, Parser::new(&tokens, origin), end.as_ref(), statement::read)?;
         out.push(ParsedStatement { ast, text });
     }
     Ok(out)
 }
 
 /// Parses a text that the catalog keeps: it may name functions and types by their OIDs.
-pub(crate) fn parse_stored(sql: &str) -> SqlResult<Vec<ParsedStatement>> {
+pub(crate) fn parse_stored(sql: &str, origin: Origin) -> SqlResult<Vec<ParsedStatement>> {
     let locator = Locator::new(sql);
-    parse_tokens(&locator, reference::fold(tokenize(sql, &locator)?))
+    parse_tokens(&locator, reference::fold(tokenize(sql, &locator)?), origin)
 }
 
 /// Parses a text that holds a single statement, as the server's own texts do. Stored expressions may be part of it.
 pub fn parse_statement(sql: &str) -> SqlResult<Statement> {
-    match parse_stored(sql)?.pop() {
+    match parse_stored(sql, Origin::Catalog)?.pop() {
         Some(statement) => Ok(statement.ast),
         _ => Err(SqlError::internal(format!("not a single statement: {sql}"))),
     }
@@ -132,7 +131,7 @@ pub fn parse_data_type(sql: &str) -> SqlResult<DataType> {
     let locator = Locator::new(sql);
     let tokens = tokens::without_blanks(tokenize(sql, &locator)?);
     depth::check(&tokens)?;
-    parse_whole(&locator, &tokens, None, Parser::parse_data_type)
+    parse_whole(&locator, Parser::new(&tokens, Origin::User), None, Parser::parse_data_type)
 }
 
 /// Parses a scalar expression alone, as the catalog keeps it: a column's default, a check
@@ -143,7 +142,8 @@ pub fn parse_expression(sql: &str) -> SqlResult<Expr> {
     // The catalog names columns by number, as in `[c:3]`. The grammar needs one identifier for each.
     let tokens = tokens::without_blanks(reference::fold(tokenize(sql, &locator)?));
     depth::check(&tokens)?;
-    parse_whole(&locator, &operators::cut(&locator, tokens), None, Parser::parse_expr)
+    let tokens = operators::cut(&locator, tokens);
+    parse_whole(&locator, Parser::new(&tokens, Origin::Catalog), None, Parser::parse_expr)
 }
 
 /// Whether two stored expressions are the same but for their spelling, which depends on the release that printed them.
@@ -164,14 +164,13 @@ fn same_tree<T: PartialEq>(one: &str, other: &str, parse: fn(&str) -> SqlResult<
             && matches!((parse(one), parse(other)), (Ok(a), Ok(b)) if a == b)
 }
 
-/// Runs a reader that has to take all of these tokens.
+/// Runs a reader that has to take all tokens.
 fn parse_whole<'t, T>(
     locator: &Locator<'_>,
-    tokens: &'t [TokenWithSpan],
+    mut parser: Parser<'t>,
     semicolon: Option<&TokenWithSpan>,
     read: impl FnOnce(&mut Parser<'t>) -> Parsed<T>,
 ) -> SqlResult<T> {
-    let mut parser = Parser::new(tokens);
     read(&mut parser)
         .and_then(|found| parser.expect_token(&Token::EOF).map(|_| found))
         .map_err(|error| locate::parser_error(locator, &parser, semicolon, error))

@@ -158,6 +158,7 @@ pub(super) fn parser_error(
         }
 
         ParseError::Unsupported(message) => SqlError::not_supported(message),
+        ParseError::Other(error) => *error,
         ParseError::TooDeep => crate::too_deep(),
         ParseError::OutOfMemory(refusal) => refusal.into(),
     }

@@ -3,6 +3,7 @@
 use crate::DEPTH_MAX;
 use crate::depth::with_stack;
 use sqlparser::tokenizer::{Span, Token, TokenWithSpan};
+use types::SqlError;
 use types::memory::OutOfMemory;
 
 /// Why the tokens cannot be read. Tokens are named by their index.
@@ -16,6 +17,8 @@ pub(crate) enum ParseError {
     InvalidValue(usize, String),
     /// Valid syntax that is not supported.
     Unsupported(String),
+    /// Any other error that has no place in the text.
+    Other(Box<SqlError>),
     TooDeep,
     OutOfMemory(OutOfMemory),
 }
@@ -25,18 +28,33 @@ pub(crate) type Parsed<T> = Result<T, ParseError>;
 
 static END: TokenWithSpan = TokenWithSpan { token: Token::EOF, span: Span::empty() };
 
+/// Who has written a text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Origin {
+    /// A client, or the author of a function's quoted body.
+    User,
+    /// This release or an earlier one, which may have kept the spelling of another dialect.
+    Catalog,
+}
+
 pub(crate) struct Parser<'t> {
     /// Without blanks and comments.
     tokens: &'t [TokenWithSpan],
     index: usize,
     depth: usize,
+    origin: Origin,
     /// The last place at which only the first words of a phrase stood, and the place after them.
     partial_match: (usize, usize),
 }
 
 impl<'t> Parser<'t> {
-    pub(crate) fn new(tokens: &'t [TokenWithSpan]) -> Self {
-        Self { tokens, index: 0, depth: 0, partial_match: (0, 0) }
+    pub(crate) fn new(tokens: &'t [TokenWithSpan], origin: Origin) -> Self {
+        Self { tokens, index: 0, depth: 0, origin, partial_match: (0, 0) }
+    }
+
+    /// Whether the spellings of other dialects that earlier releases have stored are valid.
+    pub(crate) fn takes_old_spellings(&self) -> bool {
+        self.origin == Origin::Catalog
     }
 
     /// The index of the next token.
@@ -102,6 +120,15 @@ impl<'t> Parser<'t> {
         self.depth += 1;
         let found = with_stack(|| read(self));
         self.depth -= 1;
+        found
+    }
+
+    /// Runs the reader of what stands in parentheses. It costs no level, because `depth::check` has counted those.
+    pub(crate) fn at_same_level<T>(&mut self, read: impl FnOnce(&mut Self) -> T) -> T {
+        let depth = self.depth;
+        self.depth = depth.saturating_sub(1);
+        let found = read(self);
+        self.depth = depth;
         found
     }
 

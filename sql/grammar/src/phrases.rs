@@ -44,8 +44,6 @@ pub(crate) trait Phrases {
     fn digits_behind(&mut self, sign: &str) -> Parsed<String>;
     /// Goes past so many tokens.
     fn skip(&mut self, count: usize);
-    /// Goes past the value of an option in parentheses, if it has one.
-    fn skip_option_value(&mut self);
     /// Goes past the rest of the statement.
     fn skip_to_end(&mut self);
 }
@@ -138,12 +136,6 @@ impl Phrases for Parser<'_> {
 
     fn skip(&mut self, count: usize) {
         (0..count).for_each(|_| self.advance_token());
-    }
-
-    fn skip_option_value(&mut self) {
-        if !self.is_end_of_item() {
-            self.advance_token();
-        }
     }
 
     fn skip_to_end(&mut self) {

@@ -44,6 +44,18 @@ pub fn standard_strings(sql: &str) -> SqlResult<Cow<'_, str>> {
     Ok(Cow::Owned(out))
 }
 
+/// Fails for the code of a function, a DO block or an EXECUTE that has a string which the setting would change. Such code is
+/// always read with the usual setting.
+pub fn check_code_strings(code: &str) -> SqlResult<()> {
+    match standard_strings(code)? {
+        Cow::Borrowed(_) => Ok(()),
+        Cow::Owned(_) => Err(SqlError::not_supported(
+            "a string with a backslash in a function or DO block needs standard_conforming_strings = on",
+        )
+        .with_hint("Use the escape string syntax there: E'...'.")),
+    }
+}
+
 /// `U&'…'` has a backslash of another meaning, so PostgreSQL refuses it.
 fn check(sql: &str, tokens: &[Token]) -> SqlResult<()> {
     let [letter, ampersand, string] = tokens else { return Ok(()) };

@@ -168,20 +168,11 @@ impl Words for Parser<'_> {
 
 impl Parser<'_> {
     /// Any word, or a string in its place.
-    pub(crate) fn parse_identifier(&mut self) -> Parsed<Ident> {
+    pub(crate) fn word_or_string(&mut self) -> Parsed<Ident> {
         let Token::SingleQuotedString(text) = &self.token_at(self.index()).token else {
             return self.label();
         };
         Ok(Ident::with_quote_and_span('\'', self.next_token().span, text))
-    }
-
-    /// The same with qualifiers.
-    pub(crate) fn parse_object_name(&mut self) -> Parsed<ObjectName> {
-        let mut parts = vec![self.parse_identifier()?];
-        while self.consume_token(&Token::Period) {
-            parts.push(self.parse_identifier()?);
-        }
-        Ok(ObjectName(parts))
     }
 }
 

@@ -54,8 +54,6 @@ pub trait CatalogView: Send + Sync {
     }
     /// Hears of a constant whose value depends on when it is read, such as `'today'::date`.
     fn note_time_constant(&self) {}
-    /// Sends the client a warning.
-    fn warn(&self, _message: &str) {}
     /// Finds a type made at run time by name; without a schema the search path decides.
     fn type_named(&self, _schema: Option<&str>, _name: &str) -> Option<Oid> {
         None

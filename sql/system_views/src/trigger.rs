@@ -4,7 +4,6 @@ use super::own;
 use binder::BindContext;
 use catalog::{Descriptor, Function, Oid, Table, Trigger, TriggerTiming};
 use functions::postgres::proc_by_oid;
-use sql::common::quote;
 use sql::deparse::sql_names::with_schema;
 use sql::resolve::statement_context::StatementContext;
 use sql::resolve::stored::with_style;
@@ -223,7 +222,9 @@ impl TriggerRow {
 
         // The arguments are texts, whatever the function makes of them.
         let arguments = self.trigger.arguments.iter();
-        let arguments: Vec<String> = arguments.map(|argument| quote::literal(argument)).collect();
+        let settings = view.shared.settings();
+        let arguments: Vec<String> =
+            arguments.map(|argument| binder::string_literal(argument, &settings)).collect();
         format!("EXECUTE FUNCTION {name}({})", arguments.join(", "))
     }
 }

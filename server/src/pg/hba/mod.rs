@@ -31,7 +31,6 @@ pub(crate) struct Hba {
     ident_file: Option<PathBuf>,
     has_tls: bool,
     rules: RwLock<Vec<Arc<Rule>>>,
-    mappings: RwLock<Vec<IdentMapping>>,
 }
 
 impl Hba {
@@ -39,17 +38,18 @@ impl Hba {
         let [file, ident_file] = [&settings.hba_file, &settings.ident_file]
             .map(|path| Some(path.clone()).filter(|path| !path.as_os_str().is_empty()));
         let rules = RwLock::new(short_form(settings).into_iter().map(Arc::new).collect());
-        let hba = Hba { file, ident_file, has_tls, rules, mappings: RwLock::default() };
+        let hba = Hba { file, ident_file, has_tls, rules };
         hba.reload().transpose()?;
         Ok(hba)
     }
 
     /// Reads the files again, if there are any. After a failure the old rules stay.
     pub(crate) fn reload(&self) -> Option<Result<(), Failure>> {
-        Some(self.read(self.file.as_ref()?).map_err(Failure::new))
+        let read = self.read(self.file.as_ref()?);
+        Some(read.map(|rules| *self.rules.write() = rules).map_err(Failure::new))
     }
 
-    fn read(&self, path: &Path) -> Result<(), String> {
+    fn read(&self, path: &Path) -> Result<Vec<Arc<Rule>>, String> {
         let mut rules = files::rules(path, self.has_tls, 0)?;
         if rules.is_empty() {
             return Err(format!("{} contains no entries", path.display()));
@@ -64,9 +64,7 @@ impl Hba {
             lines.extend(all.iter().filter(|line| line.row.map == *name).cloned());
         }
 
-        *self.rules.write() = rules.into_iter().map(Arc::new).collect();
-        *self.mappings.write() = mappings.into_iter().flatten().map(|line| line.row).collect();
-        Ok(())
+        Ok(rules.into_iter().map(Arc::new).collect())
     }
 
     /// The rule that says what a client has to show. Its method is never `reject`.
@@ -102,14 +100,19 @@ impl Hba {
         })
     }
 
-    /// The rows of `pg_hba_file_rules`.
-    pub(super) fn rows(&self, openness: Openness) -> Vec<HbaRule> {
-        self.rules.read().iter().zip(1..).map(|(rule, number)| rule.row(number, openness)).collect()
+    /// The rows of `pg_hba_file_rules`. As in PostgreSQL they show the file as it is now, so that it can be checked before a reload.
+    pub(super) fn rows(&self, openness: Openness) -> Result<Vec<HbaRule>, String> {
+        let rules = match &self.file {
+            Some(path) => self.read(path)?,
+            None => self.rules.read().clone(),
+        };
+        Ok(rules.iter().zip(1..).map(|(rule, number)| rule.row(number, openness)).collect())
     }
 
-    /// The rows of `pg_ident_file_mappings`.
-    pub(super) fn mapping_rows(&self) -> Vec<IdentMapping> {
-        self.mappings.read().clone()
+    /// The same for `pg_ident_file_mappings`.
+    pub(super) fn mapping_rows(&self) -> Result<Vec<IdentMapping>, String> {
+        let lines = self.ident_file.as_deref().map(ident::read).transpose()?;
+        Ok(lines.into_iter().flatten().map(|line| line.row).collect())
     }
 
     /// True if some role at this address logs in to the console through a provider.

@@ -38,13 +38,22 @@ impl Binder<'_> {
         bound
     }
 
+    /// True for a stored definition. It means the same under any settings, and stays readable with a clause that an
+    /// earlier release has accepted.
+    pub(crate) fn reads_definition(&self) -> bool {
+        let is_view = self.view_depth > 0 && self.parameters.is_none();
+        self.bindings.is_some()
+            || self.is_stored
+            || is_view
+            || self.is_recording()
+            || !self.sources.is_empty()
+    }
+
     /// True for a definition without bindings, and for all that may become one. Its names are resolved by the rules
     /// of cluster version 7, on which stored rows and index entries may rest.
     pub(crate) fn has_legacy_resolution(&self) -> bool {
-        let is_view = self.view_depth > 0 && self.parameters.is_none();
-        let is_definition =
-            self.is_stored || is_view || self.is_recording() || !self.sources.is_empty();
-        self.bindings.is_none() && (is_definition || !self.context.catalog.stores_bindings())
+        self.bindings.is_none()
+            && (self.reads_definition() || !self.context.catalog.stores_bindings())
     }
 
     /// False for a stored definition, whose names were looked up with the privileges of its author.

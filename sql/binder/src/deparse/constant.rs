@@ -44,7 +44,7 @@ impl Printer<'_> {
             Some(name) => functions::with_modifier(&name, ty),
             // Without quotes it is bit(1).
             None if ty.oid == oid::BIT && ty.typmod < 0 => "\"bit\"".to_owned(),
-            None => ty.to_string(),
+            None => grammar::keywords::Quoting::of(self.style.settings).type_name(ty.to_string()),
         }
     }
 
@@ -75,13 +75,14 @@ impl Printer<'_> {
 
         match is_plain {
             true => self.out.push_str(&text),
-            false => self.out.push_str(&literal(&text)),
+            false => self.out.push_str(&string_literal(&text, self.style.settings)),
         }
         needs_label
     }
 }
 
-/// A string literal, for `standard_conforming_strings = on`.
-fn literal(text: &str) -> String {
-    format!("'{}'", text.replace('\'', "''"))
+/// A string in a printed definition, as a session with these settings reads it back.
+pub fn string_literal(text: &str, settings: &types::Settings) -> String {
+    let literal = format!("'{}'", text.replace('\'', "''"));
+    if settings.strings_have_escapes { literal.replace('\\', "\\\\") } else { literal }
 }

@@ -81,7 +81,7 @@ impl Printer<'_> {
     }
 
     pub(super) fn quoted(&self, name: &str) -> String {
-        grammar::keywords::quoted_for(name, self.style.settings.version)
+        grammar::keywords::Quoting::of(self.style.settings).name(name)
     }
 
     /// Puts what `write` adds into parentheses.

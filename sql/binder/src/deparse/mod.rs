@@ -14,7 +14,7 @@ mod action;
 mod body;
 mod call;
 mod columns;
-mod constant;
+pub(crate) mod constant;
 pub(crate) mod definition;
 mod expr;
 mod form;

@@ -16,10 +16,24 @@ use types::SqlResult;
 
 impl Binder<'_> {
     pub fn delete(&mut self, delete: &ast::Delete, outer: &Scope<'_>) -> SqlResult<BoundQuery> {
+        self.check_where("DELETE", delete.selection.as_ref())?;
         match self.by_rules(DmlStatement::Delete(delete), outer)? {
             Some(bound) => Ok(bound),
             None => self.delete_itself(delete, outer),
         }
+    }
+
+    /// The guard of the library `safeupdate`.
+    pub(super) fn check_where(
+        &self,
+        command: &str,
+        condition: Option<&ast::Expr>,
+    ) -> SqlResult<()> {
+        if condition.is_some() || !self.context.settings.requires_where || self.reads_definition() {
+            return Ok(());
+        }
+        let message = format!("{command} requires a WHERE clause");
+        Err(types::SqlError::new(types::sqlstate::CARDINALITY_VIOLATION, message))
     }
 
     /// The same without the rules of the target.

@@ -45,6 +45,7 @@ impl Binder<'_> {
             qualified_only: false,
             table: Some(table.oid),
             row_of: None,
+            unlockable: None,
         };
         Ok((item, ids))
     }

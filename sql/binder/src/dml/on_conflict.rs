@@ -219,10 +219,11 @@ impl Binder<'_> {
             let is_meant = |index: &&Index| has_operator_class(table, index, column, &class);
             if candidates.iter().any(is_meant) {
                 candidates.retain(is_meant);
-            } else if !candidates.is_empty() {
-                self.context
-                    .catalog
-                    .warn(&format!("operator class \"{class}\" in ON CONFLICT has no effect"));
+            } else if !candidates.is_empty() && !self.reads_definition() {
+                let hint = format!(
+                    "No unique index is known to have the operator class \"{class}\". Leave it out."
+                );
+                return Err(no_matching_constraint().with_hint(hint));
             }
         }
         let found = self.inferred(&candidates, predicate, written, alias)?;

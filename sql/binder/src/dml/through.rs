@@ -263,6 +263,7 @@ impl Binder<'_> {
             qualified_only: false,
             table: below.table,
             row_of: below.row_of,
+            unlockable: None,
         })
     }
 }

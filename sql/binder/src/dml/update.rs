@@ -20,6 +20,7 @@ use types::{SqlResult, SqlType};
 
 impl Binder<'_> {
     pub fn update(&mut self, update: &ast::Update, outer: &Scope<'_>) -> SqlResult<BoundQuery> {
+        self.check_where("UPDATE", update.selection.as_ref())?;
         match self.by_rules(DmlStatement::Update(update), outer)? {
             Some(bound) => Ok(bound),
             None => self.update_itself(update, outer),

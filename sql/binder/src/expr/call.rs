@@ -223,6 +223,9 @@ impl Binder<'_> {
 
         let name = match function.name {
             _ if self.is_recording() => return function,
+            "quote_ident" if !is_kept && self.context.settings.quotes_all_identifiers => {
+                "quote_ident.all"
+            }
             "age" | "quote_ident" if is_kept || !catalog.postgres_version().is_18() => {
                 return function;
             }

@@ -74,8 +74,9 @@ impl Binder<'_> {
         args: &[Expr],
     ) -> SqlResult<Option<Expr>> {
         // Who prints a query wants to see the call.
-        let is_plain =
-            is_inlinable(function) && !self.is_recording() && !self.needs_call_collation(args);
+        let is_plain = is_inlinable(function, self.context.settings)
+            && !self.is_recording()
+            && !self.needs_call_collation(args);
         if !is_plain || function.returns_set || !function.columns.is_empty() {
             return Ok(None);
         }
@@ -238,7 +239,7 @@ impl Binder<'_> {
         args: &[Expr],
     ) -> SqlResult<Option<BoundQuery>> {
         // FOR UPDATE does not reach the tables of a function.
-        let is_plain = is_inlinable(function)
+        let is_plain = is_inlinable(function, self.context.settings)
             && !self.locks_rows
             && self.may_inline_reads()
             && !self.is_recording()
@@ -307,10 +308,12 @@ fn declared_types(function: &HostFunction) -> Vec<SqlType> {
 const BODY_BYTES_MAX: usize = 64 << 10;
 
 /// True for functions in SQL that say nothing about how they run.
-fn is_inlinable(function: &HostFunction) -> bool {
+fn is_inlinable(function: &HostFunction, settings: &types::Settings) -> bool {
     function.code.as_ref().is_some_and(|code| {
         let is_plain = code.settings.is_empty() && code.acts_for.is_none();
-        code.language == "sql" && is_plain && code.body.len() < BODY_BYTES_MAX
+        // The call refuses such strings.
+        let may_have_escapes = settings.strings_have_escapes && code.body.contains('\\');
+        code.language == "sql" && is_plain && !may_have_escapes && code.body.len() < BODY_BYTES_MAX
     })
 }
 

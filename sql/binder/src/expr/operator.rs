@@ -32,8 +32,41 @@ impl Binder<'_> {
         if matches!(op, B::And | B::Or) {
             return self.logic(whole, op, scope);
         }
-        let symbol = symbol(op)?;
+        if *op == B::Eq
+            && let Some(tested) = self.compared_with_null(left, right)?
+        {
+            return self.is_test(tested, ast::IsTest::Null, false, scope);
+        }
+        let symbol = match symbol(op)? {
+            // Earlier releases took it for `=`, and a stored body has the text as it was written.
+            "==" if self.reads_definition()
+                && self.context.catalog.all_operators("==").is_empty() =>
+            {
+                "="
+            }
+            symbol => symbol,
+        };
         self.compared(schema_of(op), left, symbol, right, scope)
+    }
+
+    /// The `a` of `a = NULL`, if `transform_null_equals` makes that `a IS NULL`.
+    fn compared_with_null<'e>(
+        &self,
+        left: &'e ast::Expr,
+        right: &'e ast::Expr,
+    ) -> SqlResult<Option<&'e ast::Expr>> {
+        if !self.context.settings.transforms_null_equals || self.reads_definition() {
+            return Ok(None);
+        }
+        let is_null = |side: &ast::Expr| matches!(unnest(side), ast::Expr::Value(own) if own.value == ast::Value::Null);
+        let tested = if is_null(right) { Some(left) } else { is_null(left).then_some(right) };
+
+        // A definition is kept as it was written, and would mean something else later.
+        if tested.is_some() && self.is_kept() && self.parameters.is_none() {
+            let message = "transform_null_equals is not supported in a stored definition";
+            return Err(SqlError::not_supported(message).with_hint("Write IS NULL."));
+        }
+        Ok(tested)
     }
 
     /// An operator between two expressions as they are written, which may be rows.

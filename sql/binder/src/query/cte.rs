@@ -309,7 +309,8 @@ impl Binder<'_> {
 
         let (columns, visible) = self.reference_columns(&entry, alias, alias_columns(table_alias));
 
-        let item = Item::new(alias.to_owned(), visible);
+        let item =
+            Item { unlockable: Some("a WITH query"), ..Item::new(alias.to_owned(), visible) };
         self.record_reference(|| Source::Cte(name.to_owned()), table_alias, &item, None);
         let reference = |cte| LogicalPlan::CteRef {
             cte,

@@ -65,7 +65,13 @@ impl Binder<'_> {
         factor: &TableFactor,
         scope: &Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Vec<Item>)> {
-        match factor {
+        let unlockable = match factor {
+            TableFactor::Function(_) => Some("a function"),
+            TableFactor::XmlTable(_) | TableFactor::JsonTable(_) => Some("a table function"),
+            TableFactor::NestedJoin { alias: Some(_), .. } => Some("a join"),
+            _ => None,
+        };
+        let (rel, mut items) = match factor {
             TableFactor::Table { table, sample } => {
                 self.relation_item(table, sample.as_deref(), scope)
             }
@@ -77,9 +83,13 @@ impl Binder<'_> {
                 self.derived_table(*lateral, subquery, alias.as_ref(), scope)
             }
             TableFactor::NestedJoin { table_with_joins, alias } => {
-                self.nested_join(table_with_joins, alias.as_ref(), scope)
+                plan::walk::deep(|| self.nested_join(table_with_joins, alias.as_ref(), scope))
             }
+        }?;
+        if unlockable.is_some() {
+            items.iter_mut().for_each(|item| item.unlockable = unlockable);
         }
+        Ok((rel, items))
     }
 
     /// A relation by name, or some of its rows.

@@ -48,12 +48,20 @@ impl Binder<'_> {
     ) -> SqlResult<&'s Item> {
         let name = fold(table);
         let item = scope.items.iter().find(|item| item.name == name);
-        item.ok_or_else(|| {
-            let clause = written.name();
+        let clause = written.name();
+        let item = item.ok_or_else(|| {
             let message =
                 format!("relation \"{name}\" in {clause} clause not found in FROM clause");
             self.error_at(table.span, sqlstate::UNDEFINED_TABLE, message)
-        })
+        })?;
+
+        match item.unlockable.filter(|_| !self.reads_definition()) {
+            Some(kind) => {
+                let message = format!("{clause} cannot be applied to {kind}");
+                Err(self.error_at(table.span, sqlstate::FEATURE_NOT_SUPPORTED, message))
+            }
+            None => Ok(item),
+        }
     }
 
     /// Locks the rows of tables below; `of`: only those of one item of the FROM clause.

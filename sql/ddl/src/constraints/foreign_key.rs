@@ -51,12 +51,6 @@ impl Ddl<'_> {
         let Deferral { is_deferrable, initially_deferred } = key.deferral;
         let on_delete_columns = set_columns(key, &own, table)?;
         check_generated(key, &own)?;
-        if key.match_kind == KeyMatch::Partial {
-            self.warn(
-                sqlstate::WARNING,
-                "MATCH PARTIAL is not supported, so MATCH SIMPLE is used".into(),
-            );
-        }
 
         let oid = self.new_key_oid(table, parent.oid).await?;
         let mut new = ForeignKey {

@@ -20,6 +20,7 @@ impl Ddl<'_> {
         key: &KeyConstraint,
         taken: &mut BTreeSet<String>,
     ) -> SqlResult<()> {
+        self.check_index_tablespace(table, key.tablespace.as_ref())?;
         let place = |e| self.place_constraint(e, &key.columns, "PRIMARY");
         let columns = self.key_columns(table, &key.columns, KeyKind::Primary).map_err(place)?;
         if has_primary_key(table) {
@@ -66,6 +67,7 @@ impl Ddl<'_> {
         unique: &KeyConstraint,
         taken: &mut BTreeSet<String>,
     ) -> SqlResult<()> {
+        self.check_index_tablespace(table, unique.tablespace.as_ref())?;
         let place = |e| self.place_constraint(e, &unique.columns, "UNIQUE");
         let columns = self.key_columns(table, &unique.columns, KeyKind::Unique).map_err(place)?;
         if unique.has_period {

@@ -85,7 +85,7 @@ impl Ddl<'_> {
         if let TypeChange::AddAttribute(attribute) | TypeChange::AlterAttribute(attribute) = change
             && let Some(collation) = &attribute.collation
         {
-            self.warn_of_collation(&attribute.name, collation);
+            self.check_attribute_collation(&attribute.name, collation)?;
         }
 
         let mut body = body.clone();

@@ -90,8 +90,13 @@ impl Ddl<'_> {
                 "passedbyvalue" => out.by_value = is_on,
                 "collatable" => out.is_collatable = is_on,
                 "default" => out.default = text.map(str::to_owned),
-                // These attributes are accepted and have no effect.
-                "analyze" | "subscript" | "delimiter" | "element" => {}
+                // The function only feeds PostgreSQL's planner.
+                "analyze" => {}
+                "delimiter" if text == Some(",") => {}
+                "subscript" | "delimiter" | "element" => {
+                    let message = format!("type attribute \"{option}\" is not supported");
+                    return Err(SqlError::not_supported(message).with_hint("Leave it out. Only arrays of the type have subscripts, and commas separate their elements."));
+                }
                 other => {
                     let message = format!("type attribute \"{other}\" not recognized");
                     self.warn(sqlstate::SYNTAX_ERROR, message);

@@ -7,7 +7,7 @@ use catalog::{Attribute, BaseBody, CompositeBody, Header, NameKind, Oid, Type, T
 use grammar::ast::{AttributeDef, DataType, Ident, ObjectName, TypeDefinition};
 use sql::common::names::{NAME_BYTES_MAX, fold};
 use sql::state::errors::name_taken;
-use types::SqlResult;
+use types::{SqlError, SqlResult};
 
 impl Ddl<'_> {
     pub(crate) async fn create_type(
@@ -87,26 +87,31 @@ impl Ddl<'_> {
         let mut body = CompositeBody::default();
         for attribute in attributes {
             self.add_attribute(&mut body, &attribute.name, &attribute.data_type)?;
-            attribute
-                .collation
-                .iter()
-                .for_each(|name| self.warn_of_collation(&attribute.name, name));
+            if let Some(collation) = &attribute.collation {
+                self.check_attribute_collation(&attribute.name, collation)?;
+            }
         }
         Ok(body)
     }
 
-    /// Attributes have the collation of their type.
-    pub(super) fn warn_of_collation(&mut self, attribute: &Ident, collation: &ObjectName) {
+    /// Attributes have the collation of their type, so COLLATE may name only one that means the same.
+    pub(super) fn check_attribute_collation(
+        &mut self,
+        attribute: &Ident,
+        collation: &ObjectName,
+    ) -> SqlResult<()> {
         let is_same = match fold(collation.last()).as_str() {
             "default" => true,
             "C" | "POSIX" => !plan::CatalogView::has_locale(&*self.view()),
             _ => false,
         };
-        if !is_same {
-            let message =
-                format!("collation {collation} of attribute \"{}\" has no effect", fold(attribute));
-            self.warn(types::sqlstate::WARNING, message);
+        if is_same {
+            return Ok(());
         }
+        let message =
+            format!("collation {collation} of attribute \"{}\" is not supported", fold(attribute));
+        Err(SqlError::not_supported(message)
+            .with_hint("Write COLLATE where the attribute is compared or sorted."))
     }
 
     /// Adds a field behind the others.

@@ -20,6 +20,7 @@ impl Ddl<'_> {
         let mut multirange = None;
         let mut difference = None;
         let mut collation = None;
+        let mut class = None;
         for option in options {
             match option {
                 RangeOption::Subtype(ty) => {
@@ -31,10 +32,7 @@ impl Ddl<'_> {
                 }
                 RangeOption::SubtypeDiff(name) => difference = Some(name),
                 RangeOption::Collation(name) => collation = Some(name),
-                // Values have one order each.
-                RangeOption::SubtypeOpClass(class) => {
-                    self.warn(sqlstate::WARNING, format!("subtype_opclass {class} has no effect"));
-                }
+                RangeOption::SubtypeOpClass(name) => class = Some(name),
                 RangeOption::Canonical(_) => {
                     return Err(SqlError::not_supported(
                         "canonical functions of range types are not supported",
@@ -46,6 +44,9 @@ impl Ddl<'_> {
             SqlError::new(sqlstate::SYNTAX_ERROR, "type attribute \"subtype\" is required")
         })?;
 
+        if let Some(class) = class {
+            self.check_subtype_class(class, SqlType::new(subtype))?;
+        }
         let difference = match difference {
             Some(name) => self.difference_of(name, subtype)?,
             None => 0,
@@ -58,6 +59,18 @@ impl Ddl<'_> {
             return Err(SqlError::not_supported("ranges of texts with a locale are not supported"));
         }
         Ok(RangeOptions { subtype, multirange, difference, collation })
+    }
+
+    /// The bounds of a range have the usual order of their type.
+    fn check_subtype_class(&self, class: &ObjectName, subtype: SqlType) -> SqlResult<()> {
+        let name = class.last().folded();
+        let class_of =
+            |name: Option<&str>| self.class_of(catalog::IndexMethod::Btree, subtype, name);
+        if class_of(Some(&name))? == class_of(None)? {
+            return Ok(());
+        }
+        Err(SqlError::not_supported(format!("subtype_opclass {class} is not supported"))
+            .with_hint("A range type can only have the default operator class of its subtype."))
     }
 
     /// CREATE TYPE … AS RANGE makes two types: ranges, and sets of them.

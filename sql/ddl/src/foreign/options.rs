@@ -4,7 +4,7 @@ use crate::Ddl;
 use catalog::{ForeignOptions, ForeignWrapper, Oid};
 use grammar::utility::foreign::OptionChange;
 use sql::common::names::fold;
-use sql::foreign::options::{Holder, Validator, has_no_effect};
+use sql::foreign::options::{Holder, Validator};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// The options after these changes.
@@ -50,11 +50,6 @@ impl Ddl<'_> {
         };
 
         validator.check(&view, holder, &new)?;
-        for (name, value) in new.0.iter().filter(|option| !old.0.contains(option)) {
-            if has_no_effect(name, value) {
-                self.warn(sqlstate::WARNING, format!("option \"{name}\" has no effect"));
-            }
-        }
         Ok(new)
     }
 }

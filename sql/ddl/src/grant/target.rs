@@ -72,8 +72,9 @@ impl Ddl<'_> {
             if fold(name) == "pg_catalog"
                 && matches!(kind, GrantKind::Function | GrantKind::Routine)
             {
-                let message = "built-in functions keep their privileges unless each is named";
-                self.warn(sqlstate::WARNING, message.to_owned());
+                let message =
+                    "privileges on all functions in schema pg_catalog cannot be changed at once";
+                return Err(SqlError::not_supported(message).with_hint("Name each function."));
             }
         }
         Ok(out)

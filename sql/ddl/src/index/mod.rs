@@ -125,6 +125,8 @@ impl Ddl<'_> {
         method: IndexMethod,
         given: Option<&Ident>,
     ) -> SqlResult<IndexPlan> {
+        self.check_index_tablespace(table, create.tablespace.as_ref())?;
+
         // A partial index holds only the rows for which this is true.
         let predicate = self.stored_predicate(table, create.predicate.as_ref())?;
         let (columns, classes) = self.index_columns(table, &create.columns, method)?;
@@ -206,6 +208,9 @@ impl Ddl<'_> {
             return Err(not_of_kind(found.name(), "an index"));
         };
         let old = self.lock_table(table.oid).await?;
+        if let IndexChange::Tablespace(name) = change {
+            return self.check_index_tablespace(&old, Some(name));
+        }
         let mut new = (*old).clone();
 
         // Only the column of an expression has a target of its own in the index.

@@ -75,7 +75,6 @@ impl Ddl<'_> {
     /// set it.
     fn check_setting(&mut self, name: &str, value: Option<&str>) -> SqlResult<()> {
         check_may_set(name, self.view().is_superuser)?;
-        sql::state::identity::warn_if_ignored(self.shared, name, value);
         match value {
             // SET refuses these with the right words.
             Some(_) if guc::system::is_cluster_wide(name) => {

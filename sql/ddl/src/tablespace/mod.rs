@@ -92,7 +92,13 @@ impl Ddl<'_> {
         options::set(&mut new, given)?;
         self.check_rule(&new).await?;
         if !location.is_empty() {
-            self.warn(sqlstate::WARNING, format!("location \"{location}\" has no effect"));
+            // Dumps of all databases name PostgreSQL's directories, and have to load.
+            let message =
+                "the location is only recorded: each node keeps all rows in its data directory";
+            self.tell(
+                types::Severity::Notice,
+                SqlError::new(sqlstate::SUCCESSFUL_COMPLETION, message),
+            );
         }
         self.create_owned(new.into()).await
     }

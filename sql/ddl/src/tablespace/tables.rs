@@ -9,7 +9,6 @@ use catalog::{
 use grammar::ast::Ident;
 use replication::publication::logged_in;
 use sql::access::refused;
-use sql::common::missing::no_object;
 use sql::common::names::fold;
 use sql::state::guc::split_names;
 use std::sync::Arc;
@@ -24,7 +23,7 @@ impl Ddl<'_> {
         parent: Option<&Table>,
     ) -> SqlResult<()> {
         let found = match (named, parent.filter(|parent| parent.tablespace != 0)) {
-            (Some(name), _) => self.named_for_table(name)?,
+            (Some(name), _) => Some(self.existing_tablespace(&fold(name))?),
             (None, Some(parent)) => self.view().catalog.tablespace(parent.tablespace),
             (None, None) => self.tablespace_by_setting(table.kind == TableKind::Temporary),
         };
@@ -34,7 +33,7 @@ impl Ddl<'_> {
 
     /// ALTER TABLE … SET TABLESPACE. Placement then moves the replicas.
     pub(crate) async fn set_tablespace(&mut self, oid: Oid, name: &Ident) -> SqlResult<()> {
-        let Some(found) = self.named_for_table(name)? else { return Ok(()) };
+        let found = self.existing_tablespace(&fold(name))?;
         let tablespace = self.usable_by_table(&found)?;
         let old = self.lock_table(oid).await?;
         if old.tablespace == tablespace {
@@ -68,19 +67,25 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// Scripts for PostgreSQL name its disks. Without regions nothing rests on that.
-    fn named_for_table(&mut self, name: &Ident) -> SqlResult<Option<Arc<Tablespace>>> {
-        let name = fold(name);
-        let found = self.view().catalog.tablespace_named(&name);
-        if self.shared.engine.client().has_regions() {
-            return found.map(Some).ok_or_else(|| no_object("tablespace", &name));
-        }
+    /// An index lies with its table, so it can only name a tablespace that places rows alike.
+    pub(crate) fn check_index_tablespace(
+        &mut self,
+        table: &Table,
+        named: Option<&Ident>,
+    ) -> SqlResult<()> {
+        let Some(name) = named else { return Ok(()) };
+        let found = self.existing_tablespace(&fold(name))?;
+        self.usable_by_table(&found)?;
 
-        let found = found.filter(|found| found.oid != PG_GLOBAL);
-        if found.is_none() {
-            self.warn(sqlstate::WARNING, format!("tablespace \"{name}\" has no effect"));
+        let catalog = self.view().catalog.clone();
+        let regions = |oid| catalog.separate_tablespace(oid).map(|own| &own.regions);
+        if regions(found.oid) == regions(catalog.tablespace_of(table)) {
+            return Ok(());
         }
-        Ok(found)
+        let message =
+            format!("an index cannot lie in other regions than its table \"{}\"", table.name);
+        Err(SqlError::not_supported(message)
+            .with_hint("Move the table with ALTER TABLE ... SET TABLESPACE."))
     }
 
     /// As in PostgreSQL, one that is gone, or that temporary tables may not use, does not count.
@@ -89,10 +94,7 @@ impl Ddl<'_> {
         let value = self.shared.guc.lock().get(name).filter(|own| !own.is_empty())?.to_owned();
         let catalog = self.view().catalog.clone();
         if !is_temporary {
-            let has_regions = self.shared.engine.client().has_regions();
-            return catalog
-                .tablespace_named(&value)
-                .filter(|own| has_regions || own.oid != PG_GLOBAL);
+            return catalog.tablespace_named(&value);
         }
         let mut named =
             split_names(&value)?.into_iter().filter_map(|name| catalog.tablespace_named(&name));

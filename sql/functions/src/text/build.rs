@@ -7,6 +7,7 @@ use crate::{EvalContext, Function, Operator};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use grammar::keywords::Quoting;
 use types::oid::*;
 use types::text::BYTES_MAX;
 use types::{Datum, SqlError, SqlResult, SqlType, bytea, compare};
@@ -244,8 +245,13 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("to_hex", &[INT8], TEXT, to_hex),
     Function::new("quote_ident", T, TEXT, quote_ident),
     Function::new("quote_ident.newer", &[INTERNAL], TEXT, |args, _| {
-        text_result(grammar::keywords::quoted_for(text_of(&args[0])?, types::PostgresVersion::V18))
+        let quoting = Quoting { version: types::PostgresVersion::V18, quotes_all: false };
+        text_result(quoting.name(text_of(&args[0])?))
     }),
+    Function::new("quote_ident.all", &[INTERNAL], TEXT, |args, context| {
+        text_result(Quoting::of(context.settings).name(text_of(&args[0])?))
+    })
+    .stable(),
     Function::new("quote_literal", T, TEXT, quote_literal),
     Function::new("quote_literal", &[ANYELEMENT], TEXT, quote_literal).stable(),
     Function::new("quote_nullable", T, TEXT, quote_nullable).null_aware(),

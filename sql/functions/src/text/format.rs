@@ -197,7 +197,7 @@ fn convert(kind: char, args: &[Datum], at: usize, context: &EvalContext<'_>) -> 
     Ok(match kind {
         // `%s` takes the text as it is.
         's' => text,
-        'I' => grammar::keywords::quoted_for(&text, context.settings.version),
+        'I' => grammar::keywords::Quoting::of(context.settings).name(&text),
         _ => quote_literal_text(&text),
     })
 }

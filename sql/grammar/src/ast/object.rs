@@ -48,8 +48,6 @@ pub struct DropObjects {
 /// TRUNCATE.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Truncate {
-    /// PostgreSQL lacks it, and releases have accepted it.
-    pub if_exists: bool,
     pub tables: Vec<RelationName>,
     pub restart_identity: bool,
     pub cascade: bool,
@@ -83,6 +81,7 @@ pub struct CreateIndex {
     pub include: Vec<Ident>,
     pub nulls_not_distinct: bool,
     pub options: Vec<StorageParameter>,
+    pub tablespace: Option<Ident>,
     pub predicate: Option<Expr>,
 }
 

@@ -117,12 +117,11 @@ pub enum ColumnOption {
         is_virtual: bool,
     },
     Storage(Ident),
+    Compression(Ident),
     Identity(IdentityDef),
     Collation(ObjectName),
     /// OPTIONS, in a foreign table.
     Foreign(Vec<OptionChange>),
-    /// `COMMENT 'text'`, which PostgreSQL lacks and releases have accepted.
-    Comment(String),
     /// `a int PRIMARY KEY` arrives as `PRIMARY KEY (a)`.
     Constraint(TableConstraint),
 }
@@ -180,6 +179,7 @@ pub struct KeyConstraint {
     pub include: Vec<Ident>,
     pub nulls_not_distinct: bool,
     pub options: Vec<StorageParameter>,
+    pub tablespace: Option<Ident>,
     pub deferral: Deferral,
 }
 
@@ -225,7 +225,6 @@ pub struct ForeignKeyConstraint {
 pub enum KeyMatch {
     Simple,
     Full,
-    Partial,
 }
 
 /// What stands behind ON UPDATE and ON DELETE.
@@ -247,6 +246,7 @@ pub struct ExcludeConstraint {
     pub elements: Vec<(IndexElement, ObjectName)>,
     pub include: Vec<Ident>,
     pub options: Vec<StorageParameter>,
+    pub tablespace: Option<Ident>,
     pub predicate: Option<Expr>,
     pub deferral: Deferral,
 }
@@ -330,7 +330,7 @@ pub enum AlterTableOperation {
     SetTablespace(Ident),
     /// OPTIONS of a foreign table, or of one of its columns.
     ForeignOptions(Option<Ident>, Vec<OptionChange>),
-    /// An action without effect here, by its name: SET ACCESS METHOD, SET WITHOUT OIDS.
+    /// An action that asks for what is so anyway, by its name: SET ACCESS METHOD, SET WITHOUT OIDS.
     Nothing(&'static str),
 
     FireTrigger(Firing, TriggerChoice),

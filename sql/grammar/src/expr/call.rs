@@ -83,6 +83,6 @@ pub(super) fn argument(parser: &mut Parser<'_>) -> Parsed<FunctionArg> {
     }
 
     // Released versions have stored `name => VARIADIC array`.
-    let variadic = variadic || parser.take("variadic");
+    let variadic = variadic || parser.takes_old_spellings() && parser.take("variadic");
     Ok(FunctionArg { name, variadic, value: parser.parse_expr()? })
 }

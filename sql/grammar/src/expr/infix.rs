@@ -31,7 +31,11 @@ pub(crate) fn read(parser: &mut Parser<'_>, left: Expr, precedence: u8) -> Parse
         }
         Keyword::COLLATE => {
             parser.advance_token();
-            Ok(Expr::Collate { expr: Box::new(left), collation: parser.parse_object_name()? })
+            let collation = match parser.takes_old_spellings() {
+                true => parser.word_or_string().and_then(|first| parser.rest_of_name(first))?,
+                false => parser.qualified_name()?,
+            };
+            Ok(Expr::Collate { expr: Box::new(left), collation })
         }
         Keyword::AT if parser.take("at local") => {
             Ok(Expr::AtTimeZone { timestamp: Box::new(left), time_zone: None })
@@ -110,11 +114,6 @@ fn operation(parser: &mut Parser<'_>, left: Box<Expr>, precedence: u8) -> Parsed
     }
 
     let right = Box::new(parser.parse_subexpr(precedence)?);
-    // Released versions take `==` for `=`.
-    if matches!(&op, BinaryOperator::Custom(symbol) if symbol == "==") {
-        let equality = Expr::BinaryOp { left, op: BinaryOperator::Eq, right };
-        return Ok(enclosed(parser, equality, precedence::COMPARISON));
-    }
     Ok(Expr::BinaryOp { left, op, right })
 }
 

@@ -4,6 +4,7 @@ use super::precedence::{self, is_operator, is_string};
 use super::word::word;
 use crate::ast::{AccessExpr, Expr, TokenSpan, UnaryOperator};
 use crate::parser::Parser;
+use crate::phrases::Phrases;
 use crate::query;
 use crate::words::{Parsed, Words, names_function};
 use sqlparser::tokenizer::Token;
@@ -68,7 +69,8 @@ fn parentheses(parser: &mut Parser<'_>) -> Parsed<Expr> {
     let root = if query::is_next(parser) {
         Expr::Subquery(parser.parenthesized(query::read)?)
     } else {
-        let mut items = parser.parenthesized(|parser| parser.list(Parser::parse_expr))?;
+        let mut items =
+            parser.at_same_level(|parser| parser.parenthesized_list(Parser::parse_expr))?;
 
         // `(a)` is a value in parentheses, `(a, b)` is a row.
         match items.len() {

@@ -44,13 +44,13 @@ pub(super) fn read(
         Keyword::TRIM if is_call => behind(parser, trim)?,
         Keyword::NORMALIZE if is_call => normalize(parser)?,
         Keyword::COLLATION if parser.is_ahead(1, "for") => collation_for(parser)?,
-        // Released versions accept and have stored `current_date()`.
+        // Released versions have stored `current_date()`.
         Keyword::CURRENT_DATE
         | Keyword::CURRENT_TIME
         | Keyword::CURRENT_TIMESTAMP
         | Keyword::LOCALTIME
         | Keyword::LOCALTIMESTAMP
-            if is_call && *parser.ahead(2) == Token::RParen =>
+            if is_call && *parser.ahead(2) == Token::RParen && parser.takes_old_spellings() =>
         {
             plain_call(parser)?
         }
@@ -119,15 +119,14 @@ fn cast(parser: &mut Parser<'_>) -> Parsed<Expr> {
     let value = parser.parse_expr()?;
     parser.need("as")?;
     let data_type = parser.parse_data_type()?;
-    if parser.clause("format", Parser::parse_value)?.is_some() {
+    if parser.takes_old_spellings() && parser.clause("format", Parser::parse_value)?.is_some() {
         parser.clause("at time zone", Parser::parse_value)?;
-        crate::ignored::note("FORMAT in a cast");
     }
     Ok(value.cast(data_type))
 }
 
 fn extract(parser: &mut Parser<'_>) -> Parsed<Expr> {
-    let field = parser.parse_identifier()?;
+    let field = parser.word_or_string()?;
     parser.need("from")?;
     Ok(Expr::Extract { field, expr: Box::new(parser.parse_expr()?) })
 }

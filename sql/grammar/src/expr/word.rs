@@ -83,20 +83,30 @@ fn constant_of_type(parser: &mut Parser<'_>, keyword: Keyword) -> Parsed<Option<
     })?;
     match typed {
         Some(typed) => Ok(Some(Expr::TypedString(Box::new(typed)))),
-        None if keyword == Keyword::INTERVAL && *parser.ahead(1) == Token::LParen => {
+        None if keyword == Keyword::INTERVAL
+            && *parser.ahead(1) == Token::LParen
+            && parser.takes_old_spellings() =>
+        {
             interval(parser).map(Some)
         }
         None => Ok(None),
     }
 }
 
-/// `INTERVAL '1' DAY`. Unlike in PostgreSQL, the value may be an expression in parentheses.
+/// `INTERVAL '1' DAY`. In an old spelling the value is an expression in parentheses.
 fn interval(parser: &mut Parser<'_>) -> Parsed<Expr> {
     parser.advance_token();
     let value = Box::new(parser.parse_prefix()?);
+    let behind = parser.index();
     let mut data_type = data_type::interval(parser)?;
-    if data_type.name == TypeName::Interval(None) && data_type.modifiers.pop().is_some() {
-        crate::ignored::note("a precision after an interval without fields");
+
+    // Without fields, the precision stands in front of the value.
+    if data_type.name == TypeName::Interval(None)
+        && data_type.modifiers.pop().is_some()
+        && !parser.takes_old_spellings()
+    {
+        parser.rewind(behind);
+        return parser.unexpected();
     }
     Ok(Expr::Interval { value, data_type: Box::new(data_type) })
 }

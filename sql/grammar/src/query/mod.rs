@@ -106,25 +106,32 @@ fn behind_with(parser: &mut Parser<'_>, with: Option<With>) -> Parsed<Box<Query>
     let mut query = Query::from(set_expr(parser, 0)?);
     query.with = with;
     tail::read(parser, &mut query)?;
-    Ok(Box::new(merged(query)))
+    merged(parser, query).map(Box::new)
 }
 
 /// Clauses around a query in parentheses are its own: `(SELECT a FROM t LIMIT 1) ORDER BY b` sorts first.
 ///
 /// PostgreSQL refuses a clause on both sides. Releases have taken that for two queries, and views may hold it.
-fn merged(outer: Query) -> Query {
-    let is_doubled = |inner: &Query| {
-        (outer.with.is_some() && inner.with.is_some())
-            || (!outer.order_by.is_empty() && !inner.order_by.is_empty())
-            || (outer.limit.is_some() && inner.limit.is_some())
-            || (outer.offset.is_some() && inner.offset.is_some())
-    };
-    if matches!(&*outer.body, SetExpr::Query(inner) if is_doubled(inner)) {
-        return outer;
+fn merged(parser: &Parser<'_>, outer: Query) -> Parsed<Query> {
+    if let SetExpr::Query(inner) = &*outer.body {
+        let clauses = [
+            ("ORDER BY", !outer.order_by.is_empty() && !inner.order_by.is_empty()),
+            ("OFFSET", outer.offset.is_some() && inner.offset.is_some()),
+            ("LIMIT", outer.limit.is_some() && inner.limit.is_some()),
+            ("WITH", outer.with.is_some() && inner.with.is_some()),
+        ];
+        match clauses.into_iter().find(|(_, is_doubled)| *is_doubled) {
+            Some(_) if parser.takes_old_spellings() => return Ok(outer),
+            Some((clause, _)) => {
+                return parser
+                    .refuse(parser.index(), &format!("multiple {clause} clauses not allowed"));
+            }
+            None => {}
+        }
     }
 
-    let SetExpr::Query(inner) = *outer.body else { return outer };
-    Query {
+    let SetExpr::Query(inner) = *outer.body else { return Ok(outer) };
+    Ok(Query {
         with: inner.with.or(outer.with),
         body: inner.body,
         order_by: if outer.order_by.is_empty() { inner.order_by } else { outer.order_by },
@@ -132,7 +139,7 @@ fn merged(outer: Query) -> Query {
         with_ties: inner.with_ties || outer.with_ties,
         offset: inner.offset.or(outer.offset),
         locks: inner.locks.into_iter().chain(outer.locks).collect(),
-    }
+    })
 }
 
 /// Queries with set operators between them.

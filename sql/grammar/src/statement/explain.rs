@@ -12,11 +12,11 @@ use sqlparser::tokenizer::Token;
 /// The first words of the statements that have a plan.
 const EXPLAINED: &[&str] = &[
     "select", "with", "values", "table", "insert", "update", "delete", "merge", "declare",
-    "execute", "create", "refresh", "call",
+    "execute", "create", "refresh",
 ];
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
-    if !parser.take_any(&["explain", "describe", "desc"]) {
+    if !parser.take("explain") {
         return Ok(None);
     }
 

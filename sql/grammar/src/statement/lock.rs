@@ -3,7 +3,7 @@
 use crate::ast::{Lock, LockMode, Statement};
 use crate::parser::Parser;
 use crate::phrases::Phrases;
-use crate::utility::any_relation_name;
+use crate::utility::relation_name;
 use crate::words::{Parsed, Words};
 
 const MODES: &[(&str, LockMode)] = &[
@@ -22,7 +22,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
         return Ok(None);
     }
     parser.take("table");
-    let tables = parser.list(any_relation_name)?;
+    let tables = parser.list(relation_name)?;
     let mode = if parser.take("in") { parser.need_one(MODES)? } else { LockMode::AccessExclusive };
     Ok(Some(Statement::Lock(Lock { tables, mode, nowait: parser.take("nowait") })))
 }

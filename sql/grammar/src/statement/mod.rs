@@ -1,7 +1,4 @@
 //! Which statement is next, and the readers of those about transactions and sessions.
-//!
-//! Releases have accepted some forms that PostgreSQL refuses, such as reserved words and strings as names, and function
-//! bodies may hold them. They stay valid here and in `utility`: see `testdata/released_statements.sql`.
 
 mod copy;
 mod copy_option;
@@ -15,7 +12,7 @@ mod transaction;
 pub(crate) use prepare::execute;
 pub(crate) use set::setting_change;
 
-use crate::ast::{Function, Ident, Statement};
+use crate::ast::{Ident, Statement};
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
@@ -69,10 +66,10 @@ fn load(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
 /// LISTEN, UNLISTEN and NOTIFY.
 fn notification(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     Ok(Some(if parser.take("listen") {
-        Statement::Listen(parser.parse_identifier()?)
+        Statement::Listen(parser.name()?)
     } else if parser.take("unlisten") {
         let is_all = parser.consume_token(&Token::Mul);
-        Statement::Unlisten(if is_all { None } else { Some(parser.parse_identifier()?) })
+        Statement::Unlisten(if is_all { None } else { Some(parser.name()?) })
     } else if parser.take("notify") {
         let channel = parser.name()?;
         let payload = parser.consume_token(&Token::Comma).then(|| parser.string()).transpose()?;
@@ -84,12 +81,8 @@ fn notification(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
 
 /// CALL and RETURN.
 fn routine(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
-    if let Some(name) = parser.clause("call", Parser::parse_object_name)? {
-        let call = match parser.is_end_ahead(0) {
-            true => Function::new(name, Vec::new()),
-            false => expr::call(parser, name)?,
-        };
-        return Ok(Some(Statement::Call(Box::new(call))));
+    if let Some(name) = parser.clause("call", Words::function_name)? {
+        return Ok(Some(Statement::Call(Box::new(expr::call(parser, name)?))));
     }
     let value = parser.clause("return", Parser::parse_expr)?;
     Ok(value.map(|value| Statement::Return(Box::new(value))))
@@ -97,7 +90,7 @@ fn routine(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
 
 /// A name, or `None` for ALL.
 fn name_or_all(parser: &mut Parser<'_>) -> Parsed<Option<Ident>> {
-    if parser.take("all") { Ok(None) } else { parser.parse_identifier().map(Some) }
+    if parser.take("all") { Ok(None) } else { parser.name().map(Some) }
 }
 
 /// Takes an optional keyword in front of the last name. By itself the word is that name: `RELEASE savepoint`.

@@ -2,19 +2,16 @@
 
 use super::{name_or_all, skip_before_name};
 use crate::ast::{Execute, SessionCommand, Statement};
-use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
-use crate::utility::possibly_empty_list;
 use crate::words::{Parsed, Words};
-use crate::{ignored, query, write};
-use sqlparser::tokenizer::Token;
+use crate::{query, write};
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     let command = if parser.take("prepare") {
         prepare(parser)?
-    } else if parser.take_any(&["execute", "exec"]) {
-        SessionCommand::Execute(whole_execute(parser)?)
+    } else if parser.take("execute") {
+        SessionCommand::Execute(execute(parser)?)
     } else if parser.take("deallocate") {
         skip_before_name(parser, "prepare");
         SessionCommand::Deallocate(name_or_all(parser)?)
@@ -41,21 +38,4 @@ fn prepare(parser: &mut Parser<'_>) -> Parsed<SessionCommand> {
 /// `name (1, 'a')`
 pub(crate) fn execute(parser: &mut Parser<'_>) -> Parsed<Execute> {
     Ok(Execute { name: parser.name()?, arguments: parser.optional_list(Parser::parse_expr)? })
-}
-
-/// The same as a statement of its own, where the parentheses may be empty or missing.
-fn whole_execute(parser: &mut Parser<'_>) -> Parsed<Execute> {
-    let name = parser.parse_object_name()?.last().clone();
-    let arguments = if *parser.ahead(0) == Token::LParen {
-        possibly_empty_list(parser, Parser::parse_expr)?
-    } else if parser.is_end_ahead(0) || parser.is_ahead(0, "using") {
-        Vec::new()
-    } else {
-        parser.list(Parser::parse_expr)?
-    };
-
-    while ignored::take(parser, &["INTO", "USING"]) {
-        parser.list(Parser::parse_expr)?;
-    }
-    Ok(Execute { name, arguments })
 }

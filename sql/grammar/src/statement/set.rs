@@ -20,9 +20,6 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
     } else if parser.take("reset") {
         SessionCommand::Reset(parameter_or_all(parser)?)
     } else if parser.take("show") {
-        if matches!(parser.ahead(1), Token::Word(_)) {
-            parser.take_any(&["session", "global"]);
-        }
         SessionCommand::Show(parameter_or_all(parser)?)
     } else if parser.take("discard") {
         SessionCommand::Discard(parser.need_one(&[
@@ -45,7 +42,7 @@ pub(crate) fn setting_change(parser: &mut Parser<'_>) -> Parsed<SettingChange> {
         return Ok(SettingChange { name: parameter_or_all(parser)?, values: Vec::new() });
     }
     parser.need("set")?;
-    let (name, values) = assignment(parser, true)?;
+    let (name, values) = assignment(parser)?;
     Ok(SettingChange { name: Some(name), values })
 }
 
@@ -55,14 +52,13 @@ fn parameter_or_all(parser: &mut Parser<'_>) -> Parsed<Option<String>> {
         ("time zone", Some("TimeZone")),
         ("transaction isolation level", Some("transaction_isolation")),
         ("session authorization", Some("session_authorization")),
-        ("authorization", Some("session_authorization")),
     ];
     let is_qualified = *parser.ahead(1) == Token::Period;
     let phrase = if is_qualified { None } else { parser.take_one(&phrases) };
 
     match phrase {
         Some(name) => Ok(name.map(str::to_owned)),
-        None => Ok(Some(parameter(&parser.parse_object_name()?))),
+        None => Ok(Some(parameter(&parser.qualified_name()?))),
     }
 }
 
@@ -97,27 +93,23 @@ fn set(parser: &mut Parser<'_>) -> Parsed<SessionCommand> {
         }
     }
 
-    let (name, values) = assignment(parser, false)?;
+    let (name, values) = assignment(parser)?;
     Ok(SessionCommand::Set { name, values, is_local })
 }
 
-/// A parameter and its values. In a clause, releases have taken any of them with or without TO.
-fn assignment(parser: &mut Parser<'_>, is_clause: bool) -> Parsed<(String, Vec<SetValue>)> {
-    let has_to = *parser.ahead(2) == Token::Eq || parser.is_ahead(2, "to");
-    let name = if is_clause && has_to && parser.take("time zone") {
-        "TimeZone".to_owned()
-    } else if !is_assignment(parser)
+/// A parameter and its values.
+fn assignment(parser: &mut Parser<'_>) -> Parsed<(String, Vec<SetValue>)> {
+    if !is_assignment(parser)
         && let Some((name, values)) = phrase(parser)?
     {
         return Ok((name.to_owned(), values));
-    } else {
-        parameter(&parser.qualified_name()?)
-    };
+    }
 
+    let name = parameter(&parser.qualified_name()?);
     if parser.take("from current") {
         return Ok((name, vec![SetValue::Current]));
     }
-    if !(parser.consume_token(&Token::Eq) || parser.take("to") || is_clause) {
+    if !(parser.consume_token(&Token::Eq) || parser.take("to")) {
         return parser.unexpected();
     }
     Ok((name, if parser.take("default") { Vec::new() } else { parser.list(value)? }))

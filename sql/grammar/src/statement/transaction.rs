@@ -26,7 +26,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
             None => TransactionCommand::Rollback { chain: chain(parser) },
         }
     } else if parser.take("savepoint") {
-        TransactionCommand::Savepoint(parser.parse_identifier()?)
+        TransactionCommand::Savepoint(parser.name()?)
     } else if parser.take("release") {
         TransactionCommand::Release(savepoint(parser)?)
     } else if !is_named && parser.take("prepare transaction") {
@@ -41,7 +41,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Statement>> {
 fn take_verb(parser: &mut Parser<'_>, verb: &str) -> bool {
     let is_next = parser.take(verb);
     if is_next {
-        parser.take_any(&["work", "transaction", "tran"]);
+        parser.take_any(&["work", "transaction"]);
     }
     is_next
 }
@@ -52,7 +52,7 @@ fn chain(parser: &mut Parser<'_>) -> bool {
 
 fn savepoint(parser: &mut Parser<'_>) -> Parsed<Ident> {
     skip_before_name(parser, "savepoint");
-    parser.parse_identifier()
+    parser.name()
 }
 
 fn begin(parser: &mut Parser<'_>, is_start: bool) -> Parsed<TransactionCommand> {
@@ -64,9 +64,7 @@ fn begin(parser: &mut Parser<'_>, is_start: bool) -> Parsed<TransactionCommand> 
 pub(super) fn modes(parser: &mut Parser<'_>) -> Parsed<Vec<TransactionMode>> {
     let mut modes = vec![mode(parser)?];
     while !parser.is_end_ahead(0) {
-        if parser.consume_token(&Token::Comma) && parser.is_end_ahead(0) {
-            break;
-        }
+        parser.consume_token(&Token::Comma);
         modes.push(mode(parser)?);
     }
     Ok(modes)

@@ -7,7 +7,6 @@ use super::function::{RoutineKind, function_name};
 use super::grant_target::large_object;
 use super::operator;
 use crate::ast::{DataType, Ident, ObjectName, ObjectType};
-use crate::ignored;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
@@ -66,21 +65,18 @@ pub(super) fn read_named(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     if !parser.take("comment") {
         return Ok(None);
     }
-    ignored::take(parser, &["IF EXISTS"]);
     parser.need("on")?;
 
     let object = if parser.take("column") {
-        Commented::Column(parser.parse_object_name()?)
-    } else if parser.take_any(&["role", "user"]) {
-        Commented::Role(parser.parse_identifier()?)
+        Commented::Column(parser.qualified_name()?)
+    } else if parser.take("role") {
+        Commented::Role(parser.name()?)
     } else {
         let kind = if parser.take("domain") { ObjectType::Type } else { object_type(parser)? };
-        Commented::Object(kind, parser.parse_object_name()?)
+        Commented::Object(kind, parser.qualified_name()?)
     };
 
-    parser.need("is")?;
-    let text = if parser.take("null") { None } else { Some(parser.parse_identifier()?.value) };
-    Ok(Some(Utility::CommentOn { object, text }))
+    Ok(Some(Utility::CommentOn { object, text: text(parser)? }))
 }
 
 fn commented(parser: &mut Parser<'_>) -> Parsed<Option<Commented>> {

@@ -1,7 +1,6 @@
 //! CREATE of the kinds of objects that may have words in front of them: `CREATE OR REPLACE TEMP VIEW`.
 
 use super::{Utility, data_type, extension, index, schema, sequence, table, view};
-use crate::ignored;
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
@@ -21,7 +20,6 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         return Ok(None);
     }
     let or_replace = parser.take("or replace");
-    ignored::create_modifiers(parser)?;
     if parser.is_any_ahead(0, &["local", "global"]) {
         parser.note_partial_match(1);
     }
@@ -31,15 +29,11 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         return Ok(Some(Utility::CreateView(view::create(parser, modifiers)?)));
     }
 
-    let is_relation = parser.is_any_ahead(0, &["table", "sequence"]);
-    let create = other(parser, modifiers)?;
-    let idle = [
-        ("OR REPLACE", or_replace),
-        ("TEMP", temporary && !is_relation),
-        ("UNLOGGED", unlogged && !is_relation),
-    ];
-    idle.iter().filter(|(_, is_there)| *is_there).for_each(|(words, _)| ignored::note(words));
-    Ok(Some(create))
+    // Only views can be replaced, and only relations can be temporary or unlogged.
+    if or_replace || (temporary || unlogged) && !parser.is_any_ahead(0, &["table", "sequence"]) {
+        return parser.unexpected();
+    }
+    other(parser, modifiers).map(Some)
 }
 
 fn other(parser: &mut Parser<'_>, modifiers: Modifiers) -> Parsed<Utility> {

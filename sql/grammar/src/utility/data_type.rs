@@ -1,7 +1,7 @@
 //! CREATE TYPE and ALTER TYPE.
 
 use super::domain::cascade;
-use super::pieces::{NOWHERE, possibly_empty_list, renaming};
+use super::pieces::{NOWHERE, add_once, possibly_empty_list, renaming};
 use super::{Utility, aggregate};
 use crate::ast::{AttributeDef, Ident, LabelPosition, NewLabel, RangeOption, TypeDefinition};
 use crate::parser::Parser;
@@ -20,18 +20,18 @@ pub enum TypeChange {
 }
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
-    let Some(name) = parser.clause("alter type", Parser::parse_object_name)? else {
+    let Some(name) = parser.clause("alter type", Words::qualified_name)? else {
         return Ok(None);
     };
     if parser.take("rename to") {
-        return Ok(Some(Utility::RenameType { name, to: parser.parse_identifier()? }));
+        return Ok(Some(Utility::RenameType { name, to: parser.name()? }));
     }
     if parser.take("add value") {
         return Ok(Some(Utility::AddLabel { name, label: new_label(parser)? }));
     }
-    if let Some(from) = parser.clause("rename value", enum_label)? {
+    if let Some(from) = parser.clause("rename value", Phrases::string)? {
         parser.need("to")?;
-        return Ok(Some(Utility::RenameLabel { name, from, to: enum_label(parser)? }));
+        return Ok(Some(Utility::RenameLabel { name, from, to: parser.string()? }));
     }
 
     let mut is_cascade = false;
@@ -45,17 +45,12 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     Ok(Some(Utility::AlterType { name, changes, cascade: is_cascade }))
 }
 
-/// A string, or a word as it is written.
-fn enum_label(parser: &mut Parser<'_>) -> Parsed<String> {
-    Ok(parser.parse_identifier()?.value)
-}
-
 /// `IF NOT EXISTS 'b' AFTER 'a'`
 fn new_label(parser: &mut Parser<'_>) -> Parsed<NewLabel> {
-    let (if_not_exists, label) = (parser.take("if not exists"), enum_label(parser)?);
+    let (if_not_exists, label) = (parser.take("if not exists"), parser.string()?);
     let position = match parser.take_one(&[("before", true), ("after", false)]) {
-        Some(true) => LabelPosition::Before(enum_label(parser)?),
-        Some(false) => LabelPosition::After(enum_label(parser)?),
+        Some(true) => LabelPosition::Before(parser.string()?),
+        Some(false) => LabelPosition::After(parser.string()?),
         None => LabelPosition::Last,
     };
     Ok(NewLabel { if_not_exists, label, position })
@@ -63,34 +58,26 @@ fn new_label(parser: &mut Parser<'_>) -> Parsed<NewLabel> {
 
 fn change(parser: &mut Parser<'_>) -> Parsed<TypeChange> {
     let change = if parser.take("add attribute") {
-        let name = parser.parse_identifier()?;
-        TypeChange::AddAttribute(changed_attribute(parser, name)?)
+        let name = parser.name()?;
+        TypeChange::AddAttribute(attribute(parser, name)?)
     } else if parser.take("drop attribute") {
         let if_exists = parser.take("if exists");
-        TypeChange::DropAttribute { name: parser.parse_identifier()?, if_exists }
+        TypeChange::DropAttribute { name: parser.name()?, if_exists }
     } else if parser.take("alter attribute") {
-        let name = parser.parse_identifier()?;
+        let name = parser.name()?;
 
         // `ALTER ATTRIBUTE a TYPE text` means the same.
         parser.take("set data");
         parser.need("type")?;
-        TypeChange::AlterAttribute(changed_attribute(parser, name)?)
+        TypeChange::AlterAttribute(attribute(parser, name)?)
     } else if parser.take("rename attribute") {
         let (from, to) = renaming(parser)?;
         TypeChange::RenameAttribute { from, to }
     } else {
         parser.need("set schema")?;
-        return parser.parse_identifier().map(TypeChange::SetSchema);
+        return parser.name().map(TypeChange::SetSchema);
     };
     Ok(change)
-}
-
-fn changed_attribute(parser: &mut Parser<'_>, name: Ident) -> Parsed<AttributeDef> {
-    let attribute = attribute(parser, name)?;
-    match attribute.collation.as_ref().map(|name| name.last().value.as_str()) {
-        None | Some("C" | "POSIX" | "default") => Ok(attribute),
-        Some(_) => parser.not_supported("collations of attributes of a type are not supported"),
-    }
 }
 
 /// `text COLLATE "C"`
@@ -99,13 +86,13 @@ fn attribute(parser: &mut Parser<'_>, name: Ident) -> Parsed<AttributeDef> {
     Ok(AttributeDef {
         name,
         data_type,
-        collation: parser.clause("collate", Parser::parse_object_name)?,
+        collation: parser.clause("collate", Words::qualified_name)?,
     })
 }
 
 /// Reads CREATE TYPE from behind TYPE on.
 pub(super) fn create(parser: &mut Parser<'_>) -> Parsed<Utility> {
-    let name = parser.parse_object_name()?;
+    let name = parser.qualified_name()?;
     if *parser.ahead(0) == Token::LParen {
         let options = parser.parenthesized_list(aggregate::option)?;
         return Ok(Utility::CreateBaseType { name, options });
@@ -114,12 +101,17 @@ pub(super) fn create(parser: &mut Parser<'_>) -> Parsed<Utility> {
     let definition = if !parser.take("as") {
         TypeDefinition::Shell
     } else if parser.take("enum") {
-        TypeDefinition::Enum(possibly_empty_list(parser, enum_label)?)
+        TypeDefinition::Enum(possibly_empty_list(parser, Phrases::string)?)
     } else if parser.take("range") {
-        TypeDefinition::Range(parser.parenthesized_list(range_option)?)
+        let mut options = Vec::new();
+        parser.parenthesized_list(|parser| {
+            let (at, option) = (parser.index(), range_option(parser)?);
+            add_once(parser, &mut options, option, at)
+        })?;
+        TypeDefinition::Range(options)
     } else {
         TypeDefinition::Composite(possibly_empty_list(parser, |parser| {
-            let name = parser.parse_identifier()?;
+            let name = parser.name()?;
             attribute(parser, name)
         })?)
     };
@@ -139,5 +131,6 @@ fn range_option(parser: &mut Parser<'_>) -> Parsed<RangeOption> {
         "multirange_type_name" => RangeOption::MultirangeTypeName,
         _ => return parser.refuse(NOWHERE, &format!("type attribute \"{name}\" not recognized")),
     };
-    parser.parse_object_name().map(option)
+    let first = parser.word_or_string()?;
+    parser.rest_of_name(first).map(option)
 }

@@ -1,9 +1,8 @@
 //! DROP of objects that a name identifies, and TRUNCATE.
 
 use super::domain::cascade;
-use super::{Utility, any_relation_name};
+use super::{Utility, relation_name};
 use crate::ast::{DropObjects, ObjectType, Truncate};
-use crate::ignored;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
@@ -19,10 +18,8 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     let kind = object_type(parser)?;
     let concurrently = kind == ObjectType::Index && parser.take("concurrently");
     let if_exists = parser.take("if exists");
-    let names = parser.list(Parser::parse_object_name)?;
+    let names = parser.list(Words::qualified_name)?;
     let cascade = cascade(parser);
-    ignored::take(parser, &["PURGE"]);
-    ignored::clauses(parser, &["ON"])?;
     Ok(Some(Utility::Drop(DropObjects { kind, concurrently, if_exists, names, cascade })))
 }
 
@@ -46,10 +43,8 @@ pub(super) fn object_type(parser: &mut Parser<'_>) -> Parsed<ObjectType> {
 
 fn truncate(parser: &mut Parser<'_>) -> Parsed<Truncate> {
     parser.take("table");
-    let if_exists = parser.take("if exists");
-    let tables = parser.list(any_relation_name)?;
+    let tables = parser.list(relation_name)?;
     let restarts = parser.take_one(&[("restart identity", true), ("continue identity", false)]);
     let cascade = cascade(parser);
-    ignored::clauses(parser, &["ON CLUSTER"])?;
-    Ok(Truncate { if_exists, tables, restart_identity: restarts == Some(true), cascade })
+    Ok(Truncate { tables, restart_identity: restarts == Some(true), cascade })
 }

@@ -121,14 +121,14 @@ fn release(parser: &mut Parser<'_>) -> Parsed<String> {
 /// Reads CREATE EXTENSION from behind EXTENSION on.
 pub(super) fn create(parser: &mut Parser<'_>) -> Parsed<CreateExtension> {
     let if_not_exists = parser.take("if not exists");
-    let name = parser.parse_identifier()?;
+    let name = parser.name()?;
     parser.take("with");
 
     let (mut schema, mut version, mut cascade) = (None, None, false);
     loop {
         let at = parser.index();
         let is_repeated = if parser.take("schema") {
-            schema.replace(parser.parse_identifier()?).is_some()
+            schema.replace(parser.name()?).is_some()
         } else if parser.take("version") {
             version.replace(release(parser)?).is_some()
         } else if parser.take("cascade") {

@@ -254,14 +254,6 @@ pub(super) fn server_clause(parser: &mut Parser<'_>) -> Parsed<ServerClause> {
     Ok(ServerClause { server: parser.name()?, options: options(parser)? })
 }
 
-/// True before `OPTIONS (a …)`, but not before the `OPTIONS (a = 1)` of other dialects.
-pub(super) fn has_options(parser: &Parser<'_>) -> bool {
-    parser.is_ahead(0, "options")
-        && *parser.ahead(1) == Token::LParen
-        && *parser.ahead(2) != Token::RParen
-        && *parser.ahead(3) != Token::Eq
-}
-
 /// `OPTIONS (a 'b', …)`, if that is next.
 pub(super) fn options(parser: &mut Parser<'_>) -> Parsed<Vec<OptionChange>> {
     let added = |parser: &mut Parser<'_>| Ok(OptionChange::Add(parser.label()?, parser.string()?));

@@ -1,11 +1,10 @@
 //! CREATE INDEX and ALTER INDEX.
 
 use super::Utility;
-use super::parameter::{parameters, with_parameters};
+use super::parameter::{parameters, reset_parameters, with_parameters};
 use super::pieces::relation_name;
 use crate::ast::{CreateIndex, Ident, IndexElement, StorageParameter};
 use crate::expr::{indexed, take_nulls_first};
-use crate::ignored;
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
@@ -25,8 +24,8 @@ pub enum IndexChange {
     Set(Vec<StorageParameter>),
     /// RESET (fillfactor).
     Reset(Vec<StorageParameter>),
-    /// SET TABLESPACE: an index lies with its table.
-    Place,
+    /// SET TABLESPACE.
+    Tablespace(Ident),
 }
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
@@ -54,7 +53,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 /// How the index is stored and what is counted for it.
 fn setting(parser: &mut Parser<'_>) -> Parsed<IndexChange> {
     if parser.take("set tablespace") {
-        return ignored::tablespace(parser).map(|()| IndexChange::Place);
+        return parser.name().map(IndexChange::Tablespace);
     }
     if parser.take("alter") {
         parser.take("column");
@@ -68,7 +67,7 @@ fn setting(parser: &mut Parser<'_>) -> Parsed<IndexChange> {
     }
 
     if parser.take("reset") {
-        return parameters(parser).map(IndexChange::Reset);
+        return reset_parameters(parser).map(IndexChange::Reset);
     }
     parser.need("set")?;
     parameters(parser).map(IndexChange::Set)
@@ -84,7 +83,7 @@ pub(super) fn create(parser: &mut Parser<'_>, unique: bool) -> Parsed<CreateInde
     let name = is_named.then(|| parser.qualified_name()).transpose()?;
     parser.need("on")?;
 
-    let mut create = CreateIndex {
+    Ok(CreateIndex {
         unique,
         concurrently,
         if_not_exists,
@@ -95,11 +94,9 @@ pub(super) fn create(parser: &mut Parser<'_>, unique: bool) -> Parsed<CreateInde
         include: include(parser)?,
         nulls_not_distinct: nulls_not_distinct(parser),
         options: with_parameters(parser)?,
-        predicate: None,
-    };
-    parser.clause("tablespace", ignored::tablespace)?;
-    create.predicate = parser.clause("where", Parser::parse_expr)?;
-    Ok(create)
+        tablespace: parser.clause("tablespace", Words::name)?,
+        predicate: parser.clause("where", Parser::parse_expr)?,
+    })
 }
 
 /// The columns of INCLUDE, if that is next.

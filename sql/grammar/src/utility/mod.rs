@@ -58,7 +58,7 @@ pub use extension::{ExtensionChange, ExtensionMember};
 pub use index::IndexChange;
 pub use maintain::Vacuum;
 pub(crate) use parameter::option_text;
-pub(crate) use pieces::{add_once, any_relation_name, possibly_empty_list, relation_name};
+pub(crate) use pieces::{add_once, relation_name};
 pub use preset::PresetOf;
 pub use reindex::{Reindex, ReindexOf};
 pub(crate) use sequence::integer;
@@ -284,6 +284,7 @@ impl Utility {
         matches!(
             self,
             Utility::Vacuum(_)
+                | Utility::Preset { of: PresetOf { is_system: true, .. }, .. }
                 | Utility::Reindex(_)
                 | Utility::Cluster { .. }
                 | Utility::SetConstraints { .. }

@@ -1,11 +1,12 @@
 //! Pieces that several of these statements have.
 
 use crate::ast::{Expr, Ident, ObjectName, RelationName};
-use crate::parser::Parser;
+use crate::parser::{ParseError, Parser};
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
 use sqlparser::tokenizer::Token;
 use std::mem::discriminant;
+use types::{SqlError, sqlstate};
 
 /// The index of no token, for errors that have no position in PostgreSQL.
 pub(super) const NOWHERE: usize = usize::MAX;
@@ -32,24 +33,27 @@ pub(crate) fn relation_name(parser: &mut Parser<'_>) -> Parsed<RelationName> {
     Ok(RelationName { name, only })
 }
 
-/// The same, where the name may also be a reserved word.
-pub(crate) fn any_relation_name(parser: &mut Parser<'_>) -> Parsed<RelationName> {
-    match parser.maybe_parse(relation_name)? {
-        Some(found) => Ok(found),
-        None => Ok(RelationName { only: parser.take("only"), name: parser.parse_object_name()? }),
-    }
-}
-
-/// A name of which only the last part counts.
-pub(super) fn last_name(parser: &mut Parser<'_>) -> Parsed<Ident> {
-    Ok(parser.parse_object_name()?.last().clone())
+/// The name of a table access method. `heap` is the only one, and no other can be created.
+pub(super) fn access_method(parser: &mut Parser<'_>) -> Parsed<()> {
+    let name = parser.name()?.folded();
+    let (code, fault) = match name.as_str() {
+        "heap" => return Ok(()),
+        "brin" | "btree" | "gin" | "gist" | "hash" | "spgist" => {
+            (sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, "is not of type TABLE")
+        }
+        _ => (sqlstate::UNDEFINED_OBJECT, "does not exist"),
+    };
+    Err(ParseError::Other(Box::new(SqlError::new(
+        code,
+        format!("access method \"{name}\" {fault}"),
+    ))))
 }
 
 /// `a TO b` behind RENAME.
 pub(super) fn renaming(parser: &mut Parser<'_>) -> Parsed<(Ident, Ident)> {
-    let from = parser.parse_identifier()?;
+    let from = parser.name()?;
     parser.need("to")?;
-    Ok((from, parser.parse_identifier()?))
+    Ok((from, parser.name()?))
 }
 
 /// Adds the option that begins at this token to those that may each be given once.

@@ -2,7 +2,6 @@
 
 use super::Utility;
 use crate::ast::{Ident, ObjectName};
-use crate::ignored;
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
@@ -17,6 +16,7 @@ pub struct Reindex {
     /// Without parts for the current database.
     pub name: ObjectName,
     pub is_concurrent: bool,
+    pub tablespace: Option<Ident>,
     /// An option that there is none of.
     pub unknown: Option<Ident>,
 }
@@ -61,13 +61,18 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     if !parser.take("reindex") {
         return Ok(None);
     }
-    let (mut is_concurrent, mut unknown) = (false, None);
+    let (mut is_concurrent, mut tablespace, mut unknown) = (false, None, None);
     if *parser.ahead(0) == Token::LParen {
-        for (name, is_on) in parser.parenthesized_list(option)? {
+        for (name, value) in parser.parenthesized_list(option)? {
             match name.value.to_ascii_lowercase().as_str() {
-                "concurrently" => is_concurrent = is_on,
-                // These options have no effect here.
-                "verbose" | "tablespace" => {}
+                "concurrently" => {
+                    is_concurrent = value.is_none_or(|value| {
+                        !["false", "off", "0"].contains(&value.folded().as_str())
+                    })
+                }
+                "tablespace" if value.is_some() => tablespace = value,
+                // It only asks for more messages.
+                "verbose" => {}
                 // The error is about the first one.
                 _ => unknown = unknown.or(Some(name)),
             }
@@ -88,22 +93,16 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
         ReindexOf::Database | ReindexOf::System if parser.is_end_ahead(0) => ObjectName(Vec::new()),
         _ => parser.qualified_name()?,
     };
-    Ok(Some(Utility::Reindex(Reindex { of, name, is_concurrent, unknown })))
+    Ok(Some(Utility::Reindex(Reindex { of, name, is_concurrent, tablespace, unknown })))
 }
 
-/// `CONCURRENTLY`, `VERBOSE false`: its name, and whether it is on.
-pub(super) fn option(parser: &mut Parser<'_>) -> Parsed<(Ident, bool)> {
+/// `CONCURRENTLY`, `VERBOSE false`: its name and its value.
+pub(super) fn option(parser: &mut Parser<'_>) -> Parsed<(Ident, Option<Ident>)> {
     let name = parser.label()?;
-    let is_off = ["false", "off", "0"].iter().any(|word| match parser.ahead(0) {
-        Token::Number(digits, _) => digits == word,
-        _ => parser.is_ahead(0, word),
-    });
-
-    if name.value.eq_ignore_ascii_case("tablespace") {
-        ignored::check_name(parser, "tablespace", &["pg_default"]);
-    }
-
-    // The value was only looked at so far.
-    parser.skip_option_value();
-    Ok((name, !is_off))
+    let value = match parser.ahead(0) {
+        Token::Comma | Token::RParen => None,
+        Token::Number(..) => Some(Ident::new(parser.digits_behind("")?)),
+        _ => Some(parser.word_or_string()?),
+    };
+    Ok((name, value))
 }

@@ -1,9 +1,7 @@
 //! CREATE SCHEMA and ALTER SCHEMA.
 
 use super::Utility;
-use super::pieces::last_name;
 use super::role::role_name;
-use crate::ignored;
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
@@ -11,10 +9,9 @@ use crate::words::{Parsed, Words};
 
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
     parser.clause("alter schema", |parser| {
-        ignored::take(parser, &["IF EXISTS"]);
-        let name = last_name(parser)?;
+        let name = parser.name()?;
         parser.need("rename to")?;
-        Ok(Utility::RenameSchema { name, to: last_name(parser)? })
+        Ok(Utility::RenameSchema { name, to: parser.name()? })
     })
 }
 
@@ -23,10 +20,8 @@ pub(super) fn create(parser: &mut Parser<'_>) -> Parsed<Utility> {
     let if_not_exists = parser.take("if not exists");
 
     // Without a name the schema is called like its owner.
-    let name = if parser.is_ahead(0, "authorization") { None } else { Some(last_name(parser)?) };
+    let name = if parser.is_ahead(0, "authorization") { None } else { Some(parser.name()?) };
     let owner = parser.clause("authorization", role_name)?;
-    ignored::clauses(parser, &["DEFAULT COLLATE", "WITH", "OPTIONS"])?;
-    ignored::source(parser)?;
 
     // No semicolons stand between the statements.
     let mut elements = Vec::new();

@@ -43,7 +43,7 @@ pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
 /// Reads CREATE SEQUENCE from behind SEQUENCE on.
 pub(super) fn create(parser: &mut Parser<'_>, temporary: bool) -> Parsed<Utility> {
     let if_not_exists = parser.take("if not exists");
-    let name = parser.parse_object_name()?;
+    let name = parser.qualified_name()?;
 
     // In CREATE SCHEMA the next element follows without a semicolon.
     let mut options = Vec::new();
@@ -96,7 +96,7 @@ pub(crate) fn option(parser: &mut Parser<'_>) -> Parsed<SequenceOption> {
     }
     if parser.take("owned by") {
         // The sequence is dropped together with the column that owns it.
-        let owner = if parser.take("none") { None } else { Some(parser.parse_object_name()?) };
+        let owner = if parser.take("none") { None } else { Some(parser.qualified_name()?) };
         return Ok(SequenceOption::OwnedBy(owner));
     }
     parser.unexpected()

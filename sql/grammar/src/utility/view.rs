@@ -5,8 +5,8 @@ use super::parameter::with_parameters;
 use crate::ast::{CreateView, Cte, Ident, Query, StorageParameter, TableAlias, TokenSpan, With};
 use crate::parser::Parser;
 use crate::phrases::Phrases;
+use crate::query;
 use crate::words::{Parsed, Words};
-use crate::{ignored, query};
 
 /// Reads from RECURSIVE, MATERIALIZED or VIEW on.
 pub(super) fn create(parser: &mut Parser<'_>, modifiers: Modifiers) -> Parsed<CreateView> {
@@ -32,7 +32,7 @@ pub(super) fn create(parser: &mut Parser<'_>, modifiers: Modifiers) -> Parsed<Cr
     let columns =
         if is_recursive { parser.name_list()? } else { parser.optional_list(Words::name)? };
     if materialized && parser.take("using") {
-        ignored::access_method(parser)?;
+        super::pieces::access_method(parser)?;
     }
     let mut options = with_parameters(parser)?;
     let tablespace = if materialized { parser.clause("tablespace", Words::name)? } else { None };

@@ -38,7 +38,12 @@ pub(crate) fn steps(text: &str) -> SqlResult<Vec<AccessExpr>> {
     let locator = Locator::new(&text);
     let tokens = without_blanks(crate::tokenize(&text, &locator)?);
     crate::depth::check(&tokens)?;
-    let target = crate::parse_whole(&locator, &tokens, None, assign::target)?;
+    let target = crate::parse_whole(
+        &locator,
+        Parser::new(&tokens, crate::Origin::Catalog),
+        None,
+        assign::target,
+    )?;
     Ok(target.indirection)
 }
 

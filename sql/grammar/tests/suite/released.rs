@@ -2,7 +2,7 @@
 //! `'<<'` and `'>>'` in each definition.
 
 use grammar::ast::Statement;
-use grammar::{column_reference, function_body, parse_expression};
+use grammar::{column_reference, function_body, is_quoted_body, parse_expression, parse_statement};
 
 /// Spellings that are printed as PostgreSQL has them now.
 const RESPELLED: &[&str] = &[
@@ -61,7 +61,11 @@ fn expressions_print_as_they_were_stored() {
 
 #[test]
 fn statements_keep_their_meaning_when_printed() {
-    let parsed = |text: &str| function_body(text).expect(text).remove(0).ast;
+    let parsed = |text: &str| match is_quoted_body(text) {
+        // The query of a view, or the action of a rule.
+        true => parse_statement(text).expect(text),
+        false => function_body(text).expect(text).remove(0).ast,
+    };
     for text in stored("statements") {
         let tree = parsed(&text);
         let printed = match &tree {

@@ -175,6 +175,14 @@ impl StatementContext {
         changed.find(|known| (known.class, known.oid) == (class, oid)).map(|known| &known.acl)
     }
 
+    /// True if the role may not call a built-in function that all roles may call in a new database.
+    pub(crate) fn lacks_built_in_function(&self) -> bool {
+        let changed =
+            self.catalog.database(self.shared.database).into_iter().flat_map(|own| &own.built_in);
+        let mut functions = changed.filter(|own| own.class == FUNCTIONS && !is_restricted(own.oid));
+        functions.any(|own| !self.may_use_built_in(self.current(), FUNCTIONS, own.oid))
+    }
+
     /// The list of any object in this database.
     pub fn acl_of<'a>(&'a self, object: &'a Descriptor) -> Cow<'a, [AclItem]> {
         match is_system_relation(object)

@@ -26,7 +26,7 @@ pub fn index_definition(
         view.quoted(&index.name),
         // The indexes of partitions have statements of their own.
         if table.is_partitioned() { "ONLY " } else { "" },
-        index.method.name(),
+        view.quoted(index.method.name()),
         key_text(view, table, index, pretty)
     );
 

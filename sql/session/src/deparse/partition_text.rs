@@ -235,7 +235,7 @@ fn shown(value: &BoundValue, ty: SqlType, settings: &Settings) -> String {
             oid::INT4 if is_number => text.clone(),
             oid::NUMERIC if is_number && text.contains(['.', 'e', 'E']) => text.clone(),
             oid::BOOL => if text.starts_with('t') { "true" } else { "false" }.to_owned(),
-            _ => quote::literal(&present(value, ty, settings)),
+            _ => binder::string_literal(&present(value, ty, settings), settings),
         },
     }
 }

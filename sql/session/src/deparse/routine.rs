@@ -2,7 +2,6 @@
 //! definitions as text.
 
 use super::sql_names::with_schema;
-use crate::common::quote;
 use crate::resolve::statement_context::StatementContext;
 use crate::resolve::stored::{expression, unprinted, with_style};
 use binder::{BindContext, Parameters, print_body_statement};
@@ -180,7 +179,7 @@ impl Parameter {
 
 /// A type as it is written in this session: with its schema only where the search path leaves that out.
 fn type_text(view: &StatementContext, ty: Oid) -> String {
-    view.type_name(ty).unwrap_or_else(|| types::sql_name(ty))
+    view.type_name(ty).unwrap_or_else(|| view.quoting().type_name(types::sql_name(ty)))
 }
 
 // The statements that would make PostgreSQL's own functions.
@@ -293,7 +292,10 @@ impl Routine {
         out.push_str(&options_line(&options(function)));
         for setting in &function.settings {
             let name = view.quoted(&setting.name);
-            out.push_str(&format!(" SET {name} TO {}\n", setting_value(setting)));
+            out.push_str(&format!(
+                " SET {name} TO {}\n",
+                setting_value(setting, &view.shared.settings())
+            ));
         }
         match function.is_sql_body {
             true => out.push_str(&shown_body(view, function)),
@@ -356,12 +358,16 @@ fn options(function: &Function) -> Vec<String> {
 }
 
 /// The value of a setting as SET takes it. A list of names has quotes around each: one text would be one name.
-fn setting_value(setting: &Setting) -> String {
+fn setting_value(setting: &Setting, settings: &types::Settings) -> String {
     let values = match crate::state::guc::has_names(&setting.name) {
         true => listed_names(&setting.value),
         false => vec![setting.value.clone()],
     };
-    values.iter().map(|value| quote::literal(value)).collect::<Vec<_>>().join(", ")
+    values
+        .iter()
+        .map(|value| binder::string_literal(value, settings))
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 /// The names of a list such as `a, "B c", ""`.

@@ -49,23 +49,24 @@ enum Value {
 const SERVER: &[Holder] = &[Holder::Server];
 const SERVER_OR_TABLE: &[Holder] = &[Holder::Server, Holder::Table];
 
-/// The options of `postgres_fdw` beside those of libpq, and whether each has an effect here.
-const OWN: &[(&str, &[Holder], Value, bool)] = &[
-    ("schema_name", &[Holder::Table], Value::Text, true),
-    ("table_name", &[Holder::Table], Value::Text, true),
-    ("column_name", &[Holder::Column], Value::Text, true),
-    ("fetch_size", SERVER_OR_TABLE, Value::Count, true),
-    ("keep_connections", SERVER, Value::Boolean, true),
-    ("password_required", &[Holder::Mapping], Value::Boolean, true),
-    ("use_remote_estimate", SERVER_OR_TABLE, Value::Boolean, false),
-    ("fdw_startup_cost", SERVER, Value::Cost, false),
-    ("fdw_tuple_cost", SERVER, Value::Cost, false),
-    ("extensions", SERVER, Value::Text, false),
-    ("updatable", SERVER_OR_TABLE, Value::Boolean, false),
-    ("truncatable", SERVER_OR_TABLE, Value::Boolean, false),
-    ("batch_size", SERVER_OR_TABLE, Value::Count, false),
-    ("async_capable", SERVER_OR_TABLE, Value::Boolean, false),
-    ("parallel_commit", SERVER, Value::Boolean, false),
+/// The options of `postgres_fdw` beside those of libpq. Those from `use_remote_estimate` on only tune PostgreSQL's plans,
+/// or concern writes, which are refused.
+const OWN: &[(&str, &[Holder], Value)] = &[
+    ("schema_name", &[Holder::Table], Value::Text),
+    ("table_name", &[Holder::Table], Value::Text),
+    ("column_name", &[Holder::Column], Value::Text),
+    ("fetch_size", SERVER_OR_TABLE, Value::Count),
+    ("keep_connections", SERVER, Value::Boolean),
+    ("password_required", &[Holder::Mapping], Value::Boolean),
+    ("use_remote_estimate", SERVER_OR_TABLE, Value::Boolean),
+    ("fdw_startup_cost", SERVER, Value::Cost),
+    ("fdw_tuple_cost", SERVER, Value::Cost),
+    ("extensions", SERVER, Value::Text),
+    ("updatable", SERVER_OR_TABLE, Value::Boolean),
+    ("truncatable", SERVER_OR_TABLE, Value::Boolean),
+    ("batch_size", SERVER_OR_TABLE, Value::Count),
+    ("async_capable", SERVER_OR_TABLE, Value::Boolean),
+    ("parallel_commit", SERVER, Value::Boolean),
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,7 +103,7 @@ impl Validator {
         for (name, value) in &options.0 {
             let own = OWN.iter().find(|own| own.0 == name && own.1.contains(&holder));
             match own.filter(|_| self == Validator::PostgresFdw) {
-                Some((_, _, kind, _)) => check_value(name, value, *kind)?,
+                Some((_, _, kind)) => check_value(name, value, *kind)?,
                 None if self.takes_of_libpq(holder, name)
                     && (self == Validator::BuiltIn
                         || view.shared.engine.servers()?.has_option(name, value)?) => {}
@@ -142,11 +143,6 @@ impl Validator {
         };
         SqlError::new(code, format!("invalid option \"{name}\""))
     }
-}
-
-/// True for an option of `postgres_fdw` that asks for writes, or for plans that are not made here.
-pub fn has_no_effect(name: &str, value: &str) -> bool {
-    OWN.iter().any(|own| own.0 == name && !own.3) && boolean(value) != Some(false)
 }
 
 /// The name of the code that an extension has given a function.

@@ -59,6 +59,8 @@ pub enum Question {
     AllSamples(Needs<{ Version::INTEGRITY.0 }>),
     DdlLog(Needs<{ Version::INTEGRITY.0 }>),
     RoundTrips(Needs<{ Version::REGIONS.0 }>),
+    /// `pg_reload_conf()`.
+    Reload(Needs<{ Version::RELOAD.0 }>),
 }
 
 /// A node's part.
@@ -84,6 +86,8 @@ pub enum Answer {
     DdlLog(Needs<{ Version::INTEGRITY.0 }>, Vec<ddl_log::DdlEntry>),
     /// The usual one to each other node, in microseconds.
     RoundTrips(Needs<{ Version::REGIONS.0 }>, Vec<(NodeId, u64)>),
+    /// With the reason for which old files stay in force.
+    Reloaded(Needs<{ Version::RELOAD.0 }>, Option<String>),
 }
 
 /// The running program of a node.
@@ -181,6 +185,7 @@ impl Engine {
                 return Answer::StatementWindows(Needs, windows);
             }
             Question::DdlLog(_) => return Answer::DdlLog(Needs, self.ddl_log.entries()),
+            Question::Reload(_) => return self.reload(),
             Question::CachedTables(_) => {
                 let tables = self.client().cached_tables().into_iter();
                 let tables = tables.map(|copy| (copy.table, copy.since, copy.bytes, copy.hits));

@@ -5,11 +5,10 @@ use crate::common::tokens::parse_within_budget;
 use crate::state::cancel::interruptible;
 use crate::state::offload::LONG_TEXT_BYTES;
 use crate::state::session_state::SessionState;
-use crate::transaction::misplaced::warning;
 use bytestring::ByteString;
 use futures::channel::oneshot;
 use grammar::ast;
-use grammar::{ParsedStatement, function_body, parse, with_warnings};
+use grammar::{ParsedStatement, function_body, parse};
 use std::ops::ControlFlow;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -19,7 +18,7 @@ pub(crate) async fn parse_dynamic(
     sql: &str,
 ) -> SqlResult<Vec<ParsedStatement>> {
     if sql.len() < LONG_TEXT_BYTES {
-        return reported(shared, with_warnings(|| parse(sql)));
+        return parse(sql);
     }
     Box::pin(parse_long(shared, sql.into(), parse)).await
 }
@@ -29,8 +28,11 @@ pub(crate) async fn parse_body(
     shared: &SessionState,
     body: &str,
 ) -> SqlResult<Vec<ParsedStatement>> {
+    if grammar::is_quoted_body(body) {
+        shared.check_code_strings(body)?;
+    }
     if body.len() < LONG_TEXT_BYTES {
-        return reported(shared, with_warnings(|| function_body(body)));
+        return function_body(body);
     }
     Box::pin(parse_long(shared, body.into(), function_body)).await
 }
@@ -44,22 +46,11 @@ pub(crate) async fn parse_long(
     let (sender, receiver) = oneshot::channel();
     clock.compute(Box::new(move || {
         // A session that was interrupted does not wait.
-        let _ = sender.send(with_warnings(|| parse_within_budget(&sql, parse)));
+        let _ = sender.send(parse_within_budget(&sql, parse));
     }));
 
     let lost = |_| SqlError::internal("the text could not be read");
-    let read = interruptible(&shared.cancel, clock, async { receiver.await.map_err(lost) }).await?;
-    reported(shared, read)
-}
-
-/// Gives the client the warnings about a text that has no error.
-pub(crate) fn reported<T>(
-    shared: &SessionState,
-    (parsed, warnings): (SqlResult<T>, Vec<String>),
-) -> SqlResult<T> {
-    let parsed = parsed?;
-    warnings.iter().for_each(|message| shared.notice(warning(sqlstate::WARNING, message)));
-    Ok(parsed)
+    interruptible(&shared.cancel, clock, async { receiver.await.map_err(lost) }).await?
 }
 
 /// The error for the first parameter beyond the `count` that there are.

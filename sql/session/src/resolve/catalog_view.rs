@@ -61,11 +61,6 @@ impl CatalogView for StatementContext {
         self.catalog.database(self.shared.database).is_some_and(|own| own.has_large_object_comments)
     }
 
-    fn warn(&self, message: &str) {
-        self.shared
-            .notice(crate::transaction::misplaced::warning(types::sqlstate::WARNING, message));
-    }
-
     fn type_named(&self, schema: Option<&str>, name: &str) -> Option<Oid> {
         self.type_in_sight(schema, name)
     }

@@ -25,6 +25,10 @@ impl types::ObjectNames for StatementContext {
         crate::execute::domain_condition::holds(self, base, condition, value, violation)
     }
 
+    fn denies_built_in_function(&self) -> bool {
+        self.lacks_built_in_function()
+    }
+
     fn has_locale(&self) -> bool {
         self.locale().is_some_and(|locale| locale.order != 0 || locale.case_rules().is_some())
     }

@@ -70,9 +70,13 @@ impl StatementContext {
         })
     }
 
-    /// A name, in quotes if the session's version of PostgreSQL needs them.
+    /// A name, in quotes if the session's version of PostgreSQL needs them, or its settings ask for them.
     pub fn quoted(&self, name: &str) -> String {
-        grammar::keywords::quoted_for(name, self.version)
+        self.quoting().name(name)
+    }
+
+    pub(crate) fn quoting(&self) -> grammar::keywords::Quoting {
+        grammar::keywords::Quoting { version: self.version, quotes_all: self.quotes_all }
     }
 
     /// A relation's name as it must be written here: with its schema unless the path finds it.

@@ -23,6 +23,8 @@ pub struct StatementContext {
     pub catalog: Arc<CatalogSnapshot>,
     /// The version of PostgreSQL that the session answers as, or under which a stored query was made.
     pub version: PostgresVersion,
+    /// `quote_all_identifiers`.
+    pub(super) quotes_all: bool,
     /// Schemas to look into, in order; `pg_catalog` is among them.
     pub path: Vec<Oid>,
     /// The same by name, as `search_path` says it.
@@ -118,9 +120,13 @@ impl StatementContext {
 
         let is_superuser = is_superuser_role(&catalog, role);
         let acting = OnceLock::new();
-        let planner = shared.guc.lock().derived().planner.clone();
+        let (planner, quotes_all) = {
+            let guc = shared.guc.lock();
+            (guc.derived().planner.clone(), guc.derived().types.quotes_all_identifiers)
+        };
         let mut view = StatementContext {
             version,
+            quotes_all,
             shared,
             catalog,
             path,
@@ -195,6 +201,7 @@ impl StatementContext {
             shared: self.shared.clone(),
             catalog: self.catalog.clone(),
             version: self.version,
+            quotes_all: self.quotes_all,
             path: self.path.clone(),
             path_names: self.path_names.clone(),
             transition: self.transition.clone(),

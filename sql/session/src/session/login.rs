@@ -2,13 +2,14 @@
 
 use crate::common::api::ConnectParams;
 use crate::state::engine::Engine;
-use crate::state::guc::{Context, Guc, Parameter, parameter, role_value};
+use crate::state::guc::stored::Holder;
+use crate::state::guc::{Context, Guc, Parameter, honoured_part, parameter, role_value};
 use crate::state::identity::{self, check_may_set};
 use crate::state::listed_session::SessionInfo;
 use crate::state::unattended::has_rights;
 use catalog::acl::{AclKind, held_by_any, right};
 use catalog::stored_hint::StoredHint;
-use catalog::{CatalogSnapshot, Database, Oid, Role, Through};
+use catalog::{CatalogSnapshot, Database, DbRoleSetting, Oid, Role, SYSTEM, Through};
 use std::sync::Arc;
 use types::{PostgresVersion, SqlError, SqlResult, sqlstate};
 
@@ -90,8 +91,8 @@ fn set_initial(
     }
 }
 
-/// What is set for all sessions, for the database and for the role. A setting that is wrong by now
-/// must not keep the role from logging in.
+/// What is set for all sessions, for the database and for the role. As in PostgreSQL, a setting that is refused by now
+/// keeps nobody from logging in: it is left out, with a warning.
 fn set_stored(
     guc: &mut Guc,
     catalog: &CatalogSnapshot,
@@ -99,23 +100,52 @@ fn set_stored(
     database: Oid,
     takes_from_database: fn(&str) -> bool,
 ) {
-    let settings = catalog.db_role_settings(database).flat_map(|preset| {
-        let is_taken = move |name: &str| preset.database == 0 || takes_from_database(name);
-        preset.settings.iter().filter(move |own| is_taken(&own.name))
-    });
-    for setting in settings.filter(|own| StoredHint::of(&own.name, &own.value).is_none()) {
-        if let Err(error) = set_initial(guc, catalog, role, &setting.name, &setting.value) {
-            tracing::warn!(%error, "a setting of a database or of all roles was skipped");
+    for preset in catalog.db_role_settings(database) {
+        let is_taken = |name: &str| preset.database == 0 || takes_from_database(name);
+        for own in preset.settings.iter().filter(|own| is_taken(&own.name)) {
+            if preset.database != 0 && own.name.eq_ignore_ascii_case(DbRoleSetting::LEADER_ZONE) {
+                guc.store_initial(DbRoleSetting::LEADER_ZONE.to_owned(), own.value.clone());
+            } else if StoredHint::of(&own.name, &own.value).is_none() {
+                let holder = Holder::of_preset(preset);
+                if set_stored_one(guc, catalog, role, holder, (&own.name, &own.value))
+                    && preset.role == SYSTEM
+                {
+                    guc.note_from_system(&own.name);
+                }
+            }
         }
     }
     // What counts for one database comes on top of what counts for all.
     for place in [0, database] {
-        for setting in role.settings.iter().filter(|setting| setting.database == place) {
-            if let Err(error) = set_initial(guc, catalog, role, &setting.name, &setting.value) {
-                tracing::warn!(%error, role = role.name, "a setting of a role was skipped");
-            }
+        for own in role.settings.iter().filter(|setting| setting.database == place) {
+            set_stored_one(
+                guc,
+                catalog,
+                role,
+                Holder { role: role.oid, database: place },
+                (&own.name, &own.value),
+            );
         }
     }
+}
+
+/// True if the parameter has got a value.
+fn set_stored_one(
+    guc: &mut Guc,
+    catalog: &CatalogSnapshot,
+    role: &Role,
+    holder: Holder,
+    (name, value): (&str, &str),
+) -> bool {
+    let Err(error) = set_initial(guc, catalog, role, name, value) else { return true };
+    let remedy = holder.reset_statement(catalog, name);
+    tracing::warn!(%error, remedy, "a stored setting was left out");
+    guc.left_out.push(
+        error
+            .with_severity(types::Severity::Warning)
+            .with_detail(format!("The stored setting does not count. {remedy} removes it.")),
+    );
+    honoured_part(name, value).is_some_and(|part| guc.set_initial(name, &part).is_ok())
 }
 
 /// The parameters of a new session: those of all sessions, of the database and of the role, then what the

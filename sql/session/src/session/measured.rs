@@ -242,13 +242,20 @@ impl Session {
             false => (statement.text.clone(), params),
         };
 
+        let bytes_max =
+            begun.logging.parameter_bytes_max.map_or(usize::MAX, |bytes| bytes as usize);
+        let params = if bytes_max == 0 { &[] } else { params };
+
         let (redacted, settings) = (redact(&text), self.settings());
         let shown = |(number, (value, ty)): (usize, (&Datum, catalog::Oid))| match value {
             _ if functions::is_large(value) => "…".to_owned(),
             Datum::Null => "NULL".to_owned(),
             _ => {
                 let text = types::text::to_string(value, SqlType::new(ty), &settings);
-                format!("'{}'", redacted.parameter(number, &text).replace('\'', "''"))
+                let text = redacted.parameter(number, &text);
+                let (kept, rest) = text.split_at(text.floor_char_boundary(bytes_max));
+                let more = if rest.is_empty() { "" } else { "..." };
+                format!("'{}{more}'", kept.replace('\'', "''"))
             }
         };
         let numbered = (1..).zip(params.iter().zip(statement.param_types()));

@@ -131,6 +131,8 @@ pub struct Session {
     gateway: gateway::Gateway,
     /// While it runs a transaction for another node.
     shadowing: Option<shadow::Shadowing>,
+    /// The [`Engine::configuration_version`] of its parameters. `None` for a session that no client has opened.
+    configuration: Option<std::sync::atomic::AtomicU64>,
     kept: Kept,
 }
 

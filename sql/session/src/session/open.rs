@@ -17,7 +17,7 @@ use crate::transaction::State;
 use base::BoxFuture;
 use catalog::{CatalogSnapshot, Database, Role};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use types::Severity;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -26,8 +26,10 @@ impl Engine {
     #[inline(never)]
     pub fn connect(self: &Arc<Engine>, params: ConnectParams) -> BoxFuture<'_, SqlResult<Session>> {
         Box::pin(async move {
+            // In this order no reload is missed.
+            let configuration = self.configuration_version();
             let catalog = self.catalog().current();
-            let opened = Session::open(self.clone(), &catalog, params.clone());
+            let opened = Session::open(self.clone(), &catalog, configuration, params.clone());
             match &opened {
                 Ok(session) => session.log_connection(),
                 Err(error) if params.connection.is_some() => {
@@ -154,6 +156,7 @@ impl Session {
     pub(super) fn open(
         engine: Arc<Engine>,
         catalog: &Arc<CatalogSnapshot>,
+        configuration: u64,
         params: ConnectParams,
     ) -> SqlResult<Session> {
         // Without a name, the database is the one that is called like the role.
@@ -172,6 +175,7 @@ impl Session {
         let serves_client = !params.is_replication() && !params.is_untracked;
         let mut session = Session::start(engine, catalog, (&role, database), params, guc)?;
         session.gateway.serves_client = serves_client;
+        session.configuration = Some(AtomicU64::new(configuration));
         if serves_client {
             let SessionState { drafts, engine, .. } = &*session.shared;
             drafts.tid_aliases().enable(engine.node().0, engine.clock().wall_millis());
@@ -200,7 +204,7 @@ impl Session {
             ..SessionState::new(engine, database, role.oid, &info, guc)
         });
 
-        let warnings = shared.guc.lock().warnings(catalog);
+        let warnings = std::mem::take(&mut shared.guc.lock().left_out);
         warnings.into_iter().chain(held_back).for_each(|warning| shared.notice(warning));
         shared.count_in_database(Counter::Sessions);
         Ok(Session::of(shared, catalog))
@@ -227,6 +231,7 @@ impl Session {
             unreachable_past: None,
             gateway: Default::default(),
             shadowing: None,
+            configuration: None,
             kept: Default::default(),
         }
     }

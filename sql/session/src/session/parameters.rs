@@ -15,6 +15,7 @@ use crate::utility::show::{fields_of_all, text, text_fields, title};
 use base::Timestamp;
 use base::meta_api::{MetaRequest, MetaResponse};
 use grammar::ast::TransactionMode;
+use std::sync::atomic::Ordering;
 use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -32,8 +33,6 @@ impl Session {
             };
         }
 
-        guc::check_known(name, value)?;
-
         // The setting would end with this statement.
         if is_local && self.is_idle() {
             self.warn_outside_block("SET LOCAL");
@@ -48,6 +47,17 @@ impl Session {
             self.shared.guc.lock().commit();
         }
         Ok(())
+    }
+
+    /// Between two transactions, takes the values of ALTER SYSTEM if `pg_reload_conf()` has asked for that.
+    #[inline]
+    pub(super) fn follow_reload(&self) {
+        let Some(known) = self.configuration.as_ref().filter(|_| self.is_idle()) else { return };
+        let now = self.engine().configuration_version();
+        if known.load(Ordering::Relaxed) != now {
+            known.store(now, Ordering::Relaxed);
+            self.shared.guc.lock().reload(&self.engine().catalog().current());
+        }
     }
 
     pub(super) fn reset_parameters(&self) {

@@ -6,7 +6,7 @@ use crate::prepare::normalize::{self, Literal};
 use crate::prepare::planning::Purpose;
 use crate::prepare::prepared::{SharedStatement, Statement};
 use crate::prepare::statement_cache::{CacheEntry, StatementKey};
-use crate::prepare::text::{parse_long, reported};
+use crate::prepare::text::parse_long;
 use crate::state::offload::LONG_TEXT_BYTES;
 use bytestring::ByteString;
 use catalog::Oid;
@@ -19,7 +19,7 @@ use types::{Datum, SqlResult};
 impl Session {
     /// A text of the client as it is with `standard_conforming_strings = on`.
     pub(super) fn standard_text(&self, sql: &ByteString) -> SqlResult<ByteString> {
-        let have_escapes = self.shared.guc.lock().derived().strings_have_escapes;
+        let have_escapes = self.shared.guc.lock().derived().types.strings_have_escapes;
         match have_escapes {
             true => Ok(standard_strings(sql)?.into_owned().into()),
             false => Ok(sql.clone()),
@@ -29,7 +29,7 @@ impl Session {
     /// Cuts a query string into statements.
     pub(super) async fn parse_text(&mut self, sql: &ByteString) -> SqlResult<Vec<ParsedStatement>> {
         if sql.len() < LONG_TEXT_BYTES {
-            let parsed = reported(&self.shared, grammar::with_warnings(|| parse(sql)))?;
+            let parsed = parse(sql)?;
             for (written, cut) in cut_names(sql) {
                 self.notice(crate::common::names::name_too_long(&written, &cut));
             }
@@ -91,13 +91,15 @@ impl Session {
     }
 
     fn plan_shape(&mut self, key: &StatementKey) -> CacheEntry {
-        let (parsed, warnings) = grammar::with_warnings(|| parse(&key.text));
-        let mut statement =
-            SharedStatement::new(key.text.clone(), parsed.ok()?.pop()?, key.params.clone());
+        let mut statement = SharedStatement::new(
+            key.text.clone(),
+            parse(&key.text).ok()?.pop()?,
+            key.params.clone(),
+        );
         statement.purpose = key.purpose;
 
         // Each run has to send the notices about its text.
-        let has_notices = !warnings.is_empty() || !cut_names(&key.text).is_empty();
+        let has_notices = !cut_names(&key.text).is_empty();
         if statement.class != Class::Plan || has_notices {
             return None;
         }

@@ -90,6 +90,10 @@ impl Session {
             return Err(error);
         }
         self.begin_activity(&statement.text);
+        self.shared
+            .cursors
+            .runs_unnamed
+            .store(name.is_empty(), std::sync::atomic::Ordering::Relaxed);
 
         let has_rows = portal.fields.is_some();
         let result = match portal.progress {

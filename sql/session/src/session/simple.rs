@@ -30,6 +30,9 @@ impl Session {
     ) -> SqlResult<()> {
         tracing::trace!(target: "statement", "Session::simple_query");
         self.begin_activity(sql);
+
+        // The settings decide whether the query may run on another node.
+        self.follow_reload();
         let delegated = match self.target_of_query(sql) {
             Some(target) => Box::pin(self.delegate_query(target, sql, sink)).await,
             None => None,
@@ -175,6 +178,7 @@ impl Session {
     pub(super) fn note_time(&self) {
         // What has ended the last statement must not end the planning of this one.
         self.shared.cancel.begin_message();
+        self.follow_reload();
 
         if !matches!(self.state, State::Implicit(_) | State::Block(_)) {
             let now = self.now_micros();
@@ -300,6 +304,7 @@ impl Session {
     }
 
     pub(super) fn end_activity(&self) {
+        self.shared.cursors.runs_unnamed.store(false, Ordering::Relaxed);
         let state = match self.state {
             State::Idle | State::Implicit(_) => "idle",
             State::Block(_) => "idle in transaction",

@@ -99,8 +99,12 @@ pub struct Engine {
     temp: Arc<dyn TempSpace>,
     pub(crate) ddl: &'static dyn DdlRunner,
     pub(crate) system_views: &'static dyn SystemViews,
-    pub hba_rules: OnceLock<Box<dyn Fn() -> Vec<HbaRule> + Send + Sync>>,
-    pub ident_mappings: OnceLock<Box<dyn Fn() -> Vec<IdentMapping> + Send + Sync>>,
+    pub hba_rules: OnceLock<FileRows<HbaRule>>,
+    pub ident_mappings: OnceLock<FileRows<IdentMapping>>,
+    /// Reads the files of login rules and certificates again; answers why the old ones stay in force.
+    pub reload_files: OnceLock<ReloadFiles>,
+    /// How often `pg_reload_conf()` has reached this node.
+    pub(crate) reloads: AtomicU64,
     pub search_files: OnceLock<SearchFiles>,
     pub memory_account: OnceLock<MemoryAccount>,
     pub log_losses: OnceLock<&'static LogLosses>,
@@ -111,6 +115,11 @@ pub struct Engine {
 fn without_network() -> SqlError {
     SqlError::not_supported("this process cannot reach other servers")
 }
+
+/// Reads the entries of a file, or says what is wrong with it.
+type FileRows<T> = Box<dyn Fn() -> Result<Vec<T>, String> + Send + Sync>;
+
+type ReloadFiles = Box<dyn Fn() -> Result<(), String> + Send + Sync>;
 
 type CleanupPause = Box<dyn Fn(base::MonoTime, bool) -> base::BoxFuture<'static, ()> + Send + Sync>;
 
@@ -166,6 +175,8 @@ impl Engine {
             system_views: env.system_views,
             hba_rules: OnceLock::new(),
             ident_mappings: OnceLock::new(),
+            reload_files: OnceLock::new(),
+            reloads: AtomicU64::new(0),
             search_files: OnceLock::new(),
             memory_account: OnceLock::new(),
         })
@@ -204,14 +215,17 @@ impl Engine {
     }
 
     /// Names the source of `pg_hba_file_rules`. Only the first call counts.
-    pub fn show_hba_rules(&self, list: impl Fn() -> Vec<HbaRule> + Send + Sync + 'static) {
+    pub fn show_hba_rules(
+        &self,
+        list: impl Fn() -> Result<Vec<HbaRule>, String> + Send + Sync + 'static,
+    ) {
         let _ = self.hba_rules.set(Box::new(list));
     }
 
     /// The same for `pg_ident_file_mappings`.
     pub fn show_ident_mappings(
         &self,
-        list: impl Fn() -> Vec<IdentMapping> + Send + Sync + 'static,
+        list: impl Fn() -> Result<Vec<IdentMapping>, String> + Send + Sync + 'static,
     ) {
         let _ = self.ident_mappings.set(Box::new(list));
     }

@@ -30,7 +30,7 @@ pub fn set_parameter(
     let identity = shared.identity();
     let acting = identity.lent.unwrap_or(identity.current);
     check_may_set(name, is_superuser_role(catalog, acting))?;
-    if let Some(value) = value.filter(|_| shared.engine.client().has_regions())
+    if let Some(value) = value
         && let Some(missing) = guc::missing_tablespace(catalog, name, value)
     {
         let message = format!("invalid value for parameter \"{name}\": \"{value}\"");
@@ -38,7 +38,6 @@ pub fn set_parameter(
         return Err(error.with_detail(format!("Tablespace \"{missing}\" does not exist.")));
     }
     shared.guc.lock().set(name, value, is_local)?;
-    warn_if_ignored(shared, name, value);
     if let Some(parameter) =
         parameter.filter(|own| identity.is_audited && own.name.starts_with("pgaudit."))
     {
@@ -58,19 +57,14 @@ pub fn set_parameter(
     Ok(())
 }
 
-/// Tells the client if a value has no effect here.
-pub fn warn_if_ignored(shared: &SessionState, name: &str, value: Option<&str>) {
-    let warning = |value| guc::warning_if_ignored(&shared.engine.catalog().current(), name, value);
-    if let Some(warning) = value.and_then(warning) {
-        shared.notice(warning);
-    }
-}
-
 /// Fails for parameters that superusers alone may set, unless one does.
 pub fn check_may_set(name: &str, is_superuser: bool) -> SqlResult<()> {
     match guc::parameter(name).filter(|found| found.context == Context::Superuser) {
         Some(parameter) if !is_superuser => {
             Err(denied(format!("permission denied to set parameter \"{}\"", parameter.name)))
+        }
+        None if !is_superuser && name.eq_ignore_ascii_case("safeupdate.enabled") => {
+            Err(denied(format!("permission denied to set parameter \"{name}\"")))
         }
         _ => Ok(()),
     }

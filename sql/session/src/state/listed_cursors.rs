@@ -1,14 +1,18 @@
 //! The cursors of a session as others see them: `pg_cursors`.
 
+use super::session_state::SessionState;
 use bytestring::ByteString;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// All cursors of a session, by the numbers of their portals.
 #[derive(Default)]
 pub struct ListedCursors {
     cursors: Mutex<BTreeMap<u64, Arc<ListedCursor>>>,
+    /// Nearly every statement of a driver has the unnamed portal, so that one gets no [`Listing`].
+    pub(crate) runs_unnamed: AtomicBool,
 }
 
 /// What DECLARE or Bind has said of a cursor.
@@ -36,10 +40,24 @@ impl ListedCursors {
         listing.show();
         listing
     }
+}
 
-    /// The cursors in the order in which they were declared.
-    pub fn all(&self) -> Vec<Arc<ListedCursor>> {
-        self.cursors.lock().values().cloned().collect()
+impl SessionState {
+    /// The cursors in the order in which they were declared, and the unnamed portal while it runs.
+    pub fn listed_cursors(&self) -> Vec<Arc<ListedCursor>> {
+        let mut all: Vec<_> = self.cursors.cursors.lock().values().cloned().collect();
+        if self.cursors.runs_unnamed.load(Ordering::Relaxed) {
+            let statement = self.info.activity.lock().query.clone();
+            all.push(Arc::new(ListedCursor {
+                name: String::new(),
+                statement,
+                is_holdable: false,
+                is_binary: false,
+                is_scrollable: false,
+                created: self.settings().statement_timestamp,
+            }));
+        }
+        all
     }
 }
 

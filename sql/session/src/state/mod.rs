@@ -17,6 +17,7 @@ pub(crate) mod offload;
 mod oid_pool;
 pub(crate) mod past;
 pub(crate) mod prefetch;
+pub(crate) mod reload;
 pub(crate) mod restricted;
 pub mod running_script;
 pub mod session_state;

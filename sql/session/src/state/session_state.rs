@@ -461,12 +461,19 @@ impl SessionState {
         settings
     }
 
+    /// See [`grammar::check_code_strings`].
+    pub(crate) fn check_code_strings(&self, code: &str) -> SqlResult<()> {
+        let have_escapes = self.guc.lock().derived().types.strings_have_escapes;
+        if have_escapes { grammar::check_code_strings(code) } else { Ok(()) }
+    }
+
     /// The settings of a running statement with the present time zone and formats, if it has changed these.
     pub(crate) fn changed_settings(&self, known: &Settings) -> Option<Settings> {
         fn formats(of: &Settings) -> impl PartialEq + '_ {
             let times = (&of.time_zone, &of.date_style, &of.date_order, &of.interval_style);
             let locales = (&of.lc_monetary, &of.lc_numeric, &of.lc_time);
-            (times, locales, of.extra_float_digits, &of.bytea_output, of.xml_is_document)
+            let switches = (of.xml_is_document, of.array_nulls, of.quotes_all_identifiers);
+            (times, locales, of.extra_float_digits, &of.bytea_output, switches)
         }
 
         let guc = self.guc.lock();

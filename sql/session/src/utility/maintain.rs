@@ -115,10 +115,7 @@ fn drop_absent(shared: &SessionState, kind: &str, name: &str, if_exists: bool) -
 
 /// LOAD has nothing to do for a module that is a part of the server.
 fn check_built_in(library: &str) -> SqlResult<()> {
-    let name = library.trim_start_matches("$libdir/").trim_end_matches(".so");
-    if matches!(name, "auto_explain" | "plpgsql")
-        || crate::extensions::available_named(name).is_some()
-    {
+    if crate::state::guc::is_built_in_library(library) {
         return Ok(());
     }
     Err(SqlError::not_supported(format!("library \"{library}\" is not available")))

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use types::Datum;
 
 source! {
-    "pg_cursors", Items::Now(|view, _| view.shared.cursors.all()), |cursor: Arc<ListedCursor>, view| {
+    "pg_cursors", Items::Now(|view, _| view.shared.listed_cursors()), |cursor: Arc<ListedCursor>, view| {
         name => text(&cursor.name),
         statement => text(&cursor.statement),
         is_holdable => yes(cursor.is_holdable),

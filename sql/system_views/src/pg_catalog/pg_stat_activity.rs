@@ -21,7 +21,8 @@ source! {
             let bits = if address.is_ipv4() { 32 } else { 128 };
             Datum::Bytea(Inet { address, bits }.to_bytes().into())
         })),
-        client_port => told(found, view, found.client.map(|client| int4(client.port()))),
+        // -1 stands for a Unix-domain socket.
+        client_port => told(found, view, Some(Datum::Int4(found.client.map_or(-1, |client| client.port().into())))),
         backend_start => told(found, view, Some(moment(found.started))),
         xact_start => told(found, view, (found.state != "idle").then(|| match found.transaction_started {
             // Its statement has not begun the transaction yet.

@@ -13,7 +13,7 @@ impl Reader<'_> {
         let (body, quoted) =
             if self.peek() == Some('"') { (self.quoted()?, true) } else { self.unquoted()? };
         // `null` in quotes or with an escape is a text.
-        let is_null = !quoted && body.eq_ignore_ascii_case("null");
+        let is_null = self.has_nulls && !quoted && body.eq_ignore_ascii_case("null");
         self.values.push((!is_null).then_some(body));
         Ok(())
     }

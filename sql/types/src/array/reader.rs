@@ -9,7 +9,9 @@ use std::sync::Arc;
 /// Reads the text form.
 pub(crate) fn parse(element: SqlType, input: &str, settings: &Settings) -> SqlResult<Array> {
     let delimiter = delimiter(element.oid);
-    let mut reader = Reader { input, at: 0, delimiter, values: Vec::new(), shape: Vec::new() };
+    let has_nulls = settings.array_nulls || settings.reads_stored_value;
+    let mut reader =
+        Reader { input, at: 0, delimiter, has_nulls, values: Vec::new(), shape: Vec::new() };
     reader.skip_spaces();
 
     let bounds = reader.bounds()?;
@@ -78,6 +80,8 @@ pub(super) struct Reader<'a> {
     pub(super) input: &'a str,
     pub(super) at: usize,
     pub(super) delimiter: char,
+    /// The word NULL is the null value.
+    pub(super) has_nulls: bool,
     /// The texts of the elements. `None` is NULL. They are parsed later, when the braces are known
     /// to be correct.
     pub(super) values: Vec<Option<String>>,

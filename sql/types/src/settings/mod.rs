@@ -45,6 +45,16 @@ pub struct Settings {
     pub uses_tid_aliases: bool,
     /// `isn.weak`: a wrong check digit marks a product number as invalid, and is no error.
     pub has_weak_isn: bool,
+    /// `array_nulls`: NULL without quotes in the text of an array is the null value, and not that word.
+    pub array_nulls: bool,
+    /// `transform_null_equals`: `a = NULL` means `a IS NULL`.
+    pub transforms_null_equals: bool,
+    /// `quote_all_identifiers`: printed names have quotes even if they need none.
+    pub quotes_all_identifiers: bool,
+    /// `standard_conforming_strings` is off: `'…'` has escapes like `E'…'`.
+    pub strings_have_escapes: bool,
+    /// The library `safeupdate` is loaded and enabled: UPDATE and DELETE need a WHERE clause.
+    pub requires_where: bool,
     pub lc_monetary: FormatLocale,
     pub lc_numeric: FormatLocale,
     pub lc_time: FormatLocale,
@@ -84,6 +94,11 @@ pub trait ObjectNames: Send + Sync {
     /// Whether the running transaction has added this label to an enum. No value can have it before the
     /// transaction has committed.
     fn is_new_label(&self, _type_oid: Oid, _label: &str) -> bool {
+        false
+    }
+
+    /// True if REVOKE has taken a built-in function from the role.
+    fn denies_built_in_function(&self) -> bool {
         false
     }
 
@@ -143,6 +158,11 @@ impl Default for Settings {
             xml_is_document: false,
             uses_tid_aliases: false,
             has_weak_isn: false,
+            array_nulls: true,
+            transforms_null_equals: false,
+            quotes_all_identifiers: false,
+            strings_have_escapes: false,
+            requires_where: false,
 
             lc_monetary: FormatLocale::default(),
             lc_numeric: FormatLocale::default(),

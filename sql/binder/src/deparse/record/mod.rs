@@ -15,7 +15,7 @@ use crate::expr::resolve_call::AnyFunction;
 use crate::make::function_call;
 use crate::query::BoundQuery;
 use functions::LABELLED;
-use grammar::keywords::quoted_for;
+use grammar::keywords::Quoting;
 use plan::expr::equal::same_expr;
 use plan::expr::{Callee, ColId, Expr, ExprKind};
 use plan::logical::SetOpKind;
@@ -49,6 +49,13 @@ impl Recorder {
 impl Binder<'_> {
     pub(crate) fn is_recording(&self) -> bool {
         self.recorder.is_some()
+    }
+
+    fn quoting(&self) -> Quoting {
+        Quoting {
+            version: self.context.catalog.postgres_version(),
+            ..Quoting::of(self.context.settings)
+        }
     }
 
     /// What stands for an expression while it is recorded: a column with a form. Equal expressions
@@ -251,7 +258,7 @@ impl WrittenArgs {
     }
 
     /// The arguments to print, of all that the call has.
-    fn shown(&self, args: Vec<Expr>, version: types::PostgresVersion) -> Vec<Expr> {
+    fn shown(&self, args: Vec<Expr>, quoting: Quoting) -> Vec<Expr> {
         let args = match self.array.filter(|_| self.is_loose) {
             Some(first) => gathered(args, first),
             None => args,
@@ -260,7 +267,7 @@ impl WrittenArgs {
         // Further values of a repeated parameter are in its array.
         let given = self.places.iter().filter_map(|(place, name)| {
             let variadic = if self.array == Some(*place) { "VARIADIC " } else { "" };
-            let name = name.as_ref().map(|name| format!("{} => ", quoted_for(name, version)));
+            let name = name.as_ref().map(|name| format!("{} => ", quoting.name(name)));
             let label = format!("{variadic}{}", name.unwrap_or_default());
             Some(labelled(label, args.get(*place)?.clone()))
         });
@@ -281,17 +288,17 @@ pub(crate) fn labelled(label: String, value: Expr) -> Expr {
 impl Binder<'_> {
     /// A call that is recorded, with the arguments to print.
     pub(crate) fn with_written_args(&mut self, mut call: Expr, written: &WrittenArgs) -> Expr {
-        let version = self.context.catalog.postgres_version();
+        let quoting = self.quoting();
         match &mut call.kind {
             ExprKind::Call(Callee::Function(_), args) | ExprKind::Host(_, args) => {
-                *args = written.shown(std::mem::take(args), version);
+                *args = written.shown(std::mem::take(args), quoting);
             }
             // The call of a function that returns a set is one of the level.
             ExprKind::Column(column, _) => {
                 let sets = self.levels.last().map_or(&[][..], |level| &level.sets[..]);
                 let set = sets.iter().find(|(known, ..)| *known == *column).cloned();
                 if let Some((column, function, args)) = set {
-                    self.record_form(column, || Form::Set(function, written.shown(args, version)));
+                    self.record_form(column, || Form::Set(function, written.shown(args, quoting)));
                 }
             }
             _ => {}

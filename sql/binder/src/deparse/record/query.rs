@@ -9,7 +9,7 @@ use crate::query::OutputExpr;
 use crate::query::output_reference::Place;
 use crate::scope::{Scope, fold};
 use grammar::ast::{self, GroupingElement};
-use grammar::keywords::quoted_for;
+use grammar::keywords::Quoting;
 use plan::OutputColumn;
 use plan::expr::{ColId, Expr, ExprKind};
 use types::{Datum, SqlResult};
@@ -57,7 +57,7 @@ impl Binder<'_> {
 
         // The plan has only grouping sets, so ROLLUP and CUBE are taken from the text once more.
         let groups = self.written_groups(&parts.select.group_by, false, &parts)?;
-        let locks = locks(parts.query, &from, self.context.catalog.postgres_version());
+        let locks = locks(parts.query, &from, self.quoting());
         let select = Select {
             distinct,
             outputs: parts.outputs.iter().map(|o| (o.name.clone(), o.expr.clone())).collect(),
@@ -161,11 +161,7 @@ impl Binder<'_> {
 }
 
 /// FOR UPDATE and its kin: one clause for each table that is locked.
-fn locks(
-    query: Option<&ast::Query>,
-    from: &[FromItem],
-    version: types::PostgresVersion,
-) -> Vec<String> {
+fn locks(query: Option<&ast::Query>, from: &[FromItem], quoting: Quoting) -> Vec<String> {
     let names: Vec<&str> = from
         .iter()
         .filter_map(|item| match item {
@@ -187,7 +183,7 @@ fn locks(
         // `FOR UPDATE OF a` locks only the rows of a.
         let named = of.iter().map(String::as_str).filter(|name| names.contains(name));
         for name in if of.is_empty() { names.clone() } else { named.collect() } {
-            let name = quoted_for(name, version);
+            let name = quoting.name(name);
             out.push(format!("{} OF {name}{wait}", clause.strength.name()));
         }
     }
@@ -198,6 +194,7 @@ fn locks(
 
 impl Binder<'_> {
     pub(crate) fn record_cte(&mut self, cte: &ast::Cte) {
+        let quoting = self.quoting();
         let Some(recorder) = &mut self.recorder else { return };
         let Some(query) = recorder.queries.pop() else { return };
 
@@ -206,11 +203,7 @@ impl Binder<'_> {
             columns: cte.alias.columns.iter().map(|column| fold(&column.name)).collect(),
             is_materialized: cte.materialized,
             query,
-            behind: behind(
-                cte,
-                recorder.cycle_values.take(),
-                self.context.catalog.postgres_version(),
-            ),
+            behind: behind(cte, recorder.cycle_values.take(), quoting),
         });
     }
 
@@ -232,13 +225,9 @@ impl Binder<'_> {
 }
 
 /// SEARCH and CYCLE of a WITH query.
-fn behind(
-    cte: &ast::Cte,
-    values: Option<(Expr, Expr)>,
-    version: types::PostgresVersion,
-) -> Vec<CtePart> {
+fn behind(cte: &ast::Cte, values: Option<(Expr, Expr)>, quoting: Quoting) -> Vec<CtePart> {
     let ast::Cte { search, cycle, .. } = cte;
-    let name = |ident: &ast::Ident| quoted_for(&fold(ident), version);
+    let name = |ident: &ast::Ident| quoting.name(&fold(ident));
     let names = |idents: &[ast::Ident]| idents.iter().map(name).collect::<Vec<_>>().join(", ");
     let mut out = Vec::new();
 

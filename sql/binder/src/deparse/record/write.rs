@@ -86,7 +86,7 @@ fn separator(at: usize, first: &str, later: &str) -> Part {
 
 impl WriteRecorder<'_, '_> {
     fn quoted(&self, name: &str) -> String {
-        grammar::keywords::quoted_for(name, self.binder.context.catalog.postgres_version())
+        self.binder.quoting().name(name)
     }
 
     fn add(&mut self, parts: impl IntoIterator<Item = Part>) {

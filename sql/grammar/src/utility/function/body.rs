@@ -5,7 +5,7 @@ use crate::ast::{Ident, Span};
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
-use crate::words::{Parsed, Words, is_word};
+use crate::words::{Parsed, Words};
 use sqlparser::tokenizer::Token;
 
 pub(super) fn read_body(parser: &mut Parser<'_>) -> Parsed<Option<Body>> {
@@ -28,16 +28,12 @@ pub(super) fn read_body(parser: &mut Parser<'_>) -> Parsed<Option<Body>> {
         return Ok(None);
     }
 
-    // What is inside are statements of their own; CASE has an END too.
-    let mut open = 1;
-    while open > 0 {
-        match parser.ahead(0) {
-            Token::EOF => return parser.unexpected(),
-            token if is_word(token, "case") => open += 1,
-            token if is_word(token, "end") => open -= 1,
-            _ => {}
+    // The body is kept as a text, and read again as one of the catalog. Only here is it known to be a user's.
+    while !parser.take("end") {
+        if !parser.consume_token(&Token::SemiColon) {
+            parser.nested(crate::statement::read)?;
+            parser.expect_token(&Token::SemiColon)?;
         }
-        parser.advance_token();
     }
     Ok(Some(body_since(parser, start)))
 }

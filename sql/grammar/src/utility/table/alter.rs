@@ -6,14 +6,13 @@ use crate::ast::{
     AlterTable, DetachPartitionMode, Firing, ObjectType, RelationName, ReplicaIdentity,
     StorageChange, TriggerChoice,
 };
-use crate::ignored;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::utility::domain::cascade;
 use crate::utility::parameter::{parameters, reset_parameters};
-use crate::utility::pieces::{last_name, renaming};
+use crate::utility::pieces::{access_method, renaming};
 use crate::utility::role::role_name;
-use crate::utility::{Utility, any_relation_name, foreign, relation_name};
+use crate::utility::{Utility, foreign, relation_name};
 use crate::words::{Parsed, Words};
 
 pub(in crate::utility) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility>> {
@@ -25,12 +24,9 @@ pub(in crate::utility) fn read(parser: &mut Parser<'_>) -> Parsed<Option<Utility
     ];
     let Some(kind) = parser.take_one(&kinds) else { return Ok(None) };
     let if_exists = parser.take("if exists");
-    let RelationName { name, only } = match kind {
-        ObjectType::Table => relation_name(parser)?,
-        _ => any_relation_name(parser)?,
-    };
+    let RelationName { name, only } = relation_name(parser)?;
 
-    if let Some(schema) = parser.clause("set schema", Parser::parse_identifier)? {
+    if let Some(schema) = parser.clause("set schema", Words::name)? {
         return Ok(Some(Utility::SetSchema { kind, name, if_exists, schema }));
     }
     let operations = parser.list(operation)?;
@@ -48,17 +44,15 @@ fn operation(parser: &mut Parser<'_>) -> Parsed<Op> {
         ("set", set),
         ("options", |parser| Ok(Op::ForeignOptions(None, foreign::change_list(parser)?))),
         ("reset", |parser| reset_parameters(parser).map(Op::ResetOptions)),
-        ("validate constraint", |parser| parser.parse_identifier().map(Op::ValidateConstraint)),
+        ("validate constraint", |parser| parser.name().map(Op::ValidateConstraint)),
         ("owner to", |parser| role_name(parser).map(Op::OwnerTo)),
-        ("of", |parser| Ok(Op::RowType(Some(parser.parse_object_name()?)))),
+        ("of", |parser| Ok(Op::RowType(Some(parser.qualified_name()?)))),
         ("not of", |_| Ok(Op::RowType(None))),
-        ("inherit", |parser| parser.parse_object_name().map(Op::Inherit)),
-        ("no inherit", |parser| parser.parse_object_name().map(Op::NoInherit)),
+        ("inherit", |parser| parser.qualified_name().map(Op::Inherit)),
+        ("no inherit", |parser| parser.qualified_name().map(Op::NoInherit)),
         ("attach partition", attach),
         ("detach partition", detach),
-        ("cluster on", |parser| {
-            Ok(Op::Storage(StorageChange::Cluster(Some(parser.parse_identifier()?))))
-        }),
+        ("cluster on", |parser| Ok(Op::Storage(StorageChange::Cluster(Some(parser.name()?))))),
         ("replica identity", replica_identity),
         ("enable row level security", |_| Ok(Op::RowSecurity(true))),
         ("disable row level security", |_| Ok(Op::RowSecurity(false))),
@@ -77,16 +71,14 @@ fn add(parser: &mut Parser<'_>) -> Parsed<Op> {
     if let Some((constraint, not_valid)) = constraint::read(parser)? {
         return Ok(Op::AddConstraint { constraint, not_valid });
     }
-    let mut if_not_exists = parser.take("if not exists");
     parser.take("column");
-    if_not_exists |= parser.take("if not exists");
+    let if_not_exists = parser.take("if not exists");
     Ok(Op::AddColumn { column_def: column::definition(parser, true)?, if_not_exists })
 }
 
 fn drop(parser: &mut Parser<'_>) -> Parsed<Op> {
     let is_constraint = parser.take_one(&[("constraint", true), ("column", false)]) == Some(true);
-    let (if_exists, name, cascade) =
-        (parser.take("if exists"), parser.parse_identifier()?, cascade(parser));
+    let (if_exists, name, cascade) = (parser.take("if exists"), parser.name()?, cascade(parser));
     Ok(match is_constraint {
         true => Op::DropConstraint { name, if_exists, cascade },
         false => Op::DropColumn { column_name: name, if_exists, cascade },
@@ -94,13 +86,13 @@ fn drop(parser: &mut Parser<'_>) -> Parsed<Op> {
 }
 
 fn alter_constraint(parser: &mut Parser<'_>) -> Parsed<Op> {
-    let name = parser.parse_identifier()?;
+    let name = parser.name()?;
     Ok(Op::AlterConstraint { name, change: constraint::change(parser)? })
 }
 
 fn rename(parser: &mut Parser<'_>) -> Parsed<Op> {
-    if parser.take_any(&["to", "as"]) {
-        return last_name(parser).map(Op::Rename);
+    if parser.take("to") {
+        return parser.name().map(Op::Rename);
     }
     if let Some((from, to)) = parser.clause("constraint", renaming)? {
         return Ok(Op::RenameConstraint { from, to });
@@ -116,14 +108,12 @@ fn set(parser: &mut Parser<'_>) -> Parsed<Op> {
         Ok(Op::Storage(StorageChange::Cluster(None)))
     } else if parser.take("without oids") {
         Ok(Op::Nothing("SET WITHOUT OIDS"))
-    } else if parser.is_ahead(0, "tblproperties") {
-        ignored::clauses(parser, &["TBLPROPERTIES"]).map(|()| Op::Nothing("SET"))
     } else if parser.take("tablespace") {
         parser.name().map(Op::SetTablespace)
     } else if parser.take("access method default") {
         Ok(Op::Nothing("SET ACCESS METHOD"))
     } else if parser.take("access method") {
-        ignored::access_method(parser).map(|()| Op::Nothing("SET ACCESS METHOD"))
+        access_method(parser).map(|()| Op::Nothing("SET ACCESS METHOD"))
     } else {
         parameters(parser).map(Op::SetOptions)
     }
@@ -131,7 +121,7 @@ fn set(parser: &mut Parser<'_>) -> Parsed<Op> {
 
 fn attach(parser: &mut Parser<'_>) -> Parsed<Op> {
     Ok(Op::AttachPartition {
-        partition: parser.parse_object_name()?,
+        partition: parser.qualified_name()?,
         for_values: partition::bound(parser)?,
     })
 }
@@ -141,10 +131,7 @@ fn detach(parser: &mut Parser<'_>) -> Parsed<Op> {
         ("concurrently", DetachPartitionMode::Concurrently),
         ("finalize", DetachPartitionMode::Finalize),
     ];
-    Ok(Op::DetachPartition {
-        partition: parser.parse_object_name()?,
-        mode: parser.take_one(&modes),
-    })
+    Ok(Op::DetachPartition { partition: parser.qualified_name()?, mode: parser.take_one(&modes) })
 }
 
 fn replica_identity(parser: &mut Parser<'_>) -> Parsed<Op> {
@@ -156,14 +143,14 @@ fn replica_identity(parser: &mut Parser<'_>) -> Parsed<Op> {
         ReplicaIdentity::Nothing
     } else {
         parser.need("using index")?;
-        ReplicaIdentity::Index(parser.parse_identifier()?)
+        ReplicaIdentity::Index(parser.name()?)
     }))
 }
 
 /// `RULE name`, `TRIGGER {name | ALL | USER}`
 fn fire(parser: &mut Parser<'_>, firing: Firing) -> Parsed<Op> {
     if parser.take("rule") {
-        return Ok(Op::FireRule(firing, parser.parse_identifier()?));
+        return Ok(Op::FireRule(firing, parser.name()?));
     }
 
     parser.need("trigger")?;
@@ -172,7 +159,7 @@ fn fire(parser: &mut Parser<'_>, firing: Firing) -> Parsed<Op> {
     } else if parser.take("user") {
         TriggerChoice::User
     } else {
-        TriggerChoice::Named(parser.parse_identifier()?)
+        TriggerChoice::Named(parser.name()?)
     };
     Ok(Op::FireTrigger(firing, choice))
 }

@@ -16,7 +16,7 @@ use sqlparser::tokenizer::Token;
 /// Reads from behind ALTER on.
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<AlterTableOperation> {
     parser.take("column");
-    let column_name = parser.parse_identifier()?;
+    let column_name = parser.name()?;
 
     Ok(if parser.take_any(&["type", "set data type"]) {
         AlterTableOperation::SetType(ColumnType {

@@ -5,7 +5,6 @@ use crate::ast::{
     CheckConstraint, ColumnDef, ColumnOption, Deferral, Ident, IdentityDef, SequenceOption,
     TableConstraint,
 };
-use crate::ignored;
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
@@ -15,14 +14,14 @@ use sqlparser::tokenizer::Token;
 
 /// `a int NOT NULL DEFAULT 0`; without a type `a WITH OPTIONS NOT NULL`.
 pub(super) fn definition(parser: &mut Parser<'_>, has_type: bool) -> Parsed<ColumnDef> {
-    let name = parser.parse_identifier()?;
+    let name = parser.name()?;
     let data_type = has_type.then(|| parser.parse_data_type()).transpose()?;
     if !has_type {
         parser.take("with options");
     }
 
     let mut options = Vec::new();
-    if foreign::has_options(parser) {
+    if parser.is_ahead(0, "options") {
         options.push(ColumnOption::Foreign(foreign::options(parser)?));
     }
     while let Some(option) = option(parser, &name)? {
@@ -45,8 +44,7 @@ pub(super) fn definition(parser: &mut Parser<'_>, has_type: bool) -> Parsed<Colu
 }
 
 fn option(parser: &mut Parser<'_>, column: &Ident) -> Parsed<Option<ColumnOption>> {
-    ignored::column_options(parser)?;
-    let name = parser.clause("constraint", Parser::parse_identifier)?;
+    let name = parser.clause("constraint", Words::name)?;
 
     Ok(Some(if parser.take("not null") {
         ColumnOption::NotNull { name, no_inherit: parser.take("no inherit") }
@@ -57,9 +55,9 @@ fn option(parser: &mut Parser<'_>, column: &Ident) -> Parsed<Option<ColumnOption
     } else if parser.take("default") {
         ColumnOption::Default(parser.parse_default_expr()?)
     } else if parser.take("collate") {
-        ColumnOption::Collation(parser.parse_object_name()?)
-    } else if parser.take("comment") {
-        ColumnOption::Comment(parser.string()?)
+        ColumnOption::Collation(parser.qualified_name()?)
+    } else if parser.take("compression") {
+        ColumnOption::Compression(parser.label()?)
     } else if parser.take("generated") {
         generated(parser)?
     } else if name.is_some()
@@ -92,12 +90,11 @@ fn constraint(
         true => constraint::references(parser, name, (vec![column.clone()], false))?,
         false => constraint::key(parser, name, Some(column))?,
     };
-    let (deferral, is_not_enforced) = key_marks(parser)?;
+    let is_foreign = matches!(key, TableConstraint::ForeignKey(_));
+    let (deferral, is_not_enforced) = key_marks(parser, is_foreign)?;
     constraint::defer(&mut key, deferral);
-    match &mut key {
-        TableConstraint::ForeignKey(key) => key.is_not_enforced = is_not_enforced,
-        _ if is_not_enforced => ignored::unenforced_key(),
-        _ => {}
+    if let TableConstraint::ForeignKey(key) = &mut key {
+        key.is_not_enforced = is_not_enforced;
     }
     Ok(key)
 }
@@ -113,11 +110,13 @@ fn enforcement(parser: &mut Parser<'_>, mut said: Option<bool>) -> Parsed<Option
     }
 }
 
-/// Beside a column, DEFERRABLE, INITIALLY and ENFORCED may each be said once. True for NOT ENFORCED.
-fn key_marks(parser: &mut Parser<'_>) -> Parsed<(Deferral, bool)> {
+/// Beside a column, DEFERRABLE, INITIALLY and ENFORCED may each be said once, the last only of a foreign key. True for NOT ENFORCED.
+fn key_marks(parser: &mut Parser<'_>, is_foreign: bool) -> Parsed<(Deferral, bool)> {
     let (mut checked, mut is_enforced) = (Checked::default(), None);
     loop {
-        is_enforced = enforcement(parser, is_enforced)?;
+        if is_foreign {
+            is_enforced = enforcement(parser, is_enforced)?;
+        }
         if let Some(pair) = checked.repeated(parser) {
             return parser.refuse(parser.index(), &format!("multiple {pair} clauses not allowed"));
         }
@@ -157,7 +156,7 @@ pub(super) fn identity(parser: &mut Parser<'_>) -> Parsed<IdentityDef> {
             }
 
             // `pg_dump` writes SEQUENCE NAME, so that the sequence is called as before.
-            options.push(match parser.clause("sequence name", Parser::parse_object_name)? {
+            options.push(match parser.clause("sequence name", Words::qualified_name)? {
                 Some(name) => SequenceOption::Name(name),
                 None => sequence::option(parser)?,
             });

@@ -3,9 +3,8 @@
 use crate::ast::{
     CheckConstraint, ConstraintChange, ConstraintUsingIndex, Deferral, ExcludeConstraint,
     ForeignKeyConstraint, Ident, KeyConstraint, KeyMatch, NotNullConstraint, ReferentialAction,
-    StorageParameter, TableConstraint,
+    TableConstraint,
 };
-use crate::ignored;
 use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
@@ -19,7 +18,7 @@ pub(crate) const ENFORCEMENT: &[(&str, bool)] = &[("enforced", true), ("not enfo
 
 /// A constraint of a table, if one is next; true for NOT VALID.
 pub(super) fn read(parser: &mut Parser<'_>) -> Parsed<Option<(TableConstraint, bool)>> {
-    let name = parser.clause("constraint", Parser::parse_identifier)?;
+    let name = parser.clause("constraint", Words::name)?;
 
     // A column may be called `exclude`.
     let may_exclude =
@@ -163,12 +162,7 @@ pub(super) fn key(
     let is_primary = parser.need_one(&[("primary key", true), ("unique", false)])?;
     let deferral = Deferral::default();
     if column.is_none() && parser.take("using index") {
-        let using = ConstraintUsingIndex {
-            name,
-            is_primary,
-            index_name: parser.parse_identifier()?,
-            deferral,
-        };
+        let using = ConstraintUsingIndex { name, is_primary, index_name: parser.name()?, deferral };
         return Ok(TableConstraint::UsingIndex(using));
     }
 
@@ -182,31 +176,37 @@ pub(super) fn key(
             index::include(parser)?,
         ),
     };
-    let options = index_storage(parser)?;
-    let key =
-        KeyConstraint { name, columns, has_period, include, nulls_not_distinct, options, deferral };
+    let (options, tablespace) = (with_parameters(parser)?, index_tablespace(parser)?);
+    let key = KeyConstraint {
+        name,
+        columns,
+        has_period,
+        include,
+        nulls_not_distinct,
+        options,
+        tablespace,
+        deferral,
+    };
     Ok(if is_primary { TableConstraint::PrimaryKey(key) } else { TableConstraint::Unique(key) })
 }
 
-/// `WITH (fillfactor = 70) USING INDEX TABLESPACE place`
-fn index_storage(parser: &mut Parser<'_>) -> Parsed<Vec<StorageParameter>> {
-    let options = with_parameters(parser)?;
-    parser.clause("using index tablespace", ignored::tablespace)?;
-    Ok(options)
+fn index_tablespace(parser: &mut Parser<'_>) -> Parsed<Option<Ident>> {
+    parser.clause("using index tablespace", Words::name)
 }
 
 /// `USING gist (room WITH =, during WITH &&) WHERE (is_active)`
 fn exclusion(parser: &mut Parser<'_>, name: Option<Ident>) -> Parsed<TableConstraint> {
     Ok(TableConstraint::Exclude(ExcludeConstraint {
         name,
-        method: parser.clause("using", Parser::parse_identifier)?,
+        method: parser.clause("using", Words::name)?,
         elements: parser.parenthesized_list(|parser| {
             let element = index::element(parser)?;
             parser.need("with")?;
             Ok((element, operator::qualified(parser)?))
         })?,
         include: index::include(parser)?,
-        options: index_storage(parser)?,
+        options: with_parameters(parser)?,
+        tablespace: index_tablespace(parser)?,
         predicate: condition_behind(parser, "where")?,
         deferral: Deferral::default(),
     }))
@@ -215,11 +215,11 @@ fn exclusion(parser: &mut Parser<'_>, name: Option<Ident>) -> Parsed<TableConstr
 /// `(a, b)`; true for `(a, PERIOD b)`.
 fn period_list(parser: &mut Parser<'_>) -> Parsed<(Vec<Ident>, bool)> {
     parser.parenthesized(|parser| {
-        let (mut columns, mut has_period) = (vec![parser.parse_identifier()?], false);
+        let (mut columns, mut has_period) = (vec![parser.name()?], false);
         while !has_period && parser.consume_token(&Token::Comma) {
             // A column may be called `period`.
             has_period = matches!(parser.ahead(1), Token::Word(_)) && parser.take("period");
-            columns.push(parser.parse_identifier()?);
+            columns.push(parser.name()?);
         }
         Ok((columns, has_period))
     })
@@ -232,18 +232,17 @@ pub(super) fn references(
     (columns, has_period): (Vec<Ident>, bool),
 ) -> Parsed<TableConstraint> {
     parser.need("references")?;
-    let foreign_table = parser.parse_object_name()?;
+    let foreign_table = parser.qualified_name()?;
     let (referred_columns, refers_to_period) =
         if *parser.ahead(0) == Token::LParen { period_list(parser)? } else { (Vec::new(), false) };
 
     let (mut match_kind, mut on_update, mut on_delete) = (None, None, None);
     loop {
         if match_kind.is_none() && parser.take("match") {
-            let kinds = [
-                ("simple", KeyMatch::Simple),
-                ("full", KeyMatch::Full),
-                ("partial", KeyMatch::Partial),
-            ];
+            if parser.take("partial") {
+                return parser.not_supported("MATCH PARTIAL not yet implemented");
+            }
+            let kinds = [("simple", KeyMatch::Simple), ("full", KeyMatch::Full)];
             match_kind = Some(parser.need_one(&kinds)?);
         } else if on_update.is_none() && parser.take("on update") {
             on_update = Some(action(parser, false)?.0);
@@ -282,7 +281,7 @@ fn action(parser: &mut Parser<'_>, is_delete: bool) -> Parsed<(ReferentialAction
     }
 
     let action = parser.need_one(&[("set null", SetNull), ("set default", SetDefault)])?;
-    let columns = parser.optional_list(Parser::parse_identifier)?;
+    let columns = parser.optional_list(Words::name)?;
     if is_delete || columns.is_empty() {
         return Ok((action, columns));
     }

@@ -9,7 +9,7 @@ mod partition;
 use super::Utility;
 use super::create::Modifiers;
 use super::parameter::with_parameters;
-use super::pieces::possibly_empty_list;
+use super::pieces::{access_method, possibly_empty_list};
 use crate::ast::{
     BinaryOperator, ColumnOption, CreateTable, CreateTableAs, Expr, IsTest, NewTable, ObjectName,
     OnCommit, TableLike, TableSource, UnaryOperator,
@@ -18,20 +18,13 @@ use crate::lookahead::Lookahead;
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::words::{Parsed, Words};
-use crate::{ignored, query, statement};
+use crate::{query, statement};
 use sqlparser::tokenizer::Token;
 
 /// Reads from behind TABLE on.
 pub(super) fn create(parser: &mut Parser<'_>, modifiers: Modifiers) -> Parsed<Utility> {
     let if_not_exists = parser.take("if not exists");
-
-    // A partition, and a table without a list of columns, may be called like a reserved word.
-    let behind = parser.end_of_name(0);
-    let name = match parser.is_end_ahead(behind) || parser.is_ahead(behind, "partition") {
-        true => parser.parse_object_name()?,
-        false => parser.qualified_name()?,
-    };
-    ignored::table_clauses(parser)?;
+    let name = parser.qualified_name()?;
     let Modifiers { temporary, unlogged, .. } = modifiers;
     let table = NewTable { temporary, unlogged, ..plain_table(name, if_not_exists) };
 
@@ -107,10 +100,10 @@ fn with_columns(parser: &mut Parser<'_>, table: NewTable) -> Parsed<CreateTable>
 
     if create.row_type.is_some() {
         parser.optional_list(|parser| element(parser, &mut create, false))?;
-    } else if let Some(parent) = parser.clause("partition of", Parser::parse_object_name)? {
+    } else if let Some(parent) = parser.clause("partition of", Words::qualified_name)? {
         parser.optional_list(|parser| element(parser, &mut create, false))?;
         create.partition_of = Some((parent, partition::bound(parser)?));
-    } else if !ignored::source(parser)? && !parser.is_end_ahead(0) {
+    } else {
         possibly_empty_list(parser, |parser| element(parser, &mut create, true))?;
         if parser.take("inherits") {
             create.inherits = parser.parenthesized_list(Words::qualified_name)?;
@@ -128,11 +121,6 @@ fn element(parser: &mut Parser<'_>, create: &mut CreateTable, has_types: bool) -
         // The table is empty: every row satisfies a constraint that is NOT VALID.
         create.constraints.push(constraint);
     } else {
-        // Unlike in ALTER TABLE, a reserved word is no name.
-        let start = parser.index();
-        parser.name()?;
-        parser.rewind(start);
-
         let column = column::definition(parser, has_types)?;
         if column.options.iter().any(needs_parentheses) {
             return parser.unexpected();
@@ -193,7 +181,7 @@ fn inclusions(parser: &mut Parser<'_>) -> Parsed<Vec<&'static str>> {
 
 /// What stands behind the columns: how and where rows are kept, and what a commit does to them.
 fn storage(parser: &mut Parser<'_>, table: &mut NewTable) -> Parsed<()> {
-    parser.clause("using", ignored::access_method)?;
+    parser.clause("using", access_method)?;
     if !parser.take("without oids") {
         table.options = with_parameters(parser)?;
     }

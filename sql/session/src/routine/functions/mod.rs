@@ -148,7 +148,9 @@ async fn dispatch(
             let text = |at| text_arg(args, at).unwrap_or_default();
             notify::send(&view.shared, text(0), text(1)).map(|()| void())
         }
-        "pg_reload_conf" => Ok(settings::reload(view)),
+        "pg_reload_conf" => {
+            Box::pin(crate::state::reload::reload_all(&view.shared)).await.map(Datum::Bool)
+        }
         "pg_control_system" => Ok(one_value(function, cluster::control_system(view)?)),
         // Each statement reads the counters anew, and a transaction's are in them when it ends.
         "pg_stat_clear_snapshot" | "pg_stat_force_next_flush" => Ok(void()),

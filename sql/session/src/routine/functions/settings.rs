@@ -132,15 +132,3 @@ fn replication_factor(value: &str) -> Result<(), String> {
     let factor = REPLICATION_FACTOR.parse(value.as_bytes()).filter(|factor| factor % 2 == 1);
     factor.map(drop).ok_or_else(|| "Available values: 3, 5, 7.".into())
 }
-
-/// `pg_reload_conf`, which scripts call after ALTER SYSTEM. That counts for new sessions without it.
-pub(super) fn reload(view: &StatementContext) -> Datum {
-    let warning = crate::transaction::misplaced::warning(
-        types::sqlstate::WARNING,
-        "open sessions keep their settings, and no file is read",
-    );
-    view.shared.notice(warning.with_hint(
-        "ALTER SYSTEM applies to new sessions. Send SIGHUP to a node to reload its login rules.",
-    ));
-    Datum::Bool(true)
-}

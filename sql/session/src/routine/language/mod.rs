@@ -163,6 +163,18 @@ pub(crate) async fn call_rows(
     Ok(rows)
 }
 
+/// Parses the body of a function, and neither plans nor runs it.
+pub(crate) fn check_syntax(
+    view: &Arc<StatementContext>,
+    function: &Arc<catalog::Function>,
+) -> SqlResult<()> {
+    match function.language.as_str() {
+        "sql" => sql::read_body(view, function).map(drop),
+        "plpgsql" => plpgsql::read_code(view, function),
+        _ => Ok(()),
+    }
+}
+
 /// As in PostgreSQL, only functions in SQL give their rows one by one.
 pub(crate) fn can_pause(function: &HostFunction) -> bool {
     function.returns_set

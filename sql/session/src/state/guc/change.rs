@@ -1,7 +1,7 @@
 //! Whether a parameter can be set, and to this value.
 
 use super::parameter::{Context, parse_bool};
-use super::{parameter, values};
+use super::{parameter, support, values};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// The canonical value of a parameter that may be set to it.
@@ -47,11 +47,14 @@ pub(super) fn check_without_oids(value: Option<&str>) -> SqlResult<()> {
 pub(super) fn checked(key: &str, name: &str, value: &str) -> SqlResult<String> {
     changeable(key, name)?;
     match parameter(key) {
-        Some(parameter) => values::check(parameter, parameter.canonical(value)?),
+        Some(parameter) => {
+            let value = values::check(parameter, parameter.canonical(value)?)?;
+            support::check(parameter, &value).map(|()| value)
+        }
         None if let Some(hint) = catalog::stored_hint::StoredHint::of(key, value) => {
             plan::hints::parse(hint.hints).1.map_or_else(|| Ok(value.to_owned()), Err)
         }
-        None => Ok(value.to_owned()),
+        None => support::check_custom(key, value).map(|()| value.to_owned()),
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::PlannerSettings;
 use super::extra::ExtraChecks;
+use super::support::{PRELOADED, SAFEUPDATE, library_name};
 use super::values::{interval_style, parse_date_style, split_names};
 use super::{AuditClass, AuditSettings};
 use super::{Guc, Identity, parse_bool};
@@ -76,8 +77,6 @@ pub struct Derived {
     pub(super) tcp: super::TcpSettings,
     /// What PL/pgSQL looks for besides errors.
     pub(crate) extra_checks: ExtraChecks,
-    /// `standard_conforming_strings` is off: `'…'` has escapes like `E'…'`.
-    pub(crate) strings_have_escapes: bool,
     /// The client's character set, if it is not UTF-8.
     pub(crate) charset: Option<Charset>,
 }
@@ -118,7 +117,6 @@ impl Default for Derived {
             tcp: Default::default(),
             min_messages: 0,
             extra_checks: ExtraChecks::default(),
-            strings_have_escapes: false,
             charset: None,
         }
     }
@@ -194,7 +192,6 @@ impl Derived {
                 text("plpgsql.extra_errors"),
                 text("plpgsql.extra_warnings"),
             ),
-            strings_have_escapes: !parse_bool(text("standard_conforming_strings")).unwrap_or(true),
             charset: Charset::named(text("client_encoding")).and_then(Charset::if_foreign),
         }
     }
@@ -207,7 +204,10 @@ impl Derived {
             && self.charset.is_none()
 // COMMIT is audited when it is too late to return to the gateway.
 && self.audit.as_ref().is_none_or(|audit| !audit.logs(AuditClass::Misc))
-            && !self.strings_have_escapes
+            && !self.types.strings_have_escapes
+            // A node of the last release would not honour these.
+            && self.types.array_nulls
+            && !(self.types.transforms_null_equals || self.types.quotes_all_identifiers || self.types.requires_where)
             && matches!(self.logging.statement, LogStatement::None | LogStatement::Ddl)
     }
 
@@ -239,6 +239,12 @@ fn type_settings(guc: &Guc) -> Settings {
         extra_float_digits: text("extra_float_digits").parse().unwrap_or(1),
         uses_tid_aliases: parse_bool(text("sharddb.tid_aliases")).unwrap_or(false),
         has_weak_isn: parse_bool(text("isn.weak")).unwrap_or(false),
+        array_nulls: text("array_nulls") == "on",
+        transforms_null_equals: text("transform_null_equals") == "on",
+        quotes_all_identifiers: text("quote_all_identifiers") == "on",
+        strings_have_escapes: text("standard_conforming_strings") == "off",
+        requires_where: has_safeupdate(guc)
+            && parse_bool(text("safeupdate.enabled")) != Some(false),
         xml_is_document: text("xmloption") == "document",
         bytea_output: match text("bytea_output") {
             "escape" => ByteaOutput::Escape,
@@ -251,6 +257,12 @@ fn type_settings(guc: &Guc) -> Settings {
         reads_former_labels: false,
         ..Settings::default()
     }
+}
+
+/// Only the libraries count with which the session has begun.
+fn has_safeupdate(guc: &Guc) -> bool {
+    let libraries = PRELOADED.iter().filter_map(|name| split_names(guc.initial.get(*name)?));
+    libraries.flatten().any(|path| library_name(&path) == SAFEUPDATE)
 }
 
 /// Another number for other settings.

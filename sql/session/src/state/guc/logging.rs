@@ -20,6 +20,8 @@ pub(crate) struct Logging {
     pub min_duration: Option<Duration>,
     /// `deadlock_timeout`, if `log_lock_waits` is on.
     pub lock_waits: Option<Duration>,
+    /// `log_parameter_max_length`; `None` for -1.
+    pub parameter_bytes_max: Option<u32>,
 }
 
 impl Logging {
@@ -41,6 +43,9 @@ impl Logging {
         Logging {
             statement,
             min_duration,
+            parameter_bytes_max: guc
+                .get("log_parameter_max_length")
+                .and_then(|bytes| bytes.parse().ok()),
             lock_waits: millis("deadlock_timeout").filter(|_| is_on("log_lock_waits")),
         }
     }

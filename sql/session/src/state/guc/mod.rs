@@ -11,11 +11,13 @@ pub(crate) mod encoding;
 mod extra;
 mod flags;
 mod identity;
-mod ignored;
 mod logging;
 mod parameter;
 mod planner;
+mod reload;
 mod snapshot;
+pub(crate) mod stored;
+mod support;
 pub mod system;
 mod table;
 #[cfg(test)]
@@ -31,19 +33,19 @@ pub(crate) use derived::{Derived, given_isolation, isolation};
 pub(crate) use extra::ExtraChecks;
 pub use flags::flags;
 pub(crate) use identity::{ActingAs, Identity, role_value};
-pub(crate) use ignored::{check_known, missing_tablespace, warning_if_ignored};
 pub(crate) use logging::{LogStatement, Logging};
 pub(crate) use parameter::Context;
 pub use parameter::{Parameter, parse_bool};
 pub(crate) use planner::PlannerSettings;
 pub(crate) use snapshot::GucSnapshot;
+pub(crate) use support::{honoured_part, is_built_in_library, missing_tablespace};
 pub use undo::GucMark;
 pub(crate) use values::on_off;
 pub use values::{boolean_option, has_names, split_names};
 
 use catalog::Oid;
 use change::{WITH_OIDS, changeable, check_without_oids, checked, unrecognized};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
 use types::{PostgresVersion, SqlResult};
 
@@ -59,6 +61,8 @@ pub struct Guc {
     values: Values,
     /// What RESET goes back to: defaults and what the StartupMessage said.
     initial: Values,
+    /// The parameters that have their initial value from ALTER SYSTEM.
+    from_system: BTreeSet<String>,
     /// Values of before SET LOCAL, to return to at the end of the transaction.
     before_local: BTreeMap<String, Option<String>>,
     /// Values at the start of the transaction, once it has changed some.
@@ -73,6 +77,8 @@ pub struct Guc {
     pub(crate) system_tcp: TcpSettings,
     /// `in_hot_standby`, which no rollback changes.
     is_standby: bool,
+    /// The warnings about stored settings that the session has begun without, until it has sent them.
+    pub(crate) left_out: Vec<types::SqlError>,
 }
 
 /// All parameters, sorted by name.
@@ -101,6 +107,7 @@ impl Guc {
         let mut guc = Guc {
             values: initial.clone(),
             initial,
+            from_system: BTreeSet::new(),
             before_local: BTreeMap::new(),
             at_start: None,
             derived: Derived::default(),
@@ -109,6 +116,7 @@ impl Guc {
             path_version: 0,
             system_tcp: TcpSettings::default(),
             is_standby: false,
+            left_out: Vec::new(),
         };
 
         guc.derive();
@@ -125,7 +133,7 @@ impl Guc {
         self.derived.types.version
     }
 
-    /// Grows with every change of the version, of the search path, of the planner's settings and of the role that the session acts as.
+    /// Grows with every change of the version, of the search path, of quoting, of the planner's settings and of the role that the session acts as.
     pub(crate) fn path_version(&self) -> u64 {
         self.path_version
     }
@@ -195,6 +203,7 @@ impl Guc {
         if value.is_some() && parameter(&key).is_none() && !self.initial.contains_key(&key) {
             Arc::make_mut(&mut self.initial).insert(key.clone(), String::new());
         }
+        self.note_chosen(&key, value.is_some(), is_local);
         self.change(key, new, is_local);
         Ok(())
     }
@@ -226,6 +235,7 @@ impl Guc {
 
     /// Gives a parameter a value to which RESET returns, too.
     pub(crate) fn store_initial(&mut self, key: String, value: String) {
+        self.from_system.remove(&key);
         Arc::make_mut(&mut self.initial).insert(key.clone(), value.clone());
         self.store(key, Some(value));
     }
@@ -328,6 +338,7 @@ impl Guc {
         let next = Derived::of(self);
         if (&next.search_path, next.identity) != (&self.derived.search_path, self.derived.identity)
             || next.types.version != self.derived.types.version
+            || next.types.quotes_all_identifiers != self.derived.types.quotes_all_identifiers
             || next.planner != self.derived.planner
         {
             self.path_version += 1;

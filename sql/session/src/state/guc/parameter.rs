@@ -20,6 +20,7 @@ pub struct Parameter {
     pub description: &'static str,
     /// The only version that lists it. SET and SHOW find it under both.
     version: Option<PostgresVersion>,
+    works: bool,
 }
 
 /// Types of parameters.
@@ -62,12 +63,31 @@ pub(super) const fn p(
     category: &'static str,
     description: &'static str,
 ) -> Parameter {
-    Parameter { name, kind, context, default, is_reported, category, description, version: None }
+    Parameter {
+        name,
+        kind,
+        context,
+        default,
+        is_reported,
+        category,
+        description,
+        version: None,
+        works: false,
+    }
 }
 
 impl Parameter {
     pub(super) const fn only(self, version: PostgresVersion) -> Parameter {
         Parameter { version: Some(version), ..self }
+    }
+
+    pub(super) const fn works(self) -> Parameter {
+        Parameter { works: true, ..self }
+    }
+
+    /// True if ShardDB acts on its value. Those of modules are listed only if it does.
+    pub(super) fn has_effect(&self) -> bool {
+        self.works || self.name.contains('.')
     }
 
     /// True if the client gets it as ParameterStatus.

@@ -77,3 +77,32 @@ fn errors_are_those_of_postgresql() {
         ("22023", "invalid value for parameter \"TimeZone\": \"nowhere\"".into())
     );
 }
+
+#[test]
+fn a_reload_leaves_what_the_session_has_chosen() {
+    let reload = |guc: &mut Guc, zone: Option<&str>| {
+        let values = zone.map(|zone| ("timezone".to_owned(), zone.to_owned()));
+        guc.take_system_values(values.into_iter().collect());
+    };
+    let mut guc = Guc::new(10, "postgres", true);
+    reload(&mut guc, Some("Asia/Tokyo"));
+    assert_eq!(guc.take_reports(), [("TimeZone", "Asia/Tokyo".to_owned())]);
+
+    // A choice that was rolled back is none.
+    guc.set("timezone", Some("Asia/Tokyo"), false).unwrap();
+    guc.rollback();
+    reload(&mut guc, Some("Europe/Oslo"));
+    assert_eq!(guc.get("timezone"), Some("Europe/Oslo"));
+
+    guc.set("timezone", Some("Europe/Oslo"), false).unwrap();
+    guc.commit();
+    reload(&mut guc, None);
+    assert_eq!(guc.get("timezone"), Some("Europe/Oslo"));
+    guc.set("timezone", None, false).unwrap();
+    guc.commit();
+    assert_eq!(guc.get("timezone"), Some("UTC"));
+
+    guc.set_initial("timezone", "Europe/Rome").unwrap();
+    reload(&mut guc, Some("Asia/Tokyo"));
+    assert_eq!(guc.get("timezone"), Some("Europe/Rome"));
+}

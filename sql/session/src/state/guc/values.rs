@@ -22,6 +22,14 @@ pub(super) fn check(parameter: &Parameter, value: String) -> SqlResult<String> {
         "client_encoding" => {
             encoding::check(&value).unwrap_or_else(|| Err(parameter.invalid(&value)))
         }
+        "lc_monetary" | "lc_numeric" | "lc_time"
+            if types::locale::FormatLocale::named(&value).is_none() =>
+        {
+            Err(parameter.invalid(&value))
+        }
+        "default_table_access_method" if value != "heap" => Err(parameter
+            .invalid(&value)
+            .with_detail(format!("Table access method \"{value}\" does not exist."))),
         "search_path" => match split_names(&value) {
             Some(_) => Ok(value),
             None => Err(parameter.invalid(&value).with_detail("List syntax is invalid.")),

@@ -5,6 +5,7 @@
 
 mod conditions;
 mod constraints;
+mod definitions;
 mod dependencies;
 mod indexes;
 mod large_values;
@@ -77,6 +78,7 @@ pub(crate) async fn run(
             check.system_replicas().await?;
             check.prepared_transactions().await;
             check.other_objects();
+            check.definitions().await?;
             check.view.catalog.tables().cloned().collect()
         }
     };

@@ -38,6 +38,8 @@ pub(super) enum Problem {
     DanglingChunk,
     DanglingDependency,
     MismatchedIndex,
+    UnreadableFunction,
+    RefusedSetting,
     ReplicaMismatch,
     ReplicaUnavailable,
     UnlistedTransaction,
@@ -66,6 +68,8 @@ impl Problem {
 
             Problem::DanglingDependency => "dangling_dependency",
             Problem::MismatchedIndex => "mismatched_index",
+            Problem::UnreadableFunction => "unreadable_function",
+            Problem::RefusedSetting => "refused_setting",
             Problem::ReplicaMismatch => "replica_mismatch",
             Problem::ReplicaUnavailable => "replica_unavailable",
             Problem::UnlistedTransaction => "unlisted_transaction",

@@ -74,6 +74,17 @@ pub(in crate::routine::language) fn check(
     compiled.map_err(|error| context::transposed(error, &function.body, sql, &function.name))
 }
 
+/// Only reads the code of a function.
+pub(in crate::routine::language) fn read_code(
+    view: &Arc<StatementContext>,
+    function: &Arc<Function>,
+) -> SqlResult<()> {
+    let declared = example(crate::routine::functions::host_function(view, function));
+    let program = compile::function(view, &declared, function).map_err(|misread| misread.error)?;
+    drop(Trees::new(&view.shared, function.body.len(), program));
+    Ok(())
+}
+
 /// The first name that two parameters have.
 fn repeated_name(function: &Function) -> Option<&str> {
     let mut names = function.parameters.iter().map(|parameter| parameter.name.as_str());

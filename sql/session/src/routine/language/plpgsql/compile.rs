@@ -2,7 +2,6 @@
 
 use super::program::Program;
 use crate::deparse::routine::Routine;
-use crate::prepare::text::reported;
 use crate::resolve::statement_context::StatementContext;
 use crate::routine::language::is_pseudo;
 use crate::state::offload::{self, Trees};
@@ -87,10 +86,7 @@ impl Host for CatalogHost<'_> {
     }
 
     fn parse(&self, sql: &str) -> SqlResult<Vec<ParsedStatement>> {
-        let read = offload::read(&self.0.shared, sql, |sql| {
-            Ok(grammar::with_warnings(|| grammar::parse(sql)))
-        })?;
-        reported(&self.0.shared, read)
+        offload::read(&self.0.shared, sql, grammar::parse)
     }
 
     fn free(&self, bytes: usize, remains: Box<dyn Send>) {
@@ -134,7 +130,7 @@ pub(super) fn function(
     // The notes tell later whether the program still holds.
     let noting = view.noting();
     let (header, inputs, outputs) = header(called, function);
-    let mut code = plpgsql::read(&function.body, &header, &CatalogHost(&noting))?;
+    let mut code = read(&function.body, &header, &noting)?;
     for variable in code.variables.iter_mut().filter(|variable| variable.collation == 0) {
         variable.collation = called.collation;
     }
@@ -145,6 +141,11 @@ pub(super) fn function(
     Ok(program)
 }
 
+fn read(code: &str, header: &Header, view: &StatementContext) -> Result<plpgsql::Code, Misread> {
+    view.shared.check_code_strings(code).map_err(|error| Misread { error, line: 1 })?;
+    plpgsql::read(code, header, &CatalogHost(view))
+}
+
 /// Makes the program of DO.
 pub(super) fn block(view: &StatementContext, code: &str) -> Result<Program, Misread> {
     let noting = view.noting();
@@ -153,7 +154,7 @@ pub(super) fn block(view: &StatementContext, code: &str) -> Result<Program, Misr
         variables: vec![given(FOUND, SqlType::BOOL)],
         result: Returning::Nothing,
     };
-    let code = plpgsql::read(code, &header, &CatalogHost(&noting))?;
+    let code = read(code, &header, &noting)?;
     Ok(Program::new(code, None, None, &noting))
 }
 

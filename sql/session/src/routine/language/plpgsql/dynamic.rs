@@ -87,6 +87,8 @@ impl Interpreter<'_> {
         params: Arc<[Datum]>,
         limit: usize,
     ) -> SqlResult<StatementResult> {
+        self.shared.check_code_strings(text)?;
+
         // EXECUTE answers with the last statement of its text.
         let mut answer = StatementResult::default();
         for parsed in parse_dynamic(self.shared, text).await? {

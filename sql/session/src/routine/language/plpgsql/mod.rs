@@ -35,7 +35,7 @@ mod trigger;
 mod user_casts;
 mod value;
 
-pub(super) use check::check;
+pub(super) use check::{check, read_code};
 pub use compile::type_of_column;
 pub(crate) use context::CodeStack;
 pub(super) use context::{added, place_in};

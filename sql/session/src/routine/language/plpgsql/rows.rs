@@ -115,6 +115,7 @@ impl Interpreter<'_> {
         params: Vec<Datum>,
         consumer: Consumer,
     ) -> SqlResult<(ParsedStatement, Rows)> {
+        self.shared.check_code_strings(text)?;
         let mut parsed = parse_dynamic(self.shared, text).await?;
         let (Some(parsed), None) = (parsed.pop(), parsed.pop()) else {
             let message = "cannot open multi-query plan as cursor";
