@@ -36,8 +36,6 @@ impl OwnNode {
             command.args([flag, "127.0.0.1:0"]);
         }
         command.env("SHARDDB_LOG", "error").env("SHARDDB_ANALYZE_EVERY_S", "0");
-        // The databases keep the locale that they had.
-        command.env("SHARDDB_LOCALE", "C");
 
         // In a group of its own the node does not get Ctrl-C.
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).process_group(0).kill_on_drop(true);
