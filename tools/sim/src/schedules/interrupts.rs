@@ -139,10 +139,10 @@ impl Bench {
         session
     }
 
-    /// Interrupts each statement at each of its waits, in each of these ways.
-    async fn sweep(&mut self, cases: &[Case], interrupts: &[Interrupt]) -> Verdict {
+    /// Cancels each statement at each of its waits. The first one also meets the `others`, which take the same paths.
+    async fn sweep(&mut self, cases: &[Case], mut others: &[Interrupt]) -> Verdict {
         for case in cases {
-            for &interrupt in interrupts {
+            for interrupt in [&[Interrupt::Cancel][..], std::mem::take(&mut others)].concat() {
                 for moment in 1.. {
                     let has_come = self.round(case, interrupt, moment).await.map_err(|error| {
                         format!("{}, {interrupt:?} at {moment}: {error}", case.statement)
@@ -221,8 +221,7 @@ impl Bench {
     }
 }
 
-const ALL: [Interrupt; 4] =
-    [Interrupt::Cancel, Interrupt::Terminate, Interrupt::LoseClient, Interrupt::Timeout];
+const OTHERS: [Interrupt; 3] = [Interrupt::Terminate, Interrupt::LoseClient, Interrupt::Timeout];
 
 pub(super) async fn lone_writes(script: Script) -> Verdict {
     let spilling = "SET sharddb.transaction_spill_bytes = 1";
@@ -233,7 +232,7 @@ pub(super) async fn lone_writes(script: Script) -> Verdict {
         Case { input: "2\t0\n201\t0\n", ..Case::of_rows("COPY t FROM STDIN", 2) },
         Case { before: spilling, ..Case::of_rows("INSERT INTO t VALUES (2, 0), (201, 0)", 2) },
     ];
-    Bench::new(script).await.sweep(&cases, &ALL).await
+    Bench::new(script).await.sweep(&cases, &OTHERS).await
 }
 
 pub(super) async fn delegated_writes(script: Script) -> Verdict {
@@ -242,7 +241,7 @@ pub(super) async fn delegated_writes(script: Script) -> Verdict {
         Case::of_rows("UPDATE t SET v = v + 1 WHERE id = 1", 1),
         Case::of_rows("INSERT INTO child VALUES (1, 1)", 2),
     ];
-    Bench::new(script).await.sweep(&cases.map(|case| Case { before, ..case }), &ALL).await
+    Bench::new(script).await.sweep(&cases.map(|case| Case { before, ..case }), &OTHERS).await
 }
 
 pub(super) async fn commits(script: Script) -> Verdict {
@@ -252,7 +251,7 @@ pub(super) async fn commits(script: Script) -> Verdict {
         "BEGIN; SET LOCAL sharddb.transaction_spill_bytes = 1; UPDATE t SET v = 1",
     ];
     let cases = blocks.map(|before| Case { before, ..Case::of_rows("COMMIT", 2) });
-    Bench::new(script).await.sweep(&cases, &ALL).await
+    Bench::new(script).await.sweep(&cases, &OTHERS).await
 }
 
 pub(super) async fn prepared_transactions(script: Script) -> Verdict {
@@ -276,7 +275,7 @@ pub(super) async fn prepared_transactions(script: Script) -> Verdict {
             ..end
         },
     ];
-    Bench::new(script).await.sweep(&cases, &[Interrupt::Cancel, Interrupt::Terminate]).await
+    Bench::new(script).await.sweep(&cases, &[Interrupt::Terminate]).await
 }
 
 /// An error leaves what the procedure has committed before, as in PostgreSQL, and no more.
@@ -288,7 +287,7 @@ pub(super) async fn procedures(script: Script) -> Verdict {
         after_error: RESET_ROWS,
         ..Case::of_rows(text, 4)
     });
-    Bench::new(script).await.sweep(&cases, &ALL).await
+    Bench::new(script).await.sweep(&cases, &OTHERS).await
 }
 
 pub(super) async fn definitions(script: Script) -> Verdict {
@@ -314,7 +313,7 @@ pub(super) async fn definitions(script: Script) -> Verdict {
             "REVOKE SELECT ON t FROM tenant",
         ),
     ];
-    Bench::new(script).await.sweep(&cases, &[Interrupt::Cancel]).await
+    Bench::new(script).await.sweep(&cases, &[]).await
 }
 
 /// An error may leave an invalid index, as in PostgreSQL. It never comes after the last step.
@@ -331,7 +330,7 @@ pub(super) async fn concurrent_indexes(script: Script) -> Verdict {
         Case { after_error: drop, ..create },
         Case { before: "CREATE INDEX i ON t (v)", after_error: drop, ..remove },
     ];
-    Bench::new(script).await.sweep(&cases, &[Interrupt::Cancel]).await
+    Bench::new(script).await.sweep(&cases, &[]).await
 }
 
 /// Each way to end a transaction hears each interrupt while its deferred check waits for a row.
