@@ -6,6 +6,7 @@ use crate::handshake::{self, Hello, Welcome};
 use crate::link::{self, Link, ReadError, Tls};
 use crate::policy::{Evidence, Party, Policy};
 use crate::secret::Exchange;
+use base::NodeId;
 use base::codec::{from_message, to_message};
 use bytes::BytesMut;
 use std::io;
@@ -79,6 +80,11 @@ pub(super) async fn shake_hands(
                 None => Evidence::Origin(ends.origin()),
             };
             let server = Party { node: welcome.node(), versions, evidence };
+
+            // A process that has no cluster yet has no fellow nodes, whose word it would take during an upgrade.
+            if hello.cluster().is_none() {
+                policy.check(&Party { node: NodeId(0), ..server }).map_err(refused)?;
+            }
             policy.check(&server).map(|()| server).map_err(refused)
         }
         Kind::Refused => Err(refused(reason())),
