@@ -82,7 +82,7 @@ pub(super) async fn shake_hands(
             let server = Party { node: welcome.node(), versions, evidence };
 
             // A process that has no cluster yet has no fellow nodes, whose word it would take during an upgrade.
-            if hello.cluster().is_none() {
+            if hello.cluster().is_none() && policy.credentials().is_none() {
                 policy.check(&Party { node: NodeId(0), ..server }).map_err(refused)?;
             }
             policy.check(&server).map(|()| server).map_err(refused)
