@@ -315,7 +315,6 @@ MERGE INTO t USING (VALUES (1)) s ON t.k < 2 WHEN MATCHED THEN UPDATE SET v = 2
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
-\except lcm > REVOKE on a built-in function that only computes
 \except of_foreign > a condition of a domain whose function reads or writes tables
 \act
 SELECT 7::d
@@ -323,7 +322,6 @@ SELECT k::d FROM t
 
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k d)
-\except lcm > REVOKE on a built-in function that only computes
 \except of_foreign > a condition of a domain whose function reads or writes tables
 \act
 INSERT INTO t (k) VALUES (7)
@@ -332,7 +330,6 @@ COPY t (k) FROM STDIN
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
-\except lcm > REVOKE on a built-in function that only computes
 \except of_foreign > a condition of a domain whose function reads or writes tables
 \act
 SELECT ARRAY[7]::d[]
@@ -352,7 +349,6 @@ ALTER TABLE t ADD z d
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
-\except lcm > REVOKE on a built-in function that only computes
 \except of_foreign > a condition of a domain whose function reads or writes tables
 \act
 ALTER TABLE t ALTER k TYPE d
@@ -360,7 +356,6 @@ ALTER TABLE t ALTER k TYPE d
 CREATE DOMAIN d AS int CHECK ({VALUE} < 500)
 CREATE TABLE t (k int)
 INSERT INTO t VALUES (1), (2)
-\except lcm > REVOKE on a built-in function that only computes
 \except of_foreign > a condition of a domain whose function reads or writes tables
 \act
 ALTER TABLE t ADD z d DEFAULT 1
@@ -594,7 +589,6 @@ INSERT INTO p VALUES (1), (2), (1001), (1002)
 CREATE TABLE t (k d DEFAULT 2 REFERENCES p ON DELETE SET DEFAULT ON UPDATE CASCADE)
 INSERT INTO t VALUES (1)
 ALTER DOMAIN d ADD CHECK ({VALUE} < 500) NOT VALID
-\except lcm > REVOKE on a built-in function that only computes
 \except of_foreign > a condition of a domain whose function reads or writes tables
 \act
 UPDATE p SET k = 0 WHERE k < 2

@@ -81,7 +81,7 @@ pub use reg_constant::{folded_name, no_such_object, referenced_reg_type, resolve
 pub use resolve::returned;
 pub use statement::{bind_definition, bind_in_function, bind_statement};
 pub use stored::{Stored, StoredPart, check_stored, parts_of};
-pub use system::CURSOR_KEY;
+pub use system::CURSOR_COLUMNS;
 pub use trigger::{
     check_trigger_condition, parts_of_condition, print_trigger_condition, trigger_below,
 };

@@ -13,8 +13,9 @@ use plan::expr::{Callee, ColId, Expr, ExprKind};
 use schema::descriptor::{TableKind, TriggerTiming};
 use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
-/// `ctid` as a cursor keeps it for WHERE CURRENT OF. No client sees it, so it needs no privilege, and no statement can spell it.
-pub const CURSOR_KEY: &str = "ctid\0";
+/// `ctid` and `tableoid` as a cursor keeps them for WHERE CURRENT OF. No client sees them, so they need no privilege, and no
+/// statement can spell them.
+pub const CURSOR_COLUMNS: [&str; 2] = ["ctid\0", "tableoid\0"];
 
 impl Binder<'_> {
     /// A system column by its plain name: of the only table in sight that is stored.
@@ -49,8 +50,8 @@ impl Binder<'_> {
             return Ok(None);
         };
 
-        let is_shown = name != CURSOR_KEY;
-        let name = if is_shown { name } else { "ctid" };
+        let is_shown = !CURSOR_COLUMNS.contains(&name);
+        let name = name.trim_end_matches('\0');
         if !is_system_name(name) {
             return Ok(None);
         }

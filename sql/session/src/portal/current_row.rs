@@ -258,7 +258,7 @@ pub(crate) fn with_row_keys(
             return None;
         };
         tables.push(with_tables_below(table.oid, view));
-        for column in [binder::CURSOR_KEY, "tableoid"] {
+        for column in binder::CURSOR_COLUMNS {
             let column = Expr::CompoundIdentifier(vec![alias.clone(), Ident::new(column)]);
             select.projection.push(SelectItem::UnnamedExpr(column));
         }
