@@ -44,10 +44,11 @@ fn of_relation(view: &StatementContext, relation: &Descriptor) -> Option<String>
     }
 
     let Descriptor::Table(table) = relation else { return None };
+    let has_children = table.children.iter().any(|child| view.catalog.table(*child).is_some());
     table.visible_columns().find_map(|column| {
         let what = if overrides_expression(view, table, column) {
             "generation expression"
-        } else if column.is_not_null && column.not_null.no_inherit && !table.children.is_empty() {
+        } else if column.is_not_null && column.not_null.no_inherit && has_children {
             // The children would refuse their own rows.
             "NOT NULL NO INHERIT"
         } else {
