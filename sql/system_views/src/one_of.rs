@@ -32,6 +32,8 @@ impl<'a> OneOf<'a> {
         let may_equal = |other: &&Datum| {
             std::mem::discriminant(*other) != std::mem::discriminant(value)
                 || compare::eq(other, value)
+                // The bounds of an `oidvector` do not count.
+                || matches!((*other, value), (Datum::Array(a), Datum::Array(b)) if a.values == b.values)
         };
         let is_known = match (number(value), value) {
             (Some(number), _) => {

@@ -165,7 +165,10 @@ impl Binder<'_> {
         holder: Option<ColId>,
     ) -> SqlResult<ViewProjection> {
         let view = &layer.view;
+        let stamps = self.facts.stamps.clone();
         let ((predicate, outputs), used) = self.inside_view(view, |inner| {
+            // The view may show `ctid` or `xmin` of the rows below.
+            inner.facts.stamps = stamps;
             let placed = below.columns.iter().filter_map(|column| Some((column.id, holder?)));
             inner.facts.placed.extend(placed);
             inner.accesses.get_mut().read_columns = Some(Vec::new());
