@@ -153,6 +153,7 @@ impl Ddl<'_> {
     }
 
     pub(super) async fn remove_policy(&mut self, table: Oid, policy: Oid) -> SqlResult<()> {
+        self.fence_shared(table, catalog::TableLock::AccessExclusive).await?;
         let old = self.lock_table(table).await?;
         let mut new = Table::clone(&old);
         new.policies.retain(|known| known.oid != policy);

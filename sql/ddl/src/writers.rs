@@ -89,6 +89,7 @@ pub(super) fn leaves_children_alone(operation: &AlterTableOperation) -> bool {
         Op::Rename(_)
             | Op::OwnerTo(_)
             | Op::SetTablespace(_)
+            | Op::SetLogged(_)
             | Op::Nothing(_)
             | Op::Storage(StorageChange::Compression(..))
             | Op::RowSecurity(_)

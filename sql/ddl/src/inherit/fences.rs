@@ -1,6 +1,8 @@
 //! What DDL on a partition means for the tables above it.
 
 use crate::Ddl;
+use crate::related::children_of;
+use crate::table_facts::is_default_partition;
 use base::Version;
 use catalog::{CatalogSnapshot, Fence, Oid, Table, TableLock};
 use futures::future::{Either, select};
@@ -32,9 +34,20 @@ impl Ddl<'_> {
         let tables: Vec<Oid> =
             self.view().catalog.partition_ancestors(partition).map(|table| table.oid).collect();
         for table in tables.into_iter().rev() {
-            self.fence(table).await?;
+            self.fence_as(table, TableLock::AccessExclusive).await?;
         }
-        Ok(())
+
+        // The default partition gains the keys.
+        let view = self.view();
+        let default: Option<Oid> =
+            view.catalog.partition_ancestors(partition).next().and_then(|parent| {
+                let mut siblings = children_of(&view.catalog, parent);
+                siblings.find(|own| is_default_partition(own)).map(|own| own.oid)
+            });
+        match default {
+            Some(default) => self.fence_as(default, TableLock::AccessExclusive).await,
+            None => Ok(()),
+        }
     }
 
     /// Before a table gains or loses a child. Its writers go on, but other DDL waits, and readers look for the change.

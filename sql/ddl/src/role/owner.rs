@@ -64,6 +64,7 @@ impl Ddl<'_> {
         }
 
         self.check_may_own(relation.oid(), to)?;
+        self.fence_shared(relation.oid(), catalog::TableLock::AccessExclusive).await?;
         self.give(relation.oid(), to.oid).await
     }
 
