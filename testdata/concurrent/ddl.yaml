@@ -266,7 +266,8 @@ accepted:
       - '.*/ddl_(inherit|add_unique)\b.* (ddl_inherit: \w+|ddl_add_unique: 0A000) -> waits'
   - manual: GRANT or REVOKE on a table, or NO INHERIT from it, beside other DDL on it
     findings:
-      - '(behind|aborted|between)/.*/ddl_(revoke|disinherit)\b.* (ddl|migrate)_\w+: \w+ -> waits'
+      - '(behind|aborted|between)/.*/ddl_(revoke|disinherit)\b.* (ddl|migrate)_\w+: \w+ -> waits(, then .*)?'
+      - '(behind|between)/.*/ddl_revoke\b.* (ddl|migrate)_\w+: XX000 -> \w+'
   - manual: DROP of a function, type or sequence
     findings:
       - '.*/(ddl_drop_sequence/ddl_set_default|ddl_set_default/ddl_drop_sequence) \w+ ddl_\w+: none -> waits'
@@ -283,3 +284,6 @@ accepted:
   - manual: a DROP that a dependent makes fail, beside DDL on that dependent
     findings:
       - 'behind/.*/ddl_drop\w* \w+ ddl_drop\w*: 2BP01 -> waits'
+  - manual: DDL that fails in any case, beside other DDL
+    findings:
+      - '(behind|aborted|between)/.* (ddl|migrate)_\w+: waits -> (0A|2B|3F|42)\w{3}(, then (ddl|migrate)_\w+: \d\w{4} -> \d\w{4})?'

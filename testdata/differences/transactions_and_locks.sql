@@ -121,8 +121,8 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | GRANT or REVOKE on a table, or NO INHERIT from it, beside other DDL on it | the later one waits only if both change its row of `pg_class`, and may then fail | the later one always waits |
--- Class: stricter
+-- | GRANT or REVOKE on a table, or NO INHERIT from it, beside other DDL on it | the later one waits only if both change its row of `pg_class`, and may then fail | the later one always waits, and then goes on |
+-- Class: stricter, lenient
 -- Not shown: it needs several sessions.
 
 -- | ALTER DOMAIN or ALTER TYPE, and an open transaction that has added a column of the type | does not wait, and misses that column | waits if it validates values or changes the type of a field, and finds the column |
@@ -150,6 +150,10 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Not shown: it needs several sessions.
 
 -- | a DROP that a dependent makes fail, beside DDL on that dependent | may fail at once | fails after that DDL has ended |
+-- Class: stricter
+-- Not shown: it needs several sessions.
+
+-- | DDL that fails in any case, beside other DDL | may wait first, and then fail for another reason | may fail at once |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
