@@ -230,7 +230,13 @@ fn result_of(
     }
 
     let returns = call.function.returns;
-    let fields = types::fields_of(types::base_oid(returns.oid));
+
+    // A domain over a composite type takes one value, whose cast checks the domain's conditions.
+    let is_domain = types::domain_of(returns.oid).is_some();
+    if is_domain && types.len() > 1 {
+        return Err(other_result(&types::sql_name(returns.oid), NOT_ONE_COLUMN));
+    }
+    let fields = types::fields_of(types::base_oid(returns.oid)).filter(|_| !is_domain);
     let is_row = |types: &[SqlType]| matches!(types, [only] if only.oid == returns.oid);
 
     // `SELECT 1, 'a'` gives the fields of a row one by one, `SELECT t FROM t` the whole row.
@@ -445,7 +451,7 @@ fn check_result(
     // A row comes as one value, or value by value.
     let is_row = function.returns == oid::RECORD
         || types::type_by_oid(function.returns).is_some_and(|info| info.category == 'C');
-    if is_row {
+    if is_row && types::domain_of(function.returns).is_none() {
         let whole =
             |field: &Field| can_coerce(field.ty.oid, function.returns, CastContext::Assignment);
         return match fields {
@@ -457,7 +463,7 @@ fn check_result(
         };
     }
     let [field] = fields else {
-        return Err(mismatch("Final statement must return exactly one column."));
+        return Err(mismatch(NOT_ONE_COLUMN));
     };
 
     // The function converts its result as an assignment does.
@@ -468,6 +474,8 @@ fn check_result(
         }
     }
 }
+
+const NOT_ONE_COLUMN: &str = "Final statement must return exactly one column.";
 
 fn other_result(returns: &str, detail: &str) -> SqlError {
     let message = format!("return type mismatch in function declared to return {returns}");

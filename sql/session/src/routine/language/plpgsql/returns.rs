@@ -65,26 +65,7 @@ impl Interpreter<'_> {
         rows: impl IntoIterator<Item = Vec<Datum>, IntoIter: Send>,
     ) -> SqlResult<()> {
         let shared = self.shared;
-        if self.wanted.columns.is_empty() || types::domain_of(self.wanted.ty.oid).is_none() {
-            return self.rows.extend(rows, || shared.limits()).await;
-        }
-
-        let rows: Vec<_> = rows.into_iter().collect();
-        rows.iter().try_for_each(|row| self.result_row(row.clone()).map(drop))?;
         self.rows.extend(rows, || shared.limits()).await
-    }
-
-    /// A row of the declared type with these fields. A domain over a composite type has conditions for the whole row.
-    fn result_row(&self, values: Vec<Datum>) -> SqlResult<Datum> {
-        let row_type = Arc::new(columns::row_type(&self.wanted.columns));
-        self.checked(Datum::Record(Arc::new(Record { row_type, values })))
-    }
-
-    fn checked(&self, row: Datum) -> SqlResult<Datum> {
-        if types::domain_of(self.wanted.ty.oid).is_some() {
-            types::check_domain(self.wanted.ty.oid, &row, &self.settings)?;
-        }
-        Ok(row)
     }
 
     /// RETURN QUERY. If a handler catches its error, the rows before that stay in the result, as in PostgreSQL.
@@ -190,21 +171,23 @@ impl Interpreter<'_> {
             return converted(value, from, self.wanted.ty, &self.settings);
         };
 
-        if !is_row(self.wanted.ty) {
+        // A domain over a composite type has conditions for the whole row.
+        if !is_row(self.wanted.ty) || types::domain_of(self.wanted.ty.oid).is_some() {
             return converted(value, from, self.wanted.ty, &self.settings);
         }
 
         // A row of the declared type has the right fields.
-        if from.oid == self.wanted.ty.oid && from.oid != oid::RECORD {
+        if self.wanted.columns.is_empty()
+            || from.oid == self.wanted.ty.oid && from.oid != oid::RECORD
+        {
             return Ok(value);
-        }
-        if self.wanted.columns.is_empty() {
-            return self.checked(value);
         }
 
         let what = "returned record type does not match expected record type";
         check(&columns::of_row(&record.row_type), &self.wanted.columns, what)?;
-        self.result_row(record.values.clone())
+        let row_type = columns::row_type(&self.wanted.columns);
+        let record = Record { row_type: Arc::new(row_type), values: record.values.clone() };
+        Ok(Datum::Record(Arc::new(record)))
     }
 
     /// The values of the parameters that the code writes to.
