@@ -507,7 +507,7 @@ impl Ddl<'_> {
         self.forget_statistics(new.oid, &changed.map(|own| own.id).collect::<Vec<_>>());
         self.restore_indexes(new.oid, &indexes).await?;
         if is_rewritten {
-            self.rebuild_invalid_indexes(new.oid).await?;
+            self.rebuild_invalid_indexes(new.oid, true).await?;
         }
 
         let new = self.lock_table(new.oid).await?;

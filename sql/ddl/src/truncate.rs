@@ -101,7 +101,7 @@ impl Ddl<'_> {
         // The old rows stay in their storage until the commit, so that a rollback finds them.
         self.move_storage(&mut new).await?;
         self.replace_table(&old, new).await?;
-        self.rebuild_invalid_indexes(oid).await?;
+        self.rebuild_invalid_indexes(oid, false).await?;
 
         // Statistics of the old rows would mislead the planner.
         let empty = Statistics::of_rows(0);

@@ -22,11 +22,14 @@ impl Ddl<'_> {
         self.fill_and_validate(&old, new, (id, index)).await
     }
 
-    /// Builds the invalid indexes of a table that has got new storage. PostgreSQL builds all indexes anew then, so a unique
-    /// one whose concurrent build had failed is enforced from there on.
-    pub(crate) async fn rebuild_invalid_indexes(&mut self, table: Oid) -> SqlResult<()> {
+    /// Builds the invalid indexes of a table that has got new storage, since PostgreSQL builds all indexes anew then.
+    /// Without `checks_constraints`, those that enforce something stay invalid.
+    pub(crate) async fn rebuild_invalid_indexes(&mut self, table: Oid, checks_constraints: bool) -> SqlResult<()> {
         let table = self.lock_table(table).await?;
-        let is_invalid = |index: &&Index| !index.is_valid() || index.is_marked_invalid;
+        let is_invalid = |index: &&Index| {
+            (!index.is_valid() || index.is_marked_invalid)
+                && (checks_constraints || !index.is_key() && !index.is_exclusion())
+        };
         for index in table.indexes.iter().filter(is_invalid) {
             if table.has_rows() && index.id != base::layout::PRIMARY_INDEX {
                 Box::pin(self.rebuild_index(table.oid, index.oid)).await?;
