@@ -147,6 +147,8 @@ struct Kept {
     formats: Arc<[Format]>,
     /// A named portal may be bound that has not begun.
     has_fresh_portals: bool,
+    /// The statement that runs is not the first of its query string.
+    is_later_statement: bool,
     functions: FunctionCache,
     /// One that has ended, and still has its functions.
     transaction: Option<Box<Transaction>>,

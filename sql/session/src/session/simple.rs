@@ -110,6 +110,7 @@ impl Session {
             // As in PostgreSQL, the time to parse the text counts for the first statement.
             if number > 0 {
                 self.shared.cancel.clear_deadline();
+                *self.shared.sizes.lock() = Default::default();
                 self.follow_read_at().await;
             }
 
@@ -131,7 +132,10 @@ impl Session {
             if is_idle && !is_single && statement.class == Class::Session {
                 self.state = State::Implicit(self.new_transaction());
             }
-            self.run(&statement, &none, Output::SIMPLE, is_idle && is_single, sink).await?;
+            self.kept.is_later_statement = number > 0;
+            let result = self.run(&statement, &none, Output::SIMPLE, is_idle && is_single, sink).await;
+            self.kept.is_later_statement = false;
+            result?;
             sink.ready().await?;
         }
         Ok(())
@@ -207,19 +211,18 @@ impl Session {
     pub(super) fn start_statement(&mut self) {
         let mut guc = self.shared.guc.lock();
 
-        // `now()` is the time of the transaction, `statement_timestamp()` that of the statement.
+        // `now()` is the time of the transaction, `statement_timestamp()` that of the client's last message.
+        let noted = guc.derived().types.statement_timestamp;
         match &mut self.state {
             State::Implicit(open) | State::Block(open) => {
                 open.txn.set_lock_timeout(guc.derived().lock_timeout);
                 open.txn.set_spill_bytes(guc.derived().spill_bytes);
                 open.txn.disable_shortcuts(guc.derived().disabled_shortcuts);
-                guc.set_times(open.started, self.shared.now_micros());
+                let now = if self.kept.is_later_statement { noted } else { self.shared.now_micros() };
+                guc.set_times(open.started, now);
             }
             // The time of its text, so that `now()` and `'now'` are the same.
-            _ => {
-                let noted = guc.derived().types.statement_timestamp;
-                guc.set_times(noted, noted);
-            }
+            _ => guc.set_times(noted, noted),
         }
 
         self.start_timeouts(&guc);
