@@ -29,7 +29,14 @@ pub fn describe(view: &StatementContext, graph: &Graph, address: Address) -> Opt
             let found = view.operator_class(address.oid)?;
             let kind = if address.class == OPERATOR_CLASS { "class" } else { "family" };
             let method = found.method.name();
-            Some(format!("operator {kind} {} for access method {method}", found.name))
+            let name = match view.path.contains(&found.schema) {
+                true => found.name.clone(),
+                false => {
+                    let schema = view.catalog.schema(found.schema)?;
+                    format!("{}.{}", view.quoted(&schema.name), view.quoted(&found.name))
+                }
+            };
+            Some(format!("operator {kind} {name} for access method {method}"))
         }
         super::COLLATION | super::CONFIGURATION | super::DICTIONARY => {
             let kind = defined_kind(address.class);
