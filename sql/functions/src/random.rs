@@ -12,17 +12,20 @@ type Context<'a, 'b> = &'a EvalContext<'b>;
 
 /// A number from 0 to `most`. A remainder would favour the small ones.
 pub(crate) fn up_to(most: u64, env: &dyn FunctionEnv) -> u64 {
+    if most == 0 {
+        return 0;
+    }
     loop {
-        let drawn = env.random_u64().unbounded_shr(most.leading_zeros());
+        let drawn = env.random_u64() >> most.leading_zeros();
         if drawn <= most {
             return drawn;
         }
     }
 }
 
-/// At least 0 and less than 1: 53 bits fill a double's mantissa.
+/// At least 0 and less than 1. It takes 52 bits, as PostgreSQL does, so that a seed gives the same numbers.
 pub(crate) fn fraction(env: &dyn FunctionEnv) -> f64 {
-    (env.random_u64() >> 11) as f64 / (1u64 << 53) as f64
+    (env.random_u64() >> 12) as f64 / (1u64 << 52) as f64
 }
 
 fn empty_range() -> SqlError {
@@ -71,7 +74,7 @@ fn decimal(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 /// `random_normal(mean, stddev)`, by the Box-Muller transform.
 fn normal(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let radius = (-2.0 * (1.0 - fraction(context.env)).ln()).sqrt();
-    let standard = radius * (std::f64::consts::TAU * fraction(context.env)).sin();
+    let standard = radius * (std::f64::consts::TAU * (1.0 - fraction(context.env))).sin();
     Ok(Datum::Float8(f64::get(&args[0])? + f64::get(&args[1])? * standard))
 }
 

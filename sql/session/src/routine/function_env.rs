@@ -38,11 +38,11 @@ impl FunctionEnv for StatementContext {
 
     fn secret_u64(&self) -> u64 {
         // Two sessions may ask at the same time, and a clock need not give another number each time.
-        self.shared.engine.clock().secret() ^ self.random_u64()
+        self.shared.engine.clock().secret() ^ self.shared.random.lock().next_unseeded()
     }
 
     fn set_seed(&self, seed: f64) {
-        self.shared.random.lock().seed(seed.to_bits());
+        self.shared.random.lock().seed(seed);
     }
 
     fn notice(&self, notice: SqlError) {

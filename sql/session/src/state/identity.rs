@@ -52,7 +52,7 @@ pub fn set_parameter(
     // `SET seed` does what `setseed()` does.
     if parameter.is_some_and(|parameter| parameter.name == "seed") {
         let seed = shared.guc.lock().get("seed").and_then(|seed| seed.parse::<f64>().ok());
-        shared.random.lock().seed(seed.unwrap_or_default().to_bits());
+        shared.random.lock().seed(seed.unwrap_or_default());
     }
     Ok(())
 }

@@ -18,6 +18,7 @@ mod oid_pool;
 pub(crate) mod past;
 pub(crate) mod prefetch;
 pub(crate) mod reload;
+pub(crate) mod random;
 pub(crate) mod restricted;
 pub mod running_script;
 pub mod session_state;

@@ -1,6 +1,7 @@
 //! What outlives a statement and is reached from several places at once: the session's functions
 //! run while the session itself is busy with the statement that calls them.
 
+use super::random::Random;
 use super::cancel::{CancelToken, out_of_memory};
 use super::engine::Engine;
 use super::guc::{ExtraChecks, Guc, INHERITED, Identity};
@@ -32,8 +33,6 @@ use types::{Datum, Drafts, Settings, SqlError, SqlResult};
 /// Functions called one by the other from which on none pauses.
 pub(crate) const PAUSING_DEPTH_MAX: u32 = 8;
 
-/// How far splitmix64 goes each time.
-const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
 /// Microseconds between 1970 and 2000.
 pub(super) const EPOCH_MICROS: i64 = 946_684_800_000_000;
 
@@ -141,47 +140,6 @@ pub(crate) struct Modes {
     pub is_read_only: bool,
     /// Shown, and of no other use: here no transaction that only reads has to wait or fails.
     pub is_deferrable: bool,
-}
-
-/// Numbers for `random()`: splitmix64, each session on a sequence of its own.
-#[derive(Clone, Copy)]
-pub(crate) struct Random {
-    state: u64,
-    step: u64,
-}
-
-impl Random {
-    /// Starts the sequence that belongs to two seeds.
-    pub(crate) fn new(seed: u64, sequence: u64) -> Random {
-        let mut random = Random { state: sequence, step: STEP };
-        let step = random.next() | 1;
-        Random { state: seed, step }
-    }
-
-    /// Starts again.
-    pub(crate) fn seed(&mut self, seed: u64) {
-        *self = Random { state: seed, step: STEP };
-    }
-
-    pub(crate) fn is_seeded(&self) -> bool {
-        self.step == STEP
-    }
-
-    /// After `setseed`, the next attempt of a statement gets the same numbers.
-    pub(crate) fn return_to(&mut self, former: Random) {
-        if self.is_seeded() {
-            *self = former;
-        }
-    }
-
-    /// The next 64 bits.
-    pub(crate) fn next(&mut self) -> u64 {
-        self.state = self.state.wrapping_add(self.step);
-        let mut z = self.state;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
-    }
 }
 
 /// What the session knows of sequences it has used: currval, lastval.
