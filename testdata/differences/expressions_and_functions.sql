@@ -150,8 +150,8 @@ SELECT xpath('id("a")', '<r><e xml:id="a"/></r>');
 --   PostgreSQL: {"<e xml:id=\"a\"/>"}
 --   ShardDB:    ERROR:  XX000
 
--- | `variance` and `stddev` of numbers whose squares exceed the limits of `numeric` | answer | fail (22003) |
--- Class: stricter
+-- | `variance` and `stddev` of numbers whose squares exceed the limits of `numeric` | answer | fail (22003) for huge numbers. For tiny ones the result is 0 too, but with fewer decimal places |
+-- Class: unspecified
 SELECT variance(x) > 0 FROM (VALUES (1e70000), (1e70000 + 1)) t (x);
 --   PostgreSQL: t
 --   ShardDB:    ERROR:  22003
@@ -177,6 +177,14 @@ CREATE TYPE tone AS ENUM ('red'); CREATE DOMAIN paint AS tone;
 SELECT 'red'::paint = 'red'::paint;
 --   PostgreSQL: ERROR:  42883
 --   ShardDB:    t
+
+-- | a PL/pgSQL function that returns a set of a domain over a composite type | does not check its rows, and RETURN QUERY gives their fields | checks them (23514), and RETURN QUERY has to give one column of the domain (42804) |
+-- Class: stricter
+CREATE TYPE pair AS (low int, high int); CREATE DOMAIN rising AS pair CHECK ((VALUE).low <= (VALUE).high);
+CREATE FUNCTION f() RETURNS SETOF rising LANGUAGE plpgsql AS $$ BEGIN RETURN NEXT ROW(9, 1); END $$;
+SELECT f();
+--   PostgreSQL: (9,1)
+--   ShardDB:    ERROR:  23514
 
 -- | `.time_tz()` of a timestamp with a zone, in a JSON path function without `_tz` | uses the session's zone, although the function is immutable | is refused (0A000) |
 -- Class: stricter

@@ -27,3 +27,9 @@ alter table t enable always rule r2;
 insert into t values (9, 1);
 reset session_replication_role;
 insert into t values (10, 1);
+
+-- The tag counts no rows of an action of another kind, even if that one returns them.
+create table softly (id int, is_gone bool);
+insert into softly values (1, false);
+create rule soft as on delete to softly do instead update softly set is_gone = true where id = old.id returning softly.*;
+delete from softly returning id;

@@ -256,7 +256,9 @@ impl Binder<'_> {
     ) -> SqlResult<ResolvedAggregate> {
         // The search path finds `min` and `max` of `citext` where it finds the type's operators.
         let args = match name.schema.is_none() && matches!(name.name.as_str(), "min" | "max") {
-            true => args.into_iter().map(|arg| self.comparable(None, arg)).collect::<SqlResult<_>>()?,
+            true => {
+                args.into_iter().map(|arg| self.comparable(None, arg)).collect::<SqlResult<_>>()?
+            }
             false => args,
         };
         let actual = type_oids(&args);

@@ -24,7 +24,11 @@ impl Ddl<'_> {
 
     /// Builds the invalid indexes of a table that has got new storage, since PostgreSQL builds all indexes anew then.
     /// Without `checks_constraints`, those that enforce something stay invalid.
-    pub(crate) async fn rebuild_invalid_indexes(&mut self, table: Oid, checks_constraints: bool) -> SqlResult<()> {
+    pub(crate) async fn rebuild_invalid_indexes(
+        &mut self,
+        table: Oid,
+        checks_constraints: bool,
+    ) -> SqlResult<()> {
         let table = self.lock_table(table).await?;
         let is_invalid = |index: &&Index| {
             (!index.is_valid() || index.is_marked_invalid)

@@ -133,7 +133,8 @@ impl Session {
                 self.state = State::Implicit(self.new_transaction());
             }
             self.kept.is_later_statement = number > 0;
-            let result = self.run(&statement, &none, Output::SIMPLE, is_idle && is_single, sink).await;
+            let result =
+                self.run(&statement, &none, Output::SIMPLE, is_idle && is_single, sink).await;
             self.kept.is_later_statement = false;
             result?;
             sink.ready().await?;
@@ -218,7 +219,8 @@ impl Session {
                 open.txn.set_lock_timeout(guc.derived().lock_timeout);
                 open.txn.set_spill_bytes(guc.derived().spill_bytes);
                 open.txn.disable_shortcuts(guc.derived().disabled_shortcuts);
-                let now = if self.kept.is_later_statement { noted } else { self.shared.now_micros() };
+                let now =
+                    if self.kept.is_later_statement { noted } else { self.shared.now_micros() };
                 guc.set_times(open.started, now);
             }
             // The time of its text, so that `now()` and `'now'` are the same.

@@ -1,7 +1,6 @@
 //! What outlives a statement and is reached from several places at once: the session's functions
 //! run while the session itself is busy with the statement that calls them.
 
-use super::random::Random;
 use super::cancel::{CancelToken, out_of_memory};
 use super::engine::Engine;
 use super::guc::{ExtraChecks, Guc, INHERITED, Identity};
@@ -10,6 +9,7 @@ use super::listed_session::SessionInfo;
 use super::notify::{Inbox, Pending};
 use super::past::Past;
 use super::prefetch::Prefetch;
+use super::random::Random;
 use super::running_script::RunningScript;
 use crate::audit::Trail;
 use crate::delegation::shadow::Shadow;
