@@ -29,6 +29,11 @@ pub(super) fn check(node: &dyn HttpState, ends: Ends, headers: &HeaderMap) -> Re
     if is_trusted || has_token {
         return Ok(());
     }
+
+    // A node that is starting may let the caller in once it knows the roles.
+    if node.sql().is_none() && trusts(node, ends) {
+        node.ready().map_err(|reason| Refusal(StatusCode::SERVICE_UNAVAILABLE, reason))?;
+    }
     let reason =
         "this endpoint is open only to the bearer of http_token, and as far as sql_trust allows";
     Err(Refusal(StatusCode::FORBIDDEN, reason.into()))
