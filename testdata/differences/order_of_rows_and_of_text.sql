@@ -5,16 +5,25 @@
 -- | a subquery that is a key of grouping sets, twice in the select list | in 15, the second is computed also for sets without that key; 18 has corrected that | both are NULL there, as in 18 |
 -- Class: unspecified
 SELECT (SELECT a), (SELECT a) FROM (VALUES (1)) t (a) GROUP BY GROUPING SETS (((SELECT a)), (a)) ORDER BY 1;
+--   PostgreSQL: 1|NULL
+--   PostgreSQL: NULL|1
+--   ShardDB:    1|1
+--   ShardDB:    NULL|NULL
 
 -- | `ORDER BY … USING` | takes the operators of any btree family | takes `<`, `>`, `~<~` and `~>~`; others are refused (42809) |
 -- Class: stricter
 SELECT r FROM (VALUES (ROW(2)), (ROW(1))) t (r) ORDER BY r USING *<;
+--   PostgreSQL: (1)
+--   PostgreSQL: (2)
+--   ShardDB:    ERROR:  42809
 
 -- | `citext` in a Turkish or Azerbaijani locale | works | is refused (0A000) |
 -- Class: stricter
 CREATE DATABASE turkish TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'tr';
 \connect turkish
 CREATE EXTENSION citext;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000
 \connect postgres
 
 -- | `citext` in a locale of ICU | folds `İ` and a final `Σ` as ICU's `lower` does | folds each letter by itself, as PostgreSQL does in the locales of the C library |
@@ -23,6 +32,8 @@ CREATE DATABASE greek TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'el';
 \connect greek
 CREATE EXTENSION citext;
 SELECT 'ΟΔΟΣ'::citext = 'οδος'::citext;
+--   PostgreSQL: t
+--   ShardDB:    f
 \connect postgres
 
 -- | ICU's options `kb`, `kr` and `va` | work | are refused (0A000) |
@@ -116,8 +127,10 @@ CREATE TABLE t (c regclass) PARTITION BY HASH (c);
 --   ShardDB:    ERROR:  42704
 CREATE TABLE u (c regclass) PARTITION BY HASH ((c::oid));
 
--- | a unique index on `citext` with an operator class of `text` | compares as `text` | is refused (0A000); index `(c::text)` instead |
+-- | an index on `citext` with `text_ops`, or a unique one with `text_pattern_ops` | compares as `text` | is refused (0A000); index `(c::text)` instead |
 -- Class: stricter
 CREATE EXTENSION citext;
 CREATE TABLE t (c citext);
-CREATE UNIQUE INDEX ON t (c text_ops);
+CREATE UNIQUE INDEX ON t (c text_pattern_ops);
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000

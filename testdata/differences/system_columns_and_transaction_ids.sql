@@ -2,7 +2,11 @@
 -- Class: internal
 CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0);
 SELECT ctid = '(0,1)' FROM t;
+--   PostgreSQL: t
+--   ShardDB:    f
 SELECT ctid IS NULL FROM pg_class WHERE relname = 't';
+--   PostgreSQL: f
+--   ShardDB:    t
 
 -- | `xmin` | the transaction that wrote the version | a number made of the row's values and of the time of its last UPDATE: it changes with each, which is what optimistic locking asks. Two versions may share it once in two thousand million. For a row that the transaction itself has written, also behind a savepoint, it is the transaction's id in two places: in OLD and NEW, and in an `=`, `<>` or IS DISTINCT FROM whose other side calls `txid_current()` or `pg_current_xact_id()`, unless that stands in ON CONFLICT or in the WHEN of a trigger |
 -- Class: internal
@@ -15,6 +19,8 @@ SELECT count(DISTINCT xmin::text) FROM t;
 -- Class: stricter
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1);
 SELECT id FROM t WHERE xmin::text::bigint > 2;
+--   PostgreSQL: 1
+--   ShardDB:    ERROR:  0A000
 
 -- | `xmax` | the transaction that locked or deleted the version | 0, except for OLD and for rows that INSERT … ON CONFLICT has updated |
 -- Class: internal

@@ -185,19 +185,12 @@ impl Ddl<'_> {
 
             let is_citext =
                 |column: &catalog::Column| types::oid::is_citext(types::base_oid(column.ty.oid));
-            if let Some((
-                name @ ("text_ops" | "varchar_ops" | "text_pattern_ops" | "varchar_pattern_ops"),
-                _,
-            )) = operator_class_name(index.class(place))
+            if let Some(name @ ("text_pattern_ops" | "varchar_pattern_ops")) = class
                 && index.is_unique
                 && table.column(key.column).is_some_and(is_citext)
                 && !is_known
             {
-                let message =
-                    format!("a unique index on citext cannot have operator class \"{name}\"");
-                return Err(SqlError::not_supported(message).with_hint(
-                    "Index the expression (column::text), which tells the cases apart.",
-                ));
+                return Err(citext_as_text(name));
             }
 
             // Other indexes only tell equal texts, and the bytes are enough for that.
@@ -354,4 +347,12 @@ fn locale_of(options: &BTreeMap<&str, String>) -> SqlResult<Locale> {
         }
         other => Err(invalid(format!("unrecognized collation provider: {other}"))),
     }
+}
+
+/// The error for an index that would have to tell the cases of `citext` apart. Its keys never do.
+pub(crate) fn citext_as_text(class: &str) -> SqlError {
+    SqlError::not_supported(format!(
+        "operator class \"{class}\" is not supported for this index on citext"
+    ))
+    .with_hint("Index the expression (column::text), which tells the cases apart.")
 }

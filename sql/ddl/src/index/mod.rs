@@ -397,6 +397,11 @@ impl Ddl<'_> {
             let class = element.operator_class.as_ref().map(simple);
             let mut column = IndexColumn::new(id, direction_of(element));
             classes.push(self.class_of(method, ty, class.as_deref())?);
+            if let Some(name @ ("text_ops" | "varchar_ops")) = class.as_deref()
+                && types::oid::is_citext(types::base_oid(ty.oid))
+            {
+                return Err(crate::collation::citext_as_text(name));
+            }
             column.collation = match collation {
                 Some(collation) => self.collation_of(collation, ty)?,
                 None if table.column(id).is_some_and(|column| column.is_hidden) => {
