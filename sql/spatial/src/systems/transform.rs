@@ -11,6 +11,8 @@ use std::rc::Rc;
 use types::{SqlError, SqlResult};
 
 const NEAR_POLE: f64 = 89.999_999_9;
+/// Indian 1960 and Palestine 1923. Their shifts contradict each other by 70 to 500 m, and PROJ chooses others than we would.
+const UNRELIABLE_DATUMS: [&str; 2] = ["EPSG6131", "EPSG6281"];
 const KEPT_MAX: usize = 16;
 const DEFINITION_BYTES_MAX: usize = 2048;
 
@@ -155,6 +157,14 @@ fn move_point(at: Coord, source: &Proj, target: &Proj) -> SqlResult<Coord> {
 pub(crate) fn transform(mut shape: Shape, from: &End, to: &End, srid: i32) -> SqlResult<Shape> {
     let (source, target) = match from.datum.zip(to.datum) {
         Some((own, other)) if own == other => (&from.projection.bare, &to.projection.bare),
+        Some((own, other))
+            if UNRELIABLE_DATUMS.contains(&own) || UNRELIABLE_DATUMS.contains(&other) =>
+        {
+            let message =
+                "no reliable shift is known for the datums Indian 1960 and Palestine 1923";
+            return Err(SqlError::not_supported(message)
+                .with_hint("Give the coordinate system as a PROJ string with +towgs84."));
+        }
         Some(_) if !from.projection.has_shift || !to.projection.has_shift => {
             return Err(SqlError::not_supported(
                 "no shift is known between the datums of these coordinate systems",
