@@ -5,10 +5,11 @@ use crate::postgres::Postgres;
 use futures::{SinkExt, TryStreamExt};
 use tokio_postgres::Client;
 
+/// It has no `hstore`: PostgreSQL sends the lengths of its texts in UTF-8, so no client can read those bytes.
 const SETUP: &str = "
-    CREATE EXTENSION hstore; CREATE TYPE mood AS ENUM ('gêné'); CREATE TYPE pair AS (n int, name text); CREATE TYPE names AS RANGE (subtype = text);
-    CREATE TABLE t (a text, b text[], c jsonb, d mood, e pair, f names, g hstore, h tsvector, i tsquery, j bytea, k int);
-    INSERT INTO t VALUES ('é', '{{é,NULL},{a,üü}}', '{\"é\": 1}', 'gêné', (200, 'é'), '[é,ü)', 'é=>ü, a=>NULL', 'é:1,200 ü', 'é:*A <2> !ü', '\\xc3a9', -1);
+    CREATE TYPE mood AS ENUM ('gêné'); CREATE TYPE pair AS (n int, name text); CREATE TYPE names AS RANGE (subtype = text);
+    CREATE TABLE t (a text, b text[], c jsonb, d mood, e pair, f names, h tsvector, i tsquery, j bytea, k int);
+    INSERT INTO t VALUES ('é', '{{é,NULL},{a,üü}}', '{\"é\": 1}', 'gêné', (200, 'é'), '[é,ü)', 'é:1,200 ü', 'é:*A <2> !ü', '\\xc3a9', -1);
     CREATE TABLE loaded (LIKE t); SET client_encoding = 'LATIN1'";
 
 async fn copied(client: &Client) -> Vec<u8> {
