@@ -60,16 +60,24 @@ ROLLBACK;
 -- Class: stricter
 SET standard_conforming_strings = off; SET escape_string_warning = off;
 DO $$ BEGIN PERFORM '\n'; END $$;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000
 
 -- | other values than the default for `allow_system_table_mods`, `exit_on_error`, `extension_control_path`, `icu_validation_level`, `ignore_checksum_failure`, `lo_compat_privileges`, `log_lock_failures`, `log_min_duration_sample`, `log_parameter_max_length_on_error`, `log_replication_commands`, `log_statement_sample_rate`, `log_temp_files`, `log_transaction_sample_rate`, `output_plugin_libraries`, `pg_stat_statements.track`, `timezone_abbreviations`, `track_activities`, `track_counts`, `track_functions` and `zero_damaged_pages`; `backslash_quote = off`, `stats_fetch_consistency = snapshot`, `lc_messages` other than English, preloading a library that is not built in | work | are refused (0A000). An unknown parameter of `sharddb.`, `cron.` or `pgaudit.` is refused too (42602) |
 -- Class: stricter
 SET timezone_abbreviations = 'India';
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000
 SET sharddb.unknown = 1;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  42602
 
 -- | `a = NULL` in a new view, constraint or other stored definition, under `transform_null_equals = on` | is stored as `a IS NULL` | is refused (0A000) |
 -- Class: stricter
 SET transform_null_equals = on;
 CREATE VIEW v AS SELECT 1 = NULL;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000
 
 -- | parameters that tune the planner, WAL, vacuum and JIT | work | [`enable_seqscan` and its kin](hints.md#disable-a-method) work; [those that only tune PostgreSQL](configuration.md#which-parameters-count) have no effect |
 -- Class: unspecified
@@ -84,4 +92,6 @@ EXPLAIN (COSTS OFF) SELECT * FROM t WHERE a = 1 \g |grep -oE '(Seq|Index|Index O
 ALTER SYSTEM SET default_statistics_target = 50;
 \connect postgres
 SHOW default_statistics_target;
+--   PostgreSQL: 100
+--   ShardDB:    50
 ALTER SYSTEM RESET default_statistics_target;

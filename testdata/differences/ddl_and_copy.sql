@@ -97,6 +97,8 @@ CREATE OPERATOR FAMILY own USING btree;
 -- Class: stricter
 BEGIN;
 REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA pg_catalog FROM PUBLIC;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000
 ROLLBACK;
 
 -- | DROP NOT NULL and DROP CONSTRAINT with ONLY, on a table with partitions; DROP EXPRESSION on a table with grandchildren | are refused in 15 | are done |

@@ -27,6 +27,8 @@ EXPLAIN (COSTS OFF) SELECT * FROM t ORDER BY c <-> '(1)' LIMIT 1 \g |grep -oE '(
 -- Class: stricter
 CREATE TABLE t (a text UNIQUE);
 INSERT INTO t VALUES ('a') ON CONFLICT (a varchar_ops) DO NOTHING;
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  42P10
 
 -- | a GiST index on `ltree[]` | has a default operator class | needs `gist__ltree_ops` |
 -- Class: stricter

@@ -45,6 +45,8 @@ CREATE COLLATION backwards (provider = icu, locale = 'fr-u-kb-true');
 -- | another `subtype_opclass` of a range type than the default | chooses the order | is refused (0A000) |
 -- Class: stricter
 CREATE TYPE texts AS RANGE (subtype = text, subtype_opclass = text_pattern_ops);
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000
 
 -- | a range type over texts with a locale | works | is refused (0A000) |
 -- Class: stricter
@@ -65,6 +67,8 @@ EXPLAIN (COSTS OFF) SELECT * FROM t ORDER BY doc \g |grep -oE '(Seq|Index|Index 
 -- | COLLATE on an attribute of a composite type | works | is refused (0A000), unless it means the database's own collation |
 -- Class: stricter
 CREATE TYPE named AS (name text COLLATE "en-x-icu");
+--   PostgreSQL: (no output)
+--   ShardDB:    ERROR:  0A000
 
 -- | a nondeterministic collation in exclusion constraints, in hash partitions, or in a referenced column but not in the referring one | works | is refused (0A000) |
 -- Class: stricter

@@ -66,7 +66,7 @@ impl Databases {
     pub(super) fn compare_dumps(&self, options: &[&str], report: &mut Report) -> Option<String> {
         let [expected, found] = self.dumps(options);
         match (&expected, found) {
-            // ShardDB ignores `quote_all_identifiers`, so only pg_dump's own part of a definition has the quotes.
+            // A few built-in names, such as those of operator classes, are printed without the quotes of `quote_all_identifiers`.
             (Ok(expected), Ok(found)) if options.contains(&"--quote-all-identifiers") => {
                 compare(&expected.replace('"', ""), &found.replace('"', ""), report)
             }
