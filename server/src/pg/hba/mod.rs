@@ -12,9 +12,10 @@ mod rule;
 mod tests;
 
 use super::refusal::{INVALID_AUTHORIZATION, Refusal, fatal};
-use super::trust::{Auth, Openness, Trust};
+use super::trust::{self, Auth, Openness, Trust};
 use crate::exit::Failure;
 use crate::settings::Settings;
+use catalog::CatalogSnapshot;
 pub(super) use network::Network;
 pub(super) use options::Options;
 use parking_lot::RwLock;
@@ -106,7 +107,14 @@ impl Hba {
             Some(path) => self.read(path)?,
             None => self.rules.read().clone(),
         };
-        Ok(rules.iter().zip(1..).map(|(rule, number)| rule.row(number, openness)).collect())
+        Ok(rules
+            .iter()
+            .zip(1..)
+            .map(|(rule, number)| HbaRule {
+                method: rule.usual_method(openness).keyword(),
+                ..rule.row(number)
+            })
+            .collect())
     }
 
     /// The same for `pg_ident_file_mappings`.
@@ -121,6 +129,27 @@ impl Hba {
             .read()
             .iter()
             .any(|rule| rule.console_party().is_some() && rule.covers(peer.into()))
+    }
+}
+
+impl Rule {
+    /// What a client has to show. `is_owner` tells whether it runs as the user of the node, or as root.
+    pub(super) fn method_for(
+        &self,
+        catalog: &CatalogSnapshot,
+        user: &str,
+        is_owner: impl FnOnce() -> bool,
+    ) -> Method {
+        if self.is_auto && trust::is_open(catalog, user, is_owner) {
+            Method::Trust
+        } else {
+            self.method
+        }
+    }
+
+    /// The method for most clients.
+    fn usual_method(&self, openness: Openness) -> Method {
+        if self.is_auto && openness == Openness::AllUsers { Method::Trust } else { self.method }
     }
 }
 

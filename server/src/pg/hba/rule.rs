@@ -4,8 +4,6 @@ use super::Network;
 use super::ident::Mapping;
 use crate::pg::peer::Peer;
 use crate::pg::sso::{Authority, RelyingParty};
-use crate::pg::trust::{self, Openness};
-use catalog::CatalogSnapshot;
 use sql::HbaRule;
 
 /// A client that wants a session.
@@ -155,25 +153,6 @@ pub(in crate::pg) enum ClientCert {
 }
 
 impl Rule {
-    /// What a client has to show. `is_owner` tells whether it runs as the user of the node, or as root.
-    pub(in crate::pg) fn method_for(
-        &self,
-        catalog: &CatalogSnapshot,
-        user: &str,
-        is_owner: impl FnOnce() -> bool,
-    ) -> Method {
-        if self.is_auto && trust::is_open(catalog, user, is_owner) {
-            Method::Trust
-        } else {
-            self.method
-        }
-    }
-
-    /// The method for most clients.
-    pub(super) fn usual_method(&self, openness: Openness) -> Method {
-        if self.is_auto && openness == Openness::AllUsers { Method::Trust } else { self.method }
-    }
-
     pub(super) fn covers(&self, peer: Peer) -> bool {
         match peer {
             Peer::Host(address) => {
@@ -226,7 +205,7 @@ impl Rule {
             .fold(self.method.keyword().to_owned(), |all, part| all + "\n" + part.as_str())
     }
 
-    pub(super) fn row(&self, number: usize, openness: Openness) -> HbaRule {
+    pub(super) fn row(&self, number: usize) -> HbaRule {
         let (address, netmask) = match self.network {
             Network::All => ("all".to_owned(), None),
             Network::Masked { address, mask } => (address.to_string(), Some(mask.to_string())),
@@ -245,7 +224,7 @@ impl Rule {
             users: self.users.iter().map(Name::text).collect(),
             address: (self.transport != Transport::Local).then_some(address),
             netmask,
-            method: self.usual_method(openness).keyword(),
+            method: self.method.keyword(),
             options: option
                 .map(str::to_owned)
                 .into_iter()
