@@ -11,6 +11,7 @@ SELECT DISTINCT relname FROM pg_locks JOIN pg_class c ON c.oid = relation WHERE 
 --   PostgreSQL: t
 --   PostgreSQL: t_pkey
 --   PostgreSQL: written
+--   ShardDB:    only_read
 --   ShardDB:    t
 --   ShardDB:    written
 ROLLBACK;

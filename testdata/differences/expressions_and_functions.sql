@@ -45,13 +45,6 @@ CREATE INDEX ON t (public.a);
 --   PostgreSQL: ERROR:  42601
 --   ShardDB:    ERROR:  42P01
 
--- | WITH, ORDER BY, LIMIT or OFFSET both inside and outside the parentheses of a query | is refused (42601) | the outer clauses apply to the rows of the inner query |
--- Class: lenient
-(SELECT generate_series(1, 5) LIMIT 3) LIMIT 2;
---   PostgreSQL: ERROR:  42601
---   ShardDB:    1
---   ShardDB:    2
-
 -- | a regular expression with a quantified anchor, as `^*`, or with white space within `*?` or `(?:` under the flag `x` | is refused (2201B) | is accepted |
 -- Class: lenient
 SELECT 'a' ~ '^*a';
