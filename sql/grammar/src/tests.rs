@@ -231,7 +231,7 @@ fn stored_expressions_are_the_same_in_any_spelling() {
 fn the_deepest_trees_are_parsed_printed_and_walked_on_a_small_stack() {
     for sql in [
         format!("SELECT 1{}", " + 1".repeat(7_900)),
-        format!("SELECT {}1{}", "(".repeat(7_900), " + 1)".repeat(7_900)),
+        format!("SELECT {}1{} AS a", "(".repeat(7_900), " + 1)".repeat(7_900)),
         format!("SELECT 1{}", " UNION SELECT 1".repeat(7_900)),
         format!("SELECT {}1{} AS a", "(SELECT ".repeat(150), ")".repeat(150)),
     ] {

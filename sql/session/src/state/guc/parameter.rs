@@ -71,6 +71,7 @@ pub(super) const fn p(
         is_reported,
         category,
         description,
+        // `only` and `works` change these.
         version: None,
         works: false,
     }

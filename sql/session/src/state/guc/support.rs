@@ -67,6 +67,7 @@ pub(super) fn check(parameter: &Parameter, value: &str) -> SqlResult<()> {
             let missing = libraries.into_iter().find(|own| !may_be_preloaded(own));
             missing.map(|own| format!("Library \"{own}\" is not available. Leave it out."))
         }
+
         _ if parameter.has_effect() || is_machinery(name) => None,
         _ => (!value.eq_ignore_ascii_case(parameter.default)).then(|| {
             format!("Only the default, \"{}\", is supported.", parameter.shown(parameter.default))

@@ -15,6 +15,7 @@ impl Check {
     pub(super) async fn definitions(&mut self) -> SqlResult<()> {
         let view = self.view.clone();
         let (catalog, database) = (&view.catalog, view.shared.database);
+
         for object in catalog.objects() {
             let is_meant = |of| [0, database].contains(&of);
             match object {
