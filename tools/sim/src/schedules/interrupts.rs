@@ -275,6 +275,7 @@ pub(super) async fn prepared_transactions(script: Script) -> Verdict {
             ..end
         },
     ];
+
     Bench::new(script).await.sweep(&cases, &[Interrupt::Terminate]).await
 }
 
@@ -313,6 +314,7 @@ pub(super) async fn definitions(script: Script) -> Verdict {
             "REVOKE SELECT ON t FROM tenant",
         ),
     ];
+
     Bench::new(script).await.sweep(&cases, &[]).await
 }
 

@@ -145,6 +145,7 @@ impl Connection {
     ) -> SqlResult<()> {
         let (token, query) = (self.session.cancel_token(), text.into());
         let mut sink = Numbers { input, ..Numbers::default() };
+
         let result = {
             let mut work = pin!(self.session.simple_query(&query, &mut sink));
             let watched = poll_fn(|cx| {
