@@ -158,7 +158,7 @@ fn settings(is_new: &str, database: &str) -> String {
     format!(
         "SELECT format('ALTER %s SET %I = %s', CASE WHEN setrole = 0 THEN 'DATABASE ' || {database} \
                  ELSE 'ROLE ' || quote_ident(r.rolname) || CASE WHEN setdatabase = 0 THEN '' ELSE ' IN DATABASE ' || {database} END END, \
-               name, CASE WHEN name IN ('search_path', 'temp_tablespaces') AND value <> '\"\"' THEN value ELSE quote_literal(value) END) \
+               name, CASE WHEN name IN ('search_path', 'temp_tablespaces', 'session_preload_libraries', 'local_preload_libraries') AND value <> '\"\"' THEN value ELSE quote_literal(value) END) \
              FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole, unnest(setconfig) item, \
                LATERAL (SELECT split_part(item, '=', 1) AS name, substr(item, strpos(item, '=') + 1) AS value) parts \
              WHERE setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database()) OR (setdatabase = 0 AND {is_new})"
