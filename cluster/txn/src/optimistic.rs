@@ -94,6 +94,7 @@ impl Txn {
             && (self.isolation == Isolation::ReadCommitted || self.is_alone)
             && (!self.follower_reads || self.allows(Shortcut::ReadLease))
             && self.core.env.transport.active_version() >= Version::INTEGRITY;
+
         if is_allowed {
             let ts = Timestamp(self.core.observed.load(Ordering::Relaxed));
             let closed =

@@ -229,6 +229,7 @@ impl Tracer<'_, '_> {
                 },
                 _ => self.call(source.name(), args, ty)?,
             };
+
             self.note(*column, taint);
         }
         Ok(())

@@ -314,6 +314,7 @@ impl Window {
                 if record.new.is_some() {
                     self.log.expect_chunk(record.number)?;
                 }
+
                 self.unfinished = Some(Record::new(record.ts, Step::Log, 0, None, None));
                 let around = [record.ts.prev(), record.ts].map(|ts| &**self.catalogs.at(ts));
                 if self.log.send(&record.new.unwrap_or_default(), around, output).await? {

@@ -20,6 +20,7 @@ pub(super) fn sortable(value: &Datum, ty: Oid) -> Datum {
             let values = std::iter::once(length).chain(vector.values.iter().cloned()).collect();
             Datum::Array(Arc::new(Array::one_dimensional(OID, values)))
         }
+
         (Datum::Array(array), _) => {
             let values = array.values.iter().map(|own| sortable(own, array.element_oid)).collect();
             let (element_oid, dimensions) = (array.element_oid, array.dimensions.clone());

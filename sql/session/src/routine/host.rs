@@ -182,6 +182,7 @@ impl Host for StatementContext {
             Relation::Table(table) if table.name == "pg_largeobject_metadata" => {
                 Some(Box::pin(large_objects::metadata(self.shown(), wanted.columns, txn)))
             }
+
             Relation::Table(table)
                 if table.name == "pg_description"
                     && large_object_comments::are_wanted(self.shown(), wanted) =>
