@@ -1,7 +1,7 @@
-//! What is parsed and printed parses to the same tree again.
+//! What is parsed and printed parses to the same tree again. All texts are read as those of the catalog, which may have old spellings.
 
 use grammar::ast::{Expr, Node, Statement, TableFactor, Visit, Walk, visit_expressions_mut};
-use grammar::{Utility, parse, parse_statement};
+use grammar::{Utility, parse_statement, split};
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -59,7 +59,8 @@ fn the_queries_of_the_sql_scripts_survive_printing() {
             let sql = lines.take_while(|line| *line != "----").collect::<Vec<_>>().join("\n");
 
             // The scripts themselves say which texts have to be refused.
-            for tree in parse(&sql).into_iter().flatten().filter_map(|parsed| printable(parsed.ast))
+            let texts = split(&sql).unwrap_or_default();
+            for tree in texts.into_iter().filter_map(|text| printable(parse_statement(text).ok()?))
             {
                 check(tree, &sql);
                 count += 1;
@@ -110,8 +111,8 @@ fn generated_statements_survive_printing() {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let sql = generate(&productions, "statement", rng.random_range(3..8), &mut rng);
         let origin = format!("SEED={seed} {sql}");
-        match parse(&sql) {
-            Ok(mut parsed) => check(parsed.remove(0).ast, &origin),
+        match parse_statement(&sql) {
+            Ok(tree) => check(tree, &origin),
             // The productions know no precedence, and comparisons do not associate.
             Err(error) => assert_eq!(error.message, "syntax error at or near \"<=\"", "{origin}"),
         }
