@@ -95,7 +95,7 @@ async fn fences_and_reads_outlast_the_node_that_has_prepared_them() {
     (0..3).for_each(|node| cluster.kill(node));
     (1..3).for_each(|node| cluster.restart(node));
     let (other, third) = (cluster.client(1).await, cluster.client(2).await);
-    eventually("the others answer", async || state(&other, BALANCES).await.is_empty()).await;
+    eventually("the others answer", async || state(&other, "TABLE duty").await.is_empty()).await;
 
     // In this time the fence of a dead session would be removed, and what it has written would be swept.
     let update = "UPDATE accounts SET balance = balance + 1";

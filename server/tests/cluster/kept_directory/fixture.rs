@@ -24,6 +24,15 @@ pub(crate) fn unpack_into(name: &str, folder: &Path) {
 
 /// Asks the node at `address` every recorded query, in order, and expects the recorded rows.
 pub(crate) async fn expect_answers(name: &str, address: &str) {
+    expect_answers_unless(name, address, |_| false).await;
+}
+
+/// The same, but a query for which `is_locked_out` holds has to wait for a lock.
+pub(super) async fn expect_answers_unless(
+    name: &str,
+    address: &str,
+    is_locked_out: fn(&str) -> bool,
+) {
     let answers = std::fs::read_to_string(format!("{FOLDER}/{name}.answers")).expect("answers");
     let mut lines = answers.lines().peekable();
     assert!(lines.peek().is_some(), "{name} has no answers");
@@ -34,7 +43,14 @@ pub(crate) async fn expect_answers(name: &str, address: &str) {
         let expected: Vec<&str> = rows.collect();
 
         let url = format!("postgresql://postgres@{address}/{database}");
-        let answer = copy_out(&connect_to(&url).await.expect("connects"), query).await;
+        let client = connect_to(&url).await.expect("connects");
+        if is_locked_out(query) {
+            let waited = client.batch_execute(&format!("SET lock_timeout = 200; {query}")).await;
+            let error = waited.expect_err(query);
+            assert_eq!(error.code().map(|code| code.code()), Some("55P03"), "{query}");
+            continue;
+        }
+        let answer = copy_out(&client, query).await;
         assert_eq!(answer.lines().collect::<Vec<_>>(), expected, "{query}");
     }
 }

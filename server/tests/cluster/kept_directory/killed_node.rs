@@ -1,6 +1,6 @@
 //! A killed node of a release gives the same answers before and after its upgrade, and finishes what it had begun.
 
-use super::fixture::{expect_answers, unpack};
+use super::fixture::{expect_answers, expect_answers_unless, unpack};
 use crate::common::{Cluster, rows, succeeds, value};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -53,11 +53,14 @@ async fn open_and_upgrade(name: &str) {
     cluster.restart(0);
     cluster.client(0).await;
     let address = format!("127.0.0.1:{}", cluster.nodes[0].sql);
-    expect_answers(name, &address).await;
+
+    // The prepared transaction 'migration' has altered that table, so its readers wait.
+    let reads_bookings = |query: &str| query.contains("FROM bookings");
+    expect_answers_unless(name, &address, reads_bookings).await;
 
     succeeds(&["cluster", "--join", &cluster.rpc_address(0), "upgrade"]);
     cluster.roll(0, &[]).await;
-    expect_answers(name, &address).await;
+    expect_answers_unless(name, &address, reads_bookings).await;
 
     let client = cluster.client(0).await;
     for sql in [
@@ -73,6 +76,8 @@ async fn open_and_upgrade(name: &str) {
     }
     assert_eq!(value(&client, "SELECT sum(sum) FROM totals").await, "22300");
     assert_eq!(value(&client, "SELECT count(guest) FROM bookings").await, "20");
+    let booking = "SELECT seat, during FROM bookings WHERE during @> 72";
+    assert_eq!(rows(&client, booking).await, [["7", "[70,75)"]]);
     assert_eq!(rows(&client, "SELECT * FROM sharddb.check()").await, [[""; 0]; 0]);
 
     // The kinds of the messages: three old transactions, the prepared one and the new one.
