@@ -458,6 +458,7 @@ mod tests {
         let part = PartitionKeyPart {
             collation: 0,
             order: Default::default(),
+            pattern_class: 0,
             column: 1,
             expression: None,
             ty: SqlType::INT4,
