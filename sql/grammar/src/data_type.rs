@@ -1,7 +1,7 @@
 //! Type names. Those of other dialects, which the catalog may hold, become PostgreSQL's here.
 
 use crate::ast::{
-    ArrayBound, DataType, IntervalField, IntervalFields, TypeKeyword, TypeModifier, TypeName,
+    ArrayBound, DataType, Ident, IntervalField, IntervalFields, TypeKeyword, TypeModifier, TypeName,
 };
 use crate::expr::precedence::keyword_of;
 use crate::lookahead::Lookahead;
@@ -117,7 +117,15 @@ fn element_type(parser: &mut Parser<'_>) -> Parsed<DataType> {
 }
 
 fn named(parser: &mut Parser<'_>) -> Parsed<DataType> {
-    let first = parser.label()?;
+    let keyword = keyword_of(parser.ahead(0));
+    let mut first = parser.label()?;
+
+    // Without quotes, a user's type of such a name would be read back from the catalog as the old spelling.
+    if matches!(keyword, Keyword::FLOAT32 | Keyword::FLOAT64 | Keyword::DOUBLE | Keyword::NVARCHAR)
+    {
+        first = Ident::with_quote_and_span('"', first.span, first.folded());
+    }
+
     let name = TypeName::Named(parser.rest_of_name(first)?);
     let modifiers = modifiers(parser, |parser| match parser.ahead(0) {
         Token::RParen if parser.takes_old_spellings() => Ok(Vec::new()),
