@@ -202,6 +202,7 @@ mod tests {
         let admitted = |excused| {
             let policy = Policy::default();
             policy.change(|terms| terms.excused = excused);
+
             let parties = [
                 (Origin::Owner, 0),
                 (Origin::Remote, 0),
