@@ -311,7 +311,9 @@ async fn a_promotion_runs_the_jobs_of_a_start() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_standby_stores_no_definition_of_a_later_version() {
-    let (first, mut second) = (Cluster::start(1).await, Cluster::plan(&[None]));
+    // From version 10 on, a new database is such a definition itself.
+    let (mut first, mut second) = (Cluster::plan(&[None]), Cluster::plan(&[None]));
+    first.restart_with(0, &[("SHARDDB_VERSION_MAX", "9")]);
     second.restart_with(0, &[("SHARDDB_VERSION_MAX", "8")]);
     let dir = tempfile::tempdir().expect("a folder");
     let (place, primary, standby) =
