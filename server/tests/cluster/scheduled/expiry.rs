@@ -155,7 +155,8 @@ async fn the_owners_trigger_is_not_steered_by_other_roles() {
         CREATE FUNCTION who() RETURNS text STABLE LANGUAGE sql AS 'SELECT current_user::text';
         CREATE TABLE archive (word text, region text, zone text, noted int DEFAULT note('default'), inlined text DEFAULT who());
         ALTER DATABASE postgres SET search_path = planted, pg_catalog, public;
-        ALTER DATABASE postgres SET app.region = eu; ALTER DATABASE postgres SET timezone = 'Asia/Tokyo'").await;
+        ALTER DATABASE postgres SET timezone = 'Asia/Tokyo'").await;
+    run(&admin, "ALTER DATABASE postgres SET app.region = eu").await;
 
     let archives = "INSERT INTO public.archive VALUES (lower('A'), current_setting('app.region'), current_setting('timezone'))";
     add_trigger(&admin, "old", "", archives).await;

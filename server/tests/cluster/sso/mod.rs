@@ -98,8 +98,8 @@ fn assert_refused_for(node: &Secured, reason: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_map_gives_a_certificate_other_roles() {
     let maps = "people ann +staff\nother bob all";
-    let node =
-        start(&certified(), "hostssl all all all cert map=people", maps, &["ann", "staff"]).await;
+    let dir = certified();
+    let node = start(&dir, "hostssl all all all cert map=people", maps, &["ann", "staff"]).await;
     for (shown, user, is_admitted) in
         [("ann", "staff", true), ("ann", "ann", false), ("bob", "staff", false)]
     {
