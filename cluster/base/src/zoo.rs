@@ -238,6 +238,8 @@ pub enum Bug {
     RivalMergeThaws,
     /// A snapshot shows a merge only if the range's last key has risen.
     InnerMergeMissed,
+    /// A split whose answer was lost is repeated with the same range id, after a merge has ended that range.
+    SplitReusesRangeId,
     /// A range gives away spans that hold rows.
     TransferIgnoresRows,
     /// The recipient of spans lets writes go below the reads of their donor.

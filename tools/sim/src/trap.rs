@@ -32,6 +32,7 @@ pub(crate) enum Step {
     Decision,
     Resolve,
     Recovery,
+    Split,
     /// A timestamp is drawn.
     Draw,
     /// A change of the catalog is announced, or a lease revoked.
@@ -83,6 +84,7 @@ impl Step {
             RangeOp::Cleanup(batch) if batch.has_commit() => Step::Decision,
             RangeOp::Resolve(_) | RangeOp::ResolvePage(_) | RangeOp::Cleanup(_) => Step::Resolve,
             RangeOp::QueryIntent(_) | RangeOp::Recover(_) => Step::Recovery,
+            RangeOp::Split(_) => Step::Split,
             _ => return None,
         })
     }

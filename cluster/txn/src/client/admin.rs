@@ -3,6 +3,7 @@
 use super::{TxnClient, fate};
 use crate::backoff::Backoff;
 use crate::meta_client::mismatch;
+use crate::router::Route;
 use crate::sender::{Failed, SendOptions};
 use base::api::admin::{SplitRequest, SplitResponse};
 use base::api::gc::ClearRequest;
@@ -11,10 +12,12 @@ use base::api::stats::{StatsRequest, StatsResponse};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::codec::{Needs, Since};
 use base::meta_api::{IdKind, MetaRequest, RangeReport};
+use base::zoo::Bug;
 use base::{
     BoxFuture, Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, Span, SpanSet, Timestamp,
     Version,
 };
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Shortest pause between two pages of garbage collection.
@@ -120,7 +123,6 @@ impl TxnClient {
         key: &Key,
         is_automatic: bool,
     ) -> KvResult<Option<SplitResponse>> {
-        let new_range = RangeId(self.next_ids(IdKind::Range, 1).await?);
         let mut backoff = Backoff::default();
         loop {
             let route = self.core.router.lookup(key).await?;
@@ -133,18 +135,12 @@ impl TxnClient {
                 return Ok(None);
             }
 
-            let op = RangeOp::Split(SplitRequest::at(key.clone(), new_range, is_automatic));
-            match self.core.send(route, self.patient(), |_| op.clone()).await {
-                Ok(sent) => {
-                    self.note_change(&sent.response, sent.node).await;
-                    return match sent.response {
-                        RangeResponse::Split(split) => Ok(Some(split)),
-                        RangeResponse::Descriptor(_) => Ok(None),
-                        _ => Err(mismatch("a split")),
-                    };
-                }
-                Err(Failed::Recut { .. }) => backoff.recut(&self.core.env).await?,
-                Err(Failed::Error { error, maybe_done }) => return Err(fate(error, maybe_done)),
+            let request = |new_range| SplitRequest::at(key.clone(), new_range, is_automatic);
+            match self.try_split(route, request).await? {
+                Some(RangeResponse::Split(split)) => return Ok(Some(split)),
+                Some(RangeResponse::Descriptor(_)) => return Ok(None),
+                Some(_) => return Err(mismatch("a split")),
+                None => backoff.recut(&self.core.env).await?,
             }
         }
     }
@@ -157,11 +153,6 @@ impl TxnClient {
         spans: SpanSet,
         is_automatic: bool,
     ) -> KvResult<SplitResponse> {
-        let new_range = RangeId(self.next_ids(IdKind::Range, 1).await?);
-        let request = SplitRequest {
-            is_automatic: Since(is_automatic),
-            ..SplitRequest::of(spans, new_range)
-        };
         let mut backoff = Backoff::default();
         loop {
             let route = self.core.router.find(range).await?;
@@ -169,17 +160,38 @@ impl TxnClient {
                 return Err(KvError::StaleEpoch { current: Box::new(route.descriptor.clone()) });
             }
 
-            match self.core.send(route, self.patient(), |_| RangeOp::Split(request.clone())).await {
-                Ok(sent) => {
-                    self.note_change(&sent.response, sent.node).await;
-                    let RangeResponse::Split(split) = sent.response else {
-                        return Err(mismatch("a split"));
-                    };
-                    return Ok(split);
-                }
-                Err(Failed::Recut { .. }) => backoff.recut(&self.core.env).await?,
-                Err(Failed::Error { error, maybe_done }) => return Err(fate(error, maybe_done)),
+            let request = |new_range| SplitRequest {
+                is_automatic: Since(is_automatic),
+                ..SplitRequest::of(spans.clone(), new_range)
+            };
+            match self.try_split(route, request).await? {
+                Some(RangeResponse::Split(split)) => return Ok(split),
+                Some(_) => return Err(mismatch("a split")),
+                None => backoff.recut(&self.core.env).await?,
             }
+        }
+    }
+
+    /// Asks for a split under the epoch of a route. Returns `None` if the range has left that epoch.
+    ///
+    /// The id of the new range is used under one epoch only. An attempt whose answer was lost may have made the range,
+    /// and a merge may have ended it since. The stores would delete the rows of a second range with that id.
+    async fn try_split(
+        &self,
+        route: Arc<Route>,
+        request: impl FnOnce(RangeId) -> SplitRequest,
+    ) -> KvResult<Option<RangeResponse>> {
+        let op = RangeOp::Split(request(RangeId(self.next_ids(IdKind::Range, 1).await?)));
+        let is_for_one_epoch = !Bug::SplitReusesRangeId.is_planted();
+        let sending = SendOptions { is_for_one_epoch, ..self.patient() };
+
+        match self.core.send(route, sending, |_| op.clone()).await {
+            Ok(sent) => {
+                self.note_change(&sent.response, sent.node).await;
+                Ok(Some(sent.response))
+            }
+            Err(Failed::Recut { .. }) => Ok(None),
+            Err(Failed::Error { error, maybe_done }) => Err(fate(error, maybe_done)),
         }
     }
 

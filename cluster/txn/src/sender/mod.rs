@@ -46,6 +46,8 @@ pub(crate) struct SendOptions {
     pub(crate) in_key_order: bool,
     /// Others have made short commits beside its transaction. The next ones wait less behind commands of half the size.
     pub(crate) gives_way: bool,
+    /// It is never repeated under a later epoch, not even if the range has the same keys again.
+    pub(crate) is_for_one_epoch: bool,
 }
 
 impl SendOptions {
@@ -60,6 +62,7 @@ impl SendOptions {
             in_each_range: false,
             in_key_order: false,
             gives_way: false,
+            is_for_one_epoch: false,
         }
     }
 
@@ -167,7 +170,7 @@ impl Core {
 
         // Everything else goes to the leader, wherever it moves.
         let mut target = route.first_target(own);
-        let mut tries = RetryState::default();
+        let (mut tries, epoch) = (RetryState::default(), route.descriptor.epoch);
         loop {
             let started = self.env.clock.now();
             let body = make(if tries.maybe_done { Attempt::Retry } else { Attempt::Leader });
@@ -181,6 +184,11 @@ impl Core {
 
             tries.note(&error, started, self.env.clock.now());
             match self.next(&mut route, target, &error, tries.misses).await {
+                Next::Again { .. }
+                    if sending.is_for_one_epoch && route.descriptor.epoch != epoch =>
+                {
+                    return Err(Failed::Recut { maybe_done: tries.maybe_done });
+                }
                 Next::Again { target: next, at_once } => {
                     target = next.or_else(|| route.first_target(own));
                     self.router.set_leader(&route, target);

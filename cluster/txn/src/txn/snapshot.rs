@@ -91,6 +91,7 @@ impl Txn {
             in_each_range: false,
             in_key_order: false,
             gives_way: false,
+            is_for_one_epoch: false,
         }
     }
 }

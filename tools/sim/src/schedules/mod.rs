@@ -296,6 +296,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         span_sets::snapshot_around_a_gap => Some(Bug::GapsCleared),
         span_sets::snapshot_after_a_missed_merge => Some(Bug::InnerMergeMissed),
         span_sets::two_ranges_want_a_third => Some(Bug::RivalMergeThaws),
+        span_sets::split_is_repeated_after_a_merge => Some(Bug::SplitReusesRangeId),
         span_sets::transactions_beside_regrouping => None,
         span_sets::an_operators_bound_stays => None,
         span_sets::thousands_of_spans => None,

@@ -1,6 +1,7 @@
 //! Schedules with ranges whose spans interleave.
 
 use super::script::{PROXY, Script, Verdict, get, key, lock, require};
+use crate::trap::{Moment, Step};
 use crate::workload::number;
 use base::api::RangeOp;
 use base::api::admin::{ChangeReplicasRequest, MergeStep};
@@ -86,6 +87,27 @@ pub(super) async fn snapshot_after_a_missed_merge(script: Script) -> Verdict {
 
     let descriptors = |node| replicas(&script, node).into_iter().map(|own| own.descriptor);
     require(descriptors(3).eq(descriptors(1)), "a node has not caught up with a merge")
+}
+
+/// The answer to a split is lost. Before the request is repeated, a merge has given the range its old keys again.
+pub(super) async fn split_is_repeated_after_a_merge(script: Script) -> Verdict {
+    let trap = script.trap(Step::Split, Moment::UnderWay);
+    let undo = async {
+        let first = trap.await.expect("the split");
+        let repetition = script.trap(Step::Split, Moment::Sending);
+        drop(first);
+        let _held = repetition.await.expect("the repetition");
+
+        script.sleep(500).await;
+        script.write(2, 7).await;
+        let ended = script.range_of(2).await.range;
+        merge(&script, 2, 1).await.expect("a merge");
+        ended
+    };
+    let (_, ended) = join(carve(&script, &[2]), undo).await;
+
+    require(script.range_of(2).await.range != ended, "the id of a merged range is used again")?;
+    require(script.read(2).await == Some(7), "a row is lost")
 }
 
 pub(super) async fn two_ranges_want_a_third(script: Script) -> Verdict {
