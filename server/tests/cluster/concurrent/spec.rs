@@ -90,7 +90,9 @@ impl Spec {
 /// Reads the last difference of a finding, such as `update: waits -> rows`. A wait counts like an error.
 fn outcome(finding: &str) -> Outcome {
     let fails = |answer: &str| {
-        answer == "waits" || answer.len() == 5 && answer.starts_with(|c: char| c.is_ascii_digit())
+        let is_of_code = |byte: u8| byte.is_ascii_digit() || byte.is_ascii_uppercase();
+        let ends_with_digit = answer.ends_with(|last: char| last.is_ascii_digit());
+        answer == "waits" || answer.len() == 5 && ends_with_digit && answer.bytes().all(is_of_code)
     };
     let finding = finding.trim_end_matches(", in no serial order");
     match finding.rsplit_once(": ") {

@@ -111,8 +111,8 @@ pub(super) async fn leader_without_a_successor_stays(script: Script) -> Verdict 
 pub(super) async fn commit_after_its_caller_left(script: Script) -> Verdict {
     let txn = leased_writer(&script).await;
     let trap = script.trap(Step::OnePhase, Moment::Delayed);
-    let outcome = txn.commit_unless(script.sleep(300)).await;
-    assert!(outcome.is_err_and(|error| error.is_ambiguous()));
+    let outcome = within(&script.cluster.executor, Duration::from_millis(300), txn.commit()).await;
+    assert!(outcome.is_none());
 
     script.client(PROXY).settle_commits().await.expect("the commit is settled");
     take_over(&script, trap.await.expect("the commit")).await
