@@ -77,8 +77,9 @@ impl StatementContext {
         if code == oid::ANYARRAY {
             return types::array_of(self.installed_type(extension, oid::LTREE)?);
         }
+        let is_same = |own: Oid| own == code || (oid::is_citext(own) && oid::is_citext(code));
         let has_code =
-            |ty: &&Arc<Type>| matches!(&ty.body, TypeBody::Coded(body) if body.code == code);
+            |ty: &&Arc<Type>| matches!(&ty.body, TypeBody::Coded(body) if is_same(body.code));
         self.catalog
             .referencing(extension.oid)
             .filter_map(<Type as catalog::Object>::of)
