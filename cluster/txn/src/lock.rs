@@ -368,7 +368,9 @@ impl Txn {
         let make =
             |keys: &[Key], _: Attempt| RangeOp::Lock(LockRequest::new(keys.to_vec(), mode, wait));
 
+        // The request may have waited for another transaction, also if that has left no row.
         let scattered = self.core.scatter(keys, sending, make).await;
+        self.note_observation();
         self.note_answers(id, scattered.parts, strength, locked)?;
 
         match scattered.error {
@@ -434,7 +436,7 @@ impl Txn {
     ) {
         if let Some(watch) = &self.watch {
             watch.order.lock().note_locks(keys, strength, values, since);
-            // The checks of foreign keys and of new keys queue behind no writer of a row.
+            // A scan takes such locks without a request of their own.
             let is_row =
                 |own: &LockedValue| matches!(own, LockedValue::Held { value: Some(_), .. });
             if strength > LockStrength::KeyShared && values.iter().any(is_row) {

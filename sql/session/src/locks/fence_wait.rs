@@ -145,6 +145,7 @@ impl<'a> FenceWaiter<'a> {
         Box::pin(async move {
             let shared: &'a Arc<SessionState> = self.shared;
             let engine = &shared.engine;
+            shared.transaction.rows.note_observation();
             let has_pins = transaction.pins.iter().next().is_some();
             let changed = engine.catalog().fence_change((!has_pins).then_some(table));
 
