@@ -53,7 +53,7 @@ fn uses_settings(expr: &Expr) -> bool {
     })
 }
 
-fn sets_settings(expr: &Expr) -> bool {
+pub(crate) fn sets_settings(expr: &Expr) -> bool {
     expr.any(&|part| matches!(&part.kind, ExprKind::Call(Callee::Function(function), _) if sets_state(function)))
 }
 

@@ -1,15 +1,24 @@
 //! Rows that need no run: those of plans that read nothing and wait for nothing, such as
 //! `SELECT $1 + 1`. Code evaluates its expressions this way.
 
+use crate::awaited::sets_settings;
 use functions::FunctionEnv;
 use plan::Plan;
 use plan::eval::{self, Env};
 use plan::physical::{Awaited, Op, PhysicalPlan};
 use types::{Datum, Settings, SqlResult};
 
-/// Whether [`simple_row`] can answer for a plan.
+/// Whether [`simple_row`] can answer for a plan. Only a run follows the settings that it changes.
 pub fn is_simple(plan: &Plan) -> bool {
-    plan.explain.is_none() && plan.awaited.is_empty() && is_computed(&plan.root)
+    plan.explain.is_none()
+        && plan.awaited.is_empty()
+        && is_computed(&plan.root)
+        && !changes_settings(&plan.root)
+}
+
+fn changes_settings(node: &PhysicalPlan) -> bool {
+    let Op::Project { input, exprs } = &node.op else { return false };
+    exprs.iter().any(sets_settings) || changes_settings(input)
 }
 
 /// Whether a plan calculates one row without reading any, apart from functions that it may call.
