@@ -25,12 +25,16 @@ use catalog::Through;
 use rpc::{Ends, Origin};
 use sql::auth::md5;
 use sql::auth::scram::{Binding, Exchange, Failure, MECHANISM, MECHANISM_PLUS};
+use std::time::Duration;
 use wire::{FrontendEvent, SaslInitial, Startup};
 
 /// SQLSTATE of a wrong password.
 const INVALID_PASSWORD: &str = "28P01";
 /// SQLSTATE of a breach of the protocol.
 const PROTOCOL_VIOLATION: &str = "08P01";
+
+/// How long a login waits on a node that is cut off: an election passes in that time.
+const LEASE_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Finds the client's rule, and asks for what that demands. `Ok`: the client is who it says, with this SYSTEM_USER.
 pub(super) async fn admit(
@@ -39,6 +43,11 @@ pub(super) async fn admit(
     server: &PgServer,
     startup: &Startup,
 ) -> Result<Option<String>, Refusal> {
+    // A session outlasts the outage, so a password that has been changed meanwhile must not begin one.
+    if !server.engine.catalog().wait_for_lease(LEASE_PATIENCE).await {
+        return Err(Refusal::CutOff);
+    }
+
     let user = startup.user.as_str();
     let database = if startup.database.is_empty() { user } else { &startup.database };
     let rule = server.security.hba.decide(&Applicant {

@@ -8,6 +8,8 @@ use wire::{ErrorFields, Severity, WireError};
 /// SQLSTATE of a client that is refused for another reason than its password.
 pub(super) const INVALID_AUTHORIZATION: &str = "28000";
 
+const CUT_OFF: &str = "this node is cut off from the cluster";
+
 /// Most bytes of a refusal in the log.
 const LOGGED_BYTES_MAX: usize = 400;
 
@@ -31,6 +33,8 @@ pub(super) enum Refusal {
     Discovery(Box<ErrorFields>),
     /// Too many passwords from its address were wrong.
     Rate,
+    /// The node may not know the current roles and passwords.
+    CutOff,
 }
 
 impl Refusal {
@@ -41,6 +45,7 @@ impl Refusal {
             Refusal::Timeout => ("timeout", "it took too long to log in".to_owned()),
             Refusal::Evicted => ("evicted", "too many clients have not logged in".to_owned()),
             Refusal::Rate => ("rate", "too many wrong passwords".to_owned()),
+            Refusal::CutOff => ("cut_off", CUT_OFF.to_owned()),
             Refusal::Handshake(error) => ("tls", error.to_string()),
             Refusal::Protocol(fields) => ("protocol", fields.message.to_string()),
             Refusal::Rule(fields) => ("rule", fields.message.to_string()),
@@ -71,6 +76,11 @@ impl Refusal {
                 let message = "too many failed logins from this address";
                 let hint = "Try again in a minute.".to_owned();
                 Some(ErrorFields { hint: Some(hint), ..*fatal(INVALID_AUTHORIZATION, message) })
+            }
+            Refusal::CutOff => {
+                let hint =
+                    "Try another node, or again once a majority of the nodes is up.".to_owned();
+                Some(ErrorFields { hint: Some(hint), ..*fatal("57P03", CUT_OFF) })
             }
             Refusal::Protocol(fields)
             | Refusal::Rule(fields)

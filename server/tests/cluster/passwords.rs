@@ -67,3 +67,20 @@ async fn options_of_a_connection_need_the_rights_of_set() {
     let error = connect("ann", replica).await.expect_err("an error");
     assert_eq!(error.as_db_error().expect("an answer").code().code(), "42501");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_is_cut_off_lets_nobody_in() {
+    let mut cluster = Cluster::start(3).await;
+    let port = cluster.nodes[0].sql;
+    let url = format!("host=127.0.0.1 port={port} user=postgres dbname=postgres");
+    connect_to(&url).await.expect("a session");
+
+    cluster.kill(1);
+    cluster.kill(2);
+    eventually("the login is refused", async || {
+        connect_to(&url)
+            .await
+            .is_err_and(|error| error.code().is_some_and(|code| code.code() == "57P03"))
+    })
+    .await;
+}
