@@ -29,6 +29,13 @@ SELECT xmax::text = '0' FROM t;
 --   PostgreSQL: f
 --   ShardDB:    t
 
+-- | `xmax` in WHERE or ON | works | is refused (0A000). Use SKIP LOCKED to leave out locked rows |
+-- Class: stricter
+CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1);
+SELECT id FROM t WHERE xmax = 0;
+--   PostgreSQL: 1
+--   ShardDB:    ERROR:  0A000
+
 -- | system columns in PL/pgSQL | of any record | `tableoid`, `ctid`, `xmin` and `xmax` of OLD and NEW. The last three are NULL for a row that is not stored yet |
 -- Class: internal
 CREATE TABLE t (id int PRIMARY KEY, place text);

@@ -88,12 +88,20 @@ impl Binder<'_> {
                 self.reads_xmin = true;
                 function_call(&ROW_VERSION, args, SqlType::new(oid::XID))
             }
+            "xmax" if self.chooses_rows_of(table) => return Err(xmax_in_condition()),
             "xmax" => Expr::constant(Datum::Oid(0), SqlType::new(oid::XID)),
             // Rows of the catalog are made anew for each query: they have no place.
             "ctid" => Expr::null(SqlType::new(oid::TID)),
             _ => return Err(unsupported_system_column(name)),
         };
         Ok(Some(self.if_present(item, value)))
+    }
+
+    /// True in a condition of a statement that runs, on a table whose rows others may have locked.
+    fn chooses_rows_of(&self, table: types::Oid) -> bool {
+        matches!(self.clause(), Clause::Where | Clause::JoinOn)
+            && table > types::BUILT_IN_MAX
+            && !self.is_kept()
     }
 
     /// Notes an `xmin` whose row has a key at hand. The conditions of triggers and of ON CONFLICT have none.
@@ -219,4 +227,10 @@ fn is_transaction_id(expr: &Expr) -> bool {
 
 fn is_system_name(name: &str) -> bool {
     matches!(name, "tableoid" | "ctid" | "xmin" | "xmax" | "cmin" | "cmax")
+}
+
+/// `xmax = 0` is an idiom for the rows that nobody has locked. Here it would hold for all.
+fn xmax_in_condition() -> SqlError {
+    SqlError::not_supported("system column \"xmax\" is not supported in a condition")
+        .with_hint("To leave out the rows that others have locked, use FOR UPDATE SKIP LOCKED.")
 }

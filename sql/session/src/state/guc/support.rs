@@ -98,7 +98,14 @@ pub(super) fn check_custom(name: &str, value: &str) -> SqlResult<()> {
             value.eq_ignore_ascii_case("top"),
             "The statements of clients are always tracked, and no others.",
         ),
-        (prefix @ ("cron" | "pgaudit"), _) => reserved(prefix),
+        ("pg_stat_statements", "track_utility" | "save")
+        | ("pgcrypto", "builtin_crypto_enabled") => {
+            only(parse_bool(value) == Some(true), "It is always on.")
+        }
+        ("pg_stat_statements", "track_planning") => {
+            only(parse_bool(value) == Some(false), "It is always off.")
+        }
+        (prefix @ ("cron" | "pgaudit" | "pg_stat_statements" | "pgcrypto"), _) => reserved(prefix),
 
         // An empty value resets a parameter of our own.
         ("sharddb", _) if value.is_empty() => Ok(()),
