@@ -532,6 +532,7 @@ impl Ddl<'_> {
                 self.replace(&old, Descriptor::View(Arc::new(new))).await
             }
             catalog::Relation::Sequence(sequence) => {
+                self.fence_shared(sequence.oid, TableLock::AccessExclusive).await?;
                 let old = self.lock(sequence.oid).await?;
                 let Descriptor::Sequence(locked) = &old else {
                     return Err(missing_relation(None, &sequence.name));

@@ -4,21 +4,26 @@
 
 use super::Ddl;
 use base::meta_api::LeaseEpoch;
-use base::{BoxFuture, KvError, Timestamp};
+use base::{BoxFuture, KvError, MonoTime, Timestamp};
 use catalog::{
     CatalogChanges, Drain, Fence, FenceOwner, Oid, Pin, Table, TableLock, changes, fence,
 };
 use futures::future::{select, try_join};
+use sql::execute::lost_pins;
 use sql::execute::pins::is_own_temporary;
-use sql::locks::deadlock::{LOOK_AFTER, check_deadlock_again};
+use sql::locks::deadlock::{LOOK_AFTER, blocks_own_cycle, check_deadlock_again};
 use sql::locks::fence_wait::{self, FenceWaiter, lock_timeout, timed_out};
 use sql::resolve::definitions::has_storage_of;
 use sql::state::errors::{self, catalog_changed};
 use sql::transaction::info::{AwaitedLock, Wait};
 use sql::transaction::prepared;
 use std::pin::pin;
+use std::time::Duration;
 use txn::{Isolation, Txn};
 use types::{SqlError, SqlResult};
+
+/// How long a fence stays out of the queue, so that those behind it can take their locks.
+const STEP_BACK: Duration = Duration::from_millis(100);
 
 /// SHARE ROW EXCLUSIVE is the lock of foreign keys and triggers, which only partitions inherit.
 pub(super) fn reached_children(table: &Table, lock: TableLock) -> &[Oid] {
@@ -125,19 +130,9 @@ impl Ddl<'_> {
             if self.fence_unlogged(&[table], lock).await? {
                 return self.check_fenced(table).await;
             }
-            let taken = self.take_turn(table, lock).await?;
-
-            // It does not have to wait for itself. The row of the fence has these locks now.
-            if lock > TableLock::ShareUpdateExclusive {
-                let epoch = self.fence_epoch()?;
-                for pin in self.tx.pins.on(table).filter(|pin| pin.epoch() == epoch) {
-                    self.tx.fences.set_taken(table, pin.lock());
-                }
-                self.tx.pins.release(table);
-            }
 
             // A transaction that is waited for may take a fence itself, which goes first.
-            self.drain_below(taken, Drain { table, lock }).await?;
+            self.queue_and_drain(table, lock).await?;
             while self.wait_for_those_ahead(table, lock).await? {
                 self.drain(table, lock).await?;
             }
@@ -149,6 +144,36 @@ impl Ddl<'_> {
         })
     }
 
+    /// Takes a claimed fence, and waits for the transactions that have used the table.
+    ///
+    /// One of those may wait for a third session, which queues behind the fence. PostgreSQL reorders the queue then. A session
+    /// on another node cannot pass a fence, so the fence steps back.
+    async fn queue_and_drain(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
+        let (clock, may_step_back) =
+            (self.shared.engine.clock().clone(), self.tx.locks_on(table).is_empty());
+        let mut begun = None;
+        loop {
+            let taken = self.take_turn(table, lock).await?;
+
+            // It does not have to wait for itself. The row of the fence has these locks now.
+            if lock > TableLock::ShareUpdateExclusive {
+                let epoch = self.fence_epoch()?;
+                for pin in self.tx.pins.on(table).filter(|pin| pin.epoch() == epoch) {
+                    self.tx.fences.set_taken(table, pin.lock());
+                }
+                self.tx.pins.release(table);
+            }
+
+            let begun = *begun.get_or_insert_with(|| clock.now());
+            if self.drain_below(taken, Drain { table, lock }, begun, may_step_back).await? {
+                return Ok(());
+            }
+            self.tx.fences.withdraw(&[table]).await?;
+            clock.sleep(STEP_BACK).await;
+            self.tx.fences.claim(table, lock);
+        }
+    }
+
     /// Tries to take claimed fences of idle tables without a commit.
     pub(super) async fn fence_unlogged(
         &mut self,
@@ -156,6 +181,7 @@ impl Ddl<'_> {
         lock: TableLock,
     ) -> SqlResult<bool> {
         self.fence_epoch()?;
+        lost_pins::check_before_fence(self.shared, self.tx)?;
         if !tables.iter().all(|oid| self.is_shared(*oid))
             || !self.tx.fences.take_unlogged(tables, lock).await?
         {
@@ -212,11 +238,19 @@ impl Ddl<'_> {
 
     /// Waits for transactions that have used the table in a way that a fence does not allow.
     pub(super) async fn drain(&self, table: Oid, lock: TableLock) -> SqlResult<()> {
-        self.drain_below(self.catch_up().await?, Drain { table, lock }).await
+        let (at, begun) = (self.catch_up().await?, self.shared.engine.clock().now());
+        self.drain_below(at, Drain { table, lock }, begun, false).await.map(drop)
     }
 
     /// The same for those that began under a catalog older than `at`. Afterwards the catalog shows what they have done.
-    async fn drain_below(&self, at: Timestamp, wanted: Drain) -> SqlResult<()> {
+    /// The lock timeout counts from `begun`. False if the fence should step back instead.
+    async fn drain_below(
+        &self,
+        at: Timestamp,
+        wanted: Drain,
+        begun: MonoTime,
+        may_step_back: bool,
+    ) -> SqlResult<bool> {
         let (engine, Drain { table, lock }) = (&self.shared.engine, wanted);
         let drain = async {
             // A client that sees this wait may rely on its place in the queue. So the fence has to keep
@@ -231,12 +265,11 @@ impl Ddl<'_> {
                 prepared::wait_for(engine, table, lock).await?;
                 self.catch_up().await?;
             }
-            SqlResult::Ok(())
+            SqlResult::Ok(true)
         };
 
         // The transactions that are waited for may in turn wait for this one.
-        let begun = engine.clock().now();
-        let limit = lock_timeout(self.shared);
+        let (limit, session) = (lock_timeout(self.shared), self.shared.session_id);
         let watch = async {
             let mut cycles = 0;
             loop {
@@ -247,7 +280,11 @@ impl Ddl<'_> {
                 if left == Some(pause) {
                     return Err(timed_out());
                 }
-                check_deadlock_again(engine, self.shared.session_id, &mut cycles).await?;
+
+                check_deadlock_again(engine, session, &mut cycles).await?;
+                if cycles > 0 && may_step_back && blocks_own_cycle(engine, session, table).await {
+                    return Ok(false);
+                }
             }
         };
 

@@ -284,9 +284,7 @@ impl Ddl<'_> {
         self.check_moves_alone(relation)?;
 
         // With the lock of its descriptor it could not wait for other fences.
-        if matches!(relation, Relation::Table(_) | Relation::View(_)) {
-            self.fence_shared(relation.oid(), catalog::TableLock::AccessExclusive).await?;
-        }
+        self.fence_shared(relation.oid(), catalog::TableLock::AccessExclusive).await?;
 
         let view = self.view();
         for oid in moved_with(&view, relation) {

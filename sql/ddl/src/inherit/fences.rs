@@ -90,6 +90,13 @@ impl Ddl<'_> {
         let patience = DETACH_PATIENCE + clock.now().since(begun) * 2;
         let held = self.tx.held_locks();
 
+        // As in PostgreSQL, no query of the parent queues up while the partition's present users are awaited.
+        if let Some(&(partition, lock)) = wanted.first()
+            && self.tx.locks_on(partition).is_empty()
+        {
+            self.drain(partition, lock).await?;
+        }
+
         let mut at = 0;
         while let Some((table, lock)) = wanted.get(at).copied() {
             let is_granted = {

@@ -29,6 +29,9 @@ impl Ddl<'_> {
             // How one role logs in elsewhere is nothing that another one could own.
             if self.view().catalog.get::<catalog::UserMapping>(oid).is_none() {
                 self.check_foreign_owner(oid, &to)?;
+                if self.view().catalog.relation_by_oid(oid).is_some() {
+                    self.fence_shared(oid, catalog::TableLock::AccessExclusive).await?;
+                }
                 self.give(oid, to.oid).await?;
             }
         }

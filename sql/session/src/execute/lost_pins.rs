@@ -43,6 +43,11 @@ pub(super) fn check(
     }
 }
 
+/// Before a fence is taken: TRUNCATE or DROP may be about to empty the successor of a table that the transaction has read.
+pub fn check_before_fence(shared: &SessionState, transaction: &Transaction) -> SqlResult<()> {
+    transaction.pins.first_epoch().map_or(Ok(()), |epoch| check(shared, transaction, epoch))
+}
+
 /// True if the relation has undergone what takes ACCESS EXCLUSIVE, or has gained a child.
 fn has_changed(catalog: &Catalog, pin: &Pin) -> bool {
     let Some(then) = catalog.earlier_relation(pin.table(), pin.at()) else { return false };

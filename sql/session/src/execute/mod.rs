@@ -9,7 +9,7 @@ pub(crate) mod ending;
 pub mod internal;
 pub(crate) mod job;
 pub(crate) mod key_queries;
-pub(crate) mod lost_pins;
+pub mod lost_pins;
 pub(crate) mod notices;
 pub(crate) mod periods;
 pub mod pins;

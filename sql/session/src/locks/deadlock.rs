@@ -15,6 +15,7 @@ use crate::transaction::info::AwaitedLock;
 use base::codec::Since;
 use base::session_wait::{AdvisoryUse, SessionId, SessionWait};
 use base::{BoxFuture, MonoTime, Version};
+use catalog::Oid;
 use std::sync::Arc;
 use std::time::Duration;
 use types::{SqlError, SqlResult, sqlstate};
@@ -70,6 +71,14 @@ pub fn check_deadlock_again<'a>(
         let mut others = cycle.iter().filter(|wait| wait.session != own);
         let may_end = others.any(|wait| wait.for_session.is_some() && wait.for_table.is_some());
         if may_end && *seen < CYCLES_MAX { Ok(()) } else { give_up(engine, session).await }
+    })
+}
+
+/// True if the session is in a cycle in which another one waits behind its fence of this table.
+pub async fn blocks_own_cycle(engine: &Engine, session: u64, table: Oid) -> bool {
+    fresh_cycle(engine, session).await.iter().any(|wait| {
+        wait.for_session == Some((engine.node(), session))
+            && wait.for_table.is_some_and(|(wanted, _)| wanted == table)
     })
 }
 

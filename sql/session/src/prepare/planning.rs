@@ -84,6 +84,23 @@ pub(crate) fn plan_single(
     )
 }
 
+/// The relations that binding a statement finds, as far as it gets.
+pub(crate) fn relations_bound(
+    view: &Arc<StatementContext>,
+    statement: &ast::Statement,
+    sql: &str,
+    declared: &[Oid],
+    settings: &Settings,
+) -> Vec<Oid> {
+    let noting = view.noting();
+    let unbound = UnboundStatement::new(statement, (sql, None), declared, Scope::Client);
+    drop(unbound.bind(None, &noting, &naming(view, settings)));
+
+    let mut relations: Vec<Oid> = noting.uses().objects().collect();
+    relations.sort_unstable();
+    relations
+}
+
 /// Binds and plans a statement of a query string.
 pub(super) fn plan_statement(
     view: &Arc<StatementContext>,

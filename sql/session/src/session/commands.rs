@@ -45,6 +45,7 @@ impl Session {
                 SessionCommand::Discard(what) => self.discard(*what).await?,
 
                 SessionCommand::Prepare { name, data_types, statement: inner } => {
+                    self.await_ddl(statement, inner).await?;
                     named::prepare(&self.view(), statement, name, data_types, inner)?
                 }
                 // The prepared statement sends its own tag.

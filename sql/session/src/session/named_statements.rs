@@ -109,7 +109,12 @@ impl Session {
         // After an error, a block takes only the statements that end it.
         self.check_not_failed(&statement)?;
 
-        self.plan_new(sql, params, &mut statement)?;
+        match self.plan_new(sql, params, &mut statement) {
+            Err(error) if statement.class == Class::Plan => {
+                Box::pin(self.plan_after_ddl(&statement, error)).await?;
+            }
+            outcome => outcome?,
+        }
         Ok(statement.into_inner())
     }
 

@@ -43,7 +43,10 @@ impl Session {
         }
         let job = match statement.class {
             Class::Plan => {
-                let planned = statement.plan(&self.view(), &self.settings())?;
+                let planned = match statement.plan(&self.view(), &self.settings()) {
+                    Ok(planned) => planned,
+                    Err(error) => Box::pin(self.plan_after_ddl(statement, error)).await?,
+                };
                 Job::Plan { statement, planned: Some(planned), params, output }
             }
             _ => Job::Command { statement, params },

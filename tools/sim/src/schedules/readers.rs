@@ -2,7 +2,7 @@
 
 use super::script::{PROXY, Script, Verdict, require};
 use base::NodeId;
-use futures::future::join;
+use futures::future::{join, join3};
 
 const BATCHES: &str = "CREATE TABLE inbox AS SELECT 1 id; CREATE TABLE batch AS SELECT 2 id";
 const SWAP: &str = "DROP TABLE inbox; ALTER TABLE batch RENAME TO inbox";
@@ -86,4 +86,90 @@ pub(super) async fn rewrite_behind_a_serializable_read(script: Script) -> Verdic
     second.run("ALTER TABLE a ALTER v TYPE bigint USING v + 0").await.expect("a rewrite");
     second.run(&format!("{BEGIN}; TABLE b; UPDATE a SET v = 1; COMMIT")).await.expect("a write");
     require(first.run("UPDATE b SET v = 1; COMMIT").await.is_err(), "a write skew is committed")
+}
+
+/// As [`swap_during_a_pause`], but the consumer goes on with DDL.
+pub(super) async fn truncate_after_a_pause(script: Script) -> Verdict {
+    let (mut consumer, mut loader) = (script.connect(PROXY).await, script.connect(2).await);
+    loader.run(BATCHES).await.expect("tables");
+    consumer.run("BEGIN; TABLE inbox").await.expect("a read");
+
+    script.cluster.pause(NodeId(PROXY));
+    loader.run(SWAP).await.expect("the pin is broken");
+    script.cluster.resume(NodeId(PROXY));
+    script.sleep(3_000).await;
+
+    let emptied = consumer.run("TRUNCATE inbox; COMMIT").await;
+    require(emptied.is_err_and(|error| error.code.0 == "40001"), "unread rows are deleted")
+}
+
+/// DDL waits for a reader, that one for the row of a writer, and the writer queues behind the DDL. Each has its own node.
+pub(super) async fn fence_steps_back(script: Script) -> Verdict {
+    let (mut reader, mut writer) = (script.connect(1).await, script.connect(2).await);
+    let mut ddl = script.connect(PROXY).await;
+    ddl.run("CREATE TABLE a AS SELECT 0 v; CREATE TABLE b AS SELECT 0 v").await.expect("tables");
+    reader.run("BEGIN; TABLE a").await.expect("a read");
+    writer.run("BEGIN; UPDATE b SET v = 1").await.expect("a write");
+
+    let queued = async {
+        script.sleep(300).await;
+        writer.run("TABLE a; COMMIT").await
+    };
+    let blocked = reader.run("UPDATE b SET v = 2; COMMIT");
+    let ends = join3(ddl.run("ALTER TABLE a ADD w int"), queued, blocked).await;
+    require(ends.0.is_ok() && ends.1.is_ok() && ends.2.is_ok(), format!("they end as {ends:?}"))
+}
+
+/// The statements name a column that an open transaction has added.
+pub(super) async fn binding_waits_for_ddl(script: Script) -> Verdict {
+    let (mut reader, mut ddl) = (script.connect(PROXY).await, script.connect(2).await);
+    ddl.run("CREATE TABLE t AS SELECT 0 v").await.expect("a table");
+
+    for (column, statement) in [("a", "SELECT a FROM t"), ("b", "PREPARE p AS UPDATE t SET b = 1")]
+    {
+        ddl.run(&format!("BEGIN; ALTER TABLE t ADD {column} int")).await.expect("a column");
+        let commit = async {
+            script.sleep(2_000).await;
+            ddl.run("COMMIT").await.expect("a commit");
+        };
+        let (outcome, ()) = join(reader.run(statement), commit).await;
+        require(outcome.is_ok(), format!("{statement}: {outcome:?}"))?;
+    }
+    Ok(())
+}
+
+pub(super) async fn users_are_awaited(script: Script) -> Verdict {
+    let (mut user, mut ddl) = (script.connect(PROXY).await, script.connect(2).await);
+    let objects = "CREATE ROLE ann; CREATE TABLE t (); ALTER TABLE t OWNER TO ann;
+                   CREATE SCHEMA other; CREATE SEQUENCE a; CREATE SEQUENCE b";
+    ddl.run(objects).await.expect("objects");
+
+    for (used, change) in [
+        ("TABLE t", "REASSIGN OWNED BY ann TO postgres"),
+        ("SELECT nextval('a')", "ALTER SEQUENCE a RENAME TO c"),
+        ("SELECT nextval('b')", "ALTER SEQUENCE b SET SCHEMA other"),
+    ] {
+        user.run(&format!("BEGIN; {used}")).await.expect("a use");
+        let outcome = ddl.run(&format!("SET LOCAL lock_timeout = '2s'; {change}")).await;
+        require(outcome.is_err_and(|error| error.code.0 == "55P03"), format!("{change} passes"))?;
+        user.run("COMMIT").await.expect("a commit");
+    }
+    Ok(())
+}
+
+/// DETACH CONCURRENTLY waits for a long report. Later queries of the table do not.
+pub(super) async fn queries_pass_a_concurrent_detach(script: Script) -> Verdict {
+    let (mut report, mut ddl) = (script.connect(PROXY).await, script.connect(2).await);
+    let mut later = script.connect(3).await;
+    let tables = "CREATE TABLE t (v int) PARTITION BY LIST (v); CREATE TABLE p PARTITION OF t FOR VALUES IN (1)";
+    ddl.run(tables).await.expect("tables");
+    report.run("BEGIN; TABLE t").await.expect("a read");
+
+    let query = async {
+        script.sleep(2_000).await;
+        let outcome = later.run("SET lock_timeout = '1s'; TABLE t").await;
+        report.run("COMMIT").await.and(outcome)
+    };
+    let ends = join(ddl.run("ALTER TABLE t DETACH PARTITION p CONCURRENTLY"), query).await;
+    require(ends.0.is_ok() && ends.1.is_ok(), format!("they end as {ends:?}"))
 }
