@@ -53,8 +53,6 @@ pub trait Clock: Send + Sync {
     fn is_time_slice_over(&self) -> bool {
         false
     }
-    /// For a little while, long computations offer their processors to other threads.
-    fn expect_short_work(&self) {}
     /// Runs a long computation without pauses on a thread where it delays no other task. It may
     /// still be running when this returns.
     fn compute(&self, work: Box<dyn FnOnce() + Send>) {

@@ -124,9 +124,6 @@ pub struct StoreConfig {
     pub relogged_bytes_max: usize,
     /// So many neighbouring intents of a transaction are resolved as a span.
     pub resolved_span_min: usize,
-    /// Beside short commits, a page of bulk writes first leaves the processor to them for so long. Unless it is zero, long
-    /// computations yield too.
-    pub bulk_rest: Duration,
     /// Versions that one garbage collection command removes.
     pub gc_versions_max: usize,
     pub gc: crate::GcThresholds,
@@ -153,7 +150,6 @@ impl Default for StoreConfig {
             command_bytes_max: 1 << 20,
             relogged_bytes_max: 64,
             resolved_span_min: 512,
-            bulk_rest: Duration::from_millis(2),
             gc_versions_max: 4_096,
             gc: Default::default(),
         }

@@ -170,7 +170,7 @@ impl Foundation {
                 page_bytes_max: settings.scan_page_bytes,
                 // Rows that a filter drops count too, at 8 bytes each.
                 fragment_rows_max: settings.scan_page_bytes.div_ceil(8) as u64,
-                ..Sizing::of(settings).store()
+                ..StoreConfig::default()
             },
             raft: Sizing::of(settings).raft(RaftStoreConfig::new(identity.node, rand::random())),
             meta: MetaConfig {

@@ -63,10 +63,6 @@ impl Clock for RealClock {
         time_slices::is_over()
     }
 
-    fn expect_short_work(&self) {
-        time_slices::expect_short_work();
-    }
-
     fn compute(&self, work: Box<dyn FnOnce() + Send>) {
         let job = Job::new();
         self.runtime.spawn_blocking(move || job.call(work));

@@ -2,9 +2,7 @@
 
 use crate::memory::Caches;
 use crate::settings::Settings;
-use shard::StoreConfig;
 use shard::raft::RaftStoreConfig;
-use std::time::Duration;
 use storage::EngineOptions;
 
 /// Replication takes about a quarter of a writing transaction's time.
@@ -65,14 +63,6 @@ impl Sizing {
             open_files_max: files.min(files_max) as i32,
             ..small
         }
-    }
-
-    /// Bulk work fills about three cores: the session, the range, and flushes. With more, short commits find a free one.
-    pub(super) fn store(self) -> StoreConfig {
-        let small = StoreConfig::default();
-        let bulk_rest =
-            if self.cores < CORES_PER_PARTITION { small.bulk_rest } else { Duration::ZERO };
-        StoreConfig { bulk_rest, ..small }
     }
 
     pub(super) fn raft(self, small: RaftStoreConfig) -> RaftStoreConfig {

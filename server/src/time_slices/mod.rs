@@ -19,7 +19,6 @@
 
 mod admission;
 mod long_scans;
-mod yields;
 
 pub(crate) use admission::{AdmissionMetrics, set_slots};
 pub(crate) use long_scans::{LongScans, PageStart};
@@ -31,7 +30,6 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
-use yields::YIELDS;
 
 /// Work that has computed for longer than this moves to a thread of its own.
 const SHORT_WORK_MAX: Duration = Duration::from_millis(1);
@@ -78,9 +76,6 @@ pub(crate) fn is_over() -> bool {
 
 fn is_over_at(now: Instant) -> bool {
     let Some(end) = END.get() else { return false };
-    if IS_OWN_THREAD.get() {
-        YIELDS.offer(now);
-    }
 
     // In a deep plan the way back may take longer than a time slice, and the work would never go on.
     if let Pause::Ending(begun) = PAUSE.get() {
@@ -92,11 +87,6 @@ fn is_over_at(now: Instant) -> bool {
         PAUSE.set(Pause::Due);
     }
     now >= end
-}
-
-/// See [`base::Clock::expect_short_work`].
-pub(crate) fn expect_short_work() {
-    YIELDS.begin();
 }
 
 /// True when the running task may wait for a disk: no other task needs its thread.
@@ -275,7 +265,6 @@ pub(crate) fn keep_watch(runtimes: Vec<Handle>) -> std::io::Result<()> {
         loop {
             std::thread::sleep(LOOK_EVERY);
             QUEUE.expire(Instant::now());
-            YIELDS.count_look();
             if RUNNING.load(Ordering::Relaxed) > 0 {
                 runtimes.iter().for_each(wake_one);
             }

@@ -1,8 +1,7 @@
 //! Admission: bulk commands take turns while short commits arrive (`docs/design/replication.md#flow-control`).
 //!
 //! A commit waits behind whatever its applier has been given. So beside short commits **each applier has about
-//! [`PAGE_KEYS`] keys of bulk work at a time**. Without them bulk work runs at full speed. On few cores the commit also waits for
-//! a processor, so there a rest lies between two pages of writes, and long computations yield.
+//! [`PAGE_KEYS`] keys of bulk work at a time**. Without them bulk work runs at full speed.
 //!
 //! **A request waits for a bounded time**, and before it takes latches. So the wait cannot be part of a deadlock: for
 //! the protocol it is a slow network.
@@ -34,9 +33,6 @@ const BULK_BYTES: usize = 128 << 10;
 
 /// For so long after a short commit another one is expected.
 const EXPECTED_FOR: Duration = Duration::from_secs(1);
-
-/// Rests are taken only for so long after a short commit. Rarer ones would gain little for their cost.
-const RESTS_FOR: Duration = Duration::from_millis(50);
 
 /// A turn is waited for this long, and for as long as its bytes take at this pace. It may be stuck behind a lock.
 const TURN_TIME: Duration = Duration::from_millis(20);
@@ -93,13 +89,6 @@ impl Admission {
 
     pub(crate) fn expects_commits(&self, now: MonoTime) -> bool {
         now.0 < self.expected_until.load(Relaxed)
-    }
-
-    /// The rest before a command of this size. `of_page`: that before a whole page.
-    fn rest(&self, now: MonoTime, of_page: Duration, keys: usize) -> Duration {
-        let is_due =
-            keys >= PAGE_KEYS / 2 && self.expects_commits(now + (EXPECTED_FOR - RESTS_FOR));
-        if is_due { of_page } else { Duration::ZERO }
     }
 
     /// How many keys a range may have under way. Those that are crossing to another region delay no applier.
@@ -159,9 +148,6 @@ impl crate::Store {
 pub(crate) fn note_applied(env: &Env, command: &Command) {
     if is_short_commit(command) {
         env.admission.note_short_commit(env.clock.now());
-        if !env.config.bulk_rest.is_zero() {
-            env.clock.expect_short_work();
-        }
     }
 }
 
@@ -203,17 +189,9 @@ pub(crate) async fn admit(call: &Call, keys: usize, bytes: usize) -> Option<Turn
     Some(turn)
 }
 
-/// [`admit`] for a command with these writes. Only these rest: a resolution has to keep up with them.
+/// [`admit`] for a command with these writes.
 pub(crate) async fn admit_writes(call: &Call, writes: &[Write]) -> Option<Turn> {
-    let (keys, bytes) = (writes.len(), bytes_of(writes));
-    let turn = admit(call, keys, bytes).await?;
-
-    let admission = &call.replica.env.admission;
-    let rest = admission.rest(call.now(), call.config().bulk_rest, weight(keys, bytes));
-    if !rest.is_zero() {
-        Box::pin(call.within(rest, std::future::pending::<()>())).await;
-    }
-    Some(turn)
+    admit(call, writes.len(), bytes_of(writes)).await
 }
 
 /// The keys of the next page of bulk work, which has `usual` ones if it delays nobody.
@@ -260,16 +238,6 @@ mod tests {
         assert!(!admission.expects_commits(at(1)));
         admission.note_short_commit(at(0));
         assert_eq!([999, 1_000].map(|now| admission.expects_commits(at(now))), [true, false]);
-    }
-
-    #[test]
-    fn pages_rest_only_right_after_a_short_commit() {
-        let (admission, of_page) = (Admission::default(), Duration::from_millis(2));
-        let rest = |now, keys| admission.rest(at(now), of_page, keys).as_millis();
-        assert_eq!(rest(100, PAGE_KEYS), 0);
-
-        admission.note_short_commit(at(100));
-        assert_eq!([rest(149, PAGE_KEYS), rest(150, PAGE_KEYS), rest(149, 100)], [2, 0, 0]);
     }
 
     #[test]
