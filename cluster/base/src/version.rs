@@ -162,6 +162,8 @@ impl Version {
     pub const VERSIONED_TIDS: Version = Version(10);
     /// A database may map case under the collation `C`, and stem French and Turkish words, as PostgreSQL does.
     pub const REVISED_TEXT_RULES: Version = Version(10);
+    /// A coordinator asks a leader whether bulk writes have to give way to short commits.
+    pub const GIVING_WAY: Version = Version(10);
 
     /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(6);

@@ -306,6 +306,8 @@ pub enum Bug {
     DeadRunNotLatched,
     /// A concurrent index build writes entries that writers have changed since its snapshot.
     BackfillIgnoresChanges,
+    /// The last page of bulk work counts as a short commit.
+    BulkGivesWayToItself,
     /// A new leader collects only what it has written itself.
     NewLeaderForgetsGarbage,
     /// A range does not collect what the range that it has absorbed has written.

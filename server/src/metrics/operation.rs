@@ -39,7 +39,7 @@ pub(crate) fn range_operation(operation: &RangeOp) -> &'static str {
         RangeOp::Snapshot(_) => "snapshot",
         RangeOp::Ingest(_) => "ingest",
         RangeOp::Load(_) => "load",
-        RangeOp::Stats(_) => "stats",
+        RangeOp::Stats(_) | RangeOp::ExpectsCommits(_) => "stats",
         RangeOp::Blockers(_) => "blockers",
         RangeOp::ListLocks(..) => "list_locks",
         RangeOp::Running(_) => "running",

@@ -139,6 +139,8 @@ pub enum RangeOp {
     /// Has the next round of garbage collection look at the range's first part of a span. The answer is `Gc`.
     Vacuum(crate::Span, Needs<{ Version::INCREMENTAL_MAINTENANCE.0 }>),
     TransferSpans(Box<span_transfer::TransferRequest>, Needs<{ Version::SPAN_TRANSFERS.0 }>),
+    /// Asks whether short commits are passing the appliers of the range's node. Every replica answers.
+    ExpectsCommits(Needs<{ Version::GIVING_WAY.0 }>),
 }
 
 /// The answers to [`RangeOp`]. New variants go to the end.
@@ -180,6 +182,7 @@ pub enum RangeResponse {
     Sequence(sequence::SequenceResponse, Needs<{ Version::ORDERED_SEQUENCES.0 }>),
     Sample(sample::SampleResponse, Needs<{ Version::INCREMENTAL_MAINTENANCE.0 }>),
     TransferSpans(Box<span_transfer::TransferResponse>, Needs<{ Version::SPAN_TRANSFERS.0 }>),
+    ExpectsCommits(bool, Needs<{ Version::GIVING_WAY.0 }>),
 }
 
 /// The timestamp of a read.

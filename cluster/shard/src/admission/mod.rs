@@ -3,6 +3,10 @@
 //! A commit waits behind whatever its applier has been given. So beside short commits **each applier has about
 //! [`PAGE_KEYS`] keys of bulk work at a time**. Without them bulk work runs at full speed.
 //!
+//! [`Admission::expects_commits`] is the only signal for that: coordinators ask for it before they send many keys. **Bulk
+//! work does not raise the signal itself**, although its last page may be as small as a short commit. Otherwise a loader
+//! would give way to its own previous batch for ever.
+//!
 //! **A request waits for a bounded time**, and before it takes latches. So the wait cannot be part of a deadlock: for
 //! the protocol it is a slow network.
 
@@ -12,9 +16,9 @@ pub(crate) use pace::pause;
 
 use crate::call::Call;
 use crate::command::{Command, Effect, Resolution, Trigger};
-use crate::replica::Env;
 use base::api::{Write, WriteOp};
 use base::layout::{FIRST_USER_OID, split_key};
+use base::zoo::Bug;
 use base::{MonoTime, NodeId, RangeDescriptor};
 use futures::channel::oneshot;
 use parking_lot::Mutex;
@@ -44,11 +48,16 @@ const PAGE_TIME: Duration = Duration::from_millis(5);
 /// Longest wait of one command. Its sender would take a long silence for a failure.
 const WAIT_MAX: Duration = Duration::from_secs(2);
 
+/// So many timestamps of bulk work are remembered. It is a prime, because the low bits of timestamps are mostly zero.
+const BULK_TIMESTAMPS: usize = 31;
+
 /// That of one node.
 #[derive(Default)]
 pub(crate) struct Admission {
     /// Until when short commits are expected.
     expected_until: AtomicU64,
+    /// The timestamps of recent bulk commands, each in the slot of its remainder.
+    bulk_timestamps: [AtomicU64; BULK_TIMESTAMPS],
     pace: pace::CleanupPace,
     /// The usual round trips to the nodes in other regions.
     distances: Mutex<BTreeMap<NodeId, Duration>>,
@@ -83,8 +92,17 @@ impl Drop for Turn {
 }
 
 impl Admission {
-    fn note_short_commit(&self, now: MonoTime) {
-        self.expected_until.store((now + EXPECTED_FOR).0, Relaxed);
+    /// Followers take note too: their leaders' bulk work passes all appliers.
+    pub(crate) fn note_applied(&self, command: &Command, now: impl FnOnce() -> MonoTime) {
+        let ts = command.max_ts.0;
+        let slot = &self.bulk_timestamps[(ts % BULK_TIMESTAMPS as u64) as usize];
+        if is_bulk(command) {
+            slot.store(ts, Relaxed);
+        } else if commits_user_rows(command)
+            && (slot.load(Relaxed) != ts || Bug::BulkGivesWayToItself.is_planted())
+        {
+            self.expected_until.store((now() + EXPECTED_FOR).0, Relaxed);
+        }
     }
 
     pub(crate) fn expects_commits(&self, now: MonoTime) -> bool {
@@ -144,20 +162,21 @@ impl crate::Store {
     }
 }
 
-/// Followers take note too: their leaders' bulk work passes all appliers.
-pub(crate) fn note_applied(env: &Env, command: &Command) {
-    if is_short_commit(command) {
-        env.admission.note_short_commit(env.clock.now());
-    }
-}
-
 /// The size of a command in keys.
 fn weight(keys: usize, bytes: usize) -> usize {
     keys.max(bytes * BULK_KEYS / BULK_BYTES)
 }
 
-/// True for a small command that commits rows of users.
-fn is_short_commit(command: &Command) -> bool {
+fn is_bulk(command: &Command) -> bool {
+    command.effects.len() >= BULK_KEYS
+        || command.effects.iter().map(Effect::bytes).sum::<usize>() >= BULK_BYTES
+        || matches!(
+            command.trigger,
+            Some(Trigger::Resolve { intents: Resolution::Span { .. }, .. })
+        )
+}
+
+fn commits_user_rows(command: &Command) -> bool {
     let is_users = |key: &[u8]| split_key(key).is_some_and(|(table, ..)| table >= FIRST_USER_OID);
     let is_version = |effect: &Effect| {
         effect.keyspace == Keyspace::Data as u8 && effect.value.is_some() && is_users(&effect.key)
@@ -166,11 +185,7 @@ fn is_short_commit(command: &Command) -> bool {
         Some(Trigger::Resolve { intents: Resolution::Keys(keys), .. }) => &keys[..],
         _ => &[],
     };
-
-    let effects = &command.effects;
-    effects.len() < BULK_KEYS
-        && effects.iter().map(Effect::bytes).sum::<usize>() < BULK_BYTES
-        && (effects.iter().any(is_version) || resolved.iter().any(|(key, _)| is_users(key)))
+    command.effects.iter().any(is_version) || resolved.iter().any(|(key, _)| is_users(key))
 }
 
 /// Waits until a command of this size may be evaluated. Small ones never wait.
@@ -219,24 +234,25 @@ mod tests {
         MonoTime(0) + Duration::from_millis(millis)
     }
 
-    fn commit(table: u32, rows: u32) -> Command {
+    fn commit(table: u32, rows: u32, ts: u64) -> Command {
         let mut effects = Effects::default();
         for row in 0..rows {
             let key = Key::from([&index_prefix(table, 1)[..], &row.to_be_bytes()].concat());
-            effects.put_version(&key, Timestamp(1), Some(b"v"), None);
+            effects.put_version(&key, Timestamp(ts), Some(b"v"), None);
         }
-        Command { effects: effects.into_list(), ..Command::default() }
+        Command { effects: effects.into_list(), max_ts: Timestamp(ts), ..Command::default() }
     }
 
     #[test]
     fn only_short_commits_of_users_slow_bulk_work_down() {
-        let commits = [(FIRST_USER_OID, 1_000), (FIRST_USER_OID - 1, 1), (FIRST_USER_OID, 1)];
-        let are_short = commits.map(|(table, rows)| is_short_commit(&commit(table, rows)));
-        assert_eq!(are_short, [false, false, true]);
-
-        let admission = Admission::default();
-        assert!(!admission.expects_commits(at(1)));
-        admission.note_short_commit(at(0));
+        // A page of bulk work, a change of the catalog, the last page of that bulk work, and a short commit.
+        let (admission, table) = (Admission::default(), FIRST_USER_OID);
+        let commits = [(table, 1_000, 1), (table - 1, 1, 2), (table, 1, 1), (table, 1, 3)];
+        let signals = commits.map(|(table, rows, ts)| {
+            admission.note_applied(&commit(table, rows, ts), || at(0));
+            admission.expects_commits(at(1))
+        });
+        assert_eq!(signals, [false, false, false, true]);
         assert_eq!([999, 1_000].map(|now| admission.expects_commits(at(now))), [true, false]);
     }
 

@@ -161,6 +161,10 @@ pub(crate) fn run(mut call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<
         // The store answers these: no range does.
         RangeOp::Running(_) => Box::pin(std::future::ready(Ok(Answer::Running(true)))),
         RangeOp::Outcome(..) => Box::pin(std::future::ready(Ok(Answer::QueryCommit(None, Needs)))),
+        RangeOp::ExpectsCommits(needs) => {
+            let answer = call.replica.env.admission.expects_commits(call.now());
+            Box::pin(std::future::ready(Ok(Answer::ExpectsCommits(answer, needs))))
+        }
         RangeOp::Stats(request) => {
             let answer = stats::run(&call, request).map(Answer::Stats);
             Box::pin(std::future::ready(answer))

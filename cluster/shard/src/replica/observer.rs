@@ -42,7 +42,7 @@ impl ReplicaObserver for Observer {
         let Some(replica) = self.0.upgrade() else { return };
         replica.saw(command.max_ts);
         replica.env.leases.closing.observe(command.max_ts);
-        crate::admission::note_applied(&replica.env, command);
+        replica.env.admission.note_applied(command, || replica.env.clock.now());
         replica.follow_inheritance(command);
         replica.follow_key_checks(&command.checks.0);
         let waiters = std::mem::take(&mut *replica.applied.lock());

@@ -78,8 +78,6 @@ pub(crate) struct Core {
     new_indexes: Mutex<Vec<Weak<NewIndex>>>,
     regions: regions::Regions,
     pub(crate) contradicted_commits: AtomicU64,
-    /// Counts the short commits to tables of users.
-    pub(crate) short_commits: AtomicU64,
     /// See [`Core::observe`].
     pub(crate) observed: AtomicU64,
     /// Until this monotonic time the replicas of this node count as too far behind for follower reads.
@@ -91,11 +89,6 @@ pub(crate) struct Core {
 }
 
 impl Core {
-    /// `count`: an earlier value of [`Core::short_commits`].
-    pub(crate) fn has_short_commits_since(&self, count: u64) -> bool {
-        self.short_commits.load(Ordering::Relaxed) != count
-    }
-
     pub(crate) async fn is_active_anywhere(&self, version: Version) -> KvResult<bool> {
         if self.env.transport.active_version() >= version {
             return Ok(true);
@@ -132,7 +125,6 @@ impl TxnClient {
             new_indexes: Mutex::default(),
             regions: regions::Regions::default(),
             contradicted_commits: AtomicU64::new(0),
-            short_commits: AtomicU64::new(0),
             observed: AtomicU64::new(0),
             lags_until: AtomicU64::new(0),
             recent: AtomicU64::new(0),

@@ -17,12 +17,10 @@ use crate::sender::SendOptions;
 use crate::snapshots::PinnedSnapshot;
 use base::api::ticket::Receipt;
 use base::api::{Write, WriteOp};
-use base::layout::{FIRST_USER_OID, table_of};
 use base::meta_api::LeaseEpoch;
 use base::zoo::Bug;
 use base::{BoxFuture, Key, KvError, KvResult, Timestamp, TxnId};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// How far a commit's deadline lies behind its drawn timestamp at least: a leader may have to draw a later one.
@@ -31,12 +29,6 @@ pub(super) const DEADLINE_ROOM: Duration = Duration::from_secs(1);
 /// So many attempts of SERIALIZABLE race with the readers of its keys. Later ones write the intents first, and then make
 /// readers wait.
 const OPTIMISTIC_ATTEMPTS: u32 = 2;
-
-/// Beside short commits, one command carries the writes of at most so many prewrites.
-const UNCUT_PAGES_MAX: usize = 4;
-
-/// A commit with fewer writes is short.
-const SHORT_WRITES: usize = 256;
 
 /// The result of a run.
 pub(super) struct Done {
@@ -147,7 +139,7 @@ pub(super) struct CommitJob {
     pub(super) is_staged: bool,
     /// All intents of an explicit commit are written.
     pub(super) is_prewritten: bool,
-    /// Others have made short commits while it ran. The next ones would wait behind a large command.
+    /// It has many writes, and short commits would wait behind a command with all of them.
     pub(super) gives_way: bool,
     /// The client waits for the resolution of its large values.
     pub(super) chunk_waiter: Option<ChunkWaiter>,
@@ -175,6 +167,7 @@ impl CommitJob {
 
     /// Tries commit timestamps until one is accepted.
     async fn attempts(&mut self) -> KvResult<Timestamp> {
+        self.gives_way = self.core.must_give_way(&self.writes, |write| &write.key).await;
         if super::cleanup::is_resolved_by_span(&self.core, self.writes.len())
             && !self.expects_one_phase()
         {
@@ -220,10 +213,6 @@ impl CommitJob {
         Costs::note_commit(self.has_intents && self.is_distributed());
         if self.spilled.is_none() {
             self.core.commit_samples.note(&self.writes);
-            let is_users = |write: &Write| table_of(&write.key) >= Some(FIRST_USER_OID);
-            if self.writes.len() < SHORT_WRITES && self.writes.iter().any(is_users) {
-                self.core.short_commits.fetch_add(1, Ordering::Relaxed);
-            }
         }
         ts
     }
@@ -334,10 +323,7 @@ impl CommitJob {
     /// counts as one.
     pub(super) fn fits_one_command(&self) -> bool {
         let bytes: usize = self.writes.iter().map(|write| write.size()).sum();
-        let config = &self.core.env.config;
-        let is_long =
-            self.gives_way && self.writes.len() > UNCUT_PAGES_MAX * config.command_intents_max;
-        self.writes.len() == 1 || bytes <= config.command_bytes_max && !is_long
+        self.writes.len() == 1 || bytes <= self.core.env.config.command_bytes_max && !self.gives_way
     }
 
     /// The key next to which the record lies: that of the ticket, or the first one that is written and not only checked.

@@ -18,6 +18,7 @@
 mod batches;
 mod cleanup;
 mod commit_ids;
+mod giving_way;
 mod heartbeats;
 mod job;
 mod large_values;
@@ -259,7 +260,7 @@ impl Txn {
             is_staged: false,
             receipt: self.receipt.clone(),
             is_prewritten: false,
-            gives_way: self.core.has_short_commits_since(self.short_commits_before),
+            gives_way: false,
             chunk_waiter,
         };
 

@@ -44,7 +44,7 @@ pub(crate) struct SendOptions {
     pub(crate) in_each_range: bool,
     /// No key is sent before all earlier ones have their answers.
     pub(crate) in_key_order: bool,
-    /// Others have made short commits beside its transaction. The next ones wait less behind commands of half the size.
+    /// The leader expects short commits, which wait less behind commands of half the size.
     pub(crate) gives_way: bool,
     /// It is never repeated under a later epoch, not even if the range has the same keys again.
     pub(crate) is_for_one_epoch: bool,

@@ -33,7 +33,6 @@ use savepoint::Savepoint;
 use smallvec::SmallVec;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// A lock wait "without limit" ends after this long.
@@ -143,8 +142,6 @@ pub struct Txn {
     pub(crate) disabled: Shortcuts,
     pub(crate) touched: TouchLog,
     pub(crate) used: UsedRanges,
-    /// [`Core::short_commits`] when it began.
-    pub(crate) short_commits_before: u64,
     /// Shows others what it waits for.
     pub(crate) watch: Option<Arc<TxnWatch>>,
     savepoints: SmallVec<[Savepoint; 2]>,
@@ -154,7 +151,6 @@ pub struct Txn {
 impl Txn {
     pub(crate) fn new(core: Arc<Core>, isolation: Isolation, is_read_only: bool) -> Txn {
         Txn {
-            short_commits_before: core.short_commits.load(Ordering::Relaxed),
             core,
             isolation,
             is_read_only,

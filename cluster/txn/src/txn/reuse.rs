@@ -45,7 +45,6 @@ impl Txn {
             disabled: _,
             touched: _,
             used: _,
-            short_commits_before: _,
             watch: _,
             large: _,
             next_savepoint: _,
@@ -75,8 +74,6 @@ impl Txn {
     pub fn begin_again(&mut self, isolation: Isolation) {
         self.buffer.reset_timeline();
         self.large.candidate_ts = None;
-        self.short_commits_before =
-            self.core.short_commits.load(std::sync::atomic::Ordering::Relaxed);
         (self.isolation, self.used, self.next_savepoint) = (isolation, UsedRanges::begin(), 1);
         (self.keeps_hidden, self.is_alone, self.follower_reads) = (false, false, false);
         (self.lock_timeout, self.spill_bytes, self.disabled) =

@@ -12,6 +12,7 @@ mod cron;
 mod delegation;
 mod disks;
 mod garbage;
+mod giving_way;
 mod hot_spans;
 mod index_builds;
 mod interrupts;
@@ -352,6 +353,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         commits::read_below_the_safe_point => Some(Bug::SafePointIgnored),
         commits::write_after_a_collected_delete => None,
         commits::serializable_beside_a_reader => None,
+        giving_way::loader_meets_one_short_commit => Some(Bug::BulkGivesWayToItself),
         index_builds::load_without_an_answer => Some(Bug::LoadIgnoresVersions),
         index_builds::feed_beside_a_load => Some(Bug::JournalMissesLoad),
         commits::load_through_an_outage => None,

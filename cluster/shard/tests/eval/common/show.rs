@@ -137,6 +137,7 @@ fn show(names: &Names, response: &RangeResponse) -> String {
             let txns: Vec<String> = answer.txns.iter().map(|txn| format!("{txn:?}")).collect();
             format!("blocked by {}", txns.join(" "))
         }
+        RangeResponse::ExpectsCommits(answer, _) => format!("expects commits: {answer}"),
         RangeResponse::Running(is_running) => format!("running: {is_running}"),
         RangeResponse::Batch(parts, _) => format!("{parts:?}"),
         RangeResponse::Changes(page) => format!("{page:?}"),

@@ -31,8 +31,6 @@ pub(super) struct Batch {
     pub(super) is_abandoned: AtomicBool,
     /// How long it waits for locks of other transactions.
     pub(super) limit: Duration,
-    /// See [`SendOptions::gives_way`].
-    pub(super) gives_way: bool,
 }
 
 impl Batch {
@@ -53,10 +51,11 @@ impl Batch {
     /// Writes the intents.
     pub(super) async fn write(self: Arc<Self>) -> KvResult<()> {
         let (batch, core, txn) = (&*self, &self.core, self.anchor.txn);
+        let gives_way = core.must_give_way(&self.entries, |entry| &entry.key).await;
         let (begun, mut sent) = (core.env.clock.now(), core.oracle.now().await?);
         let ts = *self.ts.get_or_init(|| sent);
         let sending = SendOptions::new(Some(txn), self.limit.min(LOCK_WAIT));
-        let sending = SendOptions { gives_way: self.gives_way, ..sending };
+        let sending = SendOptions { gives_way, ..sending };
 
         // What was written in the meantime stays as it is when it is sent again.
         let parts = loop {

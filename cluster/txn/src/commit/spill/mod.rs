@@ -60,8 +60,6 @@ pub(crate) struct Spilled {
     cover: Cover,
     /// Its intents keep earlier values. That depends on the cluster's version when this began.
     has_history: bool,
-    /// That of its transaction.
-    short_commits_before: u64,
     /// No spilled write has a higher sequence number.
     newest: u64,
     /// By the sequence number of a savepoint: what was written or locked between it and the next one.
@@ -409,7 +407,6 @@ impl Txn {
             begun,
             cover: Cover::default(),
             has_history: self.can_undo_spills(),
-            short_commits_before: self.short_commits_before,
             newest: 0,
             undoable: BTreeMap::new(),
             large: LargeIntents::default(),
@@ -551,7 +548,6 @@ impl Spilled {
             boundaries: self.has_history.then_some(boundaries),
             ts: Arc::default(),
             is_abandoned: false.into(),
-            gives_way: self.core.has_short_commits_since(self.short_commits_before),
             limit,
         });
         self.pending.push_back(Pending { cover, batch, task: None });
