@@ -14,6 +14,9 @@ HERE = Path(__file__).resolve().parent
 # Node N has the address HOST.N. Directories remember it, and server/tests/cluster/kept_directory.rs knows it.
 HOST = "127.83.2"
 RPC, SQL, HTTP = 9433, 9434, 9435
+# Jobs remember this too. It is the folder `backup` beside the directories, wherever they are unpacked.
+BACKUP = "file:///proc/self/cwd/backup"
+SPILL = "SET sharddb.transaction_spill_bytes = 1; BEGIN;"
 PSQL = ["psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-p", str(SQL), "-U", "postgres"]
 
 
@@ -63,6 +66,10 @@ class Cluster:
         assert b"done\n" in iter(session.stdout.readline, b"")
         return session
 
+    def wait_until(self, sql):
+        while self.run(sql) != "t\n":
+            time.sleep(0.2)
+
     def lead_all_on_node_1(self):
         for range_id in self.run("SELECT range_id FROM sharddb.ranges").split():
             self.run(f"SELECT sharddb.transfer_leader({range_id}, 1)")
@@ -110,7 +117,7 @@ def featured_node(cluster: Cluster, *scripts: str, compacts: bool = False) -> No
         compact(cluster)
     with tempfile.TemporaryDirectory(dir="/tmp") as place:
         cluster.run(f"\\set place file://{place}\n{after}")
-    cluster.session("SET sharddb.transaction_spill_bytes = 1; BEGIN; DELETE FROM accounts WHERE id > 150")
+    cluster.session(f"{SPILL} DELETE FROM accounts WHERE id > 150")
 
 
 def standby(cluster: Cluster, *scripts: str) -> None:
@@ -123,8 +130,7 @@ def standby(cluster: Cluster, *scripts: str) -> None:
 
     for change in ("UPDATE books SET body = body || '!'", "DELETE FROM books WHERE id = 3", "ALTER TABLE holds ADD note text"):
         moment = cluster.run(f"{change}; SELECT now()", node=2, database="library").strip()
-        while cluster.run(f"SELECT pg_last_xact_replay_timestamp() > '{moment}'") != "t\n":
-            time.sleep(0.5)
+        cluster.wait_until(f"SELECT pg_last_xact_replay_timestamp() > '{moment}'")
 
 
 def damaged(cluster: Cluster) -> None:
@@ -149,7 +155,34 @@ def transfer(source, target):
     )
 
 
-def killed_cluster(cluster, moves):
+def begin_work(cluster: Cluster, builds_index: bool) -> None:
+    """Leaves an index build under way, a paused backup, and two transactions with spills: one prepared and one open."""
+    cluster.run((HERE / "unfinished.sql").read_text())
+    cluster.run(f"SELECT sharddb.backup('{BACKUP}')")
+    cluster.run(f"SELECT sharddb.pause_job(sharddb.backup('{BACKUP}', continuous => true))")
+    if builds_index:
+        cluster.session("SELECT pg_advisory_lock(1)")
+        cluster.session("").stdin.write(b"CREATE INDEX CONCURRENTLY half_built ON stock (held(id));\n")
+        cluster.wait_until("SELECT count(*) > 0 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted")
+
+    cluster.run(
+        f"{SPILL} INSERT INTO ledger SELECT i, 'first' FROM generate_series(21, 60) i;"
+        "UPDATE ledger SET note = 'prepared' WHERE id > 15; DELETE FROM ledger WHERE id = 1;"
+        "SAVEPOINT s; UPDATE ledger SET note = 'undone' WHERE id > 40; ROLLBACK TO s;"
+        "UPDATE accounts SET owner = 'prepared' WHERE id IN (80, 180, 275); PREPARE TRANSACTION 'spilled'"
+    )
+    cluster.session(f"{SPILL} INSERT INTO ledger SELECT i, 'open' FROM generate_series(101, 140) i; DELETE FROM ledger WHERE id = 2")
+
+
+def resume_work(cluster: Cluster) -> None:
+    """The backup would resolve the abandoned intents, so it runs only now. The restore has saved a checkpoint."""
+    cluster.run(f"SELECT sharddb.restore('{BACKUP}', database => 'postgres', new_name => 'restored', detached => true)")
+    cluster.wait_until("SELECT progress > 0 FROM sharddb.jobs WHERE kind = 'restore'")
+    cluster.run("SELECT sharddb.resume_job(job_id) FROM sharddb.jobs WHERE state = 'paused'")
+    assert cluster.run("SELECT state FROM sharddb.jobs WHERE kind = 'restore'") == "running\n"
+
+
+def killed_cluster(cluster, moves=False, works=False, builds_index=False):
     cluster.start(1, 2, 3)
     last = cluster.run((HERE / "cluster.sql").read_text()).split()[-1]
     cluster.lead_all_on_node_1()
@@ -164,6 +197,8 @@ def killed_cluster(cluster, moves):
         cluster.run(f"SELECT sharddb.move_range({last}, 3, 4)")
     cluster.run("DELETE FROM events WHERE id % 30 = 0; UPDATE events SET what = 'late' WHERE id % 20 = 0")
     cluster.lead_all_on_node_1()
+    if works:
+        begin_work(cluster, builds_index)
 
     # Proxies die in the middle of commits, and leave intents. Only the last transaction has committed.
     for n, moment in [(5, "staging-only"), (6, "intents-only"), (7, "before-decision")]:
@@ -177,6 +212,8 @@ def killed_cluster(cluster, moves):
     # the logs of a majority, and no node knows that or has applied them.
     writes = [transfer(70, 71), transfer(170, 171), transfer(72, 272), "BEGIN; DELETE FROM events WHERE id = 10"]
     sessions = [cluster.session(sql) for sql in writes]
+    if works:
+        resume_work(cluster)
     cluster.nodes[2].send_signal(signal.SIGSTOP)
     for session in sessions:
         session.stdin.write(b"COMMIT;\n")
@@ -190,11 +227,14 @@ def killed_cluster(cluster, moves):
 FIXTURES = {
     "format-1-node": (node, 1, [1], "format-1-node"),
     "format-1-refused": (lambda cluster: stopped_node(cluster, "format-1-refused.sql"), 1, [1], "format-1-refused"),
-    "format-1-cluster": (lambda cluster: killed_cluster(cluster, True), 3, [1, 2, 3, 4], "cluster"),
-    "format-2-cluster": (lambda cluster: killed_cluster(cluster, False), 3, [1, 2, 3], "cluster"),
+    "format-1-cluster": (lambda cluster: killed_cluster(cluster, moves=True), 3, [1, 2, 3, 4], "cluster"),
+    "format-2-cluster": (killed_cluster, 3, [1, 2, 3], "cluster"),
     "format-6": (featured_node, 1, [1], "format-6"),
+    "format-6-cluster": (lambda cluster: killed_cluster(cluster, works=True), 3, [1, 2, 3], "cluster unfinished"),
     "format-7": (lambda cluster: featured_node(cluster, "format-7.sql"), 1, [1], "format-6 format-7"),
+    "format-7-cluster": (lambda cluster: killed_cluster(cluster, works=True, builds_index=True), 3, [1, 2, 3], "cluster unfinished"),
     "format-8": (lambda cluster: featured_node(cluster, "format-7.sql", "format-8.sql"), 1, [1], "format-6 format-7 format-8"),
+    "format-8-cluster": (lambda cluster: killed_cluster(cluster, works=True, builds_index=True), 3, [1, 2, 3], "cluster unfinished"),
     "format-8-standby": (lambda cluster: standby(cluster, "format-8.sql"), 1, [1], "format-8"),
     "format-8-damaged": (damaged, 1, [1], "format-8-damaged"),
     "format-9": (
@@ -205,7 +245,7 @@ FIXTURES = {
     ),
     "format-9-standby": (lambda cluster: standby(cluster, "format-8.sql", "format-9.sql"), 1, [1], "format-8 format-9"),
     "format-9-constraints": (lambda cluster: stopped_node(cluster, "format-9-constraints.sql"), 1, [1], "format-9-constraints"),
-    "format-9-cluster": (lambda cluster: killed_cluster(cluster, False), 3, [1, 2, 3], "cluster"),
+    "format-9-cluster": (killed_cluster, 3, [1, 2, 3], "cluster"),
 }
 
 

@@ -37,6 +37,7 @@ async fn an_older_directory_opens() {
         value(&client, "SELECT obj_description('people'::regclass)").await,
         "who works here"
     );
+    fixture::expect_no_problems(&format!("127.0.0.1:{}", cluster.nodes[0].sql));
 
     // It goes on from there.
     let sql = "INSERT INTO people (name) VALUES ('Barbara') RETURNING id > 3";

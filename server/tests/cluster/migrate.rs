@@ -3,7 +3,7 @@
 use crate::common::{
     Cluster, connect_to, eventually, fails, one_line, rows, sharddb, signal_child, value, wait,
 };
-use crate::kept_directory::fixture::{expect_answers, unpack, unpack_into};
+use crate::kept_directory::fixture::{expect_answers, expect_no_problems, unpack, unpack_into};
 use rustix::fs::{FlockOperation, fcntl_lock};
 use rustix::process::Signal;
 use std::collections::BTreeMap;
@@ -56,7 +56,9 @@ async fn start_and_compare(cluster: &mut Cluster, fixture: &str) -> Client {
     // In one fixture `postgres` has a password.
     cluster.restart_with(0, &[("SHARDDB_SQL_TRUST", "loopback")]);
     let client = cluster.client(0).await;
-    expect_answers(fixture, &format!("127.0.0.1:{}", cluster.nodes[0].sql)).await;
+    let address = format!("127.0.0.1:{}", cluster.nodes[0].sql);
+    expect_answers(fixture, &address).await;
+    expect_no_problems(&address);
     client
 }
 

@@ -1,6 +1,6 @@
 //! The directories in `testdata/directory`, and what the binaries that wrote them answered.
 
-use crate::common::connect_to;
+use crate::common::{connect_to, succeeds};
 use futures::TryStreamExt;
 use std::path::Path;
 use std::process::Command;
@@ -53,6 +53,11 @@ pub(super) async fn expect_answers_unless(
         let answer = copy_out(&client, query).await;
         assert_eq!(answer.lines().collect::<Vec<_>>(), expected, "{query}");
     }
+}
+
+/// Runs `sharddb check` on all databases of the node at `address`, and expects no problem.
+pub(crate) fn expect_no_problems(address: &str) {
+    succeeds(&["check", "--url", &format!("postgresql://postgres@{address}/postgres")]);
 }
 
 async fn copy_out(client: &Client, query: &str) -> String {

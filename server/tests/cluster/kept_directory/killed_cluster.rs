@@ -1,9 +1,12 @@
 //! Three nodes of an earlier program that were killed under way start again, on the addresses that they had.
 
-use super::fixture::{expect_answers, unpack};
-use crate::common::{connect_to, eventually, sharddb, value};
+use super::fixture::{expect_answers, expect_no_problems, unpack};
+use crate::common::{connect_to, eventually, rows, sharddb, value};
+use crate::past::run;
+use base::RangeId;
 use std::fs::File;
 use std::process::{Child, Stdio};
+use storage::{Engine, EngineOptions, Keyspace, raft_log};
 use tempfile::TempDir;
 use tokio_postgres::Client;
 
@@ -34,6 +37,8 @@ impl Nodes {
             command.args([format!("--{name}-listen"), format!("{HOST}.{n}:{port}")]);
         }
         command.args(["--join", &[1, 2, 3].map(|n| format!("{HOST}.{n}:9433")).join(",")]);
+        // The jobs of a fixture find their backup in the working directory.
+        command.current_dir(self.folder.path());
         let log = File::create(self.folder.path().join(format!("n{n}.log"))).expect("log file");
 
         // It frees its address even if this process is killed.
@@ -65,21 +70,119 @@ async fn client(n: usize) -> Client {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_killed_cluster_opens_and_goes_on() {
-    open_and_go_on("format-2-cluster").await;
+async fn a_killed_cluster_of_format_2_opens_and_goes_on() {
+    let _nodes = open("format-2-cluster").await;
+    go_on().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn so_does_one_of_format_9() {
-    open_and_go_on("format-9-cluster").await;
+async fn a_killed_cluster_of_format_6_finishes_its_work() {
+    let _nodes = open("format-6-cluster").await;
+    finish_work(&["backup", "restore"]).await;
+    go_on().await;
 }
 
-async fn open_and_go_on(fixture: &str) {
-    let _nodes = Nodes::start(fixture);
-    let clients = [client(1).await, client(2).await, client(3).await];
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_killed_cluster_of_format_7_finishes_its_work() {
+    let _nodes = open("format-7-cluster").await;
+    finish_work(&["backup", "index", "restore"]).await;
+    go_on().await;
+}
 
-    // Through the node that was behind.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_killed_cluster_of_format_8_finishes_its_work() {
+    let _nodes = open("format-8-cluster").await;
+    finish_work(&["backup", "index", "restore"]).await;
+    go_on().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_killed_cluster_of_format_9_opens_and_goes_on() {
+    let _nodes = open("format-9-cluster").await;
+    go_on().await;
+}
+
+#[test]
+fn the_fixtures_have_intents_and_unapplied_entries() {
+    for name in ["format-6-cluster", "format-7-cluster", "format-8-cluster"] {
+        let folder = unpack(name);
+        let engine = Engine::open(&folder.path().join("n2"), &EngineOptions::default());
+        let engine = engine.expect("opens");
+        let stores = |keyspace, text: &str| {
+            let mut pairs = engine.iter(keyspace, &[], &[]);
+            let mut has_more = pairs.seek_to_first().expect("reads");
+            while has_more && !String::from_utf8_lossy(pairs.value()).contains(text) {
+                has_more = pairs.next().expect("reads");
+            }
+            has_more
+        };
+        for row in ["intents-only", "before-decision", "prepared", "open"] {
+            assert!(stores(Keyspace::Locks, row), "{name} lacks the intent {row}");
+        }
+
+        // The key and the value of the applied index are those of `shard::raft::local`.
+        let is_behind = |range: RangeId| {
+            let key = [&[0x10][..], &range.0.to_be_bytes(), &[0x01]].concat();
+            let state = engine.get(Keyspace::Local, &key).expect("reads").expect("a replica");
+            let applied = u64::from_le_bytes(state[1..9].try_into().expect("eight bytes"));
+            applied < raft_log::load(&engine, range).expect("a log").last_index
+        };
+        assert!([1, 2, 5].map(RangeId).into_iter().all(is_behind), "{name}");
+    }
+}
+
+/// Starts the nodes, and asks the one that was behind.
+async fn open(fixture: &str) -> Nodes {
+    let nodes = Nodes::start(fixture);
+    assert_eq!(value(&client(3).await, "SELECT count(*) FROM sharddb.ranges").await, "5");
     expect_answers(fixture, &format!("{HOST}.3:9434")).await;
+    nodes
+}
+
+/// Ends what `begin_work` and `resume_work` of `make.py` have left. Jobs of these kinds must succeed.
+async fn finish_work(kinds: &[&str]) {
+    let client = client(2).await;
+    let running = "SELECT kind FROM sharddb.jobs WHERE state = 'running'";
+    eventually("only the continuous backup runs", async || {
+        rows(&client, running).await == [["backup"]]
+    })
+    .await;
+    let succeeded = "SELECT kind FROM sharddb.jobs WHERE state = 'succeeded' ORDER BY 1";
+    assert_eq!(rows(&client, succeeded).await.concat(), kinds);
+    assert_eq!(value(&client, "SELECT count(*) FROM pg_index WHERE NOT indisvalid").await, "0");
+
+    // The open transaction has left neither rows nor locks, and the prepared one has lost only its savepoint.
+    run(&client, "COMMIT PREPARED 'spilled'").await;
+    run(&client, "INSERT INTO ledger VALUES (101, 'new'); UPDATE ledger SET id = -id WHERE id = 2")
+        .await;
+    let notes = "SELECT note, count(*) FROM ledger GROUP BY 1 ORDER BY 1";
+    let expected = [["early", "14"], ["new", "1"], ["prepared", "45"]];
+    assert_eq!(rows(&client, notes).await, expected);
+    assert_eq!(value(&client, "SELECT count(*) FROM accounts WHERE owner = 'prepared'").await, "3");
+
+    // The backup goes on from the old program's layers.
+    let now = value(&client, "SELECT now()").await;
+    let is_saved = format!("SELECT as_of > '{now}' FROM sharddb.jobs WHERE state = 'running'");
+    eventually("the backup catches up", async || value(&client, &is_saved).await == "t").await;
+    run(&client, "SELECT sharddb.cancel_job(job_id) FROM sharddb.jobs WHERE state = 'running'")
+        .await;
+    let place = "file:///proc/self/cwd/backup";
+    run(
+        &client,
+        &format!("SELECT sharddb.restore('{place}', database => 'postgres', new_name => 'later')"),
+    )
+    .await;
+
+    for (database, expected) in [("restored", &[["early", "20"]][..]), ("later", &expected)] {
+        let url = format!("postgresql://postgres@{HOST}.1:9434/{database}");
+        let copy = connect_to(&url).await.expect("connects");
+        assert_eq!(rows(&copy, notes).await, expected, "{database}");
+        assert_eq!(value(&copy, "SELECT sum(balance) FROM accounts").await, "300000");
+    }
+}
+
+async fn go_on() {
+    let clients = [client(1).await, client(2).await, client(3).await];
 
     // Each node writes to all ranges, and so to every key that had an intent or a lock.
     for (n, client) in (1..).zip(&clients) {
@@ -91,9 +194,9 @@ async fn open_and_go_on(fixture: &str) {
     let client = &clients[0];
     assert_eq!(value(client, "SELECT sum(balance) FROM accounts").await, "300900");
     assert_eq!(value(client, "SELECT count(DISTINCT serial) FROM events").await, "26");
-    assert_eq!(value(client, "SELECT count(*) FROM sharddb.ranges").await, "5");
 
     client.batch_execute("CREATE UNIQUE INDEX ON events (serial)").await.expect("builds");
     client.batch_execute("SELECT sharddb.split_table('accounts', 250)").await.expect("splits");
     assert_eq!(value(&clients[2], "SELECT count(*) FROM accounts WHERE id >= 250").await, "51");
+    expect_no_problems(&format!("{HOST}.1:9434"));
 }

@@ -1,6 +1,6 @@
 //! A killed node of a release gives the same answers before and after its upgrade, and finishes what it had begun.
 
-use super::fixture::{expect_answers, expect_answers_unless, unpack};
+use super::fixture::{expect_answers, expect_answers_unless, expect_no_problems, unpack};
 use crate::common::{Cluster, rows, succeeds, value};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -30,7 +30,9 @@ async fn its_constraints_keep_their_indexes_order_and_operators() {
     std::fs::rename(folder.path().join("n1"), &cluster.nodes[0].dir).expect("moves");
     cluster.restart(0);
     let client = cluster.client(0).await;
-    expect_answers(name, &format!("127.0.0.1:{}", cluster.nodes[0].sql)).await;
+    let address = format!("127.0.0.1:{}", cluster.nodes[0].sql);
+    expect_answers(name, &address).await;
+    expect_no_problems(&address);
 
     for (sql, constraint) in [
         ("DELETE FROM parents WHERE id = 1", "retyped_b_fkey"),
@@ -78,7 +80,7 @@ async fn open_and_upgrade(name: &str) {
     assert_eq!(value(&client, "SELECT count(guest) FROM bookings").await, "20");
     let booking = "SELECT seat, during FROM bookings WHERE during @> 72";
     assert_eq!(rows(&client, booking).await, [["7", "[70,75)"]]);
-    assert_eq!(rows(&client, "SELECT * FROM sharddb.check()").await, [[""; 0]; 0]);
+    expect_no_problems(&address);
 
     // The kinds of the messages: three old transactions, the prepared one and the new one.
     let kinds = "SELECT replace(string_agg(chr(get_byte(data, 0)), ''), 'R', '') \

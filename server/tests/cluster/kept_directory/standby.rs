@@ -1,7 +1,7 @@
 //! A standby of a release, and the continuous backup that it followed.
 
-use super::fixture::{expect_answers, unpack};
-use crate::common::{Cluster, connect_to, eventually, rows, value};
+use super::fixture::{expect_answers, expect_no_problems, unpack};
+use crate::common::{Cluster, connect_to, eventually, value};
 use crate::past::{failure, run};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -61,7 +61,7 @@ async fn read_and_write(fixture: &str, address: &str) {
         run(&client, sql).await;
     }
     assert_eq!(failure(&client, "INSERT INTO books (author) VALUES ('émile 7')").await, "23505");
-    assert_eq!(rows(&client, "SELECT * FROM sharddb.check()").await, [[""; 0]; 0]);
+    expect_no_problems(address);
 
     let holds = "SELECT array_agg(id ORDER BY id) FROM holds";
     eventually("the row expires", async || value(&client, holds).await == "{1,2}").await;
