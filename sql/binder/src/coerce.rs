@@ -221,6 +221,18 @@ impl Binder<'_> {
         assigned.ok_or_else(|| self.cannot_assign(from, to, column))
     }
 
+    /// The same for an element or a field. A part of a variable also takes any value by way of its text, as the whole does.
+    pub(crate) fn assign_part(&mut self, expr: Expr, to: SqlType, name: &str) -> SqlResult<Expr> {
+        if !self.facts.assigns_variable {
+            return self.assign(expr, to, name);
+        }
+        if let Some(assigned) = self.try_coerce(expr.clone(), to, CastContext::Assignment)? {
+            return Ok(assigned);
+        }
+        let read = self.cast_as_written(expr, SqlType::new(to.oid), CastContext::Explicit, None)?;
+        self.assign(read, to, name)
+    }
+
     /// A condition: must be boolean.
     pub fn boolean(&mut self, expr: Expr, what: &str) -> SqlResult<Expr> {
         let from = expr.ty;

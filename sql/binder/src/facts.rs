@@ -34,6 +34,8 @@ pub(crate) struct TableFacts {
     /// The place of the RETURNING of a rule's action, if the statement that it replaces reads `old` or `new`. Its list
     /// is then repeated for each of the two, followed by whether that row is absent.
     pub(crate) rule_returning: Option<grammar::ast::Span>,
+    /// The value goes into a part of a variable of PL/pgSQL, not of a column.
+    pub(crate) assigns_variable: bool,
     /// `merge_action()`, while the RETURNING of a MERGE is bound.
     pub(crate) merge_action: Option<ColId>,
     /// The table references whose `xmin` is read, by their first columns.

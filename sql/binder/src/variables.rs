@@ -75,6 +75,7 @@ pub fn bind_part(
     let before = binder.use_variable(before);
 
     let name = Ident::new(names.join("."));
+    binder.facts.assigns_variable = true;
     let whole = binder.in_level(Clause::Select, |b| {
         b.with_part(before, steps, value, &name, &Scope::default())
     })?;

@@ -4,7 +4,7 @@ use super::type_kinds::is_string_type;
 use super::{Ddl, is_missing};
 use binder::written_type;
 use catalog::{Cast, CastApplies, Function, Header, Oid};
-use functions::postgres::recorded;
+use functions::postgres::has_cast;
 use grammar::utility::function::RoutineKind;
 use grammar::utility::{CastMethod, CastTypes, CastUse};
 use sql::access::refused;
@@ -244,22 +244,6 @@ fn check_function(function: &Function, source: Oid, target: Oid) -> SqlResult<()
 /// Whether values of one type can be taken for those of another one without a conversion.
 pub(super) fn is_binary_coercible(from: Oid, to: Oid) -> bool {
     let base = types::plain_type(SqlType::new(from)).oid;
-    from == to || base == to || to == oid::ANYELEMENT || is_relabelled_anywhere(base, to)
-}
-
-/// Whether PostgreSQL has a cast between the types that changes no value and goes without saying.
-fn is_relabelled_anywhere(source: Oid, target: Oid) -> bool {
-    let Some(mut casts) = recorded("pg_cast") else { return false };
-    let wanted = [
-        (casts.column("castsource"), source.to_string()),
-        (casts.column("casttarget"), target.to_string()),
-        (casts.column("castmethod"), "b".to_owned()),
-        (casts.column("castcontext"), "i".to_owned()),
-    ];
-    casts.any(|cast| {
-        let is = |(at, value): &(Option<usize>, String)| {
-            at.and_then(|at| cast.get(at)?.as_deref()) == Some(value.as_str())
-        };
-        wanted.iter().all(is)
-    })
+    let implicit_relabel = [("castmethod", "b"), ("castcontext", "i")];
+    from == to || base == to || to == oid::ANYELEMENT || has_cast(base, to, &implicit_relabel)
 }

@@ -284,6 +284,11 @@ pub trait Host: Send + Sync {
         Box::pin(async { Err(SqlError::internal("a partition cannot be pinned here")) })
     }
 
+    /// The host with the newest catalog, if the transaction has run DDL that this one does not know. A trigger may have.
+    fn after_own_ddl(&self, _txn: &mut dyn TxnOwner) -> NewerHost {
+        None
+    }
+
     /// The partitions of a table, if they have changed since a plan was made.
     fn changed_partitions(
         &self,

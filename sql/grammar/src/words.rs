@@ -31,6 +31,8 @@ pub(crate) trait Words {
     fn qualified_name(&mut self) -> Parsed<ObjectName>;
     /// The same for a function, which may also be called IS, LEFT, LIKE, ….
     fn function_name(&mut self) -> Parsed<ObjectName>;
+    /// The name of a parameter or of a column of RETURNS TABLE, or the first word of a function's name.
+    fn parameter_name(&mut self) -> Parsed<Ident>;
     /// A qualified name, of which the first word was taken.
     fn rest_of_name(&mut self, first: Ident) -> Parsed<ObjectName>;
     /// `r ON t`: a rule, a policy or a trigger has its name beside those of other tables.
@@ -111,8 +113,12 @@ impl Words for Parser<'_> {
     }
 
     fn function_name(&mut self) -> Parsed<ObjectName> {
-        let first = take_name(self, &[Category::U, Category::C, Category::T])?;
+        let first = self.parameter_name()?;
         self.rest_of_name(first)
+    }
+
+    fn parameter_name(&mut self) -> Parsed<Ident> {
+        take_name(self, &[Category::U, Category::C, Category::T])
     }
 
     fn rest_of_name(&mut self, first: Ident) -> Parsed<ObjectName> {

@@ -94,6 +94,21 @@ impl ParentKey {
 }
 
 impl ChildKey {
+    /// The key of a table, which comes with its tree if it is partitioned.
+    pub fn new(
+        key: &ForeignKey,
+        table: Arc<Table>,
+        tree: Option<Arc<PartitionTree>>,
+    ) -> SqlResult<ChildKey> {
+        let mut partitions = None;
+        if let Some(tree) = tree {
+            let columns = tree.shapes.iter().map(|leaf| same_columns(&table, &key.columns, leaf));
+            let columns = columns.collect::<SqlResult<_>>()?;
+            partitions = Some((tree, columns));
+        }
+        Ok(ChildKey { key: key.clone(), table, partitions })
+    }
+
     /// The tables that may hold references to so many keys. `values` gives a key in the types of the referencing
     /// columns, or `None` if it must not prune.
     pub fn holders(

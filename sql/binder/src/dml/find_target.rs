@@ -27,7 +27,7 @@ impl Binder<'_> {
         ruled: Option<Oid>,
     ) -> SqlResult<ResultRelation> {
         let (found, relation) = self.target_relation(name)?;
-        let then = self.target_then(&found);
+        let (then, schema) = (self.target_then(&found), self.target_schema(&found));
         let (table, layers, instead) = self.way_to_rows(found, verb, ruled)?;
 
         let (columns, access, root) = (Vec::new(), None, None);
@@ -38,6 +38,7 @@ impl Binder<'_> {
             table,
             root,
             name,
+            schema,
             is_part,
             verb,
             is_merge: false,
@@ -151,6 +152,14 @@ impl Binder<'_> {
         Ok((found, relation))
     }
 
+    fn target_schema(&self, target: &Relation) -> Option<String> {
+        self.context.catalog.schema_name(match target {
+            Relation::Table(table) => table.schema,
+            Relation::View(view) => view.schema,
+            Relation::Sequence(sequence) => sequence.schema,
+        })
+    }
+
     /// What a text that the catalog keeps knows of its target.
     fn target_then(&self, target: &Relation) -> Option<Arc<ViewSource>> {
         let oid = match target {
@@ -181,6 +190,7 @@ impl Binder<'_> {
             table,
             root: None,
             name,
+            schema: self.target_schema(found),
             is_part: false,
             verb,
             is_merge: false,

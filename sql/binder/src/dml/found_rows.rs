@@ -36,18 +36,7 @@ impl Binder<'_> {
         }
         self.note_target_row(table, &ids);
         self.note_virtual_columns(table, ids.iter().copied().zip(0..))?;
-        // Under its own name it may have its schema in front.
-        let schema = self.context.catalog.schema_name(table.schema);
-        let item = Item {
-            name: alias.to_owned(),
-            schema: schema.filter(|_| alias == table.name),
-            columns: visible,
-            qualified_only: false,
-            table: Some(table.oid),
-            row_of: None,
-            unlockable: None,
-        };
-        Ok((item, ids))
+        Ok((Item { table: Some(table.oid), ..Item::new(alias.to_owned(), visible) }, ids))
     }
 
     /// The scan that finds the rows to change: all columns, and the row's key.

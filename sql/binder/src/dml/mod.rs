@@ -21,6 +21,7 @@ mod returning;
 mod routes;
 mod rule;
 mod rule_rows;
+mod settings_rules;
 mod simple_view;
 mod statement;
 mod stored_expression;

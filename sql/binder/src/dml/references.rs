@@ -1,7 +1,7 @@
 //! Foreign keys that a write has to answer for.
 
 use crate::Binder;
-use plan::references::{ChildKey, ParentKey, same_columns};
+use plan::references::{ChildKey, ParentKey};
 use schema::descriptor::Table;
 use types::SqlResult;
 
@@ -31,14 +31,9 @@ impl Binder<'_> {
             // The keys of partitions repeat that of the partitioned table.
             for key in refers.filter(|key| child.acts_by(key)) {
                 // Tables that inherit from others have foreign keys of their own, partitions do not.
-                let mut partitions = None;
-                if child.is_partitioned() {
-                    let tree = self.context.catalog.partition_tree(&child)?;
-                    let columns =
-                        tree.shapes.iter().map(|leaf| same_columns(&child, &key.columns, leaf));
-                    partitions = Some((tree.clone(), columns.collect::<SqlResult<_>>()?));
-                }
-                out.push(ChildKey { key: key.clone(), table: child.clone(), partitions });
+                let tree =
+                    child.is_partitioned().then(|| self.context.catalog.partition_tree(&child));
+                out.push(ChildKey::new(key, child.clone(), tree.transpose()?)?);
             }
         }
 

@@ -29,6 +29,8 @@ pub(crate) struct ResultRelation {
     pub(crate) root: Option<Arc<Table>>,
     /// The name of the relation that the statement names.
     pub(super) name: String,
+    /// The name of that relation's schema.
+    pub(super) schema: Option<String>,
     /// True for one of several tables that the statement writes to.
     pub(super) is_part: bool,
     /// For MERGE that of its first action.
@@ -200,8 +202,18 @@ impl ResultRelation {
         }
     }
 
+    /// Lets the schema stand in front of a row that has the name of the relation, whichever table holds it.
+    pub(super) fn qualified(&self, item: Item) -> Item {
+        let (name, schema) = match &self.then {
+            Some(then) => (&then.name, Some(&then.schema)),
+            None => (&self.name, self.schema.as_ref()),
+        };
+        Item { schema: schema.filter(|_| item.name == *name).cloned(), ..item }
+    }
+
     /// A row of the relation with the names that the statement has for its columns. `numbers`: those of the columns.
-    pub(super) fn as_then(&self, mut item: Item, numbers: &[u32]) -> Item {
+    pub(super) fn as_then(&self, item: Item, numbers: &[u32]) -> Item {
+        let mut item = self.qualified(item);
         let Some(then) = &self.then else { return item };
         for (column, number) in item.columns.iter_mut().zip(numbers).filter(|(c, _)| !c.system) {
             let known = then.columns.iter().find(|known| known.id == *number);
@@ -209,16 +221,13 @@ impl ResultRelation {
             // No name means a column that the relation has got since.
             column.name = known.map_or_else(String::new, |known| known.name.clone());
         }
-        if item.name == then.name {
-            item.schema = Some(then.schema.clone());
-        }
         item
     }
 
     /// The same for a row of the table.
     pub(super) fn row_then(&self, item: Item) -> Item {
         if self.then.is_none() || self.is_view() {
-            return item;
+            return self.qualified(item);
         }
         let numbers = column_numbers(self.seen());
         self.as_then(item, &numbers)

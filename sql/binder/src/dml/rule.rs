@@ -11,6 +11,7 @@ use super::new_rule::reads_row;
 use super::result_relation::ResultRelation;
 use super::returning::RowImage;
 use super::rule_rows::{RuleRows, seen_as};
+use super::settings_rules::settings_rules;
 use super::statement::DmlStatement;
 use super::through::spell_out;
 use crate::Binder;
@@ -22,7 +23,7 @@ use grammar::ast::{Dml, Returning, SetExpr, Span, Statement};
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{LogicalPlan, RuleQuery};
 use plan::{OutputColumn, Relation};
-use schema::{Condition, Oid, Rule, RuleEvent};
+use schema::{Condition, Oid, PG_CATALOG, Rule, RuleEvent};
 use types::{SqlError, SqlResult, SqlType};
 
 impl Binder<'_> {
@@ -216,7 +217,7 @@ impl Binder<'_> {
         // Views above show it in their own way.
         let (rel, item) = match ruled.is_below {
             true => self.through(&written, rel, item_of(row), false)?,
-            false => (rel, item_of(row)),
+            false => (rel, written.qualified(item_of(row))),
         };
         self.returning(rel, dml.returning(), vec![item], |binder, _| {
             let (old, new) = images.split_at(row.len() + 1);
@@ -283,6 +284,9 @@ fn ruled(relation: Relation, name: Option<String>) -> Option<RelationRules> {
     let (oid, rules, acts_for, columns) = match &relation {
         Relation::Table(table) if !table.rules.is_empty() => {
             (table.oid, table.rules.clone(), Some(table.owner), numbered_in_table(table))
+        }
+        Relation::Table(table) if table.schema == PG_CATALOG && table.name == "pg_settings" => {
+            (table.oid, settings_rules(table), None, numbered_in_table(table))
         }
         Relation::View(view) if !view.rules.is_empty() => {
             (view.oid, view.rules.clone(), Some(view.owner), numbered_in_view(view))

@@ -100,8 +100,7 @@ impl Binder<'_> {
             self.note_target_view(written, written.layers.len() - 1 - at, &item);
         }
 
-        let item = Item { name, schema: None, ..item };
-        Ok((written.as_then(item, &numbers), computed))
+        Ok((written.as_then(Item { name, ..item }, &numbers), computed))
     }
 
     /// Adds what views WITH CHECK OPTION ask of written rows. `item` has the columns of the new row; with `is_routed`,

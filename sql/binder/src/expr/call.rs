@@ -13,6 +13,7 @@ use crate::polymorphic::{Polymorphic, check_known, polymorphic};
 use crate::query::Clause;
 use crate::resolve::{self, Choice, Signature};
 use crate::scope::{Scope, fold};
+use functions::postgres::has_cast;
 use functions::{Body, Function};
 use grammar::ast::{self, Span};
 use plan::expr::{Expr, ExprKind};
@@ -559,6 +560,16 @@ impl Binder<'_> {
         let made = || self.called_type(name);
         let Some(to) = built_in.map(|info| info.oid).or_else(made) else { return Ok(None) };
         let to = SqlType::new(to);
+
+        // As in PostgreSQL, the name of a composite type is never a cast, nor is that of a domain if the cast needs a
+        // function. A stored text that was bound as one stays one.
+        if self.is_new_text() {
+            let [from, base] = [arg.ty, to].map(|ty| types::plain_type(ty).oid);
+            let converts = || from != base && has_cast(from, base, &[("castmethod", "f")]);
+            if types::fields_of(to.oid).is_some() || (base != to.oid && converts()) {
+                return Ok(None);
+            }
+        }
 
         // The text of a row has to be asked for by a cast.
         if types::is_row_type(arg.ty.oid) && category(to.oid) == 'S' {

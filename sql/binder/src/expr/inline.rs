@@ -138,7 +138,10 @@ impl Binder<'_> {
             search_path: None,
             sources: &[],
             strict: function.strict,
-            volatility: Volatility::Stable,
+            volatility: match function.volatility {
+                Volatility::Volatile => Volatility::Volatile,
+                _ => Volatility::Stable,
+            },
         };
 
         // A function that returns rows cannot become one expression.

@@ -13,4 +13,4 @@ pub use properties::{
     cast_calls, cast_function, is_hashable_operator, is_immutable_cast, is_immutable_function,
     is_immutable_operator, operator_function, window_function,
 };
-pub use relation::{Recorded, Value, recorded};
+pub use relation::{Recorded, Value, has_cast, recorded};

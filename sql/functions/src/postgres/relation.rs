@@ -47,6 +47,18 @@ pub fn recorded(relation: &str) -> Option<Recorded> {
     Some(Recorded { columns: columns.collect(), lines })
 }
 
+/// Whether `pg_cast` has a row for two types with these values in further columns.
+pub fn has_cast(source: types::Oid, target: types::Oid, further: &[(&str, &str)]) -> bool {
+    let Some(mut casts) = recorded("pg_cast") else { return false };
+    let (source, target) = (source.to_string(), target.to_string());
+    let ends = [("castsource", source.as_str()), ("casttarget", target.as_str())];
+    let wanted: Vec<_> =
+        ends.iter().chain(further).map(|(column, value)| (casts.column(column), *value)).collect();
+    casts.any(|cast| {
+        wanted.iter().all(|(at, value)| at.and_then(|at| cast.get(at)?.as_deref()) == Some(*value))
+    })
+}
+
 impl Recorded {
     /// The position of a column.
     pub fn column(&self, name: &str) -> Option<usize> {

@@ -95,7 +95,7 @@ impl Reader<'_> {
             return Err(self.place(error, self.start()));
         };
         self.skip_names(used);
-        self.names = self.names.with_variable(name, number);
+        self.names = self.names.with_variable(name, number, self.variables[number].ty);
         self.need(";")
     }
 

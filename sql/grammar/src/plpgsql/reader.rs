@@ -44,7 +44,7 @@ impl<'a> Reader<'a> {
         let mut variables = Vec::new();
         for (number, given) in header.variables.iter().enumerate() {
             for name in &given.names {
-                names = names.with_variable(name, number);
+                names = names.with_variable(name, number, given.ty);
             }
             // The last name is the one that the user gave, behind `$1`.
             let name = given.names.last().cloned().unwrap_or_default();
@@ -227,7 +227,8 @@ impl<'a> Reader<'a> {
     /// Adds a variable that is known from here on.
     pub(super) fn declare(&mut self, variable: Variable) -> usize {
         let number = self.add(variable);
-        self.names = self.names.with_variable(&self.variables[number].name, number);
+        let Variable { name, ty, .. } = &self.variables[number];
+        self.names = self.names.with_variable(name, number, *ty);
         number
     }
 

@@ -262,6 +262,12 @@ impl PhysicalPlanner<'_> {
             return None;
         }
 
+        // A window of a lateral subquery may be ordered by a column of the outer row.
+        let columns = input.columns();
+        if keys.iter().filter_map(|key| key.expr.as_column()).any(|id| !columns.contains(&id)) {
+            return None;
+        }
+
         let has_more_keys = goal.has_more_keys || sorted < goal.order.len();
         let found = self.pursue(input, Goal { order: &keys, has_more_keys, ..goal })?;
         let sorting = if found.sorted < keys.len() {

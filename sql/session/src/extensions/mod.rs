@@ -71,6 +71,7 @@ pub const AVAILABLE: &[Available] = &[
         name: "btree_gist",
         release: "1.7",
         comment: "support for indexing common datatypes in GiST",
+        script: || include_str!("btree_gist.sql"),
         ..PLAIN
     },
     Available {

@@ -31,6 +31,8 @@ pub struct StatementContext {
     pub path_names: Vec<String>,
     /// The tables of the trigger whose code it is for.
     pub(crate) transition: Option<Arc<Transition>>,
+    /// [`Transaction::changes_version`] when it was made.
+    pub(crate) changes_version: u64,
     /// Statistics that the transaction itself has made.
     pub(crate) analysed: PendingStatistics,
     /// The role whose privileges count: `current_user`.
@@ -144,6 +146,7 @@ impl StatementContext {
             is_audited: identity.is_audited,
             acting,
             transition: None,
+            changes_version: 0,
             before: None,
             new_relations: Vec::new(),
             ignores_rules: false,
@@ -205,6 +208,7 @@ impl StatementContext {
             path: self.path.clone(),
             path_names: self.path_names.clone(),
             transition: self.transition.clone(),
+            changes_version: self.changes_version,
             analysed: self.analysed.clone(),
             role: self.role,
             is_superuser: self.is_superuser,
@@ -401,6 +405,9 @@ pub(crate) fn view_at(
     snapshot: Option<Timestamp>,
 ) -> StatementContext {
     let (mut view, catalog) = (make_view(shared, transaction), shared.engine.catalog());
+
+    // Any query of a trigger reads its transition tables. A definition would outlive them, so it has [`make_view`].
+    view.transition = transaction.and_then(|open| open.transition.clone());
     let Some(transaction) = transaction.filter(|_| !shared.is_in_past()) else { return view };
 
     // Relations of the catalog show what was there at the snapshot.
@@ -439,6 +446,7 @@ pub fn make_view(
     let mut view = StatementContext::new(shared.clone(), catalog, path);
     if let Some(transaction) = transaction {
         view.analysed = transaction.changes.statistics();
+        view.changes_version = transaction.changes_version;
     }
     view
 }

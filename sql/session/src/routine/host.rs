@@ -9,7 +9,7 @@ use crate::delegation::reserve::Counter;
 use crate::execute::{constraint_statement, periods, routing};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::{acting_owner, errors};
-use crate::transaction::{action_order, exclusion, referential, shared_snapshot};
+use crate::transaction::{Transaction, action_order, exclusion, referential, shared_snapshot};
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use catalog::{Index, Oid, Table, Timing};
 use executor::host::{ConstraintStatement, NewerHost, PausedCall, RoutedPartition};
@@ -93,36 +93,19 @@ impl Host for StatementContext {
         args: Vec<Datum>,
         txn: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, ExecResult<ResultRows>> {
-        let one = |value: Datum| ResultRows::from(vec![vec![value]]);
-        self.note_call(function);
-        match function.code.is_some() {
-            true => Box::pin(language::call_rows(self, function, args, txn)),
-            false
-                if self.shared.shadow.is_some()
-                    && !runs_in_shadow(function)
-                    && let Err(error) = self.shared.require_gateway() =>
-            {
-                Box::pin(async move { Err(error.into()) })
-            }
-
-            false if statistics::has(&function.name) => Box::pin(async move {
-                Ok(one(statistics::call(self, &function.name, &args, txn).await?))
-            }),
-            false if extension_functions::has(&function.name) => Box::pin(async move {
-                Ok(one(extension_functions::call(self, function, &args, txn).await?))
-            }),
-            false if function.name == "obj_description" => Box::pin(async move {
-                Ok(one(large_object_comments::describe(self, &args, txn.as_mut()).await?))
-            }),
-            false if large_objects::has(&function.name) => Box::pin(async move {
-                Ok(one(large_objects::call(self, &function.name, &args, txn).await?))
-            }),
-            false => {
-                Box::pin(
-                    async move { Ok(functions::call_rows(self, function, args).await?.into()) },
-                )
-            }
+        if function.code.is_some() {
+            return Box::pin(language::call_rows(self, function, args, txn));
         }
+
+        Box::pin(async move {
+            if !function.returns_set {
+                let value = Host::call(self, function, args, txn).await?;
+                return Ok(vec![functions::columns_of(function, value)].into());
+            }
+            self.note_call(function);
+            self.shared.require_gateway()?;
+            Ok(functions::call_set(self, function, &args).await?.into())
+        })
     }
 
     fn call_lazily<'a>(
@@ -318,6 +301,14 @@ impl Host for StatementContext {
         txn: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, SqlResult<NewerHost>> {
         Box::pin(routing::pin_partitions(self, tables, txn))
+    }
+
+    fn after_own_ddl(&self, txn: &mut dyn TxnOwner) -> NewerHost {
+        let transaction = Transaction::behind(txn)?;
+        if [0, self.changes_version].contains(&transaction.changes_version) {
+            return None;
+        }
+        Some(language::current_view(&self.shared, transaction))
     }
 
     fn changed_partitions(&self, planned: &PartitionTree) -> SqlResult<Option<Arc<PartitionTree>>> {

@@ -25,6 +25,7 @@ use plan::routes::RoutesNode;
 use rustc_hash::FxHashMap;
 use schema::descriptor::{ColumnId, ForeignKeyAction, IndexColumn, Table};
 use schema::key_comparison::Referencing;
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use txn::{LockMethod, RowLockRequest, Txn, TxnScan, ViewScope};
@@ -246,6 +247,25 @@ pub(super) fn row_keys(
 }
 
 impl QueueRun<'_> {
+    /// A foreign key with its table and partitions as they are by now: a trigger may have dropped or added some.
+    pub(super) fn child_now<'c>(&mut self, child: &'c ChildKey) -> SqlResult<Cow<'c, ChildKey>> {
+        if let Some(newer) = self.host.after_own_ddl(self.txn) {
+            self.host = newer;
+            self.plans.clear();
+            self.batched.clear();
+        }
+        let Some(table) = self.host.table_now(&child.table) else {
+            return Ok(Cow::Borrowed(child));
+        };
+
+        let planned = child.partitions.as_ref().map(|(tree, _)| tree);
+        let changed = planned.map(|tree| self.host.changed_partitions(tree)).transpose()?.flatten();
+        if changed.is_none() && Arc::ptr_eq(&table, &child.table) {
+            return Ok(Cow::Borrowed(child));
+        }
+        ChildKey::new(&child.key, table, changed.or_else(|| planned.cloned())).map(Cow::Owned)
+    }
+
     /// A transaction that adds a reference holds a lock on the key up to its commit, but leaves no
     /// version there. So the references are looked for in the newest state, once no transaction can
     /// add one any more; and the commit rests on that being so to the end.
@@ -260,6 +280,7 @@ impl QueueRun<'_> {
         let Some(change) = left.first().map(RemovedKey::change) else { return Ok(more) };
         let keys = row_keys(target, number, &left)?;
         self.txn.hold(keys.clone()).await?;
+        let child = self.child_now(&target.children[number])?;
         let mut latest = ViewScope::latest(&mut *self).await?;
 
         let rows = latest.txn.get(&keys).await?;
@@ -267,15 +288,15 @@ impl QueueRun<'_> {
             // Where another row has taken a key over, a referencing row may change twice.
             let is_batched = left.len() > 1
                 && rows.iter().all(Option::is_none)
-                && latest.may_batch(&target.children[number].table);
+                && latest.may_batch(&child.table);
             let most = if is_batched { ACTION_KEYS_MAX } else { 1 };
             for (part, rows) in left.chunks(most).zip(rows.chunks(most)) {
-                more.extend(latest.act(target, number, change, part).await?);
+                more.extend(latest.act(target, &child, change, part).await?);
                 latest.bound(&mut more).await?;
 
                 // Rows that had their defaults before did not change: nothing else looks at them.
                 if change == Change::SetDefault && rows[0].is_none() {
-                    latest.refuse_references(target, number, part).await?;
+                    latest.refuse_references(target, &child, part).await?;
                 }
             }
         } else {
@@ -284,7 +305,7 @@ impl QueueRun<'_> {
                 .filter(|(left, row)| row.is_none() || left.action == ForeignKeyAction::Restrict)
                 .map(|(left, _)| left)
                 .collect();
-            latest.refuse_references(target, number, &gone).await?;
+            latest.refuse_references(target, &child, &gone).await?;
         }
         Ok(more)
     }
@@ -293,11 +314,10 @@ impl QueueRun<'_> {
     async fn act(
         &mut self,
         target: &WriteTarget,
-        number: usize,
+        ChildKey { key, table: child, .. }: &ChildKey,
         change: Change,
         left: &[RemovedKey],
     ) -> ExecResult<References> {
-        let ChildKey { key, table: child, .. } = &target.children[number];
         let parent = &target.table;
 
         // `ON DELETE SET NULL (a)` changes only the columns that it names.
@@ -322,10 +342,9 @@ impl QueueRun<'_> {
     async fn refuse_references(
         &mut self,
         target: &WriteTarget,
-        number: usize,
+        child: &ChildKey,
         gone: &[RemovedKey],
     ) -> ExecResult<()> {
-        let child = &target.children[number];
         let (holders, is_newer) = self.pin_holders(target, child, gone).await?;
         if is_newer {
             self.txn.advance_latest().await?;

@@ -168,7 +168,7 @@ impl QueueRun<'_> {
         number: usize,
         left: &[RemovedKey],
     ) -> ExecResult<()> {
-        let child = &target.children[number];
+        let child = self.child_now(&target.children[number])?;
         let plan =
             self.host.plan_periods(PeriodQuery::Uncovered(&child.table, child.declared()))?;
         let width = child.key.columns.len();
@@ -183,7 +183,7 @@ impl QueueRun<'_> {
         let mut latest = ViewScope::latest(&mut *self).await?;
         for removed in left {
             if !latest.query(&plan, &removed.values[..width]).await?.is_empty() {
-                return Err(latest.still_referenced(target, child, removed).into());
+                return Err(latest.still_referenced(target, &child, removed).into());
             }
         }
         Ok(())

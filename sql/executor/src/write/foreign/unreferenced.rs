@@ -82,9 +82,9 @@ impl QueueRun<'_> {
         left: &[RemovedKey],
         first: usize,
     ) -> SqlResult<Option<Vec<(usize, Span)>>> {
-        let child = &target.children[number];
+        let child = self.child_now(&target.children[number])?;
         let referenced = (&*target.table, child.key.referenced_columns.as_slice());
-        let (holders, _) = self.pin_holders(target, child, left).await?;
+        let (holders, _) = self.pin_holders(target, &child, left).await?;
         if holders.iter().map(|holder| holder.keys.len()).sum::<usize>() > KEYS_MAX {
             return Ok(None);
         }

@@ -214,7 +214,7 @@ impl ParentChecks {
         host: &dyn Surroundings,
         settings: &Settings,
     ) -> SqlResult<NewerHost> {
-        let mut newer: NewerHost = None;
+        let mut newer = host.after_own_ddl(txn);
         loop {
             let host = newer.as_deref().unwrap_or(host);
             let tables = self.locate(host, settings)?;

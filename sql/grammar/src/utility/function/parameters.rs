@@ -37,7 +37,7 @@ pub(in crate::utility) fn parameter(parser: &mut Parser<'_>) -> Parsed<Parameter
     let (name, ty) = match bare {
         Some(ty) => (None, ty),
         None => {
-            let name = parser.label()?;
+            let name = parser.parameter_name()?;
 
             // `a INOUT int` has the mode behind the name.
             mode = mode.or_else(|| self::mode(parser));
@@ -68,7 +68,7 @@ fn mode(parser: &mut Parser<'_>) -> Option<Mode> {
 }
 
 pub(super) fn table_column(parser: &mut Parser<'_>) -> Parsed<Parameter> {
-    let name = Some(parser.name()?);
+    let name = Some(parser.parameter_name()?);
     let ty = data_type(parser)?;
     Ok(Parameter { mode: Mode::Table, is_marked: true, name, ty, default: None })
 }

@@ -228,37 +228,26 @@ async fn dispatch_to_cluster(
     }
 }
 
-/// Calls a function that returns rows.
-pub(crate) async fn call_rows(
+/// Calls a function that returns a set.
+pub(crate) async fn call_set(
     view: &StatementContext,
     function: &HostFunction,
-    args: Vec<Datum>,
+    args: &[Datum],
 ) -> SqlResult<Vec<Vec<Datum>>> {
-    if function.name == check::NAME {
-        return Box::pin(check::run(view, oid_arg(&args, 0).ok())).await;
-    }
-    if function.name == extension_functions::UPDATE_PATHS {
-        return extension_functions::update_paths(view, &args);
-    }
-
-    let is_leader_of = function.name == leader_of::NAME;
-    match is_leader_of || slots::has(&function.name) {
-        true if function.strict && has_null(&args) && function.returns_set => Ok(Vec::new()),
-        true if function.strict && has_null(&args) => {
-            Ok(vec![vec![Datum::Null; function.columns.len().max(1)]])
-        }
-        true if is_leader_of => Ok(vec![Box::pin(leader_of::call(view, &args)).await?]),
-        true => Box::pin(slots::call(view, function, &args)).await,
-        false => Ok(vec![columns_of(function, call(view, function, args).await?)]),
+    match function.name.as_str() {
+        check::NAME => Box::pin(check::run(view, oid_arg(args, 0).ok())).await,
+        extension_functions::UPDATE_PATHS => extension_functions::update_paths(view, args),
+        name if slots::has(name) => Box::pin(slots::call(view, function, args)).await,
+        other => Err(unknown(other)),
     }
 }
 
 /// The inverse of [`one_value`].
-fn columns_of(function: &HostFunction, value: Datum) -> Vec<Datum> {
-    match value {
-        _ if function.columns.is_empty() => vec![value],
-        Datum::Record(record) => record.values.clone(),
-        _ => vec![Datum::Null; function.columns.len()],
+pub(crate) fn columns_of(function: &HostFunction, value: Datum) -> Vec<Datum> {
+    match (value, function.columns.len()) {
+        (Datum::Record(record), 1..) => record.values.clone(),
+        (Datum::Null, width @ 1..) => vec![Datum::Null; width],
+        (value, _) => vec![value],
     }
 }
 

@@ -116,7 +116,7 @@ impl Cache {
 }
 
 /// The catalog as the next statement of a function sees it.
-pub(super) fn current_view(
+pub(crate) fn current_view(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
 ) -> Arc<StatementContext> {
@@ -146,8 +146,7 @@ pub(super) fn borrow_view<'t>(
     let known = transaction.functions.view.take();
     let known = known.filter(|(own, _)| *own == key && (!is_inherited || is_plain(transaction)));
     let entry = known.unwrap_or_else(|| {
-        let mut view = statement_view(shared, Some(&*transaction));
-        view.transition.clone_from(&transaction.transition);
+        let view = statement_view(shared, Some(&*transaction));
         transaction.functions.is_view_plain = is_plain(transaction);
         transaction.functions.code().programs.clear();
         (key, Arc::new(view))

@@ -25,7 +25,7 @@ mod trigger;
 
 use crate::execute::read_ahead::before_effect;
 use base::BoxFuture;
-pub(crate) use cache::Cache;
+pub(crate) use cache::{Cache, current_view};
 pub(crate) use cursors::NestedReader;
 use enter::Entry;
 pub use plpgsql::built_in::trigger as built_in_trigger;

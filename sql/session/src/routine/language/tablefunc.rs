@@ -122,7 +122,7 @@ async fn crosstab(call: &mut Call<'_>, columns: &[SqlType]) -> SqlResult<Rows> {
 async fn categories(call: &mut Call<'_>, settings: &Settings) -> SqlResult<Vec<String>> {
     let (types, rows) = query(call, &argument(call, 1)).await?;
     let &[category] = types.as_slice() else {
-        return Err(no_categories());
+        return if rows.is_empty() { Ok(Vec::new()) } else { Err(no_categories()) };
     };
 
     let mut categories: Vec<String> = Vec::new();
@@ -136,10 +136,6 @@ async fn categories(call: &mut Call<'_>, settings: &Settings) -> SqlResult<Vec<S
             return Err(SqlError::new(sqlstate::DUPLICATE_OBJECT, "duplicate category name"));
         }
         categories.push(name);
-    }
-
-    if categories.is_empty() {
-        return Err(no_categories());
     }
     Ok(categories)
 }
@@ -178,6 +174,9 @@ async fn crosstab_hash(call: &mut Call<'_>, columns: &[SqlType]) -> SqlResult<Ro
     let (types, rows) = query(call, &argument(call, 0)).await?;
     if rows.is_empty() {
         return Ok(rows);
+    }
+    if categories.is_empty() {
+        return Err(no_categories());
     }
     if types.len() < 3 {
         let detail = "The provided SQL must return 3  columns; rowid, category, and values.";
