@@ -125,6 +125,14 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Class: stricter, lenient
 -- Not shown: it needs several sessions.
 
+-- | CREATE INDEX or REINDEX, beside another one or a SHARE lock on the same table | does not wait | waits: all indexes of a table are in one descriptor |
+-- Class: stricter
+-- Not shown: it needs several sessions.
+
+-- | the SHARE UPDATE EXCLUSIVE lock of ANALYZE and of ALTER TABLE … SET (…) | lasts until the transaction ends, so LOCK TABLE waits for it | is waited for, but not held |
+-- Class: lenient
+-- Not shown: it needs several sessions.
+
 -- | ALTER DOMAIN or ALTER TYPE, and an open transaction that has added a column of the type | does not wait, and misses that column | waits if it validates values or changes the type of a field, and finds the column |
 -- Class: stricter
 -- Not shown: it needs several sessions.
