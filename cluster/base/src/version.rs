@@ -117,8 +117,6 @@ impl Version {
     pub const RETAKEN_LOCKS: Version = Version(9);
     /// Garbage collection removes a run of dead rows by one range deletion.
     pub const DEAD_RUNS: Version = Version(9);
-    /// The checkpoint of a concurrent index build may name an entry.
-    pub const SORTED_BACKFILL: Version = Version(9);
     /// Statistics count large values, fragments pass their references on, and `xmin` is made of their digests.
     pub const DEFERRED_VALUES: Version = Version(9);
     /// The last level of the store is compressed with zstd.

@@ -306,6 +306,8 @@ pub enum Bug {
     DeadRunNotLatched,
     /// A concurrent index build writes entries that writers have changed since its snapshot.
     BackfillIgnoresChanges,
+    /// A concurrent build does not compare a unique index with its table.
+    UniqueBackfillNotCompared,
     /// The last page of bulk work counts as a short commit.
     BulkGivesWayToItself,
     /// A new leader collects only what it has written itself.

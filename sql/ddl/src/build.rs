@@ -20,6 +20,14 @@ use types::{Datum, SqlError, SqlResult};
 /// A smaller table is indexed by the session alone, unless `sharddb.transaction_spill_bytes` is smaller still.
 const PARALLEL_BYTES_MIN: usize = 256 << 10;
 
+/// Decodes the columns from which the entries of a row are made. A predicate may read any column.
+pub(super) fn entry_reader(table: &Table, index: &Index) -> SqlResult<RowReader> {
+    match index.predicate {
+        Some(_) => RowReader::new(table),
+        None => RowReader::for_entries(table, index),
+    }
+}
+
 impl Ddl<'_> {
     /// Writes the entries of every row into a new index of a fenced table (or of one that this
     /// transaction has made).
@@ -28,11 +36,7 @@ impl Ddl<'_> {
             return Err(SqlError::internal("an index is missing from its table"));
         };
 
-        // A predicate may read any column.
-        let reader = match index.predicate {
-            Some(_) => RowReader::new(table)?,
-            None => RowReader::for_entries(table, &index)?,
-        };
+        let reader = entry_reader(table, &index)?;
 
         // The transaction's snapshot may be older than the fence, and rows committed in between
         // need entries too.
@@ -45,7 +49,6 @@ impl Ddl<'_> {
             self.place_index(table, &index).await;
         }
         if is_large
-            && !table.has_unstored_key(&index)
             && self.fill_mode() == LoadMode::Apart
             && self.shared.engine.client().active_version() >= Version::INTEGRITY
             && let Some(reader) = &mut fresh

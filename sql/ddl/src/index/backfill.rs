@@ -1,127 +1,52 @@
-//! Filling an index beside its writers ([`super::concurrent`]), in short transactions.
+//! Fills an index beside its writers ([`super::concurrent`]) from the sorted entries of one snapshot.
 //!
-//! All writers maintain the index by now. So whoever changes the entry of a row writes its key, if only with a tombstone.
-//! **An entry is added only if its key is unchanged since the snapshot that has shown its row.** Rows are not locked for that.
+//! Those entries are stale by the time they are written: row 7 may have had `v = 'a'` at the snapshot, and be deleted by now.
+//! But all writers maintain the index, so whoever changes the entry of a row writes its key, if only with a tombstone.
+//! **An entry is written only if its key is unchanged since the snapshot**; otherwise a writer has seen to it. Rows are not
+//! locked for that. Where nothing at all has been written between the keys of a block, replicas ingest the block as a file.
 //!
-//! In a unique index two rows may want the same key, and the writer of one removes the entry of the other. So such an
-//! index is compared with its table at one snapshot. If they agree there, writers keep it so.
-//!
-//! A transaction of many rows gives up when it meets a lock. Only one of a single row waits, and it holds nothing meanwhile.
+//! In a unique index two rows may want the same key. If a writer inserts a second row with `v = 'a'` and deletes it again, its
+//! tombstone keeps the entry of row 7 out. So **a unique index is compared with its table at one snapshot**, and filled once more
+//! if they differ. If they agree there, writers keep it so.
 
+use super::batches::BatchSize;
+use super::parallel::{SortTask, is_full, run_bytes};
 use crate::Ddl;
+use crate::build::entry_reader;
 use crate::load::fill_writer;
 use crate::messages::{DUPLICATES_EXIST, duplicates_in_index};
 use crate::rewrite::CHUNK_BYTES;
-use base::api::lock::{LockStrength, LockWait};
-use base::{Key, Span};
-use catalog::large_values::externalize;
-use catalog::layout::{IndexEntry, RowReader, index_span, row_key, row_span, row_value};
+use base::api::load::{PackedRows, RowPacker};
+use base::zoo::Bug;
+use base::{Key, KvResult, Span, Timestamp};
+use bytes::Bytes;
+use catalog::layout::{IndexEntry, RowReader, index_span, row_key, row_span};
 use catalog::{Index, Table};
-use executor::large_values::{self, resolve, shorten, values_of};
-use executor::{FillWriter, RowExpr, RowOrigin};
+use executor::{FillWriter, RowOrigin, large_values};
+use futures::future::{Either, select};
+use spill::{Cursor, SortedRecords, Sorter};
 use sql::common::checksum::Checksum;
 use sql::monitor::sessions::LongCommand;
-use sql::state::errors;
-use sql::state::session_state::SessionState;
-use sql::transaction::begin;
+use std::collections::BTreeSet;
+use std::pin::pin;
 use std::sync::Arc;
-use std::time::Duration;
-use txn::{Isolation, Txn, TxnLocked, TxnScan, TxnScanPage};
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use std::sync::atomic::{AtomicU64, Ordering};
+use txn::{Isolation, Txn, TxnScan, TxnScanPage};
+use types::SqlResult;
 
-/// Most rows of a transaction.
-const BATCH_ROWS_MAX: u64 = 2_048;
+/// A very low `sharddb.transaction_spill_bytes` makes blocks smaller, down to this.
+const BLOCK_BYTES_MIN: usize = 512;
 
-/// A very low `sharddb.transaction_spill_bytes` lowers that, down to this.
-const BATCH_ROWS_MIN: u64 = 16;
+/// A unique index that differs from its table after so many passes counts as having duplicates.
+const PASSES_MAX: usize = 2;
 
-/// Most entries of a transaction. What a larger one has read would be checked as a single long span.
-const BATCH_ENTRIES_MAX: usize = 2_048;
-
-/// Most bytes of the rows.
-const BATCH_BYTES: u64 = 512 << 10;
-
-/// How long a transaction of many rows waits for a lock. Writers may be waiting for its other keys.
-const LOCK_PATIENCE: Duration = Duration::from_millis(20);
-
-/// Pause before a single row is tried again.
-const ROW_AGAIN: Duration = Duration::from_millis(5);
-
-/// Batches shrink where they meet writers, and grow again behind that.
-pub(super) struct BatchSize {
-    pub(super) rows: u64,
-    most: u64,
-}
-
-impl BatchSize {
-    pub(super) fn new(ddl: &Ddl<'_>) -> BatchSize {
-        let spill_bytes = ddl.shared.guc.lock().derived().spill_bytes as u64;
-        let most = spill_bytes.clamp(BATCH_ROWS_MIN, BATCH_ROWS_MAX);
-        BatchSize { rows: most, most }
-    }
-
-    pub(super) fn grow(&mut self) {
-        self.rows = (self.rows * 2).min(self.most);
-    }
-
-    /// Fails unless the batch should be tried again. A single row waits for locks as the session would, so its timeout
-    /// and its deadlock count.
-    pub(super) async fn shrink(&mut self, error: SqlError, shared: &SessionState) -> SqlResult<()> {
-        let is_locked = error.code == sqlstate::LOCK_NOT_AVAILABLE || errors::is_deadlock(&error);
-        match (self.rows, errors::is_retryable(&error)) {
-            (1, true) => shared.engine.clock().sleep(ROW_AGAIN).await,
-            (2.., is_retryable) if is_retryable || is_locked => self.rows = self.rows.div_ceil(4),
-            _ => return Err(error),
-        }
-        Ok(())
-    }
-}
-
-/// What rows get.
-enum Pass {
-    /// The values of expressions, in the hidden columns at these places.
-    Columns(Vec<(usize, RowExpr)>),
-    Entries(Box<Entries>),
-}
-
-/// Finds the entries of rows in an index.
-struct Entries {
-    index: Index,
+/// Makes the entries of rows in the session, which can evaluate any expression.
+struct EntryMaker {
     writer: FillWriter,
-    /// For the values of entries.
     reader: RowReader,
 }
 
 impl Ddl<'_> {
-    /// Gives every row the values of the index's expressions.
-    pub(super) async fn backfill_columns(
-        &mut self,
-        table: &Arc<Table>,
-        index: &Index,
-    ) -> SqlResult<()> {
-        if !table.has_rows() {
-            return Ok(());
-        }
-
-        let before = self.lend_to(table.owner);
-        let filled = async {
-            let mut columns = Vec::new();
-            for (place, column) in table.columns.iter().enumerate() {
-                if index.needs(column.id) && table.is_unfilled(column) && !column.is_unstored {
-                    columns.push((place, self.view().computed_expression(table, column)?));
-                }
-            }
-
-            match columns.is_empty() {
-                true => Ok(()),
-                false => self.backfill(table, &mut Pass::Columns(columns)).await,
-            }
-        };
-        let filled = filled.await;
-        self.take_back(&before);
-        filled
-    }
-
     /// Gives every row its entries.
     pub(super) async fn backfill_entries(
         &mut self,
@@ -134,45 +59,180 @@ impl Ddl<'_> {
 
         // Functions in the index's predicate act for the owner of the table, as in PostgreSQL.
         let before = self.lend_to(table.owner);
-        let filled = async {
-            let writer =
-                fill_writer(&self.view(), table, RowOrigin::Stored, |own| own.id == index.id)?;
-            let reader = RowReader::for_entries(table, index)?;
-            let mut pass =
-                Pass::Entries(Box::new(Entries { index: index.clone(), writer, reader }));
-
-            // A row that has come and gone under an old row's unique key makes the sorted entries skip that key.
-            if Box::pin(self.backfill_sorted(table, index)).await?
-                && self.is_complete(table, &mut pass).await?
-            {
-                return Ok(());
-            }
-            self.backfill(table, &mut pass).await?;
-            if self.is_complete(table, &mut pass).await? {
-                return Ok(());
-            }
-
-            // Two rows have had the same key during the build.
-            let error = duplicates_in_index(&index.name).with_detail(DUPLICATES_EXIST);
-            Err(error.with_table(self.schema_name(table), &table.name))
-        };
-        let filled = filled.await;
+        let filled = Box::pin(self.fill_until_complete(table, index)).await;
         self.take_back(&before);
         filled
     }
 
-    /// Goes through the table.
-    async fn backfill(&mut self, table: &Table, pass: &mut Pass) -> SqlResult<()> {
-        let Span { start, end } = row_span(table);
-        let start = self.job.as_ref().and_then(|run| run.build.next.clone()).unwrap_or(start);
-        let (mut next, mut size) = (Some(Span::new(start, end)), BatchSize::new(self));
+    async fn fill_until_complete(&mut self, table: &Table, index: &Index) -> SqlResult<()> {
+        let writer = fill_writer(&self.view(), table, RowOrigin::Stored, |own| own.id == index.id)?;
+        let maker = &mut EntryMaker { writer, reader: entry_reader(table, index)? };
 
-        while let Some(span) = next.clone() {
-            self.fence_epoch()?;
+        for _ in 0..PASSES_MAX {
+            self.fill_from_snapshot(table, index, maker).await?;
+            if !index.is_unique
+                || Bug::UniqueBackfillNotCompared.is_planted()
+                || self.is_complete(table, index, maker).await?
+            {
+                return Ok(());
+            }
+            if let Some(run) = &mut self.job {
+                run.build.next_entry = None;
+            }
+        }
+
+        // Two rows have had the same key during each pass.
+        let error = duplicates_in_index(&index.name).with_detail(DUPLICATES_EXIST);
+        Err(error.with_table(self.schema_name(table), &table.name))
+    }
+
+    async fn fill_from_snapshot(
+        &mut self,
+        table: &Table,
+        index: &Index,
+        maker: &mut EntryMaker,
+    ) -> SqlResult<()> {
+        // This transaction keeps the snapshot, and all tombstones above it, from being collected until the last entry is written.
+        let mut txn = self.shared.engine.client().begin(Isolation::RepeatableRead, true);
+        let since = txn.snapshot().await.map_err(|error| self.kv(error))?;
+
+        let rows = AtomicU64::new(0);
+        let sorted = match self.sort_task(table, index, since)? {
+            Some(task) => self.sort_on_all_nodes(&task, &rows).await?,
+            None => self.sort_in_session((table, index), maker, &mut txn, &rows).await?,
+        };
+        self.write_blocks(sorted, (table, index), since, rows.into_inner()).await?;
+        drop(txn);
+        Ok(())
+    }
+
+    async fn sort_on_all_nodes(
+        &self,
+        task: &SortTask,
+        rows: &AtomicU64,
+    ) -> SqlResult<SortedRecords> {
+        let parts = self.start_parts(task).await?;
+        let mut sorting = Box::pin(self.merge_parts(parts, task, true, rows));
+        match select(&mut sorting, pin!(self.watch_job())).await {
+            Either::Left((sorted, _)) => sorted,
+            Either::Right((watched, sorting)) => {
+                watched?;
+                sorting.await
+            }
+        }
+    }
+
+    async fn sort_in_session(
+        &mut self,
+        (table, index): (&Table, &Index),
+        maker: &mut EntryMaker,
+        txn: &mut Txn,
+        rows: &AtomicU64,
+    ) -> SqlResult<SortedRecords> {
+        let (clock, limits) = (self.shared.engine.clock().clone(), self.shared.limits());
+        let command = LongCommand::CreateIndex { index: index.oid, is_concurrent: true };
+        let (mut sorter, mut next) = (Sorter::default(), Some(row_span(table)));
+
+        while let Some(span) = next {
+            let push = |entry: IndexEntry, _: &Key| sorter.push(&entry.key, &[&entry.value[..]]);
+            let page = self.visit_page(maker, txn, span, push).await?;
+            if is_full(&sorter, run_bytes(&limits))? {
+                sorter.end_run(&*clock, &limits).await?;
+            }
+
+            rows.fetch_add(page.rows.len() as u64, Ordering::Relaxed);
+            self.shared.advance(command, table.oid, page.rows.len() as u64, 0);
+            next = page.resume;
+        }
+        sorter.finish(&*clock).await
+    }
+
+    /// Reads the first rows of a span, and visits their entries, each with the key of its row.
+    async fn visit_page(
+        &mut self,
+        maker: &mut EntryMaker,
+        txn: &mut Txn,
+        span: Span,
+        mut visit: impl FnMut(IndexEntry, &Key),
+    ) -> SqlResult<TxnScanPage> {
+        let page = large_values::scan(page_of(span), maker.reader.columns(), txn).await;
+        let page = page.map_err(|error| self.failed(error))?;
+        for (key, stored) in &page.rows {
+            let row = maker.reader.read(stored)?;
+            maker.writer.index(&row, &mut *self.tx).await.map_err(|error| self.failed(error))?;
+            maker.writer.take_entries().for_each(|entry| visit(entry, key));
+        }
+
+        self.breathe().await?;
+        self.checkpoint().await?;
+        Ok(page)
+    }
+
+    /// A resumed build passes the entries in front of its checkpoint: writers have kept those.
+    async fn write_blocks(
+        &mut self,
+        mut sorted: SortedRecords,
+        (table, index): (&Table, &Index),
+        since: Timestamp,
+        rows: u64,
+    ) -> SqlResult<()> {
+        let client = self.shared.engine.client();
+        let most = self.shared.guc.lock().derived().spill_bytes.max(BLOCK_BYTES_MIN);
+        let most = most.min(client.config().command_bytes_max / 2);
+        let first =
+            self.job.as_ref().and_then(|run| run.build.next_entry.clone()).unwrap_or_default();
+        let (mut last, mut entries, mut bytes) = (Vec::new(), 0, 0);
+
+        while sorted.peek().is_some() {
+            let (mut packer, mut is_duplicate, begun) = (RowPacker::default(), false, bytes);
+            let packed = sorted.feed(|entry| {
+                let (key, value) = (entry.key(), entry.value());
+                is_duplicate = key == last;
+                key.clone_into(&mut last);
+                (entries, bytes) = (entries + 1, bytes + key.len() + value.len());
+                if key >= &first[..] && !is_duplicate {
+                    packer.push(key, value);
+                }
+                !is_duplicate && bytes - begun < most
+            });
+            packed.await?;
+            if is_duplicate {
+                return Err(self.not_unique(table, index, &Key::from(last)));
+            }
+
+            self.breathe().await?;
+            if let Some(block) = packer.take() {
+                self.fence_epoch()?;
+                let end = block.span.end.clone();
+                let left = client.load_untouched(block, since).await;
+                for part in left.map_err(|error| self.kv(error))? {
+                    self.write_beside_writers(&part, since).await?;
+                }
+
+                if let Some(run) = &mut self.job {
+                    let done = bytes as u64;
+                    run.advance_entries(end, done, done.max(done / entries * rows));
+                }
+            }
             self.checkpoint().await?;
-            match self.fill_batch(table, pass, span, size.rows).await {
-                Ok(rest) => {
-                    next = rest;
+        }
+        Ok(())
+    }
+
+    async fn write_beside_writers(&mut self, rows: &PackedRows, since: Timestamp) -> SqlResult<()> {
+        let (mut reader, mut entries) = (rows.reader(), Vec::new());
+        while let Some((key, value)) = reader.next_row()? {
+            entries.push((Key::copy_from(key), Bytes::copy_from_slice(value)));
+        }
+
+        let (mut rest, mut size) = (&entries[..], BatchSize::new(self));
+        while !rest.is_empty() {
+            self.breathe().await?;
+            self.checkpoint().await?;
+            let batch = &rest[..rest.len().min(size.rows as usize)];
+            match self.put_unchanged(batch, since, size.rows).await {
+                Ok(()) => {
+                    rest = &rest[batch.len()..];
                     size.grow();
                 }
                 Err(error) => size.shrink(error, self.shared).await?,
@@ -181,182 +241,59 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// Fills the first rows of a span; what is left of the span.
-    async fn fill_batch(
+    /// The feed tells what has changed up to a new snapshot, and the commit checks the time since.
+    async fn put_unchanged(
         &mut self,
-        table: &Table,
-        pass: &mut Pass,
-        span: Span,
+        entries: &[(Key, Bytes)],
+        since: Timestamp,
         rows: u64,
-    ) -> SqlResult<Option<Span>> {
-        let mut reader = self.shared.engine.client().begin(Isolation::RepeatableRead, true);
-        let at = reader.snapshot().await.map_err(|error| self.kv(error))?;
-        let end = span.end.clone();
-        let request =
-            TxnScan { limit_rows: rows, limit_bytes: BATCH_BYTES, ..TxnScan::forward(span) };
-        let mut page = reader.scan(request).await.map_err(|error| self.kv(error))?;
-
-        let read = match pass {
-            Pass::Columns(_) => RowReader::new(table)?.columns(),
-            Pass::Entries(entries) => entries.columns(table),
-        };
-        shorten(&mut page, end, &read).map_err(|error| self.failed(error))?;
-        let stored = page.rows.clone();
-        let resolved =
-            resolve(table.storage_id, values_of(&mut page.rows), || read, &mut reader).await;
-        resolved.map_err(|error| self.failed(error))?;
-
-        match pass {
-            Pass::Columns(columns) => {
-                let txn = self.begin_batch(Isolation::ReadCommitted, rows)?;
-                self.put_columns(txn, table, columns, &page, &stored).await?;
-            }
-            Pass::Entries(entries) => {
-                self.shared.advance(
-                    LongCommand::CreateIndex { index: entries.index.oid, is_concurrent: true },
-                    table.oid,
-                    page.rows.len() as u64,
-                    0,
-                );
-                let mut wanted = self.entries_of(table, entries, &page).await?;
-                wanted.sort_unstable_by(|(a, _), (b, _)| a.key.cmp(&b.key));
-                for some in wanted.chunks(BATCH_ENTRIES_MAX) {
-                    // Unlike the condition of a write, the check of reads notices that tombstones were collected.
-                    let mut txn = self.begin_batch(Isolation::Serializable, rows)?;
-                    txn.set_snapshot(at);
-                    self.put_entries(txn, table, entries, some).await?;
-                }
-            }
-        }
-
-        if let Some(run) = &mut self.job {
-            run.advance(&page);
-        }
-        Ok(page.resume)
-    }
-
-    /// A transaction for so many rows.
-    pub(super) fn begin_batch(&self, isolation: Isolation, rows: u64) -> SqlResult<Txn> {
-        let mut txn = begin(self.shared, &self.shared.guc.lock(), isolation);
-        txn.set_follower_reads(false);
-        txn.require_lease(self.fence_epoch()?);
-        if rows > 1 {
-            txn.set_lock_timeout(Some(LOCK_PATIENCE));
-        }
-        Ok(txn)
-    }
-
-    /// Updates rows, as an UPDATE would that changes nothing else.
-    async fn put_columns(
-        &mut self,
-        mut txn: Txn,
-        table: &Table,
-        columns: &mut [(usize, RowExpr)],
-        page: &TxnScanPage,
-        unresolved: &[(Key, bytes::Bytes)],
     ) -> SqlResult<()> {
-        // The expressions are computed before any row is locked. Rows that writers have filled are left alone.
-        let reader = RowReader::new(table)?;
-        let (mut keys, mut values) = (Vec::new(), Vec::new());
-        for ((key, stored), (_, resolved)) in unresolved.iter().zip(&page.rows) {
-            let mut row = reader.read(resolved)?;
-            for (place, expr) in columns.iter_mut() {
-                let value = expr.value(&row, &mut *self.tx).await;
-                row[*place] = value.map_err(|error| self.failed(error))?;
+        let client = self.shared.engine.client();
+        let mut txn = self.begin_batch(Isolation::Serializable, rows)?;
+        let written = async move {
+            let at = client.now().await?;
+            let span = Span::new(entries[0].0.clone(), entries[entries.len() - 1].0.after());
+            let (mut feed, mut changed) = (client.feed(vec![span], since, at), BTreeSet::new());
+            while let Some(changes) = feed.next().await? {
+                changed.extend(changes.into_iter().map(|change| change.key));
             }
-            // No value moves out of line, or slots would take this for a change.
-            let filled = externalize(table, key, (&row, &row_value(table, &row)?), stored, None)?;
-            if filled.row != *stored {
-                keys.push(key.clone());
-                values.push((stored, filled));
+            changed.retain(|_| !Bug::BackfillIgnoresChanges.is_planted());
+
+            let wanted = || entries.iter().filter(|(key, _)| !changed.contains(key));
+            let keys: Vec<Key> = wanted().map(|(key, _)| key.clone()).collect();
+            txn.set_snapshot(at);
+            let found = txn.get(&keys).await?;
+            for ((key, value), _) in wanted().zip(found).filter(|(_, found)| found.is_none()) {
+                txn.put(key.clone(), value.clone());
             }
-        }
-
-        // A row that has changed since the snapshot has its values from its writer.
-        let wait = if keys.len() > 1 { LockWait::Error } else { LockWait::Block };
-        let locked = txn.lock(keys.clone(), LockStrength::NoKeyExclusive, wait).await;
-        let locked = locked.map_err(|error| self.kv(error))?;
-        for ((key, (stored, filled)), locked) in keys.into_iter().zip(values).zip(locked) {
-            if matches!(locked, TxnLocked::Held { value: Some(newest), .. } if newest == *stored) {
-                txn.put(key, filled.row);
-                filled.removed.into_iter().for_each(|chunk| txn.delete_unconditional(chunk));
-            }
-        }
-        txn.commit().await.map(drop).map_err(|error| self.kv(error))
-    }
-
-    /// Writes those of some sorted entries that are missing.
-    async fn put_entries(
-        &mut self,
-        mut txn: Txn,
-        table: &Table,
-        entries: &mut Entries,
-        wanted: &[(IndexEntry, Key)],
-    ) -> SqlResult<()> {
-        let keys: Vec<Key> = wanted.iter().map(|(entry, _)| entry.key.clone()).collect();
-        if let Some(pair) = keys.windows(2).find(|pair| pair[0] == pair[1])
-            && entries.index.is_unique
-        {
-            return Err(self.not_unique(table, &entries.index, &pair[0]));
-        }
-
-        let found = txn.get(&keys).await.map_err(|error| self.kv(error))?;
-        for ((entry, row), found) in wanted.iter().zip(found) {
-            match found {
-                None => txn.put(entry.key.clone(), entry.value.clone()),
-                Some(found) if entry.is_unique && entries.row_of(table, &found)? != *row => {
-                    return Err(self.not_unique(table, &entries.index, &entry.key));
-                }
-                Some(_) => {}
-            }
-        }
-        txn.commit().await.map(drop).map_err(|error| self.kv(error))
-    }
-
-    /// The entries of some rows, each with the key of its row.
-    async fn entries_of(
-        &mut self,
-        table: &Table,
-        entries: &mut Entries,
-        page: &TxnScanPage,
-    ) -> SqlResult<Vec<(IndexEntry, Key)>> {
-        // A predicate may read any column.
-        let whole = entries.index.predicate.as_ref().map(|_| RowReader::new(table)).transpose()?;
-        let mut out = Vec::with_capacity(page.rows.len());
-        for (key, stored) in &page.rows {
-            let row: Vec<Datum> = whole.as_ref().unwrap_or(&entries.reader).read(stored)?;
-            entries.writer.index(&row, &mut *self.tx).await.map_err(|error| self.failed(error))?;
-            out.extend(entries.writer.take_entries().map(|entry| (entry, key.clone())));
-        }
-        Ok(out)
-    }
-
-    /// False unless a unique index has the entries of its table's rows, and no others.
-    async fn is_complete(&mut self, table: &Table, pass: &mut Pass) -> SqlResult<bool> {
-        let entries = match pass {
-            Pass::Entries(entries) if entries.index.is_unique => entries,
-            _ => return Ok(true),
+            txn.commit().await.map(drop)
         };
+        let written: KvResult<()> = written.await;
+        written.map_err(|error| self.kv(error))
+    }
+
+    /// True if an index has the entries of its table's rows, and no others.
+    async fn is_complete(
+        &mut self,
+        table: &Table,
+        index: &Index,
+        maker: &mut EntryMaker,
+    ) -> SqlResult<bool> {
         let mut txn = self.shared.engine.client().begin(Isolation::RepeatableRead, true);
-        let request = |span| TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) };
         let (mut wanted, mut found) = (Checksum::default(), Checksum::default());
 
         let mut next = Some(row_span(table));
         while let Some(span) = next {
-            let page = large_values::scan(request(span), entries.columns(table), &mut txn).await;
-            let page = page.map_err(|error| self.failed(error))?;
-            for (entry, row) in self.entries_of(table, entries, &page).await? {
-                wanted.add(&entry.key, &row);
-            }
-            self.checkpoint().await?;
-            next = page.resume;
+            let add = |entry: IndexEntry, row: &Key| wanted.add(&entry.key, row);
+            next = self.visit_page(maker, &mut txn, span, add).await?.resume;
         }
 
-        let mut next = Some(index_span(table, &entries.index));
+        let reader = RowReader::for_entries(table, index)?;
+        let mut next = Some(index_span(table, index));
         while let Some(span) = next {
-            let page = txn.scan(request(span)).await.map_err(|error| self.kv(error))?;
+            let page = txn.scan(page_of(span)).await.map_err(|error| self.kv(error))?;
             for (key, value) in &page.rows {
-                found.add(key, &entries.row_of(table, value)?);
+                found.add(key, &row_key(table, &reader.read(value)?)?);
             }
             self.checkpoint().await?;
             next = page.resume;
@@ -366,19 +303,6 @@ impl Ddl<'_> {
     }
 }
 
-impl Entries {
-    /// The columns that it reads of a row.
-    fn columns(&self, table: &Table) -> Vec<u32> {
-        match self.index.predicate {
-            Some(_) => {
-                table.columns.iter().filter(|own| table.has_values(own)).map(|own| own.id).collect()
-            }
-            None => self.reader.columns(),
-        }
-    }
-
-    /// The key of the row that the value of an entry names.
-    fn row_of(&self, table: &Table, value: &[u8]) -> SqlResult<Key> {
-        row_key(table, &self.reader.read(value)?)
-    }
+fn page_of(span: Span) -> TxnScan {
+    TxnScan { limit_bytes: CHUNK_BYTES, ..TxnScan::forward(span) }
 }

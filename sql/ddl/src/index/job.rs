@@ -47,9 +47,9 @@ pub(super) struct Build {
     storage: u32,
     number: u16,
     state: IndexState,
-    /// The first row that the backfill of this state has not done.
+    /// The first row that may lack the values of its hidden columns.
     pub(super) next: Option<Key>,
-    /// The same for sorted entries. Since [`Version::SORTED_BACKFILL`].
+    /// The first entry that the backfill has not written.
     pub(super) next_entry: Option<Key>,
     /// SQLSTATE and message, once rows have not fitted the index.
     pub(super) error: Option<(String, String)>,

@@ -1,17 +1,18 @@
 //! CREATE INDEX, ALTER INDEX.
 
 mod backfill;
+mod batches;
 mod concurrent;
 mod expressions;
 mod function_purity;
-pub(crate) mod job;
+pub(crate) mod hidden_columns;
+mod job;
 pub(crate) mod job_worker;
 pub(crate) mod parallel;
 mod placement;
 mod predicates;
 mod rebuild;
 mod redefinition;
-mod sorted_backfill;
 mod trial;
 mod unstored;
 mod vectors;

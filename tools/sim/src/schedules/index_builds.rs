@@ -189,8 +189,17 @@ pub(super) async fn builder_dies_in_the_backfill(script: Script) -> Verdict {
 
 /// Rows change after the build has sorted their entries, and before it writes those.
 pub(super) async fn writers_behind_the_snapshot(script: Script) -> Verdict {
+    change_sorted_rows(script, CONCURRENTLY).await
+}
+
+/// The session sorts the entries of an expression by itself.
+pub(super) async fn writers_behind_the_sort_of_an_expression(script: Script) -> Verdict {
+    change_sorted_rows(script, "CREATE INDEX CONCURRENTLY t_v ON t (upper(v))").await
+}
+
+async fn change_sorted_rows(script: Script, build: &'static str) -> Verdict {
     let mut session = table(&script, 2_000, 32).await;
-    let building = start(&script, CONCURRENTLY).await;
+    let building = start(&script, build).await;
     until_job(&script, &mut session, "progress BETWEEN 0.01 AND 0.9", 1).await;
 
     session.run("DELETE FROM t WHERE id % 20 = 0").await.expect("a writer");
@@ -204,8 +213,16 @@ pub(super) async fn writers_behind_the_snapshot(script: Script) -> Verdict {
 
 /// A row takes the unique key of an old one, and is gone again before the build gets there.
 pub(super) async fn passing_duplicate(script: Script) -> Verdict {
+    pass_duplicate(script, "CREATE UNIQUE INDEX CONCURRENTLY t_v ON t (v)").await
+}
+
+pub(super) async fn passing_duplicate_of_an_expression(script: Script) -> Verdict {
+    pass_duplicate(script, "CREATE UNIQUE INDEX CONCURRENTLY t_v ON t (upper(v))").await
+}
+
+async fn pass_duplicate(script: Script, build: &'static str) -> Verdict {
     let mut session = table(&script, 2_000, 32).await;
-    let building = start(&script, "CREATE UNIQUE INDEX CONCURRENTLY t_v ON t (v)").await;
+    let building = start(&script, build).await;
     until_job(&script, &mut session, "progress BETWEEN 0.01 AND 0.5", 1).await;
 
     session.run("INSERT INTO t SELECT 0, max(v) FROM t").await.expect("a writer");
@@ -215,6 +232,18 @@ pub(super) async fn passing_duplicate(script: Script) -> Verdict {
         .expect("an outcome")
         .map_err(|error| format!("the build has failed: {error}"))?;
     check(&mut session).await
+}
+
+/// A row takes the unique key of an old one before the build gets there, and stays.
+pub(super) async fn lasting_duplicate(script: Script) -> Verdict {
+    let mut session = table(&script, 2_000, 32).await;
+    let building = start(&script, "CREATE UNIQUE INDEX CONCURRENTLY t_v ON t (upper(v))").await;
+    until_job(&script, &mut session, "progress BETWEEN 0.01 AND 0.5", 1).await;
+
+    session.run("INSERT INTO t SELECT 0, max(v) FROM t").await.expect("a writer");
+    let built = building.await.expect("an outcome");
+    let is_refused = built.is_err_and(|error| error.code == sqlstate::UNIQUE_VIOLATION);
+    require(is_refused && number(&mut session, IS_VALID).await == 0, "a duplicate has passed")
 }
 
 /// The client waits through a pause, and hears of a cancellation. What ends a statement ends its job.

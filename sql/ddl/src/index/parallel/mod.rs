@@ -12,7 +12,7 @@ mod shares;
 mod task;
 
 pub use service::SortService;
-pub(super) use task::SortTask;
+pub(super) use task::{SortTask, is_full};
 
 use crate::Ddl;
 use base::api::load::RowPacker;
@@ -22,7 +22,7 @@ use catalog::{Index, Table};
 use executor::pushdown::{Fragment, Output};
 use futures::future::{Either, select};
 use part::{Part, Remote};
-use spill::{Cursor, Merge, Records, Run, SortedRecords};
+use spill::{Cursor, Merge, Records, ResourceLimits, Run, SortedRecords};
 use sql::monitor::sessions::LongCommand;
 use sql::resolve::stored::query_text;
 use std::collections::VecDeque;
@@ -40,9 +40,13 @@ const LOADS_MAX: usize = 3;
 
 const PROGRESS_EVERY: Duration = Duration::from_millis(200);
 
+pub(super) fn run_bytes(limits: &ResourceLimits) -> usize {
+    limits.work_mem.unwrap_or(RUN_BYTES).clamp(RUN_BYTES_MIN, RUN_BYTES)
+}
+
 impl Ddl<'_> {
     /// Writes the entries of the rows at a snapshot, which the caller holds. False, and nothing done, if only this session
-    /// can evaluate the predicate.
+    /// can evaluate the keys or the predicate.
     #[inline(never)]
     pub(crate) fn build_in_parallel<'f>(
         &'f mut self,
@@ -59,13 +63,17 @@ impl Ddl<'_> {
         })
     }
 
-    /// What all parts have in common.
+    /// What all parts have in common. `None` if only the session can make the entries.
     pub(super) fn sort_task(
         &mut self,
         table: &Table,
         index: &Index,
         snapshot: Timestamp,
     ) -> SqlResult<Option<SortTask>> {
+        if table.has_unstored_key(index) {
+            return Ok(None);
+        }
+
         let (mut columns, mut filter) = (Vec::new(), None);
         if let Some(stored) = &index.predicate {
             let view = self.view();
@@ -120,7 +128,7 @@ impl Ddl<'_> {
             positions,
             spans: Vec::new(),
             snapshot,
-            run_bytes: limits.work_mem.unwrap_or(RUN_BYTES).clamp(RUN_BYTES_MIN, RUN_BYTES) as u64,
+            run_bytes: run_bytes(&limits) as u64,
             temp_file_limit: limits.file_limit,
             unknown: Default::default(),
         }))

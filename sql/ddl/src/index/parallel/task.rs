@@ -88,7 +88,7 @@ impl SortTask {
                         })?;
                         at = end;
 
-                        if self.is_full(&sorter)? {
+                        if is_full(&sorter, self.run_bytes as usize)? {
                             sorter.end_run(clock, limits).await?;
                         }
                         yield_if_due(|| clock.is_time_slice_over()).await;
@@ -99,12 +99,6 @@ impl SortTask {
             }
         }
         sorter.finish(clock).await
-    }
-
-    fn is_full(&self, sorter: &Sorter) -> SqlResult<bool> {
-        types::memory::check()?;
-        let most = if types::memory::is_short() { RUN_BYTES_MIN } else { self.run_bytes as usize };
-        Ok(sorter.bytes() >= most)
     }
 
     async fn read(&self, txn: &mut Txn, span: Span) -> SqlResult<TxnScanPage> {
@@ -121,4 +115,10 @@ impl SortTask {
             }
         }
     }
+}
+
+/// True if the current run has to end.
+pub(in crate::index) fn is_full(sorter: &Sorter, run_bytes: usize) -> SqlResult<bool> {
+    types::memory::check()?;
+    Ok(sorter.bytes() >= if types::memory::is_short() { RUN_BYTES_MIN } else { run_bytes })
 }
