@@ -19,8 +19,12 @@ const LIMITS: [(&str, u64, u64); 5] = [
 const WARM_UP: u64 = 20;
 
 pub(crate) fn counter(cluster: &Cluster) -> u64 {
+    metric(cluster, "sharddb_memory_allocations_total")
+}
+
+fn metric(cluster: &Cluster, name: &str) -> u64 {
     let text = crate::http::ask(cluster.nodes[0].http, "GET /metrics", "").1;
-    let line = text.lines().find(|line| line.starts_with("sharddb_memory_allocations_total"));
+    let line = text.lines().find(|line| line.starts_with(name));
     line.and_then(|line| line.rsplit(' ').next()?.parse().ok()).expect("the metric")
 }
 
@@ -118,4 +122,38 @@ async fn no_feature_of_a_table_is_a_cliff_for_copy() {
     }
     println!("{counts:?}");
     assert!(counts.iter().all(|(each, more)| *each <= counts[0].0 + more), "{counts:?}");
+}
+
+/// Django defers each foreign key, and sets a savepoint for each `get_or_create`. What a savepoint copies it also holds, so
+/// the bytes of open ones show their cost.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_savepoint_copies_no_deferred_checks_and_no_advisory_locks() {
+    const ROWS: u64 = 2_000;
+    const SAVEPOINTS: u64 = 2_000;
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.nodes[0].spawn_with(&[]);
+    let client = cluster.client(0).await;
+    let run = async |sql: &str| client.batch_execute(sql).await.expect("runs");
+
+    run("CREATE TABLE shop (id int PRIMARY KEY); INSERT INTO shop SELECT generate_series(0, 99);
+         CREATE TABLE item (code int UNIQUE, shop int REFERENCES shop DEFERRABLE INITIALLY DEFERRED)")
+    .await;
+    run(&format!(
+        "BEGIN; DO $$ BEGIN FOR i IN 1..{ROWS} LOOP
+           PERFORM pg_advisory_xact_lock(i) WHERE i % 4 = 0;
+           BEGIN INSERT INTO item VALUES (i, i % 100); EXCEPTION WHEN unique_violation THEN END;
+         END LOOP; END $$"
+    ))
+    .await;
+
+    let before = metric(&cluster, "sharddb_memory_charged_bytes");
+    for _ in 0..SAVEPOINTS {
+        run("SAVEPOINT s").await;
+    }
+    let each = metric(&cluster, "sharddb_memory_charged_bytes").saturating_sub(before) / SAVEPOINTS;
+    println!("{each} bytes for each savepoint");
+
+    // A copy would take 8 bytes for each check, and more for each lock.
+    assert!((1..ROWS * 2).contains(&each), "{each}");
+    run("COMMIT").await;
 }

@@ -22,4 +22,5 @@ pub(crate) mod routing;
 mod savepoints;
 mod storage_checks;
 pub(crate) mod two_phase;
+mod undo;
 pub mod violations;

@@ -9,12 +9,9 @@ use crate::prepare::named;
 use crate::resolve::statement_context::statement_view;
 use crate::state::cancel::run_statement;
 use crate::state::errors::{self, is_catalog_changed};
-use crate::state::guc::GucMark;
 use crate::state::random::Random;
 use crate::state::session_state::{CurrentMark, OpenLargeObject, SessionState};
-use crate::transaction::Transaction;
-use crate::transaction::referential::ConstraintModes;
-use executor::DeferredMark;
+use crate::transaction::{Transaction, UndoMark};
 use std::pin::pin;
 use std::sync::Arc;
 use txn::{CursorView, Isolation, SavepointId};
@@ -22,65 +19,39 @@ use types::{SqlError, SqlResult};
 
 /// What a rollback in the store does not undo, as it was before a statement. Changes of the catalog are the caller's.
 pub(crate) struct RetryPoint {
-    deferred: DeferredMark,
-    constraints: ConstraintModes,
+    undo: UndoMark,
+    session: SessionMark,
     large_objects: Vec<Option<OpenLargeObject>>,
     large_object_views: Vec<Option<Arc<CursorView>>>,
-    pending: (usize, usize),
     notices: usize,
     audit: TrailMark,
-    guc: GucMark,
-    advisory: u64,
     sequences: usize,
-    current: CurrentMark,
-    random: Random,
     statements: usize,
-    portal: u64,
-    cursors: PortalMarks,
-    is_read_only: bool,
-    remote_effects: u64,
 }
 
 impl RetryPoint {
     pub(crate) fn of(shared: &SessionState, transaction: &mut Transaction) -> RetryPoint {
         // One lock at a time.
-        let pending = shared.pending.lock().mark();
         let notices = shared.notices.lock().len();
-        let guc = shared.guc.lock().mark();
-        let advisory = shared.transaction.advisory.lock().mark();
-        let (sequences, current) = {
-            let mut sequences = shared.sequences.lock();
-            (sequences.mark(), sequences.mark_current())
-        };
-        let random = *shared.random.lock();
-        let constraints = shared.constraints.lock().clone();
+        let sequences = shared.sequences.lock().mark();
         let large_objects = shared.large_objects.lock().clone();
         let statements = shared.former_statements.lock().len();
 
         RetryPoint {
-            deferred: transaction.deferred.mark(),
-            constraints,
+            undo: UndoMark::of(shared, transaction),
+            session: SessionMark::with(shared, PortalMarks::of(shared, |_| true)),
             large_objects,
             large_object_views: transaction.large_object_views.clone(),
-            pending,
             notices,
             audit: shared.audit.mark(),
-            guc,
-            advisory,
             sequences,
-            current,
-            random,
             statements,
-            portal: shared.portals.last(),
-            cursors: PortalMarks::of(shared, |_| true),
-            is_read_only: shared.modes.lock().is_read_only,
-            remote_effects: shared.remotes.effects(),
         }
     }
 
     /// A statement inside another one has ended.
     pub(crate) fn release(&self, shared: &SessionState) {
-        shared.sequences.lock().release_current(self.current);
+        shared.sequences.lock().release_current(self.session.current);
     }
 
     /// Undoes an attempt to run the statement, which has ended with this error. Answers whether the next one begins
@@ -92,16 +63,12 @@ impl RetryPoint {
         savepoint: SavepointId,
         error: &SqlError,
     ) -> SqlResult<bool> {
-        if shared.remotes.effects() != self.remote_effects {
-            return Err(crate::foreign::not_repeated(error.clone()));
-        }
+        self.session.check_repeatable(shared, error)?;
 
         // Others may change the rows all the time. The next attempt finds those unchanged whose locks it keeps.
         let keeps_locks = !is_catalog_changed(error) && !errors::is_deadlock(error);
-        shared.close_cursors_since(self.portal);
-        if !self.cursors.restore(shared, keeps_locks) {
-            return Err(errors::not_undone(error.clone()));
-        }
+        self.undo.restore(shared, transaction);
+        self.session.return_to(shared, keeps_locks, error)?;
 
         let undone = match keeps_locks {
             true => transaction.txn.undo_writes(savepoint),
@@ -109,51 +76,44 @@ impl RetryPoint {
         };
         undone.map_err(|e| errors::from_kv(e, &shared.engine.catalog().current()))?;
 
-        shared.modes.lock().is_read_only = self.is_read_only;
-
         // Values that were drawn under a lock have to rise in the order of its holders.
-        if keeps_locks && shared.transaction.advisory.lock().mark() == self.advisory {
+        if keeps_locks && shared.transaction.advisory.lock().mark() == self.undo.advisory {
             shared.sequences.lock().reuse_since(self.sequences);
         } else {
             shared.sequences.lock().forget_unused();
         }
-        if !advisory::undo_since(shared, self.advisory).await? {
+        if !advisory::undo_since(shared, self.undo.advisory).await? {
             return Err(error.clone());
         }
 
         // The store has forgotten the attempt, and so must everything else.
-        transaction.deferred.return_to(&self.deferred);
-        shared.constraints.lock().clone_from(&self.constraints);
         shared.large_objects.lock().clone_from(&self.large_objects);
         transaction.large_object_views.clone_from(&self.large_object_views);
-        shared.sequences.lock().restore_current(self.current);
-        shared.random.lock().return_to(self.random);
         named::undo_since(shared, self.statements);
-        shared.pending.lock().truncate(self.pending);
         shared.notices.lock().truncate(self.notices);
         shared.audit.retry_from(self.audit);
-        let mut guc = shared.guc.lock();
-        if guc.has_changed(&self.guc) {
-            guc.rollback_to(&self.guc);
-        }
         Ok(keeps_locks)
     }
 }
 
-/// What outlives transactions, as it was before a statement that runs again in a new one.
+/// What outlives transactions, as it was before a statement that may run again.
 pub(crate) struct SessionMark {
     current: CurrentMark,
     random: Random,
-    held_cursors: PortalMarks,
+    cursors: PortalMarks,
     remote_effects: u64,
 }
 
 impl SessionMark {
+    /// For a statement that runs again in a new transaction.
     pub(crate) fn of(shared: &SessionState) -> SessionMark {
+        SessionMark::with(shared, PortalMarks::of(shared, |own| own.is_held))
+    }
+
+    fn with(shared: &SessionState, cursors: PortalMarks) -> SessionMark {
         let current = shared.sequences.lock().mark_current();
         let random = *shared.random.lock();
-        let held_cursors = PortalMarks::of(shared, |own| own.is_held);
-        SessionMark { current, random, held_cursors, remote_effects: shared.remotes.effects() }
+        SessionMark { current, random, cursors, remote_effects: shared.remotes.effects() }
     }
 
     /// Fails with the conflict if the attempt has done what cannot be undone.
@@ -169,13 +129,21 @@ impl SessionMark {
     }
 
     pub(crate) fn restore(&self, shared: &SessionState, error: &SqlError) -> SqlResult<()> {
-        if !self.held_cursors.restore(shared, false) {
+        shared.sequences.lock().forget_unused();
+        self.return_to(shared, false, error)
+    }
+
+    fn return_to(
+        &self,
+        shared: &SessionState,
+        keeps_locks: bool,
+        error: &SqlError,
+    ) -> SqlResult<()> {
+        if !self.cursors.restore(shared, keeps_locks) {
             return Err(errors::not_undone(error.clone()));
         }
         shared.random.lock().return_to(self.random);
-        let mut sequences = shared.sequences.lock();
-        sequences.forget_unused();
-        sequences.restore_current(self.current);
+        shared.sequences.lock().restore_current(self.current);
         Ok(())
     }
 }

@@ -3,7 +3,7 @@
 use crate::locks::advisory;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
-use crate::transaction::{Savepoint, Transaction};
+use crate::transaction::{Savepoint, Transaction, UndoMark};
 use catalog::{Oid, TableLock};
 use std::sync::Arc;
 use types::SqlResult;
@@ -15,29 +15,16 @@ impl Savepoint {
         transaction: &mut Transaction,
         name: String,
     ) -> Savepoint {
-        // The store returns to `id` by itself. All other state is kept here.
+        let large_objects =
+            shared.large_objects.lock().iter().map(|open| open.map(|open| open.oid)).collect();
         Savepoint {
             name,
             id: transaction.txn.savepoint(),
             changes: transaction.changes.clone(),
             new_storages: transaction.new_storages.len(),
-            guc: shared.guc.lock().mark(),
-            constraints: shared.constraints.lock().clone(),
-            deferred: transaction.deferred.clone(),
             locks: transaction.held_locks(),
-            large_objects: shared
-                .large_objects
-                .lock()
-                .iter()
-                .map(|open| open.map(|open| open.oid))
-                .collect(),
-            advisory: shared.transaction.advisory.lock().of_transaction(),
-            pending: shared.pending.lock().mark(),
-            modes: *shared.modes.lock(),
-            portal: shared.portals.last(),
-            firing: transaction.firing.len(),
-            rewritten: transaction.rewritten.len(),
-            transition: transaction.transition.clone(),
+            large_objects,
+            undo: UndoMark::of(shared, transaction),
         }
     }
 
@@ -47,19 +34,10 @@ impl Savepoint {
         shared: &Arc<SessionState>,
         transaction: &mut Transaction,
     ) -> SqlResult<()> {
-        shared.close_cursors_since(self.portal);
+        self.undo.restore(shared, transaction);
         let undone = transaction.txn.rollback_to(self.id).await;
         undone.map_err(|e| errors::from_kv(e, &shared.engine.catalog().current()))?;
         transaction.changes = self.changes.clone();
-        transaction.deferred = self.deferred.clone();
-        transaction.firing.truncate(self.firing);
-        transaction.rewritten.truncate(self.rewritten);
-        transaction.transition.clone_from(&self.transition);
-        *shared.constraints.lock() = self.constraints.clone();
-        shared.pending.lock().truncate(self.pending);
-        shared.guc.lock().rollback_to(&self.guc);
-        shared.time_transaction(&shared.guc.lock());
-        self.restore_modes(shared, transaction);
         transaction.changed();
 
         // Large objects that were opened since are closed. The others keep their positions.
@@ -75,7 +53,7 @@ impl Savepoint {
         shared: &Arc<SessionState>,
         transaction: &mut Transaction,
     ) -> SqlResult<()> {
-        advisory::return_to(shared, &self.advisory).await;
+        advisory::return_to(shared, self.undo.advisory).await;
         if transaction.isolation == txn::Isolation::Serializable {
             let pinned = transaction.pins.iter().map(|pin| (pin.table(), pin.at()));
             let fenced =
@@ -93,11 +71,5 @@ impl Savepoint {
         let is_sequence = |oid| shared.engine.catalog().current().sequence(oid).is_some();
         transaction.pins.retain(|oid, lock| self.locks.contains(&(oid, lock)) || is_sequence(oid));
         transaction.fences.retain(&self.locks).await
-    }
-
-    /// What SET TRANSACTION says behind a savepoint holds until it is released or returned to.
-    pub(crate) fn restore_modes(&self, shared: &SessionState, transaction: &mut Transaction) {
-        transaction.is_read_only = self.modes.is_read_only;
-        *shared.modes.lock() = self.modes;
     }
 }

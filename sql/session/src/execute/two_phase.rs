@@ -192,7 +192,7 @@ fn check_can_prepare(shared: &Arc<SessionState>, transaction: &Transaction) -> S
         "has exported snapshots"
     } else if !shared.pending.lock().is_empty() {
         "has executed LISTEN, UNLISTEN, or NOTIFY"
-    } else if !shared.transaction.advisory.lock().of_transaction().is_empty() {
+    } else if shared.transaction.advisory.lock().has_of_transaction() {
         "holds transaction-level advisory locks"
     } else if shared.is_in_past() {
         "reads the past"

@@ -17,7 +17,7 @@ use catalog::advisory::{self, AdvisoryKey, Attempt, Grant, Place};
 use catalog::{CatalogError, FenceOwner};
 use futures::channel::oneshot::Receiver;
 use futures::future::{Either, select};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -83,13 +83,9 @@ impl AdvisoryLocks {
         self.held.keys().copied().collect()
     }
 
-    /// Those that go with the transaction.
-    pub(crate) fn of_transaction(&self) -> BTreeSet<HeldLock> {
-        self.held
-            .iter()
-            .filter(|(_, count)| count.by_transaction.is_some())
-            .map(|(held, _)| *held)
-            .collect()
+    /// True if one of them ends with the transaction.
+    pub(crate) fn has_of_transaction(&self) -> bool {
+        self.held.values().any(|count| count.by_transaction.is_some())
     }
 
     /// The epoch of the lease in which the oldest one was taken.
@@ -98,7 +94,7 @@ impl AdvisoryLocks {
         oldest.filter(|_| !Bug::AdvisoryLockNotChecked.is_planted())
     }
 
-    /// The place for [`undo_since`].
+    /// The place for [`undo_since`] and [`return_to`].
     pub(crate) fn mark(&self) -> u64 {
         self.calls
     }
@@ -253,15 +249,16 @@ pub(crate) async fn undo_since(shared: &Arc<SessionState>, mark: u64) -> SqlResu
 pub(crate) async fn end_transaction(shared: &Arc<SessionState>) {
     let has_locks = !shared.transaction.advisory.lock().held.is_empty();
     if has_locks {
-        return_to(shared, &BTreeSet::new()).await;
+        return_to(shared, 0).await;
     }
 }
 
-/// A transaction keeps only these, which it had at a savepoint.
-pub(crate) async fn return_to(shared: &Arc<SessionState>, kept: &BTreeSet<HeldLock>) {
-    let gone = shared.transaction.advisory.lock().end(|held, count| {
-        count.by_transaction = count.by_transaction.filter(|_| kept.contains(held))
-    });
+/// Gives back the locks that were first taken for the transaction after a mark.
+pub(crate) async fn return_to(shared: &Arc<SessionState>, mark: u64) {
+    let gone = match &mut *shared.transaction.advisory.lock() {
+        locks if locks.calls == mark => Vec::new(),
+        locks => locks.end(|_, count| _ = count.by_transaction.take_if(|call| *call > mark)),
+    };
     if gone.is_empty() {
         return;
     }

@@ -438,7 +438,7 @@ impl Session {
                 // RELEASE also ends the savepoints that were set after this one.
                 let savepoint = open.savepoints.swap_remove(at);
                 open.savepoints.truncate(at);
-                savepoint.restore_modes(&self.shared, open);
+                savepoint.undo.restore_modes(&self.shared, open);
                 open.txn.release(savepoint.id);
                 Ok(())
             }

@@ -20,7 +20,6 @@ mod temporary_oids;
 mod uncommitted_types;
 
 use crate::depend::Address;
-use crate::locks::advisory::HeldLock;
 use crate::locks::fence::{Fences, HeldLocks};
 use crate::resolve::young_storage::StoredCatalog;
 use crate::routine::language::{Cache, CodeStack, Transition};
@@ -29,7 +28,7 @@ use crate::state::guc::{Guc, GucMark};
 use crate::state::session_state::{Modes, SessionState};
 use base::Timestamp;
 use catalog::{CatalogChanges, CatalogSnapshot, Oid, Pin, TableLock};
-use executor::{Deferred, Rechecks};
+use executor::{Deferred, DeferredMark, Rechecks};
 use failed::Failed;
 use id::TransactionIdSlot;
 use info::Pins;
@@ -141,21 +140,27 @@ pub(crate) struct Savepoint {
     pub changes: CatalogChanges,
     /// How many storages the transaction had made.
     pub new_storages: usize,
-    pub guc: GucMark,
-    pub constraints: ConstraintModes,
-    /// What deferred constraints had to say.
-    pub deferred: Deferred,
     /// The locks that the transaction had on tables.
     pub locks: HeldLocks,
     /// The large objects that were open, by descriptor.
     pub large_objects: Vec<Option<Oid>>,
-    /// Advisory locks that it had.
-    pub advisory: BTreeSet<HeldLock>,
+    pub undo: UndoMark,
+}
+
+/// The state of a session and its transaction that both a savepoint and a retry return to.
+pub(crate) struct UndoMark {
+    pub guc: GucMark,
+    pub constraints: ConstraintModes,
+    pub deferred: DeferredMark,
     /// What had been notified.
     pub pending: (usize, usize),
     /// What SET TRANSACTION had said.
     pub modes: Modes,
-    /// Number of the session's newest portal when it was set.
+    /// [`Transaction::is_read_only`] and [`Transaction::is_read_only_for_past`].
+    pub read_only: (bool, bool),
+    /// A retry gives back all advisory locks that were taken since, and a savepoint only those of the transaction.
+    pub advisory: u64,
+    /// Number of the session's newest portal.
     pub portal: u64,
     /// The length of [`Transaction::firing`], and the tables of the running trigger. A cancelled statement leaves its own.
     pub firing: usize,

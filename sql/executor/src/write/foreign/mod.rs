@@ -237,6 +237,7 @@ pub struct Deferred {
 /// A place for [`Deferred::return_to`].
 pub struct DeferredMark {
     count: usize,
+    bytes: usize,
     former: Option<Arc<OnceLock<Deferred>>>,
 }
 
@@ -313,14 +314,8 @@ impl Deferred {
 
     /// Marks what waits now, without copying it.
     pub fn mark(&mut self) -> DeferredMark {
-        if self.is_empty() {
-            return DeferredMark { count: 0, former: None };
-        }
-
-        // The copy of a savepoint may share one that was filled since.
-        self.former.take_if(|former| former.get().is_some());
-        let former = self.former.get_or_insert_default().clone();
-        DeferredMark { count: self.count, former: Some(former) }
+        let former = (!self.is_empty()).then(|| self.former.get_or_insert_default().clone());
+        DeferredMark { count: self.count, bytes: self.spool.bytes, former }
     }
 
     /// Forgets what came after a mark, and brings back what was taken out since.
@@ -329,6 +324,7 @@ impl Deferred {
             *self = former.clone();
         }
         self.truncate(mark.count);
+        self.spool.bytes = self.spool.bytes.min(mark.bytes);
     }
 
     /// Keeps only what some constraints have to say.
