@@ -12,7 +12,8 @@
 //!
 //! **A tag is never used again for something else.**
 
-use crate::wire::{Input, Malformed, Wire, put_varint};
+use crate::wire::{Input, Malformed, Wire};
+use types::tuple::put_varint;
 
 /// Fields of a record that a newer program has written.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,8 +21,8 @@ pub struct UnknownFields(Vec<u8>);
 
 impl UnknownFields {
     pub fn keep(&mut self, tag: u64, value: &[u8]) {
-        put_varint(tag, &mut self.0);
-        put_varint(value.len() as u64, &mut self.0);
+        put_varint(&mut self.0, tag);
+        put_varint(&mut self.0, value.len() as u64);
         self.0.extend_from_slice(value);
     }
 
@@ -49,7 +50,7 @@ pub fn put_field(tag: u64, value: &impl Wire, out: &mut Vec<u8>) {
     if value.is_absent() {
         return;
     }
-    put_varint(tag, out);
+    put_varint(out, tag);
 
     // Most lengths take one byte. A longer one pushes the value back.
     let start = out.len();
@@ -60,7 +61,7 @@ pub fn put_field(tag: u64, value: &impl Wire, out: &mut Vec<u8>) {
         out[start] = length as u8;
     } else {
         let mut bytes = Vec::new();
-        put_varint(length as u64, &mut bytes);
+        put_varint(&mut bytes, length as u64);
         out.splice(start..=start, bytes);
     }
 }

@@ -4,6 +4,7 @@
 use base::Span;
 use base::oracle_time::ClockSample;
 use types::SqlType;
+use types::tuple::{put_varint, take_varint, unzigzag, zigzag};
 
 /// Bytes that do not form a descriptor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -30,27 +31,8 @@ impl<'a> Input<'a> {
     }
 
     pub(crate) fn varint(&mut self) -> Result<u64, Malformed> {
-        let mut value = 0u64;
-        for shift in (0..64).step_by(7) {
-            let byte = self.byte()?;
-            value |= u64::from(byte & 0x7f) << shift;
-            if byte < 0x80 {
-                return Ok(value);
-            }
-        }
-
-        // Ten bytes hold any number of 64 bits.
-        Err(Malformed("varint"))
+        take_varint(&mut self.0).map_err(|_| Malformed("varint"))
     }
-}
-
-pub(crate) fn put_varint(mut value: u64, out: &mut Vec<u8>) {
-    // Seven bits a byte, the lowest first. The top bit says that another byte follows.
-    while value >= 0x80 {
-        out.push(value as u8 | 0x80);
-        value >>= 7;
-    }
-    out.push(value as u8);
 }
 
 /// A value with a byte form.
@@ -89,7 +71,7 @@ macro_rules! unsigned {
     ($($ty:ty),*) => {$(
         impl Wire for $ty {
             fn put(&self, out: &mut Vec<u8>) {
-                put_varint(u64::from(*self), out);
+                put_varint(out, u64::from(*self));
             }
             fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
                 <$ty>::try_from(input.varint()?).map_err(|_| Malformed("integer range"))
@@ -102,12 +84,10 @@ unsigned!(u8, u16, u32, u64);
 
 impl Wire for i64 {
     fn put(&self, out: &mut Vec<u8>) {
-        // Zigzag encoding: numbers near 0 are short, whatever their sign.
-        put_varint(((self << 1) ^ (self >> 63)) as u64, out);
+        put_varint(out, zigzag(*self));
     }
     fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
-        let raw = input.varint()?;
-        Ok((raw >> 1) as i64 ^ -((raw & 1) as i64))
+        input.varint().map(unzigzag)
     }
     absent_is_default!();
 }
@@ -143,7 +123,7 @@ impl Wire for bool {
 
 impl Wire for String {
     fn put(&self, out: &mut Vec<u8>) {
-        put_varint(self.len() as u64, out);
+        put_varint(out, self.len() as u64);
         out.extend_from_slice(self.as_bytes());
     }
     fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
@@ -156,7 +136,7 @@ impl Wire for String {
 
 impl Wire for bytes::Bytes {
     fn put(&self, out: &mut Vec<u8>) {
-        put_varint(self.len() as u64, out);
+        put_varint(out, self.len() as u64);
         out.extend_from_slice(self);
     }
     fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {
@@ -218,7 +198,7 @@ impl<T: Wire> Wire for Option<T> {
 
 impl<T: Wire> Wire for Vec<T> {
     fn put(&self, out: &mut Vec<u8>) {
-        put_varint(self.len() as u64, out);
+        put_varint(out, self.len() as u64);
         self.iter().for_each(|item| item.put(out));
     }
     fn get(input: &mut Input<'_>) -> Result<Self, Malformed> {

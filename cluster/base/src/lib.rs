@@ -45,7 +45,7 @@ pub use error::{KvError, KvResult};
 pub use finger_map::FingerMap;
 pub use ids::{ClusterId, NodeId, RangeId, ReplicaId, TxnId};
 pub use key::Key;
-pub use primitives::{cache, memory};
+pub use primitives::{cache, memory, varint};
 pub use pushdown::{BlockBuilder, ColumnBlock, FragmentRun, Pushdown, RowFlow};
 pub use read_counts::ReadCounts;
 pub use rows::{OwnBytes, RowBuffer, RowEntries, StoredRows};

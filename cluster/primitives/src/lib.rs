@@ -6,3 +6,4 @@ pub mod cache;
 pub mod codec;
 pub mod memory;
 pub mod references;
+pub mod varint;

@@ -45,7 +45,7 @@ impl Secret {
 
     /// A new one, in hexadecimal digits.
     pub fn random() -> Secret {
-        Secret(nonce().iter().map(|byte| format!("{byte:02x}")).collect())
+        Secret(const_hex::encode(nonce()))
     }
 
     /// The secret itself, for its file.

@@ -3,6 +3,9 @@
 use crate::input::{Input, testdata};
 use crate::runner::{fuzz, text};
 use grammar::plpgsql::{self, Given, Header, Host, Returning};
+use grammar::scanner::{self, Kind};
+use grammar::{Locator, Token};
+use std::ops::Range;
 use types::{Oid, SqlError, SqlResult, SqlType, oid};
 
 /// A catalog that has whatever is asked for.
@@ -51,6 +54,55 @@ fn sql() {
         let position = parsed.as_ref().err().and_then(|error| error.position).unwrap_or(0);
         assert!(position as usize <= sql.chars().count() + 1, "an error lies within the text");
         parsed.is_ok()
+    });
+}
+
+/// The tokens of the parser's tokenizer as the scanner names them, without white space and symbols.
+fn tokenizer_bounds(sql: &str) -> Vec<(Kind, Range<usize>)> {
+    let (locator, mut bounds) = (Locator::new(sql), Vec::new());
+    for found in grammar::token_pieces(sql, &locator).expect("the text has been parsed") {
+        let (mut start, end) = (locator.byte(found.span.start), locator.byte(found.span.end));
+        let kind = match found.token {
+            Token::Whitespace(_) if sql[start..].starts_with(['-', '/']) => Kind::Comment,
+            Token::Word(word) if word.quote_style.is_some() => Kind::QuotedName,
+            Token::Word(_) => Kind::Word,
+            Token::Number(..) => Kind::Number,
+            Token::Placeholder(_) => Kind::Parameter,
+            Token::DollarQuotedString(_) => Kind::DollarString,
+            Token::SingleQuotedString(_) | Token::EscapedStringLiteral(_) => Kind::String,
+
+            // For the scanner the letter in front is a word.
+            Token::NationalStringLiteral(_)
+            | Token::HexStringLiteral(_)
+            | Token::SingleQuotedByteStringLiteral(_) => {
+                bounds.push((Kind::Word, start..start + 1));
+                start += 1;
+                Kind::String
+            }
+            _ => continue,
+        };
+        bounds.push((kind, start..end));
+    }
+    bounds
+}
+
+/// Secrets are redacted by the scanner's tokens, so it has to see strings and comments where the parser does.
+#[test]
+fn scanner_agrees_with_tokenizer() {
+    let samples = statements().iter().map(|sql| Input::new("sql", sql)).collect();
+    fuzz("scanner", samples, &|_, bytes| {
+        let Some(sql) = text(bytes) else { return false };
+        assert_eq!(scanner::tokens(sql).map(|token| token.text).collect::<String>(), sql);
+        if grammar::parse(sql).is_err() {
+            return false;
+        }
+
+        assert!(scanner::tokens(sql).all(|token| token.is_closed));
+        let tokens =
+            scanner::tokens(sql).filter(|token| !matches!(token.kind, Kind::Space | Kind::Symbol));
+        let bounds: Vec<_> = tokens.map(|token| (token.kind, token.start..token.end())).collect();
+        assert_eq!(bounds, tokenizer_bounds(sql));
+        true
     });
 }
 

@@ -44,7 +44,7 @@ impl Dialect for Postgres {
     }
 
     as_in_base! {
-        supports_copy_from_stdin_data supports_geometric_types supports_nested_comments
+        supports_geometric_types supports_nested_comments
         supports_non_decimal_integer_literals supports_numeric_literal_underscores
         supports_string_escape_constant supports_tilde_like_match_operator
     }

@@ -6,7 +6,8 @@
 //! * `query` and `write`: SELECT and what belongs to it; INSERT, UPDATE, DELETE, MERGE;
 //! * `statement` and [`utility`]: all other statements.
 //!
-//! `print` turns trees back into text. [`plpgsql`] reads procedural code, around the SQL in it.
+//! `print` turns trees back into text. [`plpgsql`] reads procedural code, around the SQL in it. [`scanner`] serves
+//! those who read a text without parsing it.
 //!
 //! Earlier releases took some spellings of other dialects, such as `FLOAT64`, and the catalog may hold them in views and
 //! expressions. The readers of such texts still take them (`Origin::Catalog`). What a user writes has to be PostgreSQL's.
@@ -35,6 +36,7 @@ mod print;
 mod query;
 mod reference;
 mod relations;
+pub mod scanner;
 mod statement;
 mod strings;
 mod tokenizer;
@@ -55,7 +57,7 @@ pub use reference::{
 };
 pub use relations::relations_read;
 pub use sqlparser::tokenizer::{Token, TokenWithSpan};
-pub use tokenizer::{cut_names, raw_tokens};
+pub use tokenizer::{cut_names, pieces as token_pieces, raw_tokens};
 pub use utility::Utility;
 
 use ast::{DataType, Expr, Statement};

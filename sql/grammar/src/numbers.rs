@@ -1,6 +1,7 @@
 //! Numeric constants. They end where a blank, a sign or a bracket follows: `123abc` is an error, not a number and a name.
 
 use crate::locate::Locator;
+use crate::scanner::{self, Kind};
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan};
 use types::digits::{run_length, split_radix};
 use types::{Settings, SqlError, SqlResult, SqlType, sqlstate};
@@ -20,6 +21,23 @@ pub(crate) fn normalize(
                 *has_suffix
                     || tokens.peek().is_some_and(|next| matches!(next.token, Token::Word(_)))
             }
+            // `$a` is no parameter, and `$1$` no tag of a string.
+            Token::Placeholder(text) if !begins_with_digit(&text[1..]) => {
+                return Err(locator.placed(stray_dollar(), span.start));
+            }
+            Token::DollarQuotedString(string)
+                if string.tag.as_deref().is_some_and(begins_with_digit) =>
+            {
+                return Err(locator.placed(stray_dollar(), span.start));
+            }
+            // The tokenizer reads escapes in `X'…'`.
+            Token::HexStringLiteral(_)
+                if sql[locator.byte(span.start)..locator.byte(span.end)].contains('\\') =>
+            {
+                let message = "\"\\\" is not a valid hexadecimal digit";
+                let error = SqlError::new(sqlstate::INVALID_TEXT_REPRESENTATION, message);
+                return Err(locator.placed(error, span.start));
+            }
             Token::Placeholder(text) => !text.bytes().skip(1).all(|byte| byte.is_ascii_digit()),
             _ => false,
         };
@@ -31,11 +49,18 @@ pub(crate) fn normalize(
     Ok(())
 }
 
+fn begins_with_digit(text: &str) -> bool {
+    text.starts_with(|c: char| c.is_ascii_digit())
+}
+
+fn stray_dollar() -> SqlError {
+    SqlError::new(sqlstate::SYNTAX_ERROR, "syntax error at or near \"$\"")
+}
+
 /// Whether a text has a number such as `1_000` or `0x1F`.
 pub fn has_newer_numbers(sql: &str) -> bool {
-    let tokens = crate::tokenizer::pieces(sql, &Locator::new(sql)).unwrap_or_default();
-    tokens.iter().any(|found| {
-        matches!(&found.token, Token::Number(text, _) if text.contains('_') || split_radix(text).0 != 10)
+    scanner::tokens(sql).any(|token| {
+        token.kind == Kind::Number && (token.text.contains('_') || split_radix(token.text).0 != 10)
     })
 }
 

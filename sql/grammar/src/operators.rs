@@ -110,7 +110,7 @@ fn flush(locator: &Locator<'_>, run: &mut Vec<TokenWithSpan>, out: &mut Vec<Toke
 }
 
 /// Bytes of the operator that a text of operator characters begins with.
-fn operator_length(text: &str) -> usize {
+pub(crate) fn operator_length(text: &str) -> usize {
     // With one of these characters in it an operator may end with a sign.
     if text.contains(SPECIAL) {
         return text.len();

@@ -2,6 +2,7 @@
 
 use crate::dialect::{BASE, Postgres};
 use crate::locate::{self, Locator};
+use crate::scanner::{self, Kind};
 use crate::{continued, escape_string, escapes, numbers, operators, strings};
 use sqlparser::tokenizer::{Location, Span, Token, TokenWithSpan, Tokenizer};
 use types::SqlResult;
@@ -9,13 +10,13 @@ use types::SqlResult;
 /// Reads a text with blanks and comments.
 pub(crate) fn tokenize(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenWithSpan>> {
     let mut tokens = escapes::join(continued::join(pieces(sql, locator)?)?, locator)?;
+
+    // The tokenizer takes `1a` as a number and a word, which PostgreSQL refuses.
+    numbers::normalize(sql, locator, &mut tokens)?;
     for TokenWithSpan { token, .. } in &mut tokens {
         shorten(token);
         strings::unify(token);
     }
-
-    // The tokenizer takes `1a` as a number and a word, which PostgreSQL refuses.
-    numbers::normalize(sql, locator, &mut tokens)?;
     Ok(tokens)
 }
 
@@ -25,14 +26,17 @@ pub fn raw_tokens(sql: &str) -> Option<Vec<TokenWithSpan>> {
 }
 
 /// The tokens as they stand in the text. A string may have several of them.
-pub(crate) fn pieces(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenWithSpan>> {
+pub fn pieces(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenWithSpan>> {
     let mut tokens = Vec::new();
 
     // What is still to be read begins here.
     let (mut from, mut start) = (0, Location::new(1, 1));
+    let stops = stops(sql);
     loop {
         let known = tokens.len();
-        let mut tokenizer = Tokenizer::new(&Postgres, &sql[from..]);
+        let stop =
+            stops.get(stops.partition_point(|stop| *stop <= from)).map_or(sql.len(), |at| *at);
+        let mut tokenizer = Tokenizer::new(&Postgres, &sql[from..stop]);
         let outcome = tokenizer.tokenize_with_location_into_buf(&mut tokens);
 
         // The tokenizer counts lines and columns from the beginning of its text.
@@ -40,7 +44,13 @@ pub(crate) fn pieces(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenWit
             let Span { start: first, end } = token.span;
             token.span = Span::new(moved(first, start), moved(end, start));
         }
-        let Err(mut error) = outcome else { return Ok(tokens) };
+        let Err(mut error) = outcome else {
+            if stop == sql.len() {
+                return Ok(tokens);
+            }
+            (from, start) = (stop, behind(&sql[from..stop], start));
+            continue;
+        };
         error.location = moved(error.location, start);
 
         let at = locator.byte(error.location);
@@ -61,6 +71,22 @@ pub(crate) fn pieces(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenWit
         from = end;
         tokens.push(TokenWithSpan { token, span: Span::new(begin, start) });
     }
+}
+
+/// The offsets that the tokenizer must not read across. It would take the comment in `a||--b` for a part of the operator,
+/// drop the character behind `&>`, and read `b"c"` as a string.
+fn stops(sql: &str) -> Vec<usize> {
+    if !["--", "/*", "&>", "b\"", "B\""].iter().any(|signs| sql.contains(signs)) {
+        return Vec::new();
+    }
+
+    let stop = |token: scanner::Token<'_>| match (token.kind, &sql.as_bytes()[token.start..]) {
+        (Kind::Symbol, [_, b'-', b'-', ..] | [_, b'/', b'*', ..]) => Some(token.end()),
+        (Kind::Symbol, [b'&', b'>', ..]) => Some(token.end() + 1),
+        (Kind::Word, [b'b' | b'B', b'"', ..]) => Some(token.end()),
+        _ => None,
+    };
+    scanner::tokens(sql).filter_map(stop).collect()
 }
 
 /// The place in the whole text of a place in a part that begins at `start`.

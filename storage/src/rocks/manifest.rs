@@ -125,12 +125,8 @@ pub(super) fn check(directory: &Path, store: &Path) -> StorageResult<PathBuf> {
 /// Takes a table file out of a store that was closed in order. RocksDB has no call for that.
 pub(super) fn remove_file(store: &Path, column: u32, level: u64, number: u64) -> io::Result<()> {
     let mut edit = Vec::new();
-    for mut field in [DELETED_FILE, level, number, COLUMN_FAMILY, column.into()] {
-        while field >= 0x80 {
-            edit.push(field as u8 | 0x80);
-            field >>= 7;
-        }
-        edit.push(field as u8);
+    for field in [DELETED_FILE, level, number, COLUMN_FAMILY, column.into()] {
+        base::varint::put_varint(&mut edit, field);
     }
 
     // A crash may tear the record. RocksDB then ignores it, and the next opening writes it again.

@@ -3,6 +3,7 @@
 use super::*;
 use crate::Span;
 use crate::codec::{Blob, CodecError};
+use crate::varint::{put_varint, take_varint};
 
 /// The answer is `QueryCommit`. `None` means that this copy of the request has done nothing.
 #[derive(Clone, Debug, Encode, Decode)]
@@ -74,15 +75,7 @@ impl PackedReader<'_> {
 
     #[inline]
     fn length(&mut self) -> Result<usize, CodecError> {
-        let mut length = 0;
-        for shift in [0, 7, 14, 21, 28] {
-            let byte = *self.rest.split_off_first().ok_or(MALFORMED)?;
-            length |= usize::from(byte & 0x7f) << shift;
-            if byte < 0x80 {
-                return Ok(length);
-            }
-        }
-        Err(MALFORMED)
+        usize::try_from(take_varint(&mut self.rest)?).map_err(|_| MALFORMED)
     }
 }
 
@@ -105,12 +98,8 @@ impl RowPacker {
             self.last.clear();
         }
         let shared = self.last.iter().zip(key).take_while(|(a, b)| a == b).count();
-        for mut length in [shared, key.len() - shared, value.len()] {
-            while length >= 0x80 {
-                self.bytes.push(length as u8 | 0x80);
-                length >>= 7;
-            }
-            self.bytes.push(length as u8);
+        for length in [shared, key.len() - shared, value.len()] {
+            put_varint(&mut self.bytes, length as u64);
         }
 
         self.bytes.extend_from_slice(&key[shared..]);

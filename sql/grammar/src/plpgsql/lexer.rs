@@ -3,7 +3,10 @@
 //! SQL inside the code is cut out as text and read by the grammar of SQL, so tokens need no more
 //! detail than it takes to find its ends.
 
-use types::{SqlError, SqlResult};
+use crate::escape_string::escaped_body;
+use crate::locate::chars_before;
+use crate::scanner::{self, Kind as Scanned};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// A token and the bytes that it stands at.
 #[derive(Clone, Debug)]
@@ -35,7 +38,6 @@ pub(crate) enum Kind {
 const SIGNS: &[&str] = &[":=", "..", "(", ")", "[", "]", ",", ";", ":", "."];
 /// The same among operators, which take all of their characters.
 const OPERATORS: &[&str] = &["=", "=>", "<<", ">>", "#", "%"];
-const OPERATOR_CHARS: &str = "~!@#^&|`?+-*/%<>=";
 
 /// About a millisecond of work.
 const TOKENS_BETWEEN_LOOKS: usize = 8_192;
@@ -43,171 +45,108 @@ const TOKENS_BETWEEN_LOOKS: usize = 8_192;
 /// Gives the error to stop with, once the statement is cancelled.
 type Interrupted<'a> = &'a dyn Fn() -> Option<SqlError>;
 
-pub(super) struct Lexer<'a> {
-    pub(super) text: &'a str,
-    pub(super) at: usize,
-    /// `'…'` has escapes like `E'…'`.
-    has_escapes: bool,
-}
-
 /// Cuts code into tokens; the last one is the end.
 pub(super) fn tokens(text: &str, interrupted: Interrupted<'_>) -> SqlResult<Vec<Token>> {
-    all(Lexer { text, at: 0, has_escapes: false }, interrupted)
+    all(text, false, interrupted)
 }
 
 /// The same for a text of a session with `standard_conforming_strings = off`.
 pub(crate) fn tokens_with_escapes(text: &str) -> SqlResult<Vec<Token>> {
-    all(Lexer { text, at: 0, has_escapes: true }, &|| None)
+    all(text, true, &|| None)
 }
 
-fn all(mut lexer: Lexer<'_>, interrupted: Interrupted<'_>) -> SqlResult<Vec<Token>> {
-    let mut out = Vec::new();
-    loop {
-        if (out.len() + 1).is_multiple_of(TOKENS_BETWEEN_LOOKS) {
+/// `has_escapes`: `'…'` has escapes like `E'…'`.
+fn all(text: &str, has_escapes: bool, interrupted: Interrupted<'_>) -> SqlResult<Vec<Token>> {
+    let (mut out, mut at) = (Vec::new(), 0);
+    while let Some(first) = scanner::token_at(text, at) {
+        if first.is_blank() && first.is_closed {
+            at = first.end();
+            continue;
+        }
+
+        let (kind, end) = read(text, first, has_escapes)?;
+        out.push(Token { kind, start: at, end });
+        at = end;
+        if out.len().is_multiple_of(TOKENS_BETWEEN_LOOKS) {
             interrupted().map_or(Ok(()), Err)?;
         }
+    }
+    out.push(Token { kind: Kind::End, start: at, end: at });
+    Ok(out)
+}
 
-        lexer.skip_blanks()?;
-        let start = lexer.at;
-        let kind = lexer.next()?;
-        let is_end = kind == Kind::End;
-        out.push(Token { kind, start, end: lexer.at });
-        if is_end {
-            return Ok(out);
+/// The token that begins with this one of the scanner, and where it ends.
+fn read(text: &str, first: scanner::Token<'_>, has_escapes: bool) -> SqlResult<(Kind, usize)> {
+    let (start, rest) = (first.start, &text[first.start..]);
+    match rest.as_bytes() {
+        [b'\'', ..] => return string(text, start, start, has_escapes),
+        [b'n' | b'N', b'\'', ..] => return string(text, start, start + 1, has_escapes),
+        [b'e' | b'E', b'\'', ..] => return string(text, start, start + 1, true),
+        [b'b' | b'B' | b'x' | b'X', b'\'', ..] => return string(text, start, start + 1, false),
+        _ => {}
+    }
+
+    let inside = |quote: usize| &first.text[quote..first.text.len() - quote];
+    let kind = match (first.kind, first.is_closed) {
+        (Scanned::QuotedName, false) => return Err(unterminated("quoted identifier", text, start)),
+        (Scanned::DollarString, false) => {
+            return Err(unterminated("dollar-quoted string", text, start));
+        }
+        (_, false) => return Err(unterminated("/* comment", text, start)),
+
+        (Scanned::QuotedName, _) => {
+            Kind::Word { text: inside(1).replace("\"\"", "\""), is_quoted: true }
+        }
+        (Scanned::DollarString, _) => {
+            Kind::Text(inside(scanner::dollar_tag(rest).map_or(0, str::len)).to_owned())
+        }
+        (Scanned::Word | Scanned::Parameter, _) => {
+            Kind::Word { text: first.text.to_ascii_lowercase(), is_quoted: false }
+        }
+        (Scanned::Number, _) => Kind::Number,
+        _ => return Ok(symbol(rest, start)),
+    };
+    Ok((kind, first.end()))
+}
+
+/// The sign or operator that `rest` begins with, and where it ends.
+fn symbol(rest: &str, start: usize) -> (Kind, usize) {
+    let operator = scanner::operator(rest);
+    let sign = SIGNS.iter().find(|sign| rest.starts_with(**sign));
+    match sign.or_else(|| OPERATORS.iter().find(|known| **known == operator)) {
+        Some(sign) => (Kind::Sign(sign), start + sign.len()),
+        None => (Kind::Operator, start + scanner::operator_run(rest).len().max(1)),
+    }
+}
+
+/// The string whose opening quote is at `quote`, with the pieces that continue it in later lines.
+fn string(
+    text: &str,
+    start: usize,
+    mut quote: usize,
+    has_escapes: bool,
+) -> SqlResult<(Kind, usize)> {
+    let mut value = String::new();
+    loop {
+        let end = scanner::quoted_end(text.as_bytes(), quote, has_escapes);
+        let end = end.ok_or_else(|| unterminated("quoted string", text, start))?;
+        match has_escapes {
+            true => value.extend(escaped_body(text, quote + 1)?.map(|(piece, _)| piece)),
+            false => value += &text[quote + 1..end - 1].replace("''", "'"),
+        }
+
+        let is_gap = |token: &scanner::Token<'_>| token.is_blank() && !token.text.starts_with("/*");
+        let gap = scanner::tokens(&text[end..]).take_while(is_gap).last();
+        quote = end + gap.map_or(0, |last| last.end());
+        if !text[quote..].starts_with('\'') || !text[end..quote].contains(['\n', '\r']) {
+            return Ok((Kind::Text(value), end));
         }
     }
 }
 
-impl Lexer<'_> {
-    pub(super) fn rest(&self) -> &str {
-        &self.text[self.at..]
-    }
-
-    /// Blanks and comments; the latter may stand in each other.
-    fn skip_blanks(&mut self) -> SqlResult<()> {
-        loop {
-            let rest = self.rest();
-            let blank = rest.len() - rest.trim_start().len();
-            if blank > 0 {
-                self.at += blank;
-            } else if rest.starts_with("--") {
-                // The last line of the code may end without a newline.
-                self.at += rest.find('\n').unwrap_or(rest.len());
-            } else if rest.starts_with("/*") {
-                self.skip_comment()?;
-            } else {
-                return Ok(());
-            }
-        }
-    }
-
-    fn skip_comment(&mut self) -> SqlResult<()> {
-        // Comments may hold others, as in SQL.
-        let (start, mut depth) = (self.at, 0);
-
-        loop {
-            let rest = self.rest();
-            if rest.starts_with("/*") {
-                depth += 1;
-                self.at += 2;
-            } else if rest.starts_with("*/") {
-                depth -= 1;
-                self.at += 2;
-            } else {
-                let Some(char) = rest.chars().next() else {
-                    return Err(self.unterminated("unterminated /* comment", start));
-                };
-                self.at += char.len_utf8();
-            }
-            if depth == 0 {
-                return Ok(());
-            }
-        }
-    }
-
-    pub(super) fn next(&mut self) -> SqlResult<Kind> {
-        let rest = self.rest();
-        let Some(first) = rest.chars().next() else { return Ok(Kind::End) };
-        let second = rest[first.len_utf8()..].chars().next();
-
-        match (first, second) {
-            ('\'', _) if self.has_escapes => self.escaped_string(self.at + 1),
-            ('\'', _) => self.string(),
-            ('e' | 'E', Some('\'')) => self.escaped_string(self.at + 2),
-            ('n' | 'N', Some('\'')) if self.has_escapes => self.escaped_string(self.at + 2),
-            // These constants end like strings.
-            ('b' | 'B' | 'x' | 'X' | 'n' | 'N', Some('\'')) => {
-                self.at += 1;
-                self.string()
-            }
-            ('"', _) => self.quoted_name(),
-            ('$', Some('0'..='9')) => {
-                // `$1` is the first parameter of the function, and counts as a name.
-                self.at += 1;
-                let digits = self.take_digits();
-                Ok(Kind::Word { text: format!("${digits}"), is_quoted: false })
-            }
-            ('$', _) => self.dollar_string(),
-            // `.5` is a number too.
-            ('0'..='9', _) | ('.', Some('0'..='9')) => Ok(self.number()),
-            _ if first.is_alphabetic() || first == '_' => {
-                let text = self.take_while(|c| c.is_alphanumeric() || matches!(c, '_' | '$'));
-                Ok(Kind::Word { text: text.to_ascii_lowercase(), is_quoted: false })
-            }
-            _ if OPERATOR_CHARS.contains(first) => Ok(self.operator()),
-            _ => {
-                // Longer signs come first in the list, so `:=` is not taken for a colon.
-                let sign = SIGNS.iter().find(|sign| rest.starts_with(**sign));
-                self.at += sign.map_or(first.len_utf8(), |sign| sign.len());
-                Ok(sign.map_or(Kind::Operator, |sign| Kind::Sign(sign)))
-            }
-        }
-    }
-
-    pub(super) fn take_while(&mut self, is_part: impl Fn(char) -> bool) -> String {
-        let rest = self.rest();
-        let length = rest.find(|c: char| !is_part(c)).unwrap_or(rest.len());
-        let text = rest[..length].to_owned();
-        self.at += length;
-        text
-    }
-
-    fn take_digits(&mut self) -> String {
-        self.take_while(|c| c.is_ascii_digit())
-    }
-
-    /// A number; two periods behind it are a range: `1..10`.
-    fn number(&mut self) -> Kind {
-        self.at += crate::numbers::number_length(self.rest());
-        Kind::Number
-    }
-
-    fn operator(&mut self) -> Kind {
-        let rest = self.rest();
-
-        // A comment ends an operator, as in SQL.
-        let ends = |(at, c): &(usize, char)| {
-            !OPERATOR_CHARS.contains(*c) || matches!(rest.get(*at..at + 2), Some("--" | "/*"))
-        };
-        let length = rest.char_indices().find(ends).map_or(rest.len(), |(at, _)| at);
-
-        // `>>` ends a label, whatever follows; a sign may begin the next operand.
-        let text = &rest[..length];
-        let known = OPERATORS.iter().find(|known| {
-            text == **known
-                || text.strip_prefix(**known).is_some_and(|tail| tail == "-" || tail == "+")
-        });
-        match known {
-            Some(sign) => {
-                self.at += sign.len();
-                Kind::Sign(sign)
-            }
-            None => {
-                self.at += length;
-                Kind::Operator
-            }
-        }
-    }
+fn unterminated(what: &str, text: &str, start: usize) -> SqlError {
+    let message = format!("unterminated {what} at or near \"{}\"", &text[start..]);
+    SqlError::new(sqlstate::SYNTAX_ERROR, message).with_position(chars_before(text, start) + 1)
 }
 
 #[cfg(test)]

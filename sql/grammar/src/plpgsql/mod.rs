@@ -23,7 +23,6 @@ mod raise;
 mod reader;
 mod returns;
 mod sql;
-mod strings;
 mod tree;
 
 pub use conditions::{Condition, code_named};

@@ -8,8 +8,8 @@
 //! * what `format` or `||` add to a template: a string that lacks one of these,
 //! * every string that is not code, if the secret cannot be traced: it comes from a variable, or the template is stored.
 
-use crate::monitor::fingerprint::{Kind, token};
 use crate::monitor::statements::redaction::{FUNCTIONS, KEYWORDS, LINK};
+use grammar::scanner::{self, Kind};
 use std::borrow::Cow;
 
 const REDACTED: &str = "<REDACTED>";
@@ -113,13 +113,11 @@ impl<'a> Token<'a> {
     }
 
     fn is_string(&self) -> bool {
-        self.kind == Kind::Body || self.kind == Kind::Constant && self.text.contains('\'')
+        matches!(self.kind, Kind::String | Kind::DollarString)
     }
 
     fn is_word(&self) -> bool {
-        self.kind == Kind::QuotedName
-            || self.kind == Kind::Other
-                && self.text.starts_with(|c: char| c.is_alphabetic() || c == '_')
+        matches!(self.kind, Kind::Word | Kind::QuotedName)
     }
 
     fn parameter(&self) -> Option<usize> {
@@ -129,14 +127,14 @@ impl<'a> Token<'a> {
     /// What opens a string or a comment, its content, and what closes it. That is empty if the text ends before.
     fn parts(&self) -> Option<(&'a str, &'a str, &'a str)> {
         let (open, rest) = self.text.split_at(match self.kind {
-            Kind::Blank => 2,
-            Kind::Body => self.text[1..].find('$')? + 2,
+            Kind::Comment => 2,
+            Kind::DollarString => self.text[1..].find('$')? + 2,
             _ => self.text.find('\'')? + 1,
         });
         let close = match self.kind {
-            Kind::Blank if open == "--" => "",
-            Kind::Blank => "*/",
-            Kind::Body => open,
+            Kind::Comment if open == "--" => "",
+            Kind::Comment => "*/",
+            Kind::DollarString => open,
             _ => "'",
         };
         Some(rest.strip_suffix(close).map_or((open, rest, ""), |content| (open, content, close)))
@@ -146,7 +144,7 @@ impl<'a> Token<'a> {
     fn content(&self) -> String {
         match (self.parts().unwrap_or_default(), &self.kind) {
             (("'", content, _), _) => content.replace("''", "'"),
-            ((_, content, _), Kind::Constant) => content.replace("\\'", "'").replace("''", "'"),
+            ((_, content, _), Kind::String) => content.replace("\\'", "'").replace("''", "'"),
             ((_, content, _), _) => content.to_owned(),
         }
     }
@@ -155,7 +153,7 @@ impl<'a> Token<'a> {
     fn with_content(&self, new: &str) -> String {
         let (open, _, close) = self.parts().unwrap_or_default();
         match self.kind {
-            Kind::Constant => format!("{open}{}{close}", new.replace('\'', "''")),
+            Kind::String => format!("{open}{}{close}", new.replace('\'', "''")),
             _ => format!("{open}{new}{close}"),
         }
     }
@@ -169,25 +167,9 @@ impl<'a> Token<'a> {
 
 /// The comments of a text, and its other tokens.
 fn tokens(sql: &str) -> (Vec<Token<'_>>, Vec<Token<'_>>) {
-    let (mut all, mut start) = (Vec::new(), 0);
-    while start < sql.len() {
-        let rest = &sql[start..];
-        let is_tag = |tag: &str| tag.chars().all(|c| c.is_alphanumeric() || c == '_');
-        let (kind, length) = match token(rest.as_bytes()) {
-            // The sign in `%1$L` opens no string.
-            (Kind::Body, _) if !rest[1..].split_once('$').is_some_and(|(tag, _)| is_tag(tag)) => {
-                (Kind::Other, 1)
-            }
-            found => found,
-        };
-
-        let end = sql.ceil_char_boundary(start + length);
-        if !rest.as_bytes()[0].is_ascii_whitespace() {
-            all.push(Token { kind, text: &sql[start..end], start });
-        }
-        start = end;
-    }
-    all.into_iter().partition(|own| own.kind == Kind::Blank)
+    let all = scanner::tokens(sql).filter(|token| token.kind != Kind::Space);
+    all.map(|scanner::Token { kind, text, start, .. }| Token { kind, text, start })
+        .partition(|token| token.kind == Kind::Comment)
 }
 
 /// What was found in a string or a comment.
@@ -557,6 +539,7 @@ mod tests {
     fn secrets_go_and_all_else_stays() {
         for sql in [
             "ALTER ROLE r PASSWORD E'hush' VALID UNTIL 'kept'",
+            "ALTER ROLE kept -- a comment ends here\rPASSWORD\x0b'hush'",
             "CREATE USER kept /* */ PASSWORD U&'hush'\n'hush'",
             "CREATE SUBSCRIPTION s CONNECTION 'password=hush' PUBLICATION p WITH (slot_name = 'kept')",
             "SELECT \"sharddb\" . RESTORE ('hush', passphrase => lower($$hush$$)), 'kept'",

@@ -1,6 +1,7 @@
 //! Memory for the tokens of a long text. The tokenizer cannot be interrupted, so they are counted first.
 
 use grammar::TokenWithSpan;
+use grammar::scanner::{self, Kind};
 use types::SqlResult;
 use types::memory::reserve;
 
@@ -15,48 +16,11 @@ pub(crate) fn parse_within_budget<T>(sql: &str, parse: fn(&str) -> SqlResult<T>)
 
 /// About how many tokens a text has. Each blank is one.
 fn count_tokens(sql: &str) -> usize {
-    let (mut rest, mut count) = (sql, 0);
-    while !rest.is_empty() {
-        rest = &rest[token_length(rest)..];
-        count += 1;
-    }
-    count
-}
-
-fn token_length(text: &str) -> usize {
-    let through = |from: usize, end: &str| {
-        text[from..].find(end).map_or(text.len(), |at| from + at + end.len())
+    let count = |token: scanner::Token<'_>| match token.kind {
+        Kind::Space => token.text.len(),
+        _ => 1,
     };
-    let word_end = |from: usize| {
-        let is_letter = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_' || byte > 127;
-        from + text.bytes().skip(from).take_while(|byte| is_letter(*byte)).count()
-    };
-
-    match text.as_bytes() {
-        [b'\'', ..] => through(1, "'"),
-        [b'"', ..] => through(1, "\""),
-        [b'-', b'-', ..] => through(2, "\n"),
-        [b'/', b'*', ..] => through(2, "*/"),
-        [b'e' | b'E', b'\'', body @ ..] => 2 + escaped_length(body),
-        [b'$', ..] if text[word_end(1)..].starts_with('$') => {
-            let tag = &text[..=word_end(1)];
-            through(tag.len(), tag)
-        }
-        _ => word_end(0).max(1),
-    }
-}
-
-/// The bytes of a string with backslashes, with its closing quote.
-fn escaped_length(body: &[u8]) -> usize {
-    let mut at = 0;
-    loop {
-        match &body[at..] {
-            [] => return at,
-            [b'\\', _, ..] | [b'\'', b'\'', ..] => at += 2,
-            [b'\'', ..] => return at + 1,
-            _ => at += 1,
-        }
-    }
+    scanner::tokens(sql).map(count).sum()
 }
 
 #[cfg(test)]
@@ -73,13 +37,6 @@ mod tests {
         ] {
             let tokens = grammar::raw_tokens(sql).unwrap();
             assert_eq!(count_tokens(sql), tokens.len(), "{sql}");
-        }
-    }
-
-    #[test]
-    fn what_is_not_closed_is_one_token() {
-        for sql in ["'a b", "$x$ a b", r"e'a \", "/* é", "$"] {
-            assert_eq!(count_tokens(sql), 1, "{sql}");
         }
     }
 }

@@ -2,12 +2,12 @@
 
 use crate::common::api::BindParams;
 use crate::common::sink::Format;
-use crate::monitor::fingerprint::{Kind, token};
+use crate::monitor::fingerprint::is_constant;
 use crate::state::guc::Guc;
 use bytes::Bytes;
 use bytestring::ByteString;
+use grammar::scanner::{self, Kind, Token};
 use std::hash::Hasher;
-use std::ops::Range;
 use types::{Datum, Settings, SqlType, oid};
 
 /// Most values of each kind that are considered.
@@ -30,33 +30,30 @@ pub(crate) enum Source {
 /// A value as the client has sent it.
 pub(crate) struct Argument(Format, Bytes);
 
-fn tokens(sql: &str) -> impl Iterator<Item = (Kind, Range<usize>)> {
-    let (text, mut end) = (sql.as_bytes(), 0);
-    std::iter::from_fn(move || {
-        let start = end;
-        // A sign belongs to its number.
-        let sign = usize::from(matches!(text[start..], [b'-', b'0'..=b'9', ..]));
-        let (kind, length) = token(Some(&text[start + sign..]).filter(|rest| !rest.is_empty())?);
-        end = text.len().min(start + sign + length);
-        Some((kind, start..end))
-    })
+/// The tokens without blanks and comments. A sign belongs to its number.
+fn tokens(sql: &str) -> impl Iterator<Item = Token<'_>> {
+    let token_at = move |start: usize| {
+        let sign = usize::from(matches!(sql.as_bytes()[start..], [b'-', b'0'..=b'9', ..]));
+        let token = scanner::token_at(sql, start + sign)?;
+        Some(Token { text: &sql[start..token.end()], start, ..token })
+    };
+    std::iter::successors(token_at(0), move |token| token_at(token.end()))
+        .filter(|token| !token.is_blank())
 }
 
 /// Hashes a text without its constants and comments.
 pub(crate) fn hash_shape(sql: &str, hasher: &mut impl Hasher) {
-    for (kind, place) in tokens(sql) {
-        match kind {
-            Kind::Blank => {}
-            Kind::Constant | Kind::Body => hasher.write_u8(0),
-            Kind::QuotedName | Kind::Other => hasher.write(&sql.as_bytes()[place]),
+    for token in tokens(sql) {
+        match is_constant(token.kind) {
+            true => hasher.write_u8(0),
+            false => hasher.write(token.text.as_bytes()),
         }
     }
 }
 
 /// The number of statements in a text.
 pub(crate) fn statement_count(sql: &str) -> usize {
-    let words = tokens(sql).filter(|(kind, _)| *kind != Kind::Blank);
-    let ends = words.map(|(_, place)| sql.as_bytes()[place.start] == b';');
+    let ends = tokens(sql).map(|token| token.text == ";");
     ends.fold((0, true), |(count, was_end), is_end| {
         (count + usize::from(was_end && !is_end), is_end)
     })
@@ -65,12 +62,10 @@ pub(crate) fn statement_count(sql: &str) -> usize {
 
 fn constants(sql: &ByteString) -> impl Iterator<Item = Argument> {
     let text: &Bytes = sql.as_bytes();
-    tokens(sql).filter(|(kind, place)| *kind == Kind::Constant && text[place.start] != b'$').map(
-        |(_, place)| {
-            let quotes = usize::from(matches!(text[place.clone()], [b'\'', .., b'\'']));
-            Argument(Format::Text, text.slice(place.start + quotes..place.end - quotes))
-        },
-    )
+    tokens(sql).filter(|token| matches!(token.kind, Kind::String | Kind::Number)).map(|token| {
+        let quotes = usize::from(matches!(token.text.as_bytes(), [b'\'', .., b'\'']));
+        Argument(Format::Text, text.slice(token.start + quotes..token.end() - quotes))
+    })
 }
 
 fn parameter(bind: &BindParams, at: usize) -> Option<Argument> {

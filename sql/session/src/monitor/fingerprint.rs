@@ -1,6 +1,7 @@
 //! What statements have in common that differ only in constants, the length of their lists, blanks, comments and the case of keywords.
 
 use super::statements::redaction::has_secret;
+use grammar::scanner::{self, Kind, Token};
 use rustc_hash::FxHasher;
 use std::hash::Hasher;
 use std::ops::Range;
@@ -22,38 +23,25 @@ pub(crate) struct Fingerprint {
     pub(crate) text: String,
 }
 
-#[derive(PartialEq)]
-pub(crate) enum Kind {
-    Blank,
-    Constant,
-    /// In dollar quotes: the body of a function, or a constant.
-    Body,
-    QuotedName,
-    Other,
-}
-
 impl Fingerprint {
     /// The text has been parsed. Of a query, bodies are constants.
     pub(crate) fn of(sql: &str, is_query: bool) -> Fingerprint {
         let (mut hasher, mut exact) = (FxHasher::default(), FxHasher::default());
-        let (mut text, mut constants, mut rest) = (String::new(), 0, sql);
+        let (mut text, mut constants) = (String::new(), 0);
         let (mut previous, mut list) = ("", None::<List>);
-        while !rest.is_empty() {
-            let (kind, length) = token(rest.as_bytes());
-            let (own, behind) = rest.split_at(rest.ceil_char_boundary(length));
+        for Token { kind, text: own, start: at, .. } in tokens(sql, 0) {
             let is_constant =
-                kind == Kind::Constant || (kind == Kind::Body && (is_query || has_secret(own)));
+                is_constant(kind) && (kind != Kind::DollarString || is_query || has_secret(own));
             let hash = |hasher: &mut FxHasher| match kind {
-                Kind::Blank => {}
+                Kind::Space | Kind::Comment => {}
                 _ if is_constant => hasher.write_u16(u16::MAX),
-                Kind::Other => own
+                Kind::Word | Kind::Symbol => own
                     .bytes()
                     .chain([0])
                     .for_each(|byte| hasher.write_u8(byte.to_ascii_lowercase())),
                 _ => hasher.write(own.as_bytes()),
             };
 
-            let at = sql.len() - rest.len();
             list.take_if(|list| list.end <= at);
             hash(&mut exact);
             if list.as_ref().is_none_or(|list| list.first.contains(&at)) {
@@ -69,7 +57,7 @@ impl Fingerprint {
                 // A single element may be a subquery, with lists of its own.
                 list = List::at(sql, at + 1).filter(|list| list.first != (at + 1..list.end));
             }
-            if kind != Kind::Blank {
+            if !matches!(kind, Kind::Space | Kind::Comment) {
                 previous = own;
             }
 
@@ -80,7 +68,6 @@ impl Fingerprint {
             } else if !is_constant {
                 text += &own[..own.floor_char_boundary(room)];
             }
-            rest = behind;
         }
         Fingerprint { id: hasher.finish() as i64, exact_id: exact.finish() as i64, text }
     }
@@ -98,10 +85,10 @@ impl List {
     /// The one that begins at this position, behind its bracket.
     fn at(sql: &str, from: usize) -> Option<List> {
         let (mut shape, mut other) = (Vec::new(), Vec::new());
-        let first = element(sql.as_bytes(), from, &mut shape)?;
+        let first = element(sql, from, &mut shape)?;
         let mut end = first.end;
         while sql.as_bytes()[end] == b',' {
-            end = element(sql.as_bytes(), end + 1, &mut other)?.end;
+            end = element(sql, end + 1, &mut other)?.end;
             if other != shape {
                 return None;
             }
@@ -111,92 +98,42 @@ impl List {
 }
 
 /// Reads up to the comma or bracket that ends an element. `shape` gets its tokens, of which constants are empty.
-fn element<'a>(sql: &'a [u8], mut at: usize, shape: &mut Vec<&'a [u8]>) -> Option<Range<usize>> {
-    let (mut start, mut depth) = (at, 0);
+fn element<'a>(sql: &'a str, mut start: usize, shape: &mut Vec<&'a str>) -> Option<Range<usize>> {
+    let mut depth = 0;
     shape.clear();
-    while at < sql.len() && shape.len() < ELEMENT_TOKENS_MAX {
-        let (kind, length) = token(&sql[at..]);
-        let own = sql.get(at..at + length)?;
-        match own {
-            b"," | b")" | b"]" if depth == 0 => return Some(start..at),
-            b"(" | b"[" => depth += 1,
-            b")" | b"]" => depth -= 1,
+    for token in tokens(sql, start).filter(|token| !token.is_blank()) {
+        match token.text {
+            _ if shape.len() == ELEMENT_TOKENS_MAX => break,
+            "," | ")" | "]" if depth == 0 => return Some(start..token.start),
+            "(" | "[" => depth += 1,
+            ")" | "]" => depth -= 1,
             _ => {}
         }
 
-        at += length;
-        match (kind, own) {
-            (Kind::Blank, _) => {}
-            (_, b"-" | b"+") if shape.is_empty() => start = at,
-            (Kind::Constant | Kind::Body, _) => shape.push(&[]),
-            _ => shape.push(own),
+        match token.text {
+            "-" | "+" if shape.is_empty() => start = token.end(),
+            _ if is_constant(token.kind) => shape.push(""),
+            text => shape.push(text),
         }
     }
     None
 }
 
-/// The first token of a text that is not empty, and its length.
-pub(crate) fn token(text: &[u8]) -> (Kind, usize) {
-    let run = |from: usize, is: &dyn Fn(u8) -> bool| {
-        from + text[from..].iter().take_while(|byte| is(**byte)).count()
+/// Parameters count as constants.
+pub(crate) fn is_constant(kind: Kind) -> bool {
+    matches!(kind, Kind::String | Kind::DollarString | Kind::Number | Kind::Parameter)
+}
+
+/// The tokens from an offset on. Released ids count `0x1F` and `1_000` as a number and a word, and stored hints name those ids.
+fn tokens(sql: &str, start: usize) -> impl Iterator<Item = Token<'_>> {
+    let token_at = move |start: usize| {
+        let mut token = scanner::token_at(sql, start)?;
+        if token.kind == Kind::Number {
+            token.text = token.text.split(['_', 'x', 'X', 'o', 'O', 'b', 'B']).next()?;
+        }
+        Some(token)
     };
-    let is_letter = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_' || !byte.is_ascii();
-    match text {
-        [b'-', b'-', ..] => (Kind::Blank, run(2, &|byte| byte != b'\n')),
-        [b'/', b'*', ..] => (Kind::Blank, comment(text)),
-        [byte, ..] if byte.is_ascii_whitespace() => {
-            (Kind::Blank, run(1, &|byte| byte.is_ascii_whitespace()))
-        }
-        [b'"', ..] => (Kind::QuotedName, quoted(text, 0, false)),
-        [b'\'', ..] => (Kind::Constant, quoted(text, 0, false)),
-        [b'e' | b'E', b'\'', ..] => (Kind::Constant, quoted(text, 1, true)),
-
-        [b'$', b'0'..=b'9', ..] => (Kind::Constant, run(1, &|byte| byte.is_ascii_digit())),
-        [b'$', ..] => {
-            let tag = &text[..(run(1, &is_letter) + 1).min(text.len())];
-            let end = text[tag.len()..].windows(tag.len()).position(|window| window == tag);
-            (Kind::Body, end.map_or(text.len(), |end| end + 2 * tag.len()))
-        }
-        [b'0'..=b'9', ..] | [b'.', b'0'..=b'9', ..] => {
-            let end = run(1, &|byte| byte.is_ascii_digit() || matches!(byte, b'.' | b'e' | b'E'));
-            let has_sign = matches!(text[end - 1..], [b'e' | b'E', b'+' | b'-', ..]);
-            (
-                Kind::Constant,
-                if has_sign { run(end + 1, &|byte| byte.is_ascii_digit()) } else { end },
-            )
-        }
-        [byte, ..] if is_letter(*byte) => {
-            (Kind::Other, run(1, &|byte| is_letter(byte) || byte == b'$'))
-        }
-        _ => (Kind::Other, 1),
-    }
-}
-
-/// The end of what begins with the quote at `from`.
-fn quoted(text: &[u8], from: usize, has_escapes: bool) -> usize {
-    let (quote, mut at) = (text[from], from + 1);
-    while at < text.len() {
-        match text[at] {
-            b'\\' if has_escapes => at += 2,
-            byte if byte == quote && text.get(at + 1) == Some(&quote) => at += 2,
-            byte if byte == quote => return at + 1,
-            _ => at += 1,
-        }
-    }
-    text.len()
-}
-
-/// Comments nest.
-fn comment(text: &[u8]) -> usize {
-    let (mut at, mut depth) = (2, 1);
-    while depth > 0 && at < text.len() {
-        match text[at..] {
-            [b'/', b'*', ..] => (at, depth) = (at + 2, depth + 1),
-            [b'*', b'/', ..] => (at, depth) = (at + 2, depth - 1),
-            _ => at += 1,
-        }
-    }
-    at
+    std::iter::successors(token_at(start), move |token| token_at(token.end()))
 }
 
 #[cfg(test)]
@@ -219,6 +156,21 @@ mod tests {
             Fingerprint::of("ALTER ROLE r PASSWORD 'x'", false).text,
             "ALTER ROLE r PASSWORD $1"
         );
+    }
+
+    /// Stored hints name these ids. They were read from EXPLAIN VERBOSE of a program with format 8.
+    #[test]
+    fn ids_stay_as_they_were_released() {
+        let quoted = r#"SELECT 1 AS "a""É", 'it''s', E'\'', $q$ ' $q$ /* a /* b */ */ -- c"#;
+        for (sql, id) in [
+            (quoted, -8_049_586_928_161_789_867),
+            ("SELECT 1.5e-3 >= -.5, 'a'::text || 'b'\n'c' AS é$", -408_363_312_650_815_524),
+            ("SELECT B'01', X'1f', N'a', U&'a'", 7_541_624_101_496_783_659),
+            ("SELECT 0x1F, 1_000.5, 0b1", 4_384_826_398_113_334_169),
+            ("SELECT 1 IN (-1, 2, 3), ARRAY[1, 2]", 1_000_052_486_983_805_129),
+        ] {
+            assert_eq!(Fingerprint::of(sql, true).exact_id, id, "{sql}");
+        }
     }
 
     #[test]

@@ -12,6 +12,7 @@
 //! The binder matches the select list, HAVING and the keys of groups, sorts and windows with each other, and two
 //! parameters never match. So in a statement with such keys, the constants of all these clauses stay.
 
+use grammar::scanner::{self, Kind};
 use types::{Oid, oid};
 
 /// A statement without its constants.
@@ -153,17 +154,23 @@ impl<'a> Reader<'a> {
 
     /// Reads one token; `None` for what is not understood.
     fn token(&mut self) -> Option<()> {
-        match self.byte(0) {
-            b' ' | b'\n' | b'\t' | b'\r' => self.copy(1),
+        let has_sign = self.byte(0) == b'-' && self.takes_sign();
+        let token = scanner::token_at(self.sql, self.at + usize::from(has_sign))?;
+        let text = &self.sql[self.at..token.end()];
+
+        match token.kind {
+            _ if !token.is_closed => None,
             // A statement with comments keeps its constants.
-            b'-' if self.byte(1) == b'-' => None,
-            b'/' if self.byte(1) == b'*' => None,
-            b'\'' => self.string(),
-            b'"' => self.quoted_name(),
-            b'0'..=b'9' => self.number(false),
-            b'-' if self.takes_sign() => self.number(true),
-            b if b.is_ascii_alphabetic() || b == b'_' => self.word(),
-            _ => self.symbol(),
+            Kind::Comment | Kind::DollarString | Kind::Parameter => None,
+            Kind::Space => self.copy(text.len()),
+            Kind::String => self.string(text),
+            Kind::Number => self.number(text),
+            Kind::Word => self.word(text),
+            Kind::Symbol => self.symbol(),
+            Kind::QuotedName => {
+                self.before = PrecedingToken::Operand;
+                self.copy(text.len())
+            }
         }
     }
 
@@ -173,36 +180,22 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// How many bytes at the start are of one kind.
-fn leading(bytes: &[u8], is_part: impl Fn(&u8) -> bool) -> usize {
-    bytes.iter().position(|byte| !is_part(byte)).unwrap_or(bytes.len())
-}
-
 // Numbers and strings: those that a parameter can replace leave the text.
 
 impl Reader<'_> {
-    fn number(&mut self, has_sign: bool) -> Option<()> {
-        let rest = &self.sql.as_bytes()[self.at + usize::from(has_sign)..];
-        let digits = leading(rest, u8::is_ascii_digit);
-        let length = digits + usize::from(has_sign);
-        // Fractions and exponents stay in the text.
-        if matches!(rest.get(digits), Some(b'.' | b'e' | b'E')) {
-            let whole =
-                leading(rest, |b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'+' | b'-'));
-            self.before = PrecedingToken::Operand;
-            return self.copy(whole + usize::from(has_sign));
-        }
-
+    fn number(&mut self, text: &str) -> Option<()> {
         // `1abc` is no number.
-        if rest.get(digits).is_some_and(|b| b.is_ascii_alphabetic() || *b == b'_') {
+        let length = text.len();
+        if self.byte(length).is_ascii_alphabetic() || self.byte(length) == b'_' {
             return None;
         }
 
         // Other numbers may mean something that no parameter can: `ORDER BY 1`, `numeric(5)`.
         let is_taken = self.before.allows_number_parameter() && self.may_take(self.at + length);
-        let value = self.sql.get(self.at..self.at + length)?.parse::<i64>();
         self.pass_constant();
-        match value {
+
+        // Fractions and exponents stay in the text.
+        match text.parse::<i64>() {
             Ok(value) if is_taken => {
                 self.at += length;
                 let small = i32::try_from(value);
@@ -213,27 +206,16 @@ impl Reader<'_> {
         }
     }
 
-    fn string(&mut self) -> Option<()> {
-        let rest = self.sql.get(self.at + 1..)?;
-        let mut end = 0;
-        loop {
-            end += rest.get(end..)?.find('\'')?;
-
-            // Two quotes stand for one in the text.
-            if rest.as_bytes().get(end + 1) != Some(&b'\'') {
-                break;
-            }
-            end += 2;
-        }
-
-        let value = &rest[..end];
+    fn string(&mut self, text: &str) -> Option<()> {
+        // `E'…'` is not understood.
+        let value = text.strip_prefix('\'')?.strip_suffix('\'')?;
 
         // A backslash means something else if `standard_conforming_strings` is off.
         if value.contains('\\') {
             return None;
         }
 
-        let length = end + 2;
+        let length = text.len();
         let is_taken = matches!(self.before, PrecedingToken::Comparison | PrecedingToken::Element)
             && self.may_take(self.at + length);
         self.pass_constant();
@@ -279,9 +261,6 @@ impl Reader<'_> {
 
 // Operators, parentheses and other symbols.
 
-/// What operators are made of.
-const OPERATOR: &[u8] = b"+-*/<>=~!@#%^&|`?";
-
 impl Reader<'_> {
     fn symbol(&mut self) -> Option<()> {
         let before = match self.byte(0) {
@@ -303,30 +282,21 @@ impl Reader<'_> {
             b'.' => PrecedingToken::Qualifier,
             b':' | b'[' => PrecedingToken::Other,
             b']' => PrecedingToken::Operand,
-            b if OPERATOR.contains(&b) => return self.operator(),
             // Nothing but blanks may follow.
             b';' => {
                 let rest = self.sql.get(self.at + 1..)?;
                 return rest.trim().is_empty().then(|| self.at = self.sql.len());
             }
-            _ => return None,
+            _ => return self.operator(),
         };
         self.before = before;
         self.copy(1)
     }
 
     fn operator(&mut self) -> Option<()> {
-        let rest = &self.sql.as_bytes()[self.at..];
-        let end = leading(rest, |b| OPERATOR.contains(b));
-        let mut symbol = &rest[..end];
-        if symbol.windows(2).any(|pair| pair == b"--" || pair == b"/*") {
-            return None;
-        }
-
-        while ends_in_operand_sign(symbol) {
-            symbol = &symbol[..symbol.len() - 1];
-        }
-        self.before = match symbol {
+        let symbol = scanner::operator(&self.sql[self.at..]);
+        self.before = match symbol.as_bytes() {
+            b"" => return None,
             _ if self.before == PrecedingToken::LeadingConstant => PrecedingToken::Other,
             b"=" | b"<" | b">" | b"<=" | b">=" | b"<>" | b"!=" => PrecedingToken::Comparison,
             b"+" | b"-" if self.before == PrecedingToken::Operand => PrecedingToken::Sum,
@@ -340,25 +310,15 @@ impl Reader<'_> {
     }
 }
 
-/// True when the last character is the sign of what follows.
-fn ends_in_operand_sign(symbol: &[u8]) -> bool {
-    // `a=-1` is `a = -1`: only operators with one of these letters end in a sign.
-    symbol.len() > 1
-        && matches!(symbol.last(), Some(b'+' | b'-'))
-        && !symbol.iter().any(|b| b"~!@#%^&|`?".contains(b))
-}
-
 // Keywords and names.
 
 impl Reader<'_> {
-    fn word(&mut self) -> Option<()> {
-        let rest = &self.sql.as_bytes()[self.at..];
-        let length = leading(rest, |b| b.is_ascii_alphanumeric() || *b == b'_' || *b >= 0x80);
-        // `E'…'` and its kin are other constants.
-        if matches!(rest.get(length), Some(b'\'' | b'$')) {
+    fn word(&mut self, word: &str) -> Option<()> {
+        // `B'…'` and its kin are other constants.
+        if self.byte(word.len()) == b'\'' {
             return None;
         }
-        let word = self.sql.get(self.at..self.at + length)?;
+
         let is = |other: &str| word.eq_ignore_ascii_case(other);
         match self.lists.last_mut() {
             None => self.has_rows = is("values"),
@@ -386,13 +346,7 @@ impl Reader<'_> {
             () if expects_operand(word) => PrecedingToken::Other,
             () => PrecedingToken::Operand,
         };
-        self.copy(length)
-    }
-
-    fn quoted_name(&mut self) -> Option<()> {
-        let length = self.sql.get(self.at + 1..)?.find('"')? + 2;
-        self.before = PrecedingToken::Operand;
-        self.copy(length)
+        self.copy(word.len())
     }
 }
 

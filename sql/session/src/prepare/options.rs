@@ -1,11 +1,11 @@
 //! What a statement is planned under: the session's settings, and the hints of its comment or its query id.
 
 use crate::monitor::Fingerprint;
-use crate::monitor::fingerprint::{Kind, token};
 use crate::monitor::statements::redaction::has_secret;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::guc::{self, PlannerSettings};
 use catalog::stored_hint::StoredHint;
+use grammar::scanner::tokens;
 use plan::ExplainOptions;
 use plan::hints::{Hint, HintKind, Methods, PlanOptions};
 use std::cell::LazyCell;
@@ -105,31 +105,20 @@ fn read_hints(view: &StatementContext, text: &str, disabled: &mut Methods) -> Ve
     hints
 }
 
-/// Each token with its position.
-fn tokens(sql: &str) -> impl Iterator<Item = (Kind, usize, &str)> {
-    let mut end = 0;
-    std::iter::from_fn(move || {
-        let start = end;
-        let (kind, length) = (start < sql.len()).then(|| token(&sql.as_bytes()[start..]))?;
-        end = sql.ceil_char_boundary(start + length);
-        Some((kind, start, &sql[start..end]))
-    })
-}
-
 /// What the first comment of the form `/*+ … */` says.
 fn hint_comment(sql: &str) -> Option<&str> {
     if !sql.contains("/*+") {
         return None;
     }
-    tokens(sql).find_map(|(_, _, text)| text.strip_prefix("/*+")?.strip_suffix("*/"))
+    tokens(sql).find_map(|token| token.text.strip_prefix("/*+")?.strip_suffix("*/"))
 }
 
 /// A statement without the EXPLAIN, PREPARE or DECLARE around it.
 fn inner_query(sql: &str) -> &str {
     let sql = sql.trim_end().trim_end_matches(';');
     let mut words = tokens(sql)
-        .filter(|own| own.0 != Kind::Blank)
-        .map(|(_, at, word)| (at, word.to_ascii_lowercase()));
+        .filter(|token| !token.is_blank())
+        .map(|token| (token.start, token.text.to_ascii_lowercase()));
     let is_verb = |word: &str| {
         matches!(
             word,

@@ -39,18 +39,13 @@ pub(crate) fn parse(text: &str) -> SqlResult<Shape> {
 }
 
 fn unhex(text: &str) -> SqlResult<Vec<u8>> {
-    let digit = |byte: u8| char::from(byte).to_digit(16);
-    let byte = |pair: &[u8]| Some((digit(pair[0])? << 4 | digit(*pair.get(1)?)?) as u8);
-    let bytes: Option<Vec<u8>> = text.as_bytes().chunks(2).map(byte).collect();
+    // The library would also take the prefix `0x`.
+    let bytes = const_hex::decode(text).ok().filter(|_| const_hex::check_raw(text));
     bytes.ok_or_else(|| failed("invalid hexadecimal WKB"))
 }
 
 pub(crate) fn hex(bytes: &[u8], out: &mut String) {
-    const DIGITS: &[u8; 16] = b"0123456789ABCDEF";
-    out.reserve(bytes.len() * 2);
-    for byte in bytes {
-        out.extend([byte >> 4, byte & 15].map(|half| char::from(DIGITS[usize::from(half)])));
-    }
+    out.push_str(&const_hex::encode_upper(bytes));
 }
 
 /// Writes the items with a separator between them.

@@ -2,32 +2,20 @@
 
 use crate::model::{Body, Coord};
 use rustc_hash::FxHashMap;
+use types::tuple::{put_sized, put_varint, zigzag};
 
 const MOVE_TO: u64 = 1;
 const LINE_TO: u64 = 2;
 const CLOSE_PATH: u64 = 7;
 
-fn varint(out: &mut Vec<u8>, mut value: u64) {
-    while value >= 0x80 {
-        out.push(value as u8 | 0x80);
-        value >>= 7;
-    }
-    out.push(value as u8);
-}
-
 fn number_field(out: &mut Vec<u8>, field: u8, value: u64) {
     out.push(field << 3);
-    varint(out, value);
+    put_varint(out, value);
 }
 
 fn bytes_field(out: &mut Vec<u8>, field: u8, bytes: &[u8]) {
     out.push(field << 3 | 2);
-    varint(out, bytes.len() as u64);
-    out.extend_from_slice(bytes);
-}
-
-fn zigzag(value: i64) -> u64 {
-    (value << 1 ^ value >> 63) as u64
+    put_sized(out, bytes);
 }
 
 /// The value of an attribute.
@@ -94,8 +82,8 @@ impl Layer {
     /// Gives the next feature an attribute.
     pub(crate) fn tag(&mut self, name: &str, value: &Attribute<'_>) {
         let (key, value) = (self.key(name), self.values.number(4, &value.message()));
-        varint(&mut self.tags, key);
-        varint(&mut self.tags, value);
+        put_varint(&mut self.tags, key);
+        put_varint(&mut self.tags, value);
     }
 
     /// Of a collection only the parts of the highest dimension count.
@@ -138,11 +126,11 @@ impl Layer {
 fn commands(body: &Body) -> Vec<u8> {
     let (mut out, mut cursor) = (Vec::new(), [0_i32; 2]);
     let mut command = |id: u64, count: usize, path: &[Coord]| {
-        varint(&mut out, (count as u64) << 3 | id);
+        put_varint(&mut out, (count as u64) << 3 | id);
         for at in path {
             let next = [at.x as i32, at.y as i32];
             (0..2).for_each(|axis| {
-                varint(&mut out, zigzag(next[axis].wrapping_sub(cursor[axis]).into()))
+                put_varint(&mut out, zigzag(next[axis].wrapping_sub(cursor[axis]).into()))
             });
             cursor = next;
         }

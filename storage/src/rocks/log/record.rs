@@ -9,6 +9,7 @@
 //! The source is an entry of a Raft log ([`WriteBatch::note_source`]). So the rows of a large command are logged once.
 
 use crate::{BatchOp, Keyspace, WriteBatch};
+use base::varint::{put_varint, take_varint};
 
 const HEADER_BYTES: usize = 16;
 
@@ -65,12 +66,12 @@ fn put_part(out: &mut Vec<u8>, part: &[u8], source: &[u8], used: &mut usize) {
     let mut places = source[*used..].windows(part.len().max(1)).take(GAP_MAX);
     match places.position(|bytes| bytes.first() == part.first() && bytes == part) {
         Some(gap) => {
-            put_varint(out, 2 * part.len() + 1);
-            put_varint(out, gap);
+            put_varint(out, 2 * part.len() as u64 + 1);
+            put_varint(out, gap as u64);
             *used += gap + part.len();
         }
         None => {
-            put_varint(out, 2 * part.len());
+            put_varint(out, 2 * part.len() as u64);
             out.extend_from_slice(part);
         }
     }
@@ -119,26 +120,17 @@ pub(super) fn decode<E: AsRef<[u8]>>(
 }
 
 fn take_part<'a>(rest: &mut &'a [u8], source: &'a [u8], used: &mut usize) -> Option<&'a [u8]> {
-    let head = take_varint(rest)?;
+    let head = take_length(rest)?;
     if head.is_multiple_of(2) {
         return rest.split_off(..head / 2);
     }
-    let start = used.checked_add(take_varint(rest)?)?;
+    let start = used.checked_add(take_length(rest)?)?;
     *used = start.checked_add(head / 2)?;
     source.get(start..*used)
 }
 
-fn put_varint(out: &mut Vec<u8>, mut number: usize) {
-    while number >= 0x80 {
-        out.push(number as u8 | 0x80);
-        number >>= 7;
-    }
-    out.push(number as u8);
-}
-
-fn take_varint(rest: &mut &[u8]) -> Option<usize> {
-    let bytes = rest.split_off(..=rest.iter().take(5).position(|byte| *byte < 0x80)?)?;
-    Some(bytes.iter().rfold(0, |number, byte| number << 7 | usize::from(byte & 0x7f)))
+fn take_length(rest: &mut &[u8]) -> Option<usize> {
+    take_varint(rest).ok()?.try_into().ok()
 }
 
 #[cfg(test)]

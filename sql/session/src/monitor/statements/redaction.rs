@@ -1,7 +1,8 @@
 //! Keeps passphrases, keys and passwords in statements out of the views.
 
 use crate::monitor::Fingerprint;
-use crate::monitor::fingerprint::{Kind, token};
+use crate::monitor::fingerprint::is_constant;
+use grammar::scanner::{self, Kind};
 
 /// How many levels of quoted code are searched, as in `DO $$ … EXECUTE '…' … $$`.
 const DEPTH_MAX: usize = 3;
@@ -27,18 +28,16 @@ pub(crate) fn has_secret(sql: &str) -> bool {
     has_link || sql.contains("secret_access_key=") || (is_suspect && search(sql, DEPTH_MAX))
 }
 
-fn search(mut rest: &str, depth: usize) -> bool {
+fn search(sql: &str, depth: usize) -> bool {
     let is_any = |word: &str, all: &[&str]| all.iter().any(|own| own.eq_ignore_ascii_case(word));
     let mut before = [""; 3];
-    while !rest.is_empty() {
-        let (kind, length) = token(rest.as_bytes());
-        let own;
-        (own, rest) = rest.split_at(rest.ceil_char_boundary(length));
-
+    for token in scanner::tokens(sql).filter(|token| !token.is_blank()) {
+        let (kind, own) = (token.kind, token.text);
         let is_secret = match kind {
-            Kind::Blank => continue,
-            Kind::Constant | Kind::Body => {
-                let inner = own.splitn(3, '$').nth(2).filter(|_| kind == Kind::Body);
+            // These begin `U&'…'`.
+            _ if is_any(own, &["u", "&"]) && is_any(before[2], &KEYWORDS) => continue,
+            _ if is_constant(kind) => {
+                let inner = own.splitn(3, '$').nth(2).filter(|_| kind == Kind::DollarString);
                 let inner = inner.or_else(|| Some(own.split_once('\'')?.1));
                 is_any(before[2], &KEYWORDS)
                     || inner.is_some_and(|inner| depth > 0 && search(inner, depth - 1))
@@ -71,6 +70,8 @@ mod tests {
             "DO $a$ BEGIN EXECUTE 'SELECT sharddb.backup(''hush'')'; END $a$",
             "EXECUTE nightly('s3://b?secret_access_key=hush')",
             "ALTER ROLE r PASSWORD E'hush'",
+            "ALTER ROLE r PASSWORD U&'hush'",
+            "ALTER ROLE r -- a comment ends here\rPASSWORD\x0b'hush'",
             "ALTER USER MAPPING FOR r SERVER s OPTIONS (SET password 'hush')",
             "SELECT dblink_connect('a', 'host=h password = hush')",
             "SELECT * FROM dblink('postgres://u:hush@h', 'TABLE t') t (a int)",
