@@ -130,6 +130,42 @@ async fn the_check_names_functions_that_do_not_parse() {
 }
 
 #[tokio::test]
+async fn the_check_names_functions_with_types_and_operators_of_other_dialects() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(
+        &client,
+        "SET check_function_bodies = off;
+         CREATE FUNCTION a() RETURNS bool LANGUAGE sql AS 'SELECT 1 == 1';
+         CREATE FUNCTION b() RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN 1 !=-1; END';
+         CREATE FUNCTION c() RETURNS float8 LANGUAGE sql AS 'SELECT CAST(1 AS FLOAT64)';
+         CREATE PROCEDURE d() LANGUAGE plpgsql AS 'DECLARE x double; y double; BEGIN END';
+         CREATE PROCEDURE e() LANGUAGE plpgsql AS 'BEGIN CREATE TABLE t (a nvarchar(9)); END';
+         CREATE PROCEDURE sound() LANGUAGE plpgsql AS $$ DECLARE float64 double precision; BEGIN
+             float64 := 1; PERFORM double, nvarchar, (SELECT 1 AS double), '==', 1 != -1 /* == */ FROM t; END $$",
+    )
+    .await;
+
+    let check = "SELECT object_name, detail FROM sharddb.check() ORDER BY 1";
+    let expected = [
+        ["public.a", "operator does not exist: =="],
+        ["public.b", "operator does not exist: !=-"],
+        ["public.c", "type \"float64\" does not exist"],
+        ["public.d", "type \"double\" does not exist"],
+        ["public.e", "type \"nvarchar\" does not exist"],
+    ];
+    assert_eq!(rows(&client, check).await, expected);
+
+    run(
+        &client,
+        "CREATE OPERATOR == (LEFTARG = int, RIGHTARG = int, FUNCTION = int4eq);
+         CREATE DOMAIN nvarchar AS text",
+    )
+    .await;
+    assert_eq!(rows(&client, check).await, expected[1..4]);
+}
+
+#[tokio::test]
 async fn the_unnamed_portal_is_listed_while_it_runs() {
     let cluster = Cluster::start(1).await;
     let client = cluster.client(0).await;

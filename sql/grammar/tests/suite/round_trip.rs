@@ -100,10 +100,9 @@ fn generate(
 
 #[test]
 fn generated_statements_survive_printing() {
-    let mut productions = Productions::new();
-    for (symbol, choices) in
-        include_str!("productions.txt").lines().filter_map(|line| line.split_once(" ::= "))
-    {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/suite/productions.txt");
+    let (text, mut productions) = (read_to_string(path).unwrap(), Productions::new());
+    for (symbol, choices) in text.lines().filter_map(|line| line.split_once(" ::= ")) {
         productions.entry(symbol).or_default().extend(choices.split(" | "));
     }
 
@@ -112,12 +111,24 @@ fn generated_statements_survive_printing() {
         let sql = generate(&productions, "statement", rng.random_range(3..8), &mut rng);
         let origin = format!("SEED={seed} {sql}");
 
-        // Only the catalog's texts may have old spellings, and there `[c:3]` is a column and no slice.
-        let as_stored = |_| parse_statement(&sql.replace("[c:3]", "[c :3]"));
-        match parse(&sql).map(|mut parsed| parsed.remove(0).ast).or_else(as_stored) {
-            Ok(tree) => check(tree, &origin),
+        match parse(&sql) {
+            Ok(mut parsed) => check(parsed.remove(0).ast, &origin),
             // The productions know no precedence, and comparisons do not associate.
             Err(error) => assert_eq!(error.message, "syntax error at or near \"<=\"", "{origin}"),
         }
+    }
+}
+
+#[test]
+fn old_spellings_survive_printing_and_only_the_catalog_may_have_them() {
+    for sql in [
+        "select a::nvarchar(max), a::array<int>, a::float(5, 2)",
+        "select interval '1' day(3), current_date(), cast(a as date format 'DD')",
+        "(select a order by a) order by b",
+        "(select a limit 2 offset 2) limit 1 offset 1",
+        "with a as (select 1) (with b as (select 2) select 3)",
+    ] {
+        assert!(parse(sql).is_err(), "{sql}");
+        check(parse_statement(sql).expect(sql), sql);
     }
 }
