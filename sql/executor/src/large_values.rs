@@ -2,18 +2,14 @@
 
 use crate::errors::ExecResult;
 use base::chunks::{has_references, total_bytes};
-use base::codec::CodecError;
 use base::layout::table_of;
 use base::{BoxFuture, Key, Span};
 use bytes::Bytes;
 use futures::future::{Either, Ready, ready};
 use plan::batch::add_slots;
 use plan::physical::{Scan, WriteTarget};
-use schema::large_values::{
-    chunks_of, inline, references, with_deferred_values, with_placeholders,
-};
+use schema::large_values::{chunks_of, inline, references, with_deferred_values};
 use schema::{ColumnId, stored_columns};
-use std::borrow::Cow;
 use std::collections::BTreeSet;
 use txn::{Txn, TxnScan, TxnScanPage};
 
@@ -107,23 +103,9 @@ pub fn values_of(rows: &mut [(Key, Bytes)]) -> impl Iterator<Item = &mut Bytes> 
     rows.iter_mut().map(|(_, value)| value)
 }
 
-/// A row without references in the unread and the deferred columns.
-pub(crate) fn masked<'r>(
-    storage: u32,
-    row: &'r [u8],
-    unread: &[ColumnId],
-    deferred: &[ColumnId],
-) -> Result<Cow<'r, [u8]>, CodecError> {
-    let row = match unread {
-        [] => Cow::Borrowed(row),
-        _ => with_placeholders(row, |id| unread.contains(&id))?,
-    };
-    if deferred.is_empty() { Ok(row) } else { with_deferred_values(storage, row, deferred) }
-}
-
 /// The columns whose values a scan needs.
 pub(crate) fn read_by(scan: &Scan) -> Vec<ColumnId> {
-    scan.columns.iter().filter(|own| !own.is_unread && !own.is_deferred).map(|own| own.id).collect()
+    scan.columns.iter().filter(|own| !own.is_deferred).map(|own| own.id).collect()
 }
 
 /// True if a scan cannot decode a row as it is.
@@ -140,7 +122,7 @@ pub(crate) fn resolve_scanned<'a>(
     resolve(scan.table.storage_id, rows, || read_by(scan), txn)
 }
 
-/// [`resolve`] for what indexes and foreign keys look at. Other large values become placeholders.
+/// [`resolve`] for what indexes and foreign keys look at. Other large values are deferred.
 pub(crate) async fn resolve_constrained(
     target: &WriteTarget,
     rows: &mut [Option<Bytes>],
@@ -149,7 +131,7 @@ pub(crate) async fn resolve_constrained(
     resolve_only(target, || constrained(target), rows, txn).await
 }
 
-/// [`resolve`] for rows that an update of the `assigned` positions replaces. The `unread` columns become placeholders,
+/// [`resolve`] for rows that an update of the `assigned` positions replaces. The `unread` columns are deferred,
 /// unless this table needs them: a partition may have keys, checks and triggers of its own.
 pub(crate) async fn resolve_replaced(
     target: &WriteTarget,
@@ -192,7 +174,7 @@ async fn resolve_only(
 ) -> ExecResult<()> {
     resolve(target.table.storage_id, rows.iter_mut().flatten(), columns, txn).await?;
     for row in rows.iter_mut().flatten().filter(|row| has_references(row)) {
-        *row = with_placeholders(row, |_| true)?.into_owned().into();
+        *row = with_deferred_values(target.table.storage_id, row, |_| true)?.into_owned().into();
     }
     Ok(())
 }

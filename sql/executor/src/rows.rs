@@ -1,6 +1,5 @@
 //! Stored rows: decoding the wanted columns into batches.
 
-use crate::large_values::masked;
 use crate::pushdown::Reader;
 use crate::reuse::BatchPool;
 use base::Key;
@@ -10,6 +9,7 @@ use functions::vector::Vector;
 use plan::Batch;
 use plan::expr::Expr;
 use plan::physical::{Scan, ScanColumn};
+use schema::large_values::with_deferred_values;
 use types::{Datum, SqlResult, SqlType, tuple};
 
 /// Decodes rows of one table into slots.
@@ -74,9 +74,7 @@ pub(crate) struct BatchDecoder {
     reader: Reader,
     /// The row's key is one more slot.
     with_key: bool,
-    /// The columns whose references decode as placeholders.
-    unread: Vec<u32>,
-    /// Those whose references decode as values, and the storage of their chunks.
+    /// The columns whose large values are deferred, and the storage of their chunks.
     deferred: (Vec<u32>, u32),
     /// Empty between calls.
     columns: Vec<Vector>,
@@ -85,10 +83,9 @@ pub(crate) struct BatchDecoder {
 impl BatchDecoder {
     pub(crate) fn new(scan: &Scan, with_key: bool) -> BatchDecoder {
         let columns = scan.columns.iter().map(|c| (c.id, c.ty, c.missing.clone())).collect();
-        let unread = scan.columns.iter().filter(|c| c.is_unread).map(|c| c.id).collect();
         let deferred = scan.columns.iter().filter(|c| c.is_deferred).map(|c| c.id).collect();
         let (reader, deferred) = (Reader::new(columns, false), (deferred, scan.table.storage_id));
-        BatchDecoder { reader, with_key, unread, deferred, columns: Vec::new() }
+        BatchDecoder { reader, with_key, deferred, columns: Vec::new() }
     }
 
     pub(crate) fn decode<V: AsRef<[u8]>>(
@@ -102,7 +99,8 @@ impl BatchDecoder {
         for (key, value) in rows {
             let row = value.as_ref();
             if has_references(row) {
-                let row = masked(self.deferred.1, row, &self.unread, &self.deferred.0)?;
+                let (columns, storage) = &self.deferred;
+                let row = with_deferred_values(*storage, row, |id| columns.contains(&id))?;
                 self.reader.push(&[], &row, &mut self.columns)?;
             } else {
                 self.reader.push(&[], row, &mut self.columns)?;

@@ -1,4 +1,7 @@
-//! References as values, which sorts and joins pass on until a fetch replaces them.
+//! The stand-in for a large value that has not been fetched: its reference, as a value.
+//!
+//! `UPDATE t SET hits = hits + 1` passes one for `t.document` to the writer, which keeps the reference. `SELECT document FROM t ORDER BY
+//! hits LIMIT 1` sorts them, and then fetches one. **Nothing else looks at a deferred value, and none is stored.**
 //!
 //! Such a value is a record whose only field has no name. No record of a user is like that. This is a sent form.
 
@@ -56,6 +59,11 @@ impl<'a> DeferredValue<'a> {
         *self.reference.digest
     }
 
+    /// The digest as a short value, which is the same for equal values of any rows.
+    pub fn digest_value(&self) -> Datum {
+        Datum::Uuid(self.digest())
+    }
+
     pub fn chunks(&self) -> impl Iterator<Item = Chunk> {
         self.reference.chunks(self.storage)
     }
@@ -69,21 +77,21 @@ impl<'a> DeferredValue<'a> {
 }
 
 /// The row with [`DeferredValue`]s for the references in some columns.
-pub fn with_deferred_values<'r>(
+pub fn with_deferred_values(
     storage: u32,
-    row: Cow<'r, [u8]>,
-    columns: &[ColumnId],
-) -> Result<Cow<'r, [u8]>, CodecError> {
-    let wanted = references(&row)?.into_iter().filter(|own| columns.contains(&own.column));
+    row: &[u8],
+    is_deferred: impl Fn(ColumnId) -> bool,
+) -> Result<Cow<'_, [u8]>, CodecError> {
+    let wanted = references(row)?.into_iter().filter(|own| is_deferred(own.column));
     let values: Vec<(ColumnId, Datum)> = wanted
         .map(|reference| (reference.column, DeferredValue { storage, reference }.to_datum()))
         .collect();
     if values.is_empty() {
-        return Ok(row);
+        return Ok(Cow::Borrowed(row));
     }
 
     let encoded = tuple::encode(values.iter().map(|(id, value)| (*id, value)));
-    let mut fields = tuple::fields(&row)?;
+    let mut fields = tuple::fields(row)?;
     tuple::fields(&encoded)?.into_iter().for_each(|(id, value)| replace(&mut fields, id, value));
     Ok(Cow::Owned(tuple::assemble(&fields)))
 }

@@ -1,7 +1,8 @@
 //! Moves the large values out of a row that is about to be written.
 
 use super::{
-    CHUNK_BYTES, LARGE_VALUE_BYTES_MAX, Reference, UNCOMPRESSED, ZSTD, digest, references, replace,
+    CHUNK_BYTES, DeferredValue, LARGE_VALUE_BYTES_MAX, Reference, UNCOMPRESSED, ZSTD, digest,
+    references, replace,
 };
 use crate::descriptor::{Column, Table};
 use crate::row_encoder::check_size;
@@ -36,7 +37,7 @@ impl Externalized {
 }
 
 /// `inline` is the encoding of `values`, and `previous` the stored version that it replaces, or empty. An unchanged value
-/// or a placeholder keeps its reference, whatever `inline_bytes_max` is.
+/// or a deferred one keeps its reference, whatever `inline_bytes_max` is.
 pub fn externalize(
     table: &Table,
     key: &[u8],
@@ -56,9 +57,9 @@ pub fn externalize(
             && may_move(table, column, value);
         let before = old.iter().position(|own| own.column == id);
 
-        // A column that has had a reference is not of type `uuid`, so that is a placeholder.
-        let digest = match (value, before) {
-            (Datum::Uuid(digest), Some(_)) => *digest,
+        let deferred = DeferredValue::of(value);
+        let digest = match deferred {
+            Some(deferred) => deferred.digest(),
             _ if is_large || before.is_some_and(|at| old[at].bytes == payload.len()) => {
                 digest(tag, payload)
             }
@@ -74,7 +75,8 @@ pub fn externalize(
         if let Some(at) = before.filter(is_same) {
             let kept = if Bug::KeptChunksRemoved.is_planted() { old[at] } else { old.remove(at) };
             out.kept.push((id, kept.encode()));
-        } else if let Datum::Uuid(_) = value {
+        } else if deferred.is_some() {
+            // The row's lock was lost, and another transaction has changed the value.
             let message = "could not serialize access due to concurrent update";
             return Err(SqlError::new(sqlstate::T_R_SERIALIZATION_FAILURE, message));
         } else if is_large {

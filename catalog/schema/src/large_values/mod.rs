@@ -18,9 +18,8 @@ use base::chunks::{Chunk, DIGEST_BYTES, has_references};
 use base::codec::CodecError;
 use base::layout::{CHUNK_INDEX, index_prefix};
 use bytes::Bytes;
-use std::borrow::Cow;
+use types::SqlResult;
 use types::tuple::{self, RawValue, digest};
-use types::{Datum, SqlResult, SqlType, oid};
 
 /// The largest value.
 pub const LARGE_VALUE_BYTES_MAX: usize = 256 << 20;
@@ -134,31 +133,6 @@ pub fn has_right_digests(row: &[u8], inlined: &[u8]) -> Result<bool, CodecError>
         let value = value.and_then(|(_, value)| value.as_variable());
         value.is_some_and(|(tag, payload)| digest(tag, payload) == *own.digest)
     }))
-}
-
-/// The row with placeholders for the references in some columns, which nothing is going to read. A placeholder decodes
-/// as the digest in a UUID, which no value of such a column does.
-pub fn with_placeholders(
-    row: &[u8],
-    is_unread: impl Fn(ColumnId) -> bool,
-) -> Result<Cow<'_, [u8]>, CodecError> {
-    let mut unread = references(row)?;
-    unread.retain(|own| is_unread(own.column));
-    if unread.is_empty() {
-        return Ok(Cow::Borrowed(row));
-    }
-
-    let mut fields = tuple::fields(row)?;
-    unread.iter().for_each(|own| replace(&mut fields, own.column, RawValue::uuid(own.digest)));
-    Ok(Cow::Owned(tuple::assemble(&fields)))
-}
-
-/// The digest, if this is a placeholder in a column of this type.
-pub fn placeholder(value: &Datum, ty: SqlType) -> Option<&[u8; DIGEST_BYTES]> {
-    match value {
-        Datum::Uuid(digest) if types::base_oid(ty.oid) != oid::UUID => Some(digest),
-        _ => None,
-    }
 }
 
 fn replace<'a>(fields: &mut [(ColumnId, RawValue<'a>)], column: ColumnId, value: RawValue<'a>) {

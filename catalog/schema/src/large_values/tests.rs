@@ -4,6 +4,7 @@ use super::*;
 use crate::descriptor::{Column, Header, IndexColumn, Table, TableKind};
 use crate::layout::{RowReader, row_key, row_value};
 use base::codec::Direction;
+use types::{Datum, SqlType};
 
 fn table() -> Table {
     let mut table = Table::new(Header::new(1, 2200, "t"), TableKind::Ordinary);
@@ -44,7 +45,7 @@ fn values_come_back_from_all_their_chunks_only() {
 fn a_reference_is_kept_for_the_same_value_under_the_same_key() {
     let value = Datum::Text("hello".into());
     let first = write(1, &value, &[]).unwrap().row;
-    let masked = with_placeholders(&first, |_| true).unwrap();
+    let masked = with_deferred_values(1, &first, |_| true).unwrap();
     let unread = RowReader::new(&table()).unwrap().read(&masked).unwrap().remove(1);
 
     let changes = |id, value: &Datum| {
@@ -56,6 +57,11 @@ fn a_reference_is_kept_for_the_same_value_under_the_same_key() {
     assert_eq!(changes(1, &Datum::Null), Some((0, 1)));
     assert_eq!(changes(2, &value), Some((1, 1)));
     assert_eq!(changes(2, &unread), None);
+
+    // A deferred value is never stored, whatever has become of the row.
+    let other = write(1, &Datum::Text("world".into()), &[]).unwrap().row;
+    let inline = write(1, &Datum::Text("a".into()), &[]).unwrap().row;
+    assert!([&other[..], &inline[..], &[]].iter().all(|now| write(1, &unread, now).is_err()));
 }
 
 #[test]

@@ -11,7 +11,7 @@ use super::unique::UniqueKeys;
 use base::Timestamp;
 use base::api::changes::Change;
 use base::layout::table_of;
-use catalog::large_values::with_placeholders;
+use catalog::large_values::with_deferred_values;
 use catalog::layout::{RowReader, STAMP};
 use catalog::{CatalogSnapshot, Oid, Table};
 use std::collections::BTreeMap;
@@ -106,7 +106,8 @@ fn is_backfill(
             let columns = table.columns.iter().zip(&row).filter(|(column, _)| column.is_visible());
             tuple::encode(columns.map(|(column, datum)| (column.id, datum)))
         };
-        let read = |row: &[u8]| reader.read(&with_placeholders(row, |_| true)?);
+        let read =
+            |row: &[u8]| reader.read(&with_deferred_values(table.storage_id, row, |_| true)?);
         Ok(visible(read(old)?) == visible(read(new)?))
     })
 }

@@ -11,7 +11,7 @@ use base::change_log::BLOCK_POSITIONS;
 use base::chunks::has_references;
 use base::{Span, Timestamp, Version};
 use bytes::Bytes;
-use catalog::large_values::with_placeholders;
+use catalog::large_values::with_deferred_values;
 use catalog::{Actions, CatalogSnapshot, Oid, Table};
 use jobs::JobResult;
 use std::collections::BTreeMap;
@@ -231,7 +231,8 @@ impl Output {
                 self.fetched_bytes +=
                     resolve(&self.client, (table, self.commit), &columns, row).await?;
                 if has_references(row) {
-                    *row = with_placeholders(row, |_| true)?.into_owned().into();
+                    *row =
+                        with_deferred_values(table.storage_id, row, |_| true)?.into_owned().into();
                 }
             }
         }

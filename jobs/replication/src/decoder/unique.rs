@@ -8,13 +8,13 @@ use super::catalogs::types_of;
 use base::Timestamp;
 use base::layout::PRIMARY_INDEX;
 use bytes::Bytes;
-use catalog::large_values::with_placeholders;
+use catalog::large_values::{DeferredValue, with_deferred_values};
 use catalog::layout::{RowReader, index_entry, is_stored_alike};
 use catalog::{CatalogSnapshot, Oid, Table};
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
-use types::{Drafts, SqlResult};
+use types::{Datum, Drafts, SqlResult};
 
 /// The unique keys that the updates of a window take.
 #[derive(Default)]
@@ -85,7 +85,14 @@ impl UniqueKeys {
         };
 
         types.apply(|| {
-            let read = |row: &[u8]| reader.read(&with_placeholders(row, |_| true)?);
+            // A key may pass from one row to another, so a large value counts by its digest alone.
+            let digested = |value: Datum| {
+                DeferredValue::of(&value).map(|own| own.digest_value()).unwrap_or(value)
+            };
+            let read = |row: &[u8]| -> SqlResult<Vec<Datum>> {
+                let row = reader.read(&with_deferred_values(table.storage_id, row, |_| true)?)?;
+                Ok(row.into_iter().map(digested).collect())
+            };
             let (old, new) = (read(old)?, read(new)?);
             let mut moves = Vec::new();
             for index in unique {

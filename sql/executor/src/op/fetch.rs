@@ -65,10 +65,7 @@ impl Step for FetchOp {
             let mut column = Vector::for_type(node.types[*slot].oid, rows);
             for value in (0..rows).map(|row| batch.get(*slot, row)) {
                 let found = DeferredValue::of(&value).map(|own| {
-                    fetched
-                        .get(&own.identity())
-                        .cloned()
-                        .unwrap_or_else(|| Datum::Uuid(own.digest()))
+                    fetched.get(&own.identity()).cloned().unwrap_or_else(|| own.digest_value())
                 });
                 column.push(found.unwrap_or(value));
             }

@@ -30,10 +30,9 @@ pub(super) fn fragment(scan: &Scan, env: &Env<'_>, left: Option<u64>) -> SqlResu
         },
     };
 
-    // A locking scan gets its placeholders from the locks.
-    let has_placeholders = scan.lock.is_none() && env.settings.inline_bytes_max.is_some();
-    let unread =
-        (0..scan.columns.len()).filter(|at| has_placeholders && scan.columns[*at].is_unread);
+    // A locking scan gets its deferred values from the locks.
+    let deferred =
+        (0..scan.columns.len()).filter(|at| scan.lock.is_none() && scan.columns[*at].is_deferred);
 
     // A limit would be too early for rows that may still fall out.
     let limited = !is_checked_again(scan);
@@ -44,8 +43,7 @@ pub(super) fn fragment(scan: &Scan, env: &Env<'_>, left: Option<u64>) -> SqlResu
         limit: left.filter(|_| limited).unwrap_or(0),
         output,
         runtime_filters: Vec::new(),
-        unread: unread.collect(),
-        deferred: (0..scan.columns.len()).filter(|at| scan.columns[*at].is_deferred).collect(),
+        deferred: deferred.collect(),
     })
 }
 

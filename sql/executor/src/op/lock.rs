@@ -18,7 +18,7 @@ use plan::batch::{Batch, BatchBuilder};
 use plan::logical::RowLock;
 use plan::physical::{LockTarget, Op, PhysicalPlan, Recheck};
 use schema::Table;
-use schema::large_values::with_placeholders;
+use schema::large_values::with_deferred_values;
 use schema::layout::RowReader;
 use std::collections::BTreeMap;
 use txn::{LockAnswers, LockMethod, RowFate, RowLockRequest, TxnLocked};
@@ -232,7 +232,7 @@ pub(super) async fn lock_rows(
 
 fn have_same_keys(table: &Table, [old, new]: [&[u8]; 2]) -> SqlResult<bool> {
     let reader = RowReader::new(table)?;
-    let read = |row: &[u8]| reader.read(&with_placeholders(row, |_| true)?);
+    let read = |row: &[u8]| reader.read(&with_deferred_values(table.storage_id, row, |_| true)?);
     Ok(!changes_key(table, &read(old)?, &read(new)?))
 }
 

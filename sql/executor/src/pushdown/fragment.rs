@@ -51,9 +51,7 @@ pub struct Fragment {
     /// Slots, and the keys for which a row finds partners in the joins above. Rows with others may be left
     /// out.
     pub runtime_filters: Vec<(usize, Arc<KeyFilter>)>,
-    /// Slots whose large values come out as placeholders. Since [`base::Version::LARGE_VALUES`].
-    pub unread: Vec<usize>,
-    /// Those whose references come out as values. Since [`base::Version::DEFERRED_VALUES`].
+    /// Slots whose large values come out deferred.
     pub deferred: Vec<usize>,
 }
 
@@ -121,18 +119,15 @@ impl Fragment {
         put_output(&mut out, &self.output);
 
         // A node that does not know these does not read on.
-        let masks = !self.unread.is_empty() || !self.deferred.is_empty();
-        if !self.runtime_filters.is_empty() || masks {
+        if !self.runtime_filters.is_empty() || !self.deferred.is_empty() {
             put_varint(&mut out, self.runtime_filters.len() as u64);
             for (slot, keys) in &self.runtime_filters {
                 put_varint(&mut out, *slot as u64);
                 keys.put(&mut out);
             }
         }
-        if masks {
-            put_slots(&mut out, &self.unread);
-        }
         if !self.deferred.is_empty() {
+            put_slots(&mut out, &[]);
             put_slots(&mut out, &self.deferred);
         }
 
@@ -248,9 +243,13 @@ impl Fragment {
 
         let output = take_output(rest, width)?;
         let runtime_filters = take_runtime_filters(rest, columns.len())?;
-        let unread = if rest.is_empty() { Vec::new() } else { take_slots(rest, columns.len())? };
+
+        // Release 0.3.1 first lists the slots whose content it does not need. It gets their values all the same.
+        if !rest.is_empty() {
+            take_slots(rest, columns.len())?;
+        }
         let deferred = if rest.is_empty() { Vec::new() } else { take_slots(rest, columns.len())? };
-        Ok(Fragment { columns, with_key, filter, limit, output, runtime_filters, unread, deferred })
+        Ok(Fragment { columns, with_key, filter, limit, output, runtime_filters, deferred })
     }
 }
 

@@ -11,7 +11,6 @@ use super::sample::Sample;
 use super::stored::{Reader, ShapedRows};
 use super::top::TopState;
 use super::wire::encode_batch;
-use crate::large_values::masked;
 use base::chunks::Chunk;
 use base::codec::CodecError;
 use base::layout::split_key;
@@ -24,7 +23,7 @@ use plan::batch::null_column;
 use plan::batch::{BATCH_ROWS, add_slots};
 use plan::eval::{Env, Largest, SearchedArrays, filter_batch};
 use plan::expr::Expr;
-use schema::large_values::{inline, references, with_placeholders};
+use schema::large_values::{inline, references, with_deferred_values};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -86,9 +85,7 @@ pub(super) struct Run {
     reader: Reader,
     /// The ids of the columns, by slot.
     ids: Vec<u32>,
-    /// Those whose large values become placeholders.
-    unread: Vec<u32>,
-    /// And those whose references become values.
+    /// Those whose large values are deferred.
     deferred: Vec<u32>,
     /// `None` if it takes no blocks.
     of_blocks: Option<Wanted>,
@@ -131,17 +128,8 @@ impl Run {
     ) -> Run {
         let is_costly = fragment.is_costly();
         let of_blocks = fragment.takes_blocks().then(|| Wanted::new(&fragment.columns)).flatten();
-        let Fragment {
-            columns,
-            with_key,
-            filter,
-            limit,
-            output,
-            runtime_filters,
-            unread,
-            deferred,
-        } = fragment;
-        let unread = unread.into_iter().map(|slot| columns[slot].0).collect();
+        let Fragment { columns, with_key, filter, limit, output, runtime_filters, deferred } =
+            fragment;
         let deferred = deferred.into_iter().map(|slot| columns[slot].0).collect();
         let ids = columns.iter().map(|(id, ..)| *id).collect();
         let reader = Reader::new(columns, with_key);
@@ -162,7 +150,6 @@ impl Run {
             sink,
             reader,
             ids,
-            unread,
             deferred,
             of_blocks,
             pending,
@@ -259,20 +246,25 @@ impl Run {
         filter_batch(filter, &batch, &env)
     }
 
-    /// A row without references in the unread and the deferred columns.
+    /// A row without references in the deferred columns.
     #[inline]
     fn masked<'r>(&self, key: &[u8], row: &'r [u8]) -> KvResult<Cow<'r, [u8]>> {
-        if self.unread.is_empty() && self.deferred.is_empty() {
+        if self.deferred.is_empty() {
             return Ok(Cow::Borrowed(row));
         }
-        masked(storage_of(key), row, &self.unread, &self.deferred).map_err(damaged)
+        with_deferred_values(storage_of(key), row, |id| self.deferred.contains(&id))
+            .map_err(damaged)
     }
 
     /// True if a condition that needs none of a masked row's large values rejects it.
     fn rejects(&mut self, key: &[u8], row: &[u8]) -> SqlResult<bool> {
         let Some(filter) = &self.filter else { return Ok(false) };
         let (large, mut columns) = (references(row)?, self.reader.fresh(1));
-        self.reader.push(key, &with_placeholders(row, |_| true)?, &mut columns)?;
+        self.reader.push(
+            key,
+            &with_deferred_values(storage_of(key), row, |_| true)?,
+            &mut columns,
+        )?;
 
         let is_large = |part: &Expr| {
             let id = part.as_slot().and_then(|slot| self.ids.get(slot));
@@ -370,7 +362,7 @@ impl FragmentRun for Run {
     }
 
     fn chunks_of(&mut self, key: &[u8], value: &[u8]) -> KvResult<Option<Vec<Chunk>>> {
-        let is_fetched = |id| !self.unread.contains(id) && !self.deferred.contains(id);
+        let is_fetched = |id| !self.deferred.contains(id);
         let mut wanted = references(value).map_err(damaged)?;
         wanted.retain(|own| self.ids.iter().any(|id| *id == own.column && is_fetched(id)));
         if wanted.is_empty() {
@@ -434,7 +426,7 @@ fn environment<'a>(
     Env { searched: Some(searched), largest: Some(largest), ..Env::bare(settings) }
 }
 
-fn storage_of(key: &[u8]) -> u32 {
+pub(super) fn storage_of(key: &[u8]) -> u32 {
     split_key(key).map_or(0, |(storage, ..)| storage)
 }
 

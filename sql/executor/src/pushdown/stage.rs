@@ -281,7 +281,6 @@ fn take_scan(rest: &mut &[u8]) -> Result<Scan, CodecError> {
             ty: take_type(rest)?,
             missing: take_value(rest)?,
             column: ColId(0),
-            is_unread: false,
             is_deferred: false,
         })
     })?;

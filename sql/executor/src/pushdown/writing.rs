@@ -5,7 +5,7 @@ use super::expr_codec::{
     get_expr, put_expr, put_exprs, take_exprs, take_flag, take_list, take_slot,
 };
 use super::fragment::{Fragment, put_slots, take_slots};
-use super::run::{FragmentHost, damaged, sql};
+use super::run::{FragmentHost, damaged, sql, storage_of};
 use super::wire::decode_batch;
 use crate::write::fragment::RowProgram;
 use base::chunks::has_references;
@@ -16,7 +16,7 @@ use plan::batch::add_slots;
 use plan::eval::{Env, SearchedArrays};
 use plan::expr::{Expr, ExprKind};
 use schema::Table;
-use schema::large_values::with_placeholders;
+use schema::large_values::with_deferred_values;
 use schema::wire::Wire;
 use std::collections::BTreeSet;
 use types::tuple::{put_sized, put_varint, take_sized, take_varint};
@@ -142,7 +142,8 @@ impl FragmentRun for WritingRun {
             return self.scan.push(key, value);
         }
         self.left.insert(Key::copy_from(key));
-        let row = with_placeholders(value, |id| !self.filtered.contains(&id)).map_err(damaged)?;
+        let is_deferred = |id| !self.filtered.contains(&id);
+        let row = with_deferred_values(storage_of(key), value, is_deferred).map_err(damaged)?;
         self.scan.push(key, &row)
     }
 

@@ -8,6 +8,7 @@ use plan::eval::{self, Env, eval_condition, eval_row};
 use plan::logical::PolicyCheck;
 use plan::physical::WriteTarget;
 use schema::descriptor::{Index, Table};
+use schema::large_values::DeferredValue;
 use schema::layout::is_stored_alike;
 use types::{Datum, Oid, Settings, SqlError, SqlResult, sqlstate};
 
@@ -287,9 +288,10 @@ const SHOWN_BYTES: usize = 64;
 fn failing_row(target: &WriteTarget, row: &[Datum], settings: &Settings) -> String {
     let columns = target.table.columns.iter().zip(row).filter(|(c, _)| c.is_visible());
     let texts: Vec<String> = columns
-        .map(|(column, value)| match column.is_virtual {
-            true => "virtual".to_owned(),
-            false => shortened(shown(value, column.ty, settings)),
+        .map(|(column, value)| match DeferredValue::of(value) {
+            _ if column.is_virtual => "virtual".to_owned(),
+            Some(deferred) => shown(&deferred.digest_value(), column.ty, settings),
+            None => shortened(shown(value, column.ty, settings)),
         })
         .collect();
     format!("Failing row contains ({}).", texts.join(", "))

@@ -9,11 +9,11 @@ use bytes::Bytes;
 use functions::{is_large, offload};
 use plan::eval::Env;
 use plan::physical::WriteTarget;
-use schema::large_values::{Externalized, externalize, placeholder, references};
+use schema::large_values::{DeferredValue, Externalized, externalize, references};
 use schema::layout::RowReader;
 use schema::{RowEncoder, Table};
 use txn::PreviousRow;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlResult};
 
 /// The key of a locked row, and its stored version unless that is known to have no references.
 pub(super) type FoundRow<'a> = (Key, Option<&'a PreviousRow>);
@@ -28,9 +28,6 @@ pub(super) fn encode(
 ) -> SqlResult<(Bytes, Option<Externalized>)> {
     let (table, most) = (&target.table, env.settings.inline_bytes_max);
     let before = previous.map_or(&[][..], |own| &own.value[..]);
-    if stamp.is_some() {
-        check_placeholders(table, row, before)?;
-    }
 
     // Copying a large value takes long, so another thread does it.
     if row.iter().any(is_large) {
@@ -46,6 +43,7 @@ pub(super) fn encode(
     let inline = encoder.row_value(table, row, stamp.as_ref())?;
     if before.is_empty()
         && inline.len() <= most.map_or(base::layout::VALUE_BYTES_MAX, |most| most as usize)
+        && row.iter().all(|value| DeferredValue::of(value).is_none())
     {
         return Ok((inline, None));
     }
@@ -53,21 +51,7 @@ pub(super) fn encode(
     Ok((inline, Some(stored)))
 }
 
-/// **No placeholder is stored.** One has no reference if the row's lock was lost, and another transaction has changed it.
-fn check_placeholders(table: &Table, row: &[Datum], previous: &[u8]) -> SqlResult<()> {
-    for (column, value) in table.columns.iter().zip(row) {
-        if matches!(value, Datum::Uuid(_))
-            && placeholder(value, column.ty).is_some()
-            && references(previous)?.iter().all(|own| own.column != column.id)
-        {
-            let message = "could not serialize access due to concurrent update";
-            return Err(SqlError::new(sqlstate::T_R_SERIALIZATION_FAILURE, message));
-        }
-    }
-    Ok(())
-}
-
-/// Shows values instead of placeholders where an error quotes a row.
+/// Shows values instead of the digests of deferred ones where an error quotes a row.
 pub(super) async fn with_values(
     error: ExecError,
     table: &Table,

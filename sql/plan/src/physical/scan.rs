@@ -159,9 +159,7 @@ pub struct ScanColumn {
     pub missing: Datum,
     /// Its name in the plan.
     pub column: ColId,
-    /// Nothing needs its content, so a placeholder may stand for a large value.
-    pub is_unread: bool,
-    /// An [`Op::Fetch`](super::Op::Fetch) above fetches its large values.
+    /// Its large values are not fetched here: an [`Op::Fetch`](super::Op::Fetch) above does that, or nothing needs them.
     pub is_deferred: bool,
 }
 

@@ -107,7 +107,7 @@ impl PhysicalPlanner<'_> {
         }
         for at in 0..scan.columns.len() {
             let is_emitted = scan.partial.is_none() && scan.emit.contains(&at);
-            scan.columns[at].is_unread |= !is_emitted
+            scan.columns[at].is_deferred |= !is_emitted
                 && !looks_at(scan, at)
                 && self.has_large_values(&scan.table, scan.columns[at].id);
         }
@@ -204,7 +204,7 @@ fn sources(node: &mut PhysicalPlan, slot: usize) -> Vec<Source<'_>> {
 fn emitted(scan: &mut Scan, slot: usize, rows: f64) -> Option<Source<'_>> {
     // A locking scan gives versions that the snapshot lacks, and reads no more rows than are wanted.
     let column = *scan.emit.get(slot).filter(|_| scan.partial.is_none() && scan.lock.is_none())?;
-    let is_read = !scan.columns.get(column)?.is_unread;
+    let is_read = !scan.columns.get(column)?.is_deferred;
     let is_unseen = is_read && is_once(&scan.emit, column) && !looks_at(scan, column);
     is_unseen.then_some(Source { scan, column, rows, is_held: false })
 }

@@ -189,7 +189,6 @@ impl PhysicalPlanner<'_> {
                 ty: column.ty,
                 missing: column.missing_value()?,
                 column: *id,
-                is_unread: false,
                 is_deferred: false,
             });
         }

@@ -150,16 +150,16 @@ pub(super) fn columns(
     unread
 }
 
-/// Tells the scans of the target. Placeholders do not enter a change log.
+/// Tells the scans of the target. Deferred values do not enter a change log.
 pub(super) fn mark(unread: &UnreadColumns, input: &mut PhysicalPlan, target: &WriteTarget) {
     if unread.ids.is_empty() || target.published_in.is_some() {
         return;
     }
     let mark_scan = |scan: &mut Scan| {
-        scan.columns.iter_mut().for_each(|own| own.is_unread = unread.ids.contains(&own.column));
+        scan.columns.iter_mut().for_each(|own| own.is_deferred = unread.ids.contains(&own.column));
     };
 
-    // Placeholders pass only operators that look at no column without naming it in an expression.
+    // Deferred values pass only operators that look at no column without naming it in an expression.
     let mut nodes = vec![input];
     while let Some(node) = nodes.pop() {
         match &mut node.op {

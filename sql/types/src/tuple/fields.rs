@@ -68,8 +68,4 @@ impl<'a> RawValue<'a> {
     pub fn reference(payload: &'a [u8]) -> RawValue<'a> {
         RawValue { tag: tag::REFERENCE, payload }
     }
-
-    pub fn uuid(payload: &'a [u8; 16]) -> RawValue<'a> {
-        RawValue { tag: tag::UUID, payload }
-    }
 }

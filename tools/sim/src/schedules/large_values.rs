@@ -27,6 +27,17 @@ pub(super) async fn value_is_kept(script: Script) -> Verdict {
     run(&script, &["UPDATE t SET hits = 1"]).await.map(drop)
 }
 
+/// The writer keeps the reference of a deferred value that has passed a join and a trigger.
+pub(super) async fn deferred_value_is_kept(script: Script) -> Verdict {
+    let steps = [
+        "CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.hits := NEW.hits + 1; RETURN NEW; END'",
+        "CREATE TRIGGER f BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION f()",
+        "UPDATE t SET hits = g FROM generate_series(1, 9) g WHERE g = id",
+    ];
+    let found = run(&script, &steps).await?.rows("SELECT hits FROM t WHERE body = 'first'").await;
+    require(found.as_ref().is_ok_and(|rows| *rows == [[2]]), format!("the table has {found:?}"))
+}
+
 pub(super) async fn key_is_used_again(script: Script) -> Verdict {
     let steps = [
         "UPDATE t SET id = 2",

@@ -161,6 +161,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         standby::two_histories_publish_at_once => None,
         standby::demotion_beside_crashes => None,
         large_values::value_is_kept => Some(Bug::KeptChunksRemoved),
+        large_values::deferred_value_is_kept => Some(Bug::KeptChunksRemoved),
         large_values::key_is_used_again => Some(Bug::MovedRowSharesChunks),
         large_values::stored_row_is_deleted => Some(Bug::LockedReferencesMissed),
         large_values::own_row_is_deleted => Some(Bug::OwnReferencesMissed),

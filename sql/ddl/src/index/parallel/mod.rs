@@ -113,7 +113,6 @@ impl Ddl<'_> {
             limit: 0,
             output,
             runtime_filters: Vec::new(),
-            unread: Vec::new(),
             deferred: Vec::new(),
         };
 

@@ -421,7 +421,7 @@ impl ScanOp {
 
         // The locks read these columns again. No row has one with id 0.
         for ((id, ..), own) in fragment.columns.iter_mut().zip(&scan.columns) {
-            if own.is_unread && scan.lock.is_some() {
+            if own.is_deferred && scan.lock.is_some() {
                 *id = 0;
             }
         }

@@ -5,7 +5,7 @@ use crate::resolve::statement_context::{StatementContext, make_view};
 use crate::routine::functions::own_settings;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
-use catalog::large_values::placeholder;
+use catalog::large_values::DeferredValue;
 use catalog::layout::is_stored_alike;
 use catalog::{Column, FunctionVolatility, Header, Oid, Table, TableKind, TriggerTiming};
 use executor::{ExecError, Firing, TransitionRows, TransitionTables, TriggerEvent, TxnOwner};
@@ -77,11 +77,10 @@ fn table_of(oid: Oid, name: &str, fields: &[(String, SqlType)]) -> Table {
     table
 }
 
-/// **No code reads a placeholder.** The plan has left out the large values that the function did not name then.
-fn check_placeholders(firing: &Firing<'_>, function: &catalog::Function) -> SqlResult<()> {
+/// **No code reads a deferred value.** The plan has left out the large values that the function did not name then.
+fn check_deferred_values(firing: &Firing<'_>, function: &catalog::Function) -> SqlResult<()> {
     let fields = firing.old.iter().flat_map(|row| row.fields());
-    let mut unread =
-        fields.filter(|(field, value)| placeholder(value, field.ty).is_some()).peekable();
+    let mut unread = fields.filter(|(_, value)| DeferredValue::of(value).is_some()).peekable();
     if unread.peek().is_none() {
         return Ok(());
     }
@@ -121,7 +120,7 @@ pub async fn fire(
         return Err(SqlError::internal("the function of a trigger is gone").into());
     };
 
-    check_placeholders(firing, &function)?;
+    check_deferred_values(firing, &function)?;
     let settings = own_settings(&function);
 
     // Only a volatile function sees what the statement has written so far.

@@ -2,7 +2,7 @@
 
 use crate::state::errors;
 use base::chunks::has_references;
-use catalog::large_values::{chunks_of, inline, references, with_placeholders};
+use catalog::large_values::{chunks_of, inline, references, with_deferred_values};
 use catalog::layout::RowReader;
 use catalog::{CatalogSnapshot, Table};
 use txn::Txn;
@@ -14,7 +14,7 @@ const WIDTH_MAX: usize = 1024;
 /// Estimates for a GIN or GiST index need the search keys of longer ones.
 const SEARCHED_WIDTH_MAX: usize = 16 << 10;
 
-/// Decodes a row of a sample, with placeholders for large values.
+/// Decodes a row of a sample, with its large values deferred.
 pub(super) async fn read_sampled(
     txn: &mut Txn,
     (catalog, table): (&CatalogSnapshot, &Table),
@@ -35,5 +35,5 @@ pub(super) async fn read_sampled(
         .collect();
     let chunks = chunks_of(table.storage_id, row, &short)?;
     let values = txn.get_chunks(&chunks).await.map_err(|error| errors::from_kv(error, catalog))?;
-    reader.read(&with_placeholders(&inline(row, &short, &values)?, |_| true)?)
+    reader.read(&with_deferred_values(table.storage_id, &inline(row, &short, &values)?, |_| true)?)
 }

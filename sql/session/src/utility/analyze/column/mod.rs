@@ -64,8 +64,8 @@ impl Values {
     pub(super) fn add(&mut self, value: &Datum) {
         // Equal values have the same key, as in an index.
         self.key.clear();
-        match catalog::large_values::placeholder(value, self.ty) {
-            Some(digest) => self.key.extend(UNREAD.iter().chain(digest)),
+        match catalog::large_values::DeferredValue::of(value) {
+            Some(deferred) => self.key.extend(UNREAD.iter().chain(&deferred.digest())),
             None => types::key::put(value, self.ty, Direction::Asc, &mut self.key),
         }
 
