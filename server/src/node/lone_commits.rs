@@ -1,5 +1,8 @@
 //! The only writer of a single node does the rounds of the Raft loop itself, so that its commit passes no other thread
 //! (`docs/design/replication.md#lone-commits`).
+//!
+//! A round waits for the disk, and meanwhile another client may connect or send a query. So **rounds run only inside of
+//! `block_in_place`**, for which Tokio promises to hand the thread's other tasks to another thread.
 
 use super::threads::Notify;
 use std::cell::{Cell, RefCell};
@@ -14,7 +17,7 @@ use tokio::runtime::Handle;
 /// A session is the only writer once it has woken the loop so many times in a row.
 const STREAK_MIN: u64 = 4;
 
-/// After so many rounds the other tasks of its thread get their turn.
+/// After so many rounds a session returns to the runtime, and leaves the rest to the loop's thread.
 const ROUNDS_MAX: usize = 24;
 
 /// The session that has woken the loop last, and how often in a row.
@@ -122,26 +125,27 @@ pub(crate) async fn session<F: Future>(id: u64, session: F) -> F::Output {
         }
 
         let cx = &mut Context::from_waker(&waker);
-        let mut polled = session.as_mut().poll(cx);
-        for round in 0..ROUNDS_MAX {
-            // A task that a round wakes waits for this thread, so none may serve a second writer.
-            let goes_on = polled.is_pending() && LAST.load(Relaxed) == id;
-            let owed = goes_on.then(|| BORROWED.with_borrow_mut(Vec::pop));
-            let Some(thread) = owed.flatten() else { break };
-
-            // Another thread has to poll the sockets during the sync. The runtime keeps one new task for this thread, and wakes another for the second.
-            if round == 0 {
-                drop((tokio::spawn(async {}), tokio::spawn(async {})));
-            }
-            relay.state.store(HELD, SeqCst);
-            if thread.run_borrowed() {
-                owe(&thread);
-            }
-            if relay.state.swap(FREE, SeqCst) == WOKEN {
-                polled = session.as_mut().poll(cx);
-            }
+        let polled = session.as_mut().poll(cx);
+        if polled.is_ready() || BORROWED.with_borrow(Vec::is_empty) {
+            return polled;
         }
-        polled
+
+        crate::time_slices::blocking(|| {
+            // A second writer is served by the loop's own thread.
+            for _ in (0..ROUNDS_MAX).take_while(|_| LAST.load(Relaxed) == id) {
+                let Some(thread) = BORROWED.with_borrow_mut(Vec::pop) else { break };
+                relay.state.store(HELD, SeqCst);
+                if thread.run_borrowed() {
+                    owe(&thread);
+                }
+                if relay.state.swap(FREE, SeqCst) == WOKEN
+                    && let Poll::Ready(output) = session.as_mut().poll(cx)
+                {
+                    return Poll::Ready(output);
+                }
+            }
+            Poll::Pending
+        })
     })
     .await
 }
@@ -159,6 +163,11 @@ mod tests {
             (Arc::new(Notify::default()), Arc::new(Mutex::new(None::<oneshot::Sender<bool>>)));
         let waiting = proposal.clone();
         let round = move |_: &dyn base::Clock| {
+            // A round may block its thread until another task has run.
+            let (done, has_run) = std::sync::mpsc::channel();
+            tokio::spawn(async move { done.send(()) });
+            has_run.recv_timeout(std::time::Duration::from_secs(60)).expect("another thread");
+
             let answered = waiting.lock().take().map(|answer| answer.send(SESSION.get().is_some()));
             Ok(shard::raft::Poll { did_work: answered.is_some(), next_wake: None })
         };

@@ -296,6 +296,11 @@ pub(crate) async fn in_long_time_slices<F: Future>(work: F) -> F::Output {
 /// Makes a call that may compute for long without a pause, beside the threads of the tasks.
 pub(crate) fn beside_tasks<T>(call: impl FnOnce() -> T) -> T {
     crate::node::lone_commits::give_back();
+    blocking(call)
+}
+
+/// Makes a call that blocks its thread, whose other tasks move to another one. [`end`] waits for it.
+pub(crate) fn blocking<T>(call: impl FnOnce() -> T) -> T {
     let _counted = Counted::new();
     tokio::task::block_in_place(call)
 }
