@@ -93,12 +93,9 @@ impl Observed {
     pub(crate) async fn keep_history(self: Arc<Self>, reporter: Reporter) {
         let levels = || {
             let disk = self.running.get().map(|running| running.node.disk.disk());
-            let counted = self.sql().filter(|server| {
-                server.engine.client().active_version() >= base::Version::READ_COUNTS
-            });
             sql::monitor::Sample {
                 reads: base::codec::Since(
-                    counted.map(|server| server.engine.reads()).unwrap_or_default(),
+                    self.sql().map(|server| server.engine.reads()).unwrap_or_default(),
                 ),
                 connections: self.sql().map_or(0, |server| server.sessions() as u64),
                 memory_bytes: crate::memory::used() as u64,

@@ -235,7 +235,7 @@ bincode::impl_borrow_decode!(SpanSet);
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::codec::{from_message, message_version, to_message};
+    use crate::codec::{from_message, to_message, to_message_at};
 
     fn set(bits: u8) -> SpanSet {
         let keys = (0..8u8).rev().filter(|key| (bits >> key) & 1 == 1);
@@ -260,9 +260,8 @@ mod tests {
     }
 
     #[test]
-    fn only_several_spans_need_the_new_version() {
-        assert_eq!(to_message(&SpanSet::all()), to_message(&Span::all()));
-        assert_eq!(message_version(&to_message(&set(0b101))), Some(Version::INTEGRITY));
+    fn a_span_of_an_old_message_is_read_as_a_set() {
+        assert_eq!(from_message(&to_message_at(Version::FIRST, &Span::all())), Ok(SpanSet::all()));
         for bits in 0..64 {
             assert_eq!(from_message(&to_message(&set(bits))), Ok(set(bits)));
         }

@@ -163,8 +163,8 @@ impl Version {
     /// A coordinator asks a leader whether bulk writes have to give way to short commits.
     pub const GIVING_WAY: Version = Version(10);
 
-    /// The lowest version at which a cluster serves. Forms of earlier ones are only read.
-    pub const FLOOR: Version = Version(6);
+    /// The version of the previous release, which is the lowest at which a cluster serves. Forms of earlier ones are only read.
+    pub const FLOOR: Version = Version(9);
     /// The highest version that this program knows.
     pub const LATEST: Version = Version(10);
 }
@@ -185,7 +185,7 @@ pub struct Versions {
 }
 
 impl Versions {
-    /// All that this program knows.
+    /// Those of a process without a data directory. It may ask any node, if only to learn that it is too old.
     pub const ALL: Versions = Versions { min: Version::FIRST, max: Version::LATEST };
 
     /// True if both can work at one version.

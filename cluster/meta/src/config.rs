@@ -34,7 +34,7 @@ impl MetaConfig {
     pub fn new(cluster_if_new: ClusterId) -> MetaConfig {
         MetaConfig {
             cluster_if_new,
-            version_if_new: Version::FIRST,
+            version_if_new: Version::FLOOR,
             first_nodes: 0,
             has_region: false,
             oracle_window: Duration::from_secs(3),

@@ -147,8 +147,7 @@ impl Roster {
         minimums.fold(self.active.max(self.asked), Ord::max)
     }
 
-    /// The highest version below which no node can go back. Every release that reads a roster knows the floor, so that
-    /// waits for nobody.
+    /// The highest version below which no node can go back. The floor waits for nobody: the handshake refuses nodes below it.
     pub(crate) fn agreed(&self) -> Version {
         let lowest = self.counted().map(|member| self.versions(member).min).min();
         lowest.unwrap_or(self.active).max(Version::FLOOR)

@@ -28,7 +28,7 @@ pub(crate) async fn enter(node: &Arc<Node>, life: u64) {
         node.clock.sleep(SOON).await;
     };
 
-    // Directories of format 2 begin an upgrade by starting, which should end before the first statement.
+    // After a recovery meta is behind the directories, which should end before the first statement.
     for _ in 0..RISING_ROUNDS {
         if roster.target() == roster.active {
             break;

@@ -8,6 +8,7 @@ use crate::frame::VERSION;
 use crate::handler::Caller;
 use crate::identity::LocalIdentity;
 use crate::policy::{Evidence, Party};
+use base::codec::to_message_at;
 use base::{ClusterId, NodeId, Version, Versions};
 use bincode::{Decode, Encode};
 
@@ -128,6 +129,11 @@ impl Welcome {
     pub(crate) fn node(&self) -> NodeId {
         self.node
     }
+}
+
+/// Encodes a message of the handshake, which a program of any version must be able to read.
+pub(crate) fn encode(message: &impl Encode) -> Vec<u8> {
+    to_message_at(Version::FIRST, message)
 }
 
 /// The id of a handshake's frame.

@@ -55,6 +55,6 @@ pub use ends::{Ends, Origin};
 pub use error::RpcError;
 pub use handler::{Caller, Handler};
 pub use identity::LocalIdentity;
-pub use policy::{Evidence, Excused, Party, Policy, Terms};
+pub use policy::{Evidence, Excused, Party, Policy, Terms, below_floor};
 pub use secret::Secret;
 pub use server::serve;

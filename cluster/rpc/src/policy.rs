@@ -3,7 +3,7 @@
 use crate::credentials::Credentials;
 use crate::ends::Origin;
 use crate::secret::Secret;
-use base::{Fingerprint, NodeId, RemovedNode, Versions};
+use base::{Fingerprint, NodeId, RemovedNode, Version, Versions};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -89,6 +89,16 @@ const NO_PROOF: &str = "processes of different users or machines need certificat
 /// What a process is told that comes without a certificate.
 pub(crate) const NO_CERTIFICATE: &str = "a node's certificate is required: see --tls-dir";
 
+/// Says that a node runs at a version from which there is no rolling upgrade, and what to do.
+pub fn below_floor(node: NodeId, version: Version) -> String {
+    format!(
+        "node {} runs at cluster version {version}, and a rolling upgrade needs {}: \
+         stop all nodes, then start them with the new binary",
+        node.0,
+        Version::FLOOR
+    )
+}
+
 impl Default for Policy {
     fn default() -> Policy {
         Policy::new(None)
@@ -167,6 +177,10 @@ impl Policy {
         }
 
         let (ours, theirs) = (terms.versions, party.versions);
+        // Such a node may know the floor, but it still writes what older programs read, and lets them in.
+        if party.node != NodeId(0) && theirs.min < Version::FLOOR && ours.min >= Version::FLOOR {
+            return Err(below_floor(party.node, theirs.min));
+        }
         if !ours.overlap(theirs) {
             let (needed, known) = (ours.min.max(theirs.min), ours.max.min(theirs.max));
             return Err(format!(

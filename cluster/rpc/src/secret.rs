@@ -16,7 +16,6 @@
 
 use crate::ends::{Ends, Origin};
 use crate::handshake::Hello;
-use base::codec::to_message;
 use bincode::{Decode, Encode};
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
@@ -113,7 +112,7 @@ impl Exchange<'_> {
     fn mac(&self, secret: &Secret, side: &str, proof: &Proof) -> Hmac<Sha256> {
         let covered = (side, self.hello, self.challenge, proof.nonce, &proof.address);
         let mac = Hmac::new_from_slice(secret.0.as_bytes()).expect("any length is a key");
-        Mac::chain_update(mac, to_message(&covered))
+        Mac::chain_update(mac, crate::handshake::encode(&covered))
     }
 }
 

@@ -33,10 +33,10 @@ impl Access {
     pub(super) fn version_max(settings: &Settings) -> Result<Version, Failure> {
         match Version(settings.version_max) {
             Version(0) => Ok(Version::LATEST),
-            version if version < Version::FIRST => {
+            version if version < Version::FLOOR => {
                 Err(Failure::new(format!("version_max: the lowest version is {}", Version::FLOOR)))
             }
-            version => Ok(version.clamp(Version::FLOOR, Version::LATEST)),
+            version => Ok(version.min(Version::LATEST)),
         }
     }
 
@@ -56,15 +56,8 @@ impl Access {
         address: SocketAddr,
     ) -> Result<Access, Failure> {
         let data_dir = settings.data_dir.clone();
-        let (format, max) =
-            (storage::format_of(&data_dir).map_err(failure)?, Access::version_max(settings)?);
-        if (1..max.0).contains(&settings.version_max) {
-            tracing::warn!("version_max counts as {max}: no cluster serves at a lower version");
-        }
-
-        // The program of format 2 would misread what this one writes, so there is no way back to keep open.
-        let least = if format < Version::FIRST { max } else { Version::FLOOR };
-        let min = storage::raise_format(&data_dir, least).map_err(failure)?;
+        let max = Access::version_max(settings)?;
+        let min = storage::raise_format(&data_dir, Version::FLOOR).map_err(failure)?;
         let versions = Versions { min, max };
         if max < min {
             let reason = format!("data directory has format {min}, above version_max");

@@ -14,7 +14,7 @@ use crate::memory::Caches;
 use crate::remote;
 use crate::stores::NodeStores;
 use crate::subscription::Subscriber;
-use base::{NodeDescriptor, NodeId};
+use base::NodeDescriptor;
 use meta::MetaConfig;
 use node::control::Identity;
 use node::recovery::Stage;
@@ -22,7 +22,6 @@ use node::{Intervals, Node, NodeConfig, NodeEnv, ScrubPace};
 use rpc::{Pool, RpcConfig, RpcError};
 use shard::raft::RaftStoreConfig;
 use sql::Engine as SqlEngine;
-use std::collections::BTreeMap;
 use std::io::Read;
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,10 +35,10 @@ const HALTED: &str =
 
 impl Foundation {
     /// Creates and starts all services. Returns when SQL statements can run.
-    pub(super) async fn assemble(self, identity: Identity) -> Result<Process, Failure> {
+    pub(super) async fn assemble(&self, identity: Identity) -> Result<Process, Failure> {
         let peers = Arc::new(self.peers(&identity).await?);
         self.admission.set_peers(peers.clone());
-        let fence = (Arc::new(Fence::of(&self, &identity)), peers.clone());
+        let fence = (Arc::new(Fence::of(self, &identity)), peers.clone());
         self.supervisor.spawn("recovery_fence", fence, |(fence, peers), reporter| {
             fence.watch(peers, reporter)
         });
@@ -78,7 +77,7 @@ impl Foundation {
                 jobs.watch(client, reporter)
             });
 
-            super::templates::start(&self.supervisor, engine);
+            super::templates::add(&self.supervisor, engine).await;
 
             // With 0, ANALYZE runs only when a client asks for it.
             if self.settings.analyze_every_s > 0 {
@@ -98,7 +97,6 @@ impl Foundation {
         let watch = PeerWatch {
             node: node.clone(),
             peers: peers.clone(),
-            access: self.access.clone(),
             published: self.observed.metrics.peers.clone(),
             own_address: self.settings.advertise_rpc.clone(),
             join: self.settings.join.clone(),
@@ -182,12 +180,7 @@ impl Foundation {
 
     /// The addresses of the other nodes, as far as they are known at the start.
     async fn peers(&self, identity: &Identity) -> Result<Peers, Failure> {
-        let mut addresses: BTreeMap<NodeId, String> = self.local.addresses()?;
-        let removed = self.local.removed()?;
-        for member in identity.members.iter().filter(|m| removed.iter().all(|r| r.node != m.node)) {
-            addresses.entry(member.node).or_insert_with(|| member.address.clone());
-        }
-
+        let mut addresses = self.local.others()?;
         let mut meta = self.local.meta_nodes()?.unwrap_or_else(|| identity.member_ids());
         if meta.is_empty() {
             meta = self.learn_members(identity.cluster, &mut addresses).await?;

@@ -33,20 +33,10 @@ pub(super) async fn open_store(
     };
 
     let local = LocalState::new(Engine::own_records(path, &options).map_err(failure)?);
-    let (own, mut others) =
-        (local.identity()?.ok_or_else(|| failure(lost.clone()))?, local.addresses()?);
-    for member in &own.members {
-        others.entry(member.node).or_insert_with(|| member.address.clone());
-    }
-    let removed = local.removed()?;
-    others.retain(|node, _| *node != own.node && removed.iter().all(|gone| gone.node != *node));
+    let own = local.identity()?.ok_or_else(|| failure(lost.clone()))?;
+    let (others, addresses) = (local.others()?, local.peer_addresses(settings)?);
 
     let begun = Instant::now();
-    let addresses: BTreeSet<&String> = others
-        .values()
-        .chain(&settings.join)
-        .filter(|own| **own != settings.advertise_rpc)
-        .collect();
     loop {
         let answers =
             join_all(addresses.iter().map(|address| whole_node(address, own.cluster, &policy)))

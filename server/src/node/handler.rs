@@ -9,10 +9,10 @@ use crate::time_slices::{
 };
 use base::api::stats::StatsRequest;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::codec::{from_message, put_message_at, to_message};
+use base::codec::{from_message, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::peer_api::PeerMessage;
-use base::{BoxFuture, KvError, KvResult, NodeId, Version};
+use base::{BoxFuture, KvError, KvResult, NodeId};
 use node::Node;
 use node::control::{ControlRequest, ControlResponse};
 use rpc::{Caller, Handler};
@@ -106,7 +106,6 @@ impl Handler for NodeHandler {
         self.observed.metrics.remote_requests.inc();
         let (admission, node) = (self.admission.clone(), self.node.get().cloned());
         let (observed, access) = (self.observed.clone(), self.access.clone());
-        let active = node.as_ref().map_or(Version::INTEGRITY, |node| node.client.active_version());
         let recovery = self.recovery.get().expect("set at the start").clone();
 
         Box::pin(async move {
@@ -129,10 +128,7 @@ impl Handler for NodeHandler {
                 Ok(request) => answer(request, &admission, node).await,
                 Err(_) => ControlResponse::Failed("the request is of another version".into()),
             };
-            match response {
-                ControlResponse::Delegated(..) => delegation_message(active, &response),
-                _ => to_message(&response),
-            }
+            to_message(&response)
         })
     }
 }
@@ -169,11 +165,4 @@ async fn answer(
         (request, Some(node)) => node.serve_control(request).await,
         (_, None) => ControlResponse::Failed("the node has not joined its cluster yet".into()),
     }
-}
-
-/// Encodes a delegated transaction or its answer in one pass.
-pub(super) fn delegation_message(version: Version, message: &impl bincode::Encode) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(1024);
-    put_message_at(version, message, &mut bytes);
-    bytes
 }

@@ -2,7 +2,6 @@
 
 use super::access::Access;
 use super::failpoint::{FailingTransport, Failpoint};
-use super::handler::delegation_message;
 use super::own_session;
 use super::peers::Peers;
 use crate::metrics::{Metrics, local_operation, meta_operation, range_operation};
@@ -61,12 +60,9 @@ impl Host for ProcessHost {
         timeout: Duration,
     ) -> BoxFuture<'static, KvResult<ControlResponse>> {
         let peers = self.peers.clone();
-        let (sessions, payload) = match request {
-            ControlRequest::Delegate(..) => {
-                (Some(self.sessions.clone()), delegation_message(Version::INTEGRITY, request))
-            }
-            _ => (None, to_message(request)),
-        };
+        let sessions =
+            matches!(request, ControlRequest::Delegate(..)).then(|| self.sessions.clone());
+        let payload = to_message(request);
         Box::pin(async move {
             let answer = peers.call_control(node, sessions, &payload, timeout).await?;
             from_message(&answer)

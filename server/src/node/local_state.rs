@@ -3,11 +3,12 @@
 //! other nodes, and whom it refuses.
 
 use crate::exit::Failure;
+use crate::settings::Settings;
 use base::codec::{from_message, to_message};
 use base::{NodeId, RemovedNode};
 use bincode::{Decode, Encode};
 use node::control::{Identity, Member};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use storage::{Durability, Engine, Keyspace, StorageError, WriteBatch};
 
 const INSTANCE: &[u8] = b"\x00instance";
@@ -92,6 +93,23 @@ impl LocalState {
     /// Saves the addresses of the other nodes.
     pub(crate) fn set_addresses(&self, book: &BTreeMap<NodeId, String>) -> Result<(), Failure> {
         self.save(ADDRESSES, book)
+    }
+
+    /// The other nodes that have not been removed, with their last known addresses.
+    pub(crate) fn others(&self) -> Result<BTreeMap<NodeId, String>, Failure> {
+        let Some(own) = self.identity()? else { return Ok(BTreeMap::new()) };
+        let (mut others, removed) = (self.addresses()?, self.removed()?);
+        for member in own.members {
+            others.entry(member.node).or_insert(member.address);
+        }
+        others.retain(|node, _| *node != own.node && removed.iter().all(|gone| gone.node != *node));
+        Ok(others)
+    }
+
+    /// All addresses at which another node may run.
+    pub(crate) fn peer_addresses(&self, settings: &Settings) -> Result<BTreeSet<String>, Failure> {
+        let all = self.others()?.into_values().chain(settings.join.iter().cloned());
+        Ok(all.filter(|address| *address != settings.advertise_rpc).collect())
     }
 
     /// The last known members of the meta group.

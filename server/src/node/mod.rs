@@ -19,6 +19,7 @@ mod host;
 mod identify;
 mod local_state;
 pub(crate) mod lone_commits;
+mod old_peers;
 pub(crate) mod own_session;
 mod peer_watch;
 mod peers;
@@ -86,6 +87,8 @@ struct Foundation {
     /// As of the start.
     recovery: Record,
     access: Arc<Access>,
+    /// For questions to nodes of any version.
+    asking: Arc<Policy>,
     rpc_identity: Arc<LocalIdentity>,
     admission: Arc<Admission>,
     handler: Arc<NodeHandler>,
@@ -123,8 +126,13 @@ impl Process {
         // Serve other processes before this one has an identity: the first nodes of a new cluster
         // have to find each other.
         foundation.serve(rpc, files.rpc);
-        let identity = foundation.identify().await?;
-        foundation.assemble(identity).await
+        let started = async { foundation.assemble(foundation.identify().await?).await }.await;
+
+        // An old program that refuses this node does not say what to do.
+        if started.is_err() {
+            old_peers::check(&foundation.settings, &foundation.local, &foundation.asking).await?;
+        }
+        started
     }
 
     /// Gives the read leases back, and transfers the leadership of all ranges to other nodes.
@@ -159,7 +167,7 @@ impl Foundation {
     ) -> Result<Foundation, Failure> {
         // A wrong setting leaves the directory untouched.
         Access::version_max(&settings)?;
-        let asking = Policy::for_asking(credentials.clone(), Access::secrets(&settings)?);
+        let asking = Arc::new(Policy::for_asking(credentials.clone(), Access::secrets(&settings)?));
 
         let (defaults, caches) =
             (Sizing::of(&settings).engine(files.tables), Caches::of(&settings));
@@ -172,7 +180,8 @@ impl Foundation {
             may_begin_own_log: true,
             ..defaults
         };
-        let disk = donors::open_store(&settings, options, Arc::new(asking)).await?;
+        old_peers::check_before_opening(&settings, &options, &asking).await?;
+        let disk = donors::open_store(&settings, options, asking.clone()).await?;
         let local = LocalState::new(disk.clone());
         let access = Arc::new(Access::open(&settings, local.clone(), credentials, rpc_address)?);
 
@@ -203,6 +212,7 @@ impl Foundation {
             disk,
             local,
             access,
+            asking,
             rpc_identity,
             admission,
             handler,

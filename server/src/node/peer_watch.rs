@@ -1,11 +1,10 @@
 //! Greets all other nodes, looks for those that have moved, and logs what changes
 //! (`docs/design/replication.md#peer-discovery`).
 
-use super::access::Access;
 use super::peers::Peers;
 use crate::metrics::PeerMetrics;
+use base::NodeId;
 use base::codec::{Needs, from_message, to_message};
-use base::{NodeId, Version};
 use cli::report::PeerReport;
 use futures::future::join_all;
 use node::control::{ControlRequest, ControlResponse};
@@ -30,7 +29,6 @@ const REMINDER: Duration = Duration::from_secs(60);
 pub(super) struct PeerWatch {
     pub(super) node: Arc<Node>,
     pub(super) peers: Arc<Peers>,
-    pub(super) access: Arc<Access>,
     pub(super) published: PeerMetrics,
     pub(super) own_address: String,
     pub(super) join: Vec<String>,
@@ -161,8 +159,7 @@ impl PeerWatch {
     /// Others may have no way to find this node. True if the peer has taken its address.
     async fn announce(&self, peer: &Peer) -> bool {
         let request = ControlRequest::Announce(Needs, self.own_address.clone());
-        self.access.versions().min >= Version::INTEGRITY
-            && matches!(ask(peer, request).await, Ok(ControlResponse::Done))
+        matches!(ask(peer, request).await, Ok(ControlResponse::Done))
     }
 
     /// Where a missing node may be. That includes the old address of another one.

@@ -1,4 +1,4 @@
-//! Gives a cluster of an earlier release its template databases, once it is upgraded.
+//! Gives a cluster from before version 7 its template databases.
 
 use node::Supervisor;
 use sql::Engine;
@@ -7,8 +7,13 @@ use std::time::Duration;
 
 const PAUSE: Duration = Duration::from_secs(1);
 
-pub(super) fn start(loops: &Supervisor, engine: &Arc<Engine>) {
-    if !engine.catalog().lacks_templates() {
+/// A start waits for so many pauses at most. Whatever holds the templates up may need a session to end it.
+const PAUSES_MAX: u32 = 15;
+
+/// Returns when they exist. A standby gets them after its promotion.
+pub(super) async fn add(loops: &Supervisor, engine: &Arc<Engine>) {
+    let catalog = engine.catalog();
+    if !catalog.lacks_templates() {
         return;
     }
     loops.spawn("templates", engine.clone(), |engine, reporter| async move {
@@ -21,4 +26,11 @@ pub(super) fn start(loops: &Supervisor, engine: &Arc<Engine>) {
             engine.clock().sleep(PAUSE).await;
         }
     });
+
+    for _ in 0..PAUSES_MAX {
+        if catalog.is_standby() || !catalog.lacks_templates() {
+            break;
+        }
+        engine.clock().sleep(PAUSE).await;
+    }
 }

@@ -7,7 +7,7 @@ use super::version::Entry;
 use super::visit::{ScanMode, visit_intents};
 use crate::{Keyspace, Snapshot, StorageError, StorageResult, WriteBatch};
 use base::api::{TxnAnchor, TxnStatus, WriteOp};
-use base::codec::{Blob, Since, from_message, put_message, put_message_at};
+use base::codec::{Blob, Since, from_message, put_message};
 use base::{Key, Span, SpanSet, Timestamp, TxnId, Version};
 use bincode::de::{Decoder, read::Reader};
 use bincode::enc::Encoder;
@@ -167,8 +167,7 @@ impl Entry {
     pub fn set_intent(&mut self, key: &Key, intent: &Intent) {
         self.set_intent_key(key);
         self.value.clear();
-        let needed = if intent.has_strength() { Version::INTEGRITY } else { Version::FIRST };
-        put_message_at(needed, intent, &mut self.value);
+        put_message(intent, &mut self.value);
     }
 
     /// The same if the entry is an intent that differs only in its operation, which begins at `head`. Without `head` it

@@ -2,8 +2,8 @@
 
 use super::layout::{TICKET, lock_bounds, tagged};
 use crate::{Keyspace, Snapshot, StorageError, StorageResult, WriteBatch};
-use base::codec::{Blob, from_message, put_message_at};
-use base::{Key, Span, Timestamp, TxnId, Version};
+use base::codec::{Blob, from_message, to_message};
+use base::{Key, Span, Timestamp, TxnId};
 use bincode::{Decode, Encode};
 
 /// What a range keeps of a ticket.
@@ -37,9 +37,7 @@ pub fn get(snapshot: &Snapshot, key: &Key) -> StorageResult<Option<StoredTicket>
 
 /// Writes the state of a ticket.
 pub fn put(batch: &mut WriteBatch, key: &Key, stored: &StoredTicket) {
-    let mut value = Vec::with_capacity(64);
-    put_message_at(Version::INTEGRITY, stored, &mut value);
-    batch.put(Keyspace::Locks, &tagged(TICKET, key), &value);
+    batch.put(Keyspace::Locks, &tagged(TICKET, key), &to_message(stored));
 }
 
 /// True if a ticket in the span has a state.

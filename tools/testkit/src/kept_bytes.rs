@@ -1,7 +1,7 @@
 //! Kept bytes: messages as releases have written them, with what they mean.
 //!
 //! Each form has a file in `testdata/forms`, with a line for each message: its bytes in hex, and its
-//! value. Bytes are never changed or removed. They must decode to that value and encode to themselves.
+//! value. Bytes are never changed or removed. They must decode to that value and encode to themselves at their version.
 //!
 //! The messages are found by decoding random bytes. So a variant or field without kept bytes fails the
 //! test, and `UPDATE=1` adds some. It also rewrites the values, for fields that were added or renamed:
@@ -28,7 +28,10 @@ macro_rules! kept_bytes {
         let heads: Vec<u8> = std::iter::once(base::codec::MESSAGE_VERSION).chain(versions).collect();
         $crate::check_kept_bytes($name, &heads, |bytes| {
             match base::codec::from_message::<$form>(bytes) {
-                Ok(value) => Ok((format!("{value:?}"), base::codec::to_message(&value))),
+                Ok(value) => {
+                    let version = base::codec::message_version(bytes).expect("it was decoded");
+                    Ok((format!("{value:?}"), base::codec::to_message_at(version, &value)))
+                }
                 Err(error) => Err(error == base::codec::CodecError("message length")),
             }
         });

@@ -1,9 +1,12 @@
 //! Messages: a version byte, then `bincode`.
 //!
 //! `bincode` is positional, so a form grows in two ways only: a struct or variant gains a [`Since`]
-//! field, and an enum gains a variant at its end that holds a [`Needs`]. A message is written at the
-//! lowest version that can say what it holds. So its bytes stay the same until something new is used,
-//! and a program that cannot know what is meant refuses the message as a whole.
+//! field, and an enum gains a variant at its end that holds a [`Needs`]. A message is written at
+//! [`Version::FLOOR`], which every node knows, unless it holds something newer. A program that cannot know what is meant
+//! refuses the message as a whole.
+//!
+//! Messages below the floor are still read: they lie in old directories, and release 0.3.1 sends each message at the lowest
+//! version that can express it. So a [`Since`] stays when the floor passes it, while a [`Needs`] goes.
 
 use super::CodecError;
 use crate::Version;
@@ -36,12 +39,18 @@ pub fn to_message<T: Encode>(message: &T) -> Vec<u8> {
 
 /// Appends a message, version byte first.
 pub fn put_message<T: Encode>(message: &T, out: &mut Vec<u8>) {
-    put_message_at(Version::FIRST, message, out);
+    put_message_at(Version::FLOOR, message, out);
 }
 
-/// The same for a message that is known to need this version, which saves encoding it twice.
-pub fn put_message_at<T: Encode>(needed: Version, message: &T, out: &mut Vec<u8>) {
-    let (start, outer) = (out.len(), VERSION.replace(needed));
+/// Encodes a message whose bytes must not change when the floor rises, such as the handshake.
+pub fn to_message_at<T: Encode>(least: Version, message: &T) -> Vec<u8> {
+    let mut out = Vec::new();
+    put_message_at(least, message, &mut out);
+    out
+}
+
+fn put_message_at<T: Encode>(least: Version, message: &T, out: &mut Vec<u8>) {
+    let (start, outer) = (out.len(), VERSION.replace(least));
     loop {
         let version = VERSION.get();
         out.push(if version == Version::FIRST { MESSAGE_VERSION } else { version.0 });
@@ -158,8 +167,8 @@ mod tests {
 
     #[derive(Debug, PartialEq, Encode, Decode)]
     enum New {
-        Row { id: u64, zone: Since<4, String>, name: String },
-        Gone(Needs<4>),
+        Row { id: u64, zone: Since<{ Version::LATEST.0 }, String>, name: String },
+        Gone(Needs<{ Version::LATEST.0 }>),
     }
 
     #[derive(Debug, PartialEq, Encode, Decode)]
@@ -177,13 +186,21 @@ mod tests {
     }
 
     #[test]
+    fn a_field_below_the_floor_is_always_written_and_may_be_absent() {
+        let empty = (7u8, Since::<{ Version::FLOOR.0 }, u8>(0));
+        assert_eq!(to_message(&empty), [Version::FLOOR.0, 7, 0]);
+        assert_eq!(to_message_at(Version::FIRST, &empty), [MESSAGE_VERSION, 7]);
+        assert_eq!(from_message(&[MESSAGE_VERSION, 7]), Ok(empty));
+    }
+
+    #[test]
     fn one_new_part_raises_the_whole_message() {
         for rows in [vec![row(""), row("west"), row("")], vec![row(""), New::Gone(Needs)]] {
             let mut bytes = vec![0xee];
             put_message(&rows, &mut bytes);
-            assert_eq!(message_version(&bytes[1..]), Some(Version(4)));
+            assert_eq!(message_version(&bytes[1..]), Some(Version::LATEST));
             assert_eq!(from_message(&bytes[1..]), Ok(rows));
-            assert_eq!(to_message(&row(""))[0], MESSAGE_VERSION, "and not the next one");
+            assert_eq!(to_message(&row(""))[0], Version::FLOOR.0, "and not the next one");
         }
     }
 

@@ -7,7 +7,7 @@ mod message;
 pub use blob::{Blob, from_shared_message};
 pub(crate) use blob::{decode_bytes, encode_bytes};
 pub use message::{
-    MESSAGE_VERSION, Needs, Since, from_message, message_version, put_message, put_message_at,
-    to_message,
+    MESSAGE_VERSION, Needs, Since, from_message, message_version, put_message, to_message,
+    to_message_at,
 };
 pub use primitives::codec::*;

@@ -201,7 +201,8 @@ impl MetaService {
 
         // Every replica applies it, so the version in the log decides, not that of this program.
         let active = self.view.read(|state| roster::active_version(&state.settings));
-        if let Some(needed) = message_version(&command).filter(|needed| *needed > active) {
+        let allowed = active.max(base::Version::FLOOR);
+        if let Some(needed) = message_version(&command).filter(|needed| *needed > allowed) {
             return Err(KvError::Fatal(format!(
                 "this needs cluster version {needed}, and the cluster is at {active}: \
                  see `sharddb cluster upgrade`"

@@ -38,16 +38,18 @@ impl MetaService {
         Ok(term)
     }
 
-    /// Prepares a new term: gives a new cluster its version and id, clears the memory of earlier terms, and
+    /// Prepares a new term: gives an old or new cluster its version and a new one its id, clears the memory of earlier terms, and
     /// starts the oracle above every timestamp that was ever reserved.
     async fn prepare(&self, term: u64) -> KvResult<()> {
-        if self.cluster().is_none() {
-            // The version comes first, so no request is answered without it.
-            let version = self.config.version_if_new;
-            if version > self.view.read(|state| roster::active_version(&state.settings)) {
-                self.propose(roster::activation(version)).await?;
-            }
+        // The version comes first, so no request is answered without it. The floor needs no agreement: this node's majority
+        // has barred older programs, or its handshake would have refused them.
+        let is_new = self.cluster().is_none();
+        let version = if is_new { self.config.version_if_new } else { base::Version::FLOOR };
+        if version > self.view.read(|state| roster::active_version(&state.settings)) {
+            self.propose(roster::activation(version)).await?;
+        }
 
+        if is_new {
             let cluster = self.config.cluster_if_new;
             let nodes = self.config.first_nodes;
             self.propose(Command::Found { cluster, nodes }).await?;

@@ -7,11 +7,11 @@ use crate::config::RpcConfig;
 use crate::error::RpcError;
 use crate::frame::Kind;
 use crate::identity::LocalIdentity;
-use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::codec::{from_message, put_message_at, to_message};
+use base::api::{RangeRequest, RangeResponse};
+use base::codec::{from_message, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::peer_api::PeerMessage;
-use base::{KvResult, NodeId, Version};
+use base::{KvResult, NodeId};
 use bincode::Decode;
 use bytes::Bytes;
 use std::sync::{Arc, OnceLock};
@@ -96,7 +96,7 @@ impl Peer {
     /// Sends a request to a range. The request's own timeout limits its waits inside the range, for
     /// example for a lock. The time to transfer and evaluate it is added here.
     pub async fn call_range(&self, request: &RangeRequest) -> KvResult<RangeResponse> {
-        let payload = encode(request);
+        let payload = to_message(request);
         let timeout = match request.timeout_ms {
             0 => self.config.default_timeout,
             ms => Duration::from_millis(ms) + self.config.answer_time(payload.len()),
@@ -181,17 +181,6 @@ impl Peer {
         from_message::<KvResult<T>>(&answer)
             .map_err(|_| RpcError::Malformed { address: self.address.clone() }.into_kv(self.node))?
     }
-}
-
-/// [`to_message`] would find a commit's version behind its writes, and encode them again.
-fn encode(request: &RangeRequest) -> Vec<u8> {
-    let version = match &request.body {
-        RangeOp::Commit1Pc(commit) if commit.leader_draws.0 => Version::LEADER_DRAWS,
-        _ => return to_message(request),
-    };
-    let mut bytes = Vec::with_capacity(1024);
-    put_message_at(version, request, &mut bytes);
-    bytes
 }
 
 async fn call_on(

@@ -9,7 +9,7 @@ use crate::link::{self, Link, Tls};
 use crate::policy::{Evidence, NO_CERTIFICATE, Party};
 use crate::secret::{self, Exchange, Secret};
 use base::Version;
-use base::codec::{from_message, to_message};
+use base::codec::from_message;
 use bincode::Decode;
 use bytes::BytesMut;
 use std::sync::Arc;
@@ -100,7 +100,12 @@ async fn shake_hands(
     if let Some(mac) = own_proof {
         send(link, Kind::Proof, 0, &mac)?;
     }
-    send(link, Kind::Welcome, handshake::id_of(terms.versions), &to_message(&Welcome::new(local)))?;
+    send(
+        link,
+        Kind::Welcome,
+        handshake::id_of(terms.versions),
+        &handshake::encode(&Welcome::new(local)),
+    )?;
     Ok((caller, party))
 }
 

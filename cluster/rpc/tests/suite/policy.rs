@@ -2,7 +2,6 @@
 
 use crate::support::{CLUSTER, SERVER, Server, command, eventually};
 use base::codec::Needs;
-use base::meta_api::MetaRequest;
 use base::{NodeId, RemovedNode, Version, Versions};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 use rpc::{Credentials, LocalIdentity, Peer, Policy, RpcConfig, RpcError};
@@ -162,20 +161,42 @@ async fn a_removed_node_stays_out_under_its_id_and_with_its_certificate() {
     assert!(echo(&serve(&removed).await, identity(&ours, NodeId(10))).await.is_err());
 }
 
+/// The policy of a node whose directory has format `min`.
+fn policy_at(min: Version, max: Version) -> Arc<Policy> {
+    let policy = Arc::new(Policy::default());
+    policy.change(|terms| terms.versions = Versions { min, max });
+    policy
+}
+
+#[tokio::test]
+async fn a_node_below_the_floor_is_refused_even_if_it_knows_the_floor() {
+    let new = policy_at(Version::FLOOR, Version::LATEST);
+    let old = policy_at(Version(Version::FLOOR.0 - 1), Version::FLOOR);
+    let (old_server, new_server) = (serve(&old).await, serve(&new).await);
+    assert!(denial(&new_server, identity(&old, CLIENT)).await.contains("stop all nodes"));
+    let refused = echo(&old_server, identity(&new, CLIENT)).await.unwrap_err();
+    assert!(refused.to_string().contains("stop all nodes"));
+
+    // A process without a directory may talk to both, and so may an empty one of the previous release.
+    echo(&old_server, identity(&Arc::default(), CLIENT)).await.unwrap();
+    echo(&new_server, LocalIdentity::unknown(old)).await.unwrap();
+}
+
 #[tokio::test]
 async fn neighbouring_versions_talk_until_the_minimum_is_raised() {
-    let (old, new) = (Arc::new(Policy::default()), Arc::new(Policy::default()));
-    old.change(|terms| terms.versions = Versions { min: Version(3), max: Version(3) });
+    let old = policy_at(Version::FLOOR, Version::FLOOR);
+    let new = policy_at(Version::FLOOR, Version::LATEST);
     let (old_server, new_server) = (serve(&old).await, serve(&new).await);
     echo(&old_server, identity(&new, CLIENT)).await.unwrap();
     echo(&new_server, identity(&old, CLIENT)).await.unwrap();
 
-    let request = MetaRequest::RemoveNode { node: CLIENT, needs: Needs };
-    let refused = peer(&old_server, identity(&new, CLIENT)).call_meta(&request, PATIENCE).await;
-    assert!(refused.unwrap_err().is_reroute(), "it is not sent to a program that cannot read it");
-    peer(&new_server, identity(&new, CLIENT)).call_meta(&request, PATIENCE).await.unwrap();
+    let request = base::codec::to_message(&Needs::<{ Version::LATEST.0 }>);
+    let refused = peer(&old_server, identity(&new, CLIENT)).call_control(&request, PATIENCE).await;
+    let reason = refused.unwrap_err().to_string();
+    assert!(reason.contains("the request needs version"), "it is not sent: {reason}");
 
-    new.change(|terms| terms.versions.min = Version(4));
-    assert!(denial(&new_server, identity(&old, CLIENT)).await.contains("version 4 is needed"));
+    new.change(|terms| terms.versions.min = Version::LATEST);
+    let needed = format!("version {} is needed", Version::LATEST);
+    assert!(denial(&new_server, identity(&old, CLIENT)).await.contains(&needed));
     denial(&old_server, identity(&new, CLIENT)).await;
 }

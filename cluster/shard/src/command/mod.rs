@@ -13,7 +13,7 @@ mod resolution;
 pub use resolution::{ApplyReads, Resolution};
 
 use base::api::lock::GrantedLock;
-use base::codec::{Blob, from_message, put_message_at};
+use base::codec::{Blob, from_message, put_message};
 use base::codec::{Needs, Since};
 use base::{Key, RangeDescriptor, Span, Timestamp};
 use base::{RangeId, Version};
@@ -102,13 +102,7 @@ impl Command {
         // A buffer that grows would copy a large command twice.
         let bytes: usize = self.effects.iter().map(|effect| effect.bytes() + EFFECT_OVERHEAD).sum();
         let mut out = Vec::with_capacity(bytes + COMMAND_OVERHEAD);
-        let needed = match self.trigger {
-            _ if !self.checks.0.slots.is_empty() => Version::RETAKEN_LOCKS,
-            Some(Trigger::Collect(..)) => Version::DEAD_RUNS,
-            Some(Trigger::Resolve { .. } | Trigger::Load(..)) => Version::INTEGRITY,
-            _ => Version::FIRST,
-        };
-        put_message_at(needed, self, &mut out);
+        put_message(self, &mut out);
         out
     }
 

@@ -4,7 +4,6 @@
 //! has seen, which counts while meta does not answer. One that meta could not take holds on its own node alone.
 
 use crate::pg::Admission;
-use base::Version;
 use base::meta_api::{MetaRequest, MetaResponse};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -145,10 +144,6 @@ async fn write(engine: &Engine, name: String, value: Option<Vec<u8>>) -> Option<
 
 /// The console is needed most during an outage, so it does not wait for its end.
 async fn ask(engine: &Engine, request: MetaRequest) -> Option<MetaResponse> {
-    if engine.client().active_version() < Version::INTEGRITY {
-        return None;
-    }
-
     let limit = if engine.catalog().has_lease() { META_TIMEOUT } else { CUT_OFF_TIMEOUT };
     tokio::time::timeout(limit, engine.client().meta(request)).await.ok()?.ok()
 }

@@ -17,7 +17,7 @@ use storage::{Engine, EngineOptions, WriteBatch};
 /// Says what may be lost and, if that is accepted, does it. After an interruption it can be repeated.
 pub(crate) fn run(args: &RecoverArgs) -> Result<(), Failure> {
     let path = args.data_dir.clone();
-    if storage::format_of(&path).map_err(failure)? < Version::FIRST {
+    if storage::format_of(&path).map_err(failure)? < Version::FLOOR {
         return Err(Failure::new("start the node once with this program, to raise its format"));
     }
     let disk = Engine::open(&path, &EngineOptions::default()).map_err(failure)?;

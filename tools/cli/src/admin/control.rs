@@ -14,7 +14,7 @@ pub type Reply<'a, T> = BoxFuture<'a, Result<T, Failure>>;
 pub trait Control: Send + Sync {
     /// Sends a request to the leader of the meta group.
     fn meta(&self, request: MetaRequest) -> Reply<'_, MetaResponse>;
-    /// The node's own view. Nodes of earlier releases have none.
+    /// The node's own view.
     fn inspect(&self, with_diagnostics: bool) -> Reply<'_, NodeReport>;
     /// The table and the values of each key, if the node knows them.
     fn describe_keys(&self, keys: Vec<Key>) -> Reply<'_, Vec<Option<String>>>;

@@ -20,7 +20,7 @@ use base::api::admin::TransferLeaderRequest;
 use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse, NodeQuorum, RangeStatus};
 use base::range_listing::{RangeListing, SpanDetail};
-use base::{Key, KvError, NodeId, RangeId, Version};
+use base::{Key, KvError, NodeId, RangeId};
 use control::{Control, unexpected};
 use meta::Roster;
 use overview::Overview;
@@ -36,7 +36,7 @@ pub(crate) async fn cluster(args: &ClusterArgs, daemon: &dyn Daemon) -> Result<(
     match &args.action {
         ClusterAction::Nodes => {
             let roster = cluster.roster().await?;
-            let quorums = cluster.quorums(&roster).await?;
+            let quorums = cluster.quorums().await?;
             let nodes = overview::nodes_json(&roster, &quorums);
             print_result(&show::nodes(&roster, &quorums), &json!({ "nodes": nodes }));
         }
@@ -91,15 +91,9 @@ async fn may_stop(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
     if roster.members.iter().all(|member| member.status.descriptor.node != node) {
         return Err(Failure::new(format!("there is no node {id}")));
     }
-    if roster.active < Version::REPLICA_PROGRESS {
-        return Err(Failure::new(format!(
-            "this needs cluster version {}: until then, wait for /ready of all nodes",
-            Version::REPLICA_PROGRESS
-        )));
-    }
 
     // Nothing depends on a dead node.
-    let quorums = cluster.quorums(&roster).await?;
+    let quorums = cluster.quorums().await?;
     let own = quorums.into_iter().find(|own| own.node == node).unwrap_or_default();
     if own.may_stop() {
         print_result(&format!("node {id} may stop"), &json!({ "node": id, "may_stop": true }));
@@ -168,11 +162,8 @@ impl Cluster {
         Roster::read(call).await.map_err(|error| Failure::new(error.to_string()))
     }
 
-    /// Those of the live nodes; none while the cluster's version is too low.
-    async fn quorums(&self, roster: &Roster) -> Result<Vec<NodeQuorum>, Failure> {
-        if roster.active < Version::REPLICA_PROGRESS {
-            return Ok(Vec::new());
-        }
+    /// The quorums that depend on each live node.
+    async fn quorums(&self) -> Result<Vec<NodeQuorum>, Failure> {
         match self.meta(MetaRequest::Quorums(Needs)).await? {
             MetaResponse::Quorums(quorums, _) => Ok(quorums),
             _ => Err(unexpected()),

@@ -28,7 +28,7 @@ impl Overview {
         let roster = cluster.roster().await?;
         let live = roster.members.iter().filter(|member| member.status.is_live);
         let live = live.map(|member| member.status.descriptor.node.0).collect();
-        let quorums = cluster.quorums(&roster).await?;
+        let quorums = cluster.quorums().await?;
         let lagging = quorums.iter().flat_map(|own| &own.lagging).copied().collect();
         let ranges = cluster.ranges(&roster).await?;
         Ok(Overview { roster, live, quorums, lagging, ranges })

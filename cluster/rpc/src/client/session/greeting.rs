@@ -7,7 +7,7 @@ use crate::link::{self, Link, ReadError, Tls};
 use crate::policy::{Evidence, Party, Policy};
 use crate::secret::Exchange;
 use base::NodeId;
-use base::codec::{from_message, to_message};
+use base::codec::from_message;
 use bytes::BytesMut;
 use std::io;
 use tokio::net::TcpStream;
@@ -51,7 +51,7 @@ pub(super) async fn shake_hands(
     };
     let terms = policy.terms();
     let ends = link.ends().map_err(|error| unreachable(address, &error))?;
-    send(Kind::Hello, handshake::id_of(terms.versions), &to_message(hello))?;
+    send(Kind::Hello, handshake::id_of(terms.versions), &handshake::encode(hello))?;
     let mut frame = next_frame(address, link, input).await?;
 
     let mut has_secret = false;
@@ -59,7 +59,7 @@ pub(super) async fn shake_hands(
         let challenge = frame.payload;
         let exchange = Exchange { hello, challenge: &challenge, secrets: &terms.secrets };
         let proof = exchange.prove(ends);
-        send(Kind::Proof, 0, &to_message(&proof))?;
+        send(Kind::Proof, 0, &handshake::encode(&proof))?;
         frame = next_frame(address, link, input).await?;
         if frame.kind == Kind::Proof {
             has_secret = exchange.is_confirmed(&proof, &frame.payload);
