@@ -26,8 +26,8 @@ use types::{Datum, Settings, SqlType};
 pub(crate) struct Accesses {
     pub(crate) list: Vec<Access>,
     pub(crate) functions: Vec<Oid>,
-    /// Those that count only if an output is read: see `unread_outputs`.
-    pub(crate) of_outputs: Vec<(ColId, Vec<Oid>)>,
+    /// How many calls were bound as denied: see `rights`.
+    pub(crate) denied_calls: usize,
     /// For each column in reach the relations that it is a column of, and its places there.
     pub(crate) columns: FxHashMap<ColId, Vec<(usize, usize)>>,
     /// The same for relations that texts inside this one name: their rows are locked with those of views.
@@ -50,8 +50,8 @@ pub(crate) struct Accesses {
 #[derive(Clone, Copy)]
 pub(crate) struct AccessMark {
     pub(crate) relations: usize,
-    functions: usize,
-    of_outputs: usize,
+    pub(crate) functions: usize,
+    pub(crate) denied_calls: usize,
     security_quals: usize,
 }
 
@@ -98,7 +98,7 @@ impl Accesses {
         AccessMark {
             relations: self.list.len(),
             functions: self.functions.len(),
-            of_outputs: self.of_outputs.len(),
+            denied_calls: self.denied_calls,
             security_quals: self.security_quals.len(),
         }
     }
@@ -107,17 +107,12 @@ impl Accesses {
     pub(crate) fn forget_since(&mut self, mark: AccessMark) {
         self.forget(mark.relations..self.list.len());
         self.functions.truncate(mark.functions);
-        self.of_outputs.truncate(mark.of_outputs);
+        self.denied_calls = mark.denied_calls;
         self.security_quals.truncate(mark.security_quals);
     }
 
     /// All that was noted: relations and functions.
     pub(crate) fn take(&mut self) -> (Vec<Access>, Vec<Oid>) {
-        for function in self.of_outputs.drain(..).flat_map(|(_, functions)| functions) {
-            if !self.functions.contains(&function) {
-                self.functions.push(function);
-            }
-        }
         (std::mem::take(&mut self.list), std::mem::take(&mut self.functions))
     }
 
@@ -138,7 +133,7 @@ impl Accesses {
 
         self.list.append(&mut inner.list);
         self.functions.append(&mut inner.functions);
-        self.of_outputs.append(&mut inner.of_outputs);
+        self.denied_calls += inner.denied_calls;
         self.security_quals.append(&mut inner.security_quals);
     }
 }

@@ -4,7 +4,7 @@ use grammar::{Bindings, LineIndex, Locator};
 use plan::CatalogView;
 use plan::partition_tree::Selection;
 use std::sync::Arc;
-use types::{Oid, Settings};
+use types::{Datum, Oid, Settings};
 
 /// What binding depends on besides the statement.
 pub struct BindContext<'a> {
@@ -14,10 +14,14 @@ pub struct BindContext<'a> {
     pub index: Option<&'a TextIndex>,
     /// The catalog, seen through the search path.
     pub catalog: &'a dyn CatalogView,
+    /// The catalog of the whole statement, whatever text in it is being bound. It knows the role that runs the statement.
+    pub runner: &'a dyn CatalogView,
     /// Settings that the meaning of literals depends on.
     pub settings: &'a Settings,
     /// Declared types of parameters; oid 0 or beyond the end: to be inferred.
     pub param_types: &'a [Oid],
+    /// The values of the parameters, if the statement is bound again for those that choose the arbiters of ON CONFLICT.
+    pub param_values: &'a [Datum],
     /// The partitions for which UPDATE and DELETE are bound. `None` leaves their tables unexpanded: such a statement
     /// tells which partitions it needs, and has to be bound again for those.
     pub targets: Option<&'a Selection>,
@@ -30,8 +34,10 @@ impl<'a> BindContext<'a> {
             sql,
             index: None,
             catalog,
+            runner: catalog,
             settings,
             param_types: &[],
+            param_values: &[],
             targets: Some(Selection::ALL),
         }
     }

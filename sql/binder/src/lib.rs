@@ -36,6 +36,7 @@ mod query;
 mod record;
 mod reg_constant;
 mod resolve;
+mod rights;
 mod scope;
 mod security_quals;
 mod stamps;
@@ -47,7 +48,6 @@ mod system;
 mod trigger;
 mod types_of;
 mod unknown_type;
-mod unread_outputs;
 mod user_ordering;
 mod uses;
 mod variables;
@@ -181,6 +181,8 @@ pub struct Binder<'a> {
     xmin_params: Vec<usize>,
     /// The text is kept with a table: it was bound before, and means the same under any search path.
     is_stored: bool,
+    /// What is being bound has to come out the same for all roles: see `rights`.
+    ignores_rights: bool,
     /// The expression is bound to see whether it is immutable. What a function declares counts then, not its body.
     checks_immutability: bool,
     /// [`Binder::follows_session_zone`] of the text that uses this view, rule, policy or function.
@@ -251,6 +253,7 @@ impl<'a> Binder<'a> {
             reads_xmin: false,
             xmin_params: Vec::new(),
             is_stored: false,
+            ignores_rights: false,
             checks_immutability: false,
             outer_follows_zone: None,
             result_name: None,

@@ -23,7 +23,8 @@ pub fn expand_partitions(
     selection: &Selection,
     context: &BindContext<'_>,
 ) -> SqlResult<()> {
-    let mut binder = Binder { columns: std::mem::take(&mut bound.columns), ..Binder::new(context) };
+    let columns = std::mem::take(&mut bound.columns);
+    let mut binder = Binder { columns, ignores_rights: true, ..Binder::new(context) };
     let (mut result, mut open) = (Ok(()), 0_usize);
     each_rel(&mut bound.rel, &mut |rel| match rel {
         // A target is left only if it has none of the partitions.

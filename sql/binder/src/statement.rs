@@ -75,7 +75,6 @@ impl<'a> Binder<'a> {
 
         self.finish_plan(&mut rel)?;
         self.settle_params()?;
-        self.forget_unread(&rel);
 
         let (accesses, functions) = self.accesses.get_mut().take();
         Ok(BoundStatement {

@@ -121,7 +121,11 @@ pub(crate) fn view_query(view: &View) -> SqlResult<Box<ast::Query>> {
 impl<'a> BindContext<'a> {
     /// The context of a text that the catalog keeps: it has the same settings, and no parameters.
     pub(crate) fn for_text(&self, sql: &'a str, catalog: &'a dyn CatalogView) -> BindContext<'a> {
-        BindContext { targets: self.targets, ..BindContext::new(sql, catalog, self.settings) }
+        BindContext {
+            targets: self.targets,
+            runner: self.runner,
+            ..BindContext::new(sql, catalog, self.settings)
+        }
     }
 }
 

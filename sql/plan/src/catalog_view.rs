@@ -1,6 +1,7 @@
 //! What the binder and the executor need to know of the catalog. The session hands in a view of one
 //! catalog snapshot; everything found through it stays valid for the life of a plan.
 
+use crate::Access;
 use crate::partition_tree::PartitionTree;
 use functions::Volatility;
 use schema::descriptor::{Collation, Policy, Sequence, Table, TriggerFiring, View};
@@ -137,6 +138,11 @@ pub trait CatalogView: Send + Sync {
     /// The same for the schemas in the text of a `regclass` or its kin.
     fn check_reg_schemas(&self, _reg_type: Oid, _text: &str) -> SqlResult<()> {
         Ok(())
+    }
+    /// Whether the role that runs the statement can use these relations and call these functions. The answer only shapes the
+    /// plan. Each run is checked all the same.
+    fn permits(&self, _relations: &[Access], _functions: &[Oid]) -> bool {
+        true
     }
     /// True if the statement's rows may be fetched by another role than the one that plans it.
     fn is_for_other_readers(&self) -> bool {
@@ -358,7 +364,21 @@ impl States {
     }
 }
 
+/// The name of a [denied call](HostFunction::denied). The session has no function of that name.
+const DENIED_CALL: &str = "denied call";
+
 impl HostFunction {
+    /// What stands in a plan for a function that the role may not call. It has that function's OID, type and volatility, but
+    /// nothing that could run.
+    pub fn denied(&self) -> HostFunction {
+        HostFunction { name: DENIED_CALL.to_owned(), code: None, strict: false, ..self.clone() }
+    }
+
+    /// True for a result of [`HostFunction::denied`].
+    pub fn is_denied(&self) -> bool {
+        self.code.is_none() && self.name == DENIED_CALL
+    }
+
     /// With VARIADIC, a call gives single values where the declaration has an array.
     pub fn set_variadic(&mut self, variadic: bool) {
         use types::oid::{ANYARRAY, ANYCOMPATIBLE, ANYCOMPATIBLEARRAY, ANYELEMENT};

@@ -10,10 +10,11 @@ use crate::scope::{Item, Scope, fold};
 use crate::stamps::Stamp;
 use grammar::ast;
 use plan::expr::equal::same_expr;
-use plan::expr::{ColId, Expr};
+use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{Conflict, ConflictUpdate, Target};
 use plan::simplify::{fold_expr, is_implied_by};
 use schema::descriptor::{ColumnId, Index, IndexColumn, Table};
+use std::collections::BTreeSet;
 use types::{Oid, SqlError, SqlResult, SqlType, sqlstate};
 
 impl Binder<'_> {
@@ -27,23 +28,28 @@ impl Binder<'_> {
         target: &Target,
     ) -> SqlResult<Option<Conflict>> {
         let Some(on) = &insert.on_conflict else { return Ok(None) };
-        let indexes = self.arbiters(on, written, alias)?;
+        let (indexes, deciding_params) =
+            self.ignoring_rights(|binder| binder.arbiters(on, written, alias))?;
+
+        // A migration may create a function before the index that its body needs, so only a run fails without one.
+        let lacks_arbiter = on.conflict_target.is_some() && indexes.is_empty();
+        let conflict = Conflict { indexes, lacks_arbiter, deciding_params, update: None };
 
         // The columns of the conflict target are read, which needs the SELECT privilege.
         if on.conflict_target.is_some() {
-            self.note_conflict_keys(written, &indexes);
+            self.note_conflict_keys(written, &conflict.indexes);
         }
 
         // DO NOTHING needs to know only the indexes.
         let ast::OnConflictAction::DoUpdate(update) = &on.action else {
-            return Ok(Some(Conflict { indexes, update: None }));
+            return Ok(Some(conflict));
         };
         if on.conflict_target.is_none() {
             return Err(needs_target());
         }
 
         let update = self.conflict_update(update, written, alias, &target.new)?;
-        Ok(Some(Conflict { indexes, update: Some(update) }))
+        Ok(Some(Conflict { update: Some(update), ..conflict }))
     }
 
     fn note_conflict_keys(&mut self, written: &ResultRelation, indexes: &[u16]) {
@@ -134,6 +140,9 @@ fn needs_target() -> SqlError {
 
 // ON CONFLICT: the indexes that decide whether a row conflicts.
 
+/// See [`Conflict::indexes`] and [`Conflict::deciding_params`].
+type Arbiters = (Vec<u16>, BTreeSet<usize>);
+
 impl Binder<'_> {
     /// The indexes that the conflict target names; without a target all unique ones, and all EXCLUDE constraints.
     fn arbiters(
@@ -141,22 +150,25 @@ impl Binder<'_> {
         on: &ast::OnConflict,
         written: &ResultRelation,
         alias: &str,
-    ) -> SqlResult<Vec<u16>> {
+    ) -> SqlResult<Arbiters> {
         let table = &written.table;
         self.check_arbiters(on, table)?;
 
-        match &on.conflict_target {
+        let (named, params) = match &on.conflict_target {
             // `ON CONFLICT DO NOTHING` needs no target: any conflict counts.
-            None => Ok(table.indexes.iter().filter(|i| i.arbitrates()).map(|i| i.id).collect()),
-            Some(ast::ConflictTarget::OnConstraint(name)) => Ok(with_replacements(
-                table,
-                constraint_named(table, &self.arbiter_name(table, fold(name.last())))?,
-            )),
-            Some(ast::ConflictTarget::Index { elements, predicate }) => Ok(with_replacements(
-                table,
-                self.arbiters_for(elements, predicate.as_ref(), written, alias)?,
-            )),
-        }
+            None => {
+                let all = table.indexes.iter().filter(|index| index.arbitrates());
+                return Ok((all.map(|index| index.id).collect(), BTreeSet::new()));
+            }
+            Some(ast::ConflictTarget::OnConstraint(name)) => {
+                let name = self.arbiter_name(table, fold(name.last()));
+                (constraint_named(table, &name)?, BTreeSet::new())
+            }
+            Some(ast::ConflictTarget::Index { elements, predicate }) => {
+                self.arbiters_for(elements, predicate.as_ref(), written, alias)?
+            }
+        };
+        Ok((with_replacements(table, named), params))
     }
 
     /// Refuses constraints that cannot decide about conflicts.
@@ -195,7 +207,7 @@ impl Binder<'_> {
         predicate: Option<&ast::Expr>,
         written: &ResultRelation,
         alias: &str,
-    ) -> SqlResult<Vec<u16>> {
+    ) -> SqlResult<Arbiters> {
         let table = &written.table;
 
         let ConflictElements { wanted, collations, classes } =
@@ -223,21 +235,16 @@ impl Binder<'_> {
                 let hint = format!(
                     "No unique index is known to have the operator class \"{class}\". Leave it out."
                 );
-                return Err(no_matching_constraint().with_hint(hint));
+                return Err(Conflict::no_arbiter().with_hint(hint));
             }
         }
-        let found = self.inferred(&candidates, predicate, written, alias)?;
+        let (found, params) = self.inferred(&candidates, predicate, written, alias)?;
 
         let mut deferrable = table.indexes.iter().filter(|index| index.is_deferrable);
         if found.is_empty() && deferrable.any(|index| indexed(table, index) == wanted) {
             return Err(no_deferrable());
         }
-
-        // A dump creates a function before the index that its body needs.
-        if found.is_empty() && self.notes.is_none() {
-            return Err(no_matching_constraint());
-        }
-        Ok(found)
+        Ok((found, params))
     }
 
     fn key_collation(&self, table: &Table, key: &IndexColumn) -> Oid {
@@ -333,9 +340,9 @@ impl Binder<'_> {
         predicate: Option<&ast::Expr>,
         written: &ResultRelation,
         alias: &str,
-    ) -> SqlResult<Vec<u16>> {
+    ) -> SqlResult<Arbiters> {
         let scope = self.row_scope(written, alias)?;
-        let given = self.given_conditions(predicate, &scope)?;
+        let (given, mut params) = self.given_conditions(predicate, &scope)?;
 
         let mut found = Vec::new();
         for index in candidates {
@@ -351,24 +358,39 @@ impl Binder<'_> {
                 found.push(index.id);
             }
         }
-        Ok(found)
+
+        // No value can add an index once all candidates are taken.
+        if found.len() == candidates.len() {
+            params.clear();
+        }
+        Ok((found, params))
     }
 
-    /// What the WHERE of a conflict target says of rows.
+    /// What the WHERE of a conflict target says of rows, and its parameters whose values are not known.
     fn given_conditions(
         &mut self,
         predicate: Option<&ast::Expr>,
         scope: &Scope<'_>,
-    ) -> SqlResult<Vec<Expr>> {
-        let Some(predicate) = predicate else { return Ok(Vec::new()) };
+    ) -> SqlResult<(Vec<Expr>, BTreeSet<usize>)> {
+        let Some(predicate) = predicate else { return Ok(Default::default()) };
 
         // PostgreSQL takes a value of any type here; one that is not a boolean matches no index.
         let bound = self.in_level(Clause::Where, |binder| binder.expr(predicate, scope))?;
         let mut bound = self.collate_target(bound)?;
 
+        // Query builders send the constant of an index's predicate as a parameter.
+        let (values, mut unknown) = (self.context.param_values, BTreeSet::new());
+        bound.rewrite(&mut |part| {
+            let ExprKind::Param(at) = part.kind else { return };
+            match values.get(at) {
+                Some(value) => part.kind = ExprKind::Const(value.clone()),
+                None => _ = unknown.insert(at),
+            }
+        });
+
         // Folded constants make equal conditions look alike.
         fold_expr(&mut bound, self.context.settings);
-        Ok(bound.into_conjuncts())
+        Ok((bound.into_conjuncts(), unknown))
     }
 
     /// Cluster version 7 matches a conflict target without its collations.
@@ -443,10 +465,4 @@ fn no_deferrable() -> SqlError {
 fn no_constraint(table: &Table, name: &str) -> SqlError {
     let message = format!("constraint \"{name}\" for table \"{}\" does not exist", table.name);
     SqlError::new(sqlstate::UNDEFINED_OBJECT, message)
-}
-
-fn no_matching_constraint() -> SqlError {
-    let message =
-        "there is no unique or exclusion constraint matching the ON CONFLICT specification";
-    SqlError::new(sqlstate::INVALID_COLUMN_REFERENCE, message)
 }

@@ -32,7 +32,7 @@ pub fn bind_leaf(
 
     context: &BindContext<'_>,
 ) -> SqlResult<(Leaf, Vec<ColumnMeta>, Vec<types::Oid>)> {
-    let mut binder = Binder::new(context);
+    let mut binder = Binder { ignores_rights: true, ..Binder::new(context) };
     let leaf = binder.leaf(routes.tree.root(), table, routes.conflict.as_ref())?;
     let (_, functions) = binder.accesses.get_mut().take();
     Ok((leaf, binder.columns, functions))

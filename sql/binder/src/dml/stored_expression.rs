@@ -35,7 +35,7 @@ impl Binder<'_> {
     /// Binds expressions whose functions PostgreSQL would not call in this statement, so that they need no privilege.
     pub(crate) fn uncalled<T>(&mut self, bind: impl FnOnce(&mut Self) -> T) -> T {
         let before = self.accesses.get_mut().mark();
-        let bound = bind(self);
+        let bound = self.ignoring_rights(bind);
         self.accesses.get_mut().forget_since(before);
         bound
     }
@@ -101,10 +101,8 @@ impl Binder<'_> {
             (Some(sql), _, _) => sql.clone(),
             // An identity is no call of the user's, and needs no EXECUTE.
             (None, Some(sequence), Some(_)) => {
-                let before = self.accesses.get_mut().mark();
-                let next = self.stored_default(&format!("nextval('{sequence}'::regclass)"), column);
-                self.accesses.get_mut().forget_since(before);
-                return next;
+                let next = format!("nextval('{sequence}'::regclass)");
+                return self.uncalled(|binder| binder.stored_default(&next, column));
             }
             // A column without a default takes that of its domain.
             _ => match types::domain_of(column.ty.oid) {

@@ -82,9 +82,7 @@ impl Binder<'_> {
             Err(error) if error.code == sqlstate::UNDEFINED_FUNCTION => return Ok(None),
             other => other?,
         };
-        if let Some(function) = &over_rows {
-            self.note_called(function.oid);
-        }
+        let over_rows = over_rows.map(|function| self.admitted(function));
         let aggregate = AggregateCall {
             function,
             args,
@@ -149,9 +147,7 @@ impl Binder<'_> {
             false => (self.resolve_aggregate(name, args, star)?, None),
         };
         let filter = self.aggregate_filter(call.filter.as_deref(), scope)?;
-        if let Some(function) = &over_rows {
-            self.note_called(function.oid);
-        }
+        let over_rows = over_rows.map(|function| self.admitted(function));
         let call = AggregateCall {
             function,
             args,

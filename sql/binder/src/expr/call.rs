@@ -2,7 +2,7 @@
 //! of the session, and types used as functions.
 
 use super::arguments::Args;
-use super::host_call::session_function;
+use super::host_call::{denied_call, session_function};
 use super::resolve_call::{AnyFunction, Meaning, ResolvedCall};
 use crate::Binder;
 use crate::coerce::category;
@@ -125,10 +125,12 @@ impl Binder<'_> {
         let mut result_name = None;
         let built = match function {
             AnyFunction::Builtin(function) => {
-                self.builtin_call(function, args, declared, is_repeated)
+                // The EXECUTE privilege of built-in functions can be revoked, too.
+                let is_admitted = self.admit_call(function.oid(), function.returns_set());
+                let built = self.builtin_call(function, args, declared, is_repeated);
+                built.map(|built| if is_admitted { built } else { denied_call(function, built) })
             }
             AnyFunction::Host(function) => {
-                self.note_called(function.oid);
                 result_name.clone_from(&function.result_name);
                 self.host_call(name, function, &declared, args, is_repeated)
             }
@@ -161,8 +163,6 @@ impl Binder<'_> {
         mut declared: Vec<Oid>,
         mut is_repeated: bool,
     ) -> SqlResult<Expr> {
-        // The EXECUTE privilege of built-in functions can be revoked, too.
-        self.note_called(function.proc.map_or(0, |proc| proc.oid));
         if function.name == "pg_collation_for" {
             self.has_collations.set(true);
             // A literal has a collation only by COLLATE.

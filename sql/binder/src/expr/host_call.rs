@@ -27,7 +27,7 @@ impl Binder<'_> {
         let (args, poly) = self.converted(args, declared)?;
         // The code of a function sees the values of a VARIADIC parameter as one array.
         let args = with_variadic_array(&function, args, is_repeated && function.code.is_some())?;
-        let function = concrete(function, &args, &poly);
+        let function = self.admitted(concrete(function, &args, &poly));
 
         if let Some(value) = self.internal_call(&function, &args)? {
             return Ok(value);
@@ -174,6 +174,13 @@ pub(super) fn session_function(function: &Function) -> HostFunction {
             SqlType::new(function.returns),
         )
     }
+}
+
+/// Hides the value of a built-in function that the role may not call. It stays as the argument, so that the planner sees what it reads.
+pub(super) fn denied_call(function: &Function, value: Expr) -> Expr {
+    let returns = value.ty;
+    let function = HostFunction { returns, ..session_function(function) }.denied();
+    Expr::new(ExprKind::Host(Arc::new(function), vec![value]), returns)
 }
 
 /// A built-in function whose code the session runs as that of a user's function.

@@ -104,6 +104,10 @@ impl Binder<'_> {
             && self.may_inline_reads()
             && !self.context.catalog.is_for_other_readers();
         let value = value.unwrap_or(None).filter(|_| !reads || may_read);
+
+        // PostgreSQL inlines no body with a query, so the privileges for one count only once the call is reached.
+        let value = value
+            .filter(|value| !(reads || value.has_subquery()) || self.is_permitted_since(before));
         if value.is_none() {
             self.accesses.get_mut().forget_since(before);
         }
@@ -240,7 +244,7 @@ impl Binder<'_> {
         &mut self,
         function: &Arc<HostFunction>,
         args: &[Expr],
-    ) -> SqlResult<Option<BoundQuery>> {
+    ) -> Option<BoundQuery> {
         // FOR UPDATE does not reach the tables of a function.
         let is_plain = is_inlinable(function, self.context.settings)
             && !self.locks_rows
@@ -252,16 +256,27 @@ impl Binder<'_> {
             && function.volatility != Volatility::Volatile
             && !self.active.contains(&function.oid);
         if !is_plain || args.iter().any(|arg| arg.any(&is_volatile) || arg.has_subquery()) {
-            return Ok(None);
+            return None;
         }
-        let body = Body::from(&**function);
+
+        // A function that is called after all checks its own tables.
+        let before = self.accesses.get_mut().mark();
+        let query = self.rows_of_body(function, args);
+        if query.is_none() {
+            self.accesses.get_mut().forget_since(before);
+        }
+        query
+    }
+
+    fn rows_of_body(&mut self, function: &HostFunction, args: &[Expr]) -> Option<BoundQuery> {
+        let body = Body::from(function);
 
         // An error in the body counts only when the function is called.
-        let Ok(statements) = function_body(body.text) else { return Ok(None) };
-        let Some(query) = only_query(&statements) else { return Ok(None) };
+        let statements = function_body(body.text).ok()?;
+        let query = only_query(&statements)?;
         let bound =
             self.inside_function(&body, args, |inner| inner.query(query, &Scope::default()));
-        let Ok((BoundQuery { mut rel, mut output }, _)) = bound else { return Ok(None) };
+        let (BoundQuery { mut rel, mut output }, _) = bound.ok()?;
 
         // Nothing converts the columns of the query, so they have to be what the function
         // declares.
@@ -272,7 +287,7 @@ impl Binder<'_> {
         };
         let fits = output.len() == wanted.len() && output.iter().zip(&wanted).all(is_same);
         if !fits || !is_pure(&rel) {
-            return Ok(None);
+            return None;
         }
 
         let mut exprs = Vec::new();
@@ -286,7 +301,7 @@ impl Binder<'_> {
         if !exprs.is_empty() {
             rel = LogicalPlan::Extend { input: Box::new(rel), exprs };
         }
-        Ok(Some(BoundQuery { rel, output }))
+        Some(BoundQuery { rel, output })
     }
 }
 

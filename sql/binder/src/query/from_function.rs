@@ -64,7 +64,7 @@ impl Binder<'_> {
         let is_collated = aliases.iter().any(|alias| alias.collation.is_some());
         let gives_way = !ordinality && self.notes.is_none() && !is_collated;
         if let (FunctionSource::Host(function), true) = (&called.source, gives_way)
-            && let Some(query) = self.inlined_rows(function, &called.args)?
+            && let Some(query) = self.inlined_rows(function, &called.args)
         {
             return Ok(self.inlined_item(query, called, shown, aliases));
         }
@@ -362,7 +362,7 @@ fn function_shape(bound: Expr, level: Level, shown: &str) -> SqlResult<FromFunct
 
     // Every other function gives one row.
     match bound.kind {
-        ExprKind::Host(function, args) => {
+        ExprKind::Host(function, args) if !function.is_denied() => {
             let is_plain = function.columns.is_empty();
             let shape = if is_plain { plain(function.returns) } else { function.columns.clone() };
             let source = FunctionSource::Host(function);

@@ -71,13 +71,10 @@ impl Binder<'_> {
         is_only: bool,
     ) -> SqlResult<(LogicalPlan, Item)> {
         // A definition reads nothing yet.
-        if !self.is_kept() {
-            check_populated(&table)?;
-            if self.context.catalog.is_anothers(&table) {
-                return Err(types::SqlError::not_supported(
-                    "cannot access temporary tables of other sessions",
-                ));
-            }
+        if !self.is_kept() && self.context.catalog.is_anothers(&table) {
+            return Err(SqlError::not_supported(
+                "cannot access temporary tables of other sessions",
+            ));
         }
         let aliases = alias_columns(reference.alias);
         let (mut item, columns) =
@@ -188,16 +185,6 @@ impl Binder<'_> {
         let rows = HostRows { relation, alias: alias.to_owned(), columns, rows: 1, acts_for: None };
         (LogicalPlan::Rows(rows), item)
     }
-}
-
-/// A materialised view WITH NO DATA cannot be read.
-fn check_populated(table: &Table) -> SqlResult<()> {
-    if table.materialized.as_ref().is_none_or(|materialized| materialized.is_populated) {
-        return Ok(());
-    }
-    let message = format!("materialized view \"{}\" has not been populated", table.name);
-    Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
-        .with_hint("Use the REFRESH MATERIALIZED VIEW command."))
 }
 
 // Finds a relation by the name that a statement has for it.

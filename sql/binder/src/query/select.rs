@@ -17,11 +17,10 @@ use crate::make::{ascending, sorted};
 use crate::scope::Scope;
 use grammar::ast::{self, Spanned};
 use plan::OutputColumn;
-use plan::expr::equal::same_expr;
 use plan::expr::{ColId, Expr, ExprKind};
 use plan::logical::{LogicalPlan, SortKey};
 use std::mem::take;
-use types::{Oid, SqlError, SqlResult, SqlType, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// The clauses of a SELECT that compute something from its rows.
 pub(super) struct Clauses {
@@ -153,7 +152,7 @@ impl Binder<'_> {
     ) -> SqlResult<Clauses> {
         // GROUP BY and ORDER BY may name outputs, so the select list is bound before them.
         self.enter(Clause::Select);
-        let (outputs, calls) = self.outputs_with_calls(select, scope, keep_unknown)?;
+        let outputs = self.select_list(&select.projection, scope, keep_unknown)?;
         let named = self.output_columns(&outputs)?;
 
         self.enter(Clause::GroupBy);
@@ -169,60 +168,7 @@ impl Binder<'_> {
         let keys = self.order_keys(order, &outputs, &named, scope)?;
         let distinct_on = self.distinct_on(select, &outputs, &named, &keys, scope)?;
         self.keep_named_windows(select, scope)?;
-
-        // GROUP BY copies the expression of an output, and a sort below set-returning functions moves it.
-        let stays = self.levels.last().is_some_and(|level| level.sets.is_empty())
-            && groups.exprs().iter().all(|group| group.as_column().is_some());
-        for (at, functions) in calls {
-            let is_grouped = groups.exprs().iter().any(|group| same_expr(group, &outputs[at].expr));
-            match stays && !is_grouped {
-                true => self.note_called_for(named[at].0, functions),
-                false => functions.into_iter().for_each(|function| self.note_called(function)),
-            }
-        }
         Ok(Clauses { outputs, named, groups, having, keys, distinct_on })
-    }
-
-    /// The select list, and by place the functions that run for one output alone. These are not noted yet.
-    fn outputs_with_calls(
-        &mut self,
-        select: &ast::Select,
-        scope: &Scope<'_>,
-        keep_unknown: bool,
-    ) -> SqlResult<(Vec<OutputExpr>, Vec<(usize, Vec<Oid>)>)> {
-        // All outputs of a statement are read.
-        if self.view_depth == 0 && self.levels.len() == 1 {
-            return Ok((self.select_list(&select.projection, scope, keep_unknown)?, Vec::new()));
-        }
-
-        // The arguments of these are computed by operators of their own.
-        let hoisted = |binder: &Self| -> Vec<[usize; 3]> {
-            let of_level = |own: &Level| [own.aggregates.len(), own.windows.len(), own.sets.len()];
-            binder.levels.iter().map(of_level).collect()
-        };
-        let (mut outputs, mut calls) = (Vec::new(), Vec::new());
-        for item in &select.projection {
-            let (before, others) = (hoisted(self), take(&mut self.accesses.get_mut().functions));
-            let bound = self.select_list(std::slice::from_ref(item), scope, keep_unknown);
-            let own = std::mem::replace(&mut self.accesses.get_mut().functions, others);
-
-            let (first, bound) = (outputs.len(), bound?);
-            outputs.extend(bound);
-            if own.is_empty() {
-                continue;
-            }
-
-            // The functions count if one of these runs, and a set always does.
-            let mut columns = Vec::new();
-            for (level, [aggregates, windows, sets]) in self.levels.iter().zip(before) {
-                columns.extend(level.aggregates.iter().skip(aggregates).map(|(id, _)| *id));
-                columns.extend(level.windows.iter().skip(windows).map(|call| call.column));
-                columns.extend(level.sets.iter().skip(sets).map(|(id, ..)| *id));
-            }
-            columns.into_iter().for_each(|column| self.note_called_for(column, own.clone()));
-            calls.extend((first..outputs.len()).map(|at| (at, own.clone())));
-        }
-        Ok((outputs, calls))
     }
 }
 

@@ -100,6 +100,7 @@ impl<'a> Binder<'a> {
         inner.outer_follows_zone = Some(self.follows_session_zone());
         inner.is_definition = self.is_kept();
         inner.locks_rows = self.locks_rows;
+        inner.ignores_rights = self.ignores_rights || self.is_stored;
         inner.checks_immutability = self.checks_immutability;
         inner.has_collations.set(self.has_collations.get());
 

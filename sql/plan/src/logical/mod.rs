@@ -300,18 +300,6 @@ pub struct Cte {
     pub is_materialized: bool,
 }
 
-impl Cte {
-    /// Inlining makes a plan no deeper than so many operators: each of them runs inside of the one above it.
-    pub const INLINED_LEVELS_MAX: usize = 1000;
-
-    /// Whether it can take the place of its only reader. A recursive query reads itself, so it needs its name.
-    pub fn may_be_inlined(&self) -> bool {
-        !self.is_materialized
-            && !matches!(self.rel, LogicalPlan::Recursive(_))
-            && crate::volatility::is_pure(&self.rel)
-    }
-}
-
 // What a plan writes to.
 
 impl LogicalPlan {

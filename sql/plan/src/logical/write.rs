@@ -105,8 +105,21 @@ impl Insert {
 pub struct Conflict {
     /// Numbers of the indexes that arbitrate: of unique ones, and with DO NOTHING of EXCLUDE constraints.
     pub indexes: Vec<u16>,
+    /// The conflict target matches no index, so each run fails.
+    pub lacks_arbiter: bool,
+    /// The parameters in the WHERE of the conflict target, if their values may match further indexes.
+    pub deciding_params: std::collections::BTreeSet<usize>,
     /// DO UPDATE; else DO NOTHING.
     pub update: Option<ConflictUpdate>,
+}
+
+impl Conflict {
+    /// The error for [`Conflict::lacks_arbiter`].
+    pub fn no_arbiter() -> types::SqlError {
+        let message =
+            "there is no unique or exclusion constraint matching the ON CONFLICT specification";
+        types::SqlError::new(types::sqlstate::INVALID_COLUMN_REFERENCE, message)
+    }
 }
 
 /// ON CONFLICT DO UPDATE.

@@ -16,6 +16,9 @@ use plan::volatility::is_pure;
 use plan::walk::{deep, each_rel};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// Queries that move make a plan no deeper than so many operators: each of them runs inside of the one above it.
+const LEVELS_MAX: usize = 1000;
+
 /// Inlines throughout a plan.
 pub(super) fn inline(mut rel: LogicalPlan, metas: &[ColumnMeta]) -> LogicalPlan {
     each_rel(&mut rel, &mut |rel| {
@@ -40,8 +43,12 @@ fn inline_here(ctes: Vec<Cte>, mut body: LogicalPlan, metas: &[ColumnMeta]) -> L
             continue;
         }
 
-        let can_move = read.count == 1 && cte.may_be_inlined();
-        if can_move && read.level + levels(&cte.rel) <= Cte::INLINED_LEVELS_MAX {
+        // A recursive query reads itself, so it needs its name. Conditions do not enter a materialized one.
+        let can_move = read.count == 1
+            && !cte.is_materialized
+            && !matches!(cte.rel, LogicalPlan::Recursive(_))
+            && is_pure(&cte.rel);
+        if can_move && read.level + levels(&cte.rel) <= LEVELS_MAX {
             reads.add(&cte.rel, read.level);
             moved.insert(cte.cte, cte);
         } else {

@@ -67,6 +67,10 @@ impl PhysicalPlanner<'_> {
 
     /// ON CONFLICT. `new`: the columns of the new rows.
     fn conflict(&mut self, conflict: Conflict, new: &[ColId]) -> SqlResult<ConflictNode> {
+        if conflict.lacks_arbiter {
+            self.fails.get_or_insert_with(Conflict::no_arbiter);
+        }
+
         let (mut old_policies, mut new_policies) = (Vec::new(), Vec::new());
         let update = match conflict.update {
             // `DO NOTHING`.

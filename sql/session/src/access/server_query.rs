@@ -85,11 +85,16 @@ impl StatementContext {
         self.security.as_ref().is_some_and(|own| own.exempt.contains(&table))
     }
 
+    /// False while a query is bound whose calls are the server's own.
+    pub(crate) fn needs_execute(&self) -> bool {
+        self.security.as_ref().is_none_or(|own| own.needs_execute)
+    }
+
     /// Takes the privileges that a statement needs out of it. Views and rules keep theirs.
     pub(crate) fn take_needs(&self, bound: &mut BoundStatement) -> super::RequiredPrivileges {
         let mut accesses = std::mem::take(&mut bound.accesses);
         accesses.retain(|own| own.acts_for.is_some() || !self.is_exempt(own.relation));
-        if self.security.as_ref().is_some_and(|own| !own.needs_execute) {
+        if !self.needs_execute() {
             bound.functions.clear();
         }
         super::RequiredPrivileges::new(accesses, std::mem::take(&mut bound.functions))

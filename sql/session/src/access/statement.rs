@@ -1,18 +1,18 @@
 //! The check that comes before each run of a plan: may the role that runs it do what it does?
 //!
-//! A plan belongs to no role. So it says what it needs ([`Access`]), and a session looks that up in the
+//! Several roles may share a plan. So it says what it needs ([`Access`]), and a session looks that up in the
 //! catalog of the moment: a REVOKE counts for every run that begins after it.
 
-use super::{EffectiveRole, denied, word};
+use super::{EffectiveRole, built_in, denied, word};
 use crate::resolve::statement_context::StatementContext;
 use catalog::acl::right;
 use catalog::{Descriptor, Oid};
 use plan::Access;
 use std::collections::BTreeSet;
-use types::SqlResult;
+use types::{SqlError, SqlResult, sqlstate};
 
 /// What a plan needs privileges for.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, PartialEq)]
 pub(crate) struct RequiredPrivileges {
     accesses: Vec<Access>,
     pub(crate) functions: Vec<Oid>,
@@ -64,6 +64,33 @@ impl StatementContext {
     /// Fails if the session's role may not call one of these functions.
     pub(crate) fn check_calls(&self, functions: &[Oid]) -> SqlResult<()> {
         functions.iter().try_for_each(|function| self.need_of(*function, right::EXECUTE))
+    }
+
+    /// Fails if a plan reads a materialized view WITH NO DATA.
+    pub(crate) fn check_populated(&self, needs: &RequiredPrivileges) -> SqlResult<()> {
+        let read = needs.accesses.iter().filter(|access| access.privileges & right::SELECT != 0);
+        let mut tables = read.filter_map(|access| self.catalog.table(access.relation));
+        let empty =
+            tables.find(|table| table.materialized.as_ref().is_some_and(|own| !own.is_populated));
+        let Some(table) = empty else { return Ok(()) };
+
+        let message = format!("materialized view \"{}\" has not been populated", table.name);
+        Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+            .with_hint("Use the REFRESH MATERIALIZED VIEW command."))
+    }
+
+    /// True if a plan with these needs would pass both checks.
+    pub(crate) fn can_run(&self, needs: &RequiredPrivileges) -> bool {
+        self.check_needs(needs).is_ok() && self.check_populated(needs).is_ok()
+    }
+
+    /// True if all roles may call a function. Changing that invalidates all plans.
+    pub(crate) fn is_public_function(&self, function: Oid) -> bool {
+        let everybody = EffectiveRole::everybody();
+        match self.catalog.object(function) {
+            Some(object) => self.held(&everybody, object, right::EXECUTE) != 0,
+            None => self.may_use_built_in(&everybody, built_in::FUNCTIONS, function),
+        }
     }
 
     fn check_access(&self, access: &Access, acting: &EffectiveRole) -> SqlResult<()> {

@@ -52,7 +52,7 @@ fn plan_for_owner(
     owner: Oid,
 ) -> SqlResult<Arc<CachedPlan>> {
     let planned = plan_server_query(&view.for_constraint(owner), query)?;
-    planned.check_published()?;
+    planned.check_state()?;
     Ok(Arc::new(planned))
 }
 

@@ -1,5 +1,6 @@
 //! A plan with what the session has to know about it, and a run of it.
 
+use super::arbiters::OpenArbiters;
 use super::audited::PendingEntries;
 use super::foreign_key_tables;
 use super::literals::LiteralInput;
@@ -22,6 +23,7 @@ use executor::Execution;
 use functions::with_waiter;
 use plan::expr::ExprKind;
 use plan::logical::{FunctionScan, FunctionSource, LogicalPlan};
+use plan::physical::Awaited;
 use plan::{Batch, BoundStatement, Command, HostFunction, Plan};
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Deref;
@@ -41,6 +43,8 @@ pub struct PlannedStatement {
     pub(super) bound: Option<BoundStatement>,
     /// Set if the plan only describes the statement: each run gets one for the partitions that it needs.
     pub(super) template: Option<Box<Template>>,
+    /// Set if the values of parameters choose the arbiters of ON CONFLICT: each run gets a plan for its own.
+    pub(super) open_arbiters: Option<Box<OpenArbiters>>,
     /// The plan for a reader that wants only the first row, once there was one; `None` if it is the usual plan.
     pub(super) first_row: OnceLock<Option<Arc<Plan>>>,
     /// For EXPLAIN EXECUTE: the arguments, which are the parameters of each run.
@@ -73,7 +77,7 @@ pub struct PlannedStatement {
     pub(crate) needs: RequiredPrivileges,
     /// For the audit log.
     pub(super) origin: Origin,
-    /// Why publications do not let it run.
+    /// Why the state of its tables does not let it run.
     pub(super) refusal: Option<SqlError>,
     /// What it rests on in the catalog.
     pub(crate) uses: PlanDependencies,
@@ -157,7 +161,7 @@ impl PlannedStatement {
     /// Whether a session that sees this catalog may use it.
     pub(crate) fn fits(&self, view: &StatementContext) -> bool {
         let chose_rules = |for_replica: bool| for_replica == view.is_replica();
-        // The path decides what names mean. Policies decide what a role sees.
+        // The path decides what names mean. Policies decide what a role sees, and privileges how calls are bound.
         if self.path != view.path
             || self.planner_key != view.planner_key()
             || self
@@ -166,6 +170,7 @@ impl PlannedStatement {
                 .is_some_and(|own| *own != super::options::application(view))
             || !self.uses.seen_by.is_none_or(|reader| reader == view.policy_reader())
             || !self.uses.is_replica.is_none_or(chose_rules)
+            || self.uses.rights.iter().any(|(needs, had)| view.can_run(needs) != *had)
         {
             return false;
         }
@@ -261,11 +266,11 @@ impl CachedPlan {
     /// Fails if the session's role may not do what the plan does.
     pub(crate) fn check(&self) -> SqlResult<()> {
         self.view.check_needs(&self.needs)?;
-        self.check_published()
+        self.check_state()
     }
 
-    /// Fails if it changes rows that subscribers could not find.
-    pub(crate) fn check_published(&self) -> SqlResult<()> {
+    /// Fails if it reads a materialized view without data, or changes rows that subscribers could not find.
+    pub(crate) fn check_state(&self) -> SqlResult<()> {
         self.refusal.clone().map_or(Ok(()), Err)
     }
 
@@ -281,7 +286,7 @@ impl CachedPlan {
         Ok(run)
     }
 
-    /// If this is a template: the plan that runs in its place.
+    /// The plan that runs in its place, if values choose its partitions or arbiters.
     #[inline]
     pub(crate) fn instance(
         &self,
@@ -307,10 +312,16 @@ impl CachedPlan {
         params: (&[Datum], bool),
         settings: &Settings,
     ) -> SqlResult<Option<Arc<CachedPlan>>> {
+        if let Some(open) = &self.open_arbiters {
+            let chosen = open.choose(&self.view, self.arguments.as_ref(), params.0)?;
+            chosen.check()?;
+            return Ok(Some(chosen.instance_for(params, settings)?.unwrap_or(chosen)));
+        }
+
         let Some(template) = &self.template else { return Ok(None) };
         let instance = template.instance(&self.view, self.arguments.as_ref(), params, settings)?;
         self.view.check_calls(&instance.needs.functions)?;
-        instance.check_published()?;
+        instance.check_state()?;
         Ok(Some(instance))
     }
 
@@ -404,6 +415,14 @@ impl CachedPlan {
         let plan = with_waiter(shared.clone(), || plan::walk::deep(plan)).ok()?;
         plan.fails.is_none().then(|| Arc::new(plan))
     }
+}
+
+/// The functions whose [denied calls](HostFunction::denied) the planner has left in a plan.
+pub(super) fn denied_calls(plan: &Plan) -> impl Iterator<Item = Oid> {
+    plan.awaited.iter().filter_map(|awaited| match awaited {
+        Awaited::Call(function) if function.is_denied() => Some(function.oid),
+        _ => None,
+    })
 }
 
 /// Whether the plan for all rows may read many before it gives the first.

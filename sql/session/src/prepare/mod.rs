@@ -1,5 +1,6 @@
 //! From the text of a statement to a plan that can be run any number of times, and the caches of both.
 
+mod arbiters;
 mod audited;
 mod cached_plan;
 pub mod catalog_write;

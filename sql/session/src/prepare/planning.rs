@@ -1,9 +1,11 @@
 //! From a syntax tree to a plan that can be run any number of times, and one run of it.
 
+use super::arbiters::OpenArbiters;
 pub use super::cached_plan::CachedPlan;
 pub(crate) use super::cached_plan::{PlannedStatement, Run};
 use super::cached_plan::{
-    has_slow_start, locked_tables, read_tables, runs_code, target_tables, written_tables,
+    denied_calls, has_slow_start, locked_tables, read_tables, runs_code, target_tables,
+    written_tables,
 };
 use super::executed::{explained, explains_execute};
 use super::literals::LiteralInput;
@@ -130,9 +132,10 @@ pub(super) fn plan_statement(
     let source = explained.as_ref().map_or(source, |it| it.prepared.source());
     let mut planned = plan_bound(bound, Some(unbound), source, &meter, &noting, view, settings)?;
 
-    // With its literals, the planner might have dropped the constant that fails.
+    // With its literals, the planner might have dropped the constant that fails, or the call that is denied.
     if let Some(own) = Arc::get_mut(&mut planned.statement)
         && own.plan.fails.is_none()
+        && denied_calls(&own.plan).next().is_none()
     {
         own.literals = literals;
     }
@@ -277,16 +280,27 @@ fn plan_bound(
     let (options, application) = options(view, source, bound.explain);
     bound.options = options;
 
-    let statement = if noting.may_use_partitions() {
-        plan_pruned(bound, unbound, meter, noting, settings)?
-    } else {
-        planner::share_between_writes(&mut bound);
-        plan_expanded(bound, meter, noting, settings)?
-    };
+    let open_arbiters = unbound.as_ref().and_then(|own| OpenArbiters::of(&bound, own, settings));
+    let statement = plan_with_partitions(bound, unbound, meter, noting, settings)?;
     Ok(CachedPlan {
-        statement: Arc::new(PlannedStatement { application, ..statement }),
+        statement: Arc::new(PlannedStatement { application, open_arbiters, ..statement }),
         view: view.clone(),
     })
+}
+
+/// The same for a statement that has its options.
+pub(super) fn plan_with_partitions(
+    mut bound: BoundStatement,
+    unbound: Option<UnboundStatement<'_>>,
+    meter: &Meter,
+    noting: &StatementContext,
+    settings: &Settings,
+) -> SqlResult<PlannedStatement> {
+    if noting.may_use_partitions() {
+        return plan_pruned(bound, unbound, meter, noting, settings);
+    }
+    planner::share_between_writes(&mut bound);
+    plan_expanded(bound, meter, noting, settings)
 }
 
 /// The same for a statement whose partitions are chosen, or for a template. The view takes notes.
@@ -307,19 +321,23 @@ pub(super) fn plan_expanded(
     let read = read_tables(view, &bound.rel);
     let locked = if is_explain { Vec::new() } else { locked_tables(&bound.rel) };
     let runs_code = runs_code(&bound.rel);
-    let refusal = super::published::check(&view.catalog, &bound.rel, view.version).err();
 
     let runs = bound.command;
     let command = if bound.explain.is_some() { Command::Explain } else { runs };
 
     // Privileges may change while the plan is kept, so it says what it needs, and each run checks
     // that.
-    let needs = view.take_needs(&mut bound);
+    let mut needs = view.take_needs(&mut bound);
+    let populated = if is_explain { Ok(()) } else { view.check_populated(&needs) };
+    let refusal =
+        populated.and(super::published::check(&view.catalog, &bound.rel, view.version)).err();
+
     let may_replan =
         !param_types.is_empty() || command == Command::Select && has_slow_start(&bound.rel);
     let kept = (may_replan && !read.is_empty() && is_small(&bound.rel)).then(|| bound.clone());
     let planner = planner::PlanContext { settings, catalog: view };
     let plan = with_waiter(view.shared.clone(), || planner::plan(bound, &planner))?;
+    needs.functions.extend(denied_calls(&plan));
 
     // The plan keeps the errors of its constants. An interruption must not stay as one of them.
     plan::CatalogView::interrupted(view).map_or(Ok(()), Err)?;
@@ -336,6 +354,7 @@ pub(super) fn plan_expanded(
         plan: Arc::new(plan),
         bound: kept,
         template: None,
+        open_arbiters: None,
         first_row: Default::default(),
         arguments: None,
         literals: None,

@@ -7,17 +7,21 @@ use parking_lot::Mutex;
 use plan::partition_tree::Selection;
 use plan::{BoundStatement, CatalogView};
 use std::borrow::Cow;
-use types::{Settings, SqlResult};
+use types::{Datum, Settings, SqlResult};
 
+#[derive(Clone)]
 pub(super) struct UnboundStatement<'a> {
     statement: Cow<'a, ast::Statement>,
     sql: Cow<'a, str>,
     index: Option<&'a TextIndex>,
     param_types: Cow<'a, [Oid]>,
+    /// See [`BindContext::param_values`].
+    param_values: Vec<Datum>,
     scope: Scope<'a>,
 }
 
 /// What names may mean besides columns.
+#[derive(Clone)]
 pub(super) enum Scope<'a> {
     Client,
     Function(Parameters, Cow<'a, [ViewSource]>),
@@ -36,8 +40,13 @@ impl<'a> UnboundStatement<'a> {
             sql: sql.into(),
             index,
             param_types: param_types.into(),
+            param_values: Vec::new(),
             scope,
         }
+    }
+
+    pub(super) fn with_values(self, param_values: Vec<Datum>) -> UnboundStatement<'a> {
+        UnboundStatement { param_values, ..self }
     }
 
     /// `targets`: see [`BindContext::targets`].
@@ -51,6 +60,7 @@ impl<'a> UnboundStatement<'a> {
         let context = BindContext {
             index,
             param_types,
+            param_values: &self.param_values,
             targets,
             ..BindContext::new(&self.sql, catalog, settings)
         };
@@ -81,6 +91,7 @@ impl<'a> UnboundStatement<'a> {
             sql: self.sql.into_owned().into(),
             index: None,
             param_types: self.param_types.into_owned().into(),
+            param_values: self.param_values,
             scope,
         }
     }
@@ -100,6 +111,12 @@ impl<'a> RecordedVariables<'a> {
             answers: Mutex::default(),
             prefers: live.prefers_variables(),
         }
+    }
+}
+
+impl Clone for RecordedVariables<'_> {
+    fn clone(&self) -> Self {
+        RecordedVariables { answers: Mutex::new(self.answers.lock().clone()), ..*self }
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::reg;
 use super::statement_context::StatementContext;
+use crate::access::RequiredPrivileges;
 use crate::common::quote;
 use catalog::acl::right;
 use catalog::{
@@ -186,6 +187,21 @@ impl CatalogView for StatementContext {
             return Ok(());
         }
         reg::schemas_in(reg_type, text).iter().try_for_each(|schema| self.check_schema(schema))
+    }
+
+    fn permits(&self, relations: &[plan::Access], functions: &[Oid]) -> bool {
+        // Only a plan that notes the answer may depend on it.
+        let Some(notes) = self.notes.as_ref().filter(|_| self.needs_execute()) else { return true };
+        let restricted: Vec<Oid> =
+            functions.iter().copied().filter(|oid| !self.is_public_function(*oid)).collect();
+        if relations.is_empty() && restricted.is_empty() {
+            return true;
+        }
+
+        let needs = RequiredPrivileges::new(relations.to_vec(), restricted);
+        let is_permitted = self.can_run(&needs);
+        notes.rights(needs, is_permitted);
+        is_permitted
     }
 
     fn is_for_other_readers(&self) -> bool {

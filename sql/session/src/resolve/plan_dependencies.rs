@@ -4,7 +4,7 @@
 //! anything else than relations (schemas, types, functions) count against every plan:
 //! [`CatalogSnapshot::surroundings`].
 
-use crate::access::PolicyReader;
+use crate::access::{PolicyReader, RequiredPrivileges};
 use catalog::{CatalogSnapshot, Oid};
 use parking_lot::Mutex;
 use rustc_hash::FxHashSet;
@@ -34,6 +34,8 @@ pub(crate) struct PlanDependencies {
     surroundings: u64,
     /// For whom it chose among policies.
     pub(crate) seen_by: Option<PolicyReader>,
+    /// The privileges that have decided how calls were bound, and whether its role had them.
+    pub(crate) rights: Vec<(RequiredPrivileges, bool)>,
     /// Whether `session_replication_role` was `replica` when rules were chosen.
     pub(crate) is_replica: Option<bool>,
     /// It holds the time of its making, as `'now'::timestamp` does, so it serves only who has made it.
@@ -108,6 +110,14 @@ impl Notes {
     /// Policies were chosen for a role.
     pub(crate) fn policies(&self, reader: PolicyReader) {
         self.0.lock().seen_by = Some(reader);
+    }
+
+    /// The binder has asked for privileges.
+    pub(crate) fn rights(&self, needs: RequiredPrivileges, is_permitted: bool) {
+        let (mut uses, asked) = (self.0.lock(), (needs, is_permitted));
+        if !uses.rights.contains(&asked) {
+            uses.rights.push(asked);
+        }
     }
 
     /// Rules were chosen.

@@ -271,7 +271,9 @@ fn plan_unpruned(view: &StatementContext, query: ServerQuery<'_>) -> SqlResult<A
     let mut bound = binder::bind_statement(&statement, &context)?;
     planner::share_between_writes(&mut bound);
     binder::expand_partitions(&mut bound, Selection::ALL, &context)?;
-    view.check_needs(&view.take_needs(&mut bound))?;
+    let needs = view.take_needs(&mut bound);
+    view.check_needs(&needs)?;
+    view.check_populated(&needs)?;
     planner::plan(bound, &planner::PlanContext { settings: &settings, catalog: &*view })
         .map(Arc::new)
 }

@@ -160,6 +160,11 @@ impl Interpreter<'_> {
         }
 
         let (prepared, params, planned) = self.shared_plan(sql, place, plan)?;
+
+        // No run checks a simple expression. Its view, for which it is kept, stands for one role and catalog.
+        if prepared.is_simple {
+            planned.check()?;
+        }
         self.transaction.functions.make_room(planned.bytes);
         self.own.plans[sql.number] = Some((prepared.clone(), planned.clone()));
         Ok((prepared, params, planned))
