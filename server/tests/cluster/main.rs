@@ -18,6 +18,7 @@ mod bench;
 mod block_samples;
 mod bound_definitions;
 mod cached_tables;
+mod calls_in_from;
 mod cert_manager;
 mod check;
 mod client_encoding;

@@ -3,6 +3,7 @@
 //!
 //! `VARIANTS` names some of the variants, as `FILES` does for the scripts.
 
+mod forms;
 mod rewrite;
 mod run;
 mod variant;
@@ -38,7 +39,8 @@ async fn a_sample() {
     }
 
     let counts = run_all(runs).await;
-    for check in ["result", "respelled", "empty path", "policy", "dump", "load"] {
+    let checks = ["result", "respelled", "empty path", "policy", "dump", "load"];
+    for check in checks.into_iter().chain(forms::CHECKS) {
         assert!(counts.contains_key(check), "the sample never reaches the check {check}");
     }
 }

@@ -4,7 +4,7 @@ use super::super::pair::{Answer, Pair, Session};
 use super::super::schema::Databases;
 use super::super::script::{Step, dump_places, normalized, would_wait};
 use super::variant::{Judge, Variant, force_policies};
-use super::{OWNER, Report};
+use super::{OWNER, Report, forms};
 use sqllogictest::Connection;
 use std::collections::hash_map::{Entry, HashMap};
 
@@ -83,6 +83,11 @@ impl<'a> Run<'a> {
     }
 
     fn compare_dumps(&mut self) -> Option<String> {
+        // The other forms are rolled back, so they leave nothing to dump.
+        if self.variant == Variant::Forms {
+            return None;
+        }
+
         let mut options = vec!["--enable-row-security", "--rows-per-insert=1000"];
         options.extend((self.variant == Variant::Spelling).then_some("--quote-all-identifiers"));
         self.databases.compare_dumps(&options, self.report)
@@ -104,6 +109,10 @@ impl<'a> Run<'a> {
                 self.admin.execute(&format!("ALTER ROLE {OWNER} NOSUPERUSER")).await;
             }
             return Ok(());
+        }
+
+        if self.variant == Variant::Forms {
+            forms::check(step, pair, &mut self.judge, self.report).await;
         }
 
         // A name that has remained without its schema tells of the rewriting alone. ShardDB may find it, and is rolled

@@ -13,6 +13,8 @@ pub(super) enum Variant {
     Settings,
     /// All names have quotes, and all queries parentheses.
     Spelling,
+    /// Each statement is first tried in its other [`super::forms`].
+    Forms,
 }
 
 /// In these styles a value that is printed and read again may be another: `CST` is also a zone in America.
@@ -44,12 +46,12 @@ const TYPES_AND_FUNCTIONS: &str = "
             WHERE oid >= 16384 AND NOT EXISTS (SELECT FROM pg_catalog.pg_proc WHERE proname = p.proname AND oid < 16384)
     ) own (name, schema) WHERE schema::pg_catalog.regnamespace::pg_catalog.text = 'public'";
 
-const WRITES: [&str; 4] = ["insert", "update", "delete", "merge"];
+pub(super) const WRITES: [&str; 4] = ["insert", "update", "delete", "merge"];
 
 /// A session of PostgreSQL that answers questions about a script, and is never in a transaction.
 pub(super) struct Judge {
     session: Session,
-    keywords: HashSet<String>,
+    pub(super) keywords: HashSet<String>,
     /// The extensions that only a superuser may install there.
     untrusted: Vec<String>,
     /// The relations of `public`, and its types and functions; `None` when they may have changed.
@@ -93,7 +95,7 @@ impl Judge {
         sql.to_owned()
     }
 
-    async fn qualified(&mut self, sql: &str) -> String {
+    pub(super) async fn qualified(&mut self, sql: &str) -> String {
         let [relations, others] = match self.names.take() {
             Some(names) => names,
             None => [
@@ -108,13 +110,15 @@ impl Judge {
 }
 
 impl Variant {
-    pub(super) const ALL: [Variant; 3] = [Variant::Policies, Variant::Settings, Variant::Spelling];
+    pub(super) const ALL: [Variant; 4] =
+        [Variant::Policies, Variant::Settings, Variant::Spelling, Variant::Forms];
 
     pub(super) fn name(self) -> &'static str {
         match self {
             Variant::Policies => "policies",
             Variant::Settings => "settings",
             Variant::Spelling => "spelling",
+            Variant::Forms => "forms",
         }
     }
 
@@ -193,6 +197,12 @@ fn shown_to(step: &Step) -> String {
 
 /// Whether a step is a transaction of its own that names relations.
 async fn takes_empty_path(step: &Step, pair: &mut Pair) -> bool {
+    step.statements().into_iter().all(names_relations)
+        && step.may_repeat()
+        && pair.postgres.run("SAVEPOINT probe; RELEASE probe").await.sqlstate() == Some("25P01")
+}
+
+pub(super) fn names_relations(sql: &str) -> bool {
     const OTHERS: [&str; 8] = [
         "select",
         "with",
@@ -204,8 +214,5 @@ async fn takes_empty_path(step: &Step, pair: &mut Pair) -> bool {
         "truncate",
     ];
 
-    let names_relations = |sql: &&str| starts_with(sql, &WRITES) || starts_with(sql, &OTHERS);
-    step.statements().iter().all(names_relations)
-        && step.may_repeat()
-        && pair.postgres.run("SAVEPOINT probe; RELEASE probe").await.sqlstate() == Some("25P01")
+    starts_with(sql, &WRITES) || starts_with(sql, &OTHERS)
 }
