@@ -5,12 +5,11 @@ GRANT SELECT (a, ctid) ON t TO place_reader;
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
--- | EXECUTE on a function in an unread column of a view that has a set-returning function or GROUP BY an expression, or in an exclusion constraint's predicate that the session has used before; privileges for a function or subquery behind a constant that is false | are not needed | are needed |
+-- | EXECUTE on a function in an exclusion constraint's predicate that the session has used before. In a column that nothing reads, or behind a constant that is false: privileges for the tables of a subquery, and EXECUTE for a function in FROM, one that returns a set, or a built-in operator, cast, aggregate or window function. EXECUTE behind a parameter that is false | are not needed | are needed |
 -- Class: stricter
-CREATE FUNCTION closed(int) RETURNS int LANGUAGE sql STABLE AS 'SELECT $1'; REVOKE ALL ON FUNCTION closed FROM PUBLIC;
-CREATE VIEW v AS SELECT generate_series(1, 1) AS a, closed(2) AS b; CREATE ROLE outsider; GRANT SELECT ON v TO outsider; SET ROLE outsider;
-SELECT a FROM v;
---   PostgreSQL: 1
+CREATE TABLE closed (a int); CREATE ROLE outsider; SET ROLE outsider;
+SELECT false AND EXISTS (TABLE closed);
+--   PostgreSQL: f
 --   ShardDB:    ERROR:  42501
 
 -- | values in the DETAIL of a broken constraint or check option | are told as far as the role may read the columns | are told to roles that may read the whole table |

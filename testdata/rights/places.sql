@@ -166,7 +166,7 @@ INSERT INTO t VALUES (7, 1), (8, 1) ON CONFLICT DO NOTHING
 CREATE TABLE t (k int, v int, EXCLUDE (v WITH =) WHERE ({k} > 500))
 INSERT INTO t VALUES (7, 1)
 -- PostgreSQL's session keeps the predicate as it has inlined it for the owner. A new session is refused, as here.
-\except inlined > EXECUTE on a function in an unread column
+\except inlined > EXECUTE on a function in an exclusion constraint's predicate
 \act
 UPDATE t SET k = 8, v = 3
 

@@ -2,7 +2,7 @@
 //! what it may read and call, and which rows a constraint is checked against.
 //!
 //! `testdata/rights` has the schema, the rights and the places. Its statements meet each kind of table with each guard.
-//! `CASES` keeps the rights whose paragraph contains a text.
+//! `CASES` keeps the rights whose paragraph contains a text, or with `unreached` the places of that file.
 
 use super::generated::{Part, compare, paragraphs, prepare, report, run};
 use super::servers::{Difference, Servers};
@@ -31,9 +31,15 @@ fn differences(servers: &mut Servers, (offset, stride): Part) -> Vec<String> {
     paragraphs("rights/schema.sql").concat().iter().for_each(|sql| prepare(servers, sql));
 
     let (places, rights) = (paragraphs("rights/places.sql"), paragraphs("rights/rights.sql"));
-    let pairs = places.iter().flat_map(|place| rights.iter().map(move |right| (place, right)));
+    let unreached = paragraphs("rights/unreached.sql");
+    let of_queries = [rights.clone(), paragraphs("rights/stable_rights.sql")].concat();
+
     let wanted = std::env::var("CASES").unwrap_or_default();
-    let cases = pairs.filter(|(_, right)| right.concat().contains(&wanted));
+    let is_wanted = |(_, right): &(_, &Vec<String>)| right.concat().contains(&wanted);
+    let reached = places.iter().flat_map(|place| rights.iter().map(move |right| (place, right)));
+    let others = unreached.iter().flat_map(|place| of_queries.iter().map(move |own| (place, own)));
+    let others = others.filter(|pair| wanted == "unreached" || is_wanted(pair));
+    let cases = reached.filter(is_wanted).chain(others);
     let cases = cases.flat_map(|(place, right)| ROLES.map(|roles| Case::new(place, right, roles)));
 
     let (mut reports, mut count, mut refused) = (Vec::new(), 0, 0);
