@@ -113,7 +113,7 @@ fn mark(path: &Path) -> StorageResult<()> {
             )));
         }
     }
-    write_marker(path, Version::FIRST)
+    write_marker(path, Version::FLOOR)
 }
 
 fn write_marker(path: &Path, format: Version) -> StorageResult<()> {

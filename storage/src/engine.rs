@@ -18,7 +18,7 @@ use bytes::Bytes;
 use parking_lot::RwLock;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 /// A store: RocksDB in a directory, or a simulated disk in memory. It is cheap to clone. The store
 /// closes when its last clone, snapshot and iterator is dropped.
@@ -26,7 +26,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 pub struct Engine {
     pub(crate) inner: Inner,
     pub(crate) caches: Arc<Caches>,
-    allows_spools: Arc<AtomicBool>,
     pub(crate) is_replicated: Arc<AtomicBool>,
     /// Writers share it, and [`Engine::rewrite`] has it alone.
     pub(crate) gate: Arc<RwLock<()>>,
@@ -39,7 +38,7 @@ pub(crate) enum Inner {
 }
 
 impl Engine {
-    /// Opens the store in a directory. Creates both if they do not exist.
+    /// Opens the store in a directory. Creates both if they do not exist. Raises an older format to [`base::Version::FLOOR`].
     pub fn open(path: &Path, options: &EngineOptions) -> StorageResult<Engine> {
         let engine = Arc::new(RocksEngine::open(path, options)?);
         let is_replicated = engine.is_replicated();
@@ -63,32 +62,8 @@ impl Engine {
 
     fn new(inner: Inner, caches: Arc<Caches>, is_replicated: bool) -> StorageResult<Engine> {
         let (is_replicated, gate) = (Arc::new(is_replicated.into()), Arc::default());
-        let engine = Engine { inner, caches, allows_spools: Arc::default(), is_replicated, gate };
+        let engine = Engine { inner, caches, is_replicated, gate };
         engine.load_holes().map(|()| engine)
-    }
-
-    /// From now on, and after every start, the store writes a log of its own. Programs before format 6 do not read
-    /// it: bar them first.
-    pub fn begin_own_log(&self) -> StorageResult<()> {
-        match &self.inner {
-            Inner::Rocks(engine) => engine.begin_own_log(),
-            Inner::Memory(_) => Ok(()),
-        }
-    }
-
-    /// Lets the batches of several threads enter the store side by side, once it has its own log. Unless one of them
-    /// deletes a span, they must not share a key. Programs before format 7 cannot recover such a store.
-    pub fn allow_concurrent_writes(&self) {
-        if let Inner::Rocks(engine) = &self.inner {
-            engine.allow_concurrent_writes();
-        }
-    }
-
-    /// Lets compactions compress the last level with zstd, until the store is closed. Programs before format 9 cannot read that.
-    pub fn allow_zstd(&self) {
-        if let Inner::Rocks(engine) = &self.inner {
-            engine.allow_zstd();
-        }
     }
 
     /// Gives the block cache what the others leave of [`EngineOptions::lent_cache_bytes`]. This may be slow. Call it every few seconds.
@@ -96,16 +71,6 @@ impl Engine {
         if let Inner::Rocks(engine) = &self.inner {
             engine.balance_caches(self.caches.bytes());
         }
-    }
-
-    /// Lets snapshots use [`crate::spool`], once the store has its own log. Programs before format 8 could not complete
-    /// their installation.
-    pub fn allow_spools(&self) {
-        self.allows_spools.store(true, Ordering::Release);
-    }
-
-    pub fn allows_spools(&self) -> bool {
-        self.allows_spools.load(Ordering::Acquire)
     }
 
     pub(crate) fn spool_files(&self) -> &dyn SpoolFiles {
@@ -153,7 +118,8 @@ impl Engine {
         self.live().iter(keyspace, lower, upper)
     }
 
-    /// Writes a batch: all of it or nothing.
+    /// Writes a batch: all of it or nothing. The batches of several threads enter the store side by side, so they must not
+    /// share a key, unless one of them deletes a span.
     pub fn write(&self, batch: WriteBatch, durability: Durability) -> StorageResult<()> {
         self.write_batch(&batch, durability)
     }

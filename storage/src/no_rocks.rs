@@ -62,9 +62,6 @@ uninhabited!(RocksEngine {
     fn approximate_bytes(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
     fn bytes_in_files(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
     fn stored_bytes(self: &Self, Keyspace, &[u8], &[u8]) -> u64;
-    fn begin_own_log(self: &Self) -> StorageResult<()>;
-    fn allow_concurrent_writes(self: &Self) -> ();
-    fn allow_zstd(self: &Self) -> ();
     fn balance_caches(self: &Self, usize) -> ();
     fn start_flush(self: &Self) -> ();
     fn compact(self: &Self, Keyspace, &[u8], &[u8]) -> ();

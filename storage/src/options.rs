@@ -23,8 +23,6 @@ pub struct EngineOptions {
     /// If less than this is free beyond what compactions need, writes of users are refused. It is
     /// reserved for the log and for clean-up, which stops at half of it.
     pub reserve_bytes: u64,
-    /// [`crate::Engine::begin_own_log`] may be called. All keyspaces are flushed together then.
-    pub may_begin_own_log: bool,
     /// The opening may give up table files that are missing or cut, if other nodes have their entries. That is final.
     pub may_lose_files: bool,
     /// Size at which the store's own log goes on in another file.
@@ -43,7 +41,6 @@ impl Default for EngineOptions {
             background_jobs: 2,
             open_files_max: 512,
             reserve_bytes: 64 << 20,
-            may_begin_own_log: false,
             may_lose_files: false,
             log_segment_bytes: 16 << 20,
         }

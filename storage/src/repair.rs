@@ -98,7 +98,7 @@ impl Engine {
         self.is_replicated.load(Ordering::Relaxed)
     }
 
-    /// Only such a store gets holes. Programs before format 9 would not see them: bar those first.
+    /// Only such a store gets holes.
     pub fn set_replicated(&self, is_replicated: bool) -> StorageResult<()> {
         if is_replicated != self.is_replicated() {
             if let Inner::Rocks(engine) = &self.inner {

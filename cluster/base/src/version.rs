@@ -39,8 +39,6 @@ impl Version {
     pub const READ_LEASES: Version = Version(8);
     /// Ranges have non-voting replicas, and a node may hold only those.
     pub const NON_VOTERS: Version = Version(8);
-    /// Snapshots travel as table files, and resume.
-    pub const SNAPSHOT_FILES: Version = Version(8);
     /// The leader of a sequence hands out its values in order.
     pub const ORDERED_SEQUENCES: Version = Version(8);
     /// The leader draws the timestamp of a one-phase commit.
@@ -119,8 +117,6 @@ impl Version {
     pub const DEAD_RUNS: Version = Version(9);
     /// Statistics count large values, fragments pass their references on, and `xmin` is made of their digests.
     pub const DEFERRED_VALUES: Version = Version(9);
-    /// The last level of the store is compressed with zstd.
-    pub const ZSTD_FILES: Version = Version(9);
     /// Nodes have regions, and tablespaces say in which of them ranges lie.
     pub const REGIONS: Version = Version(9);
     /// The cluster stores extensions in plain SQL, and an extension notes what it requires and what dumps take of it.

@@ -57,14 +57,12 @@ impl Access {
     ) -> Result<Access, Failure> {
         let data_dir = settings.data_dir.clone();
         let max = Access::version_max(settings)?;
-        let min = storage::raise_format(&data_dir, Version::FLOOR).map_err(failure)?;
+        let min = storage::format_of(&data_dir).map_err(failure)?;
         let versions = Versions { min, max };
         if max < min {
             let reason = format!("data directory has format {min}, above version_max");
             return Err(Failure::new(reason));
         }
-
-        local.follow_format(min)?;
 
         // Only a node that has known others in clear has to wait for their certificates.
         let has_certificate = credentials.is_some();
@@ -123,7 +121,7 @@ impl Access {
     pub(super) fn raise_min(&self, version: Version) -> Result<(), Failure> {
         let min = storage::raise_format(&self.data_dir, version).map_err(failure)?;
         self.policy.change(|terms| terms.versions.min = min);
-        self.local.follow_format(min)
+        Ok(())
     }
 
     /// Ends the changeover to TLS, if one is under way.
@@ -216,11 +214,7 @@ mod tests {
         let args = StartArgs { data_dir: Some(dir.path().into()), ..StartArgs::default() };
         let settings = Settings::load(&args, []).unwrap();
         let local = LocalState::new(
-            storage::Engine::open(
-                dir.path(),
-                &storage::EngineOptions { may_begin_own_log: true, ..Default::default() },
-            )
-            .unwrap(),
+            storage::Engine::open(dir.path(), &storage::EngineOptions::default()).unwrap(),
         );
 
         let is_exposed = |address: &str| {

@@ -31,21 +31,6 @@ impl LocalState {
         LocalState { engine }
     }
 
-    /// Lets the store use what the format of its directory allows.
-    pub(crate) fn follow_format(&self, format: base::Version) -> Result<(), Failure> {
-        self.engine.begin_own_log().map_err(failure)?;
-        if format >= base::Version::INTEGRITY {
-            self.engine.allow_concurrent_writes();
-        }
-        if format >= base::Version::SNAPSHOT_FILES {
-            self.engine.allow_spools();
-        }
-        if format >= base::Version::ZSTD_FILES {
-            self.engine.allow_zstd();
-        }
-        Ok(())
-    }
-
     /// The identity of this process; `None` before it has joined a cluster.
     pub(crate) fn identity(&self) -> Result<Option<Identity>, Failure> {
         let Some(own) = storage::Identity::load(&self.engine).map_err(failure)? else {

@@ -177,7 +177,6 @@ impl Foundation {
             scan_cache_bytes: caches.scan_bytes,
             row_cache_bytes: caches.row_bytes,
             reserve_bytes: settings.reserve_bytes,
-            may_begin_own_log: true,
             ..defaults
         };
         old_peers::check_before_opening(&settings, &options, &asking).await?;

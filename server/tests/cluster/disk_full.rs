@@ -295,9 +295,7 @@ async fn the_smallest_disk_of_three_stops_growing_and_is_rebuilt_after_a_drop() 
 async fn after_a_failed_flush_a_part_of_the_reserve_lets_writes_go_on() {
     let dir = tempfile::tempdir().expect("a folder");
     let disk = SmallDisk::mount(dir.path()).expect("root can mount a tmpfs");
-    let options = EngineOptions { may_begin_own_log: true, ..EngineOptions::default() };
-    let engine = Engine::open(dir.path(), &options).expect("opens");
-    engine.begin_own_log().expect("a log");
+    let engine = Engine::open(dir.path(), &EngineOptions::default()).expect("opens");
     let write = |value: &[u8]| {
         let mut batch = WriteBatch::new();
         batch.put(Keyspace::Raft, b"key", value);

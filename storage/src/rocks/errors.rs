@@ -44,12 +44,6 @@ pub(crate) fn write_error(error: Error) -> StorageError {
     }
 }
 
-/// The error of a sync. A sync must never be repeated: the system may have dropped the unwritten
-/// pages, and would report success.
-pub(crate) fn sync_error(error: Error) -> StorageError {
-    StorageError::SyncFailed(error.into_string())
-}
-
 /// The error of opening the store in a directory.
 pub(crate) fn open_error(path: &Path, text: String) -> StorageError {
     let is_locked = text.contains("While lock file") || text.contains("lock hold by");

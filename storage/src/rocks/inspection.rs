@@ -3,7 +3,7 @@
 
 use super::damaged_files::{self, name_of};
 use super::errors::open_error;
-use super::log::{self, Log};
+use super::log::Log;
 use super::recovery::Recovery;
 use super::setup::{self, BadTable};
 use super::{RocksEngine, column, manifest};
@@ -42,10 +42,7 @@ impl Recovery<'_> {
         };
 
         let lost = self.lost_files(&db, failure.map(rocksdb::Error::into_string))?;
-        self.synced.check_store(self.path, &db)?;
-        if self.synced.logged > 0 || self.path.join(log::FOLDER).exists() {
-            Log::check(self.path, &db, self.synced.logged)?;
-        }
+        Log::check(self.path, &db, self.synced.logged)?;
 
         // Damage that is repaired may still be in the way. The next inspection comes without it.
         if damaged_files::hidden_files(&db)?.is_empty() {

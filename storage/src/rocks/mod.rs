@@ -1,8 +1,7 @@
 //! The engine on RocksDB.
 //!
-//! All keyspaces share one write-ahead log, and every write goes through it: our own ([`log`]), or RocksDB's while
-//! older programs may still open the directory. A synced write first appends to the log and then syncs it in a second
-//! step. So buffered writes of other threads need not wait for the disk.
+//! All keyspaces share one write-ahead log, our own ([`log`]), and every write goes through it. A synced write first
+//! appends to the log and then syncs it in a second step. So buffered writes of other threads need not wait for the disk.
 
 mod block_cache;
 mod damaged_files;
@@ -32,7 +31,7 @@ use block_cache::BlockCache;
 use bytes::Bytes;
 use damaged_files::{Repairs, hidden_files, name_of};
 use database::Database;
-use errors::{read_error, sync_error, write_error};
+use errors::read_error;
 pub(crate) use iter::RocksIter;
 use log::Log;
 use manifest::ManifestMark;
@@ -44,7 +43,6 @@ use setup::BadTable;
 use space::{Deletions, Reclaimer, Shape};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use sync_mark::{SyncMark, Synced};
 pub(crate) use table_files::TableFiles;
@@ -61,15 +59,9 @@ pub(crate) struct RocksEngine {
     db: Arc<Database>,
     /// The memory budget has only a weak reference.
     block_cache: Arc<BlockCache>,
-    uses_zstd: AtomicBool,
     path: PathBuf,
     sync_mark: SyncMark,
-    /// Empty while RocksDB's log is used.
-    log: OnceLock<Log>,
-    /// Held by writers to RocksDB's log, and while the own one begins.
-    wal: Mutex<()>,
-    /// `None` if the store was not opened for a log of its own.
-    segment_bytes: Option<u64>,
+    log: Log,
     options: EngineOptions,
     shape: Mutex<Shape>,
     /// What compactions need beyond the reserve of the options.
@@ -94,11 +86,6 @@ impl RocksEngine {
             (&directory::prepare(path)?, BlockCache::new(options.cache_bytes));
         loop {
             let (synced, listener) = (Synced::read(path)?, &Arc::default());
-            let has_log = synced.logged > 0 || path.join(log::FOLDER).exists();
-            let options = &EngineOptions {
-                may_begin_own_log: has_log || options.may_begin_own_log,
-                ..options.clone()
-            };
             let (cache, bad_table) = (&block_cache.blocks, BadTable::Refuse);
             let mut recovery =
                 Recovery { path, store, options, listener, cache, synced, bad_table };
@@ -108,7 +95,7 @@ impl RocksEngine {
             if !lost.is_empty() {
                 recovery.bad_table = BadTable::Ignore;
             }
-            let engine = RocksEngine::recover(&recovery, has_log, block_cache.clone())?;
+            let engine = RocksEngine::recover(&recovery, block_cache.clone())?;
             if !lost.is_empty() {
                 engine.give_up(&lost)?;
             } else if hidden_files(&engine.db)?.is_empty() {
@@ -122,7 +109,6 @@ impl RocksEngine {
 
     fn recover(
         recovery: &Recovery<'_>,
-        has_log: bool,
         block_cache: Arc<BlockCache>,
     ) -> StorageResult<RocksEngine> {
         let Recovery { path, store, options, listener, synced, .. } = *recovery;
@@ -139,20 +125,16 @@ impl RocksEngine {
 
         let segment_bytes =
             options.log_segment_bytes.min(Shape::of_store(&db, path, options).buffer_bytes());
-        let log =
-            has_log.then(|| Log::open(path, &db, synced.logged, segment_bytes)).transpose()?;
-        let sync_mark = SyncMark::open(path, synced, &db)?;
+        let log = Log::open(path, &db, synced.logged, segment_bytes)?;
+        let sync_mark = SyncMark::open(path, synced.logged)?;
 
         // Mostly there is no such folder.
         let _ = table_files::remove_leftovers(&path.join(INCOMING));
         let engine = RocksEngine {
             db,
             block_cache,
-            uses_zstd: AtomicBool::new(false),
             sync_mark,
-            log: log.map(OnceLock::from).unwrap_or_default(),
-            wal: Mutex::default(),
-            segment_bytes: options.may_begin_own_log.then_some(segment_bytes),
+            log,
             path: path.to_path_buf(),
             options: options.clone(),
             shape: Mutex::new(Shape::OPENING),
@@ -169,33 +151,6 @@ impl RocksEngine {
         engine.begin_compactions();
         engine.update_guideposts();
         Ok(engine)
-    }
-
-    pub(crate) fn begin_own_log(&self) -> StorageResult<()> {
-        let _wal = self.wal.lock();
-        if self.log.get().is_none() {
-            let unprepared =
-                || StorageError::Io("the store was not opened for a log of its own".into());
-            let segment_bytes = self.segment_bytes.ok_or_else(unprepared)?;
-
-            // No batch of the new log may outlive one of the old.
-            self.db.flush_wal(true).map_err(sync_error)?;
-            let log = Log::open(&self.path, &self.db, 0, segment_bytes)?;
-            self.log.get_or_init(|| log);
-        }
-        Ok(())
-    }
-
-    pub(crate) fn allow_concurrent_writes(&self) {
-        self.log.get().into_iter().for_each(Log::allow_concurrent_writes);
-    }
-
-    pub(crate) fn allow_zstd(&self) {
-        if !self.uses_zstd.load(Ordering::Relaxed) {
-            let set =
-                self.db.set_options_cf(column(&self.db, Keyspace::Data), setup::ZSTD_LAST_LEVEL);
-            self.uses_zstd.store(set.is_ok(), Ordering::Relaxed);
-        }
     }
 
     /// `others`: the bytes of the other caches.
@@ -217,21 +172,7 @@ impl RocksEngine {
     }
 
     pub(crate) fn write(&self, batch: &WriteBatch, durability: Durability) -> StorageResult<()> {
-        let wal = self.log.get().is_none().then(|| self.wal.lock());
-        let mut in_wal = None;
-        match (self.log.get(), durability) {
-            (Some(log), _) => log.write(&self.db, batch)?,
-            (None, Durability::Buffered) => {
-                self.db.write(native(&self.db, batch)).map_err(write_error)?
-            }
-            (None, Durability::Synced) => {
-                in_wal = Some(
-                    self.sync_mark.write(&self.db, native(&self.db, batch)).map_err(write_error)?,
-                );
-            }
-        }
-
-        drop(wal);
+        self.log.write(&self.db, batch)?;
         self.deletions
             .note(batch, |lower, upper| self.bytes_in_files(Keyspace::Data, lower, upper));
         let bytes = batch.bytes() as u64;
@@ -239,10 +180,7 @@ impl RocksEngine {
         let left = self.unchecked_bytes.load(Ordering::Relaxed);
         self.unchecked_bytes.store(left.saturating_sub(bytes), Ordering::Relaxed);
 
-        if let Some(synced) = in_wal {
-            self.db.flush_wal(true).map_err(sync_error)?;
-            self.sync_mark.advance(synced);
-        } else if durability == Durability::Synced {
+        if durability == Durability::Synced {
             self.sync()?;
         }
         Ok(())
@@ -262,10 +200,7 @@ impl RocksEngine {
     }
 
     pub(crate) fn sync(&self) -> StorageResult<()> {
-        match self.log.get() {
-            Some(log) => log.sync().map(|number| self.sync_mark.advance_logged(number)),
-            None => self.write(&WriteBatch::new(), Durability::Synced),
-        }
+        self.log.sync().map(|number| self.sync_mark.advance(number))
     }
 
     pub(crate) fn damage_log(&self) -> &DamageLog {

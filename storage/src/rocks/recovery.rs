@@ -1,5 +1,8 @@
 //! Opens a store so that it holds a prefix of its batches, with every synced one in it.
 //!
+//! Up to format 5 the batches went through RocksDB's log. The first opening of such a directory replays that log into
+//! table files, and nothing is written to it again. RocksDB would pass over a hole in it, so it is checked first:
+//!
 //! | lost | found by |
 //! |---|---|
 //! | a part of a log file, or a file between two others | a gap in the sequence numbers ([`wal`]) |
@@ -10,13 +13,14 @@
 
 use super::errors::open_error;
 use super::listener::Listener;
-use super::setup::{self, BadRecord, BadTable};
+use super::setup::{self, BadTable};
 use super::sync_mark::Synced;
-use super::wal::{self, Prefix, Seal};
-use crate::directory::unusable;
+use super::wal::{self, Seal};
+use crate::directory::{raise_format, unusable};
 use crate::{EngineOptions, StorageError, StorageResult};
+use base::Version;
 use rocksdb::properties::MIN_LOG_NUMBER_TO_KEEP;
-use rocksdb::{Cache, DB, ErrorKind};
+use rocksdb::{Cache, DB};
 use rustix::fs::{FlockOperation, fcntl_lock};
 use rustix::io::Errno;
 use std::fs::{self, File};
@@ -38,81 +42,45 @@ pub(super) struct Recovery<'a> {
 
 impl Recovery<'_> {
     pub(super) fn run(&self) -> StorageResult<DB> {
-        if self.synced.change > 0 && self.synced.batches == 0 {
-            self.check_untracked()?;
+        // The files of a running store change while they are read, which may look like damage.
+        if self.synced.change > 0 || wal::has_batches(self.store) {
+            self.lock()?;
+            self.check_rocksdb_log()?;
         }
 
-        let is_whole = |prefix: Prefix| prefix.hole.is_none() && self.check(&prefix).is_ok();
-        if wal::scan(self.store, 0).is_ok_and(is_whole) {
-            match setup::open(
-                self.store,
-                self.options,
-                (BadRecord::Refuse, self.bad_table),
-                self.listener,
-                self.cache,
-            ) {
-                Err(error) if error.kind() == ErrorKind::Corruption => {}
-                opened => {
-                    let db = opened.map_err(|error| self.failed(error))?;
-                    return self.synced.check_store(self.path, &db).map(|()| db);
-                }
-            }
-        }
-        self.open_damaged()
+        // Older programs cannot read what an open store writes: its log, and table files with zstd.
+        raise_format(self.path, Version::FLOOR)?;
+        setup::open(self.store, self.options, self.bad_table, self.listener, self.cache)
+            .map_err(|error| self.failed(error))
     }
 
-    /// Refuses damage before the last sync, and leaves the files as they were found. Cuts the log at
-    /// damage behind it.
-    fn open_damaged(&self) -> StorageResult<DB> {
-        let (_, prefix) = self.scan_needed_files()?;
-        self.check(&prefix)?;
-
-        let seal = prefix.hole.as_ref().map(Seal::write).transpose();
-        let seal = seal.map_err(|error| unusable(self.path, &error))?;
-        let checked = self.open_read_only().and_then(|db| self.synced.check_store(self.path, &db));
-        if let Err(refusal) = checked {
-            seal.map_or(Ok(()), Seal::remove).map_err(|error| unusable(self.path, &error))?;
-            return Err(refusal);
-        }
-
-        let db = setup::open(
-            self.store,
-            self.options,
-            (BadRecord::CutThere, self.bad_table),
-            self.listener,
-            self.cache,
-        );
-        let db = db.map_err(|error| self.failed(error))?;
-        let last = db.latest_sequence_number();
-        tracing::warn!("the log was torn behind its last sync: it ends at change {last}");
-        Ok(db)
-    }
-
-    /// For a store that an earlier version has used last. Its manifest lists no log files.
-    fn check_untracked(&self) -> StorageResult<()> {
-        let (first, prefix) = self.scan_needed_files()?;
-        let is_lacking = wal::lacks_first_file(self.store, first);
+    /// Refuses damage before the last sync, and leaves the files as they were found. Cuts the log at damage behind it.
+    fn check_rocksdb_log(&self) -> StorageResult<()> {
+        // Older files only wait for their deletion, and need not be whole.
+        let failed = |error: std::io::Error| unusable(self.path, &error);
+        let first = self.open_read_only()?.property_int_value(MIN_LOG_NUMBER_TO_KEEP)?.unwrap_or(0);
+        let prefix = wal::scan(self.store, first).map_err(failed)?;
 
         // An opening that was interrupted leaves a log file without batches, and no `OPTIONS` file.
-        if is_lacking.map_err(|error| unusable(self.path, &error))? && prefix.last.is_some() {
-            return Err(StorageError::Corrupt("the oldest file of the log is missing".into()));
+        if let Some(last) = prefix.last {
+            // The earliest programs have not listed their log files in the manifest.
+            let is_unlisted = self.synced.change > 0 && self.synced.batches == 0;
+            if is_unlisted && wal::lacks_first_file(self.store, first).map_err(failed)? {
+                return Err(StorageError::Corrupt("the oldest file of the log is missing".into()));
+            }
+            self.synced.check_change(self.path, last)?;
         }
-        Ok(())
-    }
 
-    /// Leaves out log files that only wait for their deletion: they need not be whole. Also returns
-    /// the number from which files are needed.
-    fn scan_needed_files(&self) -> StorageResult<(u64, Prefix)> {
-        // The files of a running store change while they are read, which may look like damage.
-        self.lock()?;
-
-        let first = self.open_read_only()?.property_int_value(MIN_LOG_NUMBER_TO_KEEP)?.unwrap_or(0);
-        let prefix = wal::scan(self.store, first).map_err(|error| unusable(self.path, &error))?;
-        Ok((first, prefix))
-    }
-
-    fn check(&self, prefix: &Prefix) -> StorageResult<()> {
-        prefix.last.map_or(Ok(()), |last| self.synced.check_change(self.path, last))
+        let seal = prefix.hole.as_ref().map(Seal::write).transpose().map_err(failed)?;
+        let checked = self.open_read_only().and_then(|db| self.synced.check_store(self.path, &db));
+        match seal {
+            Some(seal) if checked.is_err() => seal.remove().map_err(failed)?,
+            Some(_) => {
+                tracing::warn!("RocksDB's log was torn behind its last sync, and is cut there")
+            }
+            None => {}
+        }
+        checked
     }
 
     /// Without the file `CURRENT`, RocksDB would begin a new store over the old one.

@@ -13,9 +13,6 @@ use std::sync::OnceLock;
 /// Bytes of the timestamp behind every key of [`Keyspace::Data`].
 const TIMESTAMP_LEN: usize = 8;
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
-/// Bytes of log after which the keyspaces that hold on to it are flushed; bounds the time that
-/// opening takes after a kill.
-const LOG_BYTES_MAX: u64 = 128 << 20;
 
 /// Numbers of files in the first level at which RocksDB slows down writes, and stops them. It does that to
 /// all ranges, so one large snapshot would delay the others while compaction falls behind. More files make
@@ -51,12 +48,6 @@ const FEW_OPEN_FILES: i32 = 256;
 /// RocksDB keeps so many of its open files for others than table files.
 const OTHER_FILES: i32 = 10;
 
-/// Nine tenths of the data lie there, and are rarely written again. Higher levels of zstd gain little for their time.
-pub(super) const ZSTD_LAST_LEVEL: &[(&str, &str)] = &[
-    ("bottommost_compression", "kZSTD"),
-    ("bottommost_compression_opts", "{level=1;enabled=true}"),
-];
-
 /// The form of the index and the filter of new table files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Metadata {
@@ -75,15 +66,6 @@ impl Metadata {
     }
 }
 
-/// What recovery makes of a damaged record in the log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum BadRecord {
-    /// The store does not open, unless it is a last record that was not written whole.
-    Refuse,
-    /// The log ends before it.
-    CutThere,
-}
-
 /// What an opening makes of a table file that it cannot read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BadTable {
@@ -96,22 +78,22 @@ pub(crate) enum BadTable {
 pub(super) fn open(
     path: &Path,
     options: &EngineOptions,
-    (bad_record, bad_table): (BadRecord, BadTable),
+    bad_table: BadTable,
     listener: &Arc<Listener>,
     cache: &Cache,
 ) -> Result<DB, rocksdb::Error> {
-    let mut process = process_options(options, bad_record, bad_table);
+    let mut process = process_options(options, bad_table);
     listener.register(&mut process);
     DB::open_cf_descriptors(&process, path, columns(options, cache, listener))
 }
 
-/// The state before the first damaged record. Leaves the files as they are.
+/// Leaves the files as they are.
 pub(crate) fn open_read_only(
     path: &Path,
     options: &EngineOptions,
     bad_table: BadTable,
 ) -> Result<DB, rocksdb::Error> {
-    let process = process_options(options, BadRecord::CutThere, bad_table);
+    let process = process_options(options, bad_table);
     DB::open_cf_descriptors_read_only(
         &process,
         path,
@@ -129,6 +111,9 @@ fn columns(
         let mut column = keyspace_options(keyspace, options, cache, Metadata::Partitioned);
         column.set_write_buffer_size(buffer_bytes(keyspace, options).min(OPENING_BUFFER_BYTES));
         column.set_disable_auto_compactions(listener.is_paused(keyspace.name()));
+        if keyspace == Keyspace::Data {
+            compress_last_level(&mut column);
+        }
         column
     };
     let keyspaces =
@@ -140,7 +125,7 @@ fn columns(
     keyspaces.into_iter().chain([counts]).collect()
 }
 
-fn process_options(options: &EngineOptions, bad_record: BadRecord, bad_table: BadTable) -> Options {
+fn process_options(options: &EngineOptions, bad_table: BadTable) -> Options {
     let mut db = Options::default();
     db.create_if_missing(true);
     db.create_missing_column_families(true);
@@ -156,21 +141,18 @@ fn process_options(options: &EngineOptions, bad_record: BadRecord, bad_table: Ba
         db.set_table_cache_num_shard_bits(0);
     }
     db.set_db_write_buffer_size(options.write_buffer_bytes);
-    db.set_max_total_wal_size(LOG_BYTES_MAX);
-    db.set_atomic_flush(options.may_begin_own_log);
 
-    // The end of the log may be torn by a crash. Any other damage means lost data.
-    db.set_wal_recovery_mode(match bad_record {
-        BadRecord::Refuse => DBRecoveryMode::TolerateCorruptedTailRecords,
-        BadRecord::CutThere => DBRecoveryMode::PointInTime,
-    });
+    // The table files of all keyspaces have to hold the same batches.
+    db.set_atomic_flush(true);
+
+    // Only a migration finds batches in RocksDB's log, and it has checked where they end.
+    db.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
 
     // Nothing in the remaining files would show that the oldest log file is gone.
     db.set_track_and_verify_wals_in_manifest(true);
 
     // Large files go to the disk bit by bit, so that no sync at their end takes long.
     db.set_bytes_per_sync(1 << 20);
-    db.set_wal_bytes_per_sync(1 << 20);
 
     // The last reader of old files would delete them itself. For an outgoing snapshot that is the
     // Raft loop, and the files may hold gigabytes.
@@ -195,20 +177,21 @@ pub(super) fn data_file_options(metadata: Metadata) -> &'static Options {
 }
 
 /// The same for a snapshot. It may be many times as large as the store that takes it, and its files go to the last level.
-pub(super) fn snapshot_file_options(uses_zstd: bool) -> &'static Options {
-    static WITH_ZSTD: OnceLock<Options> = OnceLock::new();
-    let plain = data_file_options(Metadata::Partitioned);
-    if !uses_zstd {
-        return plain;
-    }
-    WITH_ZSTD.get_or_init(|| {
-        let mut options = plain.clone();
-        options.set_bottommost_compression_type(rocksdb::DBCompressionType::Zstd);
-
-        // Level 1, as in `ZSTD_LAST_LEVEL`. The other numbers are the defaults.
-        options.set_bottommost_compression_options(-14, 1, 0, 0, true);
+pub(super) fn snapshot_file_options() -> &'static Options {
+    static OPTIONS: OnceLock<Options> = OnceLock::new();
+    OPTIONS.get_or_init(|| {
+        let mut options = data_file_options(Metadata::Partitioned).clone();
+        compress_last_level(&mut options);
         options
     })
+}
+
+/// Nine tenths of the data lie there, and are rarely written again. Higher levels of zstd gain little for their time.
+fn compress_last_level(column: &mut Options) {
+    column.set_bottommost_compression_type(DBCompressionType::Zstd);
+
+    // Level 1. The other numbers are the defaults.
+    column.set_bottommost_compression_options(-14, 1, 0, 0, true);
 }
 
 fn keyspace_options(

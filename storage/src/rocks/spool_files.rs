@@ -71,15 +71,13 @@ impl SpoolFiles for RocksEngine {
         self.create_spool_folder().map_err(failure)?;
         // An older file of this name may share its contents with one of the store.
         self.remove_file(name)?;
-        let options = setup::snapshot_file_options(self.uses_zstd.load(Ordering::Relaxed));
+        let options = setup::snapshot_file_options();
         let writer = SstFileWriter::create(options);
         writer.open(self.spool_path(name)).map_err(write_error)?;
         Ok(Box::new(writer))
     }
 
     fn ingest_tables(&self, names: &[String]) -> StorageResult<()> {
-        // Over deleted entries they take a sequence number, which would look like a hole in RocksDB's log.
-        assert!(self.log.get().is_some(), "the store has its own log");
         let mut options = IngestExternalFileOptions::default();
         options.set_move_files(true);
         options.set_snapshot_consistency(false);

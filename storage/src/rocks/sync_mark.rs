@@ -15,7 +15,7 @@
 
 use crate::{StorageError, StorageResult};
 use parking_lot::Mutex;
-use rocksdb::{DB, WriteBatch};
+use rocksdb::DB;
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::FileExt;
@@ -28,6 +28,7 @@ const LEN: usize = 16;
 const BATCHES_KEY: &[u8] = b"synced batches";
 
 /// The contents of the mark. A number that is missing or was not written whole is 0.
+/// The first two are about RocksDB's log, and are 0 once that has been migrated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Synced {
     /// The sequence number of the last synced change.
@@ -67,61 +68,40 @@ impl Synced {
             self.batches,
         )
     }
-
-    fn write(&self, file: &File) -> io::Result<()> {
-        file.write_all_at([self.change, self.batches, self.logged].map(encode).as_flattened(), 0)
-    }
 }
 
 /// The opened mark.
 pub(super) struct SyncMark {
     file: File,
-    last: Mutex<Synced>,
-    /// The count of synced batches in the store, including those whose sync is still running.
-    batches: Mutex<u64>,
+    last: Mutex<u64>,
 }
 
 impl SyncMark {
-    /// Opens the mark of a recovered store.
-    pub(super) fn open(directory: &Path, synced: Synced, db: &DB) -> StorageResult<SyncMark> {
+    /// Opens the mark of a recovered store, whose table files have all that RocksDB's log had.
+    pub(super) fn open(directory: &Path, logged: u64) -> StorageResult<SyncMark> {
         let mut options = File::options();
         options.write(true).create(true).truncate(false);
 
         // From here on there is room for it, however full the disk gets.
         let file = options.open(directory.join(NAME));
-        let file = file.and_then(|file| synced.write(&file).map(|()| file));
+        let file = file.and_then(|file| write(&file, logged).map(|()| file));
         let file = file.map_err(|error| unusable(directory, &error))?;
-        Ok(SyncMark { file, last: Mutex::new(synced), batches: Mutex::new(stored_batches(db)?) })
+        Ok(SyncMark { file, last: Mutex::new(logged) })
     }
 
-    /// Writes a batch that is about to be synced. Returns what the mark may say after the sync.
-    pub(super) fn write(&self, db: &DB, mut batch: WriteBatch) -> Result<Synced, rocksdb::Error> {
-        // The lock keeps the counts in the order of the log.
-        let mut batches = self.batches.lock();
-        batch.put(BATCHES_KEY, (*batches + 1).to_le_bytes());
-        db.write(batch)?;
-        *batches += 1;
-        Ok(Synced { change: db.latest_sequence_number(), batches: *batches, logged: 0 })
-    }
-
-    /// Records a successful sync.
-    pub(super) fn advance(&self, synced: Synced) {
+    /// Records a successful sync of the batches up to this number.
+    pub(super) fn advance(&self, number: u64) {
         let mut last = self.last.lock();
-        if synced.batches > last.batches {
-            *last = Synced { logged: last.logged, ..synced };
+        if number > *last {
+            *last = number;
             // An older mark is true as well.
-            let _ = last.write(&self.file);
+            let _ = write(&self.file, number);
         }
     }
+}
 
-    /// The same for the store's own log.
-    pub(super) fn advance_logged(&self, number: u64) {
-        let mut last = self.last.lock();
-        if number > last.logged {
-            last.logged = number;
-            let _ = last.write(&self.file);
-        }
-    }
+fn write(file: &File, logged: u64) -> io::Result<()> {
+    file.write_all_at([0, 0, logged].map(encode).as_flattened(), 0)
 }
 
 fn stored_batches(db: &DB) -> StorageResult<u64> {

@@ -1,7 +1,7 @@
 //! Table files that are written beside the store, and then moved into it.
 //!
-//! **They take no sequence number.** One that the log does not show would look like a hole in it ([`super::wal`]).
-//! So RocksDB refuses them where it has any entry, even a deleted one.
+//! **RocksDB refuses them where it has any entry, even a deleted one.** They are not in the log, so after a crash the replay
+//! of an earlier batch would overwrite them.
 
 use super::errors::write_error;
 use crate::{StorageError, StorageResult};

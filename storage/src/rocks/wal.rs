@@ -1,4 +1,4 @@
-//! Finds holes in RocksDB's write-ahead log.
+//! Finds holes in RocksDB's write-ahead log, which directories up to format 5 have.
 //!
 //! RocksDB's recovery skips zeroed bytes and the cut end of any log file without a word, and goes
 //! on behind them. But every batch begins with its first sequence number and the count of its
@@ -10,8 +10,7 @@
 //!   batch    sequence number (8), count (4), the changes
 //! ```
 //!
-//! Checksums are left to RocksDB, which does report a wrong one. Every change has to go through
-//! the log: an ingested table file would take a sequence number and look like a hole.
+//! Checksums are left to RocksDB, which stops at a wrong one.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -43,6 +42,13 @@ pub(super) struct Prefix {
 pub(super) struct Position {
     file: PathBuf,
     offset: u64,
+}
+
+/// False if all log files of a store are empty, as they are once it has been migrated.
+pub(super) fn has_batches(store: &Path) -> bool {
+    let is_used =
+        |(_, file): &(u64, PathBuf)| fs::metadata(file).is_ok_and(|found| found.len() > 0);
+    files(store, 0).is_ok_and(|files| files.iter().any(is_used))
 }
 
 /// Reads the log files of a store, beginning with the one that has this number.

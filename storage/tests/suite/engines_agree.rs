@@ -1,12 +1,11 @@
 //! The same random work on RocksDB and on the engine in memory, through crashes and reopenings:
 //! both must show the same at every moment.
 //!
-//! A crash of the machine is made by cutting RocksDB's write-ahead log anywhere behind the last sync
+//! A crash of the machine is made by zeroing the write-ahead log from anywhere behind the last sync
 //! (closing flushes nothing: what is not in a file already lives in the log alone). A counter in every batch tells which batches survived; they
 //! must be all synced ones and a prefix of the rest, and the simulated disk is told to keep as many.
 
 use proptest::prelude::*;
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use storage::{Durability, Engine, EngineOptions, Iter, Keyspace, MemDisk, Snapshot, WriteBatch};
@@ -115,7 +114,8 @@ struct Pair {
     snapshots: Vec<(Snapshot, Snapshot)>,
     written: u64,
     synced: u64,
-    synced_logs: BTreeMap<PathBuf, u64>,
+    /// The newest segment of the log at the last sync, and where its records ended.
+    synced_end: (PathBuf, usize),
 }
 
 impl Pair {
@@ -130,7 +130,7 @@ impl Pair {
             snapshots: Vec::new(),
             written: 0,
             synced: 0,
-            synced_logs: BTreeMap::new(),
+            synced_end: Default::default(),
         };
         pair.open();
         pair
@@ -148,7 +148,7 @@ impl Pair {
 
     fn mark_synced(&mut self) {
         self.synced = self.written;
-        self.synced_logs = logs(self.root.path()).into_iter().collect();
+        self.synced_end = log_end(self.root.path());
     }
 
     fn run(&mut self, op: Op) {
@@ -244,12 +244,14 @@ impl Pair {
         self.snapshots.clear();
         self.rocks = None;
         let directory = self.root.path().to_path_buf();
-        for (name, length) in logs(&directory) {
-            let kept = self.synced_logs.get(&name).copied().unwrap_or(0).min(length);
-            let kept = kept + ((length - kept) as f64 * share) as u64;
-            let file = fs::OpenOptions::new().write(true).open(directory.join(&name)).expect("log");
-            file.set_len(kept).expect("cut");
-        }
+
+        // A segment is synced before the next one begins.
+        let (segment, end) = log_end(&directory);
+        let synced = if segment == self.synced_end.0 { self.synced_end.1 } else { 0 };
+        let mut bytes = fs::read(&segment).expect("a segment");
+        bytes[synced + ((end - synced) as f64 * share) as usize..].fill(0);
+        fs::write(segment, bytes).expect("a segment");
+
         let rocks = Engine::open(&directory, &options()).expect("opens after a crash");
         let counter = rocks.get(Keyspace::Local, COUNTER).expect("reads");
         let survived =
@@ -276,7 +278,12 @@ impl Pair {
 }
 
 fn options() -> EngineOptions {
-    EngineOptions { cache_bytes: 1 << 20, scan_page_bytes: 24, ..EngineOptions::default() }
+    EngineOptions {
+        cache_bytes: 1 << 20,
+        scan_page_bytes: 24,
+        log_segment_bytes: 400,
+        ..EngineOptions::default()
+    }
 }
 
 fn apply(iter: &mut Iter, step: &Step) -> bool {
@@ -301,17 +308,12 @@ fn contents(mut iter: Iter) -> Vec<(Vec<u8>, Vec<u8>)> {
     out
 }
 
-/// The write-ahead logs below a data directory, relative to it, with their lengths.
-fn logs(directory: &Path) -> Vec<(PathBuf, u64)> {
-    let entries = fs::read_dir(directory.join("store")).expect("store");
-    let files = entries.map(|entry| entry.expect("entry"));
-    files
-        .filter(|file| file.path().extension().is_some_and(|extension| extension == "log"))
-        // RocksDB may delete one at this moment.
-        .filter_map(|file| {
-            Some((Path::new("store").join(file.file_name()), file.metadata().ok()?.len()))
-        })
-        .collect()
+/// The newest segment of the log, and where the zeroes at its end begin.
+fn log_end(directory: &Path) -> (PathBuf, usize) {
+    let entries = fs::read_dir(directory.join("log")).expect("the log");
+    let segment = entries.map(|entry| entry.expect("entry").path()).max().expect("a segment");
+    let last = fs::read(&segment).expect("a segment").iter().rposition(|byte| *byte != 0);
+    (segment, last.map_or(0, |last| last + 1))
 }
 
 proptest! {

@@ -38,7 +38,6 @@ fn flipped(bytes: &[u8], at: usize) -> Vec<u8> {
 
 fn open(path: &Path) -> StorageResult<Engine> {
     let options = EngineOptions {
-        may_begin_own_log: true,
         may_lose_files: true,
         log_segment_bytes: 40 << 10,
         ..EngineOptions::default()
@@ -112,7 +111,6 @@ fn entries(engine: &Engine) -> StorageResult<Entries> {
 fn directory(is_replicated: bool) -> (Files, Entries) {
     let directory = tempfile::tempdir().unwrap();
     let engine = open(directory.path()).unwrap();
-    engine.begin_own_log().unwrap();
     engine.set_replicated(is_replicated).unwrap();
 
     let mut batch = WriteBatch::new();

@@ -7,5 +7,6 @@ mod golden;
 mod mvcc_model;
 mod opening;
 mod own_log;
+mod rocksdb_log;
 mod scan_pages;
 mod table_files;

@@ -1,6 +1,6 @@
 //! What happens when a directory is opened, and when the disk fails.
 
-use base::{ClusterId, NodeId, Span};
+use base::{ClusterId, NodeId, Span, Version};
 use std::fs;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::os::unix::fs::PermissionsExt;
@@ -93,9 +93,9 @@ fn a_newer_format_is_refused() {
     drop(open(directory.path()).unwrap());
     let marker = directory.path().join("FORMAT");
     let text = fs::read_to_string(&marker).unwrap();
-    assert_eq!(text, "sharddb data directory\nformat 3\n");
+    assert_eq!(text, format!("sharddb data directory\nformat {}\n", Version::FLOOR));
     fs::write(&marker, "sharddb data directory\nformat 999\nwhatever comes then\n").unwrap();
-    let supported = base::Version::LATEST.0.into();
+    let supported = Version::LATEST.0.into();
     assert_eq!(
         open(directory.path()).err(),
         Some(StorageError::NewerFormat { found: 999, supported })
@@ -108,13 +108,13 @@ fn the_format_only_rises() {
     let (path, marker) = (directory.path(), directory.path().join("FORMAT"));
     fs::write(&marker, "sharddb data directory\nformat 2\n").unwrap();
     drop(open(path).unwrap());
-    assert_eq!(storage::format_of(path), Ok(base::Version(2)));
+    assert_eq!(storage::format_of(path), Ok(Version::FLOOR));
 
-    for asked in [4, 3] {
-        assert_eq!(storage::raise_format(path, base::Version(asked)), Ok(base::Version(4)));
+    for asked in [Version::LATEST, Version::FLOOR] {
+        assert_eq!(storage::raise_format(path, asked), Ok(Version::LATEST));
     }
     drop(open(path).unwrap());
-    assert!(fs::read_to_string(&marker).unwrap().ends_with("format 4\n"));
+    assert_eq!(storage::format_of(path), Ok(Version::LATEST));
 }
 
 #[test]
@@ -207,304 +207,6 @@ fn largest(directory: &Path, extension: &str) -> PathBuf {
     let files = fs::read_dir(directory.join("store")).unwrap().map(|entry| entry.unwrap().path());
     let files = files.filter(|path| path.extension().is_some_and(|found| found == extension));
     files.max_by_key(|path| fs::metadata(path).unwrap().len()).unwrap()
-}
-
-/// The log of a store that has ended: 1,000 synced writes and then 1,000 others.
-struct Log {
-    directory: tempfile::TempDir,
-    path: PathBuf,
-    bytes: Vec<u8>,
-    synced: usize,
-}
-
-impl Log {
-    fn write() -> Log {
-        let directory = tempfile::tempdir().unwrap();
-        let engine = open(directory.path()).unwrap();
-        let write = |i: u32| engine.write(put(format!("k{i}").as_bytes()), Durability::Buffered);
-        (0..1_000).for_each(|i| write(i).unwrap());
-        engine.sync().unwrap();
-        let path = largest(directory.path(), "log");
-        let synced = fs::metadata(&path).unwrap().len() as usize;
-        (1_000..2_000).for_each(|i| write(i).unwrap());
-        drop(engine);
-        let bytes = fs::read(&path).unwrap();
-        Log { directory, path, bytes, synced }
-    }
-
-    fn damage(&self, at: usize) {
-        let mut bytes = self.bytes.clone();
-        bytes[at] ^= 0x40;
-        fs::write(&self.path, bytes).unwrap();
-    }
-
-    /// Opens the store and counts the writes that it has.
-    fn count(&self) -> Result<usize, StorageError> {
-        let mut iter = open(self.directory.path())?.iter(Keyspace::Local, b"k", b"l");
-        let mut is_valid = iter.seek_to_first()?;
-        let mut count = 0;
-        while is_valid {
-            count += 1;
-            is_valid = iter.next()?;
-        }
-        Ok(count)
-    }
-}
-
-#[test]
-fn a_log_is_cut_where_a_crash_has_torn_it() {
-    let log = Log::write();
-    log.damage((log.synced + log.bytes.len()) / 2);
-    let found = log.count().unwrap();
-    assert!((1_000..2_000).contains(&found), "{found} writes survive");
-}
-
-#[test]
-fn damage_among_synced_writes_is_refused_and_left_as_it_is() {
-    let log = Log::write();
-    log.damage(log.synced / 2);
-    let error = log.count().unwrap_err().to_string();
-    assert!(error.contains("had been acknowledged"), "{error}");
-    fs::write(&log.path, &log.bytes).unwrap();
-    assert_eq!(log.count().unwrap(), 2_000);
-}
-
-/// Bytes of a block of a log file, and of the header of a record.
-const BLOCK: usize = 32 << 10;
-const HEADER: usize = 7;
-
-/// A closed store whose numbered rows lie in log files only.
-struct Logs {
-    directory: tempfile::TempDir,
-    rows: u32,
-}
-
-impl Logs {
-    /// Each round writes its rows into a file of its own. Rows before `synced` are synced. With
-    /// `ends_with_flush` the manifest knows the last sequence number.
-    fn write(rounds: u32, rows_each: u32, synced: u32, ends_with_flush: bool) -> Logs {
-        let directory = tempfile::tempdir().unwrap();
-        let engine = open(directory.path()).unwrap();
-        for row in 0..rounds * rows_each {
-            // The flush of another keyspace begins a new file, and the old one is still needed.
-            if row % rows_each == 0 && row > 0 {
-                engine.compact(Keyspace::Local, &[], &[]);
-            }
-            let mut batch = put(b"other");
-            batch.put(Keyspace::Locks, &row.to_be_bytes(), &vec![1; 200 + row as usize % 500]);
-            let is_synced = row + 1 == synced;
-            let durability = if is_synced { Durability::Synced } else { Durability::Buffered };
-            engine.write(batch, durability).unwrap();
-        }
-        if ends_with_flush {
-            engine.compact(Keyspace::Local, &[], &[]);
-        }
-        Logs { directory, rows: rounds * rows_each }
-    }
-
-    /// The log files that are not empty, oldest first.
-    fn files(&self) -> Vec<PathBuf> {
-        let files = fs::read_dir(self.directory.path().join("store")).unwrap();
-        let mut files: Vec<PathBuf> = files.map(|entry| entry.unwrap().path()).collect();
-        files.retain(|path| path.extension().is_some_and(|ending| ending == "log"));
-        files.retain(|path| fs::metadata(path).unwrap().len() > 0);
-        files.sort();
-        files
-    }
-
-    /// Opens the store, checks that no row is missing before another one, and counts them.
-    fn count(&self) -> Result<u32, StorageError> {
-        let mut iter = open(self.directory.path())?.iter(Keyspace::Locks, &[], &[]);
-        let mut is_valid = iter.seek_to_first()?;
-        let mut count = 0u32;
-        while is_valid {
-            assert_eq!(iter.key(), count.to_be_bytes(), "a row from the middle is lost");
-            count += 1;
-            is_valid = iter.next()?;
-        }
-        Ok(count)
-    }
-}
-
-/// The offsets at which the batches of a log file begin.
-fn batch_starts(file: &[u8]) -> Vec<usize> {
-    let (mut starts, mut at) = (Vec::new(), 0);
-    while at + HEADER <= file.len() {
-        if matches!(file[at + 6], 1 | 2) {
-            starts.push(at);
-        }
-        at += HEADER + usize::from(u16::from_le_bytes([file[at + 4], file[at + 5]]));
-        if BLOCK - at % BLOCK < HEADER {
-            at = at.next_multiple_of(BLOCK);
-        }
-    }
-    starts
-}
-
-/// A log file with holes of every shape. `None` is a missing file.
-fn with_holes(file: &[u8]) -> Vec<(&'static str, Option<Vec<u8>>)> {
-    let zeroed = |range: std::ops::Range<usize>| {
-        let mut file = file.to_vec();
-        file[range].fill(0);
-        Some(file)
-    };
-    let starts = batch_starts(file);
-    let batch = starts[starts.len() / 2];
-
-    // RocksDB notices zeroes only if a fragment follows them, so whole batches are moved up to the
-    // next block.
-    let unnoticed = |from: usize| {
-        let next = starts[starts.iter().position(|start| *start == from).unwrap() + 3];
-        let end = starts.iter().rfind(|start| **start <= next.next_multiple_of(BLOCK)).unwrap();
-        let mut holed = file[..from].to_vec();
-        holed.resize((from + HEADER).next_multiple_of(BLOCK), 0);
-        holed.extend(&file[next..*end.max(&next)]);
-        Some(holed)
-    };
-
-    vec![
-        ("cut in a batch", Some(file[..batch + 20].to_vec())),
-        ("cut between batches", Some(file[..batch].to_vec())),
-        ("zeroes up to a block's end", zeroed(batch..(batch + 1).next_multiple_of(BLOCK))),
-        ("a zeroed header", zeroed(batch..batch + HEADER)),
-        ("zeroed blocks", zeroed(BLOCK..3 * BLOCK)),
-        ("zeroes before whole batches", unnoticed(batch)),
-        ("zeroes before the first batch", unnoticed(0)),
-        ("a zeroed first block", zeroed(0..BLOCK)),
-        ("nothing but zeroes", zeroed(0..file.len())),
-        ("empty", Some(Vec::new())),
-        ("missing", None),
-    ]
-}
-
-fn replace(path: &Path, contents: Option<&[u8]>) {
-    contents.map_or_else(|| fs::remove_file(path), |bytes| fs::write(path, bytes)).unwrap();
-}
-
-#[test]
-fn a_hole_among_synced_writes_is_refused_whatever_its_shape() {
-    for (rounds, ends_with_flush) in [(3, false), (3, true), (1, true)] {
-        let logs = Logs::write(rounds, 400, rounds * 400, ends_with_flush);
-        let files = logs.files();
-        assert_eq!(files.len(), rounds as usize);
-        for path in &files {
-            let whole = fs::read(path).unwrap();
-            for (shape, holed) in with_holes(&whole) {
-                replace(path, holed.as_deref());
-                let opened = logs.count();
-                assert!(
-                    matches!(opened, Err(StorageError::Corrupt(_))),
-                    "{path:?}, {shape}: {opened:?}"
-                );
-                assert!(fs::read(path).ok() == holed, "{path:?}, {shape}: the file was changed");
-            }
-            replace(path, Some(&whole));
-        }
-        assert_eq!(logs.count(), Ok(logs.rows));
-    }
-}
-
-#[test]
-fn the_log_ends_at_a_hole_behind_the_last_sync() {
-    let shapes = with_holes(&fs::read(&Logs::write(1, 400, 0, false).files()[0]).unwrap()).len();
-    for shape in 0..shapes {
-        let logs = Logs::write(2, 400, 400, false);
-        let path = &logs.files()[1];
-        let (shape, holed) = with_holes(&fs::read(path).unwrap()).swap_remove(shape);
-        replace(path, holed.as_deref());
-        let count = logs.count().unwrap_or_else(|error| panic!("{shape}: {error}"));
-        assert!((400..800).contains(&count), "{shape}: {count}");
-
-        // What is written after the recovery is no hole either.
-        open(logs.directory.path()).unwrap().write(put(b"more"), Durability::Synced).unwrap();
-        assert_eq!(logs.count(), Ok(count), "{shape}");
-    }
-}
-
-/// A compaction saves the last sequence number in the manifest, so the store still reports it.
-#[test]
-fn a_lost_log_is_refused_although_the_manifest_knows_its_last_change() {
-    let directory = tempfile::tempdir().unwrap();
-    for key in [b"a", b"b"] {
-        open(directory.path()).unwrap().write(put(key), Durability::Synced).unwrap();
-    }
-    let engine = open(directory.path()).unwrap();
-    let mut batch = WriteBatch::new();
-    batch.put(Keyspace::Locks, b"acknowledged", b"value");
-    engine.write(batch, Durability::Synced).unwrap();
-    engine.compact(Keyspace::Local, &[], &[]);
-    drop(engine);
-
-    fs::write(largest(directory.path(), "log"), b"").unwrap();
-    let error = open(directory.path()).err().unwrap().to_string();
-    assert!(error.contains("had been acknowledged"), "{error}");
-}
-
-#[test]
-fn a_log_file_that_waits_for_its_deletion_is_no_hole() {
-    let logs = Logs::write(3, 400, 1_200, false);
-    let oldest = logs.files().swap_remove(0);
-    let contents = fs::read(&oldest).unwrap();
-    open(logs.directory.path()).unwrap().write(put(b"more"), Durability::Synced).unwrap();
-    fs::write(&oldest, contents).unwrap();
-    assert_eq!(logs.count(), Ok(1_200));
-}
-
-/// Writes rows into several log files as earlier versions did: the manifest does not list these,
-/// and the mark has no count of batches. `flushes_first`: the older rows are flushed while it runs.
-fn write_untracked(logs: &mut Logs, flushes_first: bool) {
-    let store = logs.directory.path().join("store");
-    let db = rocksdb::DB::open_cf(&Default::default(), store, Keyspace::ALL.map(Keyspace::name));
-    let db = db.unwrap();
-    let [locks, local] = ["locks", "local"].map(|name| db.cf_handle(name).unwrap());
-    for round in 0..3 {
-        for _ in 0..400 {
-            db.put_cf(locks, logs.rows.to_be_bytes(), [1; 400]).unwrap();
-            db.put_cf(local, b"other", b"value").unwrap();
-            logs.rows += 1;
-        }
-        db.flush_cf(local).unwrap();
-        if round == 0 && flushes_first {
-            db.flush_cf(locks).unwrap();
-        }
-    }
-    let synced = db.latest_sequence_number();
-    let mark = [synced.to_le_bytes(), (!synced).to_le_bytes()].concat();
-    fs::write(logs.directory.path().join("SYNCED"), mark).unwrap();
-}
-
-#[test]
-fn the_log_of_an_earlier_version_opens_only_if_it_is_whole() {
-    for flushes_first in [false, true] {
-        let mut logs = Logs::write(1, 1, 1, false);
-        write_untracked(&mut logs, flushes_first);
-        for path in &logs.files() {
-            let whole = fs::read(path).unwrap();
-            for (shape, holed) in with_holes(&whole) {
-                replace(path, holed.as_deref());
-                let opened = logs.count();
-                assert!(
-                    matches!(opened, Err(StorageError::Corrupt(_))),
-                    "{path:?}, {shape}: {opened:?}"
-                );
-            }
-            replace(path, Some(&whole));
-        }
-
-        // Nothing is synced in between, so the mark keeps its old form.
-        assert_eq!((logs.count(), logs.count()), (Ok(logs.rows), Ok(logs.rows)));
-    }
-}
-
-#[test]
-fn without_the_mark_the_log_ends_at_a_hole() {
-    let logs = Logs::write(1, 400, 400, false);
-    let path = &logs.files()[0];
-    let mut bytes = fs::read(path).unwrap();
-    bytes[BLOCK..3 * BLOCK].fill(0);
-    fs::write(path, bytes).unwrap();
-    fs::remove_file(logs.directory.path().join("SYNCED")).unwrap();
-    assert!((1..400).contains(&logs.count().unwrap()));
 }
 
 /// A store with 20,000 rows in a table file, in whose middle one bit is wrong.
@@ -685,7 +387,7 @@ fn ingest(engine: &Engine, prefix: u8) -> Result<(), StorageError> {
 }
 
 #[test]
-fn ingested_files_are_kept_and_leave_no_hole_in_the_log() {
+fn ingested_files_are_kept_among_logged_batches() {
     let directory = tempfile::tempdir().unwrap();
     let engine = open(directory.path()).unwrap();
     engine.write(put(b"before"), Durability::Synced).unwrap();

@@ -10,17 +10,12 @@ use storage::{chunks, mvcc};
 use tempfile::TempDir;
 
 fn options() -> EngineOptions {
-    EngineOptions {
-        may_begin_own_log: true,
-        log_segment_bytes: 40 << 10,
-        ..EngineOptions::default()
-    }
+    EngineOptions { log_segment_bytes: 40 << 10, ..EngineOptions::default() }
 }
 
 fn begin() -> (TempDir, Engine) {
     let directory = tempfile::tempdir().unwrap();
     let engine = Engine::open(directory.path(), &options()).unwrap();
-    engine.begin_own_log().unwrap();
     (directory, engine)
 }
 
@@ -68,7 +63,6 @@ fn killed(directory: &TempDir) -> TempDir {
     left
 }
 
-/// Whoever opens a store need not know of its log.
 fn reopen(directory: &TempDir) -> Result<Engine, StorageError> {
     Engine::open(directory.path(), &EngineOptions::default())
 }
@@ -88,14 +82,11 @@ fn end_of(path: &Path) -> usize {
 }
 
 #[test]
-fn a_killed_store_has_the_batches_of_both_logs_and_of_its_files() {
-    let directory = tempfile::tempdir().unwrap();
-    let engine = Engine::open(directory.path(), &options()).unwrap();
+fn a_killed_store_has_the_batches_of_its_log_and_of_its_files() {
+    let (directory, engine) = begin();
     write(&engine, 0..100);
     engine.sync().unwrap();
-    write(&engine, 100..110);
-    engine.begin_own_log().unwrap();
-    write(&engine, 110..300);
+    write(&engine, 100..300);
     assert_eq!(count(&reopen(&killed(&directory)).unwrap()), 300);
 
     engine.compact(Keyspace::Local, &[], &[]);
@@ -123,12 +114,15 @@ fn damage_among_synced_batches_is_refused_and_left_as_it_is() {
     engine.sync().unwrap();
     assert_eq!(segments(&directory).len(), 3);
 
-    let damages: [fn(&Path, usize); 5] = [
+    let damages: [fn(&Path, usize); 8] = [
         |path, _| fs::remove_file(path).unwrap(),
         |path, _| fs::write(path, b"").unwrap(),
         |path, end| fs::write(path, &fs::read(path).unwrap()[..end - 3]).unwrap(),
         |path, end| change(path, |bytes| bytes[end / 2] ^= 1),
         |path, end| change(path, |bytes| bytes[end / 3..end / 2].fill(0)),
+        |path, _| change(path, |bytes| bytes[..16].fill(0)),
+        |path, _| change(path, |bytes| bytes.fill(0)),
+        |path, _| change(path, |bytes| drop(bytes.drain(..record_bytes(bytes)))),
     ];
     for (damage, segment) in
         damages.into_iter().flat_map(|damage| (0..3).map(move |segment| (damage, segment)))
@@ -148,6 +142,40 @@ fn damage_among_synced_batches_is_refused_and_left_as_it_is() {
     let left = killed(&directory);
     fs::remove_dir_all(left.path().join("log")).unwrap();
     assert!(reopen(&left).err().unwrap().to_string().contains("had been acknowledged"));
+}
+
+/// The length of the first record of a segment, with its header.
+fn record_bytes(segment: &[u8]) -> usize {
+    16 + u32::from_le_bytes(segment[4..8].try_into().unwrap()) as usize
+}
+
+#[test]
+fn without_the_mark_the_log_ends_at_a_hole_in_its_newest_segment() {
+    let (directory, engine) = begin();
+    write(&engine, 0..60);
+    engine.sync().unwrap();
+
+    let left = killed(&directory);
+    change(&segments(&left)[0], |bytes| {
+        let length = record_bytes(bytes);
+        bytes[30 * length..31 * length].fill(0);
+    });
+    assert!(reopen(&left).err().unwrap().to_string().ends_with("SYNCED"));
+    fs::remove_file(left.path().join("SYNCED")).unwrap();
+    assert_eq!(count(&reopen(&left).unwrap()), 30);
+}
+
+#[test]
+fn a_segment_that_waits_for_its_deletion_need_not_be_whole() {
+    let (directory, engine) = begin();
+    write(&engine, 0..250);
+    engine.sync().unwrap();
+    engine.compact(Keyspace::Data, &[], &[]);
+
+    let left = killed(&directory);
+    fs::write(&segments(&left)[0], b"").unwrap();
+    fs::remove_file(&segments(&left)[1]).unwrap();
+    assert_eq!(count(&reopen(&left).unwrap()), 250);
 }
 
 fn change(path: &Path, change: impl FnOnce(&mut Vec<u8>)) {
@@ -258,7 +286,7 @@ fn fill_spans(engine: &Engine, rows: u64, value: u8) {
 }
 
 #[test]
-fn the_files_of_a_snapshot_get_zstd_when_that_is_allowed() {
+fn the_files_of_a_snapshot_get_zstd() {
     let ((_kept, source), spans) = (begin(), SpanSet::from(Span::prefix(vec![1].into())));
     let mut batch = WriteBatch::new();
     for row in 0..20_000_u128 {
@@ -268,23 +296,20 @@ fn the_files_of_a_snapshot_get_zstd_when_that_is_allowed() {
     }
     source.write(batch, Durability::Buffered).unwrap();
 
-    let size = |is_allowed: bool| {
-        let (_directory, engine) = begin();
-        if is_allowed {
-            engine.allow_zstd();
-        }
-        let spool = Spool::new(&engine, RangeId(7), 1);
-        let limits = SegmentLimits { bytes: 1 << 30, batch_bytes: 8_000 };
-        let mut writer = spool.writer(spans.clone(), Vec::new(), limits);
-        for part in chunks::export(&source.snapshot(), &spans, 100_000) {
-            writer.add(&part.unwrap()).unwrap();
-        }
-        writer.checkpoint().unwrap();
-        spool.prepare_store().unwrap();
-        spool.install(0, &spans).unwrap();
-        engine.bytes_in_files(Keyspace::Data, &[1], &[2])
-    };
-    assert!(size(true) * 10 < size(false) * 8);
+    let (_directory, engine) = begin();
+    let spool = Spool::new(&engine, RangeId(7), 1);
+    let limits = SegmentLimits { bytes: 1 << 30, batch_bytes: 8_000 };
+    let mut writer = spool.writer(spans.clone(), Vec::new(), limits);
+    for part in chunks::export(&source.snapshot(), &spans, 100_000) {
+        writer.add(&part.unwrap()).unwrap();
+    }
+    writer.checkpoint().unwrap();
+    spool.prepare_store().unwrap();
+    spool.install(0, &spans).unwrap();
+
+    // LZ4 cannot shorten random digits.
+    let size = engine.bytes_in_files(Keyspace::Data, &[1], &[2]);
+    assert!((1..20_000 * 32).contains(&size), "{size}");
 }
 
 #[test]

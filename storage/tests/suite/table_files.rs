@@ -3,38 +3,30 @@
 use storage::{Durability, Engine, EngineOptions, Keyspace, WriteBatch};
 
 #[test]
-fn the_last_level_gets_zstd_only_when_that_is_allowed() {
-    let size = |is_allowed: bool| {
-        let directory = tempfile::tempdir().unwrap();
-        let engine = Engine::open(directory.path(), &EngineOptions::default()).unwrap();
-        if is_allowed {
-            engine.allow_zstd();
-        }
-        let value = |row: u64| {
-            format!(
-                "{:032x}",
-                u128::from(row).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835)
-            )
-        };
-        for _ in 0..2 {
-            let mut batch = WriteBatch::new();
-            (0..20_000_u64).for_each(|row| {
-                batch.put(Keyspace::Data, &row.to_be_bytes(), value(row).as_bytes())
-            });
-            engine.write(batch, Durability::Buffered).unwrap();
-            engine.compact(Keyspace::Data, &[], &[u8::MAX]);
-        }
-        let size = engine.property("rocksdb.live-sst-files-size").unwrap();
-
-        drop(engine);
-        let engine = Engine::open(directory.path(), &EngineOptions::default()).unwrap();
-        assert_eq!(
-            engine.get(Keyspace::Data, &7_u64.to_be_bytes()).unwrap().unwrap()[..],
-            *value(7).as_bytes()
-        );
-        size
+fn the_last_level_gets_zstd() {
+    let directory = tempfile::tempdir().unwrap();
+    let engine = Engine::open(directory.path(), &EngineOptions::default()).unwrap();
+    let value = |row: u64| {
+        format!("{:032x}", u128::from(row).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835))
     };
-    assert!(size(true) * 10 < size(false) * 8);
+    for _ in 0..2 {
+        let mut batch = WriteBatch::new();
+        (0..20_000_u64)
+            .for_each(|row| batch.put(Keyspace::Data, &row.to_be_bytes(), value(row).as_bytes()));
+        engine.write(batch, Durability::Buffered).unwrap();
+        engine.compact(Keyspace::Data, &[], &[u8::MAX]);
+    }
+
+    // LZ4 cannot shorten random digits.
+    let size = engine.property("rocksdb.live-sst-files-size").unwrap();
+    assert!((1..20_000 * 32).contains(&size), "{size}");
+
+    drop(engine);
+    let engine = Engine::open(directory.path(), &EngineOptions::default()).unwrap();
+    assert_eq!(
+        engine.get(Keyspace::Data, &7_u64.to_be_bytes()).unwrap().unwrap()[..],
+        *value(7).as_bytes()
+    );
 }
 
 #[test]

@@ -48,7 +48,7 @@ pub fn open(
         ..config
     };
 
-    finish_exchanges(&engine, config.install_batch_bytes)?;
+    finish_exchanges(&engine)?;
 
     let (mut loops, mut appliers) = (Vec::new(), Vec::new());
     for (partition, notify) in notify.into_iter().enumerate() {

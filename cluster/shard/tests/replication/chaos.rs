@@ -18,10 +18,6 @@ fn run(seed: u64) {
     config.install_batch_bytes = if seed.is_multiple_of(2) { 3_000 } else { 1 << 20 };
     config.install_pace = std::time::Duration::from_millis(1);
     let mut cluster = Cluster::start_with(config, 5, &[1, 2, 3], RANGES);
-    if !seed.is_multiple_of(6) {
-        cluster.allow_spools();
-    }
-
     cluster.loss = cluster.random(40);
     let mut next_range = RANGES + 1;
     let mut n = 0;

@@ -98,7 +98,6 @@ pub(crate) struct Cluster {
     pub(crate) paused: BTreeSet<NodeId>,
     /// Nodes whose jobs for other threads wait.
     pub(crate) slow_disks: BTreeSet<NodeId>,
-    allows_spools: bool,
     /// Of a thousand deliveries so many are lost.
     pub(crate) loss: u64,
     pub(crate) delay_max: u64,
@@ -124,7 +123,6 @@ impl Cluster {
             frozen: BTreeSet::new(),
             paused: BTreeSet::new(),
             slow_disks: BTreeSet::new(),
-            allows_spools: false,
             loss: 0,
             delay_max: 10,
             acked: BTreeMap::new(),
@@ -171,18 +169,8 @@ impl Cluster {
         cluster
     }
 
-    /// Until then, large snapshots are staged in the store, as before format 8.
-    pub(crate) fn allow_spools(&mut self) {
-        self.allows_spools = true;
-        self.nodes.values().for_each(|node| node.engine.allow_spools());
-    }
-
     pub(crate) fn boot(&mut self, id: NodeId) {
         let engine = Engine::in_memory(self.disks[&id].clone());
-        if self.allows_spools {
-            engine.allow_spools();
-        }
-
         let config = RaftStoreConfig { node: id, ..self.config.clone() };
         let (host, queue) = (Arc::new(Host::default()), Arc::new(Queue::default()));
         let idle: Arc<dyn Fn() + Send + Sync> = Arc::new(|| {});

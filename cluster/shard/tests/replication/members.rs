@@ -6,7 +6,8 @@ use base::{KvError, NodeId, RangeId};
 use futures::FutureExt;
 use shard::raft::{LogRetention, RaftStoreConfig};
 use std::time::Duration;
-use storage::Keyspace;
+use storage::spool::Spool;
+use storage::{Durability, Engine, Keyspace, WriteBatch, chunks};
 
 const R1: RangeId = RangeId(1);
 const R2: RangeId = RangeId(2);
@@ -167,16 +168,18 @@ fn a_second_pinned_state_does_not_break_the_snapshot_under_way() {
     cluster.check_ledger();
 }
 
-/// Parts of snapshots that are staged on a node.
-fn staged_parts(cluster: &Cluster, id: NodeId) -> usize {
-    let mut iter = cluster.nodes[&id].engine.iter(Keyspace::Local, &[0x13], &[0x14]);
-    let mut is_valid = iter.seek_to_first().unwrap();
-    let mut count = 0;
-    while is_valid {
-        count += 1;
-        is_valid = iter.next().unwrap();
-    }
-    count
+/// The number of large snapshots that wait on a node's disk.
+fn spools(cluster: &Cluster, id: NodeId) -> usize {
+    Spool::list(&cluster.nodes[&id].engine).unwrap().len()
+}
+
+fn first_range_key(prefix: u8) -> Vec<u8> {
+    [&[prefix][..], &R1.0.to_be_bytes()].concat()
+}
+
+/// True while a spool is replacing the data of the first range.
+fn is_installing(cluster: &Cluster, id: NodeId) -> bool {
+    cluster.nodes[&id].engine.get(Keyspace::Local, &first_range_key(0x15)).unwrap().is_some()
 }
 
 #[test]
@@ -234,9 +237,9 @@ fn other_ranges_go_on_while_a_large_snapshot_is_installed() {
     // One look at what there is to do.
     cluster.apply_once(lagging);
     assert_eq!(applied(&cluster, lagging), applied(&cluster, leader));
-    assert!(staged_parts(&cluster, lagging) > 1, "the snapshot is not through yet");
+    assert!(is_installing(&cluster, lagging), "the snapshot is not through yet");
     cluster.frozen.clear();
-    cluster.until("the snapshot is installed", |c| staged_parts(c, lagging) == 0);
+    cluster.until("the snapshot is installed", |c| spools(c, lagging) == 0);
     cluster.check_ledger();
 }
 
@@ -255,27 +258,44 @@ fn follower_before_installation(seed: u64) -> (Cluster, NodeId) {
 fn a_large_snapshot_is_installed_at_its_pace() {
     let (mut cluster, lagging) = follower_before_installation(44);
 
-    // The time stands still, so only one batch is due.
-    (0..1_000).for_each(|_| cluster.apply_once(lagging));
-    assert!(staged_parts(&cluster, lagging) > 1, "the snapshot is not through yet");
+    // The time stands still, so only one step is due.
+    for _ in 0..1_000 {
+        cluster.apply_once(lagging);
+        let jobs = std::mem::take(&mut *cluster.nodes[&lagging].jobs.lock());
+        jobs.into_iter().for_each(|job| job());
+    }
+    assert!(is_installing(&cluster, lagging), "the snapshot is not through yet");
 
     cluster.frozen.clear();
-    cluster.until("the snapshot is installed", |c| staged_parts(c, lagging) == 0);
+    cluster.until("the snapshot is installed", |c| spools(c, lagging) == 0);
     cluster.check_ledger();
 }
 
 #[test]
-fn a_staged_snapshot_that_is_half_installed_is_completed_at_the_start() {
+fn a_snapshot_that_format_7_has_half_installed_is_completed_at_the_start() {
     let (mut cluster, lagging) = follower_before_installation(44);
     (0..3).for_each(|_| cluster.apply_once(lagging));
-    let marker = [&[0x14][..], &R1.0.to_be_bytes()].concat();
-    assert!(cluster.nodes[&lagging].engine.get(Keyspace::Local, &marker).unwrap().is_some());
-
+    let marker = cluster.nodes[&lagging].engine.get(Keyspace::Local, &first_range_key(0x15));
+    let (marker, leader) = (marker.unwrap().unwrap(), cluster.leader(R1).unwrap());
+    let spans = cluster.replica(leader, R1).unwrap().descriptor().spans.clone();
+    let rows = chunks::export(&cluster.nodes[&leader].engine.snapshot(), &spans, 1 << 30).next();
     cluster.crash(lagging);
+
+    // Such a program had another marker, and the parts in the store instead of a spool.
+    let engine = Engine::in_memory(cluster.disks[&lagging].clone());
+    let spool = Spool::list(&engine).unwrap().remove(0);
+    let part = [first_range_key(0x13), [spool.stage, 0].map(u64::to_be_bytes).concat()].concat();
+    spool.remove();
+    let mut batch = WriteBatch::new();
+    batch.delete(Keyspace::Local, &first_range_key(0x15));
+    batch.put(Keyspace::Local, &first_range_key(0x14), &marker);
+    batch.put(Keyspace::Local, &part, &rows.unwrap().unwrap());
+    engine.write(batch, Durability::Synced).unwrap();
+
     cluster.frozen.clear();
-    cluster.allow_spools();
     cluster.boot(lagging);
-    assert_eq!(staged_parts(&cluster, lagging), 0);
+    let mut left = cluster.nodes[&lagging].engine.iter(Keyspace::Local, &[0x13], &[0x16]);
+    assert!(!left.seek_to_first().unwrap());
     cluster.write_acked(key(1, 50_000), b"value");
     cluster.check_ledger();
     assert_eq!(cluster.nodes[&lagging].handle.stats().snapshot_received_bytes, 0);
@@ -284,13 +304,12 @@ fn a_staged_snapshot_that_is_half_installed_is_completed_at_the_start() {
 #[test]
 fn a_replica_that_is_removed_while_it_installs_a_snapshot_keeps_the_parts_until_then() {
     let (mut cluster, lagging) = follower_before_installation(40);
-    let staged = staged_parts(&cluster, lagging);
-    assert!(staged > 1);
+    assert_eq!(spools(&cluster, lagging), 1);
     change(&mut cluster, &[], &[lagging.0]);
     cluster.until("it is told", |c| c.nodes[&lagging].handle.groups().is_empty());
-    assert_eq!(staged_parts(&cluster, lagging), staged);
+    assert_eq!(spools(&cluster, lagging), 1);
     cluster.frozen.clear();
-    cluster.until("the parts are gone", |c| staged_parts(c, lagging) == 0);
+    cluster.until("the parts are gone", |c| spools(c, lagging) == 0);
     cluster.run(Duration::from_millis(100));
     assert!(cluster.replica(lagging, R1).is_none());
     cluster.check_ledger();
@@ -523,13 +542,12 @@ fn a_node_receives_one_large_snapshot_at_a_time() {
     };
     let mut changes = futures::future::try_join_all((1..=5).map(RangeId).map(add));
 
-    // One snapshot has 25 parts or a few more.
     let mut most = 0;
     cluster.until("the moves end", |c| {
-        most = most.max(staged_parts(c, NodeId(4)));
+        most = most.max(spools(c, NodeId(4)));
         (&mut changes).now_or_never().map(Result::unwrap).is_some()
     });
-    assert!((10..40).contains(&most), "{most}");
+    assert_eq!(most, 1);
     cluster.check_ledger();
 }
 

@@ -24,11 +24,10 @@ use std::collections::VecDeque;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// Its folder in the data directory. A store that has one uses it.
-pub(super) const FOLDER: &str = "log";
+/// Its folder in the data directory.
+const FOLDER: &str = "log";
 
 /// Pause before RocksDB is offered a batch again that the log cannot take back.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
@@ -45,7 +44,6 @@ pub(super) struct Log {
     /// Locked after `tail`.
     insertions: Mutex<Insertions>,
     insertion_ended: Condvar,
-    is_concurrent: AtomicBool,
     /// Held during a sync. The system tells only one caller of a failure, so that is kept.
     sync_failure: Mutex<Option<String>>,
 }
@@ -128,21 +126,14 @@ impl Log {
             tail: Mutex::new(tail),
             insertions: Mutex::default(),
             insertion_ended: Condvar::new(),
-            is_concurrent: AtomicBool::new(false),
             sync_failure: Mutex::default(),
         })
-    }
-
-    /// See [`crate::Engine::allow_concurrent_writes`].
-    pub(super) fn allow_concurrent_writes(&self) {
-        self.is_concurrent.store(true, Ordering::Relaxed);
     }
 
     /// Writes a batch to the log and to RocksDB, or to neither.
     pub(super) fn write(&self, db: &DB, batch: &WriteBatch) -> StorageResult<()> {
         // A span may hold the keys of other writers, and the entries that their records refer to.
-        let is_alone = !self.is_concurrent.load(Ordering::Relaxed)
-            || batch.iter().any(|(_, op)| matches!(op, BatchOp::DeleteRange(..)));
+        let is_alone = batch.iter().any(|(_, op)| matches!(op, BatchOp::DeleteRange(..)));
 
         let mut tail = self.tail.lock();
         let appended = self.append(&mut tail, db, batch, is_alone)?;

@@ -5,11 +5,7 @@ use crate::rocks::RocksEngine;
 use crate::{Durability, EngineOptions};
 
 fn open(path: &Path) -> RocksEngine {
-    let options = EngineOptions { may_begin_own_log: true, ..EngineOptions::default() };
-    let engine = RocksEngine::open(path, &options).unwrap();
-    engine.begin_own_log().unwrap();
-    engine.allow_concurrent_writes();
-    engine
+    RocksEngine::open(path, &EngineOptions::default()).unwrap()
 }
 
 fn put(key: &str, value: u8) -> WriteBatch {
@@ -23,7 +19,7 @@ fn values(engine: &RocksEngine) -> [Option<u8>; 2] {
 }
 
 fn append_slow(engine: &RocksEngine) -> Appended {
-    let log = engine.log.get().unwrap();
+    let log = &engine.log;
     log.append(&mut log.tail.lock(), &engine.db, &put("slow", 1), false).unwrap()
 }
 
@@ -32,7 +28,7 @@ fn a_start_replays_only_what_a_flush_has_left_out() {
     for records in 0..=3 {
         let directory = tempfile::tempdir().unwrap();
         let engine = open(directory.path());
-        let log = engine.log.get().unwrap();
+        let log = &engine.log;
         let mut ends = vec![append_slow(&engine).start, log.tail.lock().newest.len()];
         for value in [1, 2] {
             engine.write(&put("fast", value), Durability::Buffered).unwrap();
@@ -60,7 +56,7 @@ fn a_refused_batch_is_taken_back_unless_another_follows() {
     for is_followed in [false, true] {
         let directory = tempfile::tempdir().unwrap();
         let engine = open(directory.path());
-        let (log, slow) = (engine.log.get().unwrap(), append_slow(&engine));
+        let (log, slow) = (&engine.log, append_slow(&engine));
         if is_followed {
             engine.write(&put("fast", 1), Durability::Synced).unwrap();
         }

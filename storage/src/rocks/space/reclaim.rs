@@ -84,7 +84,7 @@ impl Reclaimer {
         }
 
         // Compactions have flushed, and only a later write would notice.
-        engine.log.get().into_iter().for_each(|log| log.retire(&engine.db));
+        engine.log.retire(&engine.db);
         if self.paused.take().is_some() && engine.db.listener().space_failures() == failures {
             engine.db.listener().resume_compactions(&engine.db);
         }

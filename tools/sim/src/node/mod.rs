@@ -169,10 +169,6 @@ impl Node {
             supervisor: Supervisor::new(clock.clone(), PanicPolicy::Propagate),
         };
 
-        if site.installed.lock()[&self.id].min >= base::Version::SNAPSHOT_FILES {
-            env.disk.allow_spools();
-        }
-
         let host = Arc::new(SimHost { id: self.id, site: site.clone() });
         let (node, workers) =
             node::Node::assemble(host, env).expect("the node starts from what it has written");

@@ -56,8 +56,6 @@ pub(crate) struct Applier {
     /// The batch has to be durable before anything is told of it.
     pub(crate) must_sync: bool,
     pub(crate) background: Arc<dyn Fn(Job) + Send + Sync>,
-    /// What one step of a large snapshot writes as a batch.
-    pub(crate) install_batch_bytes: u64,
     /// Large snapshots that are being installed.
     pub(crate) exchanges: BTreeMap<RangeId, Exchange>,
     /// When their next batch may be written.
@@ -95,7 +93,6 @@ impl Applier {
             short_bytes: config.short_apply_bytes,
             engine: core.engine.clone(),
             node: config.node,
-            install_batch_bytes: config.install_batch_bytes,
             exchanges: BTreeMap::new(),
             pace: InstallPace::new(config.install_pace),
 

@@ -34,7 +34,7 @@ pub fn owner_of(engine: &Engine, keyspace: Keyspace, key: &Key) -> StorageResult
 
     // A snapshot that is being installed has its keys before the record of its replica says so.
     let installs = content::interrupted(engine)?.into_iter();
-    let mut descriptors: Vec<_> = installs.map(|(install, _)| install.known.descriptor).collect();
+    let mut descriptors: Vec<_> = installs.map(|install| install.known.descriptor).collect();
     let view = engine.snapshot();
     for range in local::ranges(engine)? {
         let log = raft_log::span_of(range);

@@ -8,15 +8,13 @@ use crate::raft::apply::Applier;
 use crate::raft::error::RaftError;
 use crate::raft::events::{ApplyEvent, ApplyTask, InstallSnapshot};
 use crate::raft::local::{self, ReplicaState};
-use crate::raft::snapshot::content::{self, Content};
+use crate::raft::snapshot::{content, staged};
 use crate::raft::stats::StatsBoard;
 use base::zoo::Bug;
 use base::{MonoTime, RangeId, Span, SpanSet};
 use futures::channel::oneshot;
 use storage::spool::Spool;
-use storage::{
-    Durability, Engine, Keyspace, StorageError, StorageResult, WriteBatch, chunks, mvcc,
-};
+use storage::{Durability, Engine, Keyspace, StorageError, StorageResult, WriteBatch, mvcc};
 
 /// Files that lie over deleted rows would be compacted into them. So a snapshot of more segments than these first
 /// compacts the spans with so many dead bytes.
@@ -26,10 +24,9 @@ const DEAD_BYTES_MIN: u64 = 1 << 20;
 /// The replacement of one range's data, while it is running.
 pub(crate) struct Exchange {
     pub(crate) install: InstallSnapshot,
-    content: Content,
     /// See [`replaced_spans`]. No other replica may write there meanwhile.
     pub(crate) spans: SpanSet,
-    /// The next part or segment.
+    /// The next segment.
     part: u64,
     /// That segment is being installed on another thread.
     running: Option<oneshot::Receiver<StorageResult<u64>>>,
@@ -47,36 +44,13 @@ pub(super) fn replaced_spans(engine: &Engine, install: &InstallSnapshot) -> Stor
 }
 
 impl Exchange {
-    fn new(engine: &Engine, install: InstallSnapshot, content: Content) -> StorageResult<Exchange> {
+    fn new(engine: &Engine, install: InstallSnapshot) -> StorageResult<Exchange> {
         let spans = replaced_spans(engine, &install)?;
-        Ok(Exchange { install, content, spans, part: 0, running: None, waiting: Vec::new() })
+        Ok(Exchange { install, spans, part: 0, running: None, waiting: Vec::new() })
     }
 
     fn parts_left(&self) -> u64 {
         self.install.parts - self.part
-    }
-
-    /// Adds the next staged parts to a batch, until it has `bytes_max` bytes.
-    fn copy_staged(
-        &mut self,
-        engine: &Engine,
-        batch: &mut WriteBatch,
-        bytes_max: u64,
-    ) -> StorageResult<()> {
-        if self.part == 0 {
-            clear_spans(batch, &self.spans);
-        }
-        let mut copied = 0;
-        while self.parts_left() > 0 && copied <= bytes_max {
-            let bytes = content::staged(engine, &self.install, self.part)?;
-            (self.part, copied) = (self.part + 1, copied + bytes.len() as u64);
-
-            // The last part has no data: it only ends the snapshot.
-            if !bytes.is_empty() {
-                chunks::ingest(batch, &self.install.known.descriptor.spans, &bytes)?;
-            }
-        }
-        Ok(())
     }
 
     /// The work of installing the next segment. It answers the number of ingested files.
@@ -107,37 +81,28 @@ impl Exchange {
     /// The same batch removes the marker, so a crash after it repeats nothing.
     fn put_end(&self, batch: &mut WriteBatch) {
         put_records(batch, &self.install);
-        self.content.clear(batch, &self.install);
+        content::delete_marker(batch, self.install.range);
     }
 }
 
 impl Applier {
-    pub(super) fn begin_exchange(
-        &mut self,
-        install: InstallSnapshot,
-        content: Content,
-    ) -> Result<(), RaftError> {
-        let (range, exchange) = (install.range, Exchange::new(&self.engine, install, content)?);
+    pub(super) fn begin_exchange(&mut self, install: InstallSnapshot) -> Result<(), RaftError> {
+        let (range, exchange) = (install.range, Exchange::new(&self.engine, install)?);
 
         // An absorbed replica ends in the same batch: with the old state it would be needed, and with the new one it would
         // be in the way.
-        exchange.content.put_marker(&mut self.batch, &exchange.install);
+        content::put_marker(&mut self.batch, &exchange.install);
         self.absorb_for(&exchange.install);
         self.must_sync = true;
 
         // Ingestion consumes the files, so the spans are cleared only once. A needless tombstone would keep them from
         // the store's last level.
-        if let Content::Spool = exchange.content {
-            let is_empty = |span: &Span| {
-                self.engine.iter(Keyspace::Data, &span.start, &span.end).seek_to_first()
-                    == Ok(false)
-            };
-            match !self.states.contains_key(&range) && exchange.spans.iter().all(is_empty) {
-                true => {
-                    exchange.spans.iter().for_each(|span| mvcc::clear_locks(&mut self.batch, span))
-                }
-                false => clear_spans(&mut self.batch, &exchange.spans),
-            }
+        let is_empty = |span: &Span| {
+            self.engine.iter(Keyspace::Data, &span.start, &span.end).seek_to_first() == Ok(false)
+        };
+        match !self.states.contains_key(&range) && exchange.spans.iter().all(is_empty) {
+            true => exchange.spans.iter().for_each(|span| mvcc::clear_locks(&mut self.batch, span)),
+            false => clear_spans(&mut self.batch, &exchange.spans),
         }
 
         if let Some(state) = self.states.remove(&range) {
@@ -161,14 +126,10 @@ impl Applier {
             return Ok(true);
         }
 
-        if let Content::Staged = exchange.content {
-            exchange.copy_staged(&self.engine, &mut self.batch, self.install_batch_bytes)?;
-        } else {
-            let job = exchange.segment_job(&self.engine, exchange.install.parts > FEW_SEGMENTS);
-            let (done, running) = oneshot::channel();
-            exchange.running = Some(running);
-            (self.background)(Box::new(move || drop(done.send(job()))));
-        }
+        let job = exchange.segment_job(&self.engine, exchange.install.parts > FEW_SEGMENTS);
+        let (done, running) = oneshot::channel();
+        exchange.running = Some(running);
+        (self.background)(Box::new(move || drop(done.send(job()))));
         self.exchanges.insert(range, exchange);
         self.flush().map(|()| true)
     }
@@ -205,28 +166,21 @@ impl Applier {
     }
 }
 
-/// Completes the replacements that were interrupted by the end of the process, and removes all other staged parts.
-pub(crate) fn finish_exchanges(engine: &Engine, batch_bytes: u64) -> StorageResult<()> {
-    let mut batch = WriteBatch::new();
-    for (install, content) in content::interrupted(engine)? {
-        let mut exchange = Exchange::new(engine, install, content)?;
+/// Completes the replacements that were interrupted by the end of the process.
+pub(crate) fn finish_exchanges(engine: &Engine) -> StorageResult<()> {
+    for install in content::interrupted(engine)? {
+        let mut exchange = Exchange::new(engine, install)?;
         while exchange.parts_left() > 0 && !Bug::InstallNotResumed.is_planted() {
-            if let Content::Staged = exchange.content {
-                exchange.copy_staged(engine, &mut batch, batch_bytes)?;
-                engine.write(std::mem::take(&mut batch), Durability::Buffered)?;
-            } else {
-                exchange.segment_job(engine, false)()?;
-                exchange.part += 1;
-            }
+            exchange.segment_job(engine, false)()?;
+            exchange.part += 1;
         }
 
+        let mut batch = WriteBatch::new();
         exchange.put_end(&mut batch);
-        engine.write(std::mem::take(&mut batch), Durability::Synced)?;
+        engine.write(batch, Durability::Synced)?;
         Spool::new(engine, exchange.install.range, exchange.install.stage).remove();
     }
-
-    content::clear_all_staged(&mut batch);
-    engine.write(batch, Durability::Buffered)
+    staged::finish(engine)
 }
 
 /// Writes the new state of the replica.

@@ -70,7 +70,6 @@ pub(super) enum Sink {
     /// They stay in the queue.
     Memory,
     Spool(Spooler),
-    Staged,
 }
 
 /// The phase of an incoming snapshot.
@@ -113,7 +112,7 @@ impl IncomingSnapshot {
     pub(super) fn stored(&self) -> u64 {
         match &self.sink {
             Sink::Spool(spooler) => spooler.progress.parts,
-            Sink::Memory | Sink::Staged => self.received,
+            Sink::Memory => self.received,
         }
     }
 
@@ -151,7 +150,6 @@ impl IncomingSnapshot {
         let (content, parts) = match std::mem::replace(&mut self.sink, Sink::Memory) {
             Sink::Memory => (Content::Memory(std::mem::take(&mut self.queue)), self.received),
             Sink::Spool(spooler) => (Content::Spool, spooler.progress.segments),
-            Sink::Staged => (Content::Staged, self.received),
         };
 
         let StreamLabel { from: (from_node, from), to: replica, .. } = self.label;

@@ -61,7 +61,6 @@ impl Applier {
         if !self.may_install(&install)
             || own.is_some_and(|own| own.applied.index >= install.applied.index)
         {
-            content.clear(&mut self.batch, &install);
             let event = ApplyEvent::Installed {
                 install: Box::new(install),
                 is_refused: true,
@@ -76,7 +75,7 @@ impl Applier {
         let has_rows =
             descriptor.is_frozen() && own.is_some_and(|own| own.known.descriptor == *descriptor);
         match &content {
-            _ if has_rows => content.clear(&mut self.batch, &install),
+            _ if has_rows => {}
             Content::Memory(parts) if install.range == RangeId::META => {
                 self.exchange_pairs(install.range, parts)?
             }
@@ -87,7 +86,7 @@ impl Applier {
                     chunks::ingest(&mut self.batch, &descriptor.spans, part)?;
                 }
             }
-            Content::Spool | Content::Staged => return self.begin_exchange(install, content),
+            Content::Spool => return self.begin_exchange(install),
         }
 
         put_records(&mut self.batch, &install);

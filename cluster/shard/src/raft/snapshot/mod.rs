@@ -17,4 +17,5 @@ mod reader;
 pub(crate) mod receive;
 pub(crate) mod send;
 mod spooler;
+mod staged;
 pub(crate) mod stream;

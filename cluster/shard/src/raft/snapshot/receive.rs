@@ -10,7 +10,6 @@ use crate::raft::events::{InstallSnapshot, LoopInput};
 use crate::raft::group::shared::ReplicaShared;
 use crate::raft::merge::absorbed_in;
 use crate::raft::raft_loop::RaftLoop;
-use crate::raft::snapshot::content::{clear_staged, staged_key};
 use crate::raft::snapshot::incoming::{IncomingSnapshot, Phase, Sink, StreamLabel};
 use crate::raft::snapshot::pinned::SnapshotTail;
 use crate::raft::snapshot::spooler::Spooler;
@@ -23,7 +22,6 @@ use base::zoo::Bug;
 use base::{MonoTime, NodeId, RangeId, ReplicaId};
 use consensus::{Envelope, Payload};
 use std::sync::Arc;
-use storage::Keyspace;
 use storage::spool::Spool;
 
 impl RaftLoop {
@@ -67,40 +65,21 @@ impl RaftLoop {
         let before = incoming.stored();
         let is_large = range != RangeId::META && incoming.bytes > self.config.install_batch_bytes;
         if is_large && matches!(incoming.sink, Sink::Memory) {
-            incoming.sink = Sink::Staged;
-            if self.engine.allows_spools() {
-                let (spool, label) =
-                    (Spool::new(&self.engine, range, incoming.stage), to_message(&incoming.label));
-                let writer =
-                    spool.writer(incoming.spans.clone(), label, self.config.segment_limits());
-                let mut spooler = Spooler::new(spool, writer);
-                // The earlier parts may be acknowledged already.
-                spooler.progress.parts = incoming.received - 1;
-                incoming.sink = Sink::Spool(spooler);
-            }
+            let (spool, label) =
+                (Spool::new(&self.engine, range, incoming.stage), to_message(&incoming.label));
+            let writer = spool.writer(incoming.spans.clone(), label, self.config.segment_limits());
+            let mut spooler = Spooler::new(spool, writer);
+            // The earlier parts may be acknowledged already.
+            spooler.progress.parts = incoming.received - 1;
+            incoming.sink = Sink::Spool(spooler);
         }
 
-        match &mut incoming.sink {
-            Sink::Memory => {}
-            Sink::Staged => {
-                for (data, part) in incoming.queue.drain(..).rev().zip((0..incoming.received).rev())
-                {
-                    self.batch.put(
-                        Keyspace::Local,
-                        &staged_key(range, incoming.stage, part),
-                        &data,
-                    );
-                }
-            }
-            Sink::Spool(spooler) => {
-                if let Err(error) =
-                    spooler.poll(&mut incoming.queue, incoming.received, &self.notify)
-                {
-                    tracing::warn!(%range, %error, "cannot store a snapshot");
-                    self.abort_incoming(range);
-                    return false;
-                }
-            }
+        if let Sink::Spool(spooler) = &mut incoming.sink
+            && let Err(error) = spooler.poll(&mut incoming.queue, incoming.received, &self.notify)
+        {
+            tracing::warn!(%range, %error, "cannot store a snapshot");
+            self.abort_incoming(range);
+            return false;
         }
 
         if let Some(task) = incoming.complete(range) {
@@ -351,10 +330,8 @@ impl RaftLoop {
     pub(crate) fn drop_incoming(&mut self, range: RangeId) {
         self.incoming.receiving.remove(&range);
         let Some(incoming) = self.incoming.by_range.remove(&range) else { return };
-        match incoming.sink {
-            Sink::Memory => {}
-            Sink::Spool(spooler) => spooler.discard(&self.notify),
-            Sink::Staged => clear_staged(&mut self.batch, range, incoming.stage, incoming.received),
+        if let Sink::Spool(spooler) = incoming.sink {
+            spooler.discard(&self.notify);
         }
     }
 }
