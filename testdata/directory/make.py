@@ -55,7 +55,7 @@ class Cluster:
 
     def run(self, sql, node=1, database="postgres", check=True):
         command = PSQL + ["-h", f"{HOST}.{node}", "-d", database]
-        return subprocess.run(command, input=sql.encode(), stdout=subprocess.PIPE, check=check).stdout.decode()
+        return subprocess.run(command, input=sql.encode(), stdout=subprocess.PIPE, check=check, cwd=HERE).stdout.decode()
 
     def session(self, sql):
         """Runs statements in a session of node 1 that stays open."""
@@ -231,10 +231,13 @@ FIXTURES = {
     "format-2-cluster": (killed_cluster, 3, [1, 2, 3], "cluster"),
     "format-6": (featured_node, 1, [1], "format-6"),
     "format-6-cluster": (lambda cluster: killed_cluster(cluster, works=True), 3, [1, 2, 3], "cluster unfinished"),
+    "format-6-definitions": (lambda cluster: stopped_node(cluster, "format-6-definitions.sql"), 1, [1], "format-6-definitions"),
     "format-7": (lambda cluster: featured_node(cluster, "format-7.sql"), 1, [1], "format-6 format-7"),
     "format-7-cluster": (lambda cluster: killed_cluster(cluster, works=True, builds_index=True), 3, [1, 2, 3], "cluster unfinished"),
+    "format-7-definitions": (lambda cluster: stopped_node(cluster, "format-7-definitions.sql"), 1, [1], "format-7-definitions"),
     "format-8": (lambda cluster: featured_node(cluster, "format-7.sql", "format-8.sql"), 1, [1], "format-6 format-7 format-8"),
     "format-8-cluster": (lambda cluster: killed_cluster(cluster, works=True, builds_index=True), 3, [1, 2, 3], "cluster unfinished"),
+    "format-8-definitions": (lambda cluster: stopped_node(cluster, "format-8-definitions.sql"), 1, [1], "format-8-definitions"),
     "format-8-standby": (lambda cluster: standby(cluster, "format-8.sql"), 1, [1], "format-8"),
     "format-8-damaged": (damaged, 1, [1], "format-8-damaged"),
     "format-9": (

@@ -1,6 +1,5 @@
 //! Gives the node its settings, connections and threads, and starts it.
 
-use super::failpoint::Failpoint;
 use super::host::ProcessHost;
 use super::peer_watch::PeerWatch;
 use super::peers::Peers;
@@ -112,7 +111,7 @@ impl Foundation {
             access: self.access.clone(),
             disk: self.disk.clone(),
             metrics: self.observed.metrics.clone(),
-            failpoint: Failpoint::named(&self.settings.failpoint),
+            failpoint: self.settings.failpoint.clone(),
         });
 
         let sizing = Sizing::of(&self.settings);

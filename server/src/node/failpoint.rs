@@ -11,6 +11,9 @@ use std::sync::Arc;
 /// With this value of the setting, each background loop panics once instead.
 pub(crate) const PANIC_IN_LOOPS: &str = "panic-in-loops";
 
+/// With this one, the node's requests for the repair of its store fail.
+pub(crate) const NO_REPAIR: &str = "no-repair";
+
 /// Moments in a commit that spans several ranges.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Failpoint {

@@ -1,7 +1,7 @@
 //! This process as its node sees it: connections, the data directory, the memory budget and metrics.
 
 use super::access::Access;
-use super::failpoint::{FailingTransport, Failpoint};
+use super::failpoint::{FailingTransport, Failpoint, NO_REPAIR};
 use super::own_session;
 use super::peers::Peers;
 use crate::metrics::{Metrics, local_operation, meta_operation, range_operation};
@@ -27,7 +27,7 @@ pub(super) struct ProcessHost {
     pub(super) access: Arc<Access>,
     pub(super) disk: storage::Engine,
     pub(super) metrics: Arc<Metrics>,
-    pub(super) failpoint: Option<Failpoint>,
+    pub(super) failpoint: String,
 }
 
 impl Outbox for ProcessHost {
@@ -59,6 +59,10 @@ impl Host for ProcessHost {
         request: &ControlRequest,
         timeout: Duration,
     ) -> BoxFuture<'static, KvResult<ControlResponse>> {
+        if matches!(request, ControlRequest::Repair(..)) && self.failpoint == NO_REPAIR {
+            return Box::pin(std::future::ready(Err(KvError::Unavailable(NO_REPAIR.into()))));
+        }
+
         let peers = self.peers.clone();
         let sessions =
             matches!(request, ControlRequest::Delegate(..)).then(|| self.sessions.clone());
@@ -133,7 +137,7 @@ impl Host for ProcessHost {
     }
 
     fn intercept(&self, inner: Arc<dyn Transport>) -> Arc<dyn Transport> {
-        match self.failpoint {
+        match Failpoint::named(&self.failpoint) {
             Some(at) => Arc::new(FailingTransport { inner, at }),
             None => inner,
         }

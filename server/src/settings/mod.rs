@@ -3,7 +3,7 @@
 
 use crate::cli::{Role, StartArgs};
 use crate::memory::CacheSize;
-use crate::node::failpoint::{Failpoint, PANIC_IN_LOOPS};
+use crate::node::failpoint::{Failpoint, NO_REPAIR, PANIC_IN_LOOPS};
 use crate::pg::{Auth, Balancer, Trust};
 use serde::Deserialize;
 use std::collections::{BTreeMap, HashMap};
@@ -281,7 +281,7 @@ impl Settings {
         self.check_addresses()?;
         self.check_logins()?;
 
-        if !["", PANIC_IN_LOOPS].contains(&self.failpoint.as_str())
+        if !["", NO_REPAIR, PANIC_IN_LOOPS].contains(&self.failpoint.as_str())
             && Failpoint::named(&self.failpoint).is_none()
         {
             return Err(SettingsError(format!("failpoint: \"{}\" is not known", self.failpoint)));

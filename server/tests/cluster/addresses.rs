@@ -29,24 +29,19 @@ fn loopback(_: usize) -> String {
     "127.0.0.1".to_owned()
 }
 
-async fn filled(env: &[(&str, &str)]) -> Cluster {
-    let mut cluster = Cluster::plan(&[None; 3]);
-    (0..3).for_each(|i| cluster.restart_with(i, env));
-    for i in 1..3 {
-        cluster.client(i).await;
-    }
+async fn filled() -> Cluster {
+    let cluster = Cluster::start(3).await;
     run(&cluster.client(0).await, "CREATE TABLE t AS SELECT 0 AS n").await;
     cluster
 }
 
-/// Before an upgrade is complete, nodes do not announce their addresses.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn new_and_swapped_addresses_are_found_by_the_list() {
-    let (env, ports) = ([("SHARDDB_VERSION_MAX", "6")], free_ports());
-    let mut cluster = filled(&env).await;
+    let ports = free_ports();
+    let mut cluster = filled().await;
     for (round, ports) in [(1, ports), (2, [ports[1], ports[2], ports[0]])] {
         let addresses = stop_and_move(&mut cluster, ports, loopback);
-        (0..3).for_each(|i| cluster.restart_with(i, &env));
+        (0..3).for_each(|i| cluster.restart(i));
         check_serves(&cluster, &addresses, round).await;
     }
 }
@@ -54,7 +49,7 @@ async fn new_and_swapped_addresses_are_found_by_the_list() {
 /// Each node has a mount namespace with the test's own hosts file and no DNS, which needs root.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_name_that_resolves_late_is_enough() {
-    let mut cluster = filled(&[]).await;
+    let mut cluster = filled().await;
     let (client, joined) = (
         cluster.client(0).await,
         "SELECT count(*) FROM sharddb.events WHERE action LIKE '% joined'",

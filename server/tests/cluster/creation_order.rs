@@ -1,8 +1,6 @@
 //! What depends on the age of objects does not depend on the nodes that have created them.
 
-use crate::common::{Cluster, connect_to, rows, succeeds, value};
-use crate::upgrade::{old_cluster, wait_for_version};
-use base::Version;
+use crate::common::{Cluster, connect_to, rows, value};
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 
@@ -72,53 +70,8 @@ async fn a_foreign_key_takes_the_oldest_index() {
 }
 
 #[tokio::test]
-async fn keys_from_before_version_9_keep_their_order_and_an_index() {
-    let mut cluster = old_cluster(3, 8).await;
-    let (first, second) = with_high_and_low_oids(&cluster).await;
-    run(
-        &first,
-        "CREATE TABLE parent (id int PRIMARY KEY);
-         CREATE TABLE child (id int, a int REFERENCES parent, b int);
-         INSERT INTO parent VALUES (1); INSERT INTO child VALUES (7, 1, 1)",
-    )
-    .await;
-    run(&second, "ALTER TABLE child ADD FOREIGN KEY (b) REFERENCES parent ON DELETE CASCADE").await;
-    let is_kept = async |client: &Client| {
-        let error = client.simple_query("DELETE FROM parent").await.expect_err("a acts first");
-        assert_eq!(error.code(), Some(&SqlState::FOREIGN_KEY_VIOLATION));
-        let drop = "ALTER TABLE parent DROP CONSTRAINT parent_pkey";
-        let error = client.simple_query(drop).await.expect_err("the keys need it");
-        assert_eq!(error.code(), Some(&SqlState::DEPENDENT_OBJECTS_STILL_EXIST));
-    };
-    is_kept(&second).await;
-
-    // A node of version 8 would not know of another order.
-    run(&second, "ALTER TABLE child ALTER a TYPE bigint").await;
-    is_kept(&first).await;
-
-    for i in 0..3 {
-        cluster.roll(i, &[]).await;
-    }
-    succeeds(&["cluster", "--join", &cluster.rpc_address(0), "upgrade"]);
-    wait_for_version(&cluster, Version::LATEST.0).await;
-    let client = cluster.client(0).await;
-    is_kept(&client).await;
-    run(&client, "ALTER TABLE child ALTER a TYPE int").await;
-    run(&client, "DELETE FROM parent").await;
-    assert_eq!(value(&client, "SELECT count(*) FROM child").await, "0");
-}
-
-#[tokio::test]
 async fn an_exclusion_constraint_keeps_its_operator_beside_a_namesake() {
-    keeps_its_operator(Cluster::start(3).await).await;
-}
-
-#[tokio::test]
-async fn so_does_one_from_before_version_9() {
-    keeps_its_operator(old_cluster(3, 8).await).await;
-}
-
-async fn keeps_its_operator(cluster: Cluster) {
+    let cluster = Cluster::start(3).await;
     let (first, second) = with_high_and_low_oids(&cluster).await;
     run(
         &first,

@@ -15,8 +15,8 @@ const RIGHT_SUM: &str = "640064";
 const DAMAGED: usize = 0;
 const LEAD: &str = "SELECT sharddb.transfer_leader(1, 1)";
 
-/// A cluster below version 9 repairs nothing, so its damage can be watched.
-const UNREPAIRED: [(&str, &str); 1] = [("SHARDDB_VERSION_MAX", "8")];
+/// Such a node gets no help from the others, so its damage can be watched.
+const UNREPAIRED: [(&str, &str); 1] = [("SHARDDB_FAILPOINT", "no-repair")];
 
 /// Inserts rows into `t`, and starts the node anew: that moves them from its log into a table file.
 async fn insert_and_flush(cluster: &mut Cluster, series: &[String], env: &[(&str, &str)]) {

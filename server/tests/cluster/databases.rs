@@ -149,21 +149,6 @@ async fn a_copy_of_a_copy_keeps_hashes_and_default_privileges() {
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn hashes_of_enums_are_not_copied_before_the_upgrade() {
-    let mut cluster = Cluster::plan(&[None]);
-    cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "6")]);
-    cluster.client(0).await;
-    let steps = [
-        ("postgres", "CREATE DATABASE a"),
-        ("a", HASHED_BY_ENUM),
-        ("postgres", "!CREATE DATABASE b TEMPLATE a"),
-        ("a", "DROP TABLE t"),
-        ("postgres", "CREATE DATABASE b TEMPLATE a"),
-    ];
-    assert!(answers(&cluster.url(0), &steps).await[2].contains("0A000"));
-}
-
 /// For every function that takes an OID and every column of the catalog that holds one: what it says of an object.
 const PROBES: &str = "
     CREATE FUNCTION answer(query text, object oid) RETURNS text LANGUAGE plpgsql AS $$

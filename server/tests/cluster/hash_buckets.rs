@@ -1,7 +1,7 @@
 //! What hash buckets store, read and split. `hash_buckets.slt` has the answers of queries.
 
 use crate::common::{Cluster, eventually, http, rows, value};
-use crate::past::{failure, run};
+use crate::past::run;
 use base::layout::{INDEX_PREFIX_LEN, table_span};
 use tokio_postgres::Client;
 
@@ -63,15 +63,4 @@ async fn split_buckets_are_read_no_further_than_needed() {
 async fn rows_read(client: &Client, query: &str) -> u64 {
     let plan = rows(client, &format!("EXPLAIN ANALYZE {query}")).await;
     plan.iter().filter_map(|line| line[0].split_once("Rows Read: ")?.1.parse::<u64>().ok()).sum()
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn buckets_wait_for_the_upgrade() {
-    let mut cluster = Cluster::plan(&[None]);
-    cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "6")]);
-    let client = cluster.client(0).await;
-    for key in ["PRIMARY KEY", "UNIQUE"] {
-        let table = format!("CREATE TABLE t (id int {key} WITH (buckets = 2))");
-        assert_eq!(failure(&client, &table).await, "55000");
-    }
 }

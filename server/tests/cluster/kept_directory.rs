@@ -1,11 +1,13 @@
 //! Data directories of formats 2 and 6 to 9 open in place. `testdata/directory/README.md` tells how they were made.
 
 mod damaged;
+mod definitions;
 pub(crate) mod fixture;
 // Other systems have one loopback address only.
 #[cfg(target_os = "linux")]
 mod killed_cluster;
 mod killed_node;
+mod old_peer;
 mod standby;
 
 use crate::common::{Cluster, rows, value};

@@ -13,11 +13,13 @@ const SETUP: &str = "
     CREATE TABLE unindexed AS TABLE words;
     CREATE INDEX by_trigrams ON words USING gin (w gin_trgm_ops); ANALYZE words";
 
-const OUTDATED: &str = "SELECT object_name || ' ' || problem FROM sharddb.check() ORDER BY 1";
-const EVRY: &str = "SELECT count(*) FROM towns JOIN visits ON town = name WHERE name = 'évry'";
+pub(crate) const OUTDATED: &str =
+    "SELECT object_name || ' ' || problem FROM sharddb.check() ORDER BY 1";
+pub(crate) const EVRY: &str =
+    "SELECT count(*) FROM towns JOIN visits ON town = name WHERE name = 'évry'";
 
 /// Whether a Cyrillic search uses the index, which must not change any answer.
-async fn searches_by_index(client: &Client) -> bool {
+pub(crate) async fn searches_by_index(client: &Client) -> bool {
     let texts = ["абв", "ВГа", "σσσ", "aéb", "ıiİ", "éi ", "б-а", "aba"];
     for test in ["ILIKE '%#%'", "LIKE '%#%'", "ILIKE '#%'", "~* '#$'", "% '#аб'", "%> '#'"] {
         for test in texts.map(|text| test.replace('#', text)) {
@@ -89,36 +91,6 @@ async fn a_database_keeps_the_locale_c_and_the_check_names_keys_that_differ_in_c
             "users_tenant_name_key case_variant_key key (tenant, name)=(1, müller)",
         ]
     );
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn older_indexes_keep_their_rules_until_reindex() {
-    for locale in ["C.UTF-8", "de-x-icu"] {
-        let mut cluster = Cluster::plan(&[None]);
-        cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "7"), ("SHARDDB_LOCALE", locale)]);
-        run(&cluster.client(0).await, SETUP).await;
-        cluster.roll(0, &[("SHARDDB_UPGRADE_AFTER_S", "1")]).await;
-        wait_for_version(&cluster, base::Version::LATEST.0).await;
-
-        let (client, other) = (cluster.client(0).await, cluster.client(0).await);
-        let named = ["by_trigrams", "towns_pkey", "visits_town_idx"]
-            .map(|index| [format!("{index} outdated_index")]);
-        assert_eq!(rows(&client, OUTDATED).await, named);
-        assert!(!searches_by_index(&client).await);
-
-        // Duplicates fail the change, and leave all as it was.
-        run(&client, "INSERT INTO towns VALUES ('київ')").await;
-        assert_eq!(failure(&client, "REINDEX TABLE visits").await, "23505");
-        assert_eq!(value(&other, EVRY).await, "0");
-        run(&client, "DELETE FROM towns WHERE name = 'київ'").await;
-
-        run(&client, "REINDEX TABLE visits").await;
-        run(&client, "REINDEX INDEX CONCURRENTLY by_trigrams").await;
-        assert_eq!(value(&other, EVRY).await, "1");
-        assert_eq!(failure(&other, "INSERT INTO towns VALUES ('київ')").await, "23505");
-        assert!(searches_by_index(&other).await);
-        assert!(rows(&other, OUTDATED).await.is_empty());
-    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -16,7 +16,6 @@ mod balancer;
 mod bank;
 mod bench;
 mod block_samples;
-mod bound_definitions;
 mod cached_tables;
 mod calls_in_from;
 mod cert_manager;

@@ -39,7 +39,7 @@ fn refused(command: &mut Command, reason: &str) {
 }
 
 /// Everything below a folder: when it was changed, and the bytes of files.
-fn contents(folder: &Path) -> BTreeMap<PathBuf, (SystemTime, Vec<u8>)> {
+pub(crate) fn contents(folder: &Path) -> BTreeMap<PathBuf, (SystemTime, Vec<u8>)> {
     let mut found = BTreeMap::new();
     for entry in fs::read_dir(folder).into_iter().flatten() {
         let path = entry.expect("an entry").path();

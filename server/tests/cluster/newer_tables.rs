@@ -1,4 +1,4 @@
-//! The columns and constraints of PostgreSQL 18 beside older programs, backups, `sharddb check` and logical replication.
+//! The columns and constraints of PostgreSQL 18 beside backups, `sharddb check` and logical replication.
 
 use crate::backup::{dump, in_database};
 use crate::common::{Cluster, connect_to, rows, value};
@@ -6,7 +6,6 @@ use crate::past::{failure, run};
 use crate::replication::{are_copied, become_equal};
 use std::process::Command;
 
-/// Each of them needs cluster version 7.
 const NEWER: &[&str] = &[
     "ALTER TABLE t ADD twice int GENERATED ALWAYS AS (n * 2)",
     "ALTER TABLE t ADD CONSTRAINT has_n NOT NULL n NOT VALID",
@@ -21,19 +20,6 @@ const OLDER: &str = "
     CREATE TABLE r (n int PRIMARY KEY);
     CREATE TABLE t (k int4range, p int4range, n int);
     INSERT INTO t VALUES ('[1,2)', '[1,5)', 4), ('[1,2)', '[5,9)', NULL)";
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn they_wait_for_the_upgrade() {
-    let mut cluster = Cluster::plan(&[None]);
-    cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "6")]);
-    let client = cluster.client(0).await;
-    client.batch_execute(OLDER).await.expect("tables");
-
-    for sql in NEWER {
-        let error = client.batch_execute(sql).await.expect_err(sql);
-        assert_eq!(error.code().map(|code| code.code()), Some("55000"), "{sql}");
-    }
-}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_dump_of_version_15_keeps_them_or_warns() {

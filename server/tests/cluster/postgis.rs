@@ -52,22 +52,6 @@ async fn searches_read_few_rows_and_filters_run_on_the_shards() {
     assert!(plan.contains("Partial"), "{plan}");
 }
 
-#[tokio::test]
-async fn new_stored_forms_wait_for_the_upgrade() {
-    let mut cluster = Cluster::plan(&[None]);
-    cluster.nodes[0].spawn_with(&[("SHARDDB_VERSION_MAX", "8")]);
-    let client = cluster.client(0).await;
-    for sql in [
-        "CREATE EXTENSION postgis",
-        "CREATE EXTENSION postgres_fdw",
-        "CREATE EXTENSION dblink",
-        "CREATE FOREIGN DATA WRAPPER plain",
-    ] {
-        let error = client.batch_execute(sql).await.expect_err(sql);
-        assert!(format!("{error:?}").contains("upgrade"), "{sql}: {error:?}");
-    }
-}
-
 const SHOP: &str = "CREATE SCHEMA gis; CREATE EXTENSION postgis SCHEMA gis; SET search_path = public, gis;
     INSERT INTO spatial_ref_sys (srid, proj4text) VALUES (910001, '+proj=laea +lat_0=47 +lon_0=11 +datum=WGS84 +units=m');
     CREATE TABLE shop (id int PRIMARY KEY, at geometry(PointZ, 4326) CHECK (ST_Z(at) > 0), near geography(Point),

@@ -24,7 +24,7 @@ async fn messages(client: &Client, verb: &str) -> Vec<(u64, Message)> {
 }
 
 /// Consumes the slot: a line for each change and each commit, without OIDs and times. Checks the positions.
-async fn changes(client: &Client) -> Vec<String> {
+pub(crate) async fn changes(client: &Client) -> Vec<String> {
     let (mut relations, mut lines) = (BTreeMap::new(), Vec::new());
     let (mut last, mut used) = (0, BTreeSet::new());
     for (at, message) in messages(client, "get").await {
@@ -263,29 +263,6 @@ fn stored_change_logs_stay_readable() {
         "change_log_header": base::change_log::LogHeader,
         "change_log_entry": base::change_log::LogEntry,
     }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn changes_from_before_an_upgrade_come_as_their_net_effect() {
-    let mut cluster = Cluster::plan(&[None]);
-    cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "6")]);
-    let client = with_slot(&cluster).await;
-    run(&client, "INSERT INTO t VALUES (3, 3)").await;
-    assert_eq!(changes(&client).await.len(), 2);
-    run(&client, "INSERT INTO t VALUES (4, 4); DELETE FROM t WHERE id = 1").await;
-    run(&client, "BEGIN; INSERT INTO t VALUES (6, 6), (5, 5); PREPARE TRANSACTION 'x'").await;
-
-    cluster.roll(0, &[]).await;
-    let (client, address) = (cluster.client(0).await, cluster.rpc_address(0));
-    let upgrade =
-        || crate::common::sharddb().args(["cluster", "--join", &address, "upgrade"]).output();
-    eventually("the upgrade", async || upgrade().expect("runs").status.success()).await;
-    crate::upgrade::wait_for_version(&cluster, base::Version::LATEST.0).await;
-    run(&client, "INSERT INTO t VALUES (8, 8), (7, 7)").await;
-    run(&client, "COMMIT PREPARED 'x'").await;
-
-    let sent = changes(&client).await.join("; ").replace(" t(id*,u)", "");
-    assert_eq!(sent, "D key[1,Null]; I 4,4; COMMIT; I 8,8; I 7,7; COMMIT; I 5,5; I 6,6; COMMIT");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

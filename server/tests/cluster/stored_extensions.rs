@@ -223,21 +223,3 @@ async fn an_import_brings_files_versions_and_rows() {
     let facts = format!("{FACTS}; SELECT extname, extversion FROM pg_extension ORDER BY 1");
     assert_eq!(rows(&target, &facts).await, rows(&source, &facts).await);
 }
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn they_wait_for_the_upgrade() {
-    let mut cluster = Cluster::plan(&[None]);
-    cluster.nodes[0].spawn_with(&[("SHARDDB_VERSION_MAX", "8")]);
-    let client = cluster.client(0).await;
-    one_line(
-        &fails(&["extension", "install", OWN, "units", "--url", &cluster.url(0)]).1,
-        "upgrade",
-    );
-
-    run(&client, "CREATE EXTENSION earthdistance CASCADE; CREATE EXTENSION pg_stat_statements; CREATE TABLE t ()").await;
-    assert_eq!(failure(&client, "ALTER EXTENSION cube ADD TABLE t").await, "55000");
-    assert_eq!(
-        value(&client, "SELECT count(*) FROM pg_init_privs WHERE privtype = 'e'").await,
-        "2"
-    );
-}

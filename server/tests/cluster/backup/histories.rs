@@ -4,7 +4,6 @@ use super::guarantees::{of_job, restored};
 use super::url_of;
 use crate::common::{Cluster, eventually, fails, one_line, succeeds, value};
 use crate::past::{failure, moment, run};
-use crate::upgrade::wait_for_version;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
@@ -15,11 +14,11 @@ fn copy_folder(from: &Path, to: &Path) {
 }
 
 /// Restarts a single node. The copy of its directory is not started yet.
-fn copy_of(original: &mut Cluster, env: &[(&str, &str)]) -> Cluster {
+fn copy_of(original: &mut Cluster) -> Cluster {
     let copy = Cluster::plan(&[None]);
     original.kill(0);
     copy_folder(&original.nodes[0].dir, &copy.nodes[0].dir);
-    original.restart_with(0, env);
+    original.restart(0);
     copy
 }
 
@@ -31,7 +30,7 @@ async fn a_copy_of_the_disk_adds_nothing_to_the_backup_of_the_original() {
     run(&client, "CREATE TABLE t AS SELECT 1 AS i").await;
     let job = value(&client, &format!("SELECT sharddb.backup('{place}', true)")).await;
 
-    let mut copy = copy_of(&mut original, &[]);
+    let mut copy = copy_of(&mut original);
     let client = original.client(0).await;
     let add_row = async || {
         run(&client, "INSERT INTO t VALUES (2)").await;
@@ -61,20 +60,19 @@ async fn a_copy_of_the_disk_adds_nothing_to_the_backup_of_the_original() {
 }
 
 /// Each writes to a folder of its own, and these are then put together: so releases up to 0.3.0 have mixed them.
-async fn a_mixed_backup_is_noticed(version: &str) {
-    let env = [("SHARDDB_VERSION_MAX", version)];
-    let (mut original, dir) = (Cluster::plan(&[None]), tempfile::tempdir().expect("a folder"));
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn two_histories_are_noticed_by_their_timelines() {
+    let (mut original, dir) = (Cluster::start(1).await, tempfile::tempdir().expect("a folder"));
     let [folder, beside] = ["a", "b"].map(|name| dir.path().join(name));
     let (place, second) = (url_of(&folder), Cluster::start(1).await);
     let backup = |folder: &Path| format!("SELECT sharddb.backup('{}')", url_of(folder));
-    original.restart_with(0, &env);
     let client = original.client(0).await;
     run(&client, "CREATE TABLE t AS SELECT 1 AS i").await;
     let shared = of_job(&client, &value(&client, &backup(&folder)).await, "as_of").await;
 
     copy_folder(&folder, &beside);
-    let mut copy = copy_of(&mut original, &env);
-    copy.restart_with(0, &env);
+    let mut copy = copy_of(&mut original);
+    copy.restart(0);
     let (client, staging) = (original.client(0).await, copy.client(0).await);
 
     // The sample of a restart counts after a second.
@@ -101,35 +99,4 @@ async fn a_mixed_backup_is_noticed(version: &str) {
     eventually(is_noticed, async || of_job(&standby, &job, is_noticed).await == "t").await;
     one_line(&fails(&["standby", "promote", "--url", &second.url(0)]).1, "another history");
     assert_eq!(value(&standby, "SELECT sum(i) FROM t").await, "3");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_histories_are_noticed_by_their_timelines() {
-    a_mixed_backup_is_noticed("9").await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_histories_of_version_8_are_noticed_by_their_clock_samples() {
-    a_mixed_backup_is_noticed("8").await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backup_of_version_8_is_continued_without_a_gap() {
-    let (mut cluster, dir) = (Cluster::plan(&[None]), tempfile::tempdir().expect("a folder"));
-    let place = url_of(dir.path());
-    let add_row = format!("INSERT INTO t VALUES (1); COMMIT; SELECT sharddb.backup('{place}')");
-    cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "8")]);
-    run(&cluster.client(0).await, "CREATE TABLE t (i int)").await;
-    run(&cluster.client(0).await, &add_row).await;
-    cluster.roll(0, &[("SHARDDB_VERSION_MAX", "8")]).await;
-    run(&cluster.client(0).await, &add_row).await;
-
-    cluster.roll(0, &[("SHARDDB_UPGRADE_AFTER_S", "1")]).await;
-    wait_for_version(&cluster, base::Version::LATEST.0).await;
-    for _ in 0..2 {
-        run(&cluster.client(0).await, &add_row).await;
-    }
-    one_line(&succeeds(&["backup", "verify", &place]), "layers: 4");
-    assert_eq!(restored(&cluster, &place, "copy", &[]).await, "4");
-    assert!(!cluster.nodes[0].log().contains("a backup has a gap"));
 }

@@ -311,10 +311,9 @@ async fn a_promotion_runs_the_jobs_of_a_start() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_standby_stores_no_definition_of_a_later_version() {
-    // From version 10 on, a new database is such a definition itself.
     let (mut first, mut second) = (Cluster::plan(&[None]), Cluster::plan(&[None]));
     first.restart_with(0, &[("SHARDDB_VERSION_MAX", "9")]);
-    second.restart_with(0, &[("SHARDDB_VERSION_MAX", "8")]);
+    second.restart_with(0, &[("SHARDDB_VERSION_MAX", "9")]);
     let dir = tempfile::tempdir().expect("a folder");
     let (place, primary, standby) =
         (url_of(dir.path()), first.client(0).await, second.client(0).await);
@@ -322,6 +321,11 @@ async fn a_standby_stores_no_definition_of_a_later_version() {
     run(&primary, &format!("SELECT sharddb.backup('{place}')")).await;
     run(&standby, &format!("SELECT sharddb.follow_backup('{place}')")).await;
 
+    // From version 10 on, a new database is such a definition.
+    first.roll(0, &[("SHARDDB_UPGRADE_AFTER_S", "1")]).await;
+    crate::upgrade::wait_for_version(&first, base::Version::LATEST.0).await;
+    let primary = first.client(0).await;
+    run(&primary, "CREATE DATABASE later").await;
     run(&primary, "ALTER TABLE t DROP a").await;
     run(&primary, &format!("SELECT sharddb.backup('{place}')")).await;
     let waits = "SELECT error ~ 'cluster upgrade' FROM sharddb.jobs";

@@ -1,7 +1,7 @@
 //! `sharddb.check()` finds what the DDL of release 0.3.0 could leave, and each problem can be repaired.
 
-use super::fixture::{expect_answers, unpack};
-use crate::common::{Cluster, rows, succeeds, value};
+use super::fixture::{address, expect_answers, start};
+use crate::common::{rows, succeeds, value};
 use crate::past::{failure, run};
 
 const FIXTURE: &str = "format-8-damaged";
@@ -12,11 +12,9 @@ const PROBLEMS: &str = r"SELECT concat_ws(' | ', table_name, object_name, proble
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_damage_of_an_earlier_release_is_found_and_repaired() {
-    let (folder, mut cluster) = (unpack(FIXTURE), Cluster::plan(&[None]));
-    std::fs::rename(folder.path().join("n1"), &cluster.nodes[0].dir).expect("moves");
-    cluster.restart(0);
+    let cluster = start(FIXTURE).await;
     let client = cluster.client(0).await;
-    expect_answers(FIXTURE, &format!("127.0.0.1:{}", cluster.nodes[0].sql)).await;
+    expect_answers(FIXTURE, &address(&cluster)).await;
 
     let script = testkit::repository_file("testdata/directory/format-8-damaged.repairs");
     let script = std::fs::read_to_string(script).expect("a script");

@@ -1,6 +1,6 @@
 //! The directories in `testdata/directory`, and what the binaries that wrote them answered.
 
-use crate::common::{connect_to, succeeds};
+use crate::common::{Cluster, connect_to, succeeds};
 use futures::TryStreamExt;
 use std::path::Path;
 use std::process::Command;
@@ -14,6 +14,20 @@ pub(crate) fn unpack(name: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("temporary directory");
     unpack_into(name, folder.path());
     folder
+}
+
+/// Starts the node of a fixture, and returns when it serves.
+pub(crate) async fn start(name: &str) -> Cluster {
+    let (folder, mut cluster) = (unpack(name), Cluster::plan(&[None]));
+    std::fs::rename(folder.path().join("n1"), &cluster.nodes[0].dir).expect("moves");
+    cluster.restart(0);
+    cluster.client(0).await;
+    cluster
+}
+
+/// The SQL address of that node.
+pub(crate) fn address(cluster: &Cluster) -> String {
+    format!("127.0.0.1:{}", cluster.nodes[0].sql)
 }
 
 pub(crate) fn unpack_into(name: &str, folder: &Path) {

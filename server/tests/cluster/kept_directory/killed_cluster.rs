@@ -1,9 +1,9 @@
 //! Three nodes of an earlier program that were killed under way start again, on the addresses that they had.
 
 use super::fixture::{expect_answers, expect_no_problems, unpack};
-use crate::common::{connect_to, eventually, rows, sharddb, value};
+use crate::common::{connect_to, eventually, rows, sharddb, succeeds, value};
 use crate::past::run;
-use base::RangeId;
+use base::{RangeId, Version};
 use std::fs::File;
 use std::process::{Child, Stdio};
 use storage::{Engine, EngineOptions, Keyspace, raft_log};
@@ -91,8 +91,13 @@ async fn a_killed_cluster_of_format_7_finishes_its_work() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_cluster_of_format_8_finishes_its_work() {
-    let _nodes = open("format-8-cluster").await;
+    let nodes = open("format-8-cluster").await;
     finish_work(&["backup", "index", "restore"]).await;
+    succeeds(&["backup", "verify", &format!("file://{}/backup", nodes.folder.path().display())]);
+    for n in 1..=3 {
+        let log = std::fs::read_to_string(nodes.folder.path().join(format!("n{n}.log")));
+        assert!(!log.expect("a log").contains("a backup has a gap"));
+    }
     go_on().await;
 }
 
@@ -135,6 +140,8 @@ fn the_fixtures_have_intents_and_unapplied_entries() {
 async fn open(fixture: &str) -> Nodes {
     let nodes = Nodes::start(fixture);
     assert_eq!(value(&client(3).await, "SELECT count(*) FROM sharddb.ranges").await, "5");
+    let format = std::fs::read_to_string(nodes.folder.path().join("n3/FORMAT")).expect("a marker");
+    assert!(format.ends_with(&format!("format {}\n", Version::FLOOR)), "{format}");
     expect_answers(fixture, &format!("{HOST}.3:9434")).await;
     nodes
 }

@@ -1,7 +1,7 @@
 //! A killed node of a release gives the same answers before and after its upgrade, and finishes what it had begun.
 
-use super::fixture::{expect_answers, expect_answers_unless, expect_no_problems, unpack};
-use crate::common::{Cluster, rows, succeeds, value};
+use super::fixture::{address, expect_answers, expect_answers_unless, expect_no_problems, start};
+use crate::common::{rows, succeeds, value};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_directory_of_format_6_opens_and_is_upgraded() {
@@ -26,11 +26,9 @@ async fn a_directory_of_format_9_opens() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn its_constraints_keep_their_indexes_order_and_operators() {
     let name = "format-9-constraints";
-    let (folder, mut cluster) = (unpack(name), Cluster::plan(&[None]));
-    std::fs::rename(folder.path().join("n1"), &cluster.nodes[0].dir).expect("moves");
-    cluster.restart(0);
+    let cluster = start(name).await;
     let client = cluster.client(0).await;
-    let address = format!("127.0.0.1:{}", cluster.nodes[0].sql);
+    let address = address(&cluster);
     expect_answers(name, &address).await;
     expect_no_problems(&address);
 
@@ -50,11 +48,11 @@ async fn its_constraints_keep_their_indexes_order_and_operators() {
 }
 
 async fn open_and_upgrade(name: &str) {
-    let (folder, mut cluster) = (unpack(name), Cluster::plan(&[None]));
-    std::fs::rename(folder.path().join("n1"), &cluster.nodes[0].dir).expect("moves");
-    cluster.restart(0);
-    cluster.client(0).await;
-    let address = format!("127.0.0.1:{}", cluster.nodes[0].sql);
+    let mut cluster = start(name).await;
+    let address = address(&cluster);
+
+    let templates = "SELECT count(*) FROM pg_database WHERE datistemplate";
+    assert_eq!(value(&cluster.client(0).await, templates).await, "2");
 
     // The prepared transaction 'migration' has altered that table, so its readers wait.
     let reads_bookings = |query: &str| query.contains("FROM bookings");

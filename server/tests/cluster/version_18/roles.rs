@@ -94,26 +94,3 @@ async fn a_new_password_does_not_undo_a_concurrent_change_of_its_role() {
     let stored = "SELECT rolbypassrls, rolpassword IS NULL FROM pg_authid WHERE rolname = 'ann'";
     assert_eq!(rows(&admin, stored).await, [["f", "f"]]);
 }
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_an_older_node_would_ignore_waits_for_the_upgrade() {
-    let mut cluster = Cluster::plan(&[None]);
-    cluster.restart_with(0, &[("SHARDDB_VERSION_MAX", "6")]);
-    let client = cluster.client(0).await;
-    run(&client, "CREATE ROLE a; CREATE ROLE b ADMIN a; CREATE TABLE t ()").await;
-
-    for sql in [
-        "GRANT b TO a WITH SET FALSE",
-        "REVOKE INHERIT OPTION FOR b FROM a",
-        "GRANT pg_maintain TO a",
-        "GRANT MAINTAIN ON t TO a",
-        "REVOKE SELECT ON pg_class FROM PUBLIC",
-        "ALTER DEFAULT PRIVILEGES GRANT SELECT ON LARGE OBJECTS TO a",
-        "CREATE EVENT TRIGGER e ON login EXECUTE FUNCTION f()",
-        "CREATE PUBLICATION p WITH (publish_generated_columns = stored)",
-        "CREATE SUBSCRIPTION s CONNECTION 'host=127.0.0.1' PUBLICATION p WITH (connect = false, origin = none)",
-        "SELECT pg_clear_relation_stats('public', 't')",
-    ] {
-        assert_eq!(failure(&client, sql).await, "55000", "{sql}");
-    }
-}
