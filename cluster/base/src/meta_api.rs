@@ -274,7 +274,7 @@ pub struct Traffic {
     pub calls: Since<{ Version::INTEGRITY.0 }, Vec<RangeCalls>>,
     /// The ranges that it leads and that were used.
     pub requests: Vec<RangeTraffic>,
-    /// Only older programs fill and read it: how often two ranges were in one commit.
+    /// Always empty, but the later fields need its place.
     pub commits: Vec<((RangeId, RangeId), u64)>,
     /// The statements that a replica at their gateway has served, or could have.
     pub reads: Since<{ Version::NON_VOTERS.0 }, Vec<RangeCalls>>,

@@ -114,11 +114,7 @@ pub enum Action {
     NonVoters { add: Vec<NodeId>, remove: Vec<NodeId> },
     /// Makes this node the leader.
     Transfer(NodeId),
-    /// Splits the range in its middle, if it has more bytes than this.
-    Split { above: u64 },
-    /// Splits the range so that its requests are divided.
-    SplitByLoad,
-    /// Splits the range by size or by load, keeping together what commits together. It replaces those two from version 7 on.
+    /// Splits the range by size or by load, keeping together what commits together.
     Divide(CutRequest),
     /// Gives these keys to a new range.
     SplitOff(SpanSet),
@@ -158,10 +154,7 @@ impl fmt::Display for Action {
             }
 
             Action::Transfer(node) => write!(f, "lead on {}", node.0),
-            Action::Split { .. }
-            | Action::SplitByLoad
-            | Action::Divide(_)
-            | Action::SplitOff(_) => f.write_str("split"),
+            Action::Divide(_) | Action::SplitOff(_) => f.write_str("split"),
             Action::Merge { right, .. } => write!(f, "merge with range {}", right.0),
             Action::Reassign(_) => f.write_str("transfer empty spans"),
         }

@@ -4,7 +4,7 @@
 
 use crate::codec::Needs;
 use crate::meta_api::{MetaRequest, MetaResponse, RangeStatus};
-use crate::{Key, KvError, KvResult, RangeId, Version};
+use crate::{KvError, KvResult, RangeId};
 use bincode::{Decode, Encode};
 
 /// Which spans of each range are wanted.
@@ -17,31 +17,25 @@ pub enum SpanDetail {
 
 /// A listing in progress. Its owner sends the requests.
 pub struct RangeListing {
-    active: Version,
     detail: SpanDetail,
     next: Option<RangeId>,
     ranges: Vec<RangeStatus>,
 }
 
 impl RangeListing {
-    pub fn new(active: Version, detail: SpanDetail) -> RangeListing {
-        RangeListing { active, detail, next: Some(RangeId::FIRST), ranges: Vec::new() }
+    pub fn new(detail: SpanDetail) -> RangeListing {
+        RangeListing { detail, next: Some(RangeId::FIRST), ranges: Vec::new() }
     }
 
     /// `None` when it is complete.
     pub fn next_request(&self) -> Option<MetaRequest> {
         let (from, detail) = (self.next?, self.detail);
-        Some(match self.active >= Version::PAGED_RANGES {
-            true => MetaRequest::RangePage { from, limit: u64::MAX, detail, needs: Needs },
-            false => MetaRequest::Ranges { from: Key::MIN, limit: 0 },
-        })
+        Some(MetaRequest::RangePage { from, limit: u64::MAX, detail, needs: Needs })
     }
 
     pub fn add(&mut self, answer: MetaResponse) -> KvResult<()> {
-        let (ranges, next) = match answer {
-            MetaResponse::RangePage { ranges, next, .. } => (ranges, next),
-            MetaResponse::Ranges(ranges) => (ranges, None),
-            _ => return Err(KvError::Fatal("unexpected answer to a listing of ranges".into())),
+        let MetaResponse::RangePage { ranges, next, .. } = answer else {
+            return Err(KvError::Fatal("unexpected answer to a listing of ranges".into()));
         };
         self.ranges.extend(ranges);
         self.next = next;

@@ -10,7 +10,7 @@ use base::api::end_txn::EndTxnAction;
 use base::api::lock::LockWait;
 use base::api::{RangeOp, RangeRequest, RangeResponse, Write, WriteOp};
 use base::codec::Needs;
-use base::{BoxFuture, Key, KvError, KvResult, NodeId, TxnId, Version};
+use base::{BoxFuture, Key, KvError, KvResult, NodeId, TxnId};
 use futures::FutureExt;
 use futures::future::Shared;
 use parking_lot::Mutex;
@@ -53,10 +53,9 @@ impl Batcher {
         host: &Arc<H>,
         node: NodeId,
         request: RangeRequest,
-        active: Version,
     ) -> BoxFuture<'static, KvResult<RangeResponse>> {
         let RangeRequest { range, epoch, txn, timeout_ms, .. } = request;
-        let takes_locks = txn.is_some() && active >= Version::BATCHED_LOCKS;
+        let takes_locks = txn.is_some();
         let op = match request.body {
             RangeOp::Prewrite(prewrite) => PartOp::Prewrite(prewrite),
             RangeOp::Committed(ts, _) => PartOp::Committed(ts),

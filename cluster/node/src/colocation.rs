@@ -7,7 +7,7 @@ use base::codec::{Needs, Since};
 use base::colocation::ColocationReport;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::regions::TablespaceReport;
-use base::{KvResult, Span, Version};
+use base::{KvResult, Span};
 use sql::Engine;
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,10 +23,6 @@ pub(crate) async fn run(engine: Arc<Engine>, every: Duration, reporter: Reporter
 
 async fn report(engine: &Engine) -> KvResult<()> {
     let client = engine.client();
-    if client.active_version() < Version::INTEGRITY {
-        return Ok(());
-    }
-
     let (catalog_version, snapshot) = engine.catalog().versioned();
     let send = |tables, tablespaces, commits| {
         client.meta(MetaRequest::ReportColocation(ColocationReport {
@@ -54,9 +50,6 @@ async fn report(engine: &Engine) -> KvResult<()> {
 
 /// True if one range owns the span, and answers that it stores nothing there.
 pub(crate) async fn is_empty(client: TxnClient, span: Span) -> bool {
-    if client.active_version() < Version::SPAN_TRANSFERS {
-        return false;
-    }
     let check = Box::new(TransferRequest::Check(span.clone().into()));
     let answer = client.admin_at(&span.start, RangeOp::TransferSpans(check, Needs)).await;
     let Ok(RangeResponse::TransferSpans(answer, _)) = answer else { return false };

@@ -5,7 +5,7 @@ use crate::links::Links;
 use crate::{Host, Node, Reporter};
 use base::codec::Needs;
 use base::meta_api::NodeStatus;
-use base::{BoxFuture, KvError, KvResult, NodeId, Version};
+use base::{BoxFuture, KvError, KvResult, NodeId};
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{Either, Shared, select};
@@ -92,11 +92,7 @@ impl Delegates for OtherNodes {
 impl Node {
     /// Runs a transaction for another node's session.
     pub async fn serve_delegated(&self, request: Request) -> ControlResponse {
-        let response = match self
-            .engine
-            .as_ref()
-            .filter(|_| self.client.active_version() >= Version::INTEGRITY)
-        {
+        let response = match &self.engine {
             Some(engine) => self.shadows.run(engine, request).await,
             None => Response::Declined(Decline::Unavailable),
         };
@@ -117,9 +113,7 @@ impl Node {
             |node: &NodeId| nodes.iter().any(|own| own.descriptor.node == *node && own.is_live);
         self.delegates.deaths.lock().retain(|node, _| is_live(node));
 
-        if let Some(engine) =
-            self.engine.as_ref().filter(|_| self.client.active_version() >= Version::INTEGRITY)
-        {
+        if let Some(engine) = &self.engine {
             let proxies = nodes.iter().filter(|node| node.is_live && node.descriptor.is_proxy);
             engine.delegation.set_peers(
                 proxies.map(|node| node.descriptor.node).filter(|node| *node != self.id),

@@ -2,7 +2,7 @@
 
 use crate::{Node, Reporter};
 use base::meta_api::DiskState;
-use base::{Version, timeout};
+use base::timeout;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -56,14 +56,9 @@ pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
         }
 
         node.raft.rely_on(disks.with_room());
-        let mut successors = if state.can_lead() { Vec::new() } else { disks.successors() };
+        let successors = if state.can_lead() { Vec::new() } else { disks.successors() };
         if state == DiskState::Full {
             timeout(&*node.clock, HANDOVER_TIME, node.store.shed_to(&successors)).await;
-
-            // The others cannot tell yet that they are full too, and would hand everything back.
-            if node.client.active_version() < Version::INTEGRITY {
-                successors.clear();
-            }
         }
         node.raft.shed_to(successors);
 

@@ -6,7 +6,7 @@ use base::codec::Since;
 use base::meta_api::{
     LEASE_DURATION, MetaRequest, MetaResponse, NodeCondition, NodeHeartbeat, NodeStatus, Traffic,
 };
-use base::{KvError, KvResult, MonoTime, NodeId, Version};
+use base::{KvError, KvResult, MonoTime, NodeId};
 use shard::Survey;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -150,35 +150,22 @@ impl Node {
     /// Collects the numbers for a heartbeat, and reports of the ranges that have changed.
     fn measure(&self, memory: &mut Memory) -> NodeHeartbeat {
         let (usage, found) = (self.host.disk_usage(), memory.survey.round(&self.store));
-        let mut condition = NodeCondition {
+        let condition = NodeCondition {
             zone: self.zone.clone(),
             is_damaged: self.disk.is_damaged(),
+            disk: Since(self.store.disks().own()),
+            is_reader: Since(self.is_reader),
+            delay_ms: Since(self.delay_ms.load(Ordering::Relaxed)),
+            region: Since(self.region.clone()),
             ..NodeCondition::default()
         };
-        let [calls, reads] = self.client.take_calls();
-        let mut traffic = Traffic { requests: found.traffic, ..Traffic::default() };
-        let mut processor_percent = Since(0);
+        let [calls, reads] = self.client.take_calls().map(Since);
+        let (requests, writes) = (found.traffic, Since(found.writes));
+        let traffic = Traffic { calls, requests, reads, writes, ..Traffic::default() };
 
-        if self.client.active_version() >= Version::INTEGRITY {
-            (condition.disk.0, traffic.calls.0) = (self.store.disks().own(), calls);
-        }
-        if self.client.active_version() >= Version::NON_VOTERS {
-            (traffic.reads.0, traffic.writes.0) = (reads, found.writes);
-            condition.is_reader.0 = self.is_reader;
-            processor_percent.0 = self.host.processor_percent();
-        }
-        if self.client.active_version() >= Version::LASTING_FAULTS {
-            condition.delay_ms.0 = self.delay_ms.load(Ordering::Relaxed);
-        }
-
-        if self.client.active_version() >= Version::REGIONS {
-            condition.region.0.clone_from(&self.region);
-        }
-
-        let reports_lag = self.client.active_version() >= Version::REPLICA_PROGRESS;
         NodeHeartbeat {
             node: self.id,
-            lagging: Since(if reports_lag { self.raft.lagging_voters() } else { Vec::new() }),
+            lagging: Since(self.raft.lagging_voters()),
             condition: Since(Some(condition)),
             traffic: Since(traffic),
             replicas: found.replicas,
@@ -189,7 +176,7 @@ impl Node {
             min_snapshot: self.client.oldest_snapshot().min(self.watermark.drawn()),
             leads: found.reports,
             leaders: found.leaders,
-            processor_percent,
+            processor_percent: Since(self.host.processor_percent()),
         }
     }
 }

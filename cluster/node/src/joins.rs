@@ -4,7 +4,7 @@ use crate::control::{ControlRequest, ControlResponse};
 use crate::{Host, Node};
 use base::codec::Needs;
 use base::meta_api::NodeStatus;
-use base::{BoxFuture, KvError, KvResult, NodeId, Version};
+use base::{BoxFuture, KvError, KvResult, NodeId};
 use executor::parallel::{JoinRequest, JoinResponse, Peers};
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,11 +33,9 @@ impl Peers for JoinPeers {
 impl Node {
     /// Meta has listed the nodes.
     pub(crate) fn see_join_workers(&self, nodes: &[NodeStatus]) {
-        if self.client.active_version() >= Version::INTEGRITY {
-            let shards = nodes
-                .iter()
-                .filter(|node| node.is_live && node.descriptor.is_shard && !node.is_draining.0);
-            self.joins.set_nodes(shards.map(|node| node.descriptor.node).collect());
-        }
+        let shards = nodes
+            .iter()
+            .filter(|node| node.is_live && node.descriptor.is_shard && !node.is_draining.0);
+        self.joins.set_nodes(shards.map(|node| node.descriptor.node).collect());
     }
 }

@@ -3,7 +3,7 @@
 use crate::Node;
 use crate::control::{ControlRequest, ControlResponse};
 use base::codec::Needs;
-use base::{BoxFuture, KvResult, NodeId, Version, layout, timeout};
+use base::{BoxFuture, KvResult, NodeId, layout, timeout};
 use futures::future::join_all;
 use sql::monitor::{Answer, Nodes, Question, Sample};
 use std::sync::{Arc, Weak};
@@ -61,11 +61,6 @@ impl Node {
     pub(crate) async fn ask(self: &Arc<Self>, node: NodeId, question: Question) -> Option<Answer> {
         if node == self.id {
             return self.answer(question).await.ok();
-        }
-        if matches!(question, Question::Loops(_) | Question::Process(_) | Question::DdlLog(_))
-            && self.client.active_version() < Version::INTEGRITY
-        {
-            return None;
         }
 
         match self

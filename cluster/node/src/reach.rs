@@ -5,7 +5,7 @@
 
 use crate::control::{ControlRequest, ControlResponse};
 use crate::{Host, Node, Reporter};
-use base::{NodeId, Timestamp, Version, limits};
+use base::{NodeId, Timestamp, limits};
 use futures::StreamExt;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
@@ -77,10 +77,6 @@ async fn find_way(node: &Node, other: NodeId) -> bool {
 
 /// The first to bring an answer.
 async fn find_relay(node: &Node, other: NodeId) -> Option<NodeId> {
-    if node.client.active_version() < Version::LASTING_FAULTS {
-        return None;
-    }
-
     let mut probes = FuturesUnordered::new();
     for relay in node.host.meta_nodes().into_iter().take(RELAYS_MAX) {
         if relay != node.id && relay != other {

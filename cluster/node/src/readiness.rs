@@ -2,7 +2,7 @@
 //!
 //! **Once it is caught up, any other node may stop**: its peers reach it, its replicas have applied what their leaders had
 //! a moment ago, and it has taken over those of the node that it replaces. Groups without a live majority are left out, so
-//! a cluster that starts in part comes up. Older programs answer the requests for this, so it holds during an upgrade too.
+//! a cluster that starts in part comes up.
 
 use crate::Node;
 use base::api::stats::{StatsRequest, StatsResponse};

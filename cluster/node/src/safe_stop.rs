@@ -1,7 +1,7 @@
 //! Delays the stop of a node while a majority depends on it, if waiting can end that, and returns its lease.
 
 use crate::Node;
-use base::{BoxFuture, NodeId, Version, timeout};
+use base::{BoxFuture, NodeId, timeout};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -21,8 +21,7 @@ impl Node {
     #[inline(never)]
     pub fn return_lease(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let is_possible = self.client.active_version() >= Version::LASTING_FAULTS;
-            if let Some(engine) = self.engine.as_ref().filter(|_| is_possible) {
+            if let Some(engine) = &self.engine {
                 let returned = engine.catalog().return_lease(self.life.load(Ordering::Relaxed));
                 timeout(&*self.clock, RETURN_TIMEOUT, returned).await;
             }

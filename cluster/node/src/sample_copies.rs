@@ -2,8 +2,8 @@
 //! They stay in memory: the minutes before an outage matter most, and nothing can be written then.
 
 use crate::Node;
+use base::NodeId;
 use base::codec::Needs;
-use base::{NodeId, Version};
 use futures::future::join_all;
 use sql::monitor::{Answer, Question, Sample};
 use std::collections::{BTreeMap, BTreeSet};
@@ -61,10 +61,6 @@ impl SampleCopies {
 impl Node {
     /// Fetches the new samples of the live nodes. `now` is in milliseconds since 1970.
     pub async fn copy_samples(self: &Arc<Self>, now: u64) {
-        if self.client.active_version() < Version::INTEGRITY {
-            return;
-        }
-
         let mut nodes = self.concerned(&Question::Samples).await;
         nodes.retain(|node| *node != self.id);
         let questions = self.sample_copies.lock().questions(&nodes);

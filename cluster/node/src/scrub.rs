@@ -1,7 +1,6 @@
 //! Reads the whole store slowly, so that damage is found while the other copies are still good.
 
 use crate::{Node, Reporter};
-use base::Version;
 use base::codec::{from_message, to_message};
 use bincode::{Decode, Encode};
 use futures::channel::oneshot;
@@ -68,7 +67,7 @@ impl Position {
         if has_ended {
             self = Position { ended_millis: node.clock.wall_millis(), ..Position::default() };
         }
-        if (saves || has_ended) && node.client.active_version() >= Version::INTEGRITY {
+        if saves || has_ended {
             let mut batch = WriteBatch::new();
             batch.put(Keyspace::Local, POSITION, &to_message(&self));
             node.disk.write_if_room(&batch, Durability::Buffered)?;

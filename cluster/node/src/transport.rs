@@ -60,11 +60,7 @@ impl<H: Host> Transport for NodeTransport<H> {
             if let Some(relay) = self.links.relay_for(node) {
                 return self.links.relay_range(relay, node, request);
             }
-            let active = self.active_version();
-            return match active >= Version::INTEGRITY {
-                true => self.batcher.send(&self.host, node, request, active),
-                false => self.host.call_range(node, request),
-            };
+            return self.batcher.send(&self.host, node, request);
         }
 
         if let RangeRequest { body: RangeOp::Batch(parts, needs), txn, timeout_ms, .. } = request {
@@ -103,11 +99,7 @@ impl<H: Host> Transport for NodeTransport<H> {
     }
 
     fn read_leases(&self) -> Option<&dyn base::ReadLeases> {
-        self.local
-            .store
-            .get()?
-            .read_leases()
-            .filter(|_| self.active_version() >= Version::READ_LEASES)
+        self.local.store.get()?.read_leases()
     }
 
     fn draw_now(&self) -> Option<base::Timestamp> {

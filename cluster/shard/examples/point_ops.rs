@@ -9,6 +9,7 @@ use base::api::commit_1pc::Commit1PcRequest;
 use base::api::get::GetRequest;
 use base::api::lock::{LockRequest, LockStrength, LockWait};
 use base::api::{RangeOp, RangeRequest, RangeResponse, ReadAt, Write, WriteCondition, WriteOp};
+use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, Clock, FragmentRun, Key, KvError, KvResult, MonoTime, NodeId, Pushdown};
 use base::{RangeDescriptor, RangeId, ReplicaDescriptor, Timestamp, Transport, TxnId};
@@ -224,7 +225,8 @@ fn main() {
         storage::mvcc::newest(&snapshot, &pick(i)).expect("get");
     });
 
-    measure("get, leader's timestamp", |i| drop(run(request(None, get(ReadAt::Leader)(pick(i))))));
+    let latest = ReadAt::Latest { ts: Timestamp::ZERO, is_free: true, needs: Needs };
+    measure("get, leader's timestamp", |i| drop(run(request(None, get(latest)(pick(i))))));
     let at = ReadAt::Snapshot(draw());
     measure("get, one snapshot", |i| drop(run(request(None, get(at)(pick(i))))));
     measure("get, fresh snapshots", |i| {

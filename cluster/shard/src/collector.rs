@@ -13,7 +13,7 @@ use crate::sequencer::latches::LatchSpans;
 use crate::store::Store;
 use base::codec::Needs;
 use base::zoo::Bug;
-use base::{Key, KvError, KvResult, RangeId, Span, SpanSet, Timestamp, Version};
+use base::{Key, KvError, KvResult, RangeId, Span, SpanSet, Timestamp};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use storage::mvcc::gc::{DeadRun, Probe};
@@ -203,9 +203,8 @@ impl Collector<'_> {
     /// The run with which the range's first part of a span begins.
     async fn dead_run(&self, view: &View, span: &Span) -> KvResult<Option<DeadRun>> {
         let Some(part) = view.descriptor.spans.parts_of(span).next() else { return Ok(None) };
-        let Some(least) = run_min(self.replica) else { return Ok(None) };
         let (env, snapshot, horizon) = (&self.replica.env, view.snapshot.clone(), self.horizon());
-        let limits = (least, RUN_PAGES_MAX * env.config.gc_versions_max);
+        let limits = (env.config.gc.run_versions_min, RUN_PAGES_MAX * env.config.gc_versions_max);
         env.read_blocking(move |_| Ok(mvcc::gc::dead_run(&snapshot, &part, horizon, limits)?)).await
     }
 
@@ -219,8 +218,7 @@ impl Collector<'_> {
         let view = call.pin(call.leading().await?).await?;
         let (config, horizon, mut plan) = (call.config(), self.horizon(), Plan::default());
         let limit = page_keys(call, config.gc_versions_max);
-        let limits =
-            (limit, run_min(self.replica).filter(|_| spans_max == 1).unwrap_or(usize::MAX));
+        let limits = (limit, if spans_max == 1 { config.gc.run_versions_min } else { usize::MAX });
         for _ in 0..spans_max {
             let Some(span) = take_part(spans, &view.descriptor.spans) else { break };
             let (snapshot, own) = (view.snapshot.clone(), span.clone());
@@ -252,12 +250,6 @@ impl Collector<'_> {
         }
         Ok(())
     }
-}
-
-/// The versions of the shortest run that gets a range deletion. `None` while a replica may not know those.
-pub(crate) fn run_min(replica: &Replica) -> Option<usize> {
-    let env = &replica.env;
-    (env.peers.active_version() >= Version::DEAD_RUNS).then_some(env.config.gc.run_versions_min)
 }
 
 fn probe_at(

@@ -5,7 +5,7 @@ use crate::replica::Replica;
 use base::codec::Needs;
 use base::meta_api::{DiskState, NodeStatus};
 use base::zoo::Bug;
-use base::{KvError, KvResult, NodeId, RangeDescriptor, Version};
+use base::{KvError, KvResult, NodeId, RangeDescriptor};
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -97,9 +97,6 @@ pub(crate) fn refusal(replica: &Replica) -> KvError {
     let env = &replica.env;
     if replica.replication.leader().is_none_or(|leader| leader.node != env.node) {
         return replica.not_leader();
-    }
-    if env.peers.active_version() < Version::INTEGRITY {
-        return KvError::DiskFull;
     }
 
     let error = KvError::NodeDiskFull { node: env.node, needs: Needs };

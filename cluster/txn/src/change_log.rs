@@ -124,15 +124,10 @@ impl ChangeLog {
 }
 
 impl Txn {
-    /// False until the cluster's upgrade is complete.
-    pub fn can_log(&self) -> bool {
-        self.core.env.transport.active_version() >= Version::INTEGRITY
-    }
-
     /// Logs the change of a row of a published table.
     pub fn log_row(&mut self, place: LogPlace, row: RowChange) {
-        let needed = place.storage.map_or(Version::INTEGRITY, |_| Version::CONFINED_LOGS);
-        match self.core.env.transport.active_version() >= needed {
+        let active = self.core.env.transport.active_version();
+        match place.storage.is_none() || active >= Version::CONFINED_LOGS {
             true => self.log_entry(place, LogEntry::Row(row)),
             false => self.note_unlogged(row.table, 1),
         }
@@ -146,9 +141,6 @@ impl Txn {
         cascades: bool,
         restarts_identity: bool,
     ) {
-        if !self.can_log() {
-            return tables.into_iter().for_each(|table| self.note_unlogged(table, 1));
-        }
         let entry = LogEntry::Truncate { tables, cascades, restarts_identity };
         self.log_entry(LogPlace { database, storage: None }, entry);
     }

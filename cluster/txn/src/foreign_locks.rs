@@ -8,14 +8,10 @@ use base::api::local::LockMode;
 use base::api::lock::{ListedLock, LockRequest, LockStrength, LockWait};
 use base::api::{RangeOp, RangeResponse};
 use base::codec::Needs;
-use base::{BoxFuture, Key, KvResult, Span, Version};
+use base::{BoxFuture, Key, KvResult, Span};
 use std::collections::BTreeSet;
 
 impl Txn {
-    pub(crate) fn can_list_locks(&self) -> bool {
-        self.core.env.transport.active_version() >= Version::LISTED_LOCKS
-    }
-
     /// The exclusive locks of others in sorted spans.
     pub(crate) async fn list_locks(&self, spans: Vec<Span>) -> KvResult<Vec<ListedLock>> {
         let sending = SendOptions::new(self.id, self.core.env.config.outage);
@@ -34,9 +30,6 @@ impl Txn {
 
     /// Those of these sorted keys that another transaction may have written.
     pub(crate) async fn written_by_others(&self, keys: &[Key]) -> KvResult<BTreeSet<Key>> {
-        if !self.can_list_locks() {
-            return Ok(keys.iter().cloned().collect());
-        }
         let locks = self.list_locks(keys.iter().cloned().map(Span::point).collect()).await?;
         Ok(locks.into_iter().filter(|lock| lock.is_writer).map(|lock| lock.key).collect())
     }

@@ -16,7 +16,7 @@ use crate::txn::Txn;
 use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockWait};
 use base::layout::{FORWARDING_INDEX, INDEX_PREFIX_LEN, index_prefix, table_of};
-use base::{Key, KvError, KvResult, Span, Timestamp, Version};
+use base::{Key, KvError, KvResult, Span, Timestamp};
 use bytes::Bytes;
 
 /// Kinds of entries. Within a step, all rows leave before any arrives.
@@ -41,7 +41,7 @@ pub enum RowFate {
     /// It was deleted, whatever its key holds now.
     Deleted,
     InOtherPartition,
-    /// The cluster's version has no forwarding entries yet.
+    /// The statement has no snapshot since which the row could be followed.
     Unknown,
 }
 
@@ -73,9 +73,6 @@ impl Txn {
         self.move_step += 1;
         let step = self.move_step;
         self.note_own_moves(&moves);
-        if !self.has_forwarding() {
-            return;
-        }
 
         for RowMove { from, to } in moves {
             let Some(to) = to else {
@@ -94,7 +91,7 @@ impl Txn {
         mode: LockMode,
         wait: LockWait,
     ) -> KvResult<Vec<RowFate>> {
-        let Some(snapshot) = self.view.ts().filter(|_| self.has_forwarding()) else {
+        let Some(snapshot) = self.view.ts() else {
             return Ok(vec![RowFate::Unknown; keys.len()]);
         };
         let mut fates = vec![RowFate::InPlace; keys.len()];
@@ -144,9 +141,7 @@ impl Txn {
         snapshot: Timestamp,
     ) -> KvResult<Option<Key>> {
         let mut trail = [Trail { place: 0, key, since: (snapshot, u64::MAX), is_locked: false }];
-        while self.has_forwarding()
-            && let Some(entry) = self.next_entries(&trail, snapshot).await?.pop().flatten()
-        {
+        while let Some(entry) = self.next_entries(&trail, snapshot).await?.pop().flatten() {
             if entry.kind != DEPARTURE {
                 return Ok(None);
             }
@@ -154,10 +149,6 @@ impl Txn {
         }
         let [Trail { key, .. }] = trail;
         Ok(Some(key))
-    }
-
-    fn has_forwarding(&self) -> bool {
-        self.core.env.transport.active_version() >= Version::INTEGRITY
     }
 
     /// For each trail, the first entry of its key since the row has come there.

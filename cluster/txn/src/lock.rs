@@ -12,9 +12,7 @@ use crate::view::View;
 use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::api::{RangeOp, RangeResponse};
-use base::{
-    BoxFuture, FingerMap, Key, KvError, KvResult, Span, SpanSet, Timestamp, TxnId, Version,
-};
+use base::{BoxFuture, FingerMap, Key, KvError, KvResult, Span, SpanSet, Timestamp, TxnId};
 use bytes::Bytes;
 
 /// Keys that are locked between two pauses: some milliseconds of work.
@@ -351,9 +349,8 @@ impl Txn {
         request: LockRequest,
         locked: &mut FingerMap<Key, LockedValue>,
     ) -> KvResult<()> {
-        let mut mode = request.mode();
+        let mode = request.mode();
         let LockRequest { keys, strength, wait, .. } = request;
-        mode.is_lock_only &= self.can_list_locks();
 
         // If the caller stops waiting, some of the keys may be locked all the same. Remember them,
         // to release them later.
@@ -444,7 +441,6 @@ impl Txn {
             }
         }
 
-        let tells_gaps = self.core.env.transport.active_version() >= Version::RETAKEN_LOCKS;
         for (key, value) in keys.iter().zip(values) {
             self.locks.settle(key);
             if let LockedValue::Held { value, observed } = value {
@@ -457,7 +453,6 @@ impl Txn {
                     is_needed: false,
                     is_retaken: false,
                     is_passed: false,
-                    tells_gaps,
                 };
                 self.locks.grant(key.clone(), lock);
                 match value {

@@ -12,7 +12,7 @@ use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::api::{RangeOp, RangeResponse};
 use base::codec::Since;
 use base::zoo::Bug;
-use base::{BoxFuture, Key, KvError, KvResult, Version};
+use base::{BoxFuture, Key, KvError, KvResult};
 
 impl Txn {
     #[inline(never)]
@@ -83,7 +83,6 @@ impl Txn {
             && mode.strength != LockStrength::KeyShared
             && self.try_prepare_view().is_some()
             && self.allows(Shortcut::LockingRead)
-            && self.core.env.transport.active_version() >= Version::BATCHED_LOCKS
     }
 
     fn answer_candidate(&self, key: &Key, found: LockedValue) -> KvResult<TxnLocked> {

@@ -15,18 +15,15 @@ use std::sync::Arc;
 pub struct CursorView {
     snapshot: PinnedSnapshot,
     horizon: Arc<u64>,
-    /// Keeps the transaction from spills that keep no history.
-    _reader: Option<Arc<()>>,
 }
 
 impl Txn {
-    /// Keeps what the statement sees now. A query that reads no tables does not mind spills.
-    pub async fn cursor_view(&mut self, reads_tables: bool) -> KvResult<CursorView> {
+    /// Keeps what the statement sees now.
+    pub async fn cursor_view(&mut self) -> KvResult<CursorView> {
         let ts = self.snapshot().await?;
         Ok(CursorView {
             snapshot: self.core.snapshots.pin(ts),
             horizon: self.buffer.pause(Visibility::Statement),
-            _reader: reads_tables.then(|| self.readers.get_or_insert_default().clone()),
         })
     }
 

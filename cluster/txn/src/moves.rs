@@ -8,7 +8,7 @@ use base::api::RangeOp;
 use base::api::admin::ChangeReplicasRequest;
 use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse, NodeQuorum, NodeStatus};
-use base::{KvError, KvResult, NodeId, RangeId, ReplicaKind, Version};
+use base::{KvError, KvResult, NodeId, RangeId, ReplicaKind};
 use std::time::Duration;
 
 /// Time limit for a move. In practice it ends earlier: the range gives up a move that makes no
@@ -79,11 +79,8 @@ impl TxnClient {
         }
     }
 
-    /// What the live nodes mean for the majorities of their groups. Empty while the cluster's version is too low.
+    /// What the live nodes mean for the majorities of their groups.
     pub async fn quorums(&self) -> KvResult<Vec<NodeQuorum>> {
-        if self.active_version() < Version::REPLICA_PROGRESS {
-            return Ok(Vec::new());
-        }
         match self.meta(MetaRequest::Quorums(Needs)).await? {
             MetaResponse::Quorums(quorums, _) => Ok(quorums),
             _ => Err(mismatch("a request for the quorums")),

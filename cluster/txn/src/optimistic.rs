@@ -12,7 +12,7 @@ use crate::view::View;
 use base::api::ReadAt;
 use base::codec::Needs;
 use base::zoo::Bug;
-use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp, Version};
+use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp};
 use smallvec::SmallVec;
 use std::sync::atomic::Ordering;
 
@@ -92,8 +92,7 @@ impl Txn {
     pub fn begin_optimistic(&mut self) -> bool {
         let is_allowed = matches!(self.view, View::Open)
             && (self.isolation == Isolation::ReadCommitted || self.is_alone)
-            && (!self.follower_reads || self.allows(Shortcut::ReadLease))
-            && self.core.env.transport.active_version() >= Version::INTEGRITY;
+            && (!self.follower_reads || self.allows(Shortcut::ReadLease));
 
         if is_allowed {
             let ts = Timestamp(self.core.observed.load(Ordering::Relaxed));

@@ -14,7 +14,7 @@ use crate::txn::Txn;
 use base::api::lock::{LockStrength, LockWait};
 use base::codec::to_message;
 use base::zoo::Bug;
-use base::{BoxFuture, Key, KvResult, Span, Version};
+use base::{BoxFuture, Key, KvResult, Span};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,11 +50,6 @@ pub struct ForeignPredicate {
 }
 
 impl PredicateRequest {
-    /// False while nodes of an older cluster version lock only whole groups.
-    pub fn is_supported(txn: &Txn) -> bool {
-        txn.can_list_locks()
-    }
-
     /// Takes the locks that the transaction lacks. `conflict`: the foreign lock for which an earlier request was
     /// withdrawn, and which it waits for first.
     #[inline(never)]
@@ -85,8 +80,7 @@ impl PredicateRequest {
 
                 // Without a lock in the group, the wait for all of it holds nobody up.
                 let is_step = total / ESCALATION_STEP > held / ESCALATION_STEP;
-                let takes_all = !txn.can_list_locks()
-                    || total > VALUES_MAX
+                let takes_all = total > VALUES_MAX
                     || values.iter().any(|value| value.len() > VALUE_BYTES_MAX)
                     || is_step
                         && (held == 0
@@ -137,7 +131,7 @@ impl Txn {
         groups: &[&Key],
         own: &BTreeSet<Key>,
     ) -> KvResult<Vec<ForeignPredicate>> {
-        if groups.is_empty() || !self.may_meet_values().await? {
+        if groups.is_empty() {
             return Ok(Vec::new());
         }
 
@@ -149,11 +143,6 @@ impl Txn {
             found.push(ForeignPredicate { key: lock.key, group: group.clone(), value });
         }
         Ok(found)
-    }
-
-    /// Under an older cluster version all lock whole groups. But other nodes may have heard of the upgrade already.
-    async fn may_meet_values(&self) -> KvResult<bool> {
-        self.core.is_active_anywhere(Version::LISTED_LOCKS).await
     }
 }
 

@@ -10,7 +10,7 @@ use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::range_listing::{RangeListing, SpanDetail};
 use base::zoo::Bug;
 use base::{
-    BoxFuture, Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, ReplicaKind, Span, Version,
+    BoxFuture, Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, ReplicaKind, Span,
 };
 use parking_lot::RwLock;
 use std::collections::BTreeSet;
@@ -123,7 +123,7 @@ impl Router {
     #[inline(never)]
     pub fn list(&self, detail: SpanDetail) -> BoxFuture<'_, KvResult<Vec<RangeStatus>>> {
         Box::pin(async move {
-            let mut listing = RangeListing::new(self.env.transport.active_version(), detail);
+            let mut listing = RangeListing::new(detail);
             while let Some(request) = listing.next_request() {
                 listing.add(self.meta.call(request).await?)?;
             }
@@ -171,15 +171,8 @@ impl Router {
             return Ok(route.clone());
         }
 
-        let request = match self.env.transport.active_version() >= Version::PAGED_RANGES {
-            true => MetaRequest::RangePage {
-                from: range,
-                limit: 1,
-                detail: SpanDetail::All,
-                needs: Needs,
-            },
-            false => MetaRequest::Ranges { from: Key::MIN, limit: 0 },
-        };
+        let request =
+            MetaRequest::RangePage { from: range, limit: 1, detail: SpanDetail::All, needs: Needs };
         for status in self.fetch(request).await? {
             self.insert(status.descriptor, status.leader);
         }

@@ -10,7 +10,7 @@ use base::api::{RangeOp, RangeRequest};
 use base::codec::Needs;
 use base::codec::Since;
 use base::placement::{Action, Step};
-use base::{KvError, KvResult, NodeId, RangeId};
+use base::{KvError, KvResult};
 
 impl TxnClient {
     /// Takes a step. False if there was nothing to do.
@@ -36,11 +36,6 @@ impl TxnClient {
                 let request = MergeRequest { step: MergeStep::Absorb, right, epoch, needs: Needs };
                 (RangeOp::Merge(request), MOVE_WAIT)
             }
-            Action::Split { above } => {
-                return self.split_by(SplitBy::Size, leader, range, above + 1).await;
-            }
-            Action::SplitByLoad => return self.split_by(SplitBy::Load, leader, range, 0).await,
-
             Action::Divide(request) => {
                 let hint = Since(Some(SplitBy::Groups(Box::new(request))));
                 let stats = self.stats(leader, range, StatsRequest { count: false, hint }).await?;
@@ -70,21 +65,5 @@ impl TxnClient {
         };
         self.note_change(&response, leader).await;
         Ok(true)
-    }
-
-    /// Splits a range with at least so many bytes where its leader proposes it.
-    async fn split_by(
-        &self,
-        by: SplitBy,
-        leader: NodeId,
-        range: RangeId,
-        bytes_min: u64,
-    ) -> KvResult<bool> {
-        let stats =
-            self.stats(leader, range, StatsRequest { count: false, hint: Since(Some(by)) }).await?;
-        match stats.split_hint.filter(|_| stats.bytes >= bytes_min) {
-            Some(key) => Ok(self.split_as(&key, true).await?.is_some()),
-            None => Ok(false),
-        }
     }
 }

@@ -34,7 +34,7 @@ impl Cluster {
         (scenario, themes): (Scenario, Themes),
     ) -> Cluster {
         let members: Vec<NodeId> = (1..=founders).map(NodeId).collect();
-        let installed = upgrade::first_programs(executor, count, themes);
+        let installed = upgrade::first_programs(count, themes);
         let network = Network::new(executor.clone(), limits.frame_bytes_max(), installed.clone());
         let nodes: Arc<Mutex<BTreeMap<NodeId, Node>>> = Arc::default();
         // Weak, because tasks of the nodes hold the function that uses it.

@@ -5,18 +5,14 @@ use crate::model::Fate;
 use crate::nemesis::{descriptor_at, random_key};
 use base::api::RangeOp;
 use base::api::admin::ChangeReplicasRequest;
-use base::{NodeId, RangeDescriptor, Version};
+use base::{NodeId, RangeDescriptor};
 use std::time::Duration;
 
 /// Keeps at it until then.
 pub(crate) async fn run(clients: Clients, end: u64) {
     let world = clients.world();
     while world.now() < end {
-        let lives = clients.cluster.ids().into_iter().filter_map(|id| clients.cluster.life(id));
-        let is_active =
-            lives.map(|life| life.node.client.active_version()).max() >= Some(Version::NON_VOTERS);
-        if is_active
-            && let Some(range) = descriptor_at(&clients, random_key(&clients.cluster)).await
+        if let Some(range) = descriptor_at(&clients, random_key(&clients.cluster)).await
             && let Some((name, request)) = next_change(&clients, &range)
         {
             let (range, op) = (range.range, RangeOp::ChangeReplicas(request));

@@ -4,7 +4,7 @@ use crate::clients::Clients;
 use crate::model::Fate;
 use crate::nemesis::{absorb, descriptor_at, random_key, transfer};
 use base::layout::INDEX_PREFIX_LEN;
-use base::{Key, RangeDescriptor, Span, SpanSet, Version};
+use base::{Key, RangeDescriptor, Span, SpanSet};
 use futures::future::join;
 use std::time::Duration;
 use storage::{Keyspace, mvcc};
@@ -63,12 +63,7 @@ async fn transfer_gap(clients: &Clients) {
     let keys: SpanSet = tails.chain([world.pick(&gaps[..])]).collect();
     let part = (recipient.range, keys.clone());
     let run = clients.through_some_node(|client| {
-        Box::pin(async move {
-            if client.active_version() < Version::SPAN_TRANSFERS {
-                return Ok(false);
-            }
-            client.transfer_spans(vec![part]).await
-        })
+        Box::pin(async move { client.transfer_spans(vec![part]).await })
     });
 
     let result = run.await;
@@ -83,16 +78,13 @@ async fn carve(clients: &Clients, source: &RangeDescriptor) -> Option<RangeDescr
     let spans = (0..4).find_map(|_| random_subset(clients, source))?;
     let run = clients.through_some_node(|client| {
         Box::pin(async move {
-            if client.active_version() < Version::INTEGRITY {
-                return Ok(None);
-            }
-            client.split_off(range, epoch, spans, true).await.map(|split| Some(split.right))
+            client.split_off(range, epoch, spans, true).await.map(|split| split.right)
         })
     });
 
     let result = run.await;
     clients.world().note(|| format!("spans split off {range}: {result:?}"));
-    result?.ok()?
+    result?.ok()
 }
 
 async fn merge_with_any(clients: &Clients, part: &RangeDescriptor) {

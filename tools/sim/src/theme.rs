@@ -9,7 +9,7 @@ use rand_chacha::ChaCha8Rng;
 pub enum Theme {
     /// Nothing: it keeps its programs, and only the nemeses move replicas.
     Plain,
-    /// A rolling upgrade from a released version.
+    /// A rolling upgrade from the previous release.
     Upgrade,
     /// It places its replicas by itself, and nodes are drained or lost.
     Placement,

@@ -1,11 +1,10 @@
-//! A rolling upgrade from a released version: an operator exchanges the nodes' programs, back and forth.
+//! A rolling upgrade from the previous release: an operator exchanges the nodes' programs, back and forth.
 //!
 //! * No form of a later version is sent while a node could still go back.
 //! * Until the operator asks for the upgrade, every node can go back.
 //! * Once all nodes have the new program and it was asked for, the new version becomes active.
 
 use crate::clients::Clients;
-use crate::executor::Executor;
 use crate::model::Fate;
 use crate::theme::{Theme, Themes};
 use base::codec::Needs;
@@ -18,9 +17,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// The versions of the releases, with their names in the tally.
-const RELEASED: [(Version, &str); 2] =
-    [(Version(6), "upgrade from 6"), (Version(7), "upgrade from 7")];
+const OLD: Version = Version::FLOOR;
 const NEW: Version = Version::LATEST;
 
 /// A node that has joined and was never seen again. It must not hold up the upgrade.
@@ -35,8 +32,8 @@ const LOOK: Duration = Duration::from_millis(100);
 pub(crate) type Installed = Arc<Mutex<BTreeMap<NodeId, Versions>>>;
 
 /// Those with which a cluster of so many nodes is born.
-pub(crate) fn first_programs(world: &Executor, count: u64, themes: Themes) -> Installed {
-    let version = if themes.has(Theme::Upgrade) { world.pick(&RELEASED).0 } else { NEW };
+pub(crate) fn first_programs(count: u64, themes: Themes) -> Installed {
+    let version = if themes.has(Theme::Upgrade) { OLD } else { NEW };
     let versions = Versions { min: version, max: version };
     Arc::new(Mutex::new((1..=count).map(|id| (NodeId(id), versions)).collect()))
 }
@@ -46,7 +43,6 @@ pub(crate) fn first_programs(world: &Executor, count: u64, themes: Themes) -> In
 pub(crate) struct Operator {
     clients: Clients,
     installed: Installed,
-    old: Version,
     has_asked: Arc<AtomicBool>,
 }
 
@@ -55,8 +51,7 @@ impl Operator {
     pub(crate) async fn arrive(clients: Clients) -> Operator {
         let (ids, world) = (clients.cluster.ids(), clients.cluster.executor.clone());
         let installed = clients.cluster.installed();
-        let old = installed.lock()[&ids[0]].max;
-        let operator = Operator { installed, old, clients, has_asked: Arc::default() };
+        let operator = Operator { installed, clients, has_asked: Arc::default() };
 
         let node = NodeDescriptor { node: LOST, instance: 9, ..NodeDescriptor::default() };
         let is_known = |roster: Roster| {
@@ -76,9 +71,9 @@ impl Operator {
         while world.now() < end {
             world.sleep(world.between(Duration::ZERO, ROUND)).await;
             let ids = cluster.ids();
-            let old = ids.iter().find(|id| self.installed.lock()[id].max == self.old);
+            let old = ids.iter().find(|id| self.installed.lock()[id].max == OLD);
             match (world.pick(&[0, 1, 2, 2, 2, 2]), old) {
-                (0, _) => self.install(world.pick(&ids), self.old).await,
+                (0, _) => self.install(world.pick(&ids), OLD).await,
                 (1, _) => drop(self.remove().await),
                 (_, Some(id)) => self.install(*id, NEW).await,
                 (_, None) => drop(self.upgrade().await),
@@ -100,9 +95,7 @@ impl Operator {
         while !self.roster().await.is_some_and(is_gone) {
             world.sleep(LOOK).await;
         }
-        for (_, name) in RELEASED.into_iter().filter(|(version, _)| *version == self.old) {
-            self.clients.model.count(name, Fate::Done);
-        }
+        self.clients.model.count("upgrade", Fate::Done);
     }
 
     /// Restarts a node with another program, unless its directory refuses that.

@@ -21,15 +21,15 @@ pub struct SplitRequest {
 }
 
 impl SplitRequest {
-    /// Splits off all keys from this one on.
-    pub fn at(key: Key, new_range: RangeId, is_automatic: bool) -> SplitRequest {
-        SplitRequest { key, new_range, is_automatic: Since(is_automatic), spans: Since(None) }
+    /// Splits off all keys from this one on, at an operator's wish.
+    pub fn at(key: Key, new_range: RangeId) -> SplitRequest {
+        SplitRequest { key, new_range, is_automatic: Since(false), spans: Since(None) }
     }
 
-    /// Splits off the range's part of these spans, as the cluster's own choice. It needs [`Version::INTEGRITY`].
+    /// Splits off the range's part of these spans, as the cluster's own choice.
     pub fn of(spans: SpanSet, new_range: RangeId) -> SplitRequest {
         let key = spans.start().clone();
-        SplitRequest { spans: Since(Some(spans)), ..SplitRequest::at(key, new_range, true) }
+        SplitRequest { key, new_range, is_automatic: Since(true), spans: Since(Some(spans)) }
     }
 
     /// What the new range gets of a range that owns these spans.
@@ -82,7 +82,7 @@ pub struct TransferLeaderRequest {
 }
 
 /// A step of a merge. The first goes to the left range, whose leader sends the others to the right one.
-/// The *left* range is the one that stays. Before [`Version::INTEGRITY`] it must end where the right one begins.
+/// The *left* range is the one that stays.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
 pub struct MergeRequest {
     pub step: MergeStep,

@@ -25,6 +25,6 @@ pub struct PreparedRecord {
     pub anchor: TxnAnchor,
     /// Cover the intents.
     pub spans: Vec<Span>,
-    /// A copy of its entry; empty if it was prepared before [`Version::NAMED_RECORDS`].
+    /// A copy of its entry; empty if it was prepared before cluster version 8.
     pub entry: Blob,
 }

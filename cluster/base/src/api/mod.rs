@@ -190,9 +190,7 @@ pub enum RangeResponse {
 pub enum ReadAt {
     /// Read the newest versions at or below this timestamp.
     Snapshot(Timestamp),
-    /// Sent by programs before version 7: the leader reads at the highest timestamp it has seen, or
-    /// draws one while the range has intents, whose transactions may have committed higher. So it
-    /// sees everything that was acknowledged before the request.
+    /// At a timestamp that the leader draws. No node sends it, but the later variants need its place.
     Leader,
     /// At this snapshot, on any replica that has applied far enough to know it (follower read).
     Follower(Timestamp),

@@ -12,17 +12,17 @@ pub struct StatsRequest {
     /// Also count versions and intents, estimate the size and look for a key for splitting. This reads
     /// the whole range.
     pub count: bool,
-    /// Estimate the size and look for such a key, without counting.
+    /// Estimate the size and look for the keys to split off, without counting.
     pub hint: Since<{ Version::REPAIR.0 }, Option<SplitBy>>,
 }
 
 /// What a split divides evenly.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum SplitBy {
+    /// No node sends these two, but `Groups` needs their places.
     Size,
-    /// The latest requests. There is no key where a split would not divide the coming ones.
     Load,
-    /// Either, keeping together what commits together. The answer is [`StatsResponse::cut`].
+    /// The size or the latest requests, keeping together what commits together. The answer is [`StatsResponse::cut`].
     Groups(Box<CutRequest>),
 }
 

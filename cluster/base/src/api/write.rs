@@ -91,11 +91,8 @@ impl WriteCondition {
         }
     }
 
-    /// The strictest condition for "nothing was written above `ts`" that a cluster of this version knows.
-    pub fn unchanged_since(ts: Timestamp, active: Version) -> WriteCondition {
-        match active >= Version::INTEGRITY {
-            true => WriteCondition::UnchangedSince(ts, Needs),
-            false => WriteCondition::NotNewerThan(ts),
-        }
+    /// The condition that nothing was written above `ts`.
+    pub fn unchanged_since(ts: Timestamp) -> WriteCondition {
+        WriteCondition::UnchangedSince(ts, Needs)
     }
 }

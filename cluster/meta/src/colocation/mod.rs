@@ -183,7 +183,7 @@ impl Colocator {
                 colocation.neighbours.extend(successors.into_iter().map(|next| (at, next)));
             }
         }
-        layout.colocation = Some(colocation);
+        layout.colocation = colocation;
     }
 
     fn leftover(&self, range: usize, keys: SpanSet) -> Leftover {

@@ -33,18 +33,6 @@ impl RangeView {
     }
 }
 
-/// The places of ranges that meet and may be due for a merge.
-fn neighbours(layout: &Layout) -> Vec<(usize, usize)> {
-    if let Some(colocation) = &layout.colocation {
-        return colocation.neighbours.clone();
-    }
-    let meets = |at: &usize| {
-        let (left, right) = (&layout.ranges[*at - 1], &layout.ranges[*at]);
-        left.range != RangeId::META && left.spans.span_before(right.spans.start()).is_some()
-    };
-    (1..layout.ranges.len()).filter(meets).map(|at| (at - 1, at)).collect()
-}
-
 /// The nodes with a voter of one range and none of the other.
 pub(super) fn only_in(one: &RangeView, other: &RangeView) -> Vec<NodeId> {
     one.voters.iter().copied().filter(|node| !other.voters.contains(node)).collect()
@@ -61,7 +49,7 @@ impl Round<'_> {
         amiss.sort_by_key(|range| Reverse(range.bytes));
 
         // The new parts of a set show no load yet, so its other parts would seem to have more than their share.
-        let sets = layout.colocation.iter().flat_map(|colocation| &colocation.set_ranges);
+        let sets = layout.colocation.set_ranges.iter();
         let unmeasured: BTreeSet<RangeId> = sets
             .filter(|set| set.iter().any(|at| layout.ranges[*at].demand.is_unmeasured))
             .flatten()
@@ -89,28 +77,21 @@ impl Round<'_> {
                 (false, false) => continue,
             };
 
-            let action = match &layout.colocation {
-                Some(colocation) => {
-                    let sets = colocation
-                        .sets
-                        .iter()
-                        .filter(|set| {
-                            set.members().any(|member| range.spans.overlaps(&member.span()))
-                        })
-                        .cloned()
-                        .collect();
-                    Action::Divide(CutRequest {
-                        sets,
-                        bytes_max: above,
-                        colocated_bytes_max: colocation.bytes_max,
-                        is_busy,
-                        leaders: Since(leaders),
-                        needs: Needs,
-                    })
-                }
-                None if range.bytes > above => Action::Split { above },
-                None => Action::SplitByLoad,
-            };
+            let colocation = &layout.colocation;
+            let sets = colocation
+                .sets
+                .iter()
+                .filter(|set| set.members().any(|member| range.spans.overlaps(&member.span())))
+                .cloned()
+                .collect();
+            let action = Action::Divide(CutRequest {
+                sets,
+                bytes_max: above,
+                colocated_bytes_max: colocation.bytes_max,
+                is_busy,
+                leaders: Since(leaders),
+                needs: Needs,
+            });
             self.take(range, action, reason);
         }
     }
@@ -152,8 +133,12 @@ impl Round<'_> {
 
     pub(super) fn merge(&mut self, layout: &Layout) {
         let mut waiting = Vec::new();
-        for (one, other) in
-            neighbours(layout).into_iter().chain(super::regions::kin(layout, self.goal))
+        for (one, other) in layout
+            .colocation
+            .neighbours
+            .iter()
+            .copied()
+            .chain(super::regions::kin(layout, self.goal))
         {
             // Two ranges can meet at several bounds, and always the same one has to move.
             let (left, right) = (&layout.ranges[one.min(other)], &layout.ranges[one.max(other)]);

@@ -15,8 +15,8 @@ pub struct Layout {
     pub nodes: Vec<NodeView>,
     /// The meta group, and all ranges in the order of their keys.
     pub ranges: Vec<RangeView>,
-    /// `None` while a range can own only one span.
-    pub colocation: Option<Colocation>,
+    /// Empty until the colocator has annotated the layout.
+    pub colocation: Colocation,
 }
 
 impl Layout {

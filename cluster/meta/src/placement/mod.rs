@@ -52,9 +52,7 @@ impl Pending {
     /// A step has failed, or found nothing to do.
     pub fn note_failure(&mut self, step: &Step) {
         match &step.action {
-            Action::Split { .. } | Action::SplitByLoad | Action::Divide(_) => {
-                self.unsplit.extend([step.range])
-            }
+            Action::Divide(_) => self.unsplit.extend([step.range]),
             Action::Reassign(parts) => self.occupied.extend(parts.iter().map(|part| part.from)),
             _ => self.failed.extend([step.range]),
         }
@@ -77,10 +75,8 @@ pub fn plan(layout: &Layout, goal: &Goal, pending: &Pending) -> Vec<(Step, Reaso
     round.busy.extend(&round.transferring);
     if goal.mode >= PlacementMode::Balance {
         round.add_non_voters(layout);
-        if !layout.colocation.as_ref().is_some_and(|colocation| colocation.is_incomplete) {
-            if let Some(colocation) = &layout.colocation {
-                round.regroup(layout, colocation);
-            }
+        if !layout.colocation.is_incomplete {
+            round.regroup(layout, &layout.colocation);
             round.split(layout, &pending.unsplit);
             round.merge(layout);
             round.remove_non_voters(layout);

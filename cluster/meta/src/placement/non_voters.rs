@@ -66,7 +66,7 @@ impl Round<'_> {
 
     pub(super) fn add_non_voters(&mut self, layout: &Layout) {
         // What is about to join a large range takes the non-voters of that one.
-        let handovers = layout.colocation.iter().flat_map(|colocation| &colocation.handovers);
+        let handovers = layout.colocation.handovers.iter();
         let leaving: BTreeSet<usize> = handovers
             .filter(|own| {
                 !self.is_cheap_to_copy(&layout.ranges[own.to]) && layout.ranges[own.from].may_merge
@@ -140,12 +140,7 @@ impl Round<'_> {
         };
 
         let mut pooled = BTreeSet::new();
-        for ranges in layout
-            .colocation
-            .iter()
-            .flat_map(|colocation| &colocation.set_ranges)
-            .filter(|own| own.len() > 1)
-        {
+        for ranges in layout.colocation.set_ranges.iter().filter(|own| own.len() > 1) {
             for (node, (reads, commits)) in
                 ReadDemand::sums(ranges.iter().flat_map(|at| candidates(*at)))
             {

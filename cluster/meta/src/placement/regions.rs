@@ -187,9 +187,7 @@ pub(super) fn kin(layout: &Layout, goal: &Goal) -> Vec<(usize, usize)> {
     });
 
     // What is left of dropped tables would be split off again.
-    let known = layout.colocation.as_ref().map(|own| &own.known);
-    let kind = |range: &RangeView| {
-        (range.home.tablespace, known.is_some_and(|known| range.spans.is_disjoint(known)))
-    };
+    let known = &layout.colocation.known;
+    let kind = |range: &RangeView| (range.home.tablespace, range.spans.is_disjoint(known));
     small.filter_map(|(at, range)| Some((previous.insert(kind(range), at)?, at))).collect()
 }

@@ -35,8 +35,6 @@ pub struct Colocation {
     pub bytes_max: u64,
     /// The tables or the ranges are not all known yet, so no bounds change.
     pub is_incomplete: bool,
-    /// The cluster's version allows them.
-    pub has_span_transfers: bool,
 }
 
 /// The spans of a range that belong to no index. Ranges are named by their places in the layout.
@@ -154,7 +152,7 @@ impl Round<'_> {
                 && keys.is_superset(&range.spans.intersect(&colocation.known))
             {
                 pieces.entry(*to).or_default().push((range, *reason));
-            } else if self.may_transfer(range, colocation) {
+            } else if !self.occupied.contains(&range.range) {
                 let parts = parts.iter().map(|(to, (keys, _))| Reassignment {
                     from: range.range,
                     to: layout.ranges[*to].range,
@@ -232,7 +230,7 @@ impl Round<'_> {
                 .iter()
                 .find(|home| *home != at && range.home.is_shared_with(&layout.ranges[**home].home))
             {
-                Some(home) if was_cut && self.may_transfer(range, colocation) => {
+                Some(home) if was_cut && !self.occupied.contains(&range.range) => {
                     let spans = unused.iter().zip(homes).filter(|(_, own)| *own == home);
                     let keys = spans.map(|(span, _)| span.clone()).collect();
                     let part =
@@ -253,10 +251,6 @@ impl Round<'_> {
         for (home, parts) in returning.into_iter().filter(|(_, parts)| !parts.is_empty()) {
             self.reassign(&layout.ranges[home], parts, Reason::Dropped);
         }
-    }
-
-    fn may_transfer(&self, donor: &RangeView, colocation: &Colocation) -> bool {
-        colocation.has_span_transfers && !self.occupied.contains(&donor.range)
     }
 
     /// `range` takes part in all of the transfers. The others may be resting: most such steps only find rows.

@@ -1,10 +1,9 @@
 //! The loop that carries out what placement decides, on the leader of meta, and records it.
 
 use super::MetaService;
-use crate::placement::{Pending, Reason, plan};
-use crate::roster;
+use crate::placement::{Pending, Reason};
 use base::placement::{Action, Event, EventKind, Step};
-use base::{BoxFuture, KvError, KvResult, MonoTime, RangeId, Span, Version};
+use base::{BoxFuture, KvError, KvResult, MonoTime, RangeId, Span};
 use futures::StreamExt;
 use futures::future::{Either, select};
 use futures::stream::FuturesUnordered;
@@ -126,13 +125,9 @@ impl MetaService {
             true
         });
 
-        let active = self.view.read(|state| roster::active_version(&state.settings));
         match self.layout() {
             Ok(_) if self.awaits_rules() => Vec::new(),
-            Ok(layout) if active >= Version::INTEGRITY => {
-                self.plan_colocated(layout, &self.goal(), &pending, active)
-            }
-            Ok(layout) => plan(&layout, &self.goal(), &pending),
+            Ok(layout) => self.plan_colocated(layout, &self.goal(), &pending),
             Err(_) => Vec::new(),
         }
     }

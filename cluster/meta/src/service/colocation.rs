@@ -9,7 +9,7 @@ use base::colocation::{ColocationReport, NewIndex, TableKeys};
 use base::layout::index_span;
 use base::meta_api::MetaResponse;
 use base::placement::{Action, PlacementMode, Step};
-use base::{BoxFuture, KvResult, Span, Version};
+use base::{BoxFuture, KvResult, Span};
 use futures::future::try_join_all;
 use parking_lot::MutexGuard;
 
@@ -77,7 +77,6 @@ impl MetaService {
         mut layout: Layout,
         goal: &Goal,
         pending: &Pending,
-        active: Version,
     ) -> Vec<(Step, Reason)> {
         let (time, observations) = ((self.clock.now(), self.load_window()), self.observations());
         let Ok(term) = self.group.lead(time.0) else { return Vec::new() };
@@ -86,10 +85,7 @@ impl MetaService {
         own.colocator.annotate(&mut layout, goal, &observations, time);
 
         let awaits_tables = has_catalog && own.colocator.catalog_version().is_none();
-        if let Some(colocation) = &mut layout.colocation {
-            colocation.is_incomplete |= awaits_tables;
-            colocation.has_span_transfers = active >= Version::SPAN_TRANSFERS;
-        }
+        layout.colocation.is_incomplete |= awaits_tables;
 
         let steps = plan(&layout, goal, pending);
         for (step, _) in steps

@@ -5,11 +5,10 @@
 
 use super::MetaService;
 use crate::command::Command;
-use crate::roster;
 use base::codec::{from_message, to_message};
 use base::meta_api::NodeStatus;
 use base::placement::{EVENTS, Event, EventKind};
-use base::{KvResult, NodeId, Version};
+use base::{KvResult, NodeId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,10 +42,9 @@ impl MetaService {
     pub async fn keep_node_events(self: Arc<Self>, every: Duration, report: impl Fn(KvResult<()>)) {
         loop {
             self.clock.sleep(every).await;
-            let active = self.view.read(|state| roster::active_version(&state.settings));
             let outcome = match self.group.lead(self.clock.now()) {
-                Ok(term) if active >= Version::INTEGRITY => self.record_nodes(term).await,
-                _ => Ok(()),
+                Ok(term) => self.record_nodes(term).await,
+                Err(_) => Ok(()),
             };
             report(outcome);
         }

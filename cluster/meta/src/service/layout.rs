@@ -81,7 +81,7 @@ impl MetaService {
                 let view = |id| self.node_view(id, state, &leading.liveness, now, patience);
                 ids.into_iter().map(view).collect()
             });
-            Layout { nodes, ranges, colocation: None }
+            Layout { nodes, ranges, colocation: Default::default() }
         })?;
         self.add_homes(term, &mut layout);
         Ok(layout)

@@ -2,13 +2,11 @@
 
 use super::MetaService;
 use crate::range_map::RangeEntry;
-use crate::roster;
-use crate::state::MetaState;
 use base::codec::{Needs, Since};
 use base::layout::{table_of, table_span};
 use base::meta_api::{MetaResponse, RangeStatus};
 use base::range_listing::SpanDetail;
-use base::{Key, KvError, KvResult, RangeId, Span, Version};
+use base::{Key, KvError, KvResult, RangeId, Span};
 use std::collections::BTreeSet;
 
 /// A page ends with the range that takes it to about this size.
@@ -26,11 +24,7 @@ fn weight(entry: &RangeEntry) -> usize {
 impl MetaService {
     /// The range that holds a key.
     pub(super) fn lookup(&self, key: &Key) -> KvResult<MetaResponse> {
-        let found = self.view.read(|state| {
-            let entry = state.ranges.get(key)?;
-            let span = entry.descriptor.spans.span_of(key)?;
-            Some(if knows_span_sets(state) { entry.status() } else { entry.cut(span).status() })
-        });
+        let found = self.view.read(|state| state.ranges.get(key).map(|entry| entry.status()));
         let status = found
             .ok_or_else(|| KvError::Unavailable(format!("no range has reported key {key} yet")))?;
         Ok(MetaResponse::Ranges(vec![self.with_size(status)]))
@@ -43,10 +37,9 @@ impl MetaService {
         let (mut found, mut seen, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
 
         self.view.read(|state| {
-            let has_sets = knows_span_sets(state);
             let spans = state.ranges.spans_from(from).take(limit.saturating_mul(SPANS_PER_RANGE));
-            for (span, entry) in spans.filter(|(_, entry)| !has_sets || seen.insert(entry.id())) {
-                found.push(if has_sets { entry.status() } else { entry.cut(span).status() });
+            for (_, entry) in spans.filter(|(_, entry)| seen.insert(entry.id())) {
+                found.push(entry.status());
                 bytes += weight(entry);
                 if found.len() >= limit || bytes >= bytes_max {
                     break;
@@ -113,9 +106,4 @@ impl MetaService {
         }
         status
     }
-}
-
-/// Late reports can leave a range in several pieces under any version, but older programs read only one.
-fn knows_span_sets(state: &MetaState) -> bool {
-    roster::active_version(&state.settings) >= Version::INTEGRITY
 }

@@ -65,7 +65,7 @@ impl MetaService {
         try_join_all(changes.into_iter().map(set)).await.map(drop)
     }
 
-    /// A node that tells none keeps its region: it may not know the cluster's version yet.
+    /// A node that tells none keeps its region.
     pub(super) async fn note_region(&self, heartbeat: &NodeHeartbeat) -> KvResult<()> {
         let told = heartbeat.condition.0.as_ref().map_or("", |own| &own.region.0);
         if told.is_empty() {

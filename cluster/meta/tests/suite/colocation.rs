@@ -112,7 +112,11 @@ impl Model {
         });
 
         Model {
-            layout: Layout { nodes: nodes.collect(), ranges: ranges.collect(), colocation: None },
+            layout: Layout {
+                nodes: nodes.collect(),
+                ranges: ranges.collect(),
+                colocation: Default::default(),
+            },
             goal: Goal {
                 mode: PlacementMode::Balance,
                 factor: 3,
@@ -181,7 +185,6 @@ impl Model {
         if !probes.is_empty() {
             self.colocator.annotate(&mut layout, &self.goal, &self.observations, time);
         }
-        layout.colocation.as_mut().expect("it is annotated").has_span_transfers = true;
 
         let unsplit = layout.ranges.iter().map(|range| range.range).collect();
         let mut pending = Pending { unsplit, ..Pending::default() };

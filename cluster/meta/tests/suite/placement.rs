@@ -100,6 +100,14 @@ impl Model {
             range.leader = range.voters.iter().copied().find(is_up).unwrap_or(range.leader);
         }
 
+        let ranges = &self.layout.ranges;
+        let meets = |at: &usize| {
+            let (left, right) = (&ranges[*at - 1], &ranges[*at]);
+            left.range != RangeId::META && left.spans.span_before(right.spans.start()).is_some()
+        };
+        self.layout.colocation.neighbours =
+            (1..ranges.len()).filter(meets).map(|at| (at - 1, at)).collect();
+
         let steps = plan(&self.layout, &self.goal, &Pending::default());
         let show = |(step, reason): (Step, _)| {
             self.take(&step);
@@ -131,7 +139,7 @@ impl Model {
                 range.leader = *node;
             }
             Action::NonVoters { add, remove } => change_non_voters(range, add, remove),
-            Action::Split { .. } | Action::SplitByLoad => {
+            Action::Divide(_) => {
                 (range.bytes, range.load) = (range.bytes / 2, range.load / 2);
                 let Span { start, end } = range.spans.hull();
                 let [low, high] = [&start, &end]
@@ -158,7 +166,7 @@ impl Model {
                 left.bytes += gone.bytes;
                 left.spans = left.spans.union(&gone.spans);
             }
-            Action::Divide(_) | Action::SplitOff(_) | Action::Reassign(_) => {
+            Action::SplitOff(_) | Action::Reassign(_) => {
                 panic!("{step:?} without colocation")
             }
         }

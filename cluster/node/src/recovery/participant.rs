@@ -120,8 +120,8 @@ impl<P: Process> Participant<P> {
     }
 
     fn halt(&self, record: Record, survivors: Vec<NodeId>) -> Outcome<Response> {
-        // An older program would not see the record, and serve.
-        self.process.raise_min(Version::INTEGRITY)?;
+        // A program below the floor could not read the record.
+        self.process.raise_min(Version::FLOOR)?;
         if !matches!(record.stage, Stage::Replayed(_)) {
             Record { stage: Stage::Halted(survivors), ..record }
                 .save(&self.disk, WriteBatch::new())?;

@@ -2,7 +2,6 @@
 
 use super::{Outcome, Record};
 use crate::Node;
-use base::Version;
 use sql::Engine;
 use sql::transaction::prepared_recovery::restore_entries;
 use std::sync::Arc;
@@ -30,8 +29,5 @@ impl Node {
 }
 
 async fn attempt(engine: &Engine) -> Outcome<()> {
-    if engine.client().active_version() < Version::NAMED_RECORDS {
-        return Err(format!("waiting for cluster version {}", Version::NAMED_RECORDS));
-    }
     restore_entries(engine).await.map_err(|error| error.message.clone())
 }

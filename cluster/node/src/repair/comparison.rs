@@ -5,7 +5,7 @@
 use super::requests::{Request, Response, unavailable};
 use crate::{Node, Reporter, ScrubPace};
 use base::codec::{from_message, to_message};
-use base::{Key, KvResult, NodeId, RangeDescriptor, RangeId, Span, Version};
+use base::{Key, KvResult, NodeId, RangeDescriptor, RangeId, Span};
 use bincode::{Decode, Encode};
 use futures::future::{join, join_all};
 use std::sync::Arc;
@@ -39,8 +39,7 @@ pub(crate) async fn run(node: Arc<Node>, pace: ScrubPace, reporter: Reporter) {
     let begin = node.clock.now() + pace.start_delay();
     loop {
         let age = Duration::from_millis(node.clock.wall_millis().abs_diff(position.ended_millis));
-        let is_active = node.client.active_version() >= Version::REPLICA_REPAIR;
-        if node.clock.now() < begin || age < pace.pause || !is_active || node.disk.is_damaged() {
+        if node.clock.now() < begin || age < pace.pause || node.disk.is_damaged() {
             node.clock.sleep(IDLE).await;
             reporter.succeed();
             continue;

@@ -13,7 +13,7 @@ mod single_copy;
 pub(crate) use requests::{Request, Response};
 
 use crate::{Node, Reporter};
-use base::{Key, KvResult, NodeId, RangeDescriptor, RangeId, Span, Version};
+use base::{Key, KvResult, NodeId, RangeDescriptor, RangeId, Span};
 use requests::unavailable;
 use shard::raft::repair::{Owner, owner_of};
 use std::sync::Arc;
@@ -62,9 +62,6 @@ pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
 
 /// Tells the store whether it could be repaired. It has to know that when it is opened.
 fn note_copies(node: &Node) -> KvResult<()> {
-    if node.client.active_version() < Version::REPLICA_REPAIR {
-        return Ok(());
-    }
     let groups = node.raft.descriptors();
     let is_shared = |group: &Arc<RangeDescriptor>| group.voters().any(|voter| voter != node.id);
     let is_replicated = groups.iter().any(is_shared)
@@ -82,14 +79,12 @@ impl Repair {
         for keyspace in ORDER {
             outcome = outcome.and(self.fill_holes(node, keyspace).await);
         }
-        if node.disk.is_replicated() || node.client.active_version() >= Version::REPLICA_REPAIR {
-            outcome = outcome.and(match self.trial.run(node).await {
-                Ok(()) => self.replace_files(node).await,
-                lost => lost,
-            });
-            if node.disk.has_damaged_blobs() {
-                outcome = outcome.and(drop_blobs(node).await);
-            }
+        outcome = outcome.and(match self.trial.run(node).await {
+            Ok(()) => self.replace_files(node).await,
+            lost => lost,
+        });
+        if node.disk.has_damaged_blobs() {
+            outcome = outcome.and(drop_blobs(node).await);
         }
 
         node.on_disk(|disk| Ok(disk.end_repairs()?)).await?;

@@ -33,7 +33,7 @@ use crate::locks::watch::WaitWatch;
 use crate::replica::waits::IntentWait;
 use base::api::push::{PushRequest, PushResponse};
 use base::api::{RangeOp, RangeResponse, TxnStatus};
-use base::{Key, KvError, KvResult, Timestamp, TxnId, Version};
+use base::{Key, KvError, KvResult, Timestamp, TxnId};
 use futures::future::{Either, select};
 use std::time::Duration;
 use storage::mvcc::Intent;
@@ -141,7 +141,6 @@ impl Conflicts {
             // The announcement may have gone to an earlier leader.
             let answer = push(&dispatch, &group, purpose, now).await?;
             if answer == PushResponse::Alive
-                && call.replica.env.peers.active_version() >= Version::INTEGRITY
                 && let Some(ts) = probe::commit_of(call, group.anchor.txn).await
             {
                 self.learn(group.anchor.txn, Verdict::Committed(ts));

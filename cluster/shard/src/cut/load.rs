@@ -115,16 +115,6 @@ fn best_cut(
     Some(with_gaps(&cut.intersect(owned), members, is_unused).intersect(owned))
 }
 
-/// A single key that divides the requests.
-pub(crate) fn key_by_load(
-    samples: Vec<Sample>,
-    owned: &SpanSet,
-    row: RowFinder<'_>,
-) -> Option<Key> {
-    let cut = by_load(samples, owned, &[], row)?;
-    Some(cut.start().clone()).filter(|key| key > owned.start())
-}
-
 /// Drops the samples of keys that the range has given away, and returns the keys of the older half.
 fn older_keys(samples: &mut Vec<Sample>, owned: &SpanSet) -> Option<Vec<Key>> {
     samples.retain(|sample| points(sample).iter().all(|key| owned.contains(key)));

@@ -6,7 +6,7 @@ mod size;
 mod slices;
 mod spread;
 
-pub(crate) use load::{by_load, by_writes, key_by_load};
+pub(crate) use load::{by_load, by_writes};
 pub(crate) use rows::{bytes_in, first_row};
 pub(crate) use size::{by_size, bytes_for_split, key_by_size};
 

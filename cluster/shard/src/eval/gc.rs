@@ -74,7 +74,7 @@ async fn remove_versions(
     let limit = call.config().gc_versions_max;
 
     // A round leaves runs to the collector, which deletes each by one write.
-    let run_min = crate::collector::run_min(&call.replica).filter(|_| resume.is_none());
+    let run_min = resume.is_none().then_some(call.config().gc.run_versions_min);
     if let Some(least) = run_min
         && mvcc::gc::dead_run(&view.snapshot, span, safe_point, (least, least))?.is_some()
     {

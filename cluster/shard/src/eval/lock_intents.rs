@@ -37,7 +37,7 @@ impl FoundIntents {
         Some((&self.committed[at].1, self.committed[at].2))
     }
 
-    /// When the own writes were made. Those of older cluster versions do not say.
+    /// When the own writes were made. The intents of an ordinary commit do not say.
     pub(super) fn stamps(&self) -> Vec<(Key, WriteStamp)> {
         let written =
             self.own.iter().filter(|(_, own)| own.op != WriteOp::Check && own.stamp().sequence > 0);

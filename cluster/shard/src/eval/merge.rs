@@ -23,7 +23,6 @@ use base::codec::{Needs, Since};
 use base::zoo::Bug;
 use base::{
     KvError, KvResult, MergePhase, Merging, NodeId, RangeDescriptor, RangeId, Span, Timestamp,
-    Version,
 };
 use futures::channel::oneshot;
 use futures::future::try_join_all;
@@ -63,9 +62,6 @@ async fn absorb(call: &Call, request: MergeRequest) -> KvResult<RangeDescriptor>
     let term = call.leading().await?;
     let (left, right) = (call.descriptor()?, right_range(call, request)?);
     let start = Since((*right.start() != left.spans.hull().end).then(|| right.start().clone()));
-    if start.0.is_some() && call.replica.env.peers.active_version() < Version::INTEGRITY {
-        return Err(KvError::Unavailable("only neighbours merge at this cluster version".into()));
-    }
 
     // With a replica away, the right range would be frozen in vain.
     await_replicas(call, [(left.range, left.epoch), (right.range, right.epoch)]).await?;

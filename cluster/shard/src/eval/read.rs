@@ -241,7 +241,7 @@ impl<'a> Read<'a> {
     fn admit(&mut self) -> Result<(u64, Timestamp), Wait> {
         let Read { call, at, latch_spans, .. } = *self;
         let term = call.replica.leadership.serving().ok_or(Wait::Leader)?;
-        let mut ts = self.kept.or_else(|| timestamp(call, at, term)).ok_or(Wait::Draw)?;
+        let mut ts = self.kept.or_else(|| timestamp(call, at)).ok_or(Wait::Draw)?;
         if self.kept.is_none() && matches!(at, ReadAt::Latest { is_free: true, .. }) {
             ts = below_writes(call, latch_spans, ts);
         }
@@ -288,7 +288,7 @@ impl<'a> Read<'a> {
     }
 
     fn may_rise(&self) -> bool {
-        matches!(self.at, ReadAt::Latest { .. } | ReadAt::Leader)
+        matches!(self.at, ReadAt::Latest { .. })
     }
 
     /// See [`ReadView::horizon`].
@@ -311,7 +311,7 @@ fn covers_range(call: &Call, term: u64, ts: Timestamp) -> bool {
 }
 
 /// The timestamp at which a read starts; `None` if it has to be drawn.
-fn timestamp(call: &Call, at: ReadAt, term: u64) -> Option<Timestamp> {
+fn timestamp(call: &Call, at: ReadAt) -> Option<Timestamp> {
     match at {
         ReadAt::Snapshot(ts)
         | ReadAt::Follower(ts)
@@ -321,12 +321,7 @@ fn timestamp(call: &Call, at: ReadAt, term: u64) -> Option<Timestamp> {
             let ts = ts.max(call.replica.safe_point());
             Some(if is_free { ts.max(call.replica.seen()) } else { ts })
         }
-        // Transactions may have committed above their intents, and above all that was written here.
-        // The caller may read other keys at the same timestamp later, so it must cover them all.
-        ReadAt::Leader if !call.replica.intents.is_zero(term) => None,
-        // The highest timestamp in the range covers all acknowledged writes. The safe point can be
-        // higher in a range without recent writes.
-        ReadAt::Leader => Some(call.replica.seen().max(call.replica.safe_point())),
+        ReadAt::Leader => None,
     }
 }
 

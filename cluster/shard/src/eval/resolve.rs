@@ -11,7 +11,7 @@ use base::api::TxnStatus;
 use base::api::gc::GcResponse;
 use base::api::resolve::{ResolvePageRequest, ResolveRequest};
 use base::layout::{CHUNK_INDEX, split_key};
-use base::{Key, KvError, KvResult, Span, Timestamp, TxnId, Version};
+use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
 use std::ops::ControlFlow;
 use std::slice::from_ref;
 use std::sync::atomic::Ordering;
@@ -173,9 +173,7 @@ async fn as_span(
     commands: Option<u64>,
 ) -> KvResult<Option<IntentPage>> {
     let span = match &page.own[..] {
-        [first, .., last] if page.is_span(call) && replicas_read(call) => {
-            Span::new(first.key.clone(), last.key.after())
-        }
+        [first, .., last] if page.is_span(call) => Span::new(first.key.clone(), last.key.after()),
         _ => return Ok(Some(page)),
     };
 
@@ -205,11 +203,6 @@ async fn as_span(
     plan.unlock = Unlock::Keys(vec![(txn, page.own.into_iter().map(|own| own.key).collect())]);
     replicate(&call.replica, &view, latch, plan).await?;
     Ok(None)
-}
-
-/// True if all replicas can take values from their own intents.
-fn replicas_read(call: &Call) -> bool {
-    call.replica.env.peers.active_version() >= Version::INTEGRITY
 }
 
 /// Resolves the intents under these keys. Large rows take several commands.
@@ -356,9 +349,7 @@ pub(super) fn commit(
     // a prewrite has written it.
     let Some(ts) = commit_ts.filter(|ts| intent.ts <= *ts) else { return };
     match intent.op {
-        RawOp::Put(value)
-            if value.len() > call.config().relogged_bytes_max && replicas_read(call) =>
-        {
+        RawOp::Put(value) if value.len() > call.config().relogged_bytes_max => {
             effects.commit_intent(key.clone(), ts, value.len())
         }
         RawOp::Put(value) => effects.put_version(key, ts, Some(value), None),

@@ -17,7 +17,7 @@ use base::api::lock::LockStrength;
 use base::api::spill::{Boundaries, KeyHistory, LockHistory, SpillRequest};
 use base::api::{Write, WriteCondition, WriteOp};
 use base::zoo::Bug;
-use base::{Key, KvError, KvResult, Timestamp, Version};
+use base::{Key, KvError, KvResult, Timestamp};
 use storage::mvcc::{self, Intent};
 
 pub(super) async fn run(call: &Call, request: SpillRequest) -> KvResult<()> {
@@ -238,7 +238,6 @@ fn plan(
     let mut plan = Plan { effects, max_ts: marked, key_checks, ..Plan::default() };
     committed.replace_by(call, &mut plan, fresh.is_complete);
 
-    let knows_strengths = call.replica.env.peers.active_version() >= Version::INTEGRITY;
     let (sequencing, none) = (request.sequencing.0.as_ref(), Boundaries::default());
     let boundaries = sequencing.map_or(&none, |own| &own.boundaries);
     let common = KeyHistory {
@@ -252,15 +251,12 @@ fn plan(
         let history = sequencing.and_then(|own| own.histories.get(at)).unwrap_or(&common);
         let history = KeyHistory { locks, ..history.clone() };
 
-        // This node may not know yet of the version that the sender knows.
         let intent = match stored {
             Some(stored) if stored.has_strength() => {
                 stored.with(part.on_top_of(stored.part_of(request.anchor.txn), history, boundaries))
             }
-            None if knows_strengths || sequencing.is_some() => {
-                part.on_top_of(None, history, boundaries)
-            }
-            _ => part,
+            Some(_) => part,
+            None => part.on_top_of(None, history, boundaries),
         };
         plan.effects.put_intent(&write.key, &intent);
     }

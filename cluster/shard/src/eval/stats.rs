@@ -41,21 +41,14 @@ pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse>
     }
 
     let detail = match request.hint.0 {
-        Some(SplitBy::Load | SplitBy::Groups(_)) => Detail::Size,
-        None if !request.count => Detail::Progress,
-        _ => Detail::All,
+        Some(_) => Detail::Size,
+        None if request.count => Detail::All,
+        None => Detail::Progress,
     };
     let mut answer = stats(&call.replica, detail);
     let (engine, owned) = (&call.replica.env.engine, answer.descriptor.spans.clone());
-    match &request.hint.0 {
-        Some(SplitBy::Size) => answer.bytes = bytes_for_split(engine, &owned),
-        Some(SplitBy::Load) => {
-            answer.split_hint = cut::key_by_load(call.replica.load.samples(), &owned, &|keys| {
-                first_row(engine, keys)
-            });
-        }
-        Some(SplitBy::Groups(request)) => answer.cut.0 = choose_cut(&call.replica, &owned, request),
-        None => {}
+    if let Some(SplitBy::Groups(request)) = &request.hint.0 {
+        answer.cut.0 = choose_cut(&call.replica, &owned, request);
     }
 
     if request.count {

@@ -108,9 +108,7 @@ pub(crate) async fn commit_of(call: &Call, txn: TxnId) -> Option<Timestamp> {
     let ts = ask_outcome(call, txn).await?;
 
     // With this, writers leave check intents.
-    if call.replica.env.peers.active_version() >= base::Version::INTEGRITY {
-        announced.insert(txn, ts);
-    }
+    announced.insert(txn, ts);
     Some(ts)
 }
 

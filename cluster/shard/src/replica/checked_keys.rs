@@ -6,9 +6,9 @@
 use crate::command::KeyChecks;
 use crate::replica::Replica;
 use crate::replica::key_slots::KeySlots;
+use base::Timestamp;
 use base::api::{Write, WriteCondition};
 use base::zoo::Bug;
-use base::{Timestamp, Version};
 use std::sync::atomic::Ordering;
 
 /// For the keys of each hash, the newest timestamp that their range had seen at a check.
@@ -31,10 +31,7 @@ impl Replica {
     pub(crate) fn trace_of<'a>(&self, writes: impl IntoIterator<Item = &'a Write>) -> KeyChecks {
         let checks = writes.into_iter().filter(|write| write.condition == WriteCondition::Present);
         let slots: Vec<u16> = checks.map(|write| slot(&write.key)).collect();
-        if slots.is_empty()
-            || self.env.peers.active_version() < Version::RETAKEN_LOCKS
-            || Bug::KeyChecksNotReplicated.is_planted()
-        {
+        if slots.is_empty() || Bug::KeyChecksNotReplicated.is_planted() {
             return KeyChecks::default();
         }
         KeyChecks { seen: self.seen().max(self.safe_point()), slots }

@@ -19,6 +19,7 @@ use base::api::resolve::ResolveRequest;
 use base::api::scan::ScanRequest;
 use base::api::{RangeOp, RangeRequest, RangeResponse, ReadAt, TxnAnchor, TxnStatus, Write};
 use base::api::{WriteCondition, WriteOp};
+use base::codec::Needs;
 use base::{Clock, Key, KvError, KvResult, NodeId, RangeId, Span, Timestamp, TxnId};
 use parking_lot::Mutex;
 use shard::StoreConfig;
@@ -180,7 +181,9 @@ impl Client {
     async fn read_leader(&mut self) {
         let key = self.dice.key();
         let acked = self.history.lock().acked.get(&key).and_then(|a| a.iter().max().cloned());
-        let read_ts = self.read(key.clone(), ReadAt::Leader).await;
+        let read_ts = self
+            .read(key.clone(), ReadAt::Latest { ts: Timestamp::ZERO, is_free: true, needs: Needs })
+            .await;
         if let (Some((ts, value)), Some(read_ts)) = (acked, read_ts) {
             assert!(read_ts >= ts, "read of {key} at {read_ts} misses {value:?} at {ts}");
         }
@@ -498,7 +501,7 @@ fn split(world: &Arc<World>) {
         epoch: descriptor.epoch,
         txn: None,
         timeout_ms: 1_000,
-        body: RangeOp::Split(SplitRequest::at(Key::copy_from(b"m"), RangeId(2), false)),
+        body: RangeOp::Split(SplitRequest::at(Key::copy_from(b"m"), RangeId(2))),
     };
     let future = world.store(leader).execute(request);
     world.executor.start(Box::pin(async move {

@@ -84,7 +84,6 @@ impl Txn {
                 is_needed: false,
                 is_retaken: false,
                 is_passed: false,
-                tells_gaps: false,
             };
             self.locks.grant(key.clone(), lock);
         }

@@ -8,7 +8,7 @@ use crate::client::TxnClient;
 use crate::span_copy::{ROW_OVERHEAD, SpanCopy};
 use base::placement::LOAD_WINDOW_MS;
 use base::zoo::Bug;
-use base::{BoxFuture, KvResult, MonoTime, NodeId, Version};
+use base::{BoxFuture, KvResult, MonoTime, NodeId};
 use futures::future::join_all;
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -140,9 +140,6 @@ impl CacheManager {
     pub fn round(&mut self) -> BoxFuture<'_, KvResult<()>> {
         Box::pin(async move {
             let wanted = self.wanted();
-            if self.client.active_version() < Version::INTEGRITY {
-                return Ok(());
-            }
             self.review().await?;
             self.read_meta(!wanted.is_empty()).await?;
 

@@ -15,7 +15,6 @@ use base::meta_api::{IdKind, MetaRequest, RangeReport};
 use base::zoo::Bug;
 use base::{
     BoxFuture, Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, Span, SpanSet, Timestamp,
-    Version,
 };
 use std::sync::Arc;
 use std::time::Duration;
@@ -114,28 +113,17 @@ impl TxnClient {
     /// Splits the range that holds a key, at this key. Returns `None` if a range starts there
     /// already.
     pub async fn split(&self, key: &Key) -> KvResult<Option<SplitResponse>> {
-        self.split_as(key, false).await
-    }
-
-    /// The same. The cluster may undo a split that is automatic.
-    pub(crate) async fn split_as(
-        &self,
-        key: &Key,
-        is_automatic: bool,
-    ) -> KvResult<Option<SplitResponse>> {
         let mut backoff = Backoff::default();
         loop {
             let route = self.core.router.lookup(key).await?;
 
             // An earlier attempt may have split the range. An operator still makes the cluster's own bound stay.
-            let fixes_bound = !is_automatic
-                && route.descriptor.merging.0.is_allowed
-                && self.active_version() >= Version::INTEGRITY;
+            let fixes_bound = route.descriptor.merging.0.is_allowed;
             if route.descriptor.start() == key && !fixes_bound {
                 return Ok(None);
             }
 
-            let request = |new_range| SplitRequest::at(key.clone(), new_range, is_automatic);
+            let request = |new_range| SplitRequest::at(key.clone(), new_range);
             match self.try_split(route, request).await? {
                 Some(RangeResponse::Split(split)) => return Ok(Some(split)),
                 Some(RangeResponse::Descriptor(_)) => return Ok(None),

@@ -30,7 +30,7 @@ use base::api::increment::{IncrementOp, IncrementRequest, IncrementResponse};
 use base::api::sequence::{SequenceRequest, SequenceResponse};
 use base::api::{RangeOp, RangeResponse};
 use base::colocation::NewIndex;
-use base::meta_api::{ACTIVE_VERSION, IdKind, MetaRequest, MetaResponse};
+use base::meta_api::{IdKind, MetaRequest, MetaResponse};
 use base::{
     BoxFuture, Clock, Key, KvError, KvResult, NodeId, Pushdown, Timestamp, Transport, TxnId,
 };
@@ -86,21 +86,6 @@ pub(crate) struct Core {
     pub(crate) recent: AtomicU64,
     /// Commits whose cleanup is running.
     pub(crate) unresolved: Mutex<BTreeMap<TxnId, Timestamp>>,
-}
-
-impl Core {
-    pub(crate) async fn is_active_anywhere(&self, version: Version) -> KvResult<bool> {
-        if self.env.transport.active_version() >= version {
-            return Ok(true);
-        }
-        let request = MetaRequest::GetSettings { prefix: ACTIVE_VERSION.into() };
-        let MetaResponse::Settings(marks) = self.meta.call(request).await? else {
-            return Err(mismatch("the cluster's version"));
-        };
-        let mut active =
-            marks.iter().filter_map(|(name, _)| name.strip_prefix(ACTIVE_VERSION)?.parse().ok());
-        Ok(active.any(|number| Version(number) >= version))
-    }
 }
 
 impl TxnClient {
@@ -221,11 +206,6 @@ impl TxnClient {
     /// The highest version whose forms may be sent and stored.
     pub fn active_version(&self) -> Version {
         self.core.env.transport.active_version()
-    }
-
-    /// True if other nodes may use a version already, also before this one has heard of it.
-    pub async fn is_active_anywhere(&self, version: Version) -> KvResult<bool> {
-        self.core.is_active_anywhere(version).await
     }
 
     /// The clock of the process.

@@ -6,7 +6,7 @@ use crate::txn::Txn;
 use base::api::sample::{SampleRequest, SampleResponse};
 use base::api::{RangeOp, RangeResponse};
 use base::codec::Needs;
-use base::{KvError, KvResult, Span, Version};
+use base::{KvError, KvResult, Span};
 
 /// Chooses blocks of neighbouring rows. Every row has the same chance.
 pub struct BlockSampler {
@@ -15,13 +15,11 @@ pub struct BlockSampler {
 }
 
 impl BlockSampler {
-    /// `None` if the ranges cannot sample these spans: they are of an older version, or lack buffered rows.
+    /// `None` if the ranges cannot sample these spans: they lack buffered rows.
     pub fn new(txn: &Txn, spans: &[Span], seed: u64) -> Option<BlockSampler> {
         let client = TxnClient { core: txn.core.clone() };
         let is_buffered = |span: &Span| txn.buffer.range(span, txn.visibility()).next().is_some();
-        (client.active_version() >= Version::INCREMENTAL_MAINTENANCE
-            && !spans.iter().any(is_buffered))
-        .then_some(BlockSampler { client, state: seed })
+        (!spans.iter().any(is_buffered)).then_some(BlockSampler { client, state: seed })
     }
 
     /// The estimated size of a span.

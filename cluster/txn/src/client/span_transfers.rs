@@ -9,7 +9,7 @@ use base::api::{RangeOp, RangeResponse};
 use base::codec::Needs;
 use base::colocation::NewIndex;
 use base::meta_api::{MetaRequest, MetaResponse};
-use base::{BoxFuture, KvError, KvResult, RangeId, SpanSet, Version};
+use base::{BoxFuture, KvError, KvResult, RangeId, SpanSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -26,9 +26,6 @@ impl TxnClient {
     #[inline(never)]
     pub fn place_index(&self, index: NewIndex) -> BoxFuture<'_, Option<Arc<NewIndex>>> {
         Box::pin(async move {
-            if self.active_version() < Version::SPAN_TRANSFERS {
-                return None;
-            }
             let slices = match self.meta(MetaRequest::PlaceIndex(index, Needs)).await {
                 Ok(MetaResponse::Slices(slices, _)) if !slices.is_empty() => slices,
                 _ => return None,

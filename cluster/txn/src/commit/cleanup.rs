@@ -21,7 +21,6 @@ use crate::client::{Core, fate};
 use crate::meta_client::mismatch;
 use crate::release::{self, Release};
 use crate::sender::{Attempt, Failed, SendOptions, Sent};
-use base::Version;
 use base::api::cleanup::CleanupStep;
 use base::api::end_txn::{EndTxnAction, EndTxnRequest};
 use base::api::resolve::{ResolvePageRequest, ResolveRequest};
@@ -101,9 +100,8 @@ pub(super) fn finish_later(
 
     let work = Box::pin(async move {
         let _running = running;
-        let is_known = own_core.env.transport.active_version() >= Version::INTEGRITY;
         let finished = match verdict {
-            Verdict::Commit(ts) | Verdict::Committed(ts) if is_known && !is_long => {
+            Verdict::Commit(ts) | Verdict::Committed(ts) if !is_long => {
                 let cleanup = finish_announced(&own_core, record, &keys, verdict, waiter);
                 join(announce(&own_core, txn, &keys, ts), cleanup).await.1
             }
@@ -303,11 +301,11 @@ async fn resolve_pages(
     status: TxnStatus,
     spans: Vec<Span>,
 ) -> KvResult<()> {
-    let (clock, sending) = (&core.env.clock, SendOptions::new(Some(txn), core.env.config.outage));
+    let sending = SendOptions::new(Some(txn), core.env.config.outage);
     for span in spans {
         let mut next = Some(span.start.clone());
         while let Some(start) = next {
-            let (begun, rest) = (clock.now(), Span::new(start.clone(), span.end.clone()));
+            let rest = Span::new(start.clone(), span.end.clone());
             let make = |_: &[Key], _: Attempt| {
                 RangeOp::ResolvePage(ResolvePageRequest {
                     txn,
@@ -320,11 +318,6 @@ async fn resolve_pages(
                 Some((_, Sent { response: RangeResponse::Gc(page), .. })) => page.next,
                 _ => return Err(mismatch("a page of intents")),
             };
-
-            // Older leaders make no pauses.
-            if core.env.transport.active_version() < Version::INTEGRITY {
-                clock.sleep(clock.now().since(begun)).await;
-            }
         }
     }
     Ok(())

@@ -2,7 +2,7 @@
 
 use crate::client::Core;
 use base::meta_api::{MetaRequest, MetaResponse};
-use base::{MonoTime, Timestamp, Version};
+use base::{MonoTime, Timestamp};
 use parking_lot::Mutex;
 use std::ops::Range;
 use std::sync::Arc;
@@ -33,7 +33,7 @@ impl Core {
 
     /// A commit is likely to follow. Replaces an old or half-used block in the background.
     pub(crate) fn prefetch_commit_ids(self: &Arc<Self>) {
-        if !self.meta.is_remote() || self.env.transport.active_version() < Version::LEADER_DRAWS {
+        if !self.meta.is_remote() {
             return;
         }
         let (count, now) = (self.env.config.commit_id_block, self.env.clock.now());

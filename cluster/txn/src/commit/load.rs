@@ -93,7 +93,7 @@ impl TxnClient {
         };
 
         let attempt = (txn, pinned.ts());
-        let Some((rows, empty_since)) = pack(&writes, self.active_version()) else {
+        let Some((rows, empty_since)) = pack(&writes) else {
             return self.commit_as(attempt, writes, false, end).await;
         };
         match self.send_packed(attempt, rows, empty_since).await? {

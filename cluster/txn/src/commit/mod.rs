@@ -39,7 +39,7 @@ use crate::run_to_end::RunToEnd;
 use crate::txn::{Isolation, Txn};
 use base::api::lock::{LockStrength, LockWait, UNLOCKED_COMMIT_WAIT};
 use base::zoo::Bug;
-use base::{BoxFuture, Key, KvError, KvResult, Timestamp, TxnId, Version};
+use base::{BoxFuture, Key, KvError, KvResult, Timestamp, TxnId};
 pub(crate) use batches::Batches;
 pub(crate) use commit_ids::CommitIds;
 use futures::future::{Either, select};
@@ -139,9 +139,7 @@ impl Txn {
         let begun = self.core.env.clock.now();
         loop {
             let done = self.run_commit(txn, interrupt.as_mut()).await?;
-            if let Some(conflict) = done.lost_lock().filter(|_| may_retake && !has_spilled)
-                && self.core.env.transport.active_version() >= Version::RETAKEN_LOCKS
-            {
+            if let Some(conflict) = done.lost_lock().filter(|_| may_retake && !has_spilled) {
                 return match select(self.retake(done.next.into_lost()), interrupt).await {
                     Either::Left((taken, _)) => taken.map(|()| Commit::LocksRetaken(conflict)),
                     Either::Right(_) => Err(KvError::Cancelled),

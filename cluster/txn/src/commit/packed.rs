@@ -10,7 +10,7 @@ use crate::spawned::Spawned;
 use base::api::load::{LoadRequest, PackedRows, RowPacker};
 use base::api::{RangeOp, RangeResponse, Write, WriteCondition, WriteOp};
 use base::codec::{CodecError, Needs};
-use base::{Key, KvError, KvResult, MonoTime, Timestamp, TxnId, Version};
+use base::{Key, KvError, KvResult, MonoTime, Timestamp, TxnId};
 use futures::future::{try_join, try_join3};
 
 /// Fewer writes gain nothing, or are too large to be copied once more.
@@ -24,7 +24,7 @@ pub(super) enum PackedOutcome {
 }
 
 impl TxnClient {
-    /// Like [`TxnClient::load`], for rows without conditions. Needs [`Version::INTEGRITY`].
+    /// Like [`TxnClient::load`], for rows without conditions.
     pub fn load_packed(&self, rows: PackedRows) -> Spawned<()> {
         let client = self.clone();
         let writer = self.exclude_read_leases(std::iter::once(&rows.span.start));
@@ -46,7 +46,7 @@ impl TxnClient {
     }
 
     /// Loads the parts of some rows in whose spans nothing has been written since a pinned timestamp. Returns the other
-    /// parts; an attempt at them may still succeed. Needs [`Version::INTEGRITY`].
+    /// parts; an attempt at them may still succeed.
     pub async fn load_untouched(
         &self,
         rows: PackedRows,
@@ -127,8 +127,8 @@ impl TxnClient {
 }
 
 /// Packs sorted writes whose conditions all hold in a span that has been empty since the answered timestamp.
-pub(super) fn pack(writes: &[Write], active: Version) -> Option<(PackedRows, Timestamp)> {
-    if active < Version::INTEGRITY || writes.len() < PACKED_WRITES_MIN {
+pub(super) fn pack(writes: &[Write]) -> Option<(PackedRows, Timestamp)> {
+    if writes.len() < PACKED_WRITES_MIN {
         return None;
     }
 

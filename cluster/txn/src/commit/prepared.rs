@@ -15,7 +15,7 @@ use base::api::list_prepared::{ListPreparedRequest, PreparedRecord};
 use base::api::push::{PushRequest, PushResponse};
 use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus};
 use base::codec::{Blob, Needs, Since};
-use base::{Key, KvError, KvResult, Span, Timestamp, Version};
+use base::{Key, KvError, KvResult, Span, Timestamp};
 use std::time::Duration;
 
 /// All that any node needs to end a prepared transaction.
@@ -81,8 +81,7 @@ impl Txn {
     pub async fn prepare(mut self, prepared: &PreparedTxn, entry: Blob) -> KvResult<()> {
         // The heartbeats go on until the answer, but a drop must not abort the transaction any more.
         let _spilled = self.spilled.take();
-        let is_kept = self.core.env.transport.active_version() >= Version::NAMED_RECORDS;
-        let entry = if is_kept { Since(entry) } else { Since::default() };
+        let entry = Since(entry);
         let action = EndTxnAction::Prepare { spans: prepared.spans.clone(), needs: Needs, entry };
         match end_txn(&self.core, &prepared.record(), action).await {
             Ok(TxnStatus::Pending | TxnStatus::Committed(_)) => Ok(()),
@@ -95,7 +94,7 @@ impl Txn {
 }
 
 impl TxnClient {
-    /// Asks every range for its prepared transactions. Needs [`Version::NAMED_RECORDS`].
+    /// Asks every range for its prepared transactions.
     pub async fn prepared_records(&self) -> KvResult<Vec<PreparedRecord>> {
         let (mut records, mut from) = (Vec::new(), Key::MIN);
         while from < Key::max() {

@@ -29,8 +29,6 @@ pub(crate) struct HeldLock {
     pub(crate) is_retaken: bool,
     /// A later request has found its row gone, so it was lost.
     pub(crate) is_passed: bool,
-    /// The cluster's version lets ranges tell whether it has had a gap.
-    pub(crate) tells_gaps: bool,
 }
 
 impl HeldLock {
@@ -46,7 +44,7 @@ impl HeldLock {
     }
 
     fn keeps_out_key_checks(&self) -> bool {
-        self.tells_gaps && self.is_live && self.strength == LockStrength::Exclusive
+        self.is_live && self.strength == LockStrength::Exclusive
     }
 
     /// The condition that the key must fulfil at COMMIT.
@@ -55,19 +53,18 @@ impl HeldLock {
             (true, _) if self.is_retaken => {
                 WriteCondition::Retaken { observed: self.observed, since: self.since, needs: Needs }
             }
-            (is_needed, _) if is_needed && self.tells_gaps || self.keeps_out_key_checks() => {
+            (is_needed, _) if is_needed || self.keeps_out_key_checks() => {
                 let HeldLock { observed, since, .. } = *self;
                 WriteCondition::Exclusive { observed, since, is_needed, needs: Needs }
             }
-            (true, _) => WriteCondition::Held(self.observed),
             // Others may have changed the row, but not its key.
-            (false, true) if self.strength == LockStrength::KeyShared => WriteCondition::Present,
-            (false, true) => WriteCondition::Locked {
+            (_, true) if self.strength == LockStrength::KeyShared => WriteCondition::Present,
+            (_, true) => WriteCondition::Locked {
                 observed: self.observed,
                 since: self.since,
                 is_shared: self.strength == LockStrength::Shared,
             },
-            (false, false) => WriteCondition::NotNewerThan(self.observed),
+            (_, false) => WriteCondition::NotNewerThan(self.observed),
         }
     }
 }
@@ -147,12 +144,10 @@ impl LockSet {
                     && !lock.is_live
                     && lock.observed != held.observed
                     && lock.strength > LockStrength::KeyShared;
-                held.tells_gaps |= lock.tells_gaps;
 
-                // Up to now others were free to share the lock. A range that tells gaps knows them from those who have
-                // passed it.
-                let is_told =
-                    held.tells_gaps && held.is_live && held.strength == LockStrength::Shared;
+                // Up to now others were free to share the lock. For a live row under FOR SHARE, the range knows the gaps from those
+                // who have passed the lock.
+                let is_told = held.is_live && held.strength == LockStrength::Shared;
                 let was_shared = held.strength <= LockStrength::Shared
                     && lock.strength > held.strength
                     && !is_told;

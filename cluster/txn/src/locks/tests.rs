@@ -13,7 +13,6 @@ fn lock(observed: u64) -> HeldLock {
         is_needed: false,
         is_retaken: false,
         is_passed: false,
-        tells_gaps: false,
     }
 }
 
@@ -95,5 +94,5 @@ fn a_write_rests_on_the_lock_it_needs() {
     let condition = WriteCondition::NotNewerThan(Timestamp::MAX);
     let write = Write { key: key("a"), op: WriteOp::Delete, condition };
     let all = locks.add_checks(vec![write]);
-    assert_eq!(all[0].condition, WriteCondition::Held(Timestamp(1)));
+    assert_eq!(all[0].condition.held(), Some(Timestamp(1)));
 }

@@ -118,8 +118,6 @@ pub struct Txn {
     pub(crate) unspillable_bytes: usize,
     /// How many locks the last spill of locks has left.
     pub(crate) unspillable_locks: usize,
-    /// Shared with its readers, so it tells whether there are any.
-    pub(crate) readers: Option<Arc<()>>,
     /// For a reader: the transaction whose intents it sees.
     pub(crate) reads_for: Option<TxnId>,
     /// It sees what they held before this sequence number.
@@ -171,7 +169,6 @@ impl Txn {
             spill_bytes: usize::MAX,
             unspillable_bytes: 0,
             unspillable_locks: 0,
-            readers: None,
             reads_for: None,
             reads_before: None,
             locks: LockSet::default(),
@@ -243,9 +240,8 @@ impl Txn {
         reader.shadowed = self.shadowed.clone();
         reader.disabled = self.disabled;
         reader.buffer = self.buffer.to_read();
-        reader.readers = Some(self.readers.get_or_insert_default().clone());
         reader.reads_for = self.reads_for.or(self.id.filter(|_| self.spilled.is_some()));
-        reader.reads_before = match self.spilled.is_some() && self.can_undo_spills() {
+        reader.reads_before = match self.spilled.is_some() {
             true => Some(self.buffer.pause(Visibility::Newest)),
             false => self.reads_before.clone(),
         };

@@ -14,7 +14,6 @@ impl Txn {
             lease: None,
             receipt: None,
             spilled: None,
-            readers: None,
             reads_for: None,
             reads_before: None,
             kept: None,

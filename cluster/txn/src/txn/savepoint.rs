@@ -146,11 +146,6 @@ impl Txn {
         self.reads.keep_savepoints(kept);
     }
 
-    /// False after a spill that cannot be undone ([`Txn::can_undo_spills`]).
-    pub fn has_savepoint(&self, savepoint: SavepointId) -> bool {
-        self.savepoints.binary_search_by_key(&savepoint, |other| other.id).is_ok()
-    }
-
     pub(crate) fn forget_savepoints(&mut self) {
         self.release(SavepointId(0));
     }

@@ -44,7 +44,7 @@ impl Txn {
 
     /// Writes a value without a lock or a read: COMMIT fails with `WriteConflict` if the key has a version above `ts`.
     pub fn put_unless_newer(&mut self, key: Key, value: Bytes, ts: Timestamp) {
-        let guard = Guard::Seen(self.unchanged_since(ts));
+        let guard = Guard::Seen(WriteCondition::unchanged_since(ts));
         self.buffer.change(key, Change::Put(value), guard);
     }
 
@@ -88,7 +88,7 @@ impl Txn {
             View::Drawn(pinned)
                 if self.isolation != Isolation::ReadCommitted && !self.reads_newest() =>
             {
-                self.unchanged_since(pinned.ts())
+                WriteCondition::unchanged_since(pinned.ts())
             }
             // No pin keeps the safe point below these snapshots until COMMIT.
             view => {
@@ -97,9 +97,5 @@ impl Txn {
             }
         };
         Guard::Seen(self.locks.get(key).map_or_else(read, HeldLock::condition))
-    }
-
-    fn unchanged_since(&self, ts: Timestamp) -> WriteCondition {
-        WriteCondition::unchanged_since(ts, self.core.env.transport.active_version())
     }
 }

@@ -109,9 +109,7 @@ impl Reading {
         let txn = &mut transaction.txn;
         let had_snapshot = txn.read_ts().is_some();
         let access = if is_bound {
-            txn.cursor_view(planned.runs_code || !planned.read.is_empty())
-                .await
-                .map(Access::Transaction)
+            txn.cursor_view().await.map(Access::Transaction)
         } else {
             txn.reader().await.map(|reader| Access::Reader(Box::new(reader)))
         };

@@ -236,7 +236,6 @@ pub(crate) async fn run_with_retries(
             }
             (Err(error), Some(savepoint))
                 if can_repeat(&error, transaction, is_alone, has_kept, *attempt)
-                    && transaction.txn.has_savepoint(savepoint)
                     && sink.rewind(mark) =>
             {
                 transaction.changes = changes.clone();

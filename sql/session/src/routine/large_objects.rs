@@ -324,7 +324,7 @@ impl Objects<'_> {
         let view = match may_write {
             true => None,
             false => {
-                let view = self.transaction.txn.cursor_view(true).await;
+                let view = self.transaction.txn.cursor_view().await;
                 Some(self.checked(view.map_err(CatalogError::Kv))?)
             }
         };

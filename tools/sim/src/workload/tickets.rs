@@ -5,7 +5,7 @@ use crate::clients::Clients;
 use crate::model::Fate;
 use base::api::lock::{LockStrength, LockWait};
 use base::api::ticket::{Ticket, TicketOutcome};
-use base::{KvError, KvResult, Version};
+use base::{KvError, KvResult};
 use futures::future::{Either, join_all, select};
 use rand::Rng;
 use std::time::Duration;
@@ -73,14 +73,8 @@ async fn issue(clients: &Clients, request: Request) -> Option<Ticket> {
         true => row_key(counter::TABLE, request.counter),
         false => ledger::keys(request.id).1,
     };
-    let issuing = clients.through_some_node(|client| {
-        Box::pin(async move {
-            match client.active_version() >= Version::INTEGRITY {
-                true => client.issue_ticket(&near).await,
-                false => Err(KvError::Cancelled),
-            }
-        })
-    });
+    let issuing = clients
+        .through_some_node(|client| Box::pin(async move { client.issue_ticket(&near).await }));
     issuing.await?.ok()
 }
 

@@ -36,8 +36,7 @@ fn seeds_with_spilled_prepared_transactions_in_a_recovery() {
 
 #[test]
 fn seeds_with_a_rolling_upgrade() {
-    let expected = ["upgrade from 6 done", "upgrade from 7 done"];
-    run_seeds(|_| Upgrade.into(), testkit::seeds(1..9), &expected);
+    run_seeds(|_| Upgrade.into(), testkit::seeds(1..9), &["upgrade done"]);
 }
 
 #[test]

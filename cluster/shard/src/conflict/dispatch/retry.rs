@@ -2,7 +2,7 @@
 
 use crate::conflict::dispatch::Dispatch;
 use base::codec::Needs;
-use base::{KvError, KvResult, Version};
+use base::{KvError, KvResult};
 use std::time::Duration;
 
 /// First pause before a request is sent again; it doubles with every attempt.
@@ -48,11 +48,6 @@ impl Dispatch {
     /// unknown outcome in this one.
     fn outage(&self, error: &KvError) -> KvError {
         let waited_ms = self.env.clock.now().since(self.begun).as_millis() as u64;
-        let outage =
-            KvError::RecordUnavailable { cause: error.to_string(), waited_ms, needs: Needs };
-        match self.env.peers.active_version() >= Version::NAMED_RECORDS {
-            true => outage,
-            false => KvError::Unavailable(outage.to_string()),
-        }
+        KvError::RecordUnavailable { cause: error.to_string(), waited_ms, needs: Needs }
     }
 }

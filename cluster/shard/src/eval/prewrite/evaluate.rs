@@ -8,7 +8,6 @@ use crate::eval::ticket::{self, TicketCheck};
 use crate::eval::write::{self, Newest};
 use crate::eval::{end_txn, lock_marks};
 use crate::replica::{intent_slot, record_slot};
-use base::api::lock::LockStrength;
 use base::api::prewrite::PrewriteRequest;
 use base::api::{TxnStatus, Write};
 use base::zoo::Bug;
@@ -54,12 +53,7 @@ impl Allowed {
 }
 
 /// Checks the request on one state of the data. The caller holds the latches.
-pub(super) fn evaluate(
-    call: &Call,
-    view: &View,
-    request: &PrewriteRequest,
-    shares_checks: bool,
-) -> KvResult<Evaluated> {
+pub(super) fn evaluate(call: &Call, view: &View, request: &PrewriteRequest) -> KvResult<Evaluated> {
     let writes = &request.writes;
     view.check_keys(writes.iter().map(|write| &write.key))?;
 
@@ -83,18 +77,10 @@ pub(super) fn evaluate(
     };
 
     let mut stored = write::intents(view, writes)?;
-    let committed = CommittedIntents::take(call, writes, &mut stored, shares_checks);
+    let committed = CommittedIntents::take(call, writes, &mut stored, true);
     let mut newest = write::newest(call, view, writes, request.ts)?;
     committed.overlay(&mut newest);
-    let foreign = if shares_checks {
-        write::foreign(call, view, writes, &stored, &newest)?
-    } else {
-        // A check that joined the intent of an update would copy its value into the command.
-        let locks = writes
-            .iter()
-            .map(|write| (&write.key, write::strength(write).max(LockStrength::Shared)));
-        write::conflicting(call, view, locks, &stored)?
-    };
+    let foreign = write::foreign(call, view, writes, &stored, &newest)?;
     if !foreign.is_empty() {
         return Ok(Evaluated::Blocked(foreign));
     }

@@ -29,7 +29,7 @@ use crate::replica::{intent_slot, record_slot};
 use base::api::TxnStatus;
 use base::api::lock::LockStrength;
 use base::api::prewrite::{PrewriteRequest, PrewriteResponse};
-use base::{Key, KvError, KvResult, Version};
+use base::{Key, KvError, KvResult};
 use storage::Snapshot;
 use storage::mvcc;
 
@@ -38,8 +38,7 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
     let _turn = admit_writes(call, &request.writes).await;
 
     let record = writes_record(&request).then(|| record_slot(&request.anchor));
-    let shares_checks = call.replica.env.peers.active_version() >= Version::INTEGRITY;
-    let mut latched = Latched::of(&request.writes, |write| shares_checks && is_key_check(write));
+    let mut latched = Latched::of(&request.writes, is_key_check);
     latched.written.keys.extend(record);
     latched
         .written
@@ -60,7 +59,7 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
         let latch = latched.acquire(call, request.ts).await;
         let view = call.pin(term).await?;
 
-        match evaluate(call, &view, &request, shares_checks)? {
+        match evaluate(call, &view, &request)? {
             Evaluated::Blocked(intents) => {
                 drop((latch, view));
                 // The owner of an intent may need its lock again.
@@ -87,7 +86,7 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
 
                 let at = ts.max(allowed.standing_ts);
                 let marked = lock_marks::timestamp(call, &request.writes, ts).await?;
-                let plan = plan(call, &request, *allowed, ts, marked, shares_checks);
+                let plan = plan(call, &request, *allowed, ts, marked);
                 replicate(&call.replica, &view, latch, plan).await?;
 
                 // Keep the locks that were taken on the way. Resolving the intents releases them.

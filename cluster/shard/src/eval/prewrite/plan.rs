@@ -19,7 +19,6 @@ pub(super) fn plan(
     allowed: Allowed,
     ts: Timestamp,
     marked: Timestamp,
-    shares_checks: bool,
 ) -> Plan {
     let mut plan = Plan {
         effects: Effects::with_capacity(request.writes.len() + 1),
@@ -34,14 +33,14 @@ pub(super) fn plan(
     let fresh = all.filter(|(_, stands)| !**stands).map(|(found, _)| found);
     for (write, stored) in fresh.clone() {
         let mut intent = Intent::new(request.anchor.clone(), ts, write.op.clone());
-        if shares_checks && is_key_check(write) {
+        if is_key_check(write) {
             plan.add_check(&write.key, &intent.with_strength(write::strength(write)));
             continue;
         }
 
         if let Some(stored) = stored.as_ref().filter(|stored| stored.has_strength()) {
             intent = stored.with(intent.with_strength(write::strength(write)));
-        } else if shares_checks && write::strength(write) == LockStrength::Shared {
+        } else if write::strength(write) == LockStrength::Shared {
             // The other holders commit too, and may reach their ranges in another order.
             intent = intent.with_strength(LockStrength::Shared);
         }

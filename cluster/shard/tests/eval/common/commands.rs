@@ -186,7 +186,7 @@ fn ticket(args: &Words<'_>, action: TicketAction) -> (Key, RangeOp) {
 
 fn read_at(args: &Words<'_>) -> ReadAt {
     match args.arg("at") {
-        None | Some("leader") => ReadAt::Leader,
+        None => ReadAt::Latest { ts: Timestamp::ZERO, is_free: true, needs: Needs },
         Some(name) => match name.strip_prefix("follower:") {
             Some(name) => ReadAt::Follower(args.names.get(name)),
             None => ReadAt::Snapshot(args.names.get(name)),
@@ -429,7 +429,7 @@ fn admin(command: &str, args: &mut Words<'_>) -> (Key, RangeOp) {
             let at = args.keys().remove(0);
             let new_range = args.number("range").map_or(RangeId(2), RangeId);
             let request = match args.span_list() {
-                spans if spans.is_empty() => SplitRequest::at(at.clone(), new_range, false),
+                spans if spans.is_empty() => SplitRequest::at(at.clone(), new_range),
                 spans => SplitRequest::of(spans.into_iter().collect(), new_range),
             };
             (at, RangeOp::Split(request))

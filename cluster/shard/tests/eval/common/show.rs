@@ -125,9 +125,10 @@ fn show(names: &Names, response: &RangeResponse) -> String {
         RangeResponse::Descriptor(descriptor) => spans(&descriptor.spans),
         RangeResponse::Stats(stats) => {
             format!(
-                "{} safe point {}",
+                "{} safe point {}{}",
                 spans(&stats.descriptor.spans),
-                names.show(stats.safe_point)
+                names.show(stats.safe_point),
+                if stats.has_intents { ", may have intents" } else { "" }
             )
         }
         RangeResponse::TransferSpans(answer, _) => format!("{answer:?}"),

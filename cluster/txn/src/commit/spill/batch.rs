@@ -23,8 +23,7 @@ pub(super) struct Batch {
     pub(super) anchor: TxnAnchor,
     /// Sorted by key.
     pub(super) entries: Vec<Entry>,
-    /// `None` if the intents keep no history.
-    pub(super) boundaries: Option<Boundaries>,
+    pub(super) boundaries: Boundaries,
     /// Drawn by the first attempt. What a rollback leaves of the batch has the same one, since it may be written already.
     pub(super) ts: Arc<OnceLock<Timestamp>>,
     /// A rollback has replaced it.
@@ -62,9 +61,7 @@ impl Batch {
             let make = move |entries: &[&Entry], _| batch.request(entries, ts, sent);
             match core.scatter(self.entries.iter().collect(), sending, make).await.complete() {
                 // The leader is new, or a rollback has passed.
-                Err(KvError::SnapshotTooOld { read_ts, .. })
-                    if read_ts == sent && self.boundaries.is_some() =>
-                {
+                Err(KvError::SnapshotTooOld { read_ts, .. }) if read_ts == sent => {
                     sent = core.oracle.now().await?;
                 }
                 Err(KvError::LockNotAvailable { key })
@@ -91,10 +88,9 @@ impl Batch {
 
         // This task may outlive the beginning of the rollback, and must not pass its fence with a later draw.
         let sent = if self.is_abandoned.load(Ordering::SeqCst) { Timestamp::ZERO } else { sent };
-        let sequencing = Since(self.boundaries.clone().map(|boundaries| {
-            let histories = entries.iter().map(|entry| entry.to_history()).collect();
-            Sequencing { sent, stamp: Default::default(), boundaries, histories }
-        }));
+        let histories = entries.iter().map(|entry| entry.to_history()).collect();
+        let (stamp, boundaries) = (Default::default(), self.boundaries.clone());
+        let sequencing = Since(Some(Sequencing { sent, stamp, boundaries, histories }));
         RangeOp::Spill(SpillRequest { anchor, writes, ts, needs: Needs, sequencing })
     }
 }

@@ -35,7 +35,7 @@ use base::api::spill::{Boundaries, Sequencing, WriteStamp};
 use base::api::{RangeOp, RangeResponse, ReadAt, TxnAnchor, Write};
 use base::codec::Needs;
 use base::zoo::Bug;
-use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp, Version};
+use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp};
 use batch::{AT_ONCE_MAX, Batch};
 use cover::Cover;
 use entry::Entry;
@@ -58,8 +58,6 @@ pub(crate) struct Spilled {
     begun: PinnedSnapshot,
     /// Covers every key that has an intent, or may have one.
     cover: Cover,
-    /// Its intents keep earlier values. That depends on the cluster's version when this began.
-    has_history: bool,
     /// No spilled write has a higher sequence number.
     newest: u64,
     /// By the sequence number of a savepoint: what was written or locked between it and the next one.
@@ -104,7 +102,7 @@ impl Txn {
     /// True if so many bytes are worth a spill, and the transaction can do one.
     pub fn is_spill_due(&self, bytes: usize) -> bool {
         let least = self.spilled.as_ref().map_or(usize::MAX, |_| PORTION_BYTES);
-        bytes >= self.spill_bytes.min(least) && self.can_spill()
+        bytes >= self.spill_bytes.min(least) && !self.is_read_only
     }
 
     /// Begins to spill the rows of users' tables. Other transactions of the session use the system's tables, and would
@@ -114,12 +112,10 @@ impl Txn {
         Box::pin(async move { self.spill_buffer(&from).await })
     }
 
-    /// Begins to spill if its writes or locks are too many to keep, and if no savepoint, statement or cursor would notice.
-    /// Answers whether it has.
+    /// Begins to spill if its writes or locks are too many to keep. Answers whether it has.
     #[inline]
     pub async fn make_room(&mut self) -> KvResult<bool> {
-        let is_full = self.has_many_locks()
-            || self.is_spill_due(self.unspilled_bytes()) && self.can_undo_spills();
+        let is_full = self.has_many_locks() || self.is_spill_due(self.unspilled_bytes());
         if is_full {
             self.spill_user_rows().await?;
         }
@@ -145,21 +141,7 @@ impl Txn {
     pub fn has_many_locks(&self) -> bool {
         let locks = self.locks.len().saturating_sub(self.unspillable_locks);
         let bytes = locks.max(self.buffer.noted_stamps()) * LOCK_BYTES;
-        bytes >= self.spill_bytes.max(1) && self.can_undo_spills()
-    }
-
-    /// True if a spill changes nothing for savepoints, statements and cursors. Otherwise it ends all savepoints, and
-    /// reads see what it has written.
-    pub fn can_undo_spills(&self) -> bool {
-        match &self.spilled {
-            Some(spilled) => spilled.has_history,
-            None => self.core.env.transport.active_version() >= Version::INTEGRITY,
-        }
-    }
-
-    fn can_spill(&self) -> bool {
-        let has_readers = self.readers.as_ref().is_some_and(|own| Arc::strong_count(own) > 1);
-        (!has_readers || self.can_undo_spills()) && !self.is_read_only
+        bytes >= self.spill_bytes.max(1)
     }
 
     /// Begins to spill what is buffered from a key on, if the transaction can, and the locks there if they are many. An
@@ -168,7 +150,7 @@ impl Txn {
     pub fn spill_buffer<'a>(&'a mut self, from: &'a Key) -> BoxFuture<'a, KvResult<()>> {
         Box::pin(async move {
             self.check_duplicates()?;
-            if !self.can_spill() {
+            if self.is_read_only {
                 return Ok(());
             }
             self.spill_from(from, self.has_many_locks()).await?;
@@ -198,7 +180,7 @@ impl Txn {
 
             let boundaries = self.boundaries_of_spill();
             self.take_buffer(from, &locked, boundaries);
-        } else if self.can_undo_spills() {
+        } else {
             self.buffer.forget_stamps();
         }
 
@@ -209,33 +191,24 @@ impl Txn {
         self.send_pending().await
     }
 
-    /// What the next spill has to preserve. If it can preserve nothing, all savepoints end here.
+    /// What the next spill has to preserve.
     fn boundaries_of_spill(&mut self) -> Boundaries {
-        if self.can_undo_spills() {
-            self.buffer.forget_stamps();
-            return self.buffer.boundaries();
-        }
-        self.forget_savepoints();
-        Boundaries::default()
+        self.buffer.forget_stamps();
+        self.buffer.boundaries()
     }
 
     /// Makes a batch of the writes from a key on, of their locks, and of those on the sorted keys `locked`.
     fn take_buffer(&mut self, from: &Key, locked: &[Key], boundaries: Boundaries) {
         let Some(spilled) = &mut self.spilled else { return };
-        let (mut entries, mut by_functions, depth) =
-            (Vec::new(), Vec::new(), self.buffer.callers());
+        let mut entries = Vec::new();
         self.buffer.take_from(from, |key, mut slot| {
             boundaries.prune(&mut slot.earlier, slot.stamp.sequence, |own| own.stamp.sequence);
             if !spilled.large.admit(&key, &slot, &boundaries) {
                 return Some((key, slot));
             }
-            if !spilled.has_history && slot.stamp.depth as usize > depth {
-                by_functions.push((key.clone(), slot.stamp));
-            }
             entries.push(Entry::of_slot(&key, slot));
             None
         });
-        by_functions.into_iter().for_each(|(key, stamp)| self.buffer.note_stamp(key, stamp));
 
         let locks = self.locks.hand_over(0, |key| {
             entries.binary_search_by(|entry| entry.key.cmp(key)).is_ok()
@@ -246,7 +219,7 @@ impl Txn {
 
     /// See [`crate::LockMark::spill`].
     pub(crate) async fn spill_locks(&mut self, keys: Vec<Key>, mark: usize) -> KvResult<()> {
-        if !self.can_spill() {
+        if self.is_read_only {
             return Ok(());
         }
         let keys: BTreeSet<Key> = keys
@@ -308,8 +281,7 @@ impl Txn {
         from: &Key,
         spans: &[Span],
     ) -> KvResult<Option<DirectWrites>> {
-        let Some(first) = spans.first().filter(|_| self.can_undo_spills() && self.can_spill())
-        else {
+        let Some(first) = spans.first().filter(|_| !self.is_read_only) else {
             return Ok(None);
         };
         self.check_duplicates()?;
@@ -406,7 +378,6 @@ impl Txn {
             anchor,
             begun,
             cover: Cover::default(),
-            has_history: self.can_undo_spills(),
             newest: 0,
             undoable: BTreeMap::new(),
             large: LargeIntents::default(),
@@ -513,9 +484,6 @@ impl Spilled {
 
     /// Notes for each savepoint which of these keys a return to it concerns.
     fn note_sequences(&mut self, entries: &[Entry], savepoints: &[u64]) {
-        if !self.has_history {
-            return;
-        }
         self.merge_released(savepoints);
 
         let mut keys: BTreeMap<u64, Vec<&Key>> = BTreeMap::new();
@@ -545,7 +513,7 @@ impl Spilled {
             core: self.core.clone(),
             anchor: self.anchor.clone(),
             entries,
-            boundaries: self.has_history.then_some(boundaries),
+            boundaries,
             ts: Arc::default(),
             is_abandoned: false.into(),
             limit,

@@ -25,7 +25,7 @@ impl Txn {
         if let Some(slot) = self.buffer.get(key) {
             return Ok(slot.change.value().is_some());
         }
-        if !self.spilled.as_ref().is_some_and(|own| own.has_history && own.cover.contains(key)) {
+        if !self.spilled.as_ref().is_some_and(|own| own.cover.contains(key)) {
             return Ok(false);
         }
 
@@ -40,7 +40,7 @@ impl Txn {
 
     /// The statement's horizon, if writes beyond it have spilled.
     fn spilled_horizon(&self) -> Option<u64> {
-        let spilled = self.spilled.as_ref().filter(|spilled| spilled.has_history)?;
+        let spilled = self.spilled.as_ref()?;
         self.buffer.horizon().filter(|horizon| spilled.newest >= *horizon)
     }
 

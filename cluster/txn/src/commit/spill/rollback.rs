@@ -58,7 +58,7 @@ impl Spilled {
     /// on their way to become intents, and may still be in the memory of their ranges.
     pub(crate) fn roll_back(&mut self, undone: Range<u64>, keeps_locks: bool) -> Option<Vec<Key>> {
         // What has failed is sent again, as far as it is not undone.
-        self.is_broken &= !self.has_history;
+        self.is_broken = false;
         let covers = self.undoable.split_off(&undone.start);
         let cover = covers.into_values().reduce(|mut all, cover| {
             all.add(&cover);

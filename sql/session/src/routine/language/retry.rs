@@ -107,8 +107,7 @@ impl<'a> NestedRun<'a> {
                 Err(error)
                     if may_pass(&error, has_kept)
                         && attempts < ATTEMPTS_MAX
-                        && !self.transaction.txn.is_doomed()
-                        && self.transaction.txn.has_savepoint(savepoint) =>
+                        && !self.transaction.txn.is_doomed() =>
                 {
                     error
                 }

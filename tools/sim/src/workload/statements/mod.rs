@@ -166,7 +166,7 @@ pub(crate) async fn set_up(clients: &Clients) -> bool {
                 connection.run(savepoints::TABLES).await?;
                 connection.run(bulk_writes::TABLES).await?;
             }
-            if text == references::TABLES && periods::are_available(connection) {
+            if text == references::TABLES {
                 connection.run(periods::TABLES).await?;
             }
             if text == snapshots::TABLES {

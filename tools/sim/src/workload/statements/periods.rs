@@ -13,10 +13,6 @@ pub(crate) const WRONG_DAYS: &str = "
     SELECT d FROM generate_series(0, 9) d, LATERAL (SELECT count(*) AS n FROM rate WHERE valid @> d) r
     WHERE n > 1 OR n = 0 AND EXISTS (SELECT FROM booking WHERE stay @> d)";
 
-pub(super) fn are_available(connection: &Connection) -> bool {
-    connection.client().active_version() >= base::Version::INTEGRITY
-}
-
 pub(super) async fn one(connection: &mut Connection) -> SqlResult<()> {
     let world = connection.world();
     let day = world.pick(&[1, 3, 5, 6]);
