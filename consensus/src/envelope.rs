@@ -41,7 +41,7 @@ pub struct Envelope {
 pub enum Payload {
     /// A message of the `raft` crate.
     Raft(Box<eraftpb::Message>),
-    /// From [`base::Version::READ_LEASES`] on.
+    /// A message about the read lease of a follower.
     ReadLease(LeaseMessage),
     /// The leader of `term` starts to hibernate: all replicas hold everything up to `commit`.
     Hibernate { term: u64, commit: u64 },
