@@ -171,8 +171,8 @@ impl Cluster {
     }
 
     /// All ranges of the cluster.
-    async fn ranges(&self, roster: &Roster) -> Result<Vec<RangeStatus>, Failure> {
-        let mut listing = RangeListing::new(roster.active, SpanDetail::All);
+    async fn ranges(&self) -> Result<Vec<RangeStatus>, Failure> {
+        let mut listing = RangeListing::new(SpanDetail::All);
         while let Some(request) = listing.next_request() {
             listing.add(self.meta(request).await?).map_err(|_| unexpected())?;
         }

@@ -30,7 +30,7 @@ impl Overview {
         let live = live.map(|member| member.status.descriptor.node.0).collect();
         let quorums = cluster.quorums().await?;
         let lagging = quorums.iter().flat_map(|own| &own.lagging).copied().collect();
-        let ranges = cluster.ranges(&roster).await?;
+        let ranges = cluster.ranges().await?;
         Ok(Overview { roster, live, quorums, lagging, ranges })
     }
 
