@@ -31,7 +31,7 @@
 # make concurrent  pairs and triples of concurrent statements, judged by PostgreSQL; takes HISTORY and HISTORIES (docs/reliability.md)
 # make torture   real processes under faults, for TIME seconds (docs/reliability.md)
 # make replica-reads  readers on every node while nodes are paused and cut off
-# make upgrade   a rolling upgrade under load from the last two releases, which it builds unless OLD names their binaries
+# make upgrade   a rolling upgrade under load from the previous release, which it builds unless OLD names its binary
 # make fuzz      a long run of the fuzzer of our parsers (docs/reliability.md)
 # make postgres-18  psql, dumps and an import against PostgreSQL 18, which micromamba installs unless PG18_BIN names its programs
 # make s3        backup, restore and a standby against a real server of S3, which micromamba installs
@@ -185,8 +185,7 @@ $(PERF): perf-%: $(if $(filter file,$(origin SHARDDB)),build) $(VENV)/perf-insta
 # The last release. server/tests/repository/release.rs demands a higher version of Cargo.toml.
 RELEASED := a7a481c6
 RELEASED_VERSION := 0.3.1
-# Newest first.
-OLD ?= $(foreach commit,$(RELEASED) 8a1099b9,$(TARGET)/released/$(commit)/sharddb)
+OLD ?= $(TARGET)/released/$(RELEASED)/sharddb
 
 # Built as for a test, and among our own outputs, it shares their dependencies.
 $(TARGET)/released/%/sharddb: | deps rocksdb
@@ -201,7 +200,7 @@ LONG_RUNS := simulate crossed delegated concurrent differential as-owner express
 BUILD_PROGRAMS := cargo test $(QUICKER) --release --locked --workspace --test cluster --test seeds --test fuzz --no-run \
   --message-format json-render-diagnostics
 option = $(if $($1),--$2 '$($1)')
-RUNNER = PYTHONPATH=tools $(WITH_TOOLS) $(VENV)/bin/python -m suites --results $(TARGET)/suites $(addprefix --old ,$(OLD)) \
+RUNNER = PYTHONPATH=tools $(WITH_TOOLS) $(VENV)/bin/python -m suites --results $(TARGET)/suites $(call option,OLD,old) \
   $(or $(call option,PROGRAMS,programs),--build '$(BUILD_PROGRAMS)') $(if $(AGAIN),--again) \
   $(call option,MINUTES,minutes) $(call option,SCALE,scale) $(call option,JOBS,jobs) $(call option,PORTS,ports)
 

@@ -31,7 +31,7 @@ def parse_options() -> argparse.Namespace:
     source = parser.add_mutually_exclusive_group(required=True)
     source.add_argument("--build", help="a cargo command that builds the programs, with JSON messages")
     source.add_argument("--programs", type=Path, help=f"a file of such messages, or a folder with {', '.join(PROGRAMS)}")
-    parser.add_argument("--old", type=Path, action="append", default=[], help="the binary of a release; the newest first")
+    parser.add_argument("--old", type=Path, help="the binary of the previous release")
     parser.add_argument("--sample", action="store_true", help="only the part of each suite that a release needs")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the number of units")
     parser.add_argument("--minutes", type=float, default=math.inf, help="no unit starts later; 0 lists what is left")

@@ -38,7 +38,7 @@ class Plan:
     variables: dict[str, str]
     is_sample: bool
     scale: float
-    old: list[Path]
+    old: Path | None
 
     @property
     def seed(self) -> int:
@@ -151,14 +151,8 @@ def replica_reads(plan: Plan) -> list[Unit]:
 
 
 def upgrade(plan: Plan) -> list[Unit]:
-    """Each release runs at its own cluster version, and is held at each earlier one."""
-    earlier = ["--old-version 8", "--old-version 7", "--old-version 6"]
-    units: list[Unit] = []
-    for age, binary in enumerate(plan.old or sys.exit("upgrade needs --old")):
-        arguments = f"--upgrade-from ./{plan.snapshot.add(binary)} --nodes 3 --faults kill,power"
-        for held in ["", *earlier[age:]]:
-            units += plan.fault_runs(f"{arguments} {held}", 30, sample=1, whole=1)
-    return units
+    old = plan.snapshot.add(plan.old or sys.exit("upgrade needs --old"))
+    return plan.fault_runs(f"--upgrade-from ./{old} --nodes 3 --faults kill,power", 30, sample=1, whole=3)
 
 
 def large_tests(module: str) -> Callable[[Plan], list[Unit]]:

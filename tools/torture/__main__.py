@@ -60,7 +60,6 @@ def torture(run: Run) -> int:
     workloads = [*(WORKLOADS[name](run) for name in run.options.workloads), placement]
     log(f"folder {run.folder}")
     for node in run.nodes:
-        node.version_max = run.options.old_version
         node.start()
     await_threads(run, [spawn(run, "setup", lambda: set_up(run, workloads))])
     if run.violations:

@@ -15,7 +15,6 @@ class Node:
     def __init__(self, binary: Path, folder: Path, port: int, advertised: int, founders: list[int]) -> None:
         self.binary, self.folder, self.founders = binary, folder, founders
         self.port, self.rpc_port, self.advertised = port, port + 1, advertised
-        self.version_max = 0
         self.is_reader = False
         self.log = folder.with_suffix(".log")
         self.process: subprocess.Popen[bytes] | None = None
@@ -31,7 +30,6 @@ class Node:
             "MEMORY_BYTES": 768 << 20,
             "COLUMN_BLOCK_ROWS": 64,
             "PLACEMENT_EVERY_MS": 250,
-            "VERSION_MAX": self.version_max,
         }
         env = {f"SHARDDB_{name}": str(value) for name, value in settings.items()} | dict(os.environ)
         with self.log.open("ab") as out:

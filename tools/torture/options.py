@@ -20,7 +20,6 @@ and 2 if the run could not be set up or a workload committed nothing."""
 class Options:
     binary: Path
     upgrade_from: Path | None
-    old_version: int
     seed: int
     time: float
     nodes: int
@@ -55,7 +54,6 @@ def parse_options(workloads: list[str]) -> Options:
     parser = argparse.ArgumentParser(prog="torture", description=DESCRIPTION)
     parser.add_argument("binary", type=program, help="the program under test")
     parser.add_argument("--upgrade-from", type=program, help="start with this one; upgrade before the faults")
-    parser.add_argument("--old-version", type=int, default=0, help="hold that program at this cluster version")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--time", type=float, default=120, help="seconds of faults")
     parser.add_argument("--nodes", type=int, default=4, choices=[3, 4, 5])

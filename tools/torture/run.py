@@ -40,7 +40,6 @@ class Run:
         self.isolated: list[Node] = []
         self.reads: Counter[str] = Counter()  # Of registers, by the state of their node.
         self.numbers = itertools.count(1)
-        self.is_upgraded = options.upgrade_from is None
         self.calm_from = math.inf  # No fault touches a transaction that begins later.
         self.last_build = "none"
 

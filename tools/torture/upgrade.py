@@ -27,7 +27,6 @@ def upgrade(run: Run, old: Path) -> None:
     log(subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout.strip())
     latest = latest_format(new)
     await_condition(run, f"format {latest}", lambda: all(format_of(node.folder) == latest for node in run.nodes))
-    run.is_upgraded = True
     await_progress(run)
 
 
@@ -52,7 +51,7 @@ def restart(run: Run, node: Node, binary: Path) -> None:
     log(f"{node.folder.name} restarts with {binary}")
     node.send(signal.SIGTERM)
     await_condition(run, f"the end of {node.folder.name}", node.has_exited)
-    node.binary, node.version_max = binary, 0 if binary == run.options.binary else run.options.old_version
+    node.binary = binary
     node.start()
 
     client = Client(run, "upgrade", node)

@@ -449,7 +449,7 @@ impl Ddl<'_> {
             columns,
             expressions,
             // The copy belongs to the role that makes the table.
-            owner: 0,
+            owner: self.view().role,
             ..object.clone()
         })
     }

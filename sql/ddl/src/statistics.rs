@@ -244,11 +244,7 @@ impl Ddl<'_> {
     fn need_statistics_owner(&mut self, table: Oid, object: Oid) -> SqlResult<()> {
         let view = self.view();
         let object = self.statistics_object(table, object)?;
-
-        // Those of earlier programs, and copies by LIKE, belong to the owner of the table.
-        let of_table = view.catalog.table(table).map_or(0, |table| table.owner);
-        let owner = if object.owner == 0 { of_table } else { object.owner };
-        match view.is_superuser || view.current().has(owner) {
+        match view.is_superuser || view.current().has(object.owner) {
             true => Ok(()),
             false => Err(not_owner("statistics object", &object.name)),
         }

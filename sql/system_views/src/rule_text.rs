@@ -32,7 +32,7 @@ impl RuleRow {
     }
 }
 
-/// The OID of the rule behind a view; 0 for other relations, and for materialized views of earlier programs.
+/// The OID of the rule behind a view; 0 for other relations.
 fn rule_of_query(relation: &Descriptor) -> Oid {
     match (own::as_view(relation), relation) {
         (Some(view), _) => view.rule_oid,

@@ -66,8 +66,3 @@ fn kinds_clause(object: &StatisticsObject) -> String {
         _ => format!(" ({})", kinds.join(", ")),
     }
 }
-
-/// The owner of a statistics object. One without an owner of its own has that of its table.
-pub(super) fn statistics_owner(table: &Table, object: &StatisticsObject) -> Oid {
-    if object.owner == 0 { table.owner } else { object.owner }
-}

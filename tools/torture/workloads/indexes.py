@@ -26,8 +26,7 @@ class Indexes(Workload):
     def rebuild(self, client: Client) -> Outcome:
         table, kind = client.random.choice(self.tables), client.random.choice(["plain", "computed", "partial"])
         self.compare(client, table)
-        # A plain build of this kind rewrites the table, which older programs show as empty to open snapshots.
-        is_concurrent = client.random.random() < 0.5 or (kind == "computed" and not self.run.is_upgraded)
+        is_concurrent = client.random.random() < 0.5
         return self.build(client, table, kind, "CONCURRENTLY" if is_concurrent else "")
 
     def build(self, client: Client, table: str, kind: str, how: str) -> Outcome:

@@ -27,9 +27,9 @@ class Placement(Workload):
     def reshape(self, client: Client) -> None:
         size = 64 << 20 if (time.monotonic() - BEGUN) % 60 > 20 else self.SETTINGS["range.max_bytes"]
         client.sql("SELECT sharddb.set_setting('range.max_bytes', %s)", str(size))
-        if self.run.is_upgraded:  # In every other minute, what commits together is cut too.
-            most = size if (time.monotonic() - BEGUN) % 120 > 60 else 64 << 20
-            client.sql("SELECT sharddb.set_setting('range.max_colocated_bytes', %s)", str(most))
+        # In every other minute, what commits together is cut too.
+        most = size if (time.monotonic() - BEGUN) % 120 > 60 else 64 << 20
+        client.sql("SELECT sharddb.set_setting('range.max_colocated_bytes', %s)", str(most))
         self.read_events(client)
         with suppress(psycopg.Error):  # The range may be gone or busy, and the node dead.
             number, replicas = client.random.choice(client.sql("SELECT range_id, replicas FROM sharddb.ranges"))

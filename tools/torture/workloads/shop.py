@@ -46,8 +46,7 @@ class Shop(Workload):
         [(self.least_price,)] = client.sql("UPDATE product SET price = price + 1 RETURNING price")
 
     def alter(self, client: Client) -> None:
-        if self.run.is_upgraded:
-            client.sql("ALTER TABLE product SET (cached = on)")
+        client.sql("ALTER TABLE product SET (cached = on)")
         client.sql("DROP INDEX IF EXISTS sale_n")
         client.sql("CREATE INDEX IF NOT EXISTS sale_n ON sale (tenant, n)")
 

@@ -14,7 +14,7 @@ pub struct Materialized {
     pub sources: Vec<ViewSource>,
     /// It has its rows. Without, it cannot be read.
     pub is_populated: bool,
-    /// OID of the rule that `pg_rewrite` lists for the query; 0 in those that earlier programs made.
+    /// OID of the rule that `pg_rewrite` lists for the query.
     pub rule_oid: Oid,
     pub unknown: UnknownFields,
 }

@@ -35,6 +35,7 @@ mod tablespace;
 mod text_search;
 mod trigger;
 mod unknown;
+mod upgrade;
 pub(crate) mod value;
 mod view;
 
@@ -129,7 +130,7 @@ impl Descriptor {
         out
     }
 
-    /// Reads what [`Descriptor::encode`] wrote.
+    /// Reads what [`Descriptor::encode`] wrote, in this release or an earlier one.
     pub fn decode(bytes: &[u8]) -> Result<Descriptor, Malformed> {
         let [kind, version, rest @ ..] = bytes else {
             return Err(Malformed("it ends early"));
@@ -138,7 +139,8 @@ impl Descriptor {
             return Err(Malformed("unknown version"));
         }
         let mut input = Input(rest);
-        let descriptor = Descriptor::get_record(*kind, &mut input)?;
+        let mut descriptor = Descriptor::get_record(*kind, &mut input)?;
+        upgrade::upgrade(&mut descriptor);
         if input.0.is_empty() { Ok(descriptor) } else { Err(Malformed("trailing bytes")) }
     }
 }

@@ -16,7 +16,6 @@ pub struct StatisticsObject {
     pub expressions: Vec<StatisticsExpression>,
     /// Letters of `stxkind`: `d` for ndistinct, `f` for dependencies, `m` for mcv, `e` for expressions.
     pub kinds: String,
-    /// 0 for objects whose owner was not written down: that of the table.
     pub owner: Oid,
     pub comment: Option<String>,
     /// SET STATISTICS: how many frequent values are kept.

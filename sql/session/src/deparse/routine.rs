@@ -393,13 +393,9 @@ fn listed_names(list: &str) -> Vec<String> {
 
 /// The body of a function; as it was written, if it has a form that cannot be printed.
 pub fn shown_body(view: &StatementContext, function: &Function) -> String {
-    printed(view, function).unwrap_or_else(|_| match function.written_body.as_str() {
-        _ if view.stored_path() != function.search_path => {
-            unprinted(view, &function.body, &function.sources)
-        }
-        // Earlier programs kept the body as it was.
-        "" => function.body.clone(),
-        written => written.to_owned(),
+    printed(view, function).unwrap_or_else(|_| match view.stored_path() == function.search_path {
+        true => function.written_body.clone(),
+        false => unprinted(view, &function.body, &function.sources),
     })
 }
 

@@ -369,15 +369,8 @@ impl Edges<'_> {
 
         // REFRESH runs the query again, so it needs its tables for good.
         if let Some(materialized) = &table.materialized {
-            let relation = Address::relation(table.oid);
-            let own = match materialized.rule_oid {
-                // Earlier programs kept the query without a rule.
-                0 => relation,
-                rule => Address::new(RULE, rule),
-            };
-            if own != relation {
-                self.add(own, Internal, relation);
-            }
+            let own = Address::new(RULE, materialized.rule_oid);
+            self.add(own, Internal, Address::relation(table.oid));
             self.query(own, &materialized.sources, &materialized.query);
         }
     }
@@ -623,7 +616,7 @@ impl Edges<'_> {
         self.triggers(view.oid, &view.triggers, None);
         self.rules(view.oid, &view.rules);
 
-        // ALTER VIEW … SET DEFAULT. Earlier programs gave these defaults no OID.
+        // ALTER VIEW … SET DEFAULT.
         for (number, column) in (1i16..).zip(&view.columns).filter(|(_, c)| c.default_oid != 0) {
             let Some(default) = &column.default else { continue };
             let own = Address::new(DEFAULT, column.default_oid);
@@ -643,7 +636,7 @@ impl Edges<'_> {
         }
         self.sources(rule, &view.sources);
 
-        // Earlier programs listed the operators beside the query alone.
+        // The view lists its operators, since a query without bindings does not name them.
         let operators = view.operators.clone();
         self.named_in(rule, &References { operators, ..References::of(&view.query) });
         for key in &view.keys {

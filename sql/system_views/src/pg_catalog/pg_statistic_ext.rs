@@ -4,7 +4,6 @@ use super::pg_attribute::statistics_target;
 use crate::cell::{array, id, text};
 use crate::own;
 use crate::source::{Items, ScanRequest, source};
-use crate::statistics_text::statistics_owner;
 use catalog::{StatisticsObject, Table};
 use sql::common::values::vector;
 use sql::resolve::statement_context::StatementContext;
@@ -23,7 +22,7 @@ source! {
         stxrelid => id(found.table.oid),
         stxname => text(&found.object.name),
         stxnamespace => id(found.object.schema),
-        stxowner => id(statistics_owner(&found.table, &found.object)),
+        stxowner => id(found.object.owner),
         stxstattarget => statistics_target(view, found.object.target),
         stxkeys => {
             let columns = found.object.columns.iter().filter_map(|id| found.table.column(*id));

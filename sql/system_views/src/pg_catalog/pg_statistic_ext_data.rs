@@ -4,7 +4,6 @@ use super::pg_stats::value_of;
 use crate::cell::{id, text, yes};
 use crate::own;
 use crate::source::{Items, ScanRequest, source};
-use crate::statistics_text::statistics_owner;
 use catalog::{CommonTuple, JointStatistics, StatisticsObject, Table, ValueDependency};
 use sql::resolve::statement_context::StatementContext;
 use std::sync::Arc;
@@ -47,7 +46,7 @@ pub(super) fn found(view: &StatementContext, _wanted: &ScanRequest<'_>) -> Vec<S
 impl StatisticsDataRow {
     /// The name of the role that owns the statistics object.
     pub(super) fn owner_name(&self, view: &StatementContext) -> Datum {
-        text(view.role_name(statistics_owner(&self.table, &self.object)))
+        text(view.role_name(self.object.owner))
     }
 
     /// The number that PostgreSQL has for a part: that of the column, or -1 for the first expression.
