@@ -8,7 +8,6 @@ use base::api::increment::Counter;
 use base::api::sequence::{
     GrantId, NextValues, SequenceOp, SequenceRequest, SequenceResponse, UnusedValues,
 };
-use base::codec::Needs;
 use base::{BoxFuture, KvError, KvResult, Striped, Version};
 use futures::channel::oneshot;
 use futures::future::{Either, select};
@@ -307,5 +306,5 @@ fn send<'a>(
     op: SequenceOp,
 ) -> BoxFuture<'a, KvResult<SequenceResponse>> {
     let unused = last.and_then(|grant| grant.unused());
-    client.sequence(SequenceRequest { key: sequence_key(sequence), unused, op, needs: Needs })
+    client.sequence(SequenceRequest { key: sequence_key(sequence), unused, op })
 }

@@ -3,7 +3,7 @@
 use crate::exit::Failure;
 use crate::tls::Certificates;
 use base::api::RangeOp;
-use base::codec::{Needs, from_message, to_message};
+use base::codec::{from_message, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{Key, NodeId, RangeId};
 use cli::report::NodeReport;
@@ -84,9 +84,9 @@ impl Control for Cluster {
 
     fn inspect(&self, with_diagnostics: bool) -> Reply<'_, NodeReport> {
         Box::pin(async move {
-            let request = ControlRequest::Inspect { with_diagnostics, needs: Needs };
+            let request = ControlRequest::Inspect { with_diagnostics };
             match ask(&self.peer, request, OWN_TIMEOUT).await.map_err(Failure::new)? {
-                ControlResponse::Report(_, json) => {
+                ControlResponse::Report(json) => {
                     serde_json::from_str(&json).map_err(|_| unexpected())
                 }
                 _ => Err(unexpected()),
@@ -96,8 +96,8 @@ impl Control for Cluster {
 
     fn describe_keys(&self, keys: Vec<Key>) -> Reply<'_, Vec<Option<String>>> {
         Box::pin(async move {
-            match self.ask(ControlRequest::DescribeKeys(Needs, keys)).await? {
-                ControlResponse::DescribedKeys(_, texts) => Ok(texts),
+            match self.ask(ControlRequest::DescribeKeys(keys)).await? {
+                ControlResponse::DescribedKeys(texts) => Ok(texts),
                 _ => Err(unexpected()),
             }
         })

@@ -22,7 +22,7 @@ mod roster;
 mod table;
 
 use crate::{Catalog, CatalogError};
-use base::codec::{Needs, Since};
+use base::codec::Since;
 use base::meta_api::{LEASE_DURATION, LeaseEpoch};
 use base::{BoxFuture, KvError, NodeId, Timestamp, Version};
 use bincode::{Decode, Encode};
@@ -85,7 +85,7 @@ enum Obstacle {
     /// Another request, which is not decided yet.
     Request,
     /// The session with this number has an earlier place.
-    Waiter(u64, Needs<{ Version::ADVISORY_QUEUES.0 }>),
+    Waiter(u64),
 }
 
 /// What has come of a request.
@@ -198,11 +198,8 @@ pub async fn take(
         match verdict {
             Verdict::Held(node, session) | Verdict::Queued(node, session) => {
                 let is_holder = matches!(verdict, Verdict::Held(..));
-                let obstacle = if is_holder {
-                    Obstacle::Holder(session)
-                } else {
-                    Obstacle::Waiter(session, Needs)
-                };
+                let obstacle =
+                    if is_holder { Obstacle::Holder(session) } else { Obstacle::Waiter(session) };
                 let changed = watch(catalog, node, question, obstacle);
                 return Ok(Attempt::Refused { by: elsewhere(node, session), is_holder, changed });
             }
@@ -276,7 +273,7 @@ async fn ask(catalog: &Catalog, table: &Table, node: NodeId, question: Question)
         match answer.obstacle {
             None => return Verdict::Free,
             Some(Obstacle::Holder(session)) => return Verdict::Held(node, session),
-            Some(Obstacle::Waiter(session, _)) => return Verdict::Queued(node, session),
+            Some(Obstacle::Waiter(session)) => return Verdict::Queued(node, session),
             Some(Obstacle::Request) if node < question.from => return Verdict::Yield,
             Some(Obstacle::Request) => catalog.client().clock().sleep(CONTEND_POLL).await,
         }

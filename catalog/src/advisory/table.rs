@@ -4,7 +4,6 @@ use super::roster::{Listing, Roster, Scope};
 use super::{AdvisoryKey, Answer, Obstacle, Question};
 use crate::Catalog;
 use crate::wait_queue::{WaitQueue, Wakeup};
-use base::codec::Needs;
 use base::meta_api::LeaseEpoch;
 use base::{KvResult, NodeId, Timestamp};
 use parking_lot::Mutex;
@@ -89,7 +88,7 @@ impl Lock {
         let first =
             |shared| self.places.range((shared, Timestamp::ZERO, 0)..(shared, behind.0, 0)).next();
         let waiter = first(false).or_else(|| first(true).filter(|_| !is_shared));
-        let waiter = waiter.map(|(_, _, session)| Obstacle::Waiter(*session, Needs));
+        let waiter = waiter.map(|(_, _, session)| Obstacle::Waiter(*session));
         waiter.or(entry.map(|_| Obstacle::Request))
     }
 
@@ -155,7 +154,7 @@ impl Table {
         {
             let (session, is_holder) = match obstacle {
                 Obstacle::Holder(session) => (session, true),
-                Obstacle::Waiter(session, _) => (session, false),
+                Obstacle::Waiter(session) => (session, false),
                 Obstacle::Request => return Entered::Contended,
             };
             let changed = lock.waiters.get_or_insert_default().wait();
@@ -429,8 +428,8 @@ mod tests {
         });
 
         assert_eq!([obstacle(false, 10), obstacle(true, 20)], [None, None]);
-        assert_eq!(obstacle(false, 11), Some(Obstacle::Waiter(1, Needs)));
-        assert_eq!(obstacle(true, 21), Some(Obstacle::Waiter(2, Needs)));
+        assert_eq!(obstacle(false, 11), Some(Obstacle::Waiter(1)));
+        assert_eq!(obstacle(true, 21), Some(Obstacle::Waiter(2)));
         assert_eq!(table.park(), Scope::Only([KEY].into()));
 
         drop(places);

@@ -12,7 +12,7 @@
 //! key     prefix(storage, FORWARDING_INDEX) | CONFINED | transaction | chunk number
 //! ```
 
-use crate::codec::{Blob, CodecError, Needs, Since, from_message, to_message};
+use crate::codec::{Blob, CodecError, Since, from_message, to_message};
 use crate::layout::{FORWARDING_INDEX, PRIMARY_INDEX, index_prefix, split_key};
 use crate::{Key, Span, Timestamp, TxnId, Version};
 use bincode::{Decode, Encode};
@@ -50,7 +50,6 @@ pub struct LogHeader {
     pub unlogged: Vec<u32>,
     /// A subscription has applied the transaction.
     pub is_replicated: bool,
-    pub needs: Needs<{ Version::INTEGRITY.0 }>,
     /// The storages that may have some of its chunks.
     pub storages: Since<{ Version::CONFINED_LOGS.0 }, Vec<u32>>,
 }

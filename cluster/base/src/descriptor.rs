@@ -1,7 +1,7 @@
 //! Descriptors of ranges, replicas and nodes: where data lies and how to reach it.
 
 use crate::api::span_transfer::{SpanTransfer, TransferPhase};
-use crate::codec::{Needs, Since};
+use crate::codec::Since;
 
 use crate::{Key, NodeId, RangeId, ReplicaId, SpanSet, Version};
 use bincode::{Decode, Encode};
@@ -14,11 +14,11 @@ pub enum ReplicaKind {
     /// Receives the log only; the state in which a new voter starts.
     Learner,
     /// A Raft learner that stays, to serve the reads of its node.
-    NonVoter(Needs<{ Version::NON_VOTERS.0 }>),
+    NonVoter,
 }
 
 impl ReplicaKind {
-    pub const NON_VOTER: ReplicaKind = ReplicaKind::NonVoter(Needs);
+    pub const NON_VOTER: ReplicaKind = ReplicaKind::NonVoter;
 }
 
 /// One replica of a range.
@@ -74,7 +74,7 @@ pub enum MergePhase {
     Frozen {
         left: RangeId,
     },
-    Transfer(TransferPhase, Box<SpanTransfer>, Needs<{ Version::SPAN_TRANSFERS.0 }>),
+    Transfer(TransferPhase, Box<SpanTransfer>),
 }
 
 impl RangeDescriptor {
@@ -147,7 +147,7 @@ impl RangeDescriptor {
     /// The span transfer in which it takes part.
     pub fn transfer(&self) -> Option<(TransferPhase, &SpanTransfer)> {
         match &self.merging.0.phase {
-            MergePhase::Transfer(phase, transfer, _) => Some((*phase, &**transfer)),
+            MergePhase::Transfer(phase, transfer) => Some((*phase, &**transfer)),
             _ => None,
         }
     }

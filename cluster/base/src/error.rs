@@ -84,18 +84,14 @@ pub enum KvError {
     LeaseRevoked,
     /// The commit's ticket is fenced or has expired, or another transaction has used it. Nothing was committed.
     #[error("the ticket of a forwarded transaction is no longer valid")]
-    TicketRefused { is_used: bool, needs: crate::codec::Needs<{ crate::Version::INTEGRITY.0 }> },
+    TicketRefused { is_used: bool },
     /// [`KvError::DiskFull`] that names the node.
     #[error("the disk of node {} is full", node.0)]
-    NodeDiskFull { node: NodeId, needs: crate::codec::Needs<{ crate::Version::INTEGRITY.0 }> },
+    NodeDiskFull { node: NodeId },
     /// Wait and retry: an intent is in the way, and the range that decides about its transaction has not answered for
     /// this long. That time counts as an outage. Nothing was done.
     #[error("the outcome of another transaction cannot be learned: {cause}")]
-    RecordUnavailable {
-        cause: String,
-        waited_ms: u64,
-        needs: crate::codec::Needs<{ crate::Version::NAMED_RECORDS.0 }>,
-    },
+    RecordUnavailable { cause: String, waited_ms: u64 },
 }
 
 impl KvError {

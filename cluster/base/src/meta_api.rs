@@ -1,7 +1,7 @@
 //! The request API of the meta group, which knows the nodes, the ranges, the time and the settings
 //! of the cluster.
 
-use crate::codec::{Blob, Needs, Since};
+use crate::codec::{Blob, Since};
 use crate::colocation::{ColocationReport, Membership, NewIndex, TableKeys};
 use crate::range_listing::SpanDetail;
 use crate::regions::{NewStorage, StorageStep};
@@ -84,39 +84,34 @@ pub enum MetaRequest {
     RevokeLease { node: NodeId },
     /// Bars a node without replicas for good. It is listed until its lease has run out. Answers
     /// [`MetaResponse::Done`].
-    RemoveNode { node: NodeId, needs: Needs<{ Version::REPAIR.0 }> },
+    RemoveNode { node: NodeId },
     /// Begins or cancels the move of all replicas away from a node. Answers [`MetaResponse::Held`].
-    DrainNode { node: NodeId, is_draining: bool, needs: Needs<{ Version::REPAIR.0 }> },
+    DrainNode { node: NodeId, is_draining: bool },
     /// Answers [`MetaResponse::TablesWanted`] or [`MetaResponse::Done`].
     ReportColocation(ColocationReport),
     /// The colocation groups of these tables. Answers [`MetaResponse::Memberships`].
-    Memberships(Vec<TableKeys>, Needs<{ Version::INTEGRITY.0 }>),
+    Memberships(Vec<TableKeys>),
     /// Adds an event, unless it is a repetition. Answers [`MetaResponse::Done`].
-    RecordEvent(Box<crate::placement::Event>, Needs<{ Version::INTEGRITY.0 }>),
+    RecordEvent(Box<crate::placement::Event>),
     /// Which voters lag, and which nodes may stop. Answers [`MetaResponse::Quorums`].
-    Quorums(Needs<{ Version::REPLICA_PROGRESS.0 }>),
+    Quorums,
     /// Answers [`MetaResponse::Bottleneck`].
-    Bottleneck(Needs<{ Version::NON_VOTERS.0 }>),
+    Bottleneck,
     /// At most `limit` ranges, from an id on. Answers [`MetaResponse::RangePage`].
-    RangePage {
-        from: RangeId,
-        limit: u64,
-        detail: SpanDetail,
-        needs: Needs<{ Version::PAGED_RANGES.0 }>,
-    },
+    RangePage { from: RangeId, limit: u64, detail: SpanDetail },
     /// The spans that begin within a span, or the first of them in each table. Answers [`MetaResponse::SpanPage`].
-    SpanPage { within: Span, is_one_per_table: bool, needs: Needs<{ Version::PAGED_RANGES.0 }> },
+    SpanPage { within: Span, is_one_per_table: bool },
     /// Adds an index to its colocation group. Answers [`MetaResponse::Slices`].
-    PlaceIndex(NewIndex, Needs<{ Version::SPAN_TRANSFERS.0 }>),
+    PlaceIndex(NewIndex),
     /// This start of a node begins no statement any more, and none of its commits can still arrive. Answers
     /// [`MetaResponse::Done`].
-    ReturnLease { node: NodeId, life: u64, needs: Needs<{ Version::LASTING_FAULTS.0 }> },
+    ReturnLease { node: NodeId, life: u64 },
     /// Records the tablespace of a new storage. Answers [`MetaResponse::StorageStep`].
-    PlaceStorage(Box<NewStorage>, Needs<{ Version::REGIONS.0 }>),
+    PlaceStorage(Box<NewStorage>),
     /// Whether the rule of a range lets a node vote. Answers [`MetaResponse::MayVote`].
-    MayVote { range: RangeId, node: NodeId, needs: Needs<{ Version::REGIONS.0 }> },
+    MayVote { range: RangeId, node: NodeId },
     /// Makes all later draws exceed a timestamp of another cluster. Answers [`MetaResponse::Done`].
-    SkipOracle { past: Timestamp, needs: Needs<{ Version::ORACLE_SKIPS.0 }> },
+    SkipOracle { past: Timestamp },
 }
 
 /// The answers to [`MetaRequest`]. Each request names its own.
@@ -165,29 +160,27 @@ pub enum MetaResponse {
     /// still commit under it lies below every later draw. False: its lease has not run out.
     Revoked(bool),
     /// How many groups have a replica on the node, meta included.
-    Held(u64, Needs<{ Version::REPAIR.0 }>),
+    Held(u64),
     /// The node knows a newer catalog than meta, and should report again with its tables.
-    TablesWanted(Needs<{ Version::INTEGRITY.0 }>),
-    Memberships(Vec<Membership>, Needs<{ Version::INTEGRITY.0 }>),
-    Quorums(Vec<NodeQuorum>, Needs<{ Version::REPLICA_PROGRESS.0 }>),
-    Bottleneck(Box<crate::placement::Bottleneck>, Needs<{ Version::NON_VOTERS.0 }>),
+    TablesWanted,
+    Memberships(Vec<Membership>),
+    Quorums(Vec<NodeQuorum>),
+    Bottleneck(Box<crate::placement::Bottleneck>),
     RangePage {
         ranges: Vec<RangeStatus>,
         /// Where the next page begins.
         next: Option<RangeId>,
-        needs: Needs<{ Version::PAGED_RANGES.0 }>,
     },
     SpanPage {
         /// As from [`RangeStatus::by_span`].
         spans: Vec<RangeStatus>,
         /// Where the next page begins.
         next: Option<Key>,
-        needs: Needs<{ Version::PAGED_RANGES.0 }>,
     },
     /// The keys of an index that each range should own, and does not.
-    Slices(Vec<(RangeId, SpanSet)>, Needs<{ Version::SPAN_TRANSFERS.0 }>),
-    StorageStep(StorageStep, Needs<{ Version::REGIONS.0 }>),
-    MayVote(bool, Needs<{ Version::REGIONS.0 }>),
+    Slices(Vec<(RangeId, SpanSet)>),
+    StorageStep(StorageStep),
+    MayVote(bool),
 }
 
 /// The time between two revocations of a node's lease. What the node's sessions hold (pins, fences,

@@ -2,7 +2,6 @@
 //!
 //! Several pages are no snapshot: keys that a split or merge moves meanwhile may be listed twice, or not at all.
 
-use crate::codec::Needs;
 use crate::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use crate::{KvError, KvResult, RangeId};
 use bincode::{Decode, Encode};
@@ -30,7 +29,7 @@ impl RangeListing {
     /// `None` when it is complete.
     pub fn next_request(&self) -> Option<MetaRequest> {
         let (from, detail) = (self.next?, self.detail);
-        Some(MetaRequest::RangePage { from, limit: u64::MAX, detail, needs: Needs })
+        Some(MetaRequest::RangePage { from, limit: u64::MAX, detail })
     }
 
     pub fn add(&mut self, answer: MetaResponse) -> KvResult<()> {

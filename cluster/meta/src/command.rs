@@ -1,8 +1,8 @@
 //! The commands in the log of the meta group, and the answers that applying them gives.
 
-use base::codec::{Blob, Needs};
+use base::codec::Blob;
 use base::meta_api::{IdKind, LeaseEpoch, RangeReport};
-use base::{ClusterId, NodeDescriptor, NodeId, Timestamp, Version};
+use base::{ClusterId, NodeDescriptor, NodeId, Timestamp};
 use bincode::{Decode, Encode};
 
 /// One entry of the log.
@@ -27,9 +27,9 @@ pub(crate) enum Command {
     /// A node's lease begins this epoch.
     RevokeLease { node: NodeId, epoch: LeaseEpoch },
     /// Bars a node. It stays in the list, as its lease may still run.
-    RemoveNode { node: NodeId, needs: Needs<{ Version::REPAIR.0 }> },
+    RemoveNode { node: NodeId },
     /// Takes a removed node from the list.
-    ForgetNode { node: NodeId, needs: Needs<{ Version::REPAIR.0 }> },
+    ForgetNode { node: NodeId },
 }
 
 /// The answer of applying a command.

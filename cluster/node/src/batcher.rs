@@ -9,7 +9,6 @@ use base::api::cleanup::CleanupStep;
 use base::api::end_txn::EndTxnAction;
 use base::api::lock::LockWait;
 use base::api::{RangeOp, RangeRequest, RangeResponse, Write, WriteOp};
-use base::codec::Needs;
 use base::{BoxFuture, Key, KvError, KvResult, NodeId, TxnId};
 use futures::FutureExt;
 use futures::future::Shared;
@@ -58,14 +57,14 @@ impl Batcher {
         let takes_locks = txn.is_some();
         let op = match request.body {
             RangeOp::Prewrite(prewrite) => PartOp::Prewrite(prewrite),
-            RangeOp::Committed(ts, _) => PartOp::Committed(ts),
+            RangeOp::Committed(ts) => PartOp::Committed(ts),
             RangeOp::Cleanup(cleanup) => PartOp::Cleanup(cleanup),
             // A part that queues for a lock would hold back the answers of the others.
             RangeOp::Lock(lock) if takes_locks && lock.wait != LockWait::Block => {
-                PartOp::Lock(lock, Needs)
+                PartOp::Lock(lock)
             }
-            RangeOp::Unlock(unlock) if takes_locks => PartOp::Unlock(unlock, Needs),
-            RangeOp::Refresh(refresh) if takes_locks => PartOp::Refresh(refresh, Needs),
+            RangeOp::Unlock(unlock) if takes_locks => PartOp::Unlock(unlock),
+            RangeOp::Refresh(refresh) if takes_locks => PartOp::Refresh(refresh),
             _ => return host.call_range(node, request),
         };
 
@@ -119,13 +118,13 @@ fn call(
     let BatchPart { range, epoch, .. } = parts[0];
     let request = match count {
         1 => parts.remove(0).into_request(txn, timeout_ms),
-        _ => RangeRequest { range, epoch, txn, timeout_ms, body: RangeOp::Batch(parts, Needs) },
+        _ => RangeRequest { range, epoch, txn, timeout_ms, body: RangeOp::Batch(parts) },
     };
 
     let answer = host.call_range(node, request);
     Box::pin(async move {
         let common = match answer.await {
-            Ok(RangeResponse::Batch(responses, _)) if responses.len() == count => {
+            Ok(RangeResponse::Batch(responses)) if responses.len() == count => {
                 return Arc::from(responses);
             }
             Ok(_) if count > 1 => Err(KvError::Unreachable { node, maybe_sent: true }),
@@ -157,9 +156,9 @@ fn bytes_of(op: &PartOp) -> usize {
             REQUEST_OVERHEAD + prewrite.anchor.anchor.len() + staged + written
         }
         PartOp::Committed(_) => REQUEST_OVERHEAD,
-        PartOp::Lock(lock, _) => REQUEST_OVERHEAD + keys(&lock.keys),
-        PartOp::Unlock(unlock, _) => REQUEST_OVERHEAD + keys(&unlock.keys),
-        PartOp::Refresh(refresh, _) => {
+        PartOp::Lock(lock) => REQUEST_OVERHEAD + keys(&lock.keys),
+        PartOp::Unlock(unlock) => REQUEST_OVERHEAD + keys(&unlock.keys),
+        PartOp::Refresh(refresh) => {
             let spans =
                 refresh.spans.iter().map(|span| span.start.len() + span.end.len() + KEY_OVERHEAD);
             REQUEST_OVERHEAD + spans.sum::<usize>()

@@ -89,9 +89,7 @@ impl CatalogBroadcast for Broadcast {
         let timeout = if drain.is_some() { DRAIN_TIMEOUT } else { LEASE_DURATION };
         let drain = drain.map(|drain| (drain.table, drain.lock.number()));
         let request = match excerpt.map(Box::new) {
-            Some(excerpt) => {
-                ControlRequest::CatalogRows { at, drain, excerpt, needs: base::codec::Needs }
-            }
+            Some(excerpt) => ControlRequest::CatalogRows { at, drain, excerpt },
             None => ControlRequest::Catalog { at, drain },
         };
         let call = self.links.call_control(node, &request, timeout);
@@ -122,11 +120,11 @@ impl CatalogBroadcast for Broadcast {
         node: NodeId,
         request: FenceRequest,
     ) -> BoxFuture<'static, Option<Vec<UnloggedFence>>> {
-        let request = ControlRequest::UnloggedFences(base::codec::Needs, request);
+        let request = ControlRequest::UnloggedFences(request);
         let call = self.links.call_control(node, &request, TIMEOUT);
         Box::pin(async move {
             match call.await {
-                Ok(ControlResponse::UnloggedFences(_, fences)) => Some(fences),
+                Ok(ControlResponse::UnloggedFences(fences)) => Some(fences),
                 _ => None,
             }
         })

@@ -3,7 +3,7 @@
 use crate::Reporter;
 use base::api::span_transfer::{TransferRequest, TransferResponse};
 use base::api::{RangeOp, RangeResponse};
-use base::codec::{Needs, Since};
+use base::codec::Since;
 use base::colocation::ColocationReport;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::regions::TablespaceReport;
@@ -29,13 +29,12 @@ async fn report(engine: &Engine) -> KvResult<()> {
             catalog_version,
             tables,
             commits,
-            needs: Needs,
             new_indexes: Since(client.new_indexes()),
             tablespaces: Since(tablespaces),
             new_storages: Since(client.new_storages()),
         }))
     };
-    if let MetaResponse::TablesWanted(_) =
+    if let MetaResponse::TablesWanted =
         send(None, TablespaceReport::default(), client.take_commit_samples()).await?
     {
         send(
@@ -51,7 +50,7 @@ async fn report(engine: &Engine) -> KvResult<()> {
 /// True if one range owns the span, and answers that it stores nothing there.
 pub(crate) async fn is_empty(client: TxnClient, span: Span) -> bool {
     let check = Box::new(TransferRequest::Check(span.clone().into()));
-    let answer = client.admin_at(&span.start, RangeOp::TransferSpans(check, Needs)).await;
-    let Ok(RangeResponse::TransferSpans(answer, _)) = answer else { return false };
+    let answer = client.admin_at(&span.start, RangeOp::TransferSpans(check)).await;
+    let Ok(RangeResponse::TransferSpans(answer)) = answer else { return false };
     matches!(*answer, TransferResponse::Donor(_))
 }

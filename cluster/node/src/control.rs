@@ -79,48 +79,43 @@ pub enum ControlRequest {
         table: u32,
         quiet_ms: u64,
         is_binding: bool,
-        needs: Needs<{ Version::INTEGRITY.0 }>,
     },
     /// See [`txn::LeaseRequest::Revoke`].
     RevokeReadLease {
         table: u32,
         id: Timestamp,
-        needs: Needs<{ Version::INTEGRITY.0 }>,
     },
     /// Runs a transaction for a session of the caller.
-    Delegate(Needs<{ Version::INTEGRITY.0 }>, Box<sql::delegation::Request>),
-    CancelDelegated(Needs<{ Version::INTEGRITY.0 }>, sql::delegation::RequestId),
+    Delegate(Box<sql::delegation::Request>),
+    CancelDelegated(sql::delegation::RequestId),
     /// For the node's [`ddl::SortService`].
-    SortEntries(Needs<{ Version::INTEGRITY.0 }>, base::codec::Blob),
-    ParallelJoin(Needs<{ Version::INTEGRITY.0 }>, executor::parallel::JoinRequest),
+    SortEntries(base::codec::Blob),
+    ParallelJoin(executor::parallel::JoinRequest),
     /// The caller is reached at this address.
-    Announce(Needs<{ Version::INTEGRITY.0 }>, String),
+    Announce(String),
     /// Asks for the process's own view of the cluster, and for its part of a support bundle.
     Inspect {
         with_diagnostics: bool,
-        needs: Needs<{ Version::INTEGRITY.0 }>,
     },
     /// Asks for the tables and values of range bounds.
-    DescribeKeys(Needs<{ Version::INTEGRITY.0 }>, Vec<base::Key>),
-    Recovery(Needs<{ Version::INTEGRITY.0 }>, crate::recovery::Request),
-    UnloggedFences(Needs<{ Version::UNLOGGED_FENCES.0 }>, catalog::FenceRequest),
+    DescribeKeys(Vec<base::Key>),
+    Recovery(crate::recovery::Request),
+    UnloggedFences(catalog::FenceRequest),
     /// Passes an encoded request on to a node that the caller cannot reach, and its answer back.
     Relay {
         to: NodeId,
         request: base::codec::Blob,
         timeout_ms: u64,
-        needs: Needs<{ Version::LASTING_FAULTS.0 }>,
     },
-    Repair(Needs<{ Version::REPLICA_REPAIR.0 }>, crate::repair::Request),
+    Repair(crate::repair::Request),
     /// Like `Relay`, for a range or for meta on that node.
-    RelayRange(Needs<{ Version::LASTING_FAULTS.0 }>, NodeId, Box<base::api::RangeRequest>),
-    RelayMeta(Needs<{ Version::LASTING_FAULTS.0 }>, NodeId, base::meta_api::MetaRequest),
+    RelayRange(NodeId, Box<base::api::RangeRequest>),
+    RelayMeta(NodeId, base::meta_api::MetaRequest),
     /// [`ControlRequest::Catalog`] with the rows of the change.
     CatalogRows {
         at: Timestamp,
         drain: Option<(u32, u8)>,
         excerpt: Box<catalog::Excerpt>,
-        needs: Needs<{ Version::REGIONS.0 }>,
     },
     /// Asks for the secret on which the nodes of an upgraded cluster agree.
     Secret(Needs<{ Version::RPC_PROOFS.0 }>),
@@ -133,7 +128,7 @@ impl ControlRequest {
         match self {
             ControlRequest::Hello | ControlRequest::Claim { .. } => true,
             ControlRequest::Join { node } => node.node == NodeId(0),
-            ControlRequest::Recovery(_, crate::recovery::Request::WasLost { .. }) => true,
+            ControlRequest::Recovery(crate::recovery::Request::WasLost { .. }) => true,
             _ => false,
         }
     }
@@ -179,24 +174,18 @@ pub enum ControlResponse {
     IsClaimed(bool),
     Advisory(catalog::advisory::Answer),
     Monitor(sql::monitor::Answer),
-    Delegated(Needs<{ Version::INTEGRITY.0 }>, sql::delegation::Response),
-    SortedEntries(Needs<{ Version::INTEGRITY.0 }>, base::codec::Blob),
-    ParallelJoin(Needs<{ Version::INTEGRITY.0 }>, Box<executor::parallel::JoinResponse>),
+    Delegated(sql::delegation::Response),
+    SortedEntries(base::codec::Blob),
+    ParallelJoin(Box<executor::parallel::JoinResponse>),
     /// In JSON, so that it can gain fields without a cluster version.
-    Report(Needs<{ Version::INTEGRITY.0 }>, String),
+    Report(String),
     /// `None` for a key of no known table.
-    DescribedKeys(Needs<{ Version::INTEGRITY.0 }>, Vec<Option<String>>),
-    Recovery(Needs<{ Version::INTEGRITY.0 }>, crate::recovery::Response),
-    UnloggedFences(Needs<{ Version::UNLOGGED_FENCES.0 }>, Vec<catalog::UnloggedFence>),
-    Repair(Needs<{ Version::REPLICA_REPAIR.0 }>, crate::repair::Response),
-    RelayedRange(
-        Needs<{ Version::LASTING_FAULTS.0 }>,
-        Box<base::KvResult<base::api::RangeResponse>>,
-    ),
-    RelayedMeta(
-        Needs<{ Version::LASTING_FAULTS.0 }>,
-        Box<base::KvResult<base::meta_api::MetaResponse>>,
-    ),
+    DescribedKeys(Vec<Option<String>>),
+    Recovery(crate::recovery::Response),
+    UnloggedFences(Vec<catalog::UnloggedFence>),
+    Repair(crate::repair::Response),
+    RelayedRange(Box<base::KvResult<base::api::RangeResponse>>),
+    RelayedMeta(Box<base::KvResult<base::meta_api::MetaResponse>>),
     Secret(Needs<{ Version::RPC_PROOFS.0 }>, String),
 }
 

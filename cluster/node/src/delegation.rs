@@ -3,7 +3,6 @@
 use crate::control::{ControlRequest, ControlResponse};
 use crate::links::Links;
 use crate::{Host, Node, Reporter};
-use base::codec::Needs;
 use base::meta_api::NodeStatus;
 use base::{BoxFuture, KvError, KvResult, NodeId};
 use futures::FutureExt;
@@ -59,11 +58,8 @@ impl Delegates for OtherNodes {
             })));
         }
 
-        let call = self.host.call_control(
-            node,
-            &ControlRequest::Delegate(Needs, Box::new(request)),
-            RUN_TIMEOUT,
-        );
+        let call =
+            self.host.call_control(node, &ControlRequest::Delegate(Box::new(request)), RUN_TIMEOUT);
         // One that reaches nobody keeps its connections, and would try for as long as in an outage.
         let death = self.death_of(node);
         Box::pin(async move {
@@ -71,7 +67,7 @@ impl Delegates for OtherNodes {
                 return Ok(Response::Unknown);
             };
             match answer? {
-                ControlResponse::Delegated(_, response) => Ok(response),
+                ControlResponse::Delegated(response) => Ok(response),
                 // Its host has not passed the request on.
                 ControlResponse::Failed(reason) => Err(KvError::Unavailable(reason)),
                 _ => Ok(Response::Unknown),
@@ -80,11 +76,8 @@ impl Delegates for OtherNodes {
     }
 
     fn cancel(&self, node: NodeId, id: RequestId) -> BoxFuture<'static, ()> {
-        let call = self.host.call_control(
-            node,
-            &ControlRequest::CancelDelegated(Needs, id),
-            CANCEL_TIMEOUT,
-        );
+        let call =
+            self.host.call_control(node, &ControlRequest::CancelDelegated(id), CANCEL_TIMEOUT);
         Box::pin(async move { drop(call.await) })
     }
 }
@@ -96,7 +89,7 @@ impl Node {
             Some(engine) => self.shadows.run(engine, request).await,
             None => Response::Declined(Decline::Unavailable),
         };
-        ControlResponse::Delegated(Needs, response)
+        ControlResponse::Delegated(response)
     }
 
     /// Declines further transactions of other nodes, and waits for those that run.

@@ -2,7 +2,7 @@
 
 use crate::control::{ControlRequest, ControlResponse};
 use crate::{Host, Node};
-use base::codec::{Blob, Needs};
+use base::codec::Blob;
 use base::{BoxFuture, NodeId};
 use sql::state::ddl_runner::SortPeers;
 use std::sync::Arc;
@@ -15,10 +15,10 @@ pub(crate) struct SortingNodes(pub(crate) Arc<dyn Host>);
 
 impl SortPeers for SortingNodes {
     fn call(&self, node: NodeId, request: Blob) -> BoxFuture<'static, Option<Blob>> {
-        let call = self.0.call_control(node, &ControlRequest::SortEntries(Needs, request), TIMEOUT);
+        let call = self.0.call_control(node, &ControlRequest::SortEntries(request), TIMEOUT);
         Box::pin(async move {
             match call.await {
-                Ok(ControlResponse::SortedEntries(_, answer)) => Some(answer),
+                Ok(ControlResponse::SortedEntries(answer)) => Some(answer),
                 _ => None,
             }
         })
@@ -33,7 +33,7 @@ impl Node {
         account: Arc<dyn Send + Sync>,
     ) -> ControlResponse {
         match self.sorts.clone().serve(request.0, account).await {
-            Ok(answer) => ControlResponse::SortedEntries(Needs, answer.into()),
+            Ok(answer) => ControlResponse::SortedEntries(answer.into()),
             Err(error) => ControlResponse::Failed(error.message.clone()),
         }
     }

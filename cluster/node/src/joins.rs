@@ -2,7 +2,6 @@
 
 use crate::control::{ControlRequest, ControlResponse};
 use crate::{Host, Node};
-use base::codec::Needs;
 use base::meta_api::NodeStatus;
 use base::{BoxFuture, KvError, KvResult, NodeId};
 use executor::parallel::{JoinRequest, JoinResponse, Peers};
@@ -19,11 +18,10 @@ impl Peers for JoinPeers {
         request: JoinRequest,
         timeout: Duration,
     ) -> BoxFuture<'static, KvResult<JoinResponse>> {
-        let call =
-            self.0.call_control(node, &ControlRequest::ParallelJoin(Needs, request), timeout);
+        let call = self.0.call_control(node, &ControlRequest::ParallelJoin(request), timeout);
         Box::pin(async move {
             match call.await? {
-                ControlResponse::ParallelJoin(_, response) => Ok(*response),
+                ControlResponse::ParallelJoin(response) => Ok(*response),
                 _ => Err(KvError::Unreachable { node, maybe_sent: false }),
             }
         })

@@ -4,7 +4,7 @@
 use crate::control::{ControlRequest, ControlResponse};
 use crate::{Host, Node};
 use base::api::{RangeRequest, RangeResponse};
-use base::codec::{Needs, from_message, to_message};
+use base::codec::{from_message, to_message};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, KvError, KvResult, NodeId, limits};
 use catalog::DRAIN_TIMEOUT;
@@ -71,11 +71,7 @@ impl Links {
         limit: Duration,
     ) -> BoxFuture<'static, KvResult<ControlResponse>> {
         let (request, timeout_ms) = (to_message(request).into(), limit.as_millis() as u64);
-        self.host.call_control(
-            relay,
-            &ControlRequest::Relay { to, request, timeout_ms, needs: Needs },
-            limit,
-        )
+        self.host.call_control(relay, &ControlRequest::Relay { to, request, timeout_ms }, limit)
     }
 
     pub(crate) fn relay_range(
@@ -87,12 +83,12 @@ impl Links {
         let limit = Duration::from_millis(request.timeout_ms) + GRACE;
         let call = self.host.call_control(
             relay,
-            &ControlRequest::RelayRange(Needs, node, Box::new(request)),
+            &ControlRequest::RelayRange(node, Box::new(request)),
             limit,
         );
         Box::pin(async move {
             match call.await {
-                Ok(ControlResponse::RelayedRange(_, answer)) => *answer,
+                Ok(ControlResponse::RelayedRange(answer)) => *answer,
                 other => Err(failure(node, &other)),
             }
         })
@@ -104,14 +100,11 @@ impl Links {
         node: NodeId,
         request: MetaRequest,
     ) -> BoxFuture<'static, KvResult<MetaResponse>> {
-        let call = self.host.call_control(
-            relay,
-            &ControlRequest::RelayMeta(Needs, node, request),
-            DRAIN_TIMEOUT,
-        );
+        let call =
+            self.host.call_control(relay, &ControlRequest::RelayMeta(node, request), DRAIN_TIMEOUT);
         Box::pin(async move {
             match call.await {
-                Ok(ControlResponse::RelayedMeta(_, answer)) => *answer,
+                Ok(ControlResponse::RelayedMeta(answer)) => *answer,
                 other => Err(failure(node, &other)),
             }
         })
@@ -153,10 +146,10 @@ impl Node {
     }
 
     pub(crate) async fn relay_range(&self, to: NodeId, request: RangeRequest) -> ControlResponse {
-        ControlResponse::RelayedRange(Needs, Box::new(self.host.call_range(to, request).await))
+        ControlResponse::RelayedRange(Box::new(self.host.call_range(to, request).await))
     }
 
     pub(crate) async fn relay_meta(&self, to: NodeId, request: MetaRequest) -> ControlResponse {
-        ControlResponse::RelayedMeta(Needs, Box::new(self.host.call_meta(to, request).await))
+        ControlResponse::RelayedMeta(Box::new(self.host.call_meta(to, request).await))
     }
 }

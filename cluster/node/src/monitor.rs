@@ -2,7 +2,6 @@
 
 use crate::Node;
 use crate::control::{ControlRequest, ControlResponse};
-use base::codec::Needs;
 use base::{BoxFuture, KvResult, NodeId, layout, timeout};
 use futures::future::join_all;
 use sql::monitor::{Answer, Nodes, Question, Sample};
@@ -81,20 +80,17 @@ impl Node {
 
             match (question, &self.engine) {
                 (Question::Samples, _) => Ok(Answer::Samples(self.host.samples())),
-                (Question::SamplesAfter(_, time), _) => {
+                (Question::SamplesAfter(time), _) => {
                     let samples = self.host.samples().into_iter();
                     Ok(Answer::Samples(samples.filter(|sample| sample.time > time).collect()))
                 }
-                (Question::AllSamples(_), _) => Ok(Answer::AllSamples(Needs, self.all_samples())),
-                (Question::Process(_), _) => Ok(Answer::Process(Needs, self.host.process())),
-                (Question::RoundTrips(_), _) => {
+                (Question::AllSamples, _) => Ok(Answer::AllSamples(self.all_samples())),
+                (Question::Process, _) => Ok(Answer::Process(self.host.process())),
+                (Question::RoundTrips, _) => {
                     let micros = |(node, took): (NodeId, Duration)| (node, took.as_micros() as u64);
-                    Ok(Answer::RoundTrips(
-                        Needs,
-                        self.distances.all().into_iter().map(micros).collect(),
-                    ))
+                    Ok(Answer::RoundTrips(self.distances.all().into_iter().map(micros).collect()))
                 }
-                (Question::Loops(_), _) => Ok(Answer::Loops(Needs, self.supervisor.statuses())),
+                (Question::Loops, _) => Ok(Answer::Loops(self.supervisor.statuses())),
                 (Question::Sizes(indexes), _) => {
                     Spawned::compute(clock, move || Answer::Sizes(node.sizes(&indexes)))
                         .answer()

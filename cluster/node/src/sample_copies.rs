@@ -3,7 +3,6 @@
 
 use crate::Node;
 use base::NodeId;
-use base::codec::Needs;
 use futures::future::join_all;
 use sql::monitor::{Answer, Question, Sample};
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,10 +25,10 @@ impl SampleCopies {
         let new: Vec<NodeId> = new.take(FULL_COPIES_MAX).collect();
         let question = |node: NodeId| {
             if new.contains(&node) {
-                return Question::AllSamples(Needs);
+                return Question::AllSamples;
             }
             let newest = self.samples.range((node, 0, 0)..(node, u64::MAX, 0)).next_back();
-            Question::SamplesAfter(Needs, newest.map_or(0, |(_, sample)| sample.time))
+            Question::SamplesAfter(newest.map_or(0, |(_, sample)| sample.time))
         };
         nodes.iter().map(|node| (*node, question(*node))).collect()
     }
@@ -41,7 +40,7 @@ impl SampleCopies {
     fn take(&mut self, from: NodeId, answer: Option<Answer>) {
         match answer {
             Some(Answer::Samples(own)) => own.into_iter().for_each(|own| self.insert(from, own)),
-            Some(Answer::AllSamples(_, all)) => {
+            Some(Answer::AllSamples(all)) => {
                 all.into_iter().for_each(|(node, sample)| self.insert(node, sample));
                 self.inherited.insert(from);
             }
@@ -88,11 +87,11 @@ mod tests {
     #[test]
     fn copies_are_inherited_once_and_expire_with_their_series() {
         let (mut copies, node) = (SampleCopies::default(), NodeId(2));
-        assert!(matches!(copies.questions(&[node])[0].1, Question::AllSamples(_)));
+        assert!(matches!(copies.questions(&[node])[0].1, Question::AllSamples));
 
         let sample = |millis| (node, Sample { time: 60_000, millis, ..Sample::default() });
-        copies.take(node, Some(Answer::AllSamples(Needs, vec![sample(5_000), sample(60_000)])));
-        assert!(matches!(copies.questions(&[node])[0].1, Question::SamplesAfter(_, 60_000)));
+        copies.take(node, Some(Answer::AllSamples(vec![sample(5_000), sample(60_000)])));
+        assert!(matches!(copies.questions(&[node])[0].1, Question::SamplesAfter(60_000)));
 
         for (minutes, left) in [(15, 2), (16, 1), (360, 1), (361, 0)] {
             copies.expire(minutes * 60_000);

@@ -68,9 +68,9 @@ impl Node {
                 let owner = FenceOwner { node: self.client.node(), session, process_started };
                 self.is_claimed(owner, lock).await
             }
-            ControlRequest::UnloggedFences(_, request) => self.unlogged_fences(request).await,
-            ControlRequest::Repair(needs, request) => {
-                self.serve_repair(request).await.map(|own| ControlResponse::Repair(needs, own))
+            ControlRequest::UnloggedFences(request) => self.unlogged_fences(request).await,
+            ControlRequest::Repair(request) => {
+                self.serve_repair(request).await.map(|own| ControlResponse::Repair(own))
             }
             ControlRequest::Advisory(question) => self.advisory(question).await,
             ControlRequest::AgreeToReadLease { table, quiet_ms, is_binding, .. } => {
@@ -83,18 +83,17 @@ impl Node {
             ControlRequest::Monitor(question) => {
                 self.answer(question).await.map(ControlResponse::Monitor)
             }
-            ControlRequest::Delegate(_, request) => Ok(self.serve_delegated(*request).await),
-            ControlRequest::CancelDelegated(_, id) => {
+            ControlRequest::Delegate(request) => Ok(self.serve_delegated(*request).await),
+            ControlRequest::CancelDelegated(id) => {
                 self.shadows.cancel(id);
                 Ok(ControlResponse::Done)
             }
-            ControlRequest::SortEntries(_, request) => {
+            ControlRequest::SortEntries(request) => {
                 Ok(self.sort_entries(request, Arc::new(())).await)
             }
-            ControlRequest::ParallelJoin(needs, request) => Ok(ControlResponse::ParallelJoin(
-                needs,
-                Box::new(self.joins.clone().serve(request).await),
-            )),
+            ControlRequest::ParallelJoin(request) => {
+                Ok(ControlResponse::ParallelJoin(Box::new(self.joins.clone().serve(request).await)))
+            }
             ControlRequest::Meta(request) => {
                 self.client.meta(request).await.map(ControlResponse::Meta)
             }
@@ -107,14 +106,14 @@ impl Node {
             }
             ControlRequest::SplitKey { key } => self.split_key(&key).await,
             ControlRequest::SplitTable { table, at } => self.split_table(table, at).await,
-            ControlRequest::DescribeKeys(needs, keys) => {
-                Ok(ControlResponse::DescribedKeys(needs, self.describe_keys(&keys)))
+            ControlRequest::DescribeKeys(keys) => {
+                Ok(ControlResponse::DescribedKeys(self.describe_keys(&keys)))
             }
             ControlRequest::Relay { to, request, timeout_ms, .. } => {
                 self.relay_control(to, &request.0, Duration::from_millis(timeout_ms)).await
             }
-            ControlRequest::RelayRange(_, to, request) => Ok(self.relay_range(to, *request).await),
-            ControlRequest::RelayMeta(_, to, request) => Ok(self.relay_meta(to, request).await),
+            ControlRequest::RelayRange(to, request) => Ok(self.relay_range(to, *request).await),
+            ControlRequest::RelayMeta(to, request) => Ok(self.relay_meta(to, request).await),
             ControlRequest::Hello
             | ControlRequest::Claim { .. }
             | ControlRequest::Recovery(..)
@@ -159,7 +158,7 @@ impl Node {
         };
         let answer = engine.catalog().answer_for_fences(request).await;
         let fences = answer.map_err(|error| KvError::Unavailable(error.to_string()))?;
-        Ok(ControlResponse::UnloggedFences(base::codec::Needs, fences))
+        Ok(ControlResponse::UnloggedFences(fences))
     }
 
     async fn advisory(&self, question: Question) -> KvResult<ControlResponse> {

@@ -2,7 +2,6 @@
 
 use crate::control::{ControlRequest, ControlResponse};
 use crate::{Host, Node, Reporter};
-use base::codec::Needs;
 use base::colocation::TableOption;
 use base::{BoxFuture, KvError, KvResult, NodeId, layout};
 use catalog::{CatalogSnapshot, Table, TableKind};
@@ -27,11 +26,9 @@ impl LeasePeers for ControlPeers {
         let request = match request {
             LeaseRequest::Agree { table, quiet, is_binding } => {
                 let quiet_ms = quiet.as_millis() as u64;
-                ControlRequest::AgreeToReadLease { table, quiet_ms, is_binding, needs: Needs }
+                ControlRequest::AgreeToReadLease { table, quiet_ms, is_binding }
             }
-            LeaseRequest::Revoke { table, id } => {
-                ControlRequest::RevokeReadLease { table, id, needs: Needs }
-            }
+            LeaseRequest::Revoke { table, id } => ControlRequest::RevokeReadLease { table, id },
         };
         let call = self.0.call_control(node, &request, ANSWER_TIMEOUT);
         Box::pin(async move { matches!(call.await, Ok(ControlResponse::Done)) })

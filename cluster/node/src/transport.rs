@@ -63,12 +63,12 @@ impl<H: Host> Transport for NodeTransport<H> {
             return self.batcher.send(&self.host, node, request);
         }
 
-        if let RangeRequest { body: RangeOp::Batch(parts, needs), txn, timeout_ms, .. } = request {
+        if let RangeRequest { body: RangeOp::Batch(parts), txn, timeout_ms, .. } = request {
             let requests = parts.into_iter().map(|part| part.into_request(txn, timeout_ms));
             let results = join_all(requests.map(|request| self.send_range(node, request)));
             return Box::pin(async move {
                 let responses = results.await.into_iter().map(PartResponse::of).collect();
-                Ok(RangeResponse::Batch(responses, needs))
+                Ok(RangeResponse::Batch(responses))
             });
         }
         match self.local.store.get() {

@@ -9,7 +9,6 @@ use base::api::commit_1pc::Commit1PcRequest;
 use base::api::get::GetRequest;
 use base::api::lock::{LockRequest, LockStrength, LockWait};
 use base::api::{RangeOp, RangeRequest, RangeResponse, ReadAt, Write, WriteCondition, WriteOp};
-use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, Clock, FragmentRun, Key, KvError, KvResult, MonoTime, NodeId, Pushdown};
 use base::{RangeDescriptor, RangeId, ReplicaDescriptor, Timestamp, Transport, TxnId};
@@ -225,7 +224,7 @@ fn main() {
         storage::mvcc::newest(&snapshot, &pick(i)).expect("get");
     });
 
-    let latest = ReadAt::Latest { ts: Timestamp::ZERO, is_free: true, needs: Needs };
+    let latest = ReadAt::Latest { ts: Timestamp::ZERO, is_free: true };
     measure("get, leader's timestamp", |i| drop(run(request(None, get(latest)(pick(i))))));
     let at = ReadAt::Snapshot(draw());
     measure("get, one snapshot", |i| drop(run(request(None, get(at)(pick(i))))));

@@ -11,7 +11,6 @@ use crate::replica::Replica;
 use crate::replica::garbage::{Estimate, Task, URGENT_SHARE};
 use crate::sequencer::latches::LatchSpans;
 use crate::store::Store;
-use base::codec::Needs;
 use base::zoo::Bug;
 use base::{Key, KvError, KvResult, RangeId, Span, SpanSet, Timestamp};
 use std::collections::VecDeque;
@@ -182,7 +181,7 @@ impl Collector<'_> {
         let term = call.leading().await?;
         let view = call.pin(term).await?;
         let Some(run) = self.dead_run(&view, span).await? else { return Ok(false) };
-        let collect = |run: &DeadRun| Plan::of(Trigger::Collect(run.span.clone(), Needs));
+        let collect = |run: &DeadRun| Plan::of(Trigger::Collect(run.span.clone()));
         if Bug::DeadRunNotLatched.is_planted() {
             span.start = run.span.end.clone();
             return replicate(self.replica, &view, (), collect(&run)).await.map(|()| true);

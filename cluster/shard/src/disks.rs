@@ -2,7 +2,6 @@
 
 use crate::call::Call;
 use crate::replica::Replica;
-use base::codec::Needs;
 use base::meta_api::{DiskState, NodeStatus};
 use base::zoo::Bug;
 use base::{KvError, KvResult, NodeId, RangeDescriptor};
@@ -87,7 +86,7 @@ pub(crate) fn check_room(call: &Call) -> KvResult<()> {
     let range = call.replica.replication.descriptor();
     let full = range.voters().find(|node| env.disks.is_full(*node) == Some(true));
     match full.filter(|_| !env.disks.majority_has_room(&range, true)) {
-        Some(node) => Err(KvError::NodeDiskFull { node, needs: Needs }),
+        Some(node) => Err(KvError::NodeDiskFull { node }),
         None => Ok(()),
     }
 }
@@ -99,7 +98,7 @@ pub(crate) fn refusal(replica: &Replica) -> KvError {
         return replica.not_leader();
     }
 
-    let error = KvError::NodeDiskFull { node: env.node, needs: Needs };
+    let error = KvError::NodeDiskFull { node: env.node };
     match env.disks.majority_has_room(&replica.replication.descriptor(), false) {
         true => KvError::Unavailable(error.to_string()),
         false => error,

@@ -255,9 +255,9 @@ impl ReplicaSet {
         if let RangeOp::Running(asked) = &request.body {
             return ready(Ok(RangeResponse::Running(self.env.coordinator.is_running(asked.txn))));
         }
-        if let RangeOp::Outcome(txn, _) = &request.body {
+        if let RangeOp::Outcome(txn) = &request.body {
             let commit = self.env.coordinator.commit_of(*txn);
-            return ready(Ok(RangeResponse::QueryCommit(commit, base::codec::Needs)));
+            return ready(Ok(RangeResponse::QueryCommit(commit)));
         }
 
         let Some(replica) = self.replica(request.range) else {

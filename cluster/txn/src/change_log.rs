@@ -12,7 +12,7 @@ use base::api::{Write, WriteCondition, WriteOp};
 use base::change_log::{
     BLOCK_POSITIONS, LogEntry, LogHeader, LogPlace, RowChange, chunk_key, put_frame,
 };
-use base::codec::{Blob, Needs, Since};
+use base::codec::{Blob, Since};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{Key, KvResult, Timestamp, TxnId, Version};
 use bytes::Bytes;
@@ -242,7 +242,7 @@ impl Txn {
         let storages = Since(self.log.storages.iter().copied().collect());
         let mut first = Vec::new();
         put_frame(
-            &LogHeader { blocks, xid, undone, unlogged, is_replicated, needs: Needs, storages },
+            &LogHeader { blocks, xid, undone, unlogged, is_replicated, storages },
             &mut first,
         );
 

@@ -7,7 +7,6 @@ use crate::txn::Txn;
 use base::api::local::LockMode;
 use base::api::lock::{ListedLock, LockRequest, LockStrength, LockWait};
 use base::api::{RangeOp, RangeResponse};
-use base::codec::Needs;
 use base::{BoxFuture, Key, KvResult, Span};
 use std::collections::BTreeSet;
 
@@ -17,10 +16,9 @@ impl Txn {
         let sending = SendOptions::new(self.id, self.core.env.config.outage);
         let mut all = Vec::new();
         for answer in
-            send_spans(&self.core, sending, spans, &|spans| RangeOp::ListLocks(spans, Needs))
-                .await?
+            send_spans(&self.core, sending, spans, &|spans| RangeOp::ListLocks(spans)).await?
         {
-            let RangeResponse::Locks(locks, _) = answer else {
+            let RangeResponse::Locks(locks) = answer else {
                 return Err(mismatch("a list of locks"));
             };
             all.extend(locks);

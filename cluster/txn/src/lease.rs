@@ -8,7 +8,6 @@
 
 use crate::client::{Core, TxnClient};
 use crate::meta_client::mismatch;
-use base::codec::Needs;
 use base::meta_api::{LEASE_DURATION, LeaseEpoch, LeaseGrant, MetaRequest, MetaResponse};
 use base::zoo::Bug;
 use base::{KvError, KvResult, MonoTime, NodeId, Timestamp};
@@ -149,9 +148,7 @@ impl TxnClient {
         }
 
         self.settle_commits().await?;
-        self.meta(MetaRequest::ReturnLease { node: self.node(), life, needs: Needs })
-            .await
-            .map(drop)
+        self.meta(MetaRequest::ReturnLease { node: self.node(), life }).await.map(drop)
     }
 
     /// Revokes the lease of another node, if it has run out: see [`MetaResponse::Revoked`].

@@ -4,7 +4,6 @@ use crate::client::{Core, TxnClient};
 use crate::router::Route;
 use crate::sender::{SendOptions, Sent};
 use base::api::{RangeOp, RangeResponse, ReadAt};
-use base::codec::Needs;
 use base::layout::table_of;
 use base::{Key, ReadLeases};
 
@@ -14,8 +13,8 @@ const SYSTEM_TABLE_MAX: u32 = 99;
 /// The same read on a lease holder, if it can serve that kind.
 pub(crate) fn leased(at: ReadAt) -> Option<ReadAt> {
     match at {
-        ReadAt::Snapshot(ts) => Some(ReadAt::Leased { ts, is_latest: false, needs: Needs }),
-        ReadAt::Latest { ts, .. } => Some(ReadAt::Leased { ts, is_latest: true, needs: Needs }),
+        ReadAt::Snapshot(ts) => Some(ReadAt::Leased { ts, is_latest: false }),
+        ReadAt::Latest { ts, .. } => Some(ReadAt::Leased { ts, is_latest: true }),
         _ => None,
     }
 }

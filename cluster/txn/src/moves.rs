@@ -6,7 +6,6 @@ use crate::meta_client::mismatch;
 use crate::router::Route;
 use base::api::RangeOp;
 use base::api::admin::ChangeReplicasRequest;
-use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse, NodeQuorum, NodeStatus};
 use base::{KvError, KvResult, NodeId, RangeId, ReplicaKind};
 use std::time::Duration;
@@ -56,8 +55,8 @@ impl TxnClient {
 
         let from = replica_to_remove(&route, &nodes, from)?;
         if nodes.iter().any(|node| !node.region().is_empty())
-            && let MetaResponse::MayVote(false, _) =
-                self.meta(MetaRequest::MayVote { range, node: to, needs: Needs }).await?
+            && let MetaResponse::MayVote(false) =
+                self.meta(MetaRequest::MayVote { range, node: to }).await?
         {
             return Err(refused(format!(
                 "node {} is outside the regions of the tablespace of range {}",
@@ -81,8 +80,8 @@ impl TxnClient {
 
     /// What the live nodes mean for the majorities of their groups.
     pub async fn quorums(&self) -> KvResult<Vec<NodeQuorum>> {
-        match self.meta(MetaRequest::Quorums(Needs)).await? {
-            MetaResponse::Quorums(quorums, _) => Ok(quorums),
+        match self.meta(MetaRequest::Quorums).await? {
+            MetaResponse::Quorums(quorums) => Ok(quorums),
             _ => Err(mismatch("a request for the quorums")),
         }
     }

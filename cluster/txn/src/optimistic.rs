@@ -10,7 +10,6 @@ use crate::shortcuts::Shortcut;
 use crate::txn::{Isolation, Txn};
 use crate::view::View;
 use base::api::ReadAt;
-use base::codec::Needs;
 use base::zoo::Bug;
 use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp};
 use smallvec::SmallVec;
@@ -65,7 +64,7 @@ impl OptimisticSnapshot {
         let factor = if self.is_leased { LEASED_FACTOR } else { 1 };
         let is_short = self.reads < READS_MAX * factor
             && self.spans.len() + self.keys.len() + spans <= SPANS_MAX * factor as usize;
-        is_short.then_some(ReadAt::Latest { ts: self.next_ts(), is_free, needs: Needs })
+        is_short.then_some(ReadAt::Latest { ts: self.next_ts(), is_free })
     }
 
     fn next_ts(&self) -> Timestamp {

@@ -5,7 +5,6 @@ use crate::backoff::Backoff;
 use crate::client::TxnEnv;
 use crate::meta_client::{MetaClient, mismatch};
 use crate::range_map::RangeMap;
-use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::range_listing::{RangeListing, SpanDetail};
 use base::zoo::Bug;
@@ -171,8 +170,7 @@ impl Router {
             return Ok(route.clone());
         }
 
-        let request =
-            MetaRequest::RangePage { from: range, limit: 1, detail: SpanDetail::All, needs: Needs };
+        let request = MetaRequest::RangePage { from: range, limit: 1, detail: SpanDetail::All };
         for status in self.fetch(request).await? {
             self.insert(status.descriptor, status.leader);
         }

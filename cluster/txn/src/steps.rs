@@ -7,7 +7,6 @@ use base::api::admin::{MergeRequest, MergeStep};
 use base::api::stats::SplitBy;
 use base::api::stats::StatsRequest;
 use base::api::{RangeOp, RangeRequest};
-use base::codec::Needs;
 use base::codec::Since;
 use base::placement::{Action, Step};
 use base::{KvError, KvResult};
@@ -33,7 +32,7 @@ impl TxnClient {
                 self.core.env.config.outage,
             ),
             Action::Merge { right, epoch } => {
-                let request = MergeRequest { step: MergeStep::Absorb, right, epoch, needs: Needs };
+                let request = MergeRequest { step: MergeStep::Absorb, right, epoch };
                 (RangeOp::Merge(request), MOVE_WAIT)
             }
             Action::Divide(request) => {

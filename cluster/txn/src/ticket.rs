@@ -7,7 +7,6 @@ use base::api::ticket::{
     ANSWER_BYTES_MAX, Receipt, TICKET_LIFETIME, Ticket, TicketAction, TicketOutcome, TicketRequest,
 };
 use base::api::{RangeOp, RangeResponse};
-use base::codec::Needs;
 use base::{BoxFuture, Key, KvResult};
 use bytes::Bytes;
 use futures::future::select;
@@ -44,7 +43,7 @@ impl TxnClient {
     pub async fn settle_ticket(&self, ticket: &Ticket) -> TicketOutcome {
         for _ in 0..SETTLE_ATTEMPTS {
             match self.send_ticket(ticket, TicketAction::Settle).await {
-                Ok(RangeResponse::Ticket(outcome, _)) => return outcome,
+                Ok(RangeResponse::Ticket(outcome)) => return outcome,
                 answer => tracing::debug!(ticket = %ticket.key, ?answer, "a ticket is not settled"),
             }
         }
@@ -57,7 +56,7 @@ impl TxnClient {
         ticket: &'a Ticket,
         action: TicketAction,
     ) -> BoxFuture<'a, KvResult<RangeResponse>> {
-        let request = TicketRequest { ticket: ticket.clone(), action, needs: Needs };
+        let request = TicketRequest { ticket: ticket.clone(), action };
         Box::pin(self.admin_at(&ticket.key, RangeOp::Ticket(request)))
     }
 }

@@ -74,8 +74,8 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         | MetaRequest::RangePage { .. }
         | MetaRequest::SpanPage { .. } => "ranges",
         MetaRequest::Nodes => "nodes",
-        MetaRequest::Quorums(_) => "quorums",
-        MetaRequest::Bottleneck(_) => "bottleneck",
+        MetaRequest::Quorums => "quorums",
+        MetaRequest::Bottleneck => "bottleneck",
         MetaRequest::ReportRange(_) => "report_range",
         MetaRequest::ReportSplit { .. } => "report_split",
         MetaRequest::ReportColocation(_) => "report_colocation",

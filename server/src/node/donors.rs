@@ -5,7 +5,6 @@ use super::local_state::{LocalState, failure};
 use crate::control_client::{ask, greet};
 use crate::exit::Failure;
 use crate::settings::Settings;
-use base::codec::Needs;
 use base::{ClusterId, NodeId};
 use cli::report::NodeReport;
 use futures::future::join_all;
@@ -66,8 +65,8 @@ async fn whole_node(address: &str, cluster: ClusterId, policy: &Arc<Policy>) -> 
         return None;
     };
 
-    let inspection = ControlRequest::Inspect { with_diagnostics: false, needs: Needs };
-    let ControlResponse::Report(_, json) = ask(&peer, inspection, TIMEOUT).await.ok()? else {
+    let inspection = ControlRequest::Inspect { with_diagnostics: false };
+    let ControlResponse::Report(json) = ask(&peer, inspection, TIMEOUT).await.ok()? else {
         return None;
     };
     let report: NodeReport = serde_json::from_str(&json).ok()?;

@@ -113,18 +113,17 @@ impl Handler for NodeHandler {
                 Ok(request) if caller.cluster.is_none() && !request.is_allowed_before_joining() => {
                     ControlResponse::Failed("the caller must name the cluster first".into())
                 }
-                Ok(ControlRequest::Announce(_, address)) => admission.learn(caller.node, &address),
-                Ok(ControlRequest::Inspect { with_diagnostics, needs }) => ControlResponse::Report(
-                    needs,
-                    beside_tasks(|| observed.inspect(with_diagnostics)),
-                ),
+                Ok(ControlRequest::Announce(address)) => admission.learn(caller.node, &address),
+                Ok(ControlRequest::Inspect { with_diagnostics }) => {
+                    ControlResponse::Report(beside_tasks(|| observed.inspect(with_diagnostics)))
+                }
                 Ok(ControlRequest::Secret(needs)) => {
                     match beside_tasks(|| access.agreed_secret()) {
                         Ok(secret) => ControlResponse::Secret(needs, secret.expose().to_owned()),
                         Err(failure) => ControlResponse::Failed(failure.to_string()),
                     }
                 }
-                Ok(ControlRequest::Recovery(_, request)) => recovery.serve(request).await,
+                Ok(ControlRequest::Recovery(request)) => recovery.serve(request).await,
                 Ok(request) => answer(request, &admission, node).await,
                 Err(_) => ControlResponse::Failed("the request is of another version".into()),
             };
@@ -142,20 +141,20 @@ async fn answer(
     match (request, node) {
         (ControlRequest::Hello, _) => admission.hello(),
         (ControlRequest::Claim { address, instance }, _) => admission.claim(&address, instance),
-        (ControlRequest::Delegate(_, request), Some(node)) => {
+        (ControlRequest::Delegate(request), Some(node)) => {
             // Like the transactions of this node's clients, it runs on their threads and within the memory budget.
             let work = Box::pin(async move { node.serve_delegated(*request).await });
             crate::memory::statement(in_statement_slices(work)).await
         }
-        (ControlRequest::ParallelJoin(needs, request), Some(node)) => {
+        (ControlRequest::ParallelJoin(request), Some(node)) => {
             let account = node.joins.account(&request, crate::memory::SharedAccount::open);
-            let work = node.serve_control(ControlRequest::ParallelJoin(needs, request));
+            let work = node.serve_control(ControlRequest::ParallelJoin(request));
             match account {
                 Some(account) => account.run(in_long_time_slices(work)).await,
                 None => work.await,
             }
         }
-        (ControlRequest::SortEntries(_, request), Some(node)) => {
+        (ControlRequest::SortEntries(request), Some(node)) => {
             let account = Arc::new(crate::memory::SharedAccount::open());
             account.run(node.sort_entries(request, account.clone())).await
         }

@@ -4,7 +4,7 @@
 use super::peers::Peers;
 use crate::metrics::PeerMetrics;
 use base::NodeId;
-use base::codec::{Needs, from_message, to_message};
+use base::codec::{from_message, to_message};
 use cli::report::PeerReport;
 use futures::future::join_all;
 use node::control::{ControlRequest, ControlResponse};
@@ -158,7 +158,7 @@ impl PeerWatch {
 
     /// Others may have no way to find this node. True if the peer has taken its address.
     async fn announce(&self, peer: &Peer) -> bool {
-        let request = ControlRequest::Announce(Needs, self.own_address.clone());
+        let request = ControlRequest::Announce(self.own_address.clone());
         matches!(ask(peer, request).await, Ok(ControlResponse::Done))
     }
 

@@ -92,7 +92,6 @@ mod tests {
     use super::*;
     use crate::mvcc::put_version;
     use crate::{Durability, Engine, MemDisk, WriteBatch};
-    use base::codec::Needs;
 
     /// Key `k` has a version at each multiple of `k`, and every seventh is a tombstone.
     fn value(key: u8, ts: u64) -> Option<Blob> {
@@ -141,7 +140,6 @@ mod tests {
                     first_upto,
                     with_previous: true,
                     limit_bytes,
-                    needs: Needs,
                 };
                 let mut history = History::new(&engine.snapshot(), &Span::all(), &request);
                 next = history.read(&request.spans[0]).unwrap();

@@ -11,7 +11,6 @@ use crate::trap::{Aim, Catch, Moment, Step};
 use base::api::RangeOp;
 use base::api::admin::{ChangeReplicasRequest, TransferLeaderRequest};
 use base::api::admin::{MergeRequest, MergeStep};
-use base::codec::Needs;
 use base::layout::FIRST_USER_OID;
 use base::{Key, NodeId, RangeDescriptor};
 use rand::Rng;
@@ -317,12 +316,7 @@ pub(crate) async fn absorb(
     right: &RangeDescriptor,
 ) -> bool {
     let left = left.range;
-    let request = MergeRequest {
-        step: MergeStep::Absorb,
-        right: right.range,
-        epoch: right.epoch,
-        needs: Needs,
-    };
+    let request = MergeRequest { step: MergeStep::Absorb, right: right.range, epoch: right.epoch };
     let run = clients.through_some_node(|client| {
         Box::pin(async move { client.admin(left, RangeOp::Merge(request)).await.map(|_| true) })
     });

@@ -4,7 +4,6 @@
 //! * Afterwards it comes to rest: each group has three voters in three zones, on nodes that stay.
 
 use crate::clients::Clients;
-use base::codec::Needs;
 use base::meta_api::MetaRequest;
 use base::placement::{
     LOAD_WINDOW_MS, NumberSetting, RANGE_MAX_BYTES, RANGE_MAX_LOAD, REPAIR_AFTER_MS,
@@ -70,10 +69,9 @@ pub(crate) async fn disturb(clients: Clients, can_lose: bool, end: u64) {
             });
             match is_lost {
                 true => cluster.lose(node),
-                false => drop(
-                    ask(&clients, MetaRequest::DrainNode { node, is_draining: true, needs: Needs })
-                        .await,
-                ),
+                false => {
+                    drop(ask(&clients, MetaRequest::DrainNode { node, is_draining: true }).await)
+                }
             }
         }
 

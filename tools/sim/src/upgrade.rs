@@ -7,7 +7,6 @@
 use crate::clients::Clients;
 use crate::model::Fate;
 use crate::theme::{Theme, Themes};
-use base::codec::Needs;
 use base::meta_api::MetaRequest;
 use base::{NodeDescriptor, NodeId, Version, Versions};
 use meta::Roster;
@@ -128,7 +127,7 @@ impl Operator {
 
     /// True if the lost node was removed.
     async fn remove(&self) -> bool {
-        self.ask(MetaRequest::RemoveNode { node: LOST, needs: Needs }).await
+        self.ask(MetaRequest::RemoveNode { node: LOST }).await
     }
 
     async fn ask(&self, request: MetaRequest) -> bool {

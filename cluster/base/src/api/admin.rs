@@ -90,7 +90,6 @@ pub struct MergeRequest {
     pub right: RangeId,
     /// The epoch with which that one was seen. At any other there is no merge.
     pub epoch: u64,
-    pub needs: Needs<{ Version::REPAIR.0 }>,
 }
 
 /// The steps of a merge.

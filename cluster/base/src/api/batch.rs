@@ -22,9 +22,9 @@ pub enum PartOp {
     Prewrite(PrewriteRequest),
     Committed(Timestamp),
     Cleanup(CleanupRequest),
-    Lock(LockRequest, Needs<{ Version::BATCHED_LOCKS.0 }>),
-    Unlock(UnlockRequest, Needs<{ Version::BATCHED_LOCKS.0 }>),
-    Refresh(RefreshRequest, Needs<{ Version::BATCHED_LOCKS.0 }>),
+    Lock(LockRequest),
+    Unlock(UnlockRequest),
+    Refresh(RefreshRequest),
 }
 
 /// The answer of one range.
@@ -34,7 +34,7 @@ pub enum PartResponse {
     Done,
     Cleanup(CleanupResponse),
     Failed(KvError),
-    Lock(LockResponse, Needs<{ Version::BATCHED_LOCKS.0 }>),
+    Lock(LockResponse),
 }
 
 impl BatchPart {
@@ -42,11 +42,11 @@ impl BatchPart {
     pub fn into_request(self, txn: Option<TxnId>, timeout_ms: u64) -> RangeRequest {
         let body = match self.op {
             PartOp::Prewrite(request) => RangeOp::Prewrite(request),
-            PartOp::Committed(ts) => RangeOp::Committed(ts, Needs),
+            PartOp::Committed(ts) => RangeOp::Committed(ts),
             PartOp::Cleanup(request) => RangeOp::Cleanup(request),
-            PartOp::Lock(request, _) => RangeOp::Lock(request),
-            PartOp::Unlock(request, _) => RangeOp::Unlock(request),
-            PartOp::Refresh(request, _) => RangeOp::Refresh(request),
+            PartOp::Lock(request) => RangeOp::Lock(request),
+            PartOp::Unlock(request) => RangeOp::Unlock(request),
+            PartOp::Refresh(request) => RangeOp::Refresh(request),
         };
         RangeRequest { range: self.range, epoch: self.epoch, txn, timeout_ms, body }
     }
@@ -59,7 +59,7 @@ impl PartResponse {
             Ok(RangeResponse::Prewrite(response)) => PartResponse::Prewrite(response),
             Ok(RangeResponse::Done) => PartResponse::Done,
             Ok(RangeResponse::Cleanup(response)) => PartResponse::Cleanup(response),
-            Ok(RangeResponse::Lock(response)) => PartResponse::Lock(response, Needs),
+            Ok(RangeResponse::Lock(response)) => PartResponse::Lock(response),
             Ok(_) => PartResponse::Failed(KvError::Ambiguous("an answer of another kind".into())),
             Err(error) => PartResponse::Failed(error),
         }
@@ -71,7 +71,7 @@ impl PartResponse {
             PartResponse::Prewrite(response) => Ok(RangeResponse::Prewrite(response)),
             PartResponse::Done => Ok(RangeResponse::Done),
             PartResponse::Cleanup(response) => Ok(RangeResponse::Cleanup(response)),
-            PartResponse::Lock(response, _) => Ok(RangeResponse::Lock(response)),
+            PartResponse::Lock(response) => Ok(RangeResponse::Lock(response)),
             PartResponse::Failed(error) => Err(error),
         }
     }

@@ -21,7 +21,6 @@ pub struct ChangesRequest {
     pub with_previous: bool,
     /// The page ends after about this many bytes.
     pub limit_bytes: u64,
-    pub needs: Needs<{ Version::FEED.0 }>,
 }
 
 /// A version of a key.
@@ -43,5 +42,4 @@ pub struct ChangesResponse {
     pub changes: Vec<Change>,
     /// Where the next page begins, and its `first_upto`.
     pub resume: Option<(Key, Timestamp)>,
-    pub needs: Needs<{ Version::FEED.0 }>,
 }

@@ -3,15 +3,12 @@
 use super::TxnStatus;
 use super::end_txn::{EndTxnAction, EndTxnRequest};
 use super::resolve::ResolveRequest;
-use crate::Version;
-use crate::codec::Needs;
 use bincode::{Decode, Encode};
 
 /// Steps of different transactions. The range may leave any of them undone, to be sent by itself.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct CleanupRequest {
     pub steps: Vec<CleanupStep>,
-    pub needs: Needs<{ Version::REPAIR.0 }>,
 }
 
 impl CleanupRequest {
@@ -35,5 +32,4 @@ pub enum CleanupStep {
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct CleanupResponse {
     pub statuses: Vec<Option<TxnStatus>>,
-    pub needs: Needs<{ Version::REPAIR.0 }>,
 }

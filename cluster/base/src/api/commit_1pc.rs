@@ -47,5 +47,4 @@ pub struct QueryCommitRequest {
     pub key: Key,
     /// The timestamp that it has asked for.
     pub commit_ts: Timestamp,
-    pub needs: Needs<{ Version::REPAIR.0 }>,
 }

@@ -33,25 +33,15 @@ pub enum EndTxnAction {
     /// Removes the record once every intent is resolved.
     Forget,
     /// `Commit`, but if readers have passed `ts`, at a timestamp that the leader draws, up to the deadline.
-    CommitBy {
-        deadline: Timestamp,
-        ts: Timestamp,
-        keys: Vec<Key>,
-        spans: Vec<Span>,
-        needs: Needs<{ Version::SPILL.0 }>,
-    },
+    CommitBy { deadline: Timestamp, ts: Timestamp, keys: Vec<Key>, spans: Vec<Span> },
     /// `Heartbeat`, and for a moment later readers wait instead of passing the transaction. So it can check its reads
     /// for a timestamp, and still commit at it.
-    Reserve { now: Timestamp, needs: Needs<{ Version::SPILL.0 }> },
+    Reserve { now: Timestamp },
     /// Keeps a PENDING record without heartbeats, until `EndPrepared` and nothing else ends it. `spans` cover the intents.
     /// The record keeps `entry` for [`super::list_prepared`].
-    Prepare {
-        spans: Vec<Span>,
-        needs: Needs<{ Version::SPILL.0 }>,
-        entry: Since<{ Version::NAMED_RECORDS.0 }, Blob>,
-    },
+    Prepare { spans: Vec<Span>, entry: Since<{ Version::NAMED_RECORDS.0 }, Blob> },
     /// With a timestamp, `CommitBy` for a prepared transaction. Without one, `Abort`, also for one that is not yet prepared.
-    EndPrepared { commit: Option<Timestamp>, needs: Needs<{ Version::SPILL.0 }> },
+    EndPrepared { commit: Option<Timestamp> },
 }
 
 /// The record's state afterwards.

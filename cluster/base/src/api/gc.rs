@@ -20,7 +20,6 @@ pub struct ClearRequest {
     /// Keys that no snapshot at or above the safe point reads, and that are never written again.
     pub span: Span,
     pub safe_point: Timestamp,
-    pub needs: Needs<{ Version::REPAIR.0 }>,
 }
 
 /// The progress of the round.

@@ -8,7 +8,6 @@ use crate::codec::Blob;
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct ListPreparedRequest {
     pub from: Key,
-    pub needs: Needs<{ Version::NAMED_RECORDS.0 }>,
 }
 
 /// The prepared transactions of a page.

@@ -14,7 +14,6 @@ pub struct LoadRequest {
     pub ts: Timestamp,
     /// The span has to have been empty since then: see [`WriteCondition::UnchangedSince`].
     pub empty_since: Timestamp,
-    pub needs: Needs<{ Version::INTEGRITY.0 }>,
 }
 
 /// Rows with ascending keys.

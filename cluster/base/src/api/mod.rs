@@ -121,24 +121,24 @@ pub enum RangeOp {
     Spill(spill::SpillRequest),
     ResolvePage(resolve::ResolvePageRequest),
     /// Asks the node of a transaction whether it knows it to be committed. The answer is `QueryCommit`.
-    Outcome(TxnId, Needs<{ Version::INTEGRITY.0 }>),
+    Outcome(TxnId),
     Ticket(ticket::TicketRequest),
     /// Announces that the request's transaction is committed at this timestamp, whatever its record says so far. The leader
     /// releases its row locks, and logs nothing.
-    Committed(Timestamp, Needs<{ Version::INTEGRITY.0 }>),
+    Committed(Timestamp),
     /// For the node, which passes each part on to its range.
-    Batch(Vec<batch::BatchPart>, Needs<{ Version::INTEGRITY.0 }>),
+    Batch(Vec<batch::BatchPart>),
     Rollback(spill::RollbackRequest),
     Load(Box<load::LoadRequest>),
     WriteScan(Box<write_scan::WriteScanRequest>),
     ListPrepared(list_prepared::ListPreparedRequest),
     /// Lists the exclusive locks of other transactions in sorted spans. The answer is `Locks`.
-    ListLocks(Vec<crate::Span>, Needs<{ Version::LISTED_LOCKS.0 }>),
+    ListLocks(Vec<crate::Span>),
     Sequence(Box<sequence::SequenceRequest>),
     Sample(Box<sample::SampleRequest>),
     /// Has the next round of garbage collection look at the range's first part of a span. The answer is `Gc`.
-    Vacuum(crate::Span, Needs<{ Version::INCREMENTAL_MAINTENANCE.0 }>),
-    TransferSpans(Box<span_transfer::TransferRequest>, Needs<{ Version::SPAN_TRANSFERS.0 }>),
+    Vacuum(crate::Span),
+    TransferSpans(Box<span_transfer::TransferRequest>),
     /// Asks whether short commits are passing the appliers of the range's node. Every replica answers.
     ExpectsCommits(Needs<{ Version::GIVING_WAY.0 }>),
 }
@@ -170,18 +170,18 @@ pub enum RangeResponse {
     Probe(probe::ProbeResponse),
     Cleanup(cleanup::CleanupResponse),
     /// The timestamp of the commit, if it has happened.
-    QueryCommit(Option<Timestamp>, Needs<{ Version::REPAIR.0 }>),
+    QueryCommit(Option<Timestamp>),
     /// The row locks of a range that has frozen.
-    Frozen(Vec<lock::GrantedLock>, Needs<{ Version::REPAIR.0 }>),
+    Frozen(Vec<lock::GrantedLock>),
     Changes(changes::ChangesResponse),
-    Ticket(ticket::TicketOutcome, Needs<{ Version::INTEGRITY.0 }>),
-    Batch(Vec<batch::PartResponse>, Needs<{ Version::INTEGRITY.0 }>),
-    WriteScan(Box<write_scan::WriteScanResponse>, Needs<{ Version::INTEGRITY.0 }>),
-    ListPrepared(list_prepared::ListPreparedResponse, Needs<{ Version::NAMED_RECORDS.0 }>),
-    Locks(Vec<lock::ListedLock>, Needs<{ Version::LISTED_LOCKS.0 }>),
-    Sequence(sequence::SequenceResponse, Needs<{ Version::ORDERED_SEQUENCES.0 }>),
-    Sample(sample::SampleResponse, Needs<{ Version::INCREMENTAL_MAINTENANCE.0 }>),
-    TransferSpans(Box<span_transfer::TransferResponse>, Needs<{ Version::SPAN_TRANSFERS.0 }>),
+    Ticket(ticket::TicketOutcome),
+    Batch(Vec<batch::PartResponse>),
+    WriteScan(Box<write_scan::WriteScanResponse>),
+    ListPrepared(list_prepared::ListPreparedResponse),
+    Locks(Vec<lock::ListedLock>),
+    Sequence(sequence::SequenceResponse),
+    Sample(sample::SampleResponse),
+    TransferSpans(Box<span_transfer::TransferResponse>),
     ExpectsCommits(bool, Needs<{ Version::GIVING_WAY.0 }>),
 }
 
@@ -196,11 +196,11 @@ pub enum ReadAt {
     Follower(Timestamp),
     /// The latest committed state of the keys: at `ts` if that shows it, and else higher. With `is_free`, no other
     /// read depends on `ts`, so the leader may also go lower (`docs/design/transactions.md#optimistic-snapshots`).
-    Latest { ts: Timestamp, is_free: bool, needs: Needs<{ Version::INTEGRITY.0 }> },
+    Latest { ts: Timestamp, is_free: bool },
     /// Like `Snapshot`, but without what the transaction itself has written from this sequence number on.
-    Before { ts: Timestamp, sequence: u64, needs: Needs<{ Version::INTEGRITY.0 }> },
+    Before { ts: Timestamp, sequence: u64 },
     /// Like `Snapshot` or `Latest`, on a follower with a read lease. It fails instead of waiting.
-    Leased { ts: Timestamp, is_latest: bool, needs: Needs<{ Version::READ_LEASES.0 }> },
+    Leased { ts: Timestamp, is_latest: bool },
 }
 
 /// Identifies a transaction and the place of its record.

@@ -28,5 +28,4 @@ pub struct ResolvePageRequest {
     pub status: TxnStatus,
     /// It begins in this range.
     pub span: Span,
-    pub needs: Needs<{ Version::SPILL.0 }>,
 }

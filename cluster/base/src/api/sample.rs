@@ -12,7 +12,6 @@ pub struct SampleRequest {
     /// From the start of one block to that of the next.
     pub stride_bytes: u64,
     pub seed: u64,
-    pub needs: Needs<{ Version::INCREMENTAL_MAINTENANCE.0 }>,
 }
 
 /// The blocks of the page.

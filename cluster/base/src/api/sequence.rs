@@ -9,7 +9,6 @@ pub struct SequenceRequest {
     /// Taken back before the operation.
     pub unused: Option<UnusedValues>,
     pub op: SequenceOp,
-    pub needs: Needs<{ Version::ORDERED_SEQUENCES.0 }>,
 }
 
 /// Names one position of a leader's counter. No later one has the same name.

@@ -19,7 +19,6 @@ pub struct SpillRequest {
     pub writes: Vec<Write>,
     /// The same in every attempt. The leader may write above it.
     pub ts: Timestamp,
-    pub needs: Needs<{ Version::SPILL.0 }>,
     /// Without it the writes cannot be rolled back.
     pub sequencing: Since<{ Version::INTEGRITY.0 }, Option<Sequencing>>,
 }
@@ -110,5 +109,4 @@ pub struct RollbackRequest {
     pub keeps_locks: bool,
     /// Above [`Sequencing::sent`] of all requests with undone writes.
     pub ts: Timestamp,
-    pub needs: Needs<{ Version::INTEGRITY.0 }>,
 }

@@ -32,7 +32,6 @@ pub struct Receipt {
 pub struct TicketRequest {
     pub ticket: Ticket,
     pub action: TicketAction,
-    pub needs: Needs<{ Version::INTEGRITY.0 }>,
 }
 
 /// What the holder of a ticket asks for.

@@ -56,18 +56,13 @@ pub enum WriteCondition {
     Absent,
     /// Nothing was written above this timestamp. Unlike `NotNewerThan`, an empty key is a conflict once the safe
     /// point has passed the timestamp: a later row may have been deleted, and its tombstone collected.
-    UnchangedSince(Timestamp, Needs<{ Version::INTEGRITY.0 }>),
+    UnchangedSince(Timestamp),
     /// `Held`, for a lock that was lost and taken again. As for `Locked`, nobody has locked the row and committed
     /// after `since`.
-    Retaken { observed: Timestamp, since: Timestamp, needs: Needs<{ Version::RETAKEN_LOCKS.0 }> },
+    Retaken { observed: Timestamp, since: Timestamp },
     /// `Locked`, for a lock that keeps out key checks too. With `is_needed` it is also `Held`, and without a gap from
     /// `since` on: a later statement may have taken it again.
-    Exclusive {
-        observed: Timestamp,
-        since: Timestamp,
-        is_needed: bool,
-        needs: Needs<{ Version::RETAKEN_LOCKS.0 }>,
-    },
+    Exclusive { observed: Timestamp, since: Timestamp, is_needed: bool },
 }
 
 impl WriteCondition {
@@ -93,6 +88,6 @@ impl WriteCondition {
 
     /// The condition that nothing was written above `ts`.
     pub fn unchanged_since(ts: Timestamp) -> WriteCondition {
-        WriteCondition::UnchangedSince(ts, Needs)
+        WriteCondition::UnchangedSince(ts)
     }
 }

@@ -18,7 +18,6 @@ pub struct WriteScanRequest {
     pub ts: Timestamp,
     pub sequencing: Sequencing,
     pub strength: LockStrength,
-    pub needs: Needs<{ Version::INTEGRITY.0 }>,
 }
 
 /// What this request, or an earlier copy, has done in front of `resume`.

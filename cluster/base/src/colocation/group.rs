@@ -1,7 +1,7 @@
 //! Colocation groups and affinity sets, as spans of keys.
 
 use super::LeadingColumn;
-use crate::codec::{Needs, Since};
+use crate::codec::Since;
 use crate::layout::{index_prefix, index_span, split_key};
 use crate::{Key, Span, SpanSet, Version};
 use bincode::{Decode, Encode};
@@ -125,5 +125,4 @@ pub struct CutRequest {
     pub is_busy: bool,
     /// Over how many leaders its writes should be spread. Below two, no load divides a set that is kept whole.
     pub leaders: Since<{ Version::NON_VOTERS.0 }, u32>,
-    pub needs: Needs<{ Version::INTEGRITY.0 }>,
 }

@@ -7,7 +7,7 @@ mod value;
 pub use group::{AffinitySet, CutRequest, Group, Member, with_gaps};
 pub use value::{KeyForm, LeadingColumn};
 
-use crate::codec::{Needs, Since};
+use crate::codec::Since;
 use crate::layout::{FIRST_USER_OID, INDEX_PREFIX_LEN, table_span};
 use crate::{Key, Span, Timestamp, Version};
 use bincode::{Decode, Encode};
@@ -71,7 +71,6 @@ pub struct ColocationReport {
     /// Only when meta has asked for them.
     pub tables: Option<Vec<TableKeys>>,
     pub commits: Vec<CommitSample>,
-    pub needs: Needs<{ Version::INTEGRITY.0 }>,
     /// Those that its open transactions have placed.
     pub new_indexes: Since<{ Version::SPAN_TRANSFERS.0 }, Vec<NewIndex>>,
     /// It goes with the tables.

@@ -1,7 +1,7 @@
 //! Splits large and busy ranges, and merges small quiet ones.
 
 use super::{Goal, Layout, RangeView, Reason, Round};
-use base::codec::{Needs, Since};
+use base::codec::Since;
 use base::colocation::CutRequest;
 use base::placement::Action;
 use base::{NodeId, RangeDescriptor, RangeId};
@@ -90,7 +90,6 @@ impl Round<'_> {
                 colocated_bytes_max: colocation.bytes_max,
                 is_busy,
                 leaders: Since(leaders),
-                needs: Needs,
             });
             self.take(range, action, reason);
         }

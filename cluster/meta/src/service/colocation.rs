@@ -4,7 +4,6 @@ use super::MetaService;
 use crate::colocation::{Colocator, Grouping, Observation, Observations};
 use crate::command::Command;
 use crate::placement::{Goal, Layout, Pending, Reason, plan};
-use base::codec::Needs;
 use base::colocation::{ColocationReport, NewIndex, TableKeys};
 use base::layout::index_span;
 use base::meta_api::MetaResponse;
@@ -28,14 +27,14 @@ impl MetaService {
         let (mut own, now) = (self.colocation_of(term), self.clock.now());
         own.storages.note_named(report.new_storages.0.iter().copied(), now);
         match own.colocator.hear(report, now) {
-            true => MetaResponse::TablesWanted(Needs),
+            true => MetaResponse::TablesWanted,
             false => MetaResponse::Done,
         }
     }
 
     /// The groups of these tables. The asker brings them, so it sees its own DDL at once.
     pub(super) fn memberships(&self, tables: &[TableKeys]) -> MetaResponse {
-        MetaResponse::Memberships(Grouping::of(tables, &self.observations()).memberships(), Needs)
+        MetaResponse::Memberships(Grouping::of(tables, &self.observations()).memberships())
     }
 
     /// Stores what the latest commits have shown, if this process leads.
@@ -121,11 +120,11 @@ impl MetaService {
 
     pub(super) fn place_index(&self, term: u64, index: NewIndex) -> MetaResponse {
         if self.goal().mode < PlacementMode::Balance {
-            return MetaResponse::Slices(Vec::new(), Needs);
+            return MetaResponse::Slices(Vec::new());
         }
         let (mut own, now) = (self.colocation_of(term), self.clock.now());
         let slices = self.view.read(|state| own.colocator.place_index(index, &state.ranges, now));
-        MetaResponse::Slices(slices, Needs)
+        MetaResponse::Slices(slices)
     }
 
     fn observations(&self) -> Observations {

@@ -6,7 +6,7 @@ use crate::command::Command;
 use crate::liveness::Liveness;
 use crate::placement::{Goal, Health, Layout, NodeView, RangeView, SpaceUsage, bottleneck};
 use crate::state::MetaState;
-use base::codec::{Blob, Needs};
+use base::codec::Blob;
 use base::meta_api::{DiskState, MetaResponse};
 use base::placement::{
     Bottleneck, LOAD_WINDOW_MS, NumberSetting, PLACEMENT_MODE, PlacementMode, RANGE_MAX_BYTES,
@@ -165,7 +165,7 @@ impl MetaService {
             let value = is_draining.then(Blob::default);
             self.propose(Command::SetSetting { name: drain_setting(node), value }).await?;
         }
-        Ok(MetaResponse::Held(held.len() as u64, Needs))
+        Ok(MetaResponse::Held(held.len() as u64))
     }
 
     /// Refuses a drain that could never end.

@@ -2,7 +2,7 @@
 
 use super::MetaService;
 use crate::range_map::RangeEntry;
-use base::codec::{Needs, Since};
+use base::codec::Since;
 use base::layout::{table_of, table_span};
 use base::meta_api::{MetaResponse, RangeStatus};
 use base::range_listing::SpanDetail;
@@ -68,7 +68,7 @@ impl MetaService {
         });
 
         let ranges = found.into_iter().map(|status| self.with_size(status)).collect();
-        MetaResponse::RangePage { ranges, next, needs: Needs }
+        MetaResponse::RangePage { ranges, next }
     }
 
     /// A page of the spans that begin within a span. It seeks for each, so those that it skips cost nothing.
@@ -94,7 +94,7 @@ impl MetaService {
             (status.descriptor.spans, status.span_bytes) = (span.into(), Since::default());
             status
         };
-        MetaResponse::SpanPage { spans: found.into_iter().map(cut).collect(), next, needs: Needs }
+        MetaResponse::SpanPage { spans: found.into_iter().map(cut).collect(), next }
     }
 
     /// Replaces the replicated size, which may be old, by the last reported one.

@@ -33,7 +33,7 @@ use crate::machine::MetaView;
 use crate::oracle::Oracle;
 use crate::roster::{self, HIDDEN};
 use crate::service::term::Leading;
-use base::codec::{Blob, Needs, from_message, message_version, to_message};
+use base::codec::{Blob, from_message, message_version, to_message};
 use base::meta_api::{IdKind, MetaRequest, MetaResponse, WaitEdge};
 use base::oracle_time::CLOCK_SAMPLES;
 use base::{BoxFuture, Clock, ClusterId, KvError, KvResult};
@@ -133,12 +133,8 @@ impl MetaService {
                 Ok(self.span_page(&within, is_one_per_table))
             }
             MetaRequest::Nodes => Ok(MetaResponse::Nodes(self.nodes(self.clock.now()))),
-            MetaRequest::Quorums(_) => {
-                Ok(MetaResponse::Quorums(self.quorums()?.into_nodes(), Needs))
-            }
-            MetaRequest::Bottleneck(_) => {
-                Ok(MetaResponse::Bottleneck(Box::new(self.bottleneck()?), Needs))
-            }
+            MetaRequest::Quorums => Ok(MetaResponse::Quorums(self.quorums()?.into_nodes())),
+            MetaRequest::Bottleneck => Ok(MetaResponse::Bottleneck(Box::new(self.bottleneck()?))),
             MetaRequest::ReportRange(report) => {
                 self.report(vec![report]).await?;
                 Ok(MetaResponse::Done)
@@ -172,14 +168,14 @@ impl MetaService {
             MetaRequest::RemoveNode { node, .. } => self.remove(node).await,
             MetaRequest::DrainNode { node, is_draining, .. } => self.drain(node, is_draining).await,
             MetaRequest::ReportColocation(report) => Ok(self.hear_colocation(term, report)),
-            MetaRequest::PlaceIndex(index, _) => Ok(self.place_index(term, index)),
-            MetaRequest::PlaceStorage(new, _) => Box::pin(self.place_storage(term, *new)).await,
+            MetaRequest::PlaceIndex(index) => Ok(self.place_index(term, index)),
+            MetaRequest::PlaceStorage(new) => Box::pin(self.place_storage(term, *new)).await,
             MetaRequest::MayVote { range, node, .. } => self.may_vote(range, node),
             MetaRequest::SkipOracle { past, .. } => {
                 self.skip_past(past).await.map(|()| MetaResponse::Done)
             }
-            MetaRequest::Memberships(tables, _) => Ok(self.memberships(&tables)),
-            MetaRequest::RecordEvent(event, _) => {
+            MetaRequest::Memberships(tables) => Ok(self.memberships(&tables)),
+            MetaRequest::RecordEvent(event) => {
                 self.record_event(*event).await.map(|()| MetaResponse::Done)
             }
             // `execute` answers these two itself.

@@ -4,7 +4,7 @@ use super::MetaService;
 use crate::command::Command;
 use crate::placement::{Layout, storage_step};
 use crate::tablespaces::{self, AS_OF, Change, RECOVERED, Tablespaces};
-use base::codec::{Blob, Needs};
+use base::codec::Blob;
 use base::layout::table_span;
 use base::meta_api::{MetaResponse, NodeHeartbeat, NodeStatus};
 use base::regions::{NewStorage, StorageStep};
@@ -162,7 +162,7 @@ impl MetaService {
     }
 
     pub(super) async fn place_storage(&self, term: u64, new: NewStorage) -> KvResult<MetaResponse> {
-        let answer = |step| Ok(MetaResponse::StorageStep(step, Needs));
+        let answer = |step| Ok(MetaResponse::StorageStep(step));
         let is_in_force =
             self.view.read(|state| tablespaces::is_in_force(&state.settings, &new.rule));
         if !is_in_force && !self.awaits_rules() {
@@ -196,9 +196,6 @@ impl MetaService {
         let layout = self.layout()?;
         let range = layout.ranges.iter().find(|own| own.range == range);
         let pair = range.zip(layout.nodes.iter().find(|own| own.id == node));
-        Ok(MetaResponse::MayVote(
-            pair.is_none_or(|(range, node)| range.rank(node).is_some()),
-            Needs,
-        ))
+        Ok(MetaResponse::MayVote(pair.is_none_or(|(range, node)| range.rank(node).is_some())))
     }
 }

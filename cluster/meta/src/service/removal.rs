@@ -5,7 +5,6 @@
 
 use super::MetaService;
 use crate::command::Command;
-use base::codec::Needs;
 use base::meta_api::MetaResponse;
 use base::{KvError, KvResult, NodeId};
 
@@ -15,7 +14,7 @@ impl MetaService {
         if self.group.descriptor().is_some_and(|own| own.replica_on(node).is_some()) {
             return Err(KvError::Fatal(format!("node {} votes in the meta group", node.0)));
         }
-        self.propose(Command::RemoveNode { node, needs: Needs }).await?;
+        self.propose(Command::RemoveNode { node }).await?;
         Ok(MetaResponse::Done)
     }
 
@@ -31,7 +30,7 @@ impl MetaService {
         });
         for node in listed {
             if self.revoke_lease(term, node).await? == MetaResponse::Revoked(true) {
-                self.propose(Command::ForgetNode { node, needs: Needs }).await?;
+                self.propose(Command::ForgetNode { node }).await?;
             }
         }
         Ok(())

@@ -222,11 +222,11 @@ fn show(response: MetaResponse) -> String {
             "epoch {} until {}, earlier until {}; catalog {}",
             grant.epoch.0, grant.deadline, grant.earlier_deadline, grant.catalog_version.0
         ),
-        MetaResponse::TablesWanted(_) => "tables wanted".into(),
-        MetaResponse::Memberships(found, _) => format!("{found:?}"),
-        MetaResponse::Bottleneck(found, _) => format!("{found:?}"),
-        MetaResponse::Quorums(found, _) => format!("{found:?}"),
-        MetaResponse::Held(groups, _) => format!("in {groups} groups"),
+        MetaResponse::TablesWanted => "tables wanted".into(),
+        MetaResponse::Memberships(found) => format!("{found:?}"),
+        MetaResponse::Bottleneck(found) => format!("{found:?}"),
+        MetaResponse::Quorums(found) => format!("{found:?}"),
+        MetaResponse::Held(groups) => format!("in {groups} groups"),
         other @ (MetaResponse::SpanPage { .. }
         | MetaResponse::Slices(..)
         | MetaResponse::StorageStep(..)

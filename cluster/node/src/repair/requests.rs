@@ -2,7 +2,6 @@
 
 use crate::Node;
 use crate::control::{ControlRequest, ControlResponse};
-use base::codec::Needs;
 use base::{KvError, KvResult, NodeId, RangeId, Span, SpanSet, Timestamp, timeout};
 use bincode::{Decode, Encode};
 use futures::channel::oneshot;
@@ -49,8 +48,8 @@ impl Node {
         if node == self.id {
             return self.within(limit, self.serve_repair(request)).await;
         }
-        match self.host.call_control(node, &ControlRequest::Repair(Needs, request), limit).await? {
-            ControlResponse::Repair(_, response) => Ok(response),
+        match self.host.call_control(node, &ControlRequest::Repair(request), limit).await? {
+            ControlResponse::Repair(response) => Ok(response),
             ControlResponse::Failed(why) => Err(unavailable(format!("{node}: {why}"))),
             _ => Err(unavailable(format!("{node} gave an unexpected answer"))),
         }

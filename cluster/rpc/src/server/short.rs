@@ -18,7 +18,7 @@ impl Request for RangeRequest {
         let keys = match &self.body {
             RangeOp::Get(get) => Some(get.keys.len()),
             RangeOp::Lock(lock) => Some(lock.keys.len()),
-            RangeOp::Batch(parts, _) => parts.iter().map(|part| locked_keys(&part.op)).sum(),
+            RangeOp::Batch(parts) => parts.iter().map(|part| locked_keys(&part.op)).sum(),
             _ => None,
         };
         keys.is_some_and(|keys| keys <= KEYS_MAX)
@@ -32,5 +32,5 @@ impl Request for MetaRequest {
 }
 
 fn locked_keys(op: &PartOp) -> Option<usize> {
-    if let PartOp::Lock(lock, _) = op { Some(lock.keys.len()) } else { None }
+    if let PartOp::Lock(lock) = op { Some(lock.keys.len()) } else { None }
 }

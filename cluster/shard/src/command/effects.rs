@@ -2,7 +2,7 @@
 
 use crate::command::{ApplyReads, Effect, Resolution, Trigger};
 use base::api::TxnAnchor;
-use base::codec::{Blob, Needs};
+use base::codec::Blob;
 use base::{Key, Span, Timestamp, TxnId};
 use bytes::BytesMut;
 use storage::mvcc::{Entry, Intent, TxnRecord};
@@ -87,7 +87,7 @@ impl Effects {
             }
         };
         let reads = if is_short { ApplyReads::Little } else { ApplyReads::Much };
-        Some(Trigger::Resolve { intents, needs: Needs, reads })
+        Some(Trigger::Resolve { intents, reads })
     }
 
     /// Writes a version. Without a value it is a tombstone. `requested_ts` is the timestamp that

@@ -13,8 +13,8 @@ mod resolution;
 pub use resolution::{ApplyReads, Resolution};
 
 use base::api::lock::GrantedLock;
+use base::codec::Since;
 use base::codec::{Blob, from_message, put_message};
-use base::codec::{Needs, Since};
 use base::{Key, RangeDescriptor, Span, Timestamp};
 use base::{RangeId, Version};
 use bincode::{Decode, Encode};
@@ -83,17 +83,17 @@ pub enum Trigger {
     /// Removes all versions of these keys. Intents and records stay: those of other keys may depend on them.
     Clear { start: Key, end: Key },
     /// Row locks for the next leader ([`crate::replica::handover`]). Many take several commands.
-    Locks { locks: Vec<GrantedLock>, is_first: bool, needs: Needs<{ Version::REPAIR.0 }> },
+    Locks { locks: Vec<GrantedLock>, is_first: bool },
     /// The range's descriptor gets another phase of a merge or span transfer, and a higher epoch. Only a transfer changes its spans.
-    MergePhase { descriptor: RangeDescriptor, needs: Needs<{ Version::REPAIR.0 }> },
+    MergePhase { descriptor: RangeDescriptor },
     /// The range becomes `merged`, and the frozen replica of `right` on each of its nodes ends.
-    Merge { merged: RangeDescriptor, right: RangeId, needs: Needs<{ Version::REPAIR.0 }> },
+    Merge { merged: RangeDescriptor, right: RangeId },
     /// Fills an empty span.
-    Load(Box<load::LoadedVersions>, Needs<{ Version::INTEGRITY.0 }>),
+    Load(Box<load::LoadedVersions>),
     /// Intents become versions, ahead of the effects. `reads` has to stay the last byte of the command.
-    Resolve { intents: Resolution, needs: Needs<{ Version::INTEGRITY.0 }>, reads: ApplyReads },
+    Resolve { intents: Resolution, reads: ApplyReads },
     /// Removes all versions of these rows, which are garbage.
-    Collect(Span, Needs<{ Version::DEAD_RUNS.0 }>),
+    Collect(Span),
 }
 
 impl Command {

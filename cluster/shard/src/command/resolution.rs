@@ -114,14 +114,13 @@ fn commit_span(
 mod tests {
     use super::*;
     use crate::command::{Command, Trigger};
-    use base::codec::Needs;
 
     #[test]
     fn an_entry_tells_how_much_it_reads() {
         assert_eq!(ApplyReads::of_entry(&Command::default().encode()), ApplyReads::Nothing);
         for reads in [ApplyReads::Little, ApplyReads::Much] {
             let intents = Resolution::Span { span: Span::all(), commit: None };
-            let trigger = Some(Trigger::Resolve { intents, needs: Needs, reads });
+            let trigger = Some(Trigger::Resolve { intents, reads });
             let command = Command { trigger, ..Command::default() };
             assert_eq!(ApplyReads::of_entry(&command.encode()), reads);
         }

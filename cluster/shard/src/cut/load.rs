@@ -355,7 +355,6 @@ mod tests {
             colocated_bytes_max: 0,
             is_busy: true,
             leaders: base::codec::Since(leaders),
-            needs: base::codec::Needs,
         }
     }
 

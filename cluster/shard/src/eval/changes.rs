@@ -7,7 +7,7 @@ use crate::conflict::{IntentVisibility, Outcome};
 use crate::sequencer::latches::LatchSpans;
 use base::api::ReadAt;
 use base::api::changes::{Change, ChangesRequest, ChangesResponse};
-use base::codec::{Blob, Needs};
+use base::codec::Blob;
 use base::layout::{FORWARDING_INDEX, split_key};
 use base::zoo::Bug;
 use base::{Key, KvResult, Span, Timestamp};
@@ -74,7 +74,7 @@ fn evaluate(
     let mut changes = history.changes;
     changes.sort_by(|a, b| place(a).cmp(&place(b)));
     let resume = resume.or(intents.rest.map(|rest| (rest, request.upto)));
-    Ok(Outcome::Done(ChangesResponse { changes, resume, needs: Needs }))
+    Ok(Outcome::Done(ChangesResponse { changes, resume }))
 }
 
 fn place(change: &Change) -> (&Key, Reverse<Timestamp>) {

@@ -8,7 +8,6 @@ use crate::command::proposal::{Plan, Unlock, replicate};
 use crate::replica::record_slot;
 use base::api::TxnStatus;
 use base::api::cleanup::{CleanupRequest, CleanupResponse, CleanupStep};
-use base::codec::Needs;
 use base::{Key, KvError, KvResult, TxnId};
 
 pub(super) async fn run(call: &Call, request: CleanupRequest) -> KvResult<CleanupResponse> {
@@ -44,7 +43,7 @@ pub(super) async fn run(call: &Call, request: CleanupRequest) -> KvResult<Cleanu
     resolved.retain(|(_, keys)| !keys.is_empty());
     plan.unlock = Unlock::Keys(resolved);
     replicate(&call.replica, &view, latch, plan).await?;
-    Ok(CleanupResponse { statuses, needs: Needs })
+    Ok(CleanupResponse { statuses })
 }
 
 fn txn_of(step: &CleanupStep) -> TxnId {

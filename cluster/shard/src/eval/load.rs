@@ -10,7 +10,6 @@ use crate::command::load::LoadedVersions;
 use crate::command::proposal::{Plan, replicate};
 use crate::sequencer::latches::LatchSpans;
 use base::api::load::LoadRequest;
-use base::codec::Needs;
 use base::zoo::Bug;
 use base::{KvError, KvResult, Span, Timestamp};
 use storage::{Keyspace, mvcc};
@@ -52,7 +51,7 @@ pub(super) async fn run(call: &Call, request: LoadRequest) -> KvResult<Option<Ti
     if !Bug::JournalMissesLoad.is_planted() {
         replica.journal.raise_floor(ts);
     }
-    let plan = Plan { max_ts: ts, ..Plan::of(Trigger::Load(Box::new(versions), Needs)) };
+    let plan = Plan { max_ts: ts, ..Plan::of(Trigger::Load(Box::new(versions))) };
     replicate(replica, &view, (files, latch), plan).await.map(|()| Some(ts))
 }
 

@@ -19,7 +19,7 @@ use base::api::admin::{MergeRequest, MergeStep};
 use base::api::lock::GrantedLock;
 use base::api::stats::StatsRequest;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::codec::{Needs, Since};
+use base::codec::Since;
 use base::zoo::Bug;
 use base::{
     KvError, KvResult, MergePhase, Merging, NodeId, RangeDescriptor, RangeId, Span, Timestamp,
@@ -50,7 +50,7 @@ pub(super) async fn run(call: Call, request: MergeRequest) -> KvResult<RangeResp
         }
         MergeStep::Freeze { left } => {
             let locks = freeze(&Call { is_merging: true, ..call }, request, left).await?;
-            Ok(RangeResponse::Frozen(locks, Needs))
+            Ok(RangeResponse::Frozen(locks))
         }
         MergeStep::Thaw => {
             thaw(&Call { is_merging: true, ..call }, request).await.map(|()| RangeResponse::Done)
@@ -138,7 +138,7 @@ async fn complete(
         return Err(replica.not_leader());
     }
 
-    let trigger = Trigger::Merge { merged: merged.clone(), right: right.range, needs: Needs };
+    let trigger = Trigger::Merge { merged: merged.clone(), right: right.range };
     replicate(replica, &view, latch, Plan { intents_added, checks_added, ..Plan::of(trigger) })
         .await?;
 
@@ -170,8 +170,7 @@ async fn prepare(
 ) -> KvResult<(Vec<GrantedLock>, Timestamp)> {
     let left = call.replica.range;
     let freeze = RangeOp::Merge(MergeRequest { step: MergeStep::Freeze { left }, ..request });
-    let RangeResponse::Frozen(locks, _) = Dispatch::of(call).send(right.start(), freeze).await?
-    else {
+    let RangeResponse::Frozen(locks) = Dispatch::of(call).send(right.start(), freeze).await? else {
         return Err(KvError::Fatal("unexpected answer to a freeze".into()));
     };
 
@@ -250,7 +249,7 @@ async fn replicate_merging(
     let view = call.pin(term).await?;
     let mut descriptor = RangeDescriptor { epoch: call.epoch + 1, ..(*view.descriptor).clone() };
     descriptor.merging.0 = merging;
-    let plan = Plan::of(Trigger::MergePhase { descriptor: descriptor.clone(), needs: Needs });
+    let plan = Plan::of(Trigger::MergePhase { descriptor: descriptor.clone() });
     replicate(&call.replica, &view, latches, plan).await?;
     Ok(descriptor)
 }
@@ -322,7 +321,7 @@ async fn undo(call: &Call, term: u64, own: &RangeDescriptor) -> KvResult<()> {
             && matches!(seen.merge_phase(), MergePhase::Frozen { left } if left != own.range)
             && !Bug::RivalMergeThaws.is_planted()
     };
-    let thaw = RangeOp::Merge(MergeRequest { step: MergeStep::Thaw, right, epoch, needs: Needs });
+    let thaw = RangeOp::Merge(MergeRequest { step: MergeStep::Thaw, right, epoch });
     let start = start.0.unwrap_or_else(|| own.spans.hull().end);
     Dispatch::of(call).try_unless(&start, thaw, is_taken).await?;
     set_phase(call, term, MergePhase::Idle).await.map(drop)

@@ -73,7 +73,6 @@ use crate::call::Call;
 use base::api::local::LocalOp;
 use base::api::scan::ScanRequest;
 use base::api::{RangeOp, RangeResponse as Answer};
-use base::codec::Needs;
 use base::{BoxFuture, KvResult, Timestamp};
 
 /// Evaluates a request. Each command is boxed by itself, so that a small one does not need the
@@ -98,15 +97,15 @@ pub(crate) fn run(mut call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<
         RangeOp::Lock(request) => boxed!(lock(request) => Answer::Lock),
         RangeOp::Unlock(request) => boxed!(unlock(request) => done),
         RangeOp::Blockers(request) => boxed!(blockers(request) => Answer::Blockers),
-        RangeOp::ListLocks(spans, _) => {
-            boxed!(list_locks(spans) => |locks| Answer::Locks(locks, Needs))
+        RangeOp::ListLocks(spans) => {
+            boxed!(list_locks(spans) => |locks| Answer::Locks(locks))
         }
         RangeOp::Commit1Pc(request) => boxed!(commit_1pc(request) => Answer::Commit1Pc),
         RangeOp::Prewrite(request) => boxed!(prewrite(request) => Answer::Prewrite),
         RangeOp::Rollback(request) => boxed!(rollback(request) => Answer::Gc),
         RangeOp::Spill(request) => boxed!(spill(request) => done),
         RangeOp::WriteScan(request) => {
-            boxed!(write_scan(request) => |page| Answer::WriteScan(page, Needs))
+            boxed!(write_scan(request) => |page| Answer::WriteScan(page))
         }
         RangeOp::ResolvePage(request) => {
             Box::pin(async move { resolve::page(&call, request).await.map(Answer::Gc) })
@@ -119,14 +118,12 @@ pub(crate) fn run(mut call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<
         RangeOp::Refresh(request) => boxed!(refresh(request) => done),
         RangeOp::Increment(request) => boxed!(increment(request) => Answer::Increment),
         RangeOp::Sequence(request) => {
-            Box::pin(
-                async move { Ok(Answer::Sequence(sequence::run(&call, *request).await?, Needs)) },
-            )
+            Box::pin(async move { Ok(Answer::Sequence(sequence::run(&call, *request).await?)) })
         }
         RangeOp::Gc(request) => boxed!(gc(request) => Answer::Gc),
-        RangeOp::Vacuum(span, _) => boxed!(vacuum(span) => Answer::Gc),
+        RangeOp::Vacuum(span) => boxed!(vacuum(span) => Answer::Gc),
         RangeOp::Sample(request) => {
-            Box::pin(async move { Ok(Answer::Sample(sample::run(&call, *request).await?, Needs)) })
+            Box::pin(async move { Ok(Answer::Sample(sample::run(&call, *request).await?)) })
         }
         RangeOp::Split(request) => boxed!(split(request) => std::convert::identity),
         RangeOp::ChangeReplicas(request) => boxed!(change_replicas(request) => Answer::Descriptor),
@@ -134,33 +131,31 @@ pub(crate) fn run(mut call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<
         RangeOp::Snapshot(request) => boxed!(snapshot(request) => Answer::Snapshot),
         RangeOp::Ingest(request) => boxed!(ingest(request) => done),
         RangeOp::Load(request) => {
-            Box::pin(
-                async move { Ok(Answer::QueryCommit(load::run(&call, *request).await?, Needs)) },
-            )
+            Box::pin(async move { Ok(Answer::QueryCommit(load::run(&call, *request).await?)) })
         }
         RangeOp::Cleanup(request) => boxed!(cleanup(request) => Answer::Cleanup),
         RangeOp::QueryCommit(request) => {
-            boxed!(query_commit(request) => |ts| Answer::QueryCommit(ts, Needs))
+            boxed!(query_commit(request) => |ts| Answer::QueryCommit(ts))
         }
         RangeOp::Ticket(request) => {
-            boxed!(ticket(request) => |outcome| Answer::Ticket(outcome, Needs))
+            boxed!(ticket(request) => |outcome| Answer::Ticket(outcome))
         }
         RangeOp::ListPrepared(request) => {
-            boxed!(list_prepared(request) => |page| Answer::ListPrepared(page, Needs))
+            boxed!(list_prepared(request) => |page| Answer::ListPrepared(page))
         }
         RangeOp::Clear(request) => boxed!(clear(request) => Answer::Gc),
         RangeOp::Changes(request) => boxed!(changes(request) => Answer::Changes),
         RangeOp::Merge(request) => Box::pin(merge::run(call, request)),
-        RangeOp::TransferSpans(request, _) => Box::pin(async move {
-            Ok(Answer::TransferSpans(Box::new(span_transfer::run(call, *request).await?), Needs))
+        RangeOp::TransferSpans(request) => Box::pin(async move {
+            Ok(Answer::TransferSpans(Box::new(span_transfer::run(call, *request).await?)))
         }),
-        RangeOp::Committed(ts, _) => boxed!(committed(ts) => done),
+        RangeOp::Committed(ts) => boxed!(committed(ts) => done),
         RangeOp::Batch(..) => {
             Box::pin(std::future::ready(Err(base::KvError::Fatal("a batch is for a node".into()))))
         }
         // The store answers these: no range does.
         RangeOp::Running(_) => Box::pin(std::future::ready(Ok(Answer::Running(true)))),
-        RangeOp::Outcome(..) => Box::pin(std::future::ready(Ok(Answer::QueryCommit(None, Needs)))),
+        RangeOp::Outcome(..) => Box::pin(std::future::ready(Ok(Answer::QueryCommit(None)))),
         RangeOp::ExpectsCommits(needs) => {
             let answer = call.replica.env.admission.expects_commits(call.now());
             Box::pin(std::future::ready(Ok(Answer::ExpectsCommits(answer, needs))))

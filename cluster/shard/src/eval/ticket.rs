@@ -14,7 +14,7 @@ use base::api::ticket::{
     Receipt, TICKET_LIFETIME, Ticket, TicketAction, TicketOutcome, TicketRequest,
 };
 use base::api::{TxnAnchor, TxnStatus, WriteOp};
-use base::codec::{Blob, Needs};
+use base::codec::Blob;
 use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Span, Timestamp, TxnId};
 use storage::WriteBatch;
@@ -121,10 +121,8 @@ pub(super) fn check(call: &Call, view: &View, receipt: Option<&Receipt>) -> KvRe
         Status::Fenced if Bug::FencedTicketCommits.is_planted() => Ok(TicketCheck::Unused),
         Status::Undecided(claim) if call.txn == Some(claim.anchor.txn) => Ok(TicketCheck::Done),
         Status::Undecided(claim) => Ok(TicketCheck::Blocked(vec![(ticket.key.clone(), claim)])),
-        Status::Committed(_) => Err(KvError::TicketRefused { is_used: true, needs: Needs }),
-        Status::Fenced | Status::Expired => {
-            Err(KvError::TicketRefused { is_used: false, needs: Needs })
-        }
+        Status::Committed(_) => Err(KvError::TicketRefused { is_used: true }),
+        Status::Fenced | Status::Expired => Err(KvError::TicketRefused { is_used: false }),
     }
 }
 

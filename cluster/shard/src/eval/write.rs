@@ -160,7 +160,7 @@ pub(super) fn check(call: &Call, write: &Write, newest: Option<&Newest>) -> KvRe
     let newest_ts = newest.map(|newest| newest.ts).unwrap_or_default();
     let is_met = match write.condition.as_locked() {
         WriteCondition::NotNewerThan(observed) => newest_ts <= observed,
-        WriteCondition::UnchangedSince(ts, _) => {
+        WriteCondition::UnchangedSince(ts) => {
             newest_ts <= ts && (newest.is_some() || ts >= call.replica.safe_point())
         }
         WriteCondition::Locked { .. } if Bug::LockedRowsNotChecked.is_planted() => true,

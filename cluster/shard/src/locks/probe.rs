@@ -13,7 +13,6 @@ use crate::call::Call;
 use crate::replica::Replica;
 use base::api::lock::{LockStrength, RunningRequest};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::codec::Needs;
 use base::{Key, KvError, KvResult, MonoTime, RangeId, Timestamp, TxnId};
 use parking_lot::Mutex;
 use smallvec::SmallVec;
@@ -118,9 +117,9 @@ async fn ask_outcome(call: &Call, txn: TxnId) -> Option<Timestamp> {
     if node == env.node {
         return env.coordinator.commit_of(txn);
     }
-    let request = RangeRequest { body: RangeOp::Outcome(txn, Needs), ..question(txn, patience) };
+    let request = RangeRequest { body: RangeOp::Outcome(txn), ..question(txn, patience) };
     match call.within(patience, env.peers.send_range(node, request)).await {
-        Some(Ok(RangeResponse::QueryCommit(commit, _))) => commit,
+        Some(Ok(RangeResponse::QueryCommit(commit))) => commit,
         _ => None,
     }
 }

@@ -51,7 +51,7 @@ impl UnappliedEntry {
                 self.changes_range = true
             }
             Trigger::Clear { start, end } => self.span = Some(Span::new(start, end)),
-            Trigger::Load(versions, _) => self.span = Some(versions.rows.span.clone()),
+            Trigger::Load(versions) => self.span = Some(versions.rows.span.clone()),
             Trigger::Resolve { intents: Resolution::Span { span, .. }, .. } => {
                 self.span = Some(span)
             }

@@ -15,7 +15,6 @@ use crate::command::{Command, Trigger};
 use crate::sequencer::LatchGuard;
 use crate::sequencer::latches::LatchSpans;
 use base::api::lock::GrantedLock;
-use base::codec::Needs;
 use base::zoo::Bug;
 use base::{KvResult, MonoTime, RangeDescriptor, Span, SpanSet, Timestamp};
 use std::sync::Arc;
@@ -82,7 +81,7 @@ pub(crate) async fn bequeath(call: &Call, view: &View, locks: Vec<GrantedLock>) 
             bytes += bytes_of(&lock);
             locks.push(lock);
         }
-        let plan = Plan::of(Trigger::Locks { locks, is_first, needs: Needs });
+        let plan = Plan::of(Trigger::Locks { locks, is_first });
         replicate(&call.replica, view, (), plan).await?;
         is_first = false;
     }

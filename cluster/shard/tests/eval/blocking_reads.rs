@@ -3,7 +3,6 @@
 use crate::common::world::World;
 use base::api::sample::SampleRequest;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::codec::Needs;
 use base::{Key, NodeId, Span, Timestamp};
 use futures::FutureExt;
 use shard::{GcThresholds, StoreConfig};
@@ -49,13 +48,8 @@ fn run<T: Send + 'static>(
 fn a_sample_seeks_in_no_task() {
     let world = world_with_old_versions();
     let (store, descriptor) = (world.store(LEADER), world.group_of(b"").descriptor());
-    let sample = SampleRequest {
-        span: Span::all(),
-        block_bytes: 1_000,
-        stride_bytes: 10_000,
-        seed: 1,
-        needs: Needs,
-    };
+    let sample =
+        SampleRequest { span: Span::all(), block_bytes: 1_000, stride_bytes: 10_000, seed: 1 };
     let body = RangeOp::Sample(Box::new(sample));
     let request = RangeRequest {
         range: descriptor.range,
@@ -66,7 +60,7 @@ fn a_sample_seeks_in_no_task() {
     };
 
     let (answer, seeks) = run(&world, async move { store.execute(request).await });
-    assert!(matches!(answer, Ok(RangeResponse::Sample(page, _)) if page.blocks.len() >= 30));
+    assert!(matches!(answer, Ok(RangeResponse::Sample(page)) if page.blocks.len() >= 30));
     assert_eq!(seeks, 0);
 }
 

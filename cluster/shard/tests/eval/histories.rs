@@ -19,7 +19,6 @@ use base::api::resolve::ResolveRequest;
 use base::api::scan::ScanRequest;
 use base::api::{RangeOp, RangeRequest, RangeResponse, ReadAt, TxnAnchor, TxnStatus, Write};
 use base::api::{WriteCondition, WriteOp};
-use base::codec::Needs;
 use base::{Clock, Key, KvError, KvResult, NodeId, RangeId, Span, Timestamp, TxnId};
 use parking_lot::Mutex;
 use shard::StoreConfig;
@@ -181,9 +180,8 @@ impl Client {
     async fn read_leader(&mut self) {
         let key = self.dice.key();
         let acked = self.history.lock().acked.get(&key).and_then(|a| a.iter().max().cloned());
-        let read_ts = self
-            .read(key.clone(), ReadAt::Latest { ts: Timestamp::ZERO, is_free: true, needs: Needs })
-            .await;
+        let read_ts =
+            self.read(key.clone(), ReadAt::Latest { ts: Timestamp::ZERO, is_free: true }).await;
         if let (Some((ts, value)), Some(read_ts)) = (acked, read_ts) {
             assert!(read_ts >= ts, "read of {key} at {read_ts} misses {value:?} at {ts}");
         }

@@ -10,7 +10,7 @@ use base::api::gc::ClearRequest;
 use base::api::gc::{GcRequest, GcResponse};
 use base::api::stats::{StatsRequest, StatsResponse};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::codec::{Needs, Since};
+use base::codec::Since;
 use base::meta_api::{IdKind, MetaRequest, RangeReport};
 use base::zoo::Bug;
 use base::{
@@ -81,7 +81,7 @@ impl TxnClient {
     pub async fn vacuum(&self, span: &Span) -> KvResult<()> {
         let mut next = Some(span.start.clone());
         while let Some(start) = next {
-            let rest = RangeOp::Vacuum(Span::new(start.clone(), span.end.clone()), Needs);
+            let rest = RangeOp::Vacuum(Span::new(start.clone(), span.end.clone()));
             next = next_page(self.admin_at(&start, rest).await?)?;
         }
         Ok(())
@@ -96,7 +96,7 @@ impl TxnClient {
     pub async fn clear(&self, mut span: Span, safe_point: Timestamp) -> KvResult<()> {
         let _writer = self.exclude_read_leases(std::iter::once(&span.start)).await?;
         loop {
-            let request = ClearRequest { span: span.clone(), safe_point, needs: Needs };
+            let request = ClearRequest { span: span.clone(), safe_point };
             match self.admin_at(&span.start, RangeOp::Clear(request)).await? {
                 RangeResponse::Gc(GcResponse { next: Some(next) }) => span.start = next,
                 RangeResponse::Gc(GcResponse { next: None }) => return Ok(()),

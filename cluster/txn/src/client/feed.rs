@@ -4,7 +4,6 @@ use super::TxnClient;
 use crate::meta_client::mismatch;
 use base::api::changes::{Change, ChangesRequest};
 use base::api::{RangeOp, RangeResponse};
-use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::oracle_time::{CLOCK_SAMPLES, ClockSample};
 use base::{KvResult, Span, Timestamp};
@@ -27,15 +26,8 @@ impl TxnClient {
         spans.dedup();
 
         let (with_previous, limit_bytes) = (false, PAGE_BYTES);
-        let request = ChangesRequest {
-            spans,
-            after,
-            upto,
-            first_upto: upto,
-            with_previous,
-            limit_bytes,
-            needs: Needs,
-        };
+        let request =
+            ChangesRequest { spans, after, upto, first_upto: upto, with_previous, limit_bytes };
         Feed { client: self.clone(), request }
     }
 

@@ -171,7 +171,7 @@ impl TxnClient {
         Box::pin(async move {
             let make = || RangeOp::Sequence(Box::new(request.clone()));
             match self.at_key(&request.key, make).await? {
-                RangeResponse::Sequence(response, _) => Ok(response),
+                RangeResponse::Sequence(response) => Ok(response),
                 _ => Err(mismatch("a sequence")),
             }
         })

@@ -3,7 +3,6 @@
 use super::{Core, TxnClient};
 use crate::meta_client::mismatch;
 use crate::router::Route;
-use base::codec::Needs;
 use base::layout::{table_of, table_span};
 use base::meta_api::{MetaRequest, MetaResponse, NodeStatus};
 use base::placement::{Action, REPLICATION_FACTOR, Step};
@@ -162,8 +161,8 @@ impl TxnClient {
 
             let (begun, mut new) = (clock.now(), NewStorage { storage, rule, may_transfer: true });
             loop {
-                let request = MetaRequest::PlaceStorage(Box::new(new.clone()), Needs);
-                let MetaResponse::StorageStep(step, _) = self.meta(request).await? else {
+                let request = MetaRequest::PlaceStorage(Box::new(new.clone()));
+                let MetaResponse::StorageStep(step) = self.meta(request).await? else {
                     return Err(mismatch("the place of a storage"));
                 };
                 let waited = clock.now().since(begun);

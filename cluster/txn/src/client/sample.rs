@@ -5,7 +5,6 @@ use crate::meta_client::mismatch;
 use crate::txn::Txn;
 use base::api::sample::{SampleRequest, SampleResponse};
 use base::api::{RangeOp, RangeResponse};
-use base::codec::Needs;
 use base::{KvError, KvResult, Span};
 
 /// Chooses blocks of neighbouring rows. Every row has the same chance.
@@ -38,20 +37,15 @@ impl BlockSampler {
         block_bytes: u64,
         stride_bytes: u64,
     ) -> KvResult<SampleResponse> {
-        let request = SampleRequest {
-            span: span.clone(),
-            block_bytes,
-            stride_bytes,
-            seed: self.draw(),
-            needs: Needs,
-        };
+        let request =
+            SampleRequest { span: span.clone(), block_bytes, stride_bytes, seed: self.draw() };
         let sent = self.client.admin_at(&span.start, RangeOp::Sample(Box::new(request)));
         let answer = sent.await.map_err(|error| match error {
             // A sample changes nothing.
             KvError::Ambiguous(why) => KvError::Unavailable(why),
             error => error,
         })?;
-        let RangeResponse::Sample(page, _) = answer else { return Err(mismatch("a sample")) };
+        let RangeResponse::Sample(page) = answer else { return Err(mismatch("a sample")) };
         span.start = page.end.clone();
         Ok(page)
     }

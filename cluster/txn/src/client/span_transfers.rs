@@ -6,7 +6,6 @@ use crate::meta_client::mismatch;
 use crate::sender::Failed;
 use base::api::span_transfer::{TransferRequest, TransferResponse};
 use base::api::{RangeOp, RangeResponse};
-use base::codec::Needs;
 use base::colocation::NewIndex;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::{BoxFuture, KvError, KvResult, RangeId, SpanSet};
@@ -26,8 +25,8 @@ impl TxnClient {
     #[inline(never)]
     pub fn place_index(&self, index: NewIndex) -> BoxFuture<'_, Option<Arc<NewIndex>>> {
         Box::pin(async move {
-            let slices = match self.meta(MetaRequest::PlaceIndex(index, Needs)).await {
-                Ok(MetaResponse::Slices(slices, _)) if !slices.is_empty() => slices,
+            let slices = match self.meta(MetaRequest::PlaceIndex(index)).await {
+                Ok(MetaResponse::Slices(slices)) if !slices.is_empty() => slices,
                 _ => return None,
             };
 
@@ -82,7 +81,7 @@ impl TxnClient {
     }
 
     async fn try_transfer(&self, to: RangeId, keys: &SpanSet) -> KvResult<bool> {
-        let op = RangeOp::TransferSpans(Box::new(TransferRequest::Acquire(keys.clone())), Needs);
+        let op = RangeOp::TransferSpans(Box::new(TransferRequest::Acquire(keys.clone())));
         let mut backoff = Backoff::default();
         let sent = loop {
             let route = self.core.router.find(to).await?;
@@ -92,7 +91,7 @@ impl TxnClient {
                 Err(Failed::Error { error, maybe_done }) => return Err(fate(error, maybe_done)),
             }
         };
-        let RangeResponse::TransferSpans(answer, _) = sent.response else {
+        let RangeResponse::TransferSpans(answer) = sent.response else {
             return Err(mismatch("a span transfer"));
         };
         let TransferResponse::Committed { donor, recipient } = *answer else { return Ok(false) };

@@ -12,7 +12,6 @@ use crate::sender::{SendOptions, Sent};
 use base::RangeId;
 use base::api::cleanup::{CleanupRequest, CleanupStep};
 use base::api::{RangeOp, RangeResponse, TxnStatus};
-use base::codec::Needs;
 use futures::channel::oneshot;
 use futures::future::join_all;
 use parking_lot::Mutex;
@@ -103,7 +102,7 @@ async fn run_rounds(core: Arc<Core>) {
 
 async fn send_batch(core: Arc<Core>, batch: Batch) {
     let Batch { route, steps, waiters } = batch;
-    let make = |_| RangeOp::Cleanup(CleanupRequest { steps: steps.clone(), needs: Needs });
+    let make = |_| RangeOp::Cleanup(CleanupRequest { steps: steps.clone() });
     let sent = core.send(route, SendOptions::new(None, core.env.config.outage), make).await;
     let Ok(Sent { response: RangeResponse::Cleanup(response), .. }) = sent else { return };
     for (waiter, status) in waiters.into_iter().zip(response.statuses) {

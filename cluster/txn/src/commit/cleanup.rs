@@ -25,7 +25,6 @@ use base::api::cleanup::CleanupStep;
 use base::api::end_txn::{EndTxnAction, EndTxnRequest};
 use base::api::resolve::{ResolvePageRequest, ResolveRequest};
 use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus};
-use base::codec::Needs;
 use base::layout::INDEX_PREFIX_LEN;
 use base::zoo::Bug;
 use base::{Key, KvResult, Span, Timestamp, TxnId};
@@ -122,7 +121,7 @@ pub(super) fn finish_later(
 /// Tells the ranges that the transaction is committed. Where that fails, the resolution releases the locks.
 async fn announce(core: &Core, txn: TxnId, keys: &[Key], ts: Timestamp) {
     let sending = SendOptions::to_each_range(txn, core.env.config.outage);
-    let make = |_: &[Key], _: Attempt| RangeOp::Committed(ts, Needs);
+    let make = |_: &[Key], _: Attempt| RangeOp::Committed(ts);
     core.scatter(keys.to_vec(), sending, make).await;
 }
 
@@ -307,12 +306,7 @@ async fn resolve_pages(
         while let Some(start) = next {
             let rest = Span::new(start.clone(), span.end.clone());
             let make = |_: &[Key], _: Attempt| {
-                RangeOp::ResolvePage(ResolvePageRequest {
-                    txn,
-                    status,
-                    span: rest.clone(),
-                    needs: Needs,
-                })
+                RangeOp::ResolvePage(ResolvePageRequest { txn, status, span: rest.clone() })
             };
             next = match core.scatter(vec![start], sending, make).await.complete()?.pop() {
                 Some((_, Sent { response: RangeResponse::Gc(page), .. })) => page.next,

@@ -151,10 +151,7 @@ impl Txn {
                 Err(KvError::LockNotAvailable { key })
                     if self.receipt.as_ref().is_some_and(|receipt| receipt.ticket.key == key) =>
                 {
-                    return Err(KvError::TicketRefused {
-                        is_used: true,
-                        needs: base::codec::Needs,
-                    });
+                    return Err(KvError::TicketRefused { is_used: true });
                 }
                 // What has been spilled is lost with the id of the transaction, so it cannot begin anew.
                 Err(KvError::LockNotAvailable { key }) if has_spilled => {

@@ -12,7 +12,7 @@ use base::api::WriteOp;
 use base::api::commit_1pc::QueryCommitRequest;
 use base::api::commit_1pc::{Commit1PcRequest, Commit1PcResponse};
 use base::api::{RangeOp, RangeResponse};
-use base::codec::{Needs, Since};
+use base::codec::Since;
 use base::{KvError, KvResult, Timestamp};
 use std::sync::Arc;
 
@@ -117,16 +117,11 @@ impl CommitJob {
             }
 
             // A range that answers under these bounds applies no copy that was sent under the old ones.
-            let make = |_| {
-                RangeOp::QueryCommit(QueryCommitRequest {
-                    key: key.clone(),
-                    commit_ts: ts,
-                    needs: Needs,
-                })
-            };
+            let make =
+                |_| RangeOp::QueryCommit(QueryCommitRequest { key: key.clone(), commit_ts: ts });
             let sending = SendOptions::new(Some(self.txn), self.core.env.config.outage);
             match self.core.send(route, sending, make).await.map(|sent| sent.response) {
-                Ok(RangeResponse::QueryCommit(committed, _)) => {
+                Ok(RangeResponse::QueryCommit(committed)) => {
                     // The other half has got its locks, and has not heard of the commit.
                     if committed.is_some() {
                         self.release_in_background(self.locks.keys());

@@ -9,7 +9,7 @@ use crate::sender::{Failed, SendOptions};
 use crate::spawned::Spawned;
 use base::api::load::{LoadRequest, PackedRows, RowPacker};
 use base::api::{RangeOp, RangeResponse, Write, WriteCondition, WriteOp};
-use base::codec::{CodecError, Needs};
+use base::codec::CodecError;
 use base::{Key, KvError, KvResult, MonoTime, Timestamp, TxnId};
 use futures::future::{try_join, try_join3};
 
@@ -108,12 +108,12 @@ impl TxnClient {
             return Ok(PackedOutcome::NotSent);
         };
         let sending = SendOptions::new(Some(txn), self.core.env.config.outage);
-        let request = Box::new(LoadRequest { rows, ts, empty_since, needs: Needs });
+        let request = Box::new(LoadRequest { rows, ts, empty_since });
 
         let sent = self.core.send(route, sending, |_| RangeOp::Load(request.clone())).await;
         match sent.map(|sent| sent.response) {
-            Ok(RangeResponse::QueryCommit(Some(_), _)) => Ok(PackedOutcome::Written),
-            Ok(RangeResponse::QueryCommit(None, _))
+            Ok(RangeResponse::QueryCommit(Some(_))) => Ok(PackedOutcome::Written),
+            Ok(RangeResponse::QueryCommit(None))
             | Err(Failed::Recut { maybe_done: true } | Failed::Error { maybe_done: true, .. }) => {
                 Ok(PackedOutcome::Unsettled)
             }
@@ -136,7 +136,7 @@ pub(super) fn pack(writes: &[Write]) -> Option<(PackedRows, Timestamp)> {
     for Write { key, op, condition } in writes {
         match condition {
             WriteCondition::Absent | WriteCondition::NotNewerThan(_) => {}
-            WriteCondition::UnchangedSince(ts, _) => since = since.min(*ts),
+            WriteCondition::UnchangedSince(ts) => since = since.min(*ts),
             _ => return None,
         }
         let WriteOp::Put(value) = op else { return None };

@@ -14,7 +14,7 @@ use base::api::end_txn::EndTxnAction;
 use base::api::list_prepared::{ListPreparedRequest, PreparedRecord};
 use base::api::push::{PushRequest, PushResponse};
 use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus};
-use base::codec::{Blob, Needs, Since};
+use base::codec::{Blob, Since};
 use base::{Key, KvError, KvResult, Span, Timestamp};
 use std::time::Duration;
 
@@ -82,7 +82,7 @@ impl Txn {
         // The heartbeats go on until the answer, but a drop must not abort the transaction any more.
         let _spilled = self.spilled.take();
         let entry = Since(entry);
-        let action = EndTxnAction::Prepare { spans: prepared.spans.clone(), needs: Needs, entry };
+        let action = EndTxnAction::Prepare { spans: prepared.spans.clone(), entry };
         match end_txn(&self.core, &prepared.record(), action).await {
             Ok(TxnStatus::Pending | TxnStatus::Committed(_)) => Ok(()),
             Ok(_) | Err(KvError::TxnForgotten { .. }) => {
@@ -98,9 +98,8 @@ impl TxnClient {
     pub async fn prepared_records(&self) -> KvResult<Vec<PreparedRecord>> {
         let (mut records, mut from) = (Vec::new(), Key::MIN);
         while from < Key::max() {
-            let op =
-                RangeOp::ListPrepared(ListPreparedRequest { from: from.clone(), needs: Needs });
-            let RangeResponse::ListPrepared(page, _) = self.admin_at(&from, op).await? else {
+            let op = RangeOp::ListPrepared(ListPreparedRequest { from: from.clone() });
+            let RangeResponse::ListPrepared(page) = self.admin_at(&from, op).await? else {
                 return Err(mismatch("a list of prepared transactions"));
             };
             records.extend(page.records);
@@ -117,13 +116,7 @@ impl TxnClient {
         commits: bool,
     ) -> KvResult<Option<TxnStatus>> {
         let commit = if commits { Some(self.now().await?) } else { None };
-        match end_txn(
-            &self.core,
-            &prepared.record(),
-            EndTxnAction::EndPrepared { commit, needs: Needs },
-        )
-        .await
-        {
+        match end_txn(&self.core, &prepared.record(), EndTxnAction::EndPrepared { commit }).await {
             Ok(status) => Ok(Some(status)),
             Err(KvError::TxnForgotten { .. }) => Ok(None),
             Err(error) => Err(KvError::Ambiguous(error.to_string())),

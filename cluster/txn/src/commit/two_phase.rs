@@ -28,7 +28,7 @@ use crate::snapshots::PinnedSnapshot;
 use base::api::end_txn::EndTxnAction;
 use base::api::prewrite::{PrewriteRequest, PrewriteResponse, Staging};
 use base::api::{RangeOp, RangeResponse, TxnAnchor, TxnStatus, Write, WriteCondition, WriteOp};
-use base::codec::{Needs, Since};
+use base::codec::Since;
 use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp};
 use futures::future::{BoxFuture, Either, select};
@@ -252,13 +252,9 @@ impl CommitJob {
             self.extend_deadline(needed).await.inspect_err(|_| self.abandon())?;
 
             let action = match commit(&self.core, &record, ts, &keys) {
-                EndTxnAction::Commit { ts, keys, spans } if is_drawn => EndTxnAction::CommitBy {
-                    deadline: self.deadline,
-                    ts,
-                    keys,
-                    spans,
-                    needs: Needs,
-                },
+                EndTxnAction::Commit { ts, keys, spans } if is_drawn => {
+                    EndTxnAction::CommitBy { deadline: self.deadline, ts, keys, spans }
+                }
                 action => action,
             };
             let status = match end_txn(&self.core, &record, action).await {
@@ -304,7 +300,7 @@ impl CommitJob {
     /// Makes readers wait for the next attempt. If that fails, they may only pass it again.
     async fn reserve(&self, record: &Record) {
         if let Ok(now) = self.core.oracle.now().await {
-            let _ = end_txn(&self.core, record, EndTxnAction::Reserve { now, needs: Needs }).await;
+            let _ = end_txn(&self.core, record, EndTxnAction::Reserve { now }).await;
         }
     }
 

@@ -6,7 +6,6 @@
 
 use base::api::lock::LockStrength;
 use base::api::{Write, WriteCondition, WriteOp};
-use base::codec::Needs;
 use base::{FingerMap, Key, Span, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,11 +50,11 @@ impl HeldLock {
     pub(crate) fn condition(&self) -> WriteCondition {
         match (self.is_needed, self.is_live) {
             (true, _) if self.is_retaken => {
-                WriteCondition::Retaken { observed: self.observed, since: self.since, needs: Needs }
+                WriteCondition::Retaken { observed: self.observed, since: self.since }
             }
             (is_needed, _) if is_needed || self.keeps_out_key_checks() => {
                 let HeldLock { observed, since, .. } = *self;
-                WriteCondition::Exclusive { observed, since, is_needed, needs: Needs }
+                WriteCondition::Exclusive { observed, since, is_needed }
             }
             // Others may have changed the row, but not its key.
             (_, true) if self.strength == LockStrength::KeyShared => WriteCondition::Present,

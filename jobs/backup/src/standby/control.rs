@@ -4,7 +4,6 @@ use super::promotion::{Mark, Promoted, Promotion};
 use super::{Progress, Source, not_ready};
 use crate::restore::commit_and_publish;
 use crate::{Archive, Layer, RESTORE, STANDBY, Stores, prepared, public_url};
-use base::codec::Needs;
 use base::layout::FIRST_USER_OID;
 use base::meta_api::{IdKind, MetaRequest};
 use base::zoo::Bug;
@@ -213,7 +212,7 @@ pub async fn promote(
 /// Transaction ids and LSNs are timestamps, and users keep them. After an outage the oracle is behind the primary's.
 async fn skip_oracle(client: &TxnClient, past: Timestamp) -> JobResult<()> {
     if client.active_version() >= Version::ORACLE_SKIPS && !Bug::PromotionKeepsOracle.is_planted() {
-        client.meta(MetaRequest::SkipOracle { past, needs: Needs }).await?;
+        client.meta(MetaRequest::SkipOracle { past }).await?;
     }
     Ok(())
 }

@@ -3,7 +3,6 @@
 use super::report;
 use crate::control_client::{ask, greet, policy_of};
 use crate::exit::{Failure, print_line};
-use base::codec::Needs;
 use base::{BoxFuture, ClusterId, NodeId};
 use cli::{ClusterRecoverArgs, Recovered, TargetArgs};
 use futures::future::join_all;
@@ -113,8 +112,8 @@ impl RemoteNodes {
     /// Each request has a connection of its own: processes restart, and change their cluster. The inner error is a refusal.
     async fn send(&self, address: &str, request: Request) -> Outcome<Outcome<Response>> {
         let (peer, _) = greet(address, &self.policy).await?;
-        Ok(match ask(&peer, ControlRequest::Recovery(Needs, request), PATIENCE).await? {
-            ControlResponse::Recovery(_, response) => Ok(response),
+        Ok(match ask(&peer, ControlRequest::Recovery(request), PATIENCE).await? {
+            ControlResponse::Recovery(response) => Ok(response),
             ControlResponse::Failed(reason) => Err(reason),
             _ => Err(cli::unexpected().to_string()),
         })

@@ -7,7 +7,7 @@ use crate::node::found::AskByAddress;
 use crate::node::threads::die;
 use crate::node::{Foundation, Peers};
 use base::NodeId;
-use base::codec::{Needs, to_message};
+use base::codec::to_message;
 use futures::future::join_all;
 use node::Reporter;
 use node::control::{ControlRequest, ControlResponse, Identity};
@@ -91,11 +91,9 @@ impl Fence {
 
     /// Asks the process of another cluster.
     async fn check(&self, address: &str) -> Result<(), Failure> {
-        let answer = self
-            .stranger
-            .ask(address, ControlRequest::Recovery(Needs, self.question.clone()))
-            .await;
-        if !matches!(answer, Ok(ControlResponse::Recovery(_, Response::WasLost(true)))) {
+        let answer =
+            self.stranger.ask(address, ControlRequest::Recovery(self.question.clone())).await;
+        if !matches!(answer, Ok(ControlResponse::Recovery(Response::WasLost(true)))) {
             return Ok(());
         }
         Record { stage: Stage::Lost, ..Record::default() }

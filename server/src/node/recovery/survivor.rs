@@ -5,7 +5,7 @@ use crate::exit::Failure;
 use crate::node::local_state::LocalState;
 use crate::node::threads::die;
 use crate::node::{Access, Foundation};
-use base::codec::{Needs, to_message};
+use base::codec::to_message;
 use base::{NodeId, Version};
 use futures::future::join_all;
 use node::control::{ControlRequest, ControlResponse};
@@ -49,7 +49,7 @@ impl RecoveryService {
     /// The work goes on if the caller leaves.
     pub(in crate::node) async fn serve(self, request: Request) -> ControlResponse {
         match tokio::task::spawn_blocking(move || self.0.lock().serve(request)).await {
-            Ok(Ok(response)) => ControlResponse::Recovery(Needs, response),
+            Ok(Ok(response)) => ControlResponse::Recovery(response),
             Ok(Err(reason)) => ControlResponse::Failed(reason),
             Err(panic) => ControlResponse::Failed(panic.to_string()),
         }

@@ -1,7 +1,6 @@
 //! Changes of roles and settings, for `sharddb.events` and the audit log. Passwords and the values of parameters are left out.
 
 use crate::state::session_state::SessionState;
-use base::codec::Needs;
 use base::meta_api::MetaRequest;
 use base::placement::{Event, EventKind};
 use base::{BoxFuture, Version};
@@ -56,8 +55,7 @@ pub(crate) fn record(shared: &SessionState, mut actions: Vec<Action>) -> BoxFutu
             action.truncate(action.floor_char_boundary(ACTION_BYTES_MAX));
             let event =
                 Event::new(kind, client.clock().wall_millis(), action, format!("by {user}"));
-            if let Err(error) = client.meta(MetaRequest::RecordEvent(Box::new(event), Needs)).await
-            {
+            if let Err(error) = client.meta(MetaRequest::RecordEvent(Box::new(event))).await {
                 tracing::warn!(%error, "an event could not be recorded");
                 return;
             }

@@ -48,17 +48,17 @@ pub enum Question {
     Samples,
     Requests,
     /// Whether a session of the database exports this snapshot.
-    Exports(Needs<{ Version::INTEGRITY.0 }>, Oid, Timestamp),
-    Loops(Needs<{ Version::INTEGRITY.0 }>),
-    CachedTables(Needs<{ Version::INTEGRITY.0 }>),
-    StatementWindows(Needs<{ Version::INTEGRITY.0 }>),
-    Process(Needs<{ Version::INTEGRITY.0 }>),
+    Exports(Oid, Timestamp),
+    Loops,
+    CachedTables,
+    StatementWindows,
+    Process,
     /// The node's samples after this time.
-    SamplesAfter(Needs<{ Version::INTEGRITY.0 }>, u64),
+    SamplesAfter(u64),
     /// Its samples, and its copies of those of others.
-    AllSamples(Needs<{ Version::INTEGRITY.0 }>),
-    DdlLog(Needs<{ Version::INTEGRITY.0 }>),
-    RoundTrips(Needs<{ Version::REGIONS.0 }>),
+    AllSamples,
+    DdlLog,
+    RoundTrips,
     /// `pg_reload_conf()`.
     Reload(Needs<{ Version::RELOAD.0 }>),
 }
@@ -76,16 +76,16 @@ pub enum Answer {
     Samples(Vec<Sample>),
     /// The reads and writes that each replica has served.
     Requests(Vec<(RangeId, u64, u64)>),
-    Exported(Needs<{ Version::INTEGRITY.0 }>),
-    Loops(Needs<{ Version::INTEGRITY.0 }>, Vec<LoopStatus>),
+    Exported,
+    Loops(Vec<LoopStatus>),
     /// Storage, timestamp of the copy, bytes and hits.
-    CachedTables(Needs<{ Version::INTEGRITY.0 }>, Vec<(u32, Timestamp, u64, u64)>),
-    StatementWindows(Needs<{ Version::INTEGRITY.0 }>, Vec<statements::Window>),
-    Process(Needs<{ Version::INTEGRITY.0 }>, ProcessReport),
-    AllSamples(Needs<{ Version::INTEGRITY.0 }>, Vec<(NodeId, Sample)>),
-    DdlLog(Needs<{ Version::INTEGRITY.0 }>, Vec<ddl_log::DdlEntry>),
+    CachedTables(Vec<(u32, Timestamp, u64, u64)>),
+    StatementWindows(Vec<statements::Window>),
+    Process(ProcessReport),
+    AllSamples(Vec<(NodeId, Sample)>),
+    DdlLog(Vec<ddl_log::DdlEntry>),
     /// The usual one to each other node, in microseconds.
-    RoundTrips(Needs<{ Version::REGIONS.0 }>, Vec<(NodeId, u64)>),
+    RoundTrips(Vec<(NodeId, u64)>),
     /// With the reason for which old files stay in force.
     Reloaded(Needs<{ Version::RELOAD.0 }>, Option<String>),
 }
@@ -180,19 +180,19 @@ impl Engine {
             Question::Statements => {
                 return self.statement_statistics.reports(self.client().active_version());
             }
-            Question::StatementWindows(_) => {
+            Question::StatementWindows => {
                 let windows = self.statement_statistics.windows(self.client().active_version());
-                return Answer::StatementWindows(Needs, windows);
+                return Answer::StatementWindows(windows);
             }
-            Question::DdlLog(_) => return Answer::DdlLog(Needs, self.ddl_log.entries()),
+            Question::DdlLog => return Answer::DdlLog(self.ddl_log.entries()),
             Question::Reload(_) => return self.reload(),
-            Question::CachedTables(_) => {
+            Question::CachedTables => {
                 let tables = self.client().cached_tables().into_iter();
                 let tables = tables.map(|copy| (copy.table, copy.since, copy.bytes, copy.hits));
-                return Answer::CachedTables(Needs, tables.collect());
+                return Answer::CachedTables(tables.collect());
             }
-            Question::Exports(_, database, at) if is_exported(self, database, at) => {
-                return Answer::Exported(Needs);
+            Question::Exports(database, at) if is_exported(self, database, at) => {
+                return Answer::Exported;
             }
 
             Question::Signal { pid, terminates: true } => {
@@ -212,12 +212,12 @@ impl Engine {
             Question::Sizes(_)
             | Question::Samples
             | Question::SamplesAfter(..)
-            | Question::AllSamples(_)
-            | Question::Process(_)
+            | Question::AllSamples
+            | Question::Process
             | Question::Requests
             | Question::Exports(..)
-            | Question::RoundTrips(_)
-            | Question::Loops(_) => {}
+            | Question::RoundTrips
+            | Question::Loops => {}
         }
         Answer::Done
     }

@@ -6,7 +6,7 @@ use crate::state::engine::Engine;
 use crate::state::listed_session::{SessionInfo, has_process_id};
 use crate::state::session_state::SessionState;
 use crate::transaction::info::AwaitedLock;
-use base::codec::{Needs, Since};
+use base::codec::Since;
 use base::session_wait::SessionId;
 use base::{NodeId, TxnId, Version};
 use bincode::{Decode, Encode};
@@ -53,7 +53,7 @@ pub enum Wait {
     /// True for a shared one.
     Advisory(AdvisoryKey, bool),
     /// The answer of a range or of meta.
-    Request(Needs<{ Version::REQUEST_WAITS.0 }>),
+    Request,
 }
 
 /// What a session holds, and who is in its way.
@@ -129,7 +129,7 @@ fn report(engine: &Engine, session: &SessionInfo) -> SessionReport {
         txn: transaction.rows.txn(),
         wait: wait_of(engine, session).or_else(|| {
             let is_known = engine.client().active_version() >= Version::REQUEST_WAITS;
-            (is_known && transaction.rows.awaits_request()).then_some(Wait::Request(Needs))
+            (is_known && transaction.rows.awaits_request()).then_some(Wait::Request)
         }),
         progress: activity.progress,
         skipped_rows: match engine.client().active_version() >= Version::INTEGRITY {

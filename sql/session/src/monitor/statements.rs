@@ -8,7 +8,7 @@ pub use outcomes::Outcomes;
 use super::fingerprint::TEXT_BYTES_MAX;
 use super::{Answer, Fingerprint, Question, gather};
 use crate::state::session_state::SessionState;
-use base::codec::{Needs, Since};
+use base::codec::Since;
 use base::{ReadCounts, Striped, Version};
 use bincode::{Decode, Encode};
 use catalog::Oid;
@@ -344,8 +344,8 @@ pub async fn windows_of_cluster(shared: &SessionState) -> Vec<Window> {
     }
 
     let mut all = BTreeMap::<(Option<u64>, Key), StatementReport>::new();
-    for (_, answer) in gather(shared, Question::StatementWindows(Needs)).await {
-        let Answer::StatementWindows(_, windows) = answer else { continue };
+    for (_, answer) in gather(shared, Question::StatementWindows).await {
+        let Answer::StatementWindows(windows) = answer else { continue };
         for (minutes, report) in windows {
             all.entry((minutes, report.key))
                 .and_modify(|known| known.add(&report))

@@ -297,7 +297,7 @@ async fn log_lock_waits(shared: Arc<SessionState>, after: Duration) -> Infallibl
             .map(|own| own.blockers(&all, &catalog))
             .unwrap_or_default();
         let lock = match wait {
-            Wait::Request(_) => continue,
+            Wait::Request => continue,
             Wait::Row => "a row".to_owned(),
             Wait::Table(table, _) => format!("relation {table}"),
             Wait::Advisory(..) => "an advisory lock".to_owned(),

@@ -8,7 +8,6 @@ use crate::state::engine::Engine;
 use crate::state::errors;
 use crate::state::identity::is_superuser_role;
 use crate::state::session_state::SessionState;
-use base::codec::Needs;
 use base::{Timestamp, Version};
 use catalog::Oid;
 use executor::{ExecError, TxnOwner};
@@ -90,8 +89,8 @@ pub(crate) async fn may_import(shared: &SessionState, at: Timestamp) -> bool {
     {
         return true;
     }
-    let answers = engine.ask(Question::Exports(Needs, shared.database, at)).await;
-    answers.iter().any(|(_, answer)| matches!(answer, Some(Answer::Exported(_))))
+    let answers = engine.ask(Question::Exports(shared.database, at)).await;
+    answers.iter().any(|(_, answer)| matches!(answer, Some(Answer::Exported)))
 }
 
 /// What SET TRANSACTION SNAPSHOT takes for a timestamp.

@@ -70,7 +70,7 @@ fn wait(found: &SessionReport) -> Option<(&'static str, &'static str)> {
         return Some(("Client", "ClientRead"));
     }
     Some(match found.wait? {
-        Wait::Request(_) => ("IPC", "ClusterRequest"),
+        Wait::Request => ("IPC", "ClusterRequest"),
         Wait::Row => ("Lock", "transactionid"),
         Wait::Table(..) => ("Lock", "relation"),
         Wait::Advisory(..) => ("Lock", "advisory"),

@@ -2,7 +2,6 @@
 
 use crate::cell::{int8, moment, opt_text, text};
 use crate::source::{Items, ScanRequest, source};
-use base::codec::Needs;
 use base::{BoxFuture, NodeId};
 use catalog::PG_READ_ALL_STATS;
 use sql::monitor::{Answer, LoopStatus, Question, gather};
@@ -35,14 +34,10 @@ fn last_error(view: &StatementContext, status: &LoopStatus) -> Datum {
 
 fn rows<'a>(view: &'a StatementContext, _: &ScanRequest<'_>) -> BoxFuture<'a, SqlResult<Vec<Row>>> {
     let of_node = |(node, answer)| match answer {
-        Answer::Loops(_, loops) => loops.into_iter().map(|status| (node, status)).collect(),
+        Answer::Loops(loops) => loops.into_iter().map(|status| (node, status)).collect(),
         _ => Vec::new(),
     };
     Box::pin(async move {
-        Ok(gather(&view.shared, Question::Loops(Needs))
-            .await
-            .into_iter()
-            .flat_map(of_node)
-            .collect())
+        Ok(gather(&view.shared, Question::Loops).await.into_iter().flat_map(of_node).collect())
     })
 }

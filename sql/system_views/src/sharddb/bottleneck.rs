@@ -2,7 +2,6 @@
 
 use crate::cell::{int8, opt_text, text};
 use crate::source::{Items, ScanRequest, source};
-use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::placement::Bottleneck;
 use base::{BoxFuture, Version};
@@ -30,9 +29,9 @@ fn bottleneck<'a>(
             return Ok(Vec::new());
         }
 
-        let answer = client.meta(MetaRequest::Bottleneck(Needs)).await;
+        let answer = client.meta(MetaRequest::Bottleneck).await;
         match answer.map_err(|error| errors::from_kv(error, &view.catalog))? {
-            MetaResponse::Bottleneck(found, _) => Ok(vec![*found]),
+            MetaResponse::Bottleneck(found) => Ok(vec![*found]),
             _ => Ok(Vec::new()),
         }
     })

@@ -3,7 +3,6 @@
 use super::ranges::named_table;
 use crate::cell::{int8, moment, opt_text};
 use crate::source::{Items, ScanRequest, source};
-use base::codec::Needs;
 use base::{BoxFuture, NodeId, Timestamp, Version};
 use sql::monitor::{Answer, Question, gather};
 use sql::resolve::statement_context::StatementContext;
@@ -32,14 +31,14 @@ type Row = (NodeId, (u32, Timestamp, u64, u64));
 
 fn rows<'a>(view: &'a StatementContext, _: &ScanRequest<'_>) -> BoxFuture<'a, SqlResult<Vec<Row>>> {
     let of_node = |(node, answer)| match answer {
-        Answer::CachedTables(_, tables) => tables.into_iter().map(|table| (node, table)).collect(),
+        Answer::CachedTables(tables) => tables.into_iter().map(|table| (node, table)).collect(),
         _ => Vec::new(),
     };
     Box::pin(async move {
         if view.shared.engine.client().active_version() < Version::INTEGRITY {
             return Ok(Vec::new());
         }
-        Ok(gather(&view.shared, Question::CachedTables(Needs))
+        Ok(gather(&view.shared, Question::CachedTables)
             .await
             .into_iter()
             .flat_map(of_node)

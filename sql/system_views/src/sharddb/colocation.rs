@@ -3,7 +3,6 @@
 use crate::cell::{opt_text, text};
 use crate::source::{Items, ScanRequest, source};
 use base::BoxFuture;
-use base::codec::Needs;
 use base::colocation::{IndexRef, Membership, TableOption};
 use base::layout::PRIMARY_INDEX;
 use base::meta_api::{MetaRequest, MetaResponse};
@@ -39,9 +38,9 @@ fn memberships<'a>(
 
         let mut tables = table_keys(&view.catalog);
         tables.retain(|table| !view.is_in_other_database(table.oid));
-        let answer = client.meta(MetaRequest::Memberships(tables, Needs)).await;
+        let answer = client.meta(MetaRequest::Memberships(tables)).await;
         match answer.map_err(|error| errors::from_kv(error, &view.catalog))? {
-            MetaResponse::Memberships(found, _) => Ok(found),
+            MetaResponse::Memberships(found) => Ok(found),
             _ => Ok(Vec::new()),
         }
     })

@@ -3,7 +3,6 @@
 use crate::cell::{id, int8, moment, opt_text, text, yes};
 use crate::pg_catalog::pg_stat_activity::may_watch;
 use crate::source::{Items, ScanRequest, source};
-use base::codec::Needs;
 use base::{BoxFuture, NodeId};
 use sql::monitor::ddl_log::DdlEntry;
 use sql::monitor::{Answer, Question, gather};
@@ -29,8 +28,8 @@ fn rows<'a>(
 ) -> BoxFuture<'a, SqlResult<Vec<(NodeId, DdlEntry)>>> {
     Box::pin(async move {
         let mut rows = Vec::new();
-        for (node, answer) in gather(&view.shared, Question::DdlLog(Needs)).await {
-            let Answer::DdlLog(_, entries) = answer else { continue };
+        for (node, answer) in gather(&view.shared, Question::DdlLog).await {
+            let Answer::DdlLog(entries) = answer else { continue };
             let visible = entries.into_iter().filter(|entry| may_watch(view, entry.role));
             rows.extend(visible.map(|entry| (node, entry)));
         }

@@ -2,7 +2,6 @@
 
 use crate::cell::{int8, moment, text};
 use crate::source::{Items, ScanRequest, source};
-use base::codec::Needs;
 use base::{BoxFuture, NodeId};
 use sql::monitor::{Answer, ProcessReport, Question, gather};
 use sql::resolve::statement_context::StatementContext;
@@ -22,14 +21,10 @@ fn rows<'a>(
     _: &ScanRequest<'_>,
 ) -> BoxFuture<'a, SqlResult<Vec<(NodeId, ProcessReport)>>> {
     let of_node = |(node, answer)| match answer {
-        Answer::Process(_, report) => Some((node, report)),
+        Answer::Process(report) => Some((node, report)),
         _ => None,
     };
     Box::pin(async move {
-        Ok(gather(&view.shared, Question::Process(Needs))
-            .await
-            .into_iter()
-            .filter_map(of_node)
-            .collect())
+        Ok(gather(&view.shared, Question::Process).await.into_iter().filter_map(of_node).collect())
     })
 }

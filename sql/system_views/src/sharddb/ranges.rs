@@ -3,7 +3,6 @@
 use crate::cell::{array, int8, opt_text, text};
 use crate::pg_catalog::may_read;
 use crate::source::{Items, ScanRequest, source};
-use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::range_listing::SpanDetail;
 use base::regions::Survival;
@@ -133,13 +132,12 @@ fn narrow_requests(wanted: &ScanRequest<'_>) -> Option<Vec<MetaRequest>> {
             from: RangeId(id.into()),
             limit: 1,
             detail: SpanDetail::All,
-            needs: Needs,
         };
         return Some(ids.into_iter().map(request).collect());
     }
 
     let is_one_per_table = is_distinct_in(wanted, &STORAGE_COLUMNS);
-    let request = |within| MetaRequest::SpanPage { within, is_one_per_table, needs: Needs };
+    let request = |within| MetaRequest::SpanPage { within, is_one_per_table };
     let Some(ids) = numbers("storage_id") else {
         return is_one_per_table.then(|| vec![request(Span::all())]);
     };

@@ -2,7 +2,6 @@
 
 use crate::cell::int8;
 use crate::source::{Items, ScanRequest, source};
-use base::codec::Needs;
 use base::{BoxFuture, NodeId};
 use sql::monitor::{Answer, Question, gather};
 use sql::resolve::statement_context::StatementContext;
@@ -26,8 +25,8 @@ fn rows<'a>(
     Box::pin(async move {
         let mut rows = Vec::new();
         if view.shared.engine.client().has_regions() {
-            for (node, answer) in gather(&view.shared, Question::RoundTrips(Needs)).await {
-                let Answer::RoundTrips(_, all) = answer else { continue };
+            for (node, answer) in gather(&view.shared, Question::RoundTrips).await {
+                let Answer::RoundTrips(all) = answer else { continue };
                 rows.extend(all.into_iter().map(|(other, micros)| (node, other, micros)));
             }
         }

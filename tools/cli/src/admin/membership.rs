@@ -3,7 +3,6 @@
 use super::{Cluster, show};
 use crate::exit::{Failure, print_line, print_result};
 use base::NodeId;
-use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse};
 use meta::Roster;
 use serde_json::json;
@@ -92,8 +91,8 @@ pub(super) async fn cancel_drain(cluster: &Cluster, node: NodeId) -> Result<(), 
 
 /// Returns the number of the node's replicas.
 async fn set_draining(cluster: &Cluster, node: NodeId, is_draining: bool) -> Result<u64, Failure> {
-    match cluster.meta(MetaRequest::DrainNode { node, is_draining, needs: Needs }).await? {
-        MetaResponse::Held(replicas, _) => Ok(replicas),
+    match cluster.meta(MetaRequest::DrainNode { node, is_draining }).await? {
+        MetaResponse::Held(replicas) => Ok(replicas),
         _ => Err(super::unexpected()),
     }
 }
@@ -102,7 +101,7 @@ async fn set_draining(cluster: &Cluster, node: NodeId, is_draining: bool) -> Res
 pub(super) async fn remove(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
     await_drained(cluster, node).await?;
     print_line(&format!("node {} is drained", node.0));
-    cluster.meta(MetaRequest::RemoveNode { node, needs: Needs }).await?;
+    cluster.meta(MetaRequest::RemoveNode { node }).await?;
     let is_gone = |roster: &Roster| roster.members.iter().all(|m| m.status.descriptor.node != node);
     wait_until(cluster, is_gone).await?;
     print_result(

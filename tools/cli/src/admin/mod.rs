@@ -17,7 +17,6 @@ use crate::args::{ClusterAction, ClusterArgs};
 use crate::exit::{Failure, print_result};
 use base::api::RangeOp;
 use base::api::admin::TransferLeaderRequest;
-use base::codec::Needs;
 use base::meta_api::{MetaRequest, MetaResponse, NodeQuorum, RangeStatus};
 use base::range_listing::{RangeListing, SpanDetail};
 use base::{Key, KvError, NodeId, RangeId};
@@ -164,8 +163,8 @@ impl Cluster {
 
     /// The quorums that depend on each live node.
     async fn quorums(&self) -> Result<Vec<NodeQuorum>, Failure> {
-        match self.meta(MetaRequest::Quorums(Needs)).await? {
-            MetaResponse::Quorums(quorums, _) => Ok(quorums),
+        match self.meta(MetaRequest::Quorums).await? {
+            MetaResponse::Quorums(quorums) => Ok(quorums),
             _ => Err(unexpected()),
         }
     }

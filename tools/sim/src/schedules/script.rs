@@ -12,7 +12,6 @@ use crate::workload::{number, parse, row_key};
 use base::api::RangeOp;
 use base::api::admin::{MergeRequest, MergeStep, TransferLeaderRequest};
 use base::api::lock::{LockStrength, LockWait};
-use base::codec::Needs;
 use base::{BoxFuture, Key, KvResult, NodeId, RangeDescriptor};
 use futures::channel::oneshot;
 use parking_lot::Mutex;
@@ -220,7 +219,7 @@ impl Script {
 
     pub(super) async fn merge_step(&self, row: u32, step: MergeStep, sent_to: u32) -> KvResult<()> {
         let RangeDescriptor { range: right, epoch, .. } = self.range_of(row).await;
-        let request = MergeRequest { step, right, epoch, needs: Needs };
+        let request = MergeRequest { step, right, epoch };
         self.admin(sent_to, RangeOp::Merge(request)).await
     }
 

@@ -1,7 +1,6 @@
 //! Tells which failures may pass, and pauses before the next attempt.
 
 use crate::conflict::dispatch::Dispatch;
-use base::codec::Needs;
 use base::{KvError, KvResult};
 use std::time::Duration;
 
@@ -48,6 +47,6 @@ impl Dispatch {
     /// unknown outcome in this one.
     fn outage(&self, error: &KvError) -> KvError {
         let waited_ms = self.env.clock.now().since(self.begun).as_millis() as u64;
-        KvError::RecordUnavailable { cause: error.to_string(), waited_ms, needs: Needs }
+        KvError::RecordUnavailable { cause: error.to_string(), waited_ms }
     }
 }

@@ -17,7 +17,6 @@ use crate::command::proposal::{Plan, replicate};
 use crate::sequencer::LatchGuard;
 use crate::sequencer::latches::LatchSpans;
 use base::api::span_transfer::{SpanTransfer, TransferPhase, TransferRequest, TransferResponse};
-use base::codec::Needs;
 use base::{KvError, KvResult, MergePhase, RangeDescriptor, Span, SpanSet, Timestamp};
 use futures::channel::oneshot;
 use std::sync::Arc;
@@ -47,7 +46,7 @@ pub(super) async fn run(call: Call, request: TransferRequest) -> KvResult<Transf
 }
 
 fn in_transfer(phase: TransferPhase, transfer: &SpanTransfer) -> MergePhase {
-    MergePhase::Transfer(phase, Box::new(transfer.clone()), Needs)
+    MergePhase::Transfer(phase, Box::new(transfer.clone()))
 }
 
 /// True if a range may own these spans instead of its own. An operator's split key stays its lowest.
@@ -73,6 +72,6 @@ async fn set_spans(
     let epoch = call.epoch.max(floor) + 1;
     let mut descriptor = RangeDescriptor { spans, epoch, ..(*view.descriptor).clone() };
     descriptor.merging.0.phase = phase;
-    let plan = Plan::of(Trigger::MergePhase { descriptor, needs: Needs });
+    let plan = Plan::of(Trigger::MergePhase { descriptor });
     replicate(&call.replica, view, latches, plan).await
 }

@@ -11,7 +11,6 @@ use base::api::span_transfer::{
     DonorState, SpanTransfer, TransferPhase, TransferRequest, TransferResponse,
 };
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::codec::Needs;
 use base::zoo::Bug;
 use base::{Key, KvError, KvResult, MergePhase, NodeId, SpanSet};
 use futures::FutureExt;
@@ -103,10 +102,10 @@ async fn await_vacancy(call: &Call, node: NodeId) -> KvResult<()> {
             epoch: call.epoch,
             txn: None,
             timeout_ms: REPLICAS_WAIT.as_millis() as u64,
-            body: RangeOp::TransferSpans(Box::new(TransferRequest::ConfirmVacancy), Needs),
+            body: RangeOp::TransferSpans(Box::new(TransferRequest::ConfirmVacancy)),
         };
         let answer = call.within(end.since(call.now()), env.peers.send_range(node, request)).await;
-        let Some(Ok(RangeResponse::TransferSpans(answer, _))) = answer else { break };
+        let Some(Ok(RangeResponse::TransferSpans(answer))) = answer else { break };
         if matches!(*answer, TransferResponse::Vacant) {
             return Ok(());
         }
@@ -168,8 +167,8 @@ async fn ask_donor(
     key: &Key,
     request: TransferRequest,
 ) -> KvResult<Option<DonorState>> {
-    let op = RangeOp::TransferSpans(Box::new(request), Needs);
-    let RangeResponse::TransferSpans(answer, _) = Dispatch::of(call).send(key, op).await? else {
+    let op = RangeOp::TransferSpans(Box::new(request));
+    let RangeResponse::TransferSpans(answer) = Dispatch::of(call).send(key, op).await? else {
         return Err(KvError::Fatal("unexpected answer in a span transfer".into()));
     };
     match *answer {

@@ -167,10 +167,10 @@ impl Applier {
                     self.batch.delete_range(Keyspace::Data, &span.start, &span.end);
                 }
             }
-            Trigger::Collect(span, _) => {
+            Trigger::Collect(span) => {
                 self.batch.delete_range(Keyspace::Data, &span.start, &span.end)
             }
-            Trigger::Load(versions, _) => self.apply_load(range, &versions)?,
+            Trigger::Load(versions) => self.apply_load(range, &versions)?,
             // The observer keeps them.
             Trigger::Locks { .. } => {}
             // It has come before the effects.

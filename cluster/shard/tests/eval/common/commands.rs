@@ -23,7 +23,7 @@ use base::api::{
     recover::RecoverRequest, refresh::RefreshRequest, resolve::ResolveRequest, scan::ScanRequest,
     snapshot::IngestRequest, snapshot::SnapshotRequest, stats::StatsRequest,
 };
-use base::codec::{Needs, Since};
+use base::codec::Since;
 use base::{Key, KvResult, NodeId, RangeId, Span, Timestamp, TxnId};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -181,12 +181,12 @@ fn receipt(args: &Words<'_>) -> Option<Receipt> {
 
 fn ticket(args: &Words<'_>, action: TicketAction) -> (Key, RangeOp) {
     let ticket = receipt(args).expect("ticket=").ticket;
-    (ticket.key.clone(), RangeOp::Ticket(TicketRequest { ticket, action, needs: Needs }))
+    (ticket.key.clone(), RangeOp::Ticket(TicketRequest { ticket, action }))
 }
 
 fn read_at(args: &Words<'_>) -> ReadAt {
     match args.arg("at") {
-        None => ReadAt::Latest { ts: Timestamp::ZERO, is_free: true, needs: Needs },
+        None => ReadAt::Latest { ts: Timestamp::ZERO, is_free: true },
         Some(name) => match name.strip_prefix("follower:") {
             Some(name) => ReadAt::Follower(args.names.get(name)),
             None => ReadAt::Snapshot(args.names.get(name)),
@@ -354,7 +354,6 @@ fn spill(args: &mut Words<'_>) -> (Key, RangeOp) {
         anchor: anchor(args),
         writes: args.writes(),
         ts: args.ts("ts"),
-        needs: Needs,
     };
     (request.writes[0].key.clone(), RangeOp::Spill(request))
 }
@@ -363,7 +362,7 @@ fn page(args: &mut Words<'_>) -> (Key, RangeOp) {
     let (txn, span) = (args.txn().expect("txn="), Span::new(key(args.bare[0]), key(args.bare[1])));
     (
         span.start.clone(),
-        RangeOp::ResolvePage(ResolvePageRequest { txn, status: status(args), span, needs: Needs }),
+        RangeOp::ResolvePage(ResolvePageRequest { txn, status: status(args), span }),
     )
 }
 
@@ -380,9 +379,8 @@ fn end(args: &mut Words<'_>) -> (Key, RangeOp) {
             ts: args.ts("ts"),
             keys: args.key_list(),
             spans: args.span_list(),
-            needs: Needs,
         },
-        ["reserve"] => EndTxnAction::Reserve { now: args.ts("now"), needs: Needs },
+        ["reserve"] => EndTxnAction::Reserve { now: args.ts("now") },
         ["abort"] => EndTxnAction::Abort,
         ["forget"] => EndTxnAction::Forget,
         _ => panic!("end how?"),

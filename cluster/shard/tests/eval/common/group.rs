@@ -235,7 +235,7 @@ impl Member {
         if let Some(Trigger::Resolve { intents, .. }) = &command.trigger {
             intents.apply(&self.engine.snapshot(), &mut batch).expect("the intents");
         }
-        if let Some(Trigger::Collect(span, _)) = &command.trigger {
+        if let Some(Trigger::Collect(span)) = &command.trigger {
             batch.delete_range(Keyspace::Data, &span.start, &span.end);
         }
         for effect in &command.effects {

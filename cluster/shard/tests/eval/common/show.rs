@@ -104,7 +104,7 @@ fn show(names: &Names, response: &RangeResponse) -> String {
                 "missing".into()
             }
         }
-        RangeResponse::Sequence(answer, _) => format!("{answer:?}"),
+        RangeResponse::Sequence(answer) => format!("{answer:?}"),
         RangeResponse::Increment(answer) => match answer.first {
             Some(first) => format!("{first} x{}", answer.count),
             None => "exhausted".into(),
@@ -131,23 +131,23 @@ fn show(names: &Names, response: &RangeResponse) -> String {
                 if stats.has_intents { ", may have intents" } else { "" }
             )
         }
-        RangeResponse::TransferSpans(answer, _) => format!("{answer:?}"),
-        RangeResponse::Sample(page, _) => format!("{} blocks", page.blocks.len()),
-        RangeResponse::Locks(locks, _) => format!("{locks:?}"),
+        RangeResponse::TransferSpans(answer) => format!("{answer:?}"),
+        RangeResponse::Sample(page) => format!("{} blocks", page.blocks.len()),
+        RangeResponse::Locks(locks) => format!("{locks:?}"),
         RangeResponse::Blockers(answer) => {
             let txns: Vec<String> = answer.txns.iter().map(|txn| format!("{txn:?}")).collect();
             format!("blocked by {}", txns.join(" "))
         }
         RangeResponse::ExpectsCommits(answer, _) => format!("expects commits: {answer}"),
         RangeResponse::Running(is_running) => format!("running: {is_running}"),
-        RangeResponse::Batch(parts, _) => format!("{parts:?}"),
+        RangeResponse::Batch(parts) => format!("{parts:?}"),
         RangeResponse::Changes(page) => format!("{page:?}"),
-        RangeResponse::Ticket(TicketOutcome::Committed(answer), _) => {
+        RangeResponse::Ticket(TicketOutcome::Committed(answer)) => {
             format!("receipt {}", value(answer.as_deref()))
         }
-        RangeResponse::Ticket(outcome, _) => format!("{outcome:?}").to_lowercase(),
-        RangeResponse::WriteScan(page, _) => format!("{} written", page.rows_written),
-        RangeResponse::ListPrepared(page, _) => format!("{} prepared", page.records.len()),
+        RangeResponse::Ticket(outcome) => format!("{outcome:?}").to_lowercase(),
+        RangeResponse::WriteScan(page) => format!("{} written", page.rows_written),
+        RangeResponse::ListPrepared(page) => format!("{} prepared", page.records.len()),
         RangeResponse::Done => "done".into(),
     }
 }

@@ -6,7 +6,7 @@ use crate::meta_client::mismatch;
 use crate::sender::SendOptions;
 use base::api::spill::{Boundaries, Sequencing, SpillRequest};
 use base::api::{RangeOp, RangeResponse, TxnAnchor};
-use base::codec::{Needs, Since};
+use base::codec::Since;
 use base::{KvError, KvResult, Timestamp};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -91,6 +91,6 @@ impl Batch {
         let histories = entries.iter().map(|entry| entry.to_history()).collect();
         let (stamp, boundaries) = (Default::default(), self.boundaries.clone());
         let sequencing = Since(Some(Sequencing { sent, stamp, boundaries, histories }));
-        RangeOp::Spill(SpillRequest { anchor, writes, ts, needs: Needs, sequencing })
+        RangeOp::Spill(SpillRequest { anchor, writes, ts, sequencing })
     }
 }

@@ -33,7 +33,6 @@ use base::api::lock::LockStrength;
 use base::api::push::{PushRequest, PushResponse};
 use base::api::spill::{Boundaries, Sequencing, WriteStamp};
 use base::api::{RangeOp, RangeResponse, ReadAt, TxnAnchor, Write};
-use base::codec::Needs;
 use base::zoo::Bug;
 use base::{BoxFuture, Key, KvError, KvResult, Span, Timestamp};
 use batch::{AT_ONCE_MAX, Batch};
@@ -316,7 +315,7 @@ impl Txn {
             anchor: spilled.anchor.clone(),
             ts,
             sequencing: Sequencing { sent: ts, stamp, boundaries, histories: Vec::new() },
-            read_at: ReadAt::Before { ts: snapshot, sequence: horizon, needs: Needs },
+            read_at: ReadAt::Before { ts: snapshot, sequence: horizon },
         }))
     }
 

@@ -6,7 +6,6 @@ use base::api::ReadAt;
 use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait};
 use base::api::spill::WriteStamp;
-use base::codec::Needs;
 use base::{BoxFuture, Key, KvResult, Timestamp};
 use std::sync::Arc;
 
@@ -15,7 +14,7 @@ impl Txn {
     pub fn read_at(&self, ts: Timestamp) -> ReadAt {
         let own = self.spilled_horizon().filter(|_| !self.reads_newest());
         match own.or(self.reads_before.as_deref().copied()) {
-            Some(sequence) => ReadAt::Before { ts, sequence, needs: Needs },
+            Some(sequence) => ReadAt::Before { ts, sequence },
             None => ReadAt::Snapshot(ts),
         }
     }

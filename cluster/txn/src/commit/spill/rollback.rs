@@ -12,7 +12,6 @@ use crate::sender::{SendOptions, Sent};
 use crate::spawned::Spawned;
 use base::api::spill::RollbackRequest;
 use base::api::{RangeOp, RangeResponse};
-use base::codec::Needs;
 use base::zoo::Bug;
 use base::{BoxFuture, Key, KvResult, Span, TxnId};
 use futures::stream::{StreamExt, TryStreamExt, iter};
@@ -134,13 +133,7 @@ impl Rollback {
             let work = async move {
                 let (ts, mut all) = (own.oracle.now().await?, Vec::new());
                 for span in spans {
-                    let request = RollbackRequest {
-                        span,
-                        undone: undone.clone(),
-                        keeps_locks,
-                        ts,
-                        needs: Needs,
-                    };
+                    let request = RollbackRequest { span, undone: undone.clone(), keeps_locks, ts };
                     all.push(send_pages(own.clone(), txn, request));
                 }
                 iter(all).buffer_unordered(SPANS_AT_ONCE).try_collect::<()>().await

@@ -14,7 +14,7 @@ use base::api::lock::LockStrength;
 use base::api::scan::ScanRequest;
 use base::api::write_scan::{WriteScanRequest, WriteScanResponse};
 use base::api::{RangeOp, RangeResponse};
-use base::codec::{Blob, Needs};
+use base::codec::Blob;
 use base::layout::{FIRST_USER_OID, table_span};
 use base::{BoxFuture, Clock, Key, KvError, KvResult, MonoTime, NodeId, Span};
 use futures::stream::{FuturesUnordered, StreamExt};
@@ -129,7 +129,7 @@ impl WriteScan {
             self.start_lanes();
             let Some(answer) = self.running.next().await else { return Ok(WriteProgress::Done) };
             let (mut lane, Sent { response, range, node, .. }) = answer?;
-            let RangeResponse::WriteScan(mut page, _) = response else {
+            let RangeResponse::WriteScan(mut page) = response else {
                 return Err(mismatch("a writing fragment"));
             };
             txn.touched.add(range, node);
@@ -199,8 +199,7 @@ impl WriteScan {
                 };
 
                 let strength = self.strength;
-                let request =
-                    WriteScanRequest { scan, anchor, ts, sequencing, strength, needs: Needs };
+                let request = WriteScanRequest { scan, anchor, ts, sequencing, strength };
                 self.running.push(Box::pin(send_page(self.core.clone(), lane, request)));
             }
         }

@@ -18,7 +18,6 @@ use base::api::spill::SpillRequest;
 use base::api::{
     RangeOp, RangeRequest, RangeResponse, ReadAt, TxnStatus, Write, WriteCondition, WriteOp,
 };
-use base::codec::Needs;
 use base::meta_api::{
     LEASE_HORIZON, LeaseEpoch, LeaseGrant, MetaRequest, MetaResponse, RangeStatus,
 };
@@ -286,7 +285,7 @@ impl State {
             RangeOp::Scan(scan) => self.scan(&range.descriptor, scan),
             RangeOp::Probe(probe) => self.probe(&range.descriptor, probe),
             RangeOp::Lock(lock) => self.lock(txn, lock),
-            RangeOp::ListLocks(spans, _) => {
+            RangeOp::ListLocks(spans) => {
                 let foreign = self.locks.iter().filter(|(key, holder)| {
                     Some(**holder) != txn && spans.iter().any(|span| span.contains(key))
                 });
@@ -294,7 +293,7 @@ impl State {
                     key: key.clone(),
                     is_writer: true,
                 });
-                Ok(RangeResponse::Locks(listed.collect(), Needs))
+                Ok(RangeResponse::Locks(listed.collect()))
             }
             RangeOp::Unlock(unlock) => {
                 self.locks.retain(|key, holder| {
@@ -323,10 +322,10 @@ impl State {
                 let steps = cleanup.steps.into_iter();
                 let statuses =
                     steps.map(|step| self.clean_up(step, &range.descriptor.spans)).collect();
-                Ok(RangeResponse::Cleanup(CleanupResponse { statuses, needs: Needs }))
+                Ok(RangeResponse::Cleanup(CleanupResponse { statuses }))
             }
             // For others the intents are versions from now on.
-            RangeOp::Committed(ts, _) => {
+            RangeOp::Committed(ts) => {
                 let keys = self.intents.keys().filter(|key| range.descriptor.contains(key));
                 for key in keys.cloned().collect::<Vec<_>>() {
                     self.resolve(&key, txn.expect("a transaction"), TxnStatus::Committed(ts));
@@ -337,7 +336,7 @@ impl State {
                 let versions = self.versions.get(&query.key);
                 let is_there =
                     versions.is_some_and(|versions| versions.contains_key(&query.commit_ts));
-                Ok(RangeResponse::QueryCommit(is_there.then_some(query.commit_ts), Needs))
+                Ok(RangeResponse::QueryCommit(is_there.then_some(query.commit_ts)))
             }
             RangeOp::Refresh(refresh) => self.refresh(&refresh.spans, refresh.from, refresh.to),
             _ => Err(KvError::Fatal("not in the fake".into())),
@@ -476,9 +475,7 @@ impl State {
         }
         let (newer, value) = self.newest(&key);
         match write.condition {
-            WriteCondition::NotNewerThan(ts) | WriteCondition::UnchangedSince(ts, _)
-                if newer > ts =>
-            {
+            WriteCondition::NotNewerThan(ts) | WriteCondition::UnchangedSince(ts) if newer > ts => {
                 Err(KvError::WriteConflict { key, newer })
             }
             WriteCondition::Locked { observed: ts, .. }

@@ -35,7 +35,7 @@ fn operation(body: &RangeOp) -> String {
             };
             format!("batch({})", cleanup.steps.iter().map(step).collect::<Vec<_>>().join("; "))
         }
-        RangeOp::Committed(ts, _) => format!("announce @{}", ts.0),
+        RangeOp::Committed(ts) => format!("announce @{}", ts.0),
         RangeOp::QueryCommit(query) => {
             format!("query commit {} @{}", key(&query.key), query.commit_ts.0)
         }
@@ -121,7 +121,7 @@ fn writes(writes: &[Write]) -> String {
     let one = |write: &Write| {
         let condition = match write.condition.as_locked() {
             WriteCondition::NotNewerThan(Timestamp::MAX) => String::new(),
-            WriteCondition::NotNewerThan(ts) | WriteCondition::UnchangedSince(ts, _) => {
+            WriteCondition::NotNewerThan(ts) | WriteCondition::UnchangedSince(ts) => {
                 format!("<={}", ts.0)
             }
             WriteCondition::Locked { observed: ts, .. } => format!("@{}", ts.0),
