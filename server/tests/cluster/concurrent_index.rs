@@ -110,8 +110,10 @@ async fn without_writers_a_concurrent_build_writes_no_entry_singly() {
         .await;
     let written = || crate::http::metric(http, "sharddb_storage_writes_total");
 
-    let before = written();
-    run(&client, "CREATE UNIQUE INDEX CONCURRENTLY ON t (v)").await;
-    assert!(written() - before < 2_000.0, "{} writes", written() - before);
+    for key in ["v", "upper(v)"] {
+        let before = written();
+        run(&client, &format!("CREATE UNIQUE INDEX CONCURRENTLY ON t ({key})")).await;
+        assert!(written() - before < 2_000.0, "{} writes for {key}", written() - before);
+    }
     assert_eq!(value(&client, "SELECT count(*) FROM sharddb.check('t')").await, "0");
 }
