@@ -222,7 +222,12 @@ impl Binder<'_> {
     }
 
     /// The same for an element or a field. A part of a variable also takes any value by way of its text, as the whole does.
-    pub(crate) fn assign_part(&mut self, expr: Expr, to: SqlType, name: &str) -> SqlResult<Expr> {
+    pub(crate) fn assign_to_part(
+        &mut self,
+        expr: Expr,
+        to: SqlType,
+        name: &str,
+    ) -> SqlResult<Expr> {
         if !self.facts.assigns_variable {
             return self.assign(expr, to, name);
         }

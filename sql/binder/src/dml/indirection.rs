@@ -60,7 +60,7 @@ impl Binder<'_> {
     ) -> SqlResult<Expr> {
         let name = fold(column);
         let ty = before.ty;
-        let Some(first) = steps.first() else { return self.assign_part(value, ty, &name) };
+        let Some(first) = steps.first() else { return self.assign_to_part(value, ty, &name) };
         if types::domain_of(ty.oid).is_some() {
             return self.with_part_in_domain(before, steps, value, column, scope);
         }
@@ -86,7 +86,7 @@ impl Binder<'_> {
         if let (oid::POINT, [AccessExpr::Subscript(Subscript::Index { index })]) =
             (ty.oid, subscripts)
         {
-            let number = self.assign_part(value, SqlType::FLOAT8, &name)?;
+            let number = self.assign_to_part(value, SqlType::FLOAT8, &name)?;
             let args = vec![before, number, self.array_bound(index, scope)?];
             return Ok(function_call(&POINT_ASSIGN, args, ty));
         }
@@ -215,7 +215,7 @@ impl Binder<'_> {
 
         // A slice takes an array, and a single place takes an element.
         let ty = if is_slice { before.ty } else { element };
-        let value = self.assign_part(value, ty, &fold(column))?;
+        let value = self.assign_to_part(value, ty, &fold(column))?;
         self.with_elements(before, subscripts, value, is_slice, scope)
     }
 
@@ -272,7 +272,7 @@ impl Binder<'_> {
         let path = self.json_subscripts(subscripts, scope)?;
 
         // No value is JSON's null there; the rest of the document stays.
-        let value = self.assign_part(value, SqlType::JSONB, "jsonb")?;
+        let value = self.assign_to_part(value, SqlType::JSONB, "jsonb")?;
         let null = self.explicit(crate::unknown_text("null"), SqlType::JSONB)?;
         let value = Expr::new(ExprKind::Coalesce(vec![value, null]), SqlType::JSONB);
 
