@@ -3,7 +3,7 @@
 # Clients of a published port do not come from loopback, so they need a password:
 #   docker run -p 127.0.0.1:5433:5433 -e SHARDDB_SQL_AUTH=scram -e SHARDDB_FIRST_PASSWORD=… sharddb
 # For TLS, mount certificates at /tls and set SHARDDB_TLS_DIR=/tls, as docker-compose.yml does.
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 # The compiler is there already: `rust-toolchain.toml` would fetch another one.
 ENV RUSTUP_TOOLCHAIN=$RUST_VERSION
 RUN apt-get update \
