@@ -66,7 +66,7 @@ pub use snapshot::Snapshot;
 pub use sorted_files::SortedFiles;
 
 /// A key or bound. Most need no allocation.
-type KeyBuf = smallvec::SmallVec<[u8; 64]>;
+type KeyBuf = smallvec::SmallVec<u8, 64>;
 
 /// With fewer free inodes a disk is low, and with half as many full.
 pub const SPARE_FILES: u64 = 128;

@@ -62,7 +62,7 @@ fn add_counts(counts: &mut Counts, key: (RangeId, Option<NodeId>), [calls, reads
 pub(crate) struct UsedRanges {
     gateway: Option<NodeId>,
     /// Each with the number of statements that have only read.
-    ranges: SmallVec<[(RangeId, u64); 4]>,
+    ranges: SmallVec<(RangeId, u64), 4>,
     statement_locks: bool,
     is_writer: bool,
     pub(crate) is_bulk: bool,

@@ -26,7 +26,7 @@ pub(crate) struct Keeper {
     has_task: AtomicBool,
 }
 
-type Ranges = SmallVec<[SpanSet; 2]>;
+type Ranges = SmallVec<SpanSet, 2>;
 
 struct Held {
     since: MonoTime,

@@ -21,7 +21,7 @@ use std::sync::Arc;
 pub(crate) const LOCAL_KEYS_MAX: usize = 64;
 
 /// Something for each key of a short statement.
-pub(crate) type Few<T> = SmallVec<[T; 4]>;
+pub(crate) type Few<T> = SmallVec<T, 4>;
 
 impl Txn {
     /// True if a scan is likely to begin without a request to another node.
@@ -35,7 +35,7 @@ impl Txn {
         if !self.may_read_locally() || keys.len() > LOCAL_KEYS_MAX {
             return None;
         }
-        let mut places: SmallVec<[usize; 16]> = SmallVec::new();
+        let mut places: SmallVec<usize, 16> = SmallVec::new();
         for (place, key) in keys.iter().enumerate() {
             match self.buffer.seen(key, self.visibility()) {
                 Some(change) => values[place] = change.value().cloned(),

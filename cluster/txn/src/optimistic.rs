@@ -30,8 +30,8 @@ const REPEAT_WEIGHT: u32 = READS_MAX / 2;
 pub(crate) struct OptimisticSnapshot {
     ts: Timestamp,
     /// What was read.
-    spans: SmallVec<[Span; 1]>,
-    keys: SmallVec<[Key; 2]>,
+    spans: SmallVec<Span, 1>,
+    keys: SmallVec<Key, 2>,
     reads: u32,
     /// Where it begins if the first read is local: the node's read leases all serve this timestamp.
     closed: Option<Timestamp>,

@@ -3,7 +3,7 @@
 
 use crate::common::{Cluster, rows};
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 /// Rounds of a run that names no seeds, and queries of a round.

@@ -1,7 +1,7 @@
 //! The space of deleted rows, dropped tables and moved replicas comes back without further writes.
 
 use crate::common::{Cluster, eventually, value};
-use rand::{RngCore, SeedableRng};
+use rand::{Rng, SeedableRng};
 use std::path::Path;
 use tokio_postgres::Client;
 

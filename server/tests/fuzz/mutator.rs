@@ -1,7 +1,7 @@
 //! Makes new inputs out of known ones.
 
 use crate::input::Input;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::ops::Range;
 

@@ -61,7 +61,7 @@ pub(crate) struct ChangeLog {
     latest: VecDeque<Change>,
     /// So many of the last ones have no end yet.
     unended: usize,
-    open_writes: SmallVec<[Tick; 4]>,
+    open_writes: SmallVec<Tick, 4>,
     last_end: Tick,
     /// The end of the last change that was dropped.
     forgotten: Tick,

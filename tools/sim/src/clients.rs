@@ -10,7 +10,7 @@ use crate::workload::{bank, bulk, counter, duty, fate_of, ledger, lists, spill, 
 use base::KvResult;
 use base::api::TxnStatus;
 use futures::channel::oneshot;
-use rand::Rng;
+use rand::RngExt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;

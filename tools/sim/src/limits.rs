@@ -3,7 +3,7 @@
 use crate::garbage;
 use crate::theme::{Theme, Themes};
 use base::NodeId;
-use rand::Rng;
+use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use shard::raft::RaftStoreConfig;
 use shard::{GcThresholds, StoreConfig};

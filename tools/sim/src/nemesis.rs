@@ -13,7 +13,7 @@ use base::api::admin::{ChangeReplicasRequest, TransferLeaderRequest};
 use base::api::admin::{MergeRequest, MergeStep};
 use base::layout::FIRST_USER_OID;
 use base::{Key, NodeId, RangeDescriptor};
-use rand::Rng;
+use rand::RngExt;
 use std::time::Duration;
 
 /// How long a trap stays set.

@@ -24,7 +24,7 @@ use base::zoo::Bug;
 use base::{KvError, NodeId};
 use futures::future::{join_all, join3};
 use parking_lot::Mutex;
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 use std::collections::BTreeMap;
 use std::sync::Arc;

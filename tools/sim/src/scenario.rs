@@ -5,7 +5,7 @@ use crate::workload::{bank, bulk, counter, duty, ledger, lists, row_key, spill, 
 use base::Key;
 use base::layout::{PRIMARY_INDEX, index_prefix};
 use catalog::layout::{CHANGE_TABLE, FENCE_TABLE};
-use rand::Rng;
+use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
 /// What the clients of a run do.

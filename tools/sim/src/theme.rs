@@ -1,7 +1,7 @@
 //! What a run is about, and which themes go together.
 
 use crate::scenario::Scenario;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 /// What happens to the cluster besides faults.

@@ -28,7 +28,7 @@ pub struct Bind {
 pub struct Params {
     body: Bytes,
     /// Start and length of each value; `None` is NULL.
-    values: SmallVec<[Option<(u32, u32)>; 12]>,
+    values: SmallVec<Option<(u32, u32)>, 12>,
     formats: Formats,
 }
 

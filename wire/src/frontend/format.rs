@@ -33,7 +33,7 @@ impl Format {
 
 /// The formats of a list of values as Bind gives them: none (all text), one for all, or one each.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Formats(SmallVec<[Format; 16]>);
+pub struct Formats(SmallVec<Format, 16>);
 
 impl Formats {
     /// The same format for every value.

@@ -40,7 +40,7 @@ pub(super) enum Claim {
     Empty,
 }
 
-type Claims = SmallVec<[Claim; 16]>;
+type Claims = SmallVec<Claim, 16>;
 
 /// A request and its locks so far.
 struct Locking<'a> {

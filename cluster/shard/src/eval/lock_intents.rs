@@ -86,7 +86,7 @@ impl<'a> IntentCheck<'a> {
         if view.is_free_of_intents {
             return Ok(found);
         }
-        let mut sorted: smallvec::SmallVec<[&Key; 8]> = keys.iter().collect();
+        let mut sorted: smallvec::SmallVec<&Key, 8> = keys.iter().collect();
         sorted.sort_unstable();
         sorted.dedup();
 

@@ -132,8 +132,7 @@ pub(crate) async fn release_ended(
     strength: LockStrength,
 ) -> KvResult<()> {
     let (replica, own) = (&call.replica, call.replica.env.node);
-    let holders: SmallVec<[TxnId; 1]> =
-        replica.locks().in_the_way(key, call.txn, strength).collect();
+    let holders: SmallVec<TxnId, 1> = replica.locks().in_the_way(key, call.txn, strength).collect();
 
     // Another node is asked only about a transaction that has begun to commit. Most holders still run.
     let has_intent = holders.iter().any(|txn| txn.coordinator() != own) && {

@@ -25,9 +25,9 @@ const TURN: Duration = Duration::from_millis(1);
 pub(crate) struct Taken {
     replica: Arc<Replica>,
     asker: Requester,
-    keys: SmallVec<[Key; 4]>,
+    keys: SmallVec<Key, 4>,
     /// The weaker locks that the transaction has had before.
-    upgraded: SmallVec<[(Key, LockStrength); 1]>,
+    upgraded: SmallVec<(Key, LockStrength), 1>,
 }
 
 impl Taken {

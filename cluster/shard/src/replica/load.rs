@@ -100,7 +100,7 @@ impl Load {
             return;
         }
 
-        let mut keys: smallvec::SmallVec<[&Key; 8]> =
+        let mut keys: smallvec::SmallVec<&Key, 8> =
             keys.step_by(len.div_ceil(SMALL_COMMIT_KEYS)).collect();
         keys.sort_unstable();
         let sample = Sample { keys: outline(&keys), kind };

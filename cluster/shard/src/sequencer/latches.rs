@@ -86,7 +86,7 @@ pub enum Latched {
 }
 
 /// Ids of the few latches on one key.
-type Ids = SmallVec<[LatchId; 2]>;
+type Ids = SmallVec<LatchId, 2>;
 
 /// All latches of one range.
 #[derive(Default)]
@@ -285,7 +285,7 @@ impl Latches {
     }
 
     /// The latches that conflict with an access, each once.
-    fn conflicting(&self, latch_spans: LatchSpans<'_>, access: Access) -> SmallVec<[LatchId; 4]> {
+    fn conflicting(&self, latch_spans: LatchSpans<'_>, access: Access) -> SmallVec<LatchId, 4> {
         let mut found = SmallVec::new();
         if self.latches.is_empty() {
             return found;

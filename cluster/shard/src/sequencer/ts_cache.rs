@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 
 /// A copy: the key of a request may share its memory with much else.
-type OwnKey = smallvec::SmallVec<[u8; 40]>;
+type OwnKey = smallvec::SmallVec<u8, 40>;
 
 /// The latest read of a key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -200,8 +200,8 @@ impl WriteBuffer {
     }
 
     /// The keys of the oldest inserts that were not checked yet, in order. Empty if all are checked.
-    pub(crate) fn unchecked(&mut self) -> SmallVec<[Key; 4]> {
-        let mut keys: SmallVec<[Key; 4]> = SmallVec::new();
+    pub(crate) fn unchecked(&mut self) -> SmallVec<Key, 4> {
+        let mut keys: SmallVec<Key, 4> = SmallVec::new();
         while keys.len() < UNCHECKED_MAX
             && let Some(key) = self.unchecked.pop_front()
         {

@@ -12,11 +12,11 @@ pub(super) struct Timeline {
     /// That of the last write which was not undone.
     pub(super) written: u64,
     /// Ascending.
-    pub(super) savepoints: SmallVec<[u64; 4]>,
+    pub(super) savepoints: SmallVec<u64, 4>,
     /// The running statement does not see writes from here on.
     pub(super) horizon: Option<u64>,
     /// The same of the statements around it, while functions that they call run others.
-    pub(super) callers: SmallVec<[u64; 4]>,
+    pub(super) callers: SmallVec<u64, 4>,
     /// The same of cursors.
     pub(super) cursors: Vec<Weak<u64>>,
 }

@@ -76,7 +76,7 @@ pub struct TxnMemory {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TouchLog {
     /// Pairs in the order of first contact.
-    pub touched: SmallVec<[(RangeId, NodeId); 2]>,
+    pub touched: SmallVec<(RangeId, NodeId), 2>,
 }
 
 impl TouchLog {
@@ -142,7 +142,7 @@ pub struct Txn {
     pub(crate) used: UsedRanges,
     /// Shows others what it waits for.
     pub(crate) watch: Option<Arc<TxnWatch>>,
-    savepoints: SmallVec<[Savepoint; 2]>,
+    savepoints: SmallVec<Savepoint, 2>,
     next_savepoint: u64,
 }
 

@@ -5,7 +5,7 @@
 //! and 0 is the answer when the numbers are used up. So a statement becomes simpler when numbers
 //! are taken away or lowered, whatever grammar asks for them.
 
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 /// The numbers, and how far they are used.

@@ -3,7 +3,7 @@
 use grammar::ast::{Expr, Node, Statement, TableFactor, Visit, Walk, visit_expressions_mut};
 use grammar::{Utility, parse, parse_statement, split};
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::collections::BTreeMap;
 use std::fs::{read_dir, read_to_string};

@@ -155,7 +155,7 @@ fn call_with_list<R: Row + ?Sized>(
     for arg in args {
         values.push(eval_row(arg, row, env)?);
     }
-    let types: SmallVec<[SqlType; 4]> = args.iter().map(|arg| arg.ty).collect();
+    let types: SmallVec<SqlType, 4> = args.iter().map(|arg| arg.ty).collect();
     invoke(callee, &values, &types, ty, env)
 }
 

@@ -1,6 +1,6 @@
 //! The statements of each workload and their random parameters.
 
-use rand::Rng;
+use rand::RngExt;
 
 /// Rows of the key-value table.
 pub(super) const ROWS: i32 = 10_000;
@@ -47,7 +47,7 @@ pub(super) enum Request {
 }
 
 impl Request {
-    pub(super) fn draw(script: Script, random: &mut impl Rng) -> Request {
+    pub(super) fn draw(script: Script, random: &mut impl RngExt) -> Request {
         let id = random.random_range(1..=ROWS);
         match script {
             Script::Read => Request::Read { id },

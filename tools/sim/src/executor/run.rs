@@ -1,7 +1,7 @@
 //! Lets the world go on.
 
 use super::Executor;
-use rand::Rng;
+use rand::RngExt;
 use std::task::{Context, Poll};
 
 /// Polls at one moment after which the world counts as spinning.

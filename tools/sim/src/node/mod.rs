@@ -24,7 +24,7 @@ use executor::spill::MemorySpace;
 use host::SimHost;
 use meta::MetaConfig;
 use node::{Intervals, NodeConfig, NodeEnv, PanicPolicy, Supervisor};
-use rand::Rng;
+use rand::RngExt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;

@@ -5,7 +5,7 @@ use crate::executor::Executor;
 use base::api::lock::{LockStrength, LockWait};
 use base::{Key, KvError, KvResult, Span};
 use bytes::Bytes;
-use rand::Rng;
+use rand::RngExt;
 use std::time::Duration;
 use txn::{Isolation, Txn, TxnClient, TxnLocked, TxnScan};
 

@@ -6,7 +6,7 @@ use crate::executor::Executor;
 use crate::workload::bank::pages;
 use base::KvResult;
 use bytes::Bytes;
-use rand::Rng;
+use rand::RngExt;
 use txn::{Isolation, TxnClient, TxnScan};
 
 /// The table.

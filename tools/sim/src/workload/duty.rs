@@ -3,7 +3,7 @@
 use super::{number, parse, row_key};
 use crate::executor::Executor;
 use base::{Key, KvResult};
-use rand::Rng;
+use rand::RngExt;
 use std::time::Duration;
 use txn::{Isolation, TxnClient};
 

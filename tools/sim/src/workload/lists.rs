@@ -7,7 +7,7 @@ use crate::executor::Executor;
 use crate::history::Seen;
 use base::KvResult;
 use bytes::Bytes;
-use rand::Rng;
+use rand::RngExt;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use txn::{Isolation, TxnClient};

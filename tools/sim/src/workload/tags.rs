@@ -10,7 +10,7 @@ use base::codec::put_i32;
 use base::layout::{PRIMARY_INDEX, index_prefix};
 use base::{Key, KvError, KvResult};
 use bytes::Bytes;
-use rand::Rng;
+use rand::RngExt;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use txn::{Isolation, TxnClient, TxnLocked, TxnScan};

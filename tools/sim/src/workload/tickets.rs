@@ -7,7 +7,7 @@ use base::api::lock::{LockStrength, LockWait};
 use base::api::ticket::{Ticket, TicketOutcome};
 use base::{KvError, KvResult};
 use futures::future::{Either, join_all, select};
-use rand::Rng;
+use rand::RngExt;
 use std::time::Duration;
 use txn::{Isolation, TxnClient, TxnLocked};
 

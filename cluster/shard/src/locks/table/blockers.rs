@@ -55,7 +55,7 @@ impl LockTable {
     }
 
     /// See [`Lock::blockers`]. Empty if the request no longer waits.
-    pub(crate) fn blockers(&self, key: &Key, asker: Requester) -> SmallVec<[TxnId; 1]> {
+    pub(crate) fn blockers(&self, key: &Key, asker: Requester) -> SmallVec<TxnId, 1> {
         self.locks.get(key).and_then(|lock| lock.blockers(asker)).unwrap_or_default()
     }
 

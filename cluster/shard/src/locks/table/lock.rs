@@ -11,7 +11,7 @@ use std::collections::VecDeque;
 /// The state of one lock.
 #[derive(Default)]
 pub(super) struct Lock {
-    pub(super) holders: SmallVec<[(TxnId, LockStrength); 1]>,
+    pub(super) holders: SmallVec<(TxnId, LockStrength), 1>,
     /// The last transaction that has locked the key in order to write it. See [`Lock::is_writer`].
     writer: Option<TxnId>,
     pub(super) queue: VecDeque<Waiter>,
@@ -101,7 +101,7 @@ impl Lock {
 
     /// The transactions for which a request waits: the holders that conflict with it. An earlier request for the same
     /// exclusive lock stands for them, so that the answer does not change with each turn of a long queue.
-    pub(super) fn blockers(&self, asker: Requester) -> Option<SmallVec<[TxnId; 1]>> {
+    pub(super) fn blockers(&self, asker: Requester) -> Option<SmallVec<TxnId, 1>> {
         let place = self.queue.iter().position(|waiter| waiter.asker == asker)?;
         let wanted = self.queue[place].strength;
 

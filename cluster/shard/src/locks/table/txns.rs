@@ -14,7 +14,7 @@ pub(super) struct TxnLocks {
     /// The held keys. A map, because a large transaction releases its many keys one by one.
     pub(super) held: FingerMap<Key, Hold>,
     /// The key of every waiting request.
-    pub(super) awaited: SmallVec<[Key; 1]>,
+    pub(super) awaited: SmallVec<Key, 1>,
     /// The time of its last request.
     seen: MonoTime,
 }
@@ -23,7 +23,7 @@ pub(super) struct TxnLocks {
 pub(super) enum Hold {
     /// These requests have taken the lock and are not complete. If all of them fail, it is
     /// released.
-    Claimed(SmallVec<[Ticket; 1]>),
+    Claimed(SmallVec<Ticket, 1>),
     /// A request has succeeded: the transaction holds the lock until it releases it. No other one has
     /// passed the lock after this timestamp.
     Kept(Timestamp),

@@ -16,11 +16,11 @@ const WRITE_BYTES: usize = 16;
 pub(super) struct Entry {
     pub(super) key: Key,
     /// The oldest first; none if the key is only locked.
-    pub(super) writes: SmallVec<[(WriteStamp, WriteOp); 1]>,
+    pub(super) writes: SmallVec<(WriteStamp, WriteOp), 1>,
     /// That of the first write.
     condition: WriteCondition,
     /// The states of its lock by sequence number, the weakest first.
-    pub(super) locks: SmallVec<[(u64, HeldLock); 1]>,
+    pub(super) locks: SmallVec<(u64, HeldLock), 1>,
 }
 
 impl Entry {

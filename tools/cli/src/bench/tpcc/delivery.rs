@@ -2,7 +2,7 @@
 
 use super::inputs::{DISTRICTS, Terminal};
 use super::session::Session;
-use rand::Rng;
+use rand::RngExt;
 use tokio_postgres::Error;
 
 const OLDEST: &str = "SELECT no_o_id FROM new_order WHERE no_w_id = $1 AND no_d_id = $2 ORDER BY no_o_id LIMIT 1 FOR UPDATE";
@@ -17,7 +17,7 @@ const CUSTOMER: &str = "UPDATE customer SET c_balance = c_balance + $4, c_delive
 pub(super) async fn run(
     session: &mut Session<'_>,
     terminal: Terminal,
-    random: &mut impl Rng,
+    random: &mut impl RngExt,
 ) -> Result<(), Error> {
     let (w, carrier) = (terminal.warehouse, random.random_range(1..=10_i32));
     session.execute("BEGIN", &[]).await?;

@@ -1,7 +1,7 @@
 //! The sizes of the tables, and the random inputs of the transactions.
 
 use crate::args::BenchArgs;
-use rand::Rng;
+use rand::RngExt;
 
 /// Districts of a warehouse.
 pub(super) const DISTRICTS: i32 = 10;
@@ -56,15 +56,15 @@ pub(super) enum Customer {
 }
 
 impl Terminal {
-    pub(super) fn item(self, random: &mut impl Rng) -> i32 {
+    pub(super) fn item(self, random: &mut impl RngExt) -> i32 {
         skewed(random, 8_191, self.scale.items) + 1
     }
 
-    pub(super) fn customer_id(self, random: &mut impl Rng) -> i32 {
+    pub(super) fn customer_id(self, random: &mut impl RngExt) -> i32 {
         skewed(random, 1_023, self.scale.customers) + 1
     }
 
-    pub(super) fn customer(self, random: &mut impl Rng) -> Customer {
+    pub(super) fn customer(self, random: &mut impl RngExt) -> Customer {
         if random.random_ratio(40, 100) {
             return Customer::Id(self.customer_id(random));
         }
@@ -73,7 +73,7 @@ impl Terminal {
     }
 
     /// Another warehouse in so many of a hundred cases, if there is one; else the own one.
-    pub(super) fn warehouse_or_other(self, percent: u32, random: &mut impl Rng) -> i32 {
+    pub(super) fn warehouse_or_other(self, percent: u32, random: &mut impl RngExt) -> i32 {
         let count = self.scale.warehouses;
         if count == 1 || !random.random_ratio(percent, 100) {
             return self.warehouse;
@@ -82,12 +82,12 @@ impl Terminal {
     }
 }
 
-pub(super) fn district(random: &mut impl Rng) -> i32 {
+pub(super) fn district(random: &mut impl RngExt) -> i32 {
     random.random_range(1..=DISTRICTS)
 }
 
 /// NURand of clause 2.1.6: a number below `count`, some far more often than others.
-fn skewed(random: &mut impl Rng, mask: i32, count: i32) -> i32 {
+fn skewed(random: &mut impl RngExt, mask: i32, count: i32) -> i32 {
     ((random.random_range(0..=mask) | random.random_range(0..count)) + OFFSET) % count
 }
 

@@ -15,7 +15,7 @@ pub(super) use inputs::{Scale, Terminal};
 pub(super) use load::prepare;
 pub(super) use session::Statements;
 
-use rand::Rng;
+use rand::RngExt;
 use session::Session;
 use tokio_postgres::{Client, Error};
 
@@ -27,7 +27,7 @@ pub(super) async fn transaction(
     client: &Client,
     statements: &mut Statements,
     terminal: Terminal,
-    random: &mut impl Rng,
+    random: &mut impl RngExt,
 ) -> Result<bool, Error> {
     let mut session = Session::new(client, statements);
     let percent = random.random_range(0..100);

@@ -2,7 +2,7 @@
 
 use super::inputs::{self, Terminal};
 use super::session::Session;
-use rand::Rng;
+use rand::RngExt;
 use tokio_postgres::Error;
 
 const TAX: &str = "SELECT w_tax FROM warehouse WHERE w_id = $1";
@@ -25,7 +25,7 @@ struct Line {
 }
 
 /// The lines of an order. They are sorted, so that two orders lock their stock in the same order.
-fn lines(terminal: Terminal, random: &mut impl Rng) -> Vec<Line> {
+fn lines(terminal: Terminal, random: &mut impl RngExt) -> Vec<Line> {
     let mut lines: Vec<Line> = (0..random.random_range(5..=15))
         .map(|_| Line {
             item: terminal.item(random),
@@ -45,7 +45,7 @@ fn lines(terminal: Terminal, random: &mut impl Rng) -> Vec<Line> {
 pub(super) async fn run(
     session: &mut Session<'_>,
     terminal: Terminal,
-    random: &mut impl Rng,
+    random: &mut impl RngExt,
 ) -> Result<(), Error> {
     let (w, d, c) = (terminal.warehouse, inputs::district(random), terminal.customer_id(random));
     let lines = lines(terminal, random);

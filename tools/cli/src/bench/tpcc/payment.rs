@@ -2,7 +2,7 @@
 
 use super::inputs::{self, Terminal};
 use super::session::Session;
-use rand::Rng;
+use rand::RngExt;
 use tokio_postgres::Error;
 
 const WAREHOUSE: &str = "UPDATE warehouse SET w_ytd = w_ytd + $2 WHERE w_id = $1 \
@@ -20,7 +20,7 @@ const HISTORY: &str = "INSERT INTO history VALUES ($1, $2, $3, $4, $5, now(), $6
 pub(super) async fn run(
     session: &mut Session<'_>,
     terminal: Terminal,
-    random: &mut impl Rng,
+    random: &mut impl RngExt,
 ) -> Result<(), Error> {
     let (w, d) = (terminal.warehouse, inputs::district(random));
     let c_w = terminal.warehouse_or_other(15, random);

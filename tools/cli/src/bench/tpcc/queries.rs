@@ -2,7 +2,7 @@
 
 use super::inputs::{self, Terminal};
 use super::session::Session;
-use rand::Rng;
+use rand::RngExt;
 use tokio_postgres::Error;
 
 const CUSTOMER: &str = "SELECT c_balance, c_first, c_middle, c_last FROM customer WHERE c_w_id = $1 AND c_d_id = $2 AND c_id = $3";
@@ -17,7 +17,7 @@ const LOW_STOCK: &str = "SELECT count(DISTINCT s_i_id) FROM order_line JOIN stoc
 pub(super) async fn order_status(
     session: &mut Session<'_>,
     terminal: Terminal,
-    random: &mut impl Rng,
+    random: &mut impl RngExt,
 ) -> Result<(), Error> {
     let (w, d, customer) =
         (terminal.warehouse, inputs::district(random), terminal.customer(random));
@@ -34,7 +34,7 @@ pub(super) async fn order_status(
 pub(super) async fn stock_level(
     session: &mut Session<'_>,
     terminal: Terminal,
-    random: &mut impl Rng,
+    random: &mut impl RngExt,
 ) -> Result<(), Error> {
     let (w, d, threshold) =
         (terminal.warehouse, terminal.district, random.random_range(10..=20_i32));

@@ -5,7 +5,7 @@
 use super::connection::Connection;
 use super::{check_ledger, insert_for_good};
 use crate::theme::Theme;
-use rand::Rng;
+use rand::RngExt;
 use types::SqlResult;
 
 pub(super) const TABLES: &str = "

@@ -3,7 +3,7 @@
 
 use super::connection::Connection;
 use super::{check_ledger, insert_for_good, two_phase};
-use rand::Rng;
+use rand::RngExt;
 use types::SqlResult;
 
 pub(super) const TABLES: &str = "

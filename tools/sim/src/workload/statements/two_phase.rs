@@ -5,7 +5,7 @@
 
 use super::connection::Connection;
 use crate::theme::Theme;
-use rand::Rng;
+use rand::RngExt;
 use types::{SqlError, SqlResult, sqlstate};
 
 pub(super) const TABLES: &str = "
