@@ -14,7 +14,7 @@ use base::api::local::{LocalCall, LocalOp, LockMode};
 use base::api::lock::{LockStrength, LockedValue};
 use base::{Key, RowBuffer, Span, Timestamp};
 use bytes::Bytes;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 use std::sync::Arc;
 
 /// More keys are worth sorting, and the cost of a request does not count beside them.
@@ -47,7 +47,7 @@ impl Txn {
         }
 
         let missing: Few<Key> = places.iter().map(|place| keys[*place].clone()).collect();
-        let mut found: Few<Option<Bytes>> = smallvec![None; missing.len()];
+        let mut found: Few<Option<Bytes>> = smallvec::from_elem(None, missing.len());
         self.try_get_committed(&missing, &mut found)?;
         places.into_iter().zip(found).for_each(|(place, value)| values[place] = value);
         Some(())
@@ -123,7 +123,7 @@ impl Txn {
         if self.has_spilled() || keys.len() > LOCAL_KEYS_MAX {
             return None;
         }
-        let mut values: Few<LockedValue> = smallvec![LockedValue::Skipped; keys.len()];
+        let mut values: Few<LockedValue> = smallvec::from_elem(LockedValue::Skipped, keys.len());
         if keys.is_empty() {
             return Some(values);
         }
@@ -143,7 +143,8 @@ impl Txn {
             }
         }
         if !missing.is_empty() {
-            let mut found: Few<LockedValue> = smallvec![LockedValue::Skipped; missing.len()];
+            let mut found: Few<LockedValue> =
+                smallvec::from_elem(LockedValue::Skipped, missing.len());
             self.try_lock_in_range(&missing, mode, &mut found)?;
             let places = values.iter_mut().filter(|value| matches!(value, LockedValue::Skipped));
             places.zip(found).for_each(|(place, value)| *place = value);

@@ -13,7 +13,7 @@ use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::zoo::Bug;
 use base::{Key, KvError, Timestamp};
 use bytes::Bytes;
-use smallvec::smallvec;
+use smallvec::SmallVec;
 
 impl Txn {
     pub(crate) fn lock_point<'a>(
@@ -34,8 +34,8 @@ impl Txn {
         };
 
         let answer = |found: Option<&LockedValue>| match found.and_then(newest) {
-            Some((value, _)) => smallvec![TxnLocked::Held { value, changed: false }],
-            None => smallvec![TxnLocked::Skipped],
+            Some((value, _)) => SmallVec::from([TxnLocked::Held { value, changed: false }]),
+            None => SmallVec::from([TxnLocked::Skipped]),
         };
         if let Some(values) = self.try_lock(keys, mode) {
             return Reply::ready(Ok(answer(values.first())));

@@ -257,7 +257,7 @@ impl Chance {
         }
 
         for table in ["t", "u", "p"] {
-            for index in INDEXES.choose_multiple(&mut self.0, 10) {
+            for index in INDEXES.sample(&mut self.0, 10) {
                 out += &format!("CREATE INDEX ON {table} {index};");
             }
             out += &format!("INSERT INTO {table} {ROWS};");

@@ -38,7 +38,7 @@ pub struct Formats(SmallVec<Format, 16>);
 impl Formats {
     /// The same format for every value.
     pub fn all(format: Format) -> Formats {
-        Formats(SmallVec::from_slice(&[format]))
+        Formats(SmallVec::from([format]))
     }
 
     #[inline(always)]

@@ -57,7 +57,7 @@ impl Client {
     pub(super) async fn connect(target: &Arc<Target>, work: Work) -> Result<Client, Failure> {
         let connection = Connected::open(target, work).await;
         let connection = connection.map_err(|error| target.cannot_connect(&error))?;
-        Ok(Client { target: target.clone(), work, random: StdRng::from_os_rng(), connection })
+        Ok(Client { target: target.clone(), work, random: rand::make_rng(), connection })
     }
 
     /// Runs one request: a statement, or a transaction of several. True if it was a New-Order of TPC-C.

@@ -113,7 +113,7 @@ impl Lock {
             && !may_pass
             && let Some(ahead) = self.queue.range(..place).rfind(is_ahead)
         {
-            return Some(smallvec::smallvec![ahead.asker.txn]);
+            return Some(SmallVec::from([ahead.asker.txn]));
         }
 
         let others = self.holders.iter().filter(|(holder, _)| *holder != asker.txn);

@@ -37,7 +37,7 @@ impl TxnLocks {
             Some(Hold::Claimed(requests)) if requests.contains(&ticket) => {}
             Some(Hold::Claimed(requests)) => requests.push(ticket),
             None => {
-                self.held.insert(key.clone(), Hold::Claimed(smallvec::smallvec![ticket]));
+                self.held.insert(key.clone(), Hold::Claimed(SmallVec::from([ticket])));
             }
         }
     }
