@@ -54,7 +54,6 @@ pub enum MetaRequest {
     /// The range that holds the key. Answers [`MetaResponse::Ranges`] with one entry.
     Lookup { key: Key },
     /// The ranges that have keys from this one on, in the order of the first such key; at most `limit`, and at most a page.
-    /// 0 asks for all, which only clusters without [`MetaRequest::RangePage`] need.
     Ranges { from: Key, limit: u64 },
     /// All nodes. Answers [`MetaResponse::Nodes`].
     Nodes,

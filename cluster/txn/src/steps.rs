@@ -39,7 +39,7 @@ impl TxnClient {
                 let hint = Since(Some(SplitBy::Groups(Box::new(request))));
                 let stats = self.stats(leader, range, StatsRequest { count: false, hint }).await?;
                 let Some(keys) = stats.cut.0 else { return Ok(false) };
-                return self.split_off(range, epoch, keys, true).await.map(|_| true);
+                return self.split_off(range, epoch, keys).await.map(|_| true);
             }
             Action::Reassign(parts) => {
                 return self
@@ -47,7 +47,7 @@ impl TxnClient {
                     .await;
             }
             Action::SplitOff(keys) => {
-                return self.split_off(range, epoch, keys, true).await.map(|_| true);
+                return self.split_off(range, epoch, keys).await.map(|_| true);
             }
         };
 

@@ -3,8 +3,6 @@
 //! RocksDB takes damage near its end for a torn write, forgets the last files, and deletes them. So a *mark* beside the
 //! store has the manifest's number, its synced length and the checksum of those bytes. **An ingestion is in the mark
 //! before anything else relies on it**: no log could bring its files back.
-//!
-//! A mark stays true while older programs use the store, since manifests only grow and their numbers only rise.
 
 use crate::directory::unusable;
 use crate::{StorageError, StorageResult};

@@ -26,7 +26,7 @@ pub(crate) const FIRST_LEVEL_FILES_MANY: u64 = 20;
 /// entries are deleted by then, and are written no second time.
 const SHORT_LIVED_FILES: i32 = 12;
 
-/// Values of this size and more lie in files of their own, where a keyspace asks for that.
+/// Raft entries of this size and more lie in files of their own.
 const LARGE_VALUE_BYTES: u64 = 64 << 10;
 
 /// Most write buffers of a keyspace: the one in use, and full ones that wait for their flush. With one
@@ -267,8 +267,12 @@ fn tune(keyspace: Keyspace, column: &mut Options, table: &mut BlockBasedOptions)
             column.set_compression_type(DBCompressionType::None);
             column.set_level_zero_file_num_compaction_trigger(SHORT_LIVED_FILES);
 
+            // Compactions write the keys of large entries again, but not the values. That leaves more of the disk's
+            // time to the syncs that commits wait for.
+            column.set_enable_blob_files(true);
+            column.set_min_blob_size(LARGE_VALUE_BYTES);
+
             // The entries of an idle range stay, and would keep the whole files in which they lie.
-            keep_large_values_apart(column);
             column.set_enable_blob_gc(true);
         }
         Keyspace::Locks => {
@@ -283,18 +287,8 @@ fn tune(keyspace: Keyspace, column: &mut Options, table: &mut BlockBasedOptions)
             column.set_compression_type(DBCompressionType::None);
             column.set_memtable_prefix_bloom_ratio(0.1);
             column.set_memtable_whole_key_filtering(true);
-
-            // Before format 8 the parts of a snapshot wait here, and are all deleted together.
-            keep_large_values_apart(column);
         }
     }
-}
-
-/// Compactions then write the keys of large values again, but not the values. That leaves more of the
-/// disk's time to the syncs that commits wait for.
-fn keep_large_values_apart(column: &mut Options) {
-    column.set_enable_blob_files(true);
-    column.set_min_blob_size(LARGE_VALUE_BYTES);
 }
 
 /// The key without its timestamp: what filters are asked about.

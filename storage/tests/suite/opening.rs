@@ -67,24 +67,22 @@ fn large_values_survive_in_blob_files_and_give_their_space_back() {
     let value = vec![7; 1 << 20];
     let blob_bytes = |engine: &Engine| engine.property("rocksdb.live-blob-file-size").unwrap();
 
-    for keyspace in [Keyspace::Raft, Keyspace::Local] {
-        let engine = open(directory.path()).unwrap();
-        let mut batch = WriteBatch::new();
-        batch.put(keyspace, b"large", &value);
-        engine.write(batch, Durability::Synced).unwrap();
-        engine.compact(keyspace, &[], &[]);
-        drop(engine);
+    let engine = open(directory.path()).unwrap();
+    let mut batch = WriteBatch::new();
+    batch.put(Keyspace::Raft, b"large", &value);
+    engine.write(batch, Durability::Synced).unwrap();
+    engine.compact(Keyspace::Raft, &[], &[]);
+    drop(engine);
 
-        let engine = open(directory.path()).unwrap();
-        assert!(blob_bytes(&engine) >= 1 << 20);
-        assert!(engine.get(keyspace, b"large").unwrap().is_some_and(|read| read == value));
+    let engine = open(directory.path()).unwrap();
+    assert!(blob_bytes(&engine) >= 1 << 20);
+    assert!(engine.get(Keyspace::Raft, b"large").unwrap().is_some_and(|read| read == value));
 
-        let mut batch = WriteBatch::new();
-        batch.delete(keyspace, b"large");
-        engine.write(batch, Durability::Synced).unwrap();
-        engine.compact(keyspace, &[], &[]);
-        assert_eq!(blob_bytes(&engine), 0);
-    }
+    let mut batch = WriteBatch::new();
+    batch.delete(Keyspace::Raft, b"large");
+    engine.write(batch, Durability::Synced).unwrap();
+    engine.compact(Keyspace::Raft, &[], &[]);
+    assert_eq!(blob_bytes(&engine), 0);
 }
 
 #[test]

@@ -77,9 +77,9 @@ async fn carve(clients: &Clients, source: &RangeDescriptor) -> Option<RangeDescr
     let (range, epoch) = (source.range, source.epoch);
     let spans = (0..4).find_map(|_| random_subset(clients, source))?;
     let run = clients.through_some_node(|client| {
-        Box::pin(async move {
-            client.split_off(range, epoch, spans, true).await.map(|split| split.right)
-        })
+        Box::pin(
+            async move { client.split_off(range, epoch, spans).await.map(|split| split.right) },
+        )
     });
 
     let result = run.await;

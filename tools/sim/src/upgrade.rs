@@ -69,6 +69,7 @@ impl Operator {
         let (cluster, world) = (&self.clients.cluster, &self.clients.cluster.executor);
         while world.now() < end {
             world.sleep(world.between(Duration::ZERO, ROUND)).await;
+            self.check_gates();
             let ids = cluster.ids();
             let old = ids.iter().find(|id| self.installed.lock()[id].max == OLD);
             match (world.pick(&[0, 1, 2, 2, 2, 2]), old) {
@@ -76,6 +77,19 @@ impl Operator {
                 (1, _) => drop(self.remove().await),
                 (_, Some(id)) => self.install(*id, NEW).await,
                 (_, None) => drop(self.upgrade().await),
+            }
+        }
+    }
+
+    /// The network notices a form that is sent too early, but a workload may reach none of the few gates.
+    fn check_gates(&self) {
+        let cluster = &self.clients.cluster;
+        let agreed = self.installed.lock().values().map(|versions| versions.min).min();
+        for life in cluster.ids().into_iter().filter_map(|id| cluster.life(id)) {
+            let active = life.node.client.active_version();
+            if Some(active) > agreed {
+                self.clients
+                    .violation(format!("version {active} is in use while a node can go back"));
             }
         }
     }

@@ -9,8 +9,7 @@ use crate::{ReplicaDescriptor, SpanSet, Version};
 /// Asks a replica for its state.
 #[derive(Clone, Debug, Default, Encode, Decode)]
 pub struct StatsRequest {
-    /// Also count versions and intents, estimate the size and look for a key for splitting. This reads
-    /// the whole range.
+    /// Also count versions and intents, and estimate the size. This reads the whole range.
     pub count: bool,
     /// Estimate the size and look for the keys to split off, without counting.
     pub hint: Since<{ Version::REPAIR.0 }, Option<SplitBy>>,
@@ -50,7 +49,7 @@ pub struct StatsResponse {
     pub has_intents: bool,
     /// Snapshots below this are refused.
     pub safe_point: Timestamp,
-    /// A key for splitting, if one was asked for and there is one.
+    /// Always `None`, but the later fields need its place.
     pub split_hint: Option<Key>,
     /// Numbers of versions and intents, if the request asked for them.
     pub counts: Option<StoredCounts>,

@@ -46,7 +46,8 @@ pub enum WriteCondition {
     Locked { observed: Timestamp, since: Timestamp, is_shared: bool },
     /// The newest version is this one, and the writer still holds its exclusive lock on the key. For
     /// writes that depend on more than this key. For example, a referenced row may be deleted only if no other
-    /// transaction could insert a reference to it since the check.
+    /// transaction could insert a reference to it since the check. Only a transaction of the previous release that
+    /// began before version 9 still sends it.
     Held(Timestamp),
     /// There is a live version, of any age: the row is still there. For rows whose key was locked,
     /// which others may have changed otherwise.
@@ -84,10 +85,5 @@ impl WriteCondition {
             | WriteCondition::Exclusive { observed, is_needed: true, .. } => Some(observed),
             _ => None,
         }
-    }
-
-    /// The condition that nothing was written above `ts`.
-    pub fn unchanged_since(ts: Timestamp) -> WriteCondition {
-        WriteCondition::UnchangedSince(ts)
     }
 }

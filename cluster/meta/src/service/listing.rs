@@ -30,10 +30,9 @@ impl MetaService {
         Ok(MetaResponse::Ranges(vec![self.with_size(status)]))
     }
 
-    /// The ranges from a key on: a page of at most `limit`, or with 0 all.
+    /// The ranges from a key on: a page of at most `limit`.
     pub(super) fn ranges(&self, from: &Key, limit: u64) -> MetaResponse {
-        let (limit, bytes_max) =
-            if limit == 0 { (usize::MAX, usize::MAX) } else { (limit as usize, PAGE_BYTES) };
+        let limit = limit as usize;
         let (mut found, mut seen, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
 
         self.view.read(|state| {
@@ -41,7 +40,7 @@ impl MetaService {
             for (_, entry) in spans.filter(|(_, entry)| seen.insert(entry.id())) {
                 found.push(entry.status());
                 bytes += weight(entry);
-                if found.len() >= limit || bytes >= bytes_max {
+                if found.len() >= limit || bytes >= PAGE_BYTES {
                     break;
                 }
             }

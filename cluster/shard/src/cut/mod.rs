@@ -8,7 +8,7 @@ mod spread;
 
 pub(crate) use load::{by_load, by_writes};
 pub(crate) use rows::{bytes_in, first_row};
-pub(crate) use size::{by_size, bytes_for_split, key_by_size};
+pub(crate) use size::{by_size, bytes_for_split};
 
 use base::{Key, Span, SpanSet};
 

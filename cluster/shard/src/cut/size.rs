@@ -117,7 +117,7 @@ fn in_group(
 }
 
 /// A single key that divides the bytes.
-pub(crate) fn key_by_size(engine: &Engine, owned: &SpanSet) -> Option<Key> {
+fn key_by_size(engine: &Engine, owned: &SpanSet) -> Option<Key> {
     // Every statement may need the system tables, so they get a range of their own first.
     let system = owned.intersect(&system_span().into());
     if !system.is_empty() && 2 * bytes_in(engine, &system) < bytes_in(engine, owned) {

@@ -18,8 +18,6 @@ pub(crate) enum Detail {
     Progress,
     /// Also the estimated size.
     Size,
-    /// Also a key for splitting, which takes a search.
-    All,
 }
 
 pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse> {
@@ -40,11 +38,8 @@ pub(super) fn run(call: &Call, request: StatsRequest) -> KvResult<StatsResponse>
         call.replica.replication.expedite();
     }
 
-    let detail = match request.hint.0 {
-        Some(_) => Detail::Size,
-        None if request.count => Detail::All,
-        None => Detail::Progress,
-    };
+    let is_sized = request.count || request.hint.0.is_some();
+    let detail = if is_sized { Detail::Size } else { Detail::Progress };
     let mut answer = stats(&call.replica, detail);
     let (engine, owned) = (&call.replica.env.engine, answer.descriptor.spans.clone());
     if let Some(SplitBy::Groups(request)) = &request.hint.0 {
@@ -86,11 +81,8 @@ pub(crate) fn stats(replica: &Replica, detail: Detail) -> StatsResponse {
 
     let bytes = match detail {
         Detail::Progress => 0,
-        Detail::Size | Detail::All => bytes_in(engine, &descriptor.spans),
+        Detail::Size => bytes_in(engine, &descriptor.spans),
     };
-
-    let split_hint =
-        if detail == Detail::All { cut::key_by_size(engine, &descriptor.spans) } else { None };
 
     StatsResponse {
         leader: replica.replication.leader(),
@@ -105,7 +97,7 @@ pub(crate) fn stats(replica: &Replica, detail: Detail) -> StatsResponse {
             .serving()
             .is_some_and(|term| !replica.intents.is_zero(term)),
         safe_point: replica.safe_point(),
-        split_hint,
+        split_hint: None,
         // `run` counts only on request, as it has to read the whole range.
         counts: None,
         cut: Default::default(),

@@ -139,7 +139,6 @@ impl TxnClient {
         range: RangeId,
         epoch: u64,
         spans: SpanSet,
-        is_automatic: bool,
     ) -> KvResult<SplitResponse> {
         let mut backoff = Backoff::default();
         loop {
@@ -148,10 +147,7 @@ impl TxnClient {
                 return Err(KvError::StaleEpoch { current: Box::new(route.descriptor.clone()) });
             }
 
-            let request = |new_range| SplitRequest {
-                is_automatic: Since(is_automatic),
-                ..SplitRequest::of(spans.clone(), new_range)
-            };
+            let request = |new_range| SplitRequest::of(spans.clone(), new_range);
             match self.try_split(route, request).await? {
                 Some(RangeResponse::Split(split)) => return Ok(split),
                 Some(_) => return Err(mismatch("a split")),

@@ -195,7 +195,7 @@ impl TxnClient {
             StorageStep::Done | StorageStep::Wait | StorageStep::Refused(_) => Ok(false),
             StorageStep::Transfer(range) => self.transfer_spans(vec![(range, keys)]).await,
             StorageStep::Split { range, epoch } => {
-                self.split_off(range, epoch, keys, true).await.map(|_| true)
+                self.split_off(range, epoch, keys).await.map(|_| true)
             }
             StorageStep::Change { range, epoch, leader, add, remove, are_voters } => {
                 let action = match are_voters {

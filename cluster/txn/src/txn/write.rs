@@ -44,7 +44,7 @@ impl Txn {
 
     /// Writes a value without a lock or a read: COMMIT fails with `WriteConflict` if the key has a version above `ts`.
     pub fn put_unless_newer(&mut self, key: Key, value: Bytes, ts: Timestamp) {
-        let guard = Guard::Seen(WriteCondition::unchanged_since(ts));
+        let guard = Guard::Seen(WriteCondition::UnchangedSince(ts));
         self.buffer.change(key, Change::Put(value), guard);
     }
 
@@ -88,7 +88,7 @@ impl Txn {
             View::Drawn(pinned)
                 if self.isolation != Isolation::ReadCommitted && !self.reads_newest() =>
             {
-                WriteCondition::unchanged_since(pinned.ts())
+                WriteCondition::UnchangedSince(pinned.ts())
             }
             // No pin keeps the safe point below these snapshots until COMMIT.
             view => {

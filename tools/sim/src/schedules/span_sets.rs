@@ -17,7 +17,7 @@ async fn carve(script: &Script, rows: &[u32]) -> KvResult<()> {
     let client = script.client(PROXY);
     let RangeDescriptor { range, epoch, .. } = script.range_of(rows[0]).await;
     let spans = rows.iter().map(|row| Span::new(key(*row), key(row + 1))).collect();
-    client.split_off(range, epoch, spans, true).await?;
+    client.split_off(range, epoch, spans).await?;
     script.sleep(500).await;
     Ok(())
 }
