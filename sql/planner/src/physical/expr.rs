@@ -60,6 +60,10 @@ impl PhysicalPlanner<'_> {
             result?;
 
             if let ExprKind::Host(function, args) = &mut expr.kind {
+                // The argument of a denied call may be the forbidden call itself. Nothing of it stays that could run.
+                if function.is_denied() {
+                    args.clear();
+                }
                 expr.kind = self.host_call(function.clone(), std::mem::take(args));
             }
             Ok(())
