@@ -81,7 +81,7 @@ impl ChangeLog {
         if !self.open_writes.contains(&write) {
             self.open_writes.push(write);
         }
-        let mut keys = KeyBuf::from_slice(first);
+        let mut keys = KeyBuf::from_slice_copy(first);
         if last != first {
             keys.extend_from_slice(last);
         }

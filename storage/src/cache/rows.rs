@@ -171,7 +171,7 @@ impl Caches {
         begun: Tick,
         [suffix, value]: [&[u8]; 2],
     ) {
-        let mut upper = KeyBuf::from_slice(&[INTENT][..partition::side(keyspace)]);
+        let mut upper = KeyBuf::from_slice_copy(&[INTENT][..partition::side(keyspace)]);
         upper.extend_from_slice(row);
         upper.extend_from_slice(&[0xff; TIMESTAMP_LEN + 1]);
         let lower = &upper[..upper.len() - TIMESTAMP_LEN - 1];

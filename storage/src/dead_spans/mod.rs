@@ -239,7 +239,7 @@ pub(crate) fn behind_row(row: &[u8]) -> KeyBuf {
 }
 
 fn joined(key: &[u8], suffix: &[u8]) -> KeyBuf {
-    let mut joined = KeyBuf::from_slice(key);
+    let mut joined = KeyBuf::from_slice_copy(key);
     joined.extend_from_slice(suffix);
     joined
 }

@@ -74,7 +74,7 @@ impl Sweep {
             keyspace,
             at,
             mode,
-            lower: KeyBuf::from_slice(lower),
+            lower: KeyBuf::from_slice_copy(lower),
             upper: Bound::border(upper),
             ahead: None,
             since_above: Timestamp::ZERO,
@@ -131,7 +131,7 @@ impl Sweep {
             return self.start();
         }
         if key >= self.route.segment_bounds().1 {
-            (self.route.lower, self.route.has_jumped) = (KeyBuf::from_slice(key), false);
+            (self.route.lower, self.route.has_jumped) = (KeyBuf::from_slice_copy(key), false);
             self.replace_iter();
             return self.start();
         }
