@@ -2,7 +2,7 @@
 //! counter once and then used up in memory by all sessions of the process; what is left of it when
 //! the process ends is skipped for ever. Index numbers are drawn one by one.
 //!
-//! From cluster version 8 on, sequences without CACHE take another way, [`OrderedSequences`], unless the session has turned
+//! Sequences without CACHE take another way, [`OrderedSequences`], unless the session has turned
 //! `sharddb.strict_sequences` off.
 //!
 //! A sequence that is in steady use fetches its next block in the background, when a quarter of the last one is left.
@@ -254,7 +254,7 @@ impl Counters {
     /// Nothing happens if another node has used the sequence since.
     pub async fn give_back(&self, client: &TxnClient, sequence: &Sequence) {
         self.slot(sequence).lock().await.give_back(client, sequence).await;
-        if OrderedSequences::covers(client, sequence) {
+        if OrderedSequences::covers(sequence) {
             self.ordered.release(client, sequence).await;
         }
     }

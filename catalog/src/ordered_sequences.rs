@@ -8,7 +8,7 @@ use base::api::increment::Counter;
 use base::api::sequence::{
     GrantId, NextValues, SequenceOp, SequenceRequest, SequenceResponse, UnusedValues,
 };
-use base::{BoxFuture, KvError, KvResult, Striped, Version};
+use base::{BoxFuture, KvError, KvResult, Striped};
 use futures::channel::oneshot;
 use futures::future::{Either, select};
 use parking_lot::Mutex;
@@ -114,8 +114,8 @@ impl SlotState {
 
 impl OrderedSequences {
     /// False for a sequence that [`crate::Counters::next_value`] serves.
-    pub fn covers(client: &TxnClient, sequence: &Sequence) -> bool {
-        sequence.cache == 1 && client.active_version() >= Version::ORDERED_SEQUENCES
+    pub fn covers(sequence: &Sequence) -> bool {
+        sequence.cache == 1
     }
 
     /// At least one value, unless the sequence is at its end.

@@ -5,7 +5,7 @@ use crate::{CatalogError, store};
 use schema::{CatalogSnapshot, DbRoleSetting, Descriptor, Header, Oid};
 use txn::Txn;
 
-/// Since [`base::Version::STANDBY`].
+/// Since cluster version 8.
 pub const MARKER: Oid = 13_010;
 
 /// Empty settings for a role that cannot exist.
@@ -15,7 +15,7 @@ pub fn marker(version: u64) -> Descriptor {
 }
 
 /// The marker of a primary whose standby was promoted. Nothing is replayed there, so no catalog is ever outdated. Since
-/// [`base::Version::DEMOTION`].
+/// cluster version 9.
 pub fn demotion_marker() -> Descriptor {
     marker(u64::MAX)
 }

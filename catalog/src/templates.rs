@@ -1,6 +1,6 @@
 //! The databases `template1` and `template0`.
 //!
-//! They wait for [`Version::INTEGRITY`]: an earlier program would refuse to copy them with another locale. They are made
+//! A cluster that began before version 7 lacks them, and gets them when it starts. They are made
 //! only while neither exists, so one that was dropped or renamed does not come back. A user's database keeps its name.
 
 use crate::pending::CatalogChanges;
@@ -87,10 +87,10 @@ impl Catalog {
         !self.missing_templates().is_empty()
     }
 
-    /// Creates them if the cluster's version allows it. Several nodes may try at once.
+    /// Creates them unless the cluster is a standby. Several nodes may try at once.
     pub async fn add_templates(self: &Arc<Self>) -> Result<(), CatalogError> {
         let client = self.client();
-        if client.active_version() < Version::INTEGRITY || self.is_standby() {
+        if self.is_standby() {
             return Ok(());
         }
 

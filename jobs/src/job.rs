@@ -40,7 +40,7 @@ pub struct Job {
     pub restorable_from: u64,
     /// When the next run of a schedule is due. It stays in the past until that run has succeeded.
     pub due: u64,
-    /// Of the scheduler of `pg_cron`, by id. Since [`base::Version::CRON_FAILURES`].
+    /// Of the scheduler of `pg_cron`, by id. Since cluster version 9.
     pub failed_runs: Vec<FailedRuns>,
     pub unknown: UnknownFields,
 }

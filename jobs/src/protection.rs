@@ -7,7 +7,7 @@ use base::{KvResult, Timestamp};
 use txn::TxnClient;
 
 /// Keeps what a snapshot at this timestamp and all later ones need. `owner` is the id of a row that is committed.
-/// From cluster version 7 on, a protection never moves back.
+/// A protection never moves back.
 pub async fn protect(client: &TxnClient, owner: u64, at: Timestamp) -> KvResult<()> {
     let value = Some(at.0.to_string().into_bytes().into());
     client

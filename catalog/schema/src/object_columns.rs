@@ -1,6 +1,6 @@
 //! Columns whose values are the OIDs of objects. They change when a database is copied or restored under other OIDs.
 
-use crate::descriptor::{Column, ColumnId, Descriptor, Oid, Table};
+use crate::descriptor::{ColumnId, Descriptor, Oid, Table};
 use crate::layout::entry_columns;
 use crate::snapshot::CatalogSnapshot;
 use std::collections::BTreeSet;
@@ -47,7 +47,7 @@ impl CatalogSnapshot {
 
         // The expression of an index may read the whole row.
         table.has_rows()
-            && (table.first_indexed(&references).is_some()
+            && (table.indexes_any(&references)
                 || indexed.any(|text| !references.is_empty() || self.reads_oids(table, text))
                 || generated.any(|text| self.reads_oids(table, text))
                 || self.ancestor_partitioned_by_oids(table).is_some())
@@ -118,15 +118,14 @@ impl CatalogSnapshot {
 }
 
 impl Table {
-    /// The first of these columns that a key or an entry holds.
-    pub fn first_indexed(&self, columns: &[ColumnId]) -> Option<&Column> {
-        let is_indexed = |id: &&ColumnId| {
-            self.is_key_column(**id)
+    /// True if a key or an entry holds one of these columns.
+    fn indexes_any(&self, columns: &[ColumnId]) -> bool {
+        columns.iter().any(|id| {
+            self.is_key_column(*id)
                 || self
                     .indexes
                     .iter()
-                    .any(|index| index.has_column(**id) || entry_columns(self, index).contains(id))
-        };
-        self.column(*columns.iter().find(is_indexed)?)
+                    .any(|index| index.has_column(*id) || entry_columns(self, index).contains(id))
+        })
     }
 }

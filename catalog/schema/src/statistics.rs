@@ -71,7 +71,7 @@ pub struct ColumnStatistics {
     pub bounds: Vec<Vec<u8>>,
     /// The frequent search keys of a few rows, in their order.
     pub search_keys: Vec<SampledKey>,
-    /// How many of the rows have their value out of line. Since [`base::Version::DEFERRED_VALUES`].
+    /// How many of the rows have their value out of line. Since cluster version 9.
     pub large: u32,
     pub unknown: UnknownFields,
 }

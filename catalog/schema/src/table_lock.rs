@@ -48,7 +48,7 @@ impl TableLock {
 
     /// Its number for a lock that DDL of another node has to wait for, also if that node runs release 0.3.1.
     pub fn number_of_held(self, active: Version) -> u8 {
-        match self == TableLock::AccessShare && active == Version::DEPENDENCY_LOCKS {
+        match self == TableLock::AccessShare && active < Version::EIGHT_LOCK_MODES {
             true => FORMER_DEPENDENCY,
             false => self.number(),
         }

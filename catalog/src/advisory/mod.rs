@@ -134,7 +134,7 @@ pub async fn release(catalog: &Catalog, grants: Vec<Grant>) -> Result<(), Catalo
     Ok(())
 }
 
-/// Makes later requests wait behind a session. Needs [`Version::ADVISORY_QUEUES`].
+/// Makes later requests wait behind a session.
 pub fn queue(
     catalog: &Catalog,
     session: u64,
@@ -200,7 +200,7 @@ pub async fn take(
                 let is_holder = matches!(verdict, Verdict::Held(..));
                 let obstacle =
                     if is_holder { Obstacle::Holder(session) } else { Obstacle::Waiter(session) };
-                let changed = watch(catalog, node, question, obstacle);
+                let changed = Some(watch(catalog, node, question, obstacle));
                 return Ok(Attempt::Refused { by: elsewhere(node, session), is_holder, changed });
             }
             Verdict::Free | Verdict::Yield => clock.sleep(CONTEND_POLL).await,
@@ -228,15 +228,12 @@ fn watch(
     node: NodeId,
     question: Question,
     obstacle: Obstacle,
-) -> Option<BoxFuture<'static, ()>> {
-    if catalog.client().active_version() < Version::ADVISORY_QUEUES {
-        return None;
-    }
+) -> BoxFuture<'static, ()> {
     let (catalog, question) =
         (catalog.clone(), Question { unless: Since(Some(obstacle)), ..question });
-    Some(Box::pin(async move {
+    Box::pin(async move {
         catalog.ask_for_advisory(node, question).await;
-    }))
+    })
 }
 
 /// What the other processes say of a request. Of several, the greatest counts.
@@ -318,7 +315,7 @@ pub async fn answer(catalog: &Catalog, question: Question) -> Result<Answer, Cat
     Ok(table.answer(question))
 }
 
-/// Says whether this node is slow. That needs [`Version::LASTING_FAULTS`].
+/// Says whether this node is slow.
 pub fn set_slow(catalog: &Catalog, is_slow: bool) {
     catalog.advisory().is_slow.store(is_slow, Ordering::Relaxed);
 }

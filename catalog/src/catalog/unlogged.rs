@@ -9,7 +9,7 @@ use super::load::LoadedCatalog;
 use crate::CatalogError;
 use base::meta_api::NodeStatus;
 use base::zoo::Bug;
-use base::{KvError, NodeId, Version};
+use base::{KvError, NodeId};
 use bincode::{Decode, Encode};
 use futures::future::join_all;
 use schema::map::Map;
@@ -226,10 +226,7 @@ impl Catalog {
             nodes.extend(anchors.map(|own| own.owner.node));
         }
         nodes.remove(&self.client.node());
-        if nodes.is_empty()
-            || !self.client.is_active_anywhere(Version::UNLOGGED_FENCES).await?
-            || Bug::UnloggedFencesLost.is_planted()
-        {
+        if nodes.is_empty() || Bug::UnloggedFencesLost.is_planted() {
             return Ok(());
         }
 

@@ -99,8 +99,6 @@ impl Version {
     pub const STANDBY_SETTINGS: Version = Version(9);
     /// Tables keep parameters of expiry without a column, and the time before which no row expires.
     pub const EXPIRY_GRACE: Version = Version(9);
-    /// At this version alone, ACCESS SHARE has a second number, which keeps out changes of definitions.
-    pub const DEPENDENCY_LOCKS: Version = Version(9);
     /// Stores have holes, and replicas repair and compare each other.
     pub const REPLICA_REPAIR: Version = Version(9);
     /// Nodes report their delays, return their leases, and relay requests.
@@ -158,6 +156,8 @@ impl Version {
     pub const REVISED_TEXT_RULES: Version = Version(10);
     /// A coordinator asks a leader whether bulk writes have to give way to short commits.
     pub const GIVING_WAY: Version = Version(10);
+    /// A held ACCESS SHARE lock no longer needs a second number, which makes the DDL of release 0.3.1 wait for it.
+    pub const EIGHT_LOCK_MODES: Version = Version(10);
 
     /// The version of the previous release, which is the lowest at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(9);

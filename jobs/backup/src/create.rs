@@ -146,9 +146,6 @@ async fn keep_up(env: &Env, claim: &Claim, archive: Archive, mut layer: Layer) -
 
 /// Notes in the job how far back from a layer its place can be restored.
 async fn survey(claim: &Claim, archive: &Archive, layer: &Layer) -> JobResult<()> {
-    if claim.client.active_version() < Version::INTEGRITY {
-        return Ok(());
-    }
     let from = archive.restorable_from(layer.time).await?;
     claim.save(|job| job.restorable_from = from).await
 }
@@ -170,8 +167,7 @@ async fn begin(
     let (pinned, wants_full) = (client.pin_now().await?, backup.wants_full(claim));
 
     // Even a full layer is preceded by an incremental one, which has the moments up to it.
-    let mut previous =
-        layers.last().filter(|_| !wants_full || client.active_version() >= Version::INTEGRITY);
+    let mut previous = layers.last();
     if let Some(last) = previous {
         protect(client, claim.job.id, last.upto).await?;
         let reads_files = !wants_full && (needs_check || claim.job.as_of == 0);
@@ -264,7 +260,7 @@ async fn share(
     let mut parts = Vec::new();
     for (node, pieces) in pieces {
         let mut part = Export { pieces, ..export.clone() };
-        part.spill(client, archive).await?;
+        part.spill(archive).await?;
         parts.push((node, part.to_bytes()));
     }
 
@@ -345,9 +341,7 @@ async fn follow(
     let (files, bytes) = writer.write(&layer, spans, |_| async { Ok(()) }).await?;
 
     let (mut layer, mut manifest) = describe(claim, layer, previous.name(), files).await?;
-    if claim.client.active_version() >= Version::MERGED_LAYERS {
-        tail.merge(&mut layer, &mut manifest);
-    }
+    tail.merge(&mut layer, &mut manifest);
     publish(env, claim, archive, Some(previous), (&layer, manifest)).await?;
     tail.delete_replaced(archive).await;
 

@@ -5,7 +5,7 @@ use crate::manifest::{DataFile, Manifest};
 use crate::rows::{Life, RowWriter};
 use crate::{Archive, Env, Layer, Location};
 use base::layout::{FIRST_USER_OID, table_of};
-use base::{Key, Span, Timestamp, Version};
+use base::{Key, Span, Timestamp};
 use catalog::UnknownFields;
 use catalog::record::{get_field, record};
 use catalog::wire::Wire;
@@ -35,7 +35,7 @@ pub(crate) struct Export {
     pub base: Option<Layer>,
     /// The spans in each range. There is a checkpoint behind each.
     pub pieces: Vec<Vec<Span>>,
-    /// The file that has the pieces instead. Since [`Version::INTEGRITY`].
+    /// The file that has the pieces instead. Since cluster version 7.
     pub list: String,
     pub unknown: UnknownFields,
 }
@@ -47,20 +47,16 @@ pub(crate) struct Exported {
     pub pieces: u64,
     pub files: Vec<DataFile>,
     pub bytes: u64,
-    /// A [`Manifest`] with earlier files, which names the list before it. Since [`Version::INTEGRITY`].
+    /// A [`Manifest`] with earlier files, which names the list before it. Since cluster version 7.
     pub list: String,
     pub unknown: UnknownFields,
 }
 record!(Exported { 1: pieces, 2: files, 3: bytes, 4: list });
 
-fn is_long<T>(client: &TxnClient, list: &[T]) -> bool {
-    list.len() > LIST_MAX && client.active_version() >= Version::INTEGRITY
-}
-
 impl Export {
     /// Moves a long list of pieces to the store.
-    pub(crate) async fn spill(&mut self, client: &TxnClient, archive: &Archive) -> JobResult<()> {
-        if is_long(client, &self.pieces) {
+    pub(crate) async fn spill(&mut self, archive: &Archive) -> JobResult<()> {
+        if self.pieces.len() > LIST_MAX {
             self.list = self.write_list(archive, &self.pieces.to_bytes()).await?;
             self.pieces.clear();
         }
@@ -118,7 +114,7 @@ pub(crate) async fn run_part(env: Env, claim: Claim) -> JobResult<()> {
         let (files, bytes) = writer.write(&export.layer, spans, progress).await?;
 
         done.files.extend(files);
-        if is_long(&claim.client, &done.files) {
+        if done.files.len() > LIST_MAX {
             let files = std::mem::take(&mut done.files);
             let list = Manifest { files, previous: done.list.clone(), ..Manifest::default() };
             done.list = export.write_list(&archive, &list.to_bytes()).await?;

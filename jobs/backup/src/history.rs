@@ -7,7 +7,7 @@ use crate::archive::is_damage;
 use crate::lineage::{Lineage, Timeline};
 use crate::manifest::Manifest;
 use crate::{Archive, Layer};
-use base::{Timestamp, Version};
+use base::Timestamp;
 use catalog::wire::Wire;
 use jobs::rows::{self, Note};
 use jobs::{JobError, JobResult};
@@ -98,10 +98,6 @@ fn foreign(layer: &Layer) -> JobError {
 
 /// Commits that the cluster's history reaches a timestamp, up to which all has been read. Returns the timelines.
 async fn record(client: &TxnClient, process: u64, upto: Timestamp) -> JobResult<Vec<Timeline>> {
-    if client.active_version() < Version::TIMELINES {
-        return Ok(Vec::new());
-    }
-
     let (mut txn, key) = (rows::begin(client), Note::Timelines.key());
     let mut timelines = rows::lock_key(&mut txn, key.clone()).await?.unwrap_or_default();
     extend(&mut timelines, process, upto);

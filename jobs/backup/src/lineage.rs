@@ -19,7 +19,7 @@ use types::sqlstate;
 /// A manifest may lack a sample that is so close to its end.
 const SAMPLE_DELAY: Duration = Duration::from_secs(1);
 
-/// The timestamps above `after` and up to `upto`. Since [`base::Version::TIMELINES`].
+/// The timestamps above `after` and up to `upto`. Since cluster version 9.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Timeline {
     /// Drawn at random by the process that has begun it.

@@ -37,7 +37,7 @@ pub(crate) struct Manifest {
     pub previous: String,
     /// Translate the times within the layer.
     pub samples: Vec<ClockSample>,
-    /// Those on which its timestamps lie. Since [`base::Version::TIMELINES`].
+    /// Those on which its timestamps lie. Since cluster version 9.
     pub timelines: Vec<Timeline>,
     pub unknown: UnknownFields,
 }
@@ -52,7 +52,7 @@ pub(crate) struct DataFile {
     /// Its size in the store.
     pub bytes: u64,
     /// In a merged layer, its versions lie above the first timestamp and up to the second. Since
-    /// [`base::Version::MERGED_LAYERS`].
+    /// cluster version 8.
     pub interval: Option<(Timestamp, Timestamp)>,
     pub unknown: UnknownFields,
 }

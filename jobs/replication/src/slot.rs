@@ -6,7 +6,7 @@
 use crate::Lsn;
 use base::codec::{Direction, put_bytes, put_present};
 use base::meta_api::IdKind;
-use base::{Key, MonoTime, NodeId, Timestamp, Version, layout};
+use base::{Key, MonoTime, NodeId, Timestamp, layout};
 use catalog::layout::SLOT_TABLE;
 use catalog::record::record;
 use catalog::wire::Wire;
@@ -49,7 +49,7 @@ pub struct Slot {
     /// Shown, and of no other use: every slot outlives the loss of a node.
     pub has_failover: bool,
     /// The names that its last consumer has asked for, each with a time at which a publication had it; at first those of its
-    /// database. They tell a dropped publication from one that is yet to be made. Since [`Version::SLOT_PUBLICATIONS`].
+    /// database. They tell a dropped publication from one that is yet to be made. Since cluster version 9.
     pub publications: Vec<(String, Timestamp)>,
     pub unknown: UnknownFields,
 }
@@ -185,7 +185,7 @@ pub async fn create(client: &TxnClient, mut slot: Slot, plugin: &str) -> JobResu
         );
         return Err(error.with_hint("The only output plugin is \"pgoutput\".").into());
     }
-    check_failover(client, &slot)?;
+    check_failover(&slot)?;
     if list(client).await?.len() >= SLOTS_MAX {
         return Err(JobError::new(
             sqlstate::CONFIGURATION_LIMIT_EXCEEDED,
@@ -202,7 +202,6 @@ pub async fn create(client: &TxnClient, mut slot: Slot, plugin: &str) -> JobResu
     }
     let snapshot = client.pin_now().await?;
     (slot.id, slot.confirmed) = (client.next_ids(IdKind::Txn, 1).await?, snapshot.ts());
-    slot.publications.retain(|_| client.active_version() >= Version::SLOT_PUBLICATIONS);
     txn.put(key(&slot.name), slot.to_bytes());
     txn.commit().await?;
     protect(client, slot.id, slot.confirmed).await?;
@@ -244,16 +243,12 @@ async fn lock_free(
     }
 }
 
-fn check_failover(client: &TxnClient, slot: &Slot) -> JobResult<()> {
+fn check_failover(slot: &Slot) -> JobResult<()> {
     if slot.has_failover && slot.owner.is_some() {
         return Err(SqlError::not_supported(
             "cannot enable failover for a temporary replication slot",
         )
         .into());
-    }
-    if slot.has_failover && client.active_version() < Version::INTEGRITY {
-        let message = "failover cannot be enabled before the cluster's upgrade is complete";
-        return Err(JobError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
     }
     Ok(())
 }
@@ -267,7 +262,7 @@ pub async fn alter(
 ) -> JobResult<()> {
     let (mut txn, mut slot) = lock_free(client, name, own, true).await?;
     slot.has_failover = has_failover.unwrap_or(slot.has_failover);
-    check_failover(client, &slot)?;
+    check_failover(&slot)?;
     txn.put(key(name), slot.to_bytes());
     txn.commit().await?;
     Ok(())
@@ -372,9 +367,7 @@ impl HeldSlot {
 
     /// Replaces them. The next renewal stores that.
     pub fn note_publications(&mut self, met: Vec<(String, Timestamp)>) {
-        if self.client.active_version() >= Version::SLOT_PUBLICATIONS {
-            self.slot.publications = met;
-        }
+        self.slot.publications = met;
     }
 
     /// Adds to its counters. The next renewal stores them.

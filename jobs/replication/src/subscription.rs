@@ -23,7 +23,7 @@ pub struct Progress {
     pub apply_errors: u64,
     pub sync_errors: u64,
     pub stats_reset: u64,
-    /// It was restored without its tables, so its stream would be discarded. Since [`base::Version::AWAITED_REFRESH`].
+    /// It was restored without its tables, so its stream would be discarded. Since cluster version 9.
     pub awaits_refresh: bool,
     pub unknown: UnknownFields,
 }

@@ -44,7 +44,7 @@ pub struct Column {
     pub is_hidden: bool,
     /// A hidden column whose indexes all have the same predicate. It is computed only for rows that satisfy that.
     pub is_partial: bool,
-    /// A hidden column that only index entries hold. Who reads a row computes it. Since [`base::Version::DDL_WITHOUT_REWRITE`].
+    /// A hidden column that only index entries hold. Who reads a row computes it. Since cluster version 8.
     pub is_unstored: bool,
     /// Rows may hold a `timestamp` for a `timestamptz`, or the reverse. Since the same version.
     pub is_retagged: bool,
@@ -62,7 +62,7 @@ pub struct Column {
     pub compression: u8,
     /// ALTER COLUMN … SET (n_distinct = 5). They are shown and change nothing.
     pub options: Vec<String>,
-    /// OPTIONS of a foreign table's column. Since [`base::Version::FOREIGN_DATA`].
+    /// OPTIONS of a foreign table's column. Since cluster version 9.
     pub foreign_options: super::ForeignOptions,
     pub unknown: UnknownFields,
 }

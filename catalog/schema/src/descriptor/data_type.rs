@@ -216,7 +216,7 @@ pub struct Label {
     pub order: Option<u32>,
     /// What it was called before RENAME VALUE. Texts of the catalog may still name it so.
     pub former: Vec<String>,
-    /// In a copy of a database: the OID that it had in the original. Needs `Version::INTEGRITY`.
+    /// In a copy of a database: the OID that it had in the original. Needs cluster version 7.
     pub original_oid: Option<Oid>,
     pub unknown: UnknownFields,
 }

@@ -20,15 +20,15 @@ pub struct Database {
     pub built_in: Vec<BuiltInAcl>,
     /// What the collation `default` stands for.
     pub locale: Locale,
-    /// It was made under [`base::Version::INTEGRITY`] or later: see [`types::textsearch::config::is_revised`].
+    /// It was made under cluster version 7 or later: see [`types::textsearch::config::is_revised`].
     pub has_revised_stems: bool,
-    /// Since [`base::Version::UNICODE_KEYS`].
+    /// Since cluster version 8.
     pub has_stems_of_18: bool,
     /// Since [`base::Version::REVISED_TEXT_RULES`]: the collation `C` knows only the letters of ASCII, French and Turkish
     /// words have PostgreSQL's stems, and a literal with COLLATE has the type of its place in all functions. Rows and index
     /// entries rest on these rules, so an older database keeps its own.
     pub has_revised_text_rules: bool,
-    /// That of its tables unless they name another; 0 for `pg_default`. Since [`base::Version::REGIONS`].
+    /// That of its tables unless they name another; 0 for `pg_default`. Since cluster version 9.
     pub tablespace: Oid,
     /// One of its large objects has got a comment, so a list of all comments has to read those objects. Since
     /// [`base::Version::LARGE_OBJECT_COMMENTS`].

@@ -25,7 +25,7 @@ record!(DbRoleSetting { 1: header, 2: database, 3: role, 4: settings });
 pub const SYSTEM: Oid = 1;
 
 impl DbRoleSetting {
-    /// The OID, and the role, of what a standby has set for itself. Since [`base::Version::STANDBY_SETTINGS`].
+    /// The OID, and the role, of what a standby has set for itself. Since cluster version 9.
     pub const OF_STANDBY: Oid = 13_011;
 
     /// The parameter by which a database prefers a zone for its leaders.

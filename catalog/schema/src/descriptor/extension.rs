@@ -13,7 +13,7 @@ pub struct Extension {
     /// `extversion`.
     pub release: String,
     /// Its scripts were those of a [`StoredExtension`](super::StoredExtension). This field and the following ones wait for
-    /// [`base::Version::STORED_EXTENSIONS`].
+    /// cluster version 9.
     pub is_stored: bool,
     /// Of such a one: its control file allows SET SCHEMA.
     pub is_relocatable: bool,

@@ -1,4 +1,4 @@
-//! Foreign data: wrappers, servers, user mappings, and what makes a table foreign. Since [`base::Version::FOREIGN_DATA`].
+//! Foreign data: wrappers, servers, user mappings, and what makes a table foreign. Since cluster version 9.
 
 use super::object::kind_of;
 use super::{Header, Object, Oid};

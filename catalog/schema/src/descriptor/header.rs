@@ -126,7 +126,7 @@ pub enum DependencyKind {
     Internal,
     /// The script of a built-in extension has made it, so its code is ours.
     Extension,
-    /// It belongs to an extension, and its code is a user's. Since [`base::Version::STORED_EXTENSIONS`].
+    /// It belongs to an extension, and its code is a user's. Since cluster version 9.
     Member,
 }
 wire_enum!(DependencyKind { Normal = 1, Auto = 2, Internal = 3, Extension = 4, Member = 5 });

@@ -30,7 +30,7 @@ pub struct Index {
     /// WHERE of a partial index, SQL text.
     pub predicate: Option<String>,
     /// The hidden column in which each row stores the predicate's value; 0 if that can be computed again. Since
-    /// [`base::Version::STORED_PREDICATES`].
+    /// cluster version 9.
     pub membership: ColumnId,
     pub state: IndexState,
     /// Text of COMMENT ON.
@@ -40,7 +40,7 @@ pub struct Index {
     pub method: IndexMethod,
     /// Operator classes of the key columns, 0 for a type's default; empty when all are defaults.
     pub classes: Vec<Oid>,
-    /// Kept to be shown. Since [`base::Version::CLASS_OPTIONS`].
+    /// Kept to be shown. Since cluster version 9.
     pub class_options: Vec<ClassOptions>,
     /// Storage parameters, kept to be shown (`fillfactor=50`).
     pub options: Vec<String>,
@@ -63,17 +63,17 @@ pub struct Index {
     /// Its entries are search keys. GIN, GiST and SP-GiST indexes of earlier programs are definitions only.
     pub has_search_keys: bool,
     /// A BRIN index that is kept as a btree. Others have search keys, or no entries if they are older than
-    /// [`base::Version::BRIN`].
+    /// cluster version 8.
     pub is_ordered_brin: bool,
     /// For an index of vectors: the bytes of its [`types::extension::quantizer::Quantizer`].
     pub quantizer: bytes::Bytes,
-    /// The number of its [hash buckets](crate::buckets); 0 without. Since [`base::Version::INTEGRITY`].
+    /// The number of its [hash buckets](crate::buckets); 0 without. Since cluster version 7.
     pub buckets: u8,
     /// CLUSTER ON, which is shown and changes nothing.
     pub is_clustered: bool,
     /// REPLICA IDENTITY USING INDEX.
     pub is_replica_identity: bool,
-    /// Its trigrams have all letters, not only those of ASCII. Since [`base::Version::UNICODE_KEYS`].
+    /// Its trigrams have all letters, not only those of ASCII. Since cluster version 8.
     pub has_unicode_trigrams: bool,
     /// An UPDATE of `pg_index` has cleared `indisvalid`, or `indisready`. The entries stay complete.
     pub is_marked_invalid: bool,

@@ -12,22 +12,7 @@ use std::sync::Arc;
 impl Descriptor {
     /// Replaces each OID, also those of storage and of built-in objects, by what `number` gives for it.
     pub fn renumber(&mut self, number: &mut dyn FnMut(Oid) -> Oid) {
-        self.visit(&mut Places { number, has_bindings: false });
-    }
-
-    /// True if it has [`grammar::Bindings`] or encoded values, which need cluster version 8.
-    pub(crate) fn has_bound_definitions(&self) -> bool {
-        let mut places = Places { number: &mut |oid| oid, has_bindings: false };
-        self.clone().visit(&mut places);
-        let Descriptor::Table(table) = self else { return places.has_bindings };
-
-        let bounds = table.bound.iter().flat_map(|bound| [&bound.values, &bound.from, &bound.to]);
-        places.has_bindings
-            || bounds.flatten().any(|value| value.encoded.is_some())
-            || table.columns.iter().any(|column| column.missing_encoded.is_some())
-    }
-
-    fn visit(&mut self, places: &mut Places<'_>) {
+        let mut places = Places { number };
         places.header(self.header_mut());
 
         /// The fields of a kind that are plain OIDs.
@@ -99,8 +84,6 @@ impl Descriptor {
 
 struct Places<'a> {
     number: &'a mut dyn FnMut(Oid) -> Oid,
-    /// One of the texts so far has bindings.
-    has_bindings: bool,
 }
 
 impl Places<'_> {
@@ -110,7 +93,6 @@ impl Places<'_> {
 
     fn texts<'p>(&mut self, texts: impl IntoIterator<Item = &'p mut String>) {
         for text in texts {
-            self.has_bindings |= grammar::Bindings::split(text).1.is_some();
             *text = grammar::with_oids(text, &mut *self.number);
         }
     }

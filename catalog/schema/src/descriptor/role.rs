@@ -64,12 +64,6 @@ impl Role {
     pub fn manages_all_roles(&self) -> bool {
         self.is_superuser || self.can_create_role && !self.is_createrole_limited
     }
-
-    /// True if a node of the last release would give it more rights than it has.
-    pub(crate) fn has_newer_limits(&self) -> bool {
-        self.is_createrole_limited
-            || self.memberships.iter().any(|own| own.inherits.is_some() || own.denies_set)
-    }
 }
 
 /// A role is a member of another one.

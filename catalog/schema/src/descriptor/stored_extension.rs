@@ -1,5 +1,5 @@
 //! The files of an extension in plain SQL, which the cluster keeps for all its databases. Since
-//! [`base::Version::STORED_EXTENSIONS`].
+//! cluster version 9.
 
 use super::object::kind_of;
 use super::{Header, Object, Oid};

@@ -58,17 +58,6 @@ record!(Subscription {
     17: runs_as_table_owner,
 });
 
-impl Subscription {
-    /// True if it has an option that PostgreSQL 15 and the last release lack.
-    pub fn has_newer_options(&self) -> bool {
-        self.is_parallel
-            || self.skips_replicated
-            || self.has_failover
-            || self.waives_password
-            || self.runs_as_table_owner
-    }
-}
-
 impl Object for Subscription {
     const CLASS: Oid = 6100;
     kind_of!(Subscription);

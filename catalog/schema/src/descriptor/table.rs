@@ -33,7 +33,7 @@ pub struct Table {
     /// id alone.
     pub key: Vec<IndexColumn>,
     /// The columns of a [dropped primary key](crate::former_key) follow the row id there. Since
-    /// [`base::Version::DDL_WITHOUT_REWRITE`].
+    /// cluster version 8.
     pub has_former_key: bool,
     /// The primary key (if declared) and the secondary indexes.
     pub indexes: Vec<Index>,
@@ -43,7 +43,7 @@ pub struct Table {
     pub next_index: u16,
     /// Storage parameters, kept to be shown (`fillfactor=100`).
     pub options: Vec<String>,
-    /// Those of the namespace `toast`. Since [`base::Version::BOUND_DEFINITIONS`].
+    /// Those of the namespace `toast`. Since cluster version 8.
     pub toast_options: Vec<String>,
     /// Texts of COMMENT ON CONSTRAINT, by the constraint's OID.
     pub constraint_comments: Vec<PartComment>,
@@ -85,11 +85,11 @@ pub struct Table {
     /// Grows when logical replication has to send the rows anew: with TRUNCATE, and when a transaction has both
     /// changed rows and moved them to other storage.
     pub truncations: u64,
-    /// No row expires before this time, in microseconds since 1970. Since [`base::Version::EXPIRY_GRACE`].
+    /// No row expires before this time, in microseconds since 1970. Since cluster version 9.
     pub expires_from: u64,
-    /// 0 for that of its database. Since [`base::Version::REGIONS`].
+    /// 0 for that of its database. Since cluster version 9.
     pub tablespace: Oid,
-    /// For a foreign table. Since [`base::Version::FOREIGN_DATA`].
+    /// For a foreign table. Since cluster version 9.
     pub foreign: Option<super::ForeignSource>,
     pub unknown: UnknownFields,
 }

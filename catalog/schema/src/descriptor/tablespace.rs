@@ -1,4 +1,4 @@
-//! Tablespaces: the regions in which tables belong. Since [`base::Version::REGIONS`].
+//! Tablespaces: the regions in which tables belong. Since cluster version 9.
 
 use super::object::kind_of;
 use super::{Header, Object, Oid};

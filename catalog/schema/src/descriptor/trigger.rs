@@ -27,7 +27,7 @@ pub struct Trigger {
     pub old_table: Option<String>,
     pub new_table: Option<String>,
     pub firing: TriggerFiring,
-    /// Partitions on which it fires otherwise than on the table above them. Since [`base::Version::INTEGRITY`].
+    /// Partitions on which it fires otherwise than on the table above them. Since cluster version 7.
     pub partition_firings: Vec<(Oid, TriggerFiring)>,
     /// OID of the constraint, for CREATE CONSTRAINT TRIGGER.
     pub constraint: Oid,

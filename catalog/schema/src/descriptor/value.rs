@@ -1,10 +1,9 @@
 //! Values that descriptors hold: the missing value of an added column, and partition bounds.
 //!
-//! From cluster version 8 on such a value is encoded as a row of one column, so it follows changes of its type as
-//! stored rows do. Older descriptors have only its text. Reading checks no domain in either case.
+//! Such a value is encoded as a row of one column, so it follows changes of its type as stored rows do.
+//! Descriptors from before cluster version 8 have only its text. Reading checks no domain in either case.
 
 use super::{BoundKind, BoundValue, Column, Oid, PartitionKey, Table};
-use base::Version;
 use bytes::Bytes;
 use types::{Datum, Settings, SqlError, SqlResult, SqlType, text, tuple};
 
@@ -21,19 +20,18 @@ impl Column {
         }
     }
 
-    /// Sets it in a cluster whose version is `active`.
-    pub fn set_missing_value(&mut self, value: &Datum, active: Version) {
+    pub fn set_missing_value(&mut self, value: &Datum) {
         let value = Some(value).filter(|value| !matches!(value, Datum::Null));
         self.missing = value.map(|value| types::descriptor_text(value, self.ty));
-        self.missing_encoded = value.and_then(|value| encode(value, active));
+        self.missing_encoded = value.map(encode);
     }
 }
 
 impl BoundValue {
-    /// A value other than NULL, in a cluster whose version is `active`.
-    pub fn new(value: &Datum, ty: SqlType, active: Version) -> BoundValue {
+    /// A value other than NULL.
+    pub fn new(value: &Datum, ty: SqlType) -> BoundValue {
         let text = text::to_string(value, ty, &Settings::default());
-        BoundValue { kind: BoundKind::Value, text, encoded: encode(value, active) }
+        BoundValue { kind: BoundKind::Value, text, encoded: Some(encode(value)) }
     }
 
     pub fn value(&self, ty: SqlType) -> SqlResult<Datum> {
@@ -43,15 +41,10 @@ impl BoundValue {
 
 impl Table {
     /// With all values encoded that have a part of this type and can be read. `key`: that of its partitioned table.
-    pub fn with_encoded_values(
-        &self,
-        part: Oid,
-        key: Option<&PartitionKey>,
-        active: Version,
-    ) -> Table {
+    pub fn with_encoded_values(&self, part: Oid, key: Option<&PartitionKey>) -> Table {
         let upgrade = |encoded: &mut Option<Bytes>, text: &str, ty: SqlType| {
             if encoded.is_none() && types::has_part(ty.oid, &|own| own == part) {
-                *encoded = decode(None, text, ty).ok().and_then(|value| encode(&value, active));
+                *encoded = decode(None, text, ty).ok().map(|value| encode(&value));
             }
         };
 
@@ -73,9 +66,8 @@ impl Table {
     }
 }
 
-fn encode(value: &Datum, active: Version) -> Option<Bytes> {
-    (active >= Version::BOUND_DEFINITIONS)
-        .then(|| tuple::encode([(COLUMN, value)].into_iter()).into())
+fn encode(value: &Datum) -> Bytes {
+    tuple::encode([(COLUMN, value)].into_iter()).into()
 }
 
 fn decode(encoded: Option<&[u8]>, text: &str, ty: SqlType) -> SqlResult<Datum> {

@@ -84,17 +84,10 @@ pub(super) async fn run(
         }
     }
 
-    let active = client.active_version();
     let end = move |job: &mut Job| {
         job.done = job.total;
         report.append_to(&mut job.description);
-        match active >= Version::INTEGRITY {
-            true => {
-                job.checkpoint =
-                    Progress { stage: Stage::Committed, ..Progress::default() }.to_bytes()
-            }
-            false => job.state = JobState::Succeeded,
-        }
+        job.checkpoint = Progress { stage: Stage::Committed, ..Progress::default() }.to_bytes();
     };
     if !tables.is_empty() {
         let pending = PendingRestore { txn, changes, tables, claim, end: Box::new(end) };

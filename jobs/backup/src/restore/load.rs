@@ -27,7 +27,7 @@ pub(super) struct Load {
     pub location: Location,
     /// `None` if the files are only checked.
     pub selection: Option<Selection>,
-    /// Only before [`base::Version::INTEGRITY`].
+    /// Only in jobs that began before cluster version 7.
     pub files: Vec<DataFile>,
     /// Since then the files are ranges of positions in the manifest of a layer.
     pub layer: Option<Layer>,
@@ -130,8 +130,7 @@ impl<'a> Loader<'a> {
         // The ranges refuse a fence below the safe point.
         let (client, mut writes) = (&self.claim.client, std::mem::take(&mut self.writes));
         let _pinned = client.pin_now().await?;
-        let condition =
-            WriteCondition::unchanged_since(self.claim.fence().await?, client.active_version());
+        let condition = WriteCondition::unchanged_since(self.claim.fence().await?);
         writes.iter_mut().for_each(|write| write.condition = condition);
         self.bytes = 0;
         Ok(self.claim.client.load(writes).answer().await?)

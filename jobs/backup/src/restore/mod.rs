@@ -31,7 +31,6 @@ use crate::chain::Chain;
 use crate::manifest::DataFile;
 use crate::reader::{ChainFile, FileReader, in_order};
 use crate::{Archive, Env, LOAD, Location};
-use base::Version;
 use bytes::Bytes;
 use catalog::UnknownFields;
 use catalog::record::{get_field, record};
@@ -54,7 +53,7 @@ pub struct Restore {
     pub database: Option<String>,
     /// The name that this database gets.
     pub new_name: Option<String>,
-    /// The roles that keep their login; if empty, all superusers. Since [`Version::MERGED_LAYERS`].
+    /// The roles that keep their login; if empty, all superusers. Since cluster version 8.
     pub callers: Vec<catalog::Oid>,
     pub unknown: UnknownFields,
 }
@@ -67,7 +66,7 @@ enum Stage {
     Checking,
     Loading,
     Applying,
-    /// Since [`Version::INTEGRITY`].
+    /// Since cluster version 7.
     Committed,
 }
 wire_enum!(Stage { New = 1, Checking = 2, Loading = 3, Applying = 4, Committed = 5 });
@@ -80,7 +79,7 @@ struct Progress {
     selection: Selection,
     /// The files of incremental layers that are applied.
     applied: u64,
-    /// That of the whole chain, if `chain` has only the full layer. Since [`Version::INTEGRITY`].
+    /// That of the whole chain, if `chain` has only the full layer. Since cluster version 7.
     digest: Bytes,
     /// The files of incremental layers that are checked.
     checked: u64,
@@ -146,10 +145,8 @@ impl Progress {
         if self.digest.is_empty() {
             let chain = self.chain.clone();
             let files = archive.files_of(&chain).await?;
-            if claim.client.active_version() >= Version::INTEGRITY {
-                self.digest = chain.digest(&files);
-                self.chain.layers.truncate(1);
-            }
+            self.digest = chain.digest(&files);
+            self.chain.layers.truncate(1);
             return Ok((chain, files));
         }
 
@@ -190,14 +187,9 @@ impl Progress {
             nodes.iter().zip(needed.chunks(needed.len().div_ceil(nodes.len()).max(1)))
         {
             let mut part = load.clone();
-            if claim.client.active_version() >= Version::INTEGRITY {
-                let runs = stretch.chunk_by(|a, b| a + 1 == *b);
-                part.positions =
-                    runs.map(|run| (run[0] as u64, (run[0] + run.len()) as u64)).collect();
-                part.layer = self.chain.layers.first().cloned();
-            } else {
-                part.files = stretch.iter().map(|at| files[*at].clone()).collect();
-            }
+            let runs = stretch.chunk_by(|a, b| a + 1 == *b);
+            part.positions = runs.map(|run| (run[0] as u64, (run[0] + run.len()) as u64)).collect();
+            part.layer = self.chain.layers.first().cloned();
             parts.push((*node, part.to_bytes()));
         }
 

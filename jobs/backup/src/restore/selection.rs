@@ -7,7 +7,7 @@ use super::contents::Contents;
 use super::{Restore, tablespaces};
 use base::layout::{CHUNK_INDEX, FIRST_USER_OID, PRIMARY_INDEX, split_key, table_of};
 use base::meta_api::IdKind;
-use base::{Key, Span, Version};
+use base::{Key, Span};
 use bytes::Bytes;
 use catalog::large_objects::LargeObject;
 use catalog::layout::{
@@ -32,11 +32,11 @@ pub(super) struct Selection {
     /// Those that were found by their names.
     pub existing: Vec<Oid>,
     pub storages: Vec<Storage>,
-    /// The [`displaced_oids`], if tables are rebuilt. Since [`Version::INTEGRITY`].
+    /// The [`displaced_oids`], if tables are rebuilt. Since cluster version 7.
     displaced: Vec<(Oid, Oid)>,
-    /// All keys of users' tables as they are, and no others. Since [`Version::STANDBY`].
+    /// All keys of users' tables as they are, and no others. Since cluster version 8.
     is_verbatim: bool,
-    /// Those that are created. Since [`Version::REGIONS`].
+    /// Those that are created. Since cluster version 9.
     pub tablespaces: Vec<Oid>,
     unknown: UnknownFields,
 }
@@ -127,9 +127,8 @@ impl Selection {
             .max();
         numbers.extend(allocate(client, &oids, highest.unwrap_or(0)).await?);
         selection.numbers = numbers.iter().map(|(old, new)| (*old, *new)).collect();
-        selection.storages = selection.storages(contents, client.active_version())?;
-        if client.active_version() >= Version::INTEGRITY && !selection.rebuilt(contents).is_empty()
-        {
+        selection.storages = selection.storages(contents);
+        if !selection.rebuilt(contents).is_empty() {
             selection.displaced = displaced_oids(&numbers);
         }
         Ok(selection)
@@ -197,7 +196,7 @@ impl Selection {
         contents.objects_in(&self.databases).filter(is_rebuilt).map(Descriptor::oid).collect()
     }
 
-    fn storages(&self, contents: &Contents, active: Version) -> JobResult<Vec<Storage>> {
+    fn storages(&self, contents: &Contents) -> Vec<Storage> {
         let (is_renumbered, rebuilt) = (self.is_renumbered(), self.rebuilt(contents));
         let mut storages = Vec::new();
         for object in contents.objects_in(&self.databases) {
@@ -207,16 +206,7 @@ impl Selection {
                 false => Vec::new(),
             };
 
-            // An older node that takes the job over would commit the keys as they were loaded.
-            let needs_entries = active < Version::INTEGRITY || !rebuilt.contains(&table.oid);
-            if active < Version::INTEGRITY && table.first_indexed(&references).is_some() {
-                let message = format!(
-                    "table \"{}\" names objects in an index: run \"sharddb cluster upgrade\" before it is restored",
-                    table.name
-                );
-                return Err(JobError::new(sqlstate::FEATURE_NOT_SUPPORTED, message));
-            }
-
+            let needs_entries = !rebuilt.contains(&table.oid);
             let has_types = table.stored_columns().any(|column| column.ty.oid >= FIRST_USER_OID);
             storages.push(Storage {
                 id: table.storage_id,
@@ -233,7 +223,7 @@ impl Selection {
             });
         }
         storages.sort_by_key(|storage| storage.id);
-        Ok(storages)
+        storages
     }
 
     /// The OID in the cluster.

@@ -4,10 +4,10 @@ use super::promotion::{Mark, Promoted, Promotion};
 use super::{Progress, Source, not_ready};
 use crate::restore::commit_and_publish;
 use crate::{Archive, Layer, RESTORE, STANDBY, Stores, prepared, public_url};
+use base::Timestamp;
 use base::layout::FIRST_USER_OID;
 use base::meta_api::{IdKind, MetaRequest};
 use base::zoo::Bug;
-use base::{Timestamp, Version};
 use catalog::record::get_field;
 use catalog::standby::{MARKER, marker};
 use catalog::wire::Wire;
@@ -57,9 +57,6 @@ async fn find(client: &TxnClient) -> JobResult<Option<Status>> {
 /// Makes a new cluster a standby, or gives a standby another URL for its primary's backup. Returns the job.
 pub async fn follow(catalog: &Arc<Catalog>, archive: &Archive, url: &str) -> JobResult<u64> {
     let client = catalog.client();
-    if client.active_version() < Version::STANDBY {
-        return Err(not_ready("a standby cannot be used before the cluster's upgrade is complete"));
-    }
     newest_full(archive).await?;
     let (location, cluster) = (archive.location(url), archive.source().await?);
     let argument = Source { location, cluster, ..Source::default() }.to_bytes();
@@ -191,7 +188,7 @@ pub async fn promote(
     }
 
     let mut job = None;
-    if !is_trial && client.active_version() >= Version::DEMOTION {
+    if !is_trial {
         job = Some(jobs::create(client, &mut txn, promotion.job()).await?);
     }
 
@@ -211,7 +208,7 @@ pub async fn promote(
 
 /// Transaction ids and LSNs are timestamps, and users keep them. After an outage the oracle is behind the primary's.
 async fn skip_oracle(client: &TxnClient, past: Timestamp) -> JobResult<()> {
-    if client.active_version() >= Version::ORACLE_SKIPS && !Bug::PromotionKeepsOracle.is_planted() {
+    if !Bug::PromotionKeepsOracle.is_planted() {
         client.meta(MetaRequest::SkipOracle { past }).await?;
     }
     Ok(())

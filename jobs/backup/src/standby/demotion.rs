@@ -4,11 +4,11 @@
 //! promotion. To cancel it makes the cluster a primary again.
 
 use super::promotion::Mark;
-use super::{control, not_ready, retried};
+use super::{control, retried};
 use crate::place::location_of;
 use crate::restore::commit_and_publish;
 use crate::{Archive, DEMOTION, Env, Location, RESTORE, Stores, public_url, shown};
-use base::{Version, timeout};
+use base::timeout;
 use catalog::record::get_field;
 use catalog::standby::{MARKER, demotion_marker};
 use catalog::wire::Wire;
@@ -91,9 +91,6 @@ async fn own_mark(stores: &dyn Stores, location: &Location) -> JobResult<Option<
 
 async fn demote(catalog: &Arc<Catalog>, location: &Location, mark: &Mark) -> JobResult<()> {
     let client = catalog.client();
-    if client.active_version() < Version::DEMOTION {
-        return Err(not_ready("it cannot turn read-only before the cluster's upgrade is complete"));
-    }
     let is_dismissed = || async {
         let note = rows::read_note::<Mark>(client, Note::Dismissed(mark.promoted)).await?;
         JobResult::Ok(note.is_some())

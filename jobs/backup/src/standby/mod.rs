@@ -62,7 +62,7 @@ struct Progress {
     /// No descriptor or key has a higher OID.
     highest: Oid,
     is_promoted: bool,
-    /// That of `position`. Stored since [`base::Version::TIMELINES`].
+    /// That of `position`. Stored since cluster version 9.
     lineage: Option<Lineage>,
     unknown: UnknownFields,
 }

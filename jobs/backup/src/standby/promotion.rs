@@ -25,7 +25,7 @@ const POLL: Duration = Duration::from_millis(250);
 /// No layer is waited for if the last one is so many microseconds old.
 const SILENCE: u64 = 30_000_000;
 
-/// Since [`base::Version::DEMOTION`].
+/// Since cluster version 9.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Mark {
     /// The id of the old primary.
@@ -87,7 +87,7 @@ pub(crate) async fn run_promotion(env: Env, claim: Claim) -> JobResult<()> {
 /// A promotion that has committed.
 pub struct Promoted {
     pub(super) promotion: Promotion,
-    /// The one that writes the mark. A trial has none, nor has a cluster whose upgrade is not complete.
+    /// The one that writes the mark. A trial has none.
     pub(super) job: Option<u64>,
     /// The identifiers of the primary's prepared transactions.
     pub(super) rolled_back: Vec<String>,
@@ -134,10 +134,7 @@ impl Promoted {
     }
 
     async fn why_unmarked(&self, client: &TxnClient) -> Option<String> {
-        let Some(id) = self.job else {
-            return Some("this cluster's upgrade is not complete".to_owned());
-        };
-        match jobs::wait(client, id, |job| job.error.is_some()).await {
+        match jobs::wait(client, self.job?, |job| job.error.is_some()).await {
             Ok(job) if job.state == JobState::Succeeded => None,
             Ok(job) => Some(job.failure().to_string()),
             Err(error) => Some(error.to_string()),

@@ -2,7 +2,6 @@
 
 use super::not_ready;
 use crate::restore::commit_and_publish;
-use base::Version;
 use base::meta_api::IdKind;
 use catalog::standby::MARKER;
 use catalog::{
@@ -14,12 +13,6 @@ use txn::Txn;
 
 /// Sets one; `None` lets the primary's value count again.
 pub async fn set(catalog: &Arc<Catalog>, name: &str, value: Option<String>) -> JobResult<()> {
-    if catalog.client().active_version() < Version::STANDBY_SETTINGS {
-        return Err(not_ready(
-            "a standby has no settings before the cluster's upgrade is complete",
-        ));
-    }
-
     // The promotion locks the marker too.
     let (mut txn, mut changes) = (rows::begin(catalog.client()), CatalogChanges::default());
     if store::lock(&mut txn, MARKER).await?.is_none() {

@@ -5,7 +5,7 @@ use crate::lineage::Lineage;
 use crate::prepared;
 use crate::restore::{abandon, commit_and_publish, detach, drawn_oid};
 use base::layout::{FIRST_USER_OID, FORWARDING_INDEX, PRIMARY_INDEX, split_key, table_span};
-use base::{Key, Timestamp, Version, yield_if_due};
+use base::{Key, Timestamp, yield_if_due};
 use bytes::Bytes;
 use catalog::layout::{
     DESCRIPTOR_TABLE, GARBAGE_TABLE, LARGE_OBJECT_TABLE, STATISTICS_TABLE, counter_id,
@@ -168,10 +168,8 @@ impl<'a> Step<'a> {
         txn.settle_spilled().await?;
         let (position, lineage) = (lineage.upto, Some(lineage.end()));
         let progress = Progress { position, highest, lineage, ..replica.progress.clone() };
-        let mut stored = progress.clone();
-        stored.lineage.take_if(|_| active < Version::TIMELINES);
         let advance = |job: &mut Job| {
-            (job.checkpoint, job.as_of) = (stored.to_bytes(), time);
+            (job.checkpoint, job.as_of) = (progress.to_bytes(), time);
             job.done += bytes;
         };
         replica.claim.save_in(&mut txn, advance).await?;

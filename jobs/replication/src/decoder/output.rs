@@ -9,7 +9,7 @@ use crate::pgoutput::{Message, OldRow, Relation, Value};
 use crate::slot::SlotStatistics;
 use base::change_log::BLOCK_POSITIONS;
 use base::chunks::has_references;
-use base::{Span, Timestamp, Version};
+use base::{Span, Timestamp};
 use bytes::Bytes;
 use catalog::large_values::with_deferred_values;
 use catalog::{Actions, CatalogSnapshot, Oid, Table};
@@ -112,17 +112,11 @@ impl Output {
         self.is_skipped = false;
 
         // Snapshots judge the commit's tick as an id. Further commits of a tick borrow the ids that snapshots leave spare.
-        let id = self.id_of(commit.0);
+        let id = Snapshot::id_of(commit.0);
         self.last_id = id.max(self.last_id + 1).min(id + Timestamp::SPARE_TICKS);
 
         // The numbers below 3 are special in PostgreSQL.
         self.xid = (self.last_id as u32).max(3);
-    }
-
-    /// A timestamp or a transaction's id, on the scale of today's snapshots.
-    fn id_of(&self, number: u64) -> u64 {
-        let counts_ticks = self.client.active_version() >= Version::TICK_IDS;
-        if counts_ticks { Snapshot::id_of(number) } else { number }
     }
 
     /// Takes what the header of the transaction's log says.
@@ -134,7 +128,7 @@ impl Output {
     ) {
         self.is_skipped = is_replicated && self.options.skips_replicated;
         self.positions.blocks = blocks;
-        self.xid = xid.map_or(self.xid, |xid| self.id_of(xid) as u32);
+        self.xid = xid.map_or(self.xid, |xid| Snapshot::id_of(xid) as u32);
     }
 
     /// Makes room for changes that are in no log, before the first one.

@@ -305,8 +305,7 @@ impl SessionSequences {
 impl SessionState {
     /// True if the session gets each value of the sequence from its leader, and false if from a block of the node.
     pub(crate) fn draws_in_order(&self, sequence: &Sequence) -> bool {
-        OrderedSequences::covers(self.engine.client(), sequence)
-            && self.guc.lock().derived().strict_sequences
+        OrderedSequences::covers(sequence) && self.guc.lock().derived().strict_sequences
     }
 }
 

@@ -259,7 +259,7 @@ pub async fn state(
     sequence: &Arc<Sequence>,
 ) -> SqlResult<Vec<Vec<Datum>>> {
     let (client, ordered) = (view.shared.engine.client(), &view.shared.engine.counters().ordered);
-    let (counter, unused, reserved) = if OrderedSequences::covers(client, sequence)
+    let (counter, unused, reserved) = if OrderedSequences::covers(sequence)
         && !view.shared.is_in_past()
     {
         let own = std::mem::take(&mut view.shared.sequences.lock().prefetch(sequence).values);
