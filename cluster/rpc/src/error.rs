@@ -19,7 +19,7 @@ pub enum RpcError {
     #[error("{address}: {reason}")]
     OtherCluster { address: String, reason: String },
     /// The other side does not let this process in: it has no certificate, was removed, or is of a
-    /// version that is too far off. The request was not sent.
+    /// version that is too far off. Or it is a node below the floor. The request was not sent.
     #[error("{address}: {reason}")]
     Denied { address: String, reason: String },
     /// Too many requests wait for this connection: this one was not sent.

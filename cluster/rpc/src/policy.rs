@@ -71,6 +71,12 @@ impl Party {
         }
     }
 
+    /// True for a node below the floor, if `ours` are those of a data directory. Such a node may know the floor, but it still
+    /// writes what older programs read, and lets them in.
+    pub(crate) fn is_too_old_for(&self, ours: Versions) -> bool {
+        self.node != NodeId(0) && self.versions.min < Version::FLOOR && ours.min >= Version::FLOOR
+    }
+
     fn lacks_proof(&self, excused: Excused) -> bool {
         match (self.evidence, excused) {
             (Evidence::Certificate(_) | Evidence::Secret | Evidence::Origin(Origin::Owner), _)
@@ -177,8 +183,7 @@ impl Policy {
         }
 
         let (ours, theirs) = (terms.versions, party.versions);
-        // Such a node may know the floor, but it still writes what older programs read, and lets them in.
-        if party.node != NodeId(0) && theirs.min < Version::FLOOR && ours.min >= Version::FLOOR {
+        if party.is_too_old_for(ours) {
             return Err(below_floor(party.node, theirs.min));
         }
         if !ours.overlap(theirs) {

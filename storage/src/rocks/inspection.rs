@@ -7,7 +7,9 @@ use super::log::Log;
 use super::recovery::Recovery;
 use super::setup::{self, BadTable};
 use super::{RocksEngine, column, manifest};
-use crate::{EngineOptions, Keyspace, StorageError, StorageResult, WriteBatch, table_file_in};
+use crate::{
+    BatchOp, EngineOptions, Keyspace, StorageError, StorageResult, WriteBatch, table_file_in,
+};
 use rocksdb::{DB, LiveFile, ReadOptions};
 use std::fs;
 use std::path::Path;
@@ -130,7 +132,19 @@ impl RocksEngine {
             records.put(Keyspace::Local, key, value);
             iter.next();
         }
-        Ok(iter.status().map(|()| records)?)
+        iter.status()?;
+
+        // Damage ends the visit early. Opening the store reports it.
+        let _ = Log::visit_unflushed(path, &db, |batch| {
+            for (_, op) in batch.iter().filter(|(keyspace, _)| *keyspace == Keyspace::Local) {
+                match op {
+                    BatchOp::Put(key @ [0, ..], value) => records.put(Keyspace::Local, key, value),
+                    BatchOp::Delete(key @ [0, ..]) => records.delete(Keyspace::Local, key),
+                    _ => {}
+                }
+            }
+        });
+        Ok(records)
     }
 }
 

@@ -174,8 +174,7 @@ async fn a_node_below_the_floor_is_refused_even_if_it_knows_the_floor() {
     let old = policy_at(Version(Version::FLOOR.0 - 1), Version::FLOOR);
     let (old_server, new_server) = (serve(&old).await, serve(&new).await);
     assert!(denial(&new_server, identity(&old, CLIENT)).await.contains("stop all nodes"));
-    let refused = echo(&old_server, identity(&new, CLIENT)).await.unwrap_err();
-    assert!(refused.to_string().contains("stop all nodes"));
+    assert!(denial(&old_server, identity(&new, CLIENT)).await.contains("stop all nodes"));
 
     // A process without a directory may talk to both, and so may an empty one of the previous release.
     echo(&old_server, identity(&Arc::default(), CLIENT)).await.unwrap();

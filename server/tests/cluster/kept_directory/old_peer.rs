@@ -17,6 +17,9 @@ const FIXTURE: &str = "format-8-definitions";
 const ADVICE: &str =
     "node 2 runs at cluster version 8, and a rolling upgrade needs 9: stop all nodes";
 
+/// What the peer's program knows. The second is release 0.3.1, in a cluster whose version was never raised.
+const PROGRAMS: [Version; 2] = [Version(8), Version(9)];
+
 /// It takes part in handshakes, and answers nothing.
 struct Silent;
 
@@ -72,8 +75,7 @@ async fn an_old_directory_stays_untouched_until_the_peer_is_gone() {
     std::fs::rename(folder.path().join("n1"), &dir).expect("moves");
     let before = contents(&dir);
 
-    // The second peer runs the previous release, in a cluster whose version was never raised.
-    for max in [Version(8), Version::FLOOR] {
+    for max in PROGRAMS {
         is_refused(&mut cluster, max).await;
         assert!(contents(&dir) == before, "the directory has changed");
     }
@@ -87,10 +89,14 @@ async fn an_old_directory_stays_untouched_until_the_peer_is_gone() {
 
     // A peer that starts later with the old program gets the node to say the same.
     cluster.kill(0);
-    is_refused(&mut cluster, Version(8)).await;
+    for max in PROGRAMS {
+        is_refused(&mut cluster, max).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_newcomer_is_told_the_same() {
-    is_refused(&mut Cluster::plan(&[None]), Version(8)).await;
+    for max in PROGRAMS {
+        is_refused(&mut Cluster::plan(&[None]), max).await;
+    }
 }

@@ -85,6 +85,22 @@ impl Log {
         replay::read(directory, &flushed, synced, |_, _| Ok(())).map(drop)
     }
 
+    /// Visits the batches that RocksDB has lost, but for those that copy from Raft entries. It changes nothing.
+    pub(super) fn visit_unflushed(
+        directory: &Path,
+        db: &DB,
+        mut visit: impl FnMut(WriteBatch),
+    ) -> StorageResult<()> {
+        let flushed = StoredNumbers::read(db, ReadTier::All)?;
+        let decode = |_, items: &[u8]| {
+            if let Some(batch) = record::decode(items, |_| None::<&[u8]>) {
+                visit(batch);
+            }
+            Ok(())
+        };
+        replay::read(directory, &flushed, 0, decode).map(drop)
+    }
+
     /// Opens the log or begins it, and writes the batches again that RocksDB has lost. Fails if it ends before
     /// the one with the number `synced`.
     pub(super) fn open(

@@ -80,3 +80,25 @@ fn the_prefix_grows_while_all_batches_overlap() {
     let stored = StoredNumbers::read(&engine.db, ReadTier::All).unwrap();
     assert_eq!((stored.prefix, stored.later), (197, vec![199, 200]));
 }
+
+#[test]
+fn own_records_are_read_from_the_files_and_the_log() {
+    let directory = tempfile::tempdir().unwrap();
+    let engine = open(directory.path());
+    let write = |batch| engine.write(&batch, Durability::Synced).unwrap();
+    for key in ["\0kept", "\0changed", "\0gone"] {
+        write(put(key, 1));
+    }
+    flush_all(&engine.db, true);
+
+    let mut batch = put("\0changed", 2);
+    batch.delete(Keyspace::Local, b"\0gone");
+    for batch in [batch, put("\0new", 3), put("of a replica", 4)] {
+        write(batch);
+    }
+
+    let copy = crate::Engine::own_records(directory.path(), &EngineOptions::default()).unwrap();
+    let read = |key: &str| copy.get(Keyspace::Local, key.as_bytes()).unwrap().map(|value| value[0]);
+    let found = ["\0kept", "\0changed", "\0gone", "\0new", "of a replica"].map(read);
+    assert_eq!(found, [Some(1), Some(2), None, Some(3), None]);
+}

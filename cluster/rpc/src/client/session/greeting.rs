@@ -85,7 +85,14 @@ pub(super) async fn shake_hands(
             if hello.cluster().is_none() && policy.credentials().is_none() {
                 policy.check(&Party { node: NodeId(0), ..server }).map_err(refused)?;
             }
-            policy.check(&server).map(|()| server).map_err(refused)
+            match policy.check(&server) {
+                Ok(()) => Ok(server),
+                // Only the operator can help, so a node that is starting does not wait for this one.
+                Err(reason) if server.is_too_old_for(terms.versions) => {
+                    Err(RpcError::Denied { address: address.into(), reason })
+                }
+                Err(reason) => Err(refused(reason)),
+            }
         }
         Kind::Refused => Err(refused(reason())),
         Kind::Denied => Err(RpcError::Denied { address: address.into(), reason: reason() }),
