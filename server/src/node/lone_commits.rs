@@ -83,6 +83,12 @@ struct Relay {
     task: Waker,
 }
 
+impl Relay {
+    fn to(task: &Waker) -> Arc<Relay> {
+        Arc::new(Relay { state: AtomicU8::new(FREE), task: task.clone() })
+    }
+}
+
 impl Wake for Relay {
     fn wake(self: Arc<Self>) {
         self.wake_by_ref();
@@ -108,9 +114,7 @@ impl Drop for Turn {
 
 /// Runs the messages of the session with this id.
 pub(crate) async fn session<F: Future>(id: u64, session: F) -> F::Output {
-    let task = poll_fn(|cx| Poll::Ready(cx.waker().clone())).await;
-    let relay = Arc::new(Relay { state: AtomicU8::new(FREE), task });
-    let (waker, mut session) = (Waker::from(relay.clone()), pin!(session));
+    let (mut relay, mut session) = (Relay::to(Waker::noop()), pin!(session));
     let has_other_thread = Handle::current().metrics().num_workers() > 1;
 
     poll_fn(|cx| {
@@ -124,6 +128,11 @@ pub(crate) async fn session<F: Future>(id: u64, session: F) -> F::Output {
             return session.as_mut().poll(cx);
         }
 
+        // Only the waker of the latest poll is sure to wake the task.
+        if !relay.task.will_wake(cx.waker()) {
+            relay = Relay::to(cx.waker());
+        }
+        let waker = Waker::from(relay.clone());
         let cx = &mut Context::from_waker(&waker);
         let polled = session.as_mut().poll(cx);
         if polled.is_ready() || BORROWED.with_borrow(Vec::is_empty) {

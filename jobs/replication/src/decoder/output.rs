@@ -11,7 +11,7 @@ use base::change_log::BLOCK_POSITIONS;
 use base::chunks::has_references;
 use base::{Span, Timestamp};
 use bytes::Bytes;
-use catalog::large_values::with_deferred_values;
+use catalog::large_values::{DeferredValue, with_deferred_values};
 use catalog::{Actions, CatalogSnapshot, Oid, Table};
 use jobs::JobResult;
 use std::collections::BTreeMap;
@@ -296,6 +296,8 @@ impl Output {
     fn value(&self, datum: &Datum, ty: types::SqlType) -> Value {
         match datum {
             Datum::Null => Value::Null,
+            // Only an old value outside of the replica identity is not fetched, and that is not sent.
+            _ if DeferredValue::of(datum).is_some() => Value::Null,
             _ if self.options.is_binary => {
                 let mut bytes = Vec::new();
                 types::binary::encode(datum, ty, &mut bytes);

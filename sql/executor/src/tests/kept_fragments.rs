@@ -46,10 +46,15 @@ fn kept_fragments_give_their_kept_output() {
         let byte = |at: usize| u8::from_str_radix(&fragment[at..at + 2], 16).unwrap();
         let fragment: Vec<u8> = (0..fragment.len()).step_by(2).map(byte).collect();
 
-        let mut run = FragmentHost::start_at(base::Version::LATEST, &fragment).expect(line);
-        for (key, value) in db.store.lock().rows.iter().filter(|(key, _)| key.starts_with(&table)) {
-            run.push(key, value).unwrap();
+        // Release 0.3.1 may add a list of the slots whose large values it does not need, behind one of runtime filters.
+        for unread in [&[][..], &[0, 1, 0]] {
+            let fragment = [&fragment[..], unread].concat();
+            let mut run = FragmentHost::start_at(base::Version::LATEST, &fragment).expect(line);
+            let store = db.store.lock();
+            for (key, value) in store.rows.iter().filter(|(key, _)| key.starts_with(&table)) {
+                run.push(key, value).unwrap();
+            }
+            assert_eq!(hex(&run.finish().unwrap()), output, "{line}");
         }
-        assert_eq!(hex(&run.finish().unwrap()), output, "{line}");
     }
 }

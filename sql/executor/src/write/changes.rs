@@ -676,6 +676,7 @@ pub(super) fn is_untouched(old: &Datum, new: &Datum) -> bool {
         (Datum::Jsonb(a), Datum::Jsonb(b)) => Arc::ptr_eq(a, b),
         (Datum::Numeric(a), Datum::Numeric(b)) => Arc::ptr_eq(a, b),
         (Datum::Array(a), Datum::Array(b)) => Arc::ptr_eq(a, b),
+        (Datum::Record(a), Datum::Record(b)) => Arc::ptr_eq(a, b),
         _ => false,
     }
 }

@@ -173,8 +173,17 @@ pub(super) async fn builder_dies_while_it_waits(script: Script) -> Verdict {
 
 /// Another node continues from the checkpoint, and exchanges the indexes.
 pub(super) async fn builder_dies_in_the_backfill(script: Script) -> Verdict {
+    resume_backfill(script, "CREATE INDEX t_v ON t (v); ANALYZE t").await
+}
+
+/// The session of the next run sorts the entries again.
+pub(super) async fn builder_dies_in_the_backfill_of_an_expression(script: Script) -> Verdict {
+    resume_backfill(script, "CREATE UNIQUE INDEX t_v ON t (upper(v)); ANALYZE t").await
+}
+
+async fn resume_backfill(script: Script, create: &str) -> Verdict {
     let mut session = table(&script, 600, 32).await;
-    session.run("CREATE INDEX t_v ON t (v); ANALYZE t").await.expect("an index");
+    session.run(create).await.expect("an index");
     drop(start(&script, "REINDEX INDEX CONCURRENTLY t_v").await);
     until_job(&script, &mut session, "progress BETWEEN 0.3 AND 0.9", 1).await;
     let all = number(&mut session, "SELECT (bytes_done / progress)::int8 FROM sharddb.jobs").await;

@@ -149,6 +149,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         index_builds::sorting_node_dies => Some(Bug::LostPartEnds),
         index_builds::builder_dies_while_it_waits => Some(Bug::ResumedBuildSkipsDrain),
         index_builds::builder_dies_in_the_backfill => None,
+        index_builds::builder_dies_in_the_backfill_of_an_expression => None,
         index_builds::passing_duplicate => Some(Bug::UniqueBackfillNotCompared),
         index_builds::passing_duplicate_of_an_expression => Some(Bug::UniqueBackfillNotCompared),
         index_builds::lasting_duplicate => Some(Bug::UniqueBackfillNotCompared),
