@@ -316,4 +316,5 @@ async fn the_kept_backup_of_format_1_is_restored() {
     .await;
     check_shop(&client).await;
     assert_eq!(value(&client, "TABLE later").await, "in the second layer");
+    succeeds(&["check", "--url", &cluster.url(0)]);
 }
