@@ -318,8 +318,7 @@ impl Ddl<'_> {
         // Rows that lack the column have this value when they are read, so none has to be
         // written.
         if !matches!(value, Datum::Null) {
-            table.columns[position]
-                .set_missing_value(&value, self.shared.engine.client().active_version());
+            table.columns[position].set_missing_value(&value);
             return Ok(());
         }
 

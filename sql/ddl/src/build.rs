@@ -4,7 +4,7 @@ use super::Ddl;
 use super::load::fill_writer;
 use super::messages::{DUPLICATES_EXIST, duplicated_key, duplicates_in_index};
 use super::rewrite::CHUNK_BYTES;
-use base::{Key, KvError, Version, layout as keys};
+use base::{Key, KvError, layout as keys};
 use catalog::layout::{RowReader, read_key, row_span};
 use catalog::{CatalogError, Index, Oid, Table};
 use executor::{ExecError, RowOrigin, large_values};
@@ -50,7 +50,6 @@ impl Ddl<'_> {
         }
         if is_large
             && self.fill_mode() == LoadMode::Apart
-            && self.shared.engine.client().active_version() >= Version::INTEGRITY
             && let Some(reader) = &mut fresh
         {
             let snapshot = reader.snapshot().await.map_err(|error| self.kv(error))?;

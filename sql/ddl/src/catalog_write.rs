@@ -175,10 +175,6 @@ impl Ddl<'_> {
         index: Oid,
         mark: impl FnOnce(&mut Index),
     ) -> SqlResult<()> {
-        if self.shared.engine.client().active_version() < base::Version::DDL_WITHOUT_REWRITE {
-            let message = "pg_index cannot be updated before the cluster's upgrade is complete";
-            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
-        }
         if table > types::BUILT_IN_MAX {
             self.fence_as(table, catalog::TableLock::ShareRowExclusive).await?;
         }

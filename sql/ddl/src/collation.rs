@@ -79,15 +79,7 @@ impl Ddl<'_> {
                 locale_of(&texts.collect::<SqlResult<_>>()?)?
             }
         };
-        self.check_provider(&locale)?;
         Ok(Collation { header, locale, ..Collation::default() })
-    }
-
-    pub(super) fn check_provider(&mut self, locale: &Locale) -> SqlResult<()> {
-        match locale.builtin {
-            Some(_) => plan::CatalogView::require_upgrade(&*self.view(), "the provider builtin"),
-            None => Ok(()),
-        }
     }
 
     /// The OID of a collation for values of a type; 0 for the type's own.
@@ -96,9 +88,6 @@ impl Ddl<'_> {
         let own = view.effective_collation(0, ty.oid);
         if own == 0 {
             return Err(not_collatable(ty));
-        }
-        if let Some(name) = Collation::newer_name(found) {
-            plan::CatalogView::require_upgrade(&*view, &format!("collation \"{name}\""))?;
         }
         Ok(if found == own { 0 } else { found })
     }
@@ -246,10 +235,6 @@ impl Ddl<'_> {
 
         for (own, other) in own.iter().zip(referenced.iter().filter_map(|id| parent.column(*id))) {
             let Some(collation) = self.nondeterministic_collation(other) else { continue };
-            plan::CatalogView::require_upgrade(
-                &*view,
-                "a foreign key with a nondeterministic collation",
-            )?;
             let rules = view.order_of(other.collation, other.ty);
             let mut keys = parent.indexes.iter().filter(is_key).flat_map(|index| &index.columns);
             if self.nondeterministic_collation(own) != Some(collation)

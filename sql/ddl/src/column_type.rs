@@ -202,8 +202,7 @@ impl Ddl<'_> {
             }
             self.check_readers(&old, column)?;
 
-            let active = self.shared.engine.client().active_version();
-            retype(&mut new.columns[position], wanted, conversion, active)?;
+            retype(&mut new.columns[position], wanted, conversion)?;
             if conversion >= Conversion::Retagged && !column.is_virtual {
                 values.extend(value.map(|value| (position, value)));
             }
@@ -246,12 +245,7 @@ impl Ddl<'_> {
 }
 
 /// Gives the descriptor of a column its new type.
-fn retype(
-    column: &mut Column,
-    new: &NewType<'_>,
-    conversion: Conversion,
-    active: base::Version,
-) -> SqlResult<()> {
+fn retype(column: &mut Column, new: &NewType<'_>, conversion: Conversion) -> SqlResult<()> {
     // Rows older than the column do not store it: the value that stands for theirs is cast instead, unless a rewrite
     // gives each row a value of its own.
     let missing = match conversion {
@@ -259,7 +253,7 @@ fn retype(
         _ => cast_missing_value(column, new.ty)?,
     };
     (column.ty, column.collation) = (new.ty, new.collation);
-    column.set_missing_value(&missing, active);
+    column.set_missing_value(&missing);
     column.is_retagged |= conversion == Conversion::Retagged && !column.is_virtual;
 
     // As in PostgreSQL, these are the new type's own again.

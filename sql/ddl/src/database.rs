@@ -36,14 +36,11 @@ impl Ddl<'_> {
         let header = Header::new(self.new_oid().await?, 0, name).owned_by(owner);
         let is_bare = template.as_ref().is_none_or(|template| self.is_bare(template));
         let locale = locale_of(options, template.as_deref(), is_bare)?;
-        self.check_provider(&locale)?;
         let built_in =
             template.as_ref().map(|template| template.built_in.clone()).unwrap_or_default();
         let mut database = Database { header, locale, built_in, ..Database::default() };
-        database.has_revised_stems = match &template {
-            Some(template) => template.has_revised_stems,
-            None => self.shared.engine.client().active_version() >= base::Version::INTEGRITY,
-        };
+        database.has_revised_stems =
+            template.as_ref().is_none_or(|template| template.has_revised_stems);
 
         database.has_stems_of_18 = match template.as_ref() {
             Some(template) if !is_bare => template.has_stems_of_18,

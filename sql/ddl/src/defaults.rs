@@ -6,7 +6,6 @@ use super::schema::split_schema;
 use catalog::{Oid, Table};
 use grammar::ast::{Expr, Function, ObjectName, UnaryOperator, Value};
 use grammar::{Binding, Bindings, type_reference, with_bindings};
-use plan::CatalogView;
 use sql::common::names::parts;
 use sql::resolve::statement_context::StatementContext;
 use sql::resolve::stored::columns_in;
@@ -159,15 +158,11 @@ fn literal(text: &str, ty: SqlType, view: &Arc<StatementContext>) -> SqlResult<O
     let names = Some(types::Names(view.clone()));
     let value = types::text::parse(base, text, &Settings { names, ..view.shared.settings() })?;
     let shown = view.qualified_text(&value, base);
-    if types::element_of(ty.oid).is_some_and(types::is_reg)
-        && ty.oid <= types::BUILT_IN_MAX
-        && view.stores_bindings()
-    {
+    if types::element_of(ty.oid).is_some_and(types::is_reg) && ty.oid <= types::BUILT_IN_MAX {
         return Ok(Some(Constant::Objects(labelled(&shown, ty))));
     }
 
-    let bindings = Some(binder::literal_bindings(ty.oid))
-        .filter(|own| !own.is_empty() && view.stores_bindings());
+    let bindings = Some(binder::literal_bindings(ty.oid)).filter(|own| !own.is_empty());
     Ok(Some(Constant::Text(grammar::with_bindings(labelled(&shown, ty), bindings.as_ref()))))
 }
 

@@ -165,9 +165,8 @@ impl Ddl<'_> {
 
         // Nothing keeps the type of a dropped column from being dropped.
         let ty = types::plain_type(new.columns[at].ty);
-        let can_stay = ty.oid <= types::BUILT_IN_MAX
-            && self.shared.engine.client().active_version() >= base::Version::DROPPED_KEY_COLUMNS
-            && (old.has_former_key || self.can_retire_key(old));
+        let can_stay =
+            ty.oid <= types::BUILT_IN_MAX && (old.has_former_key || self.can_retire_key(old));
         if can_stay {
             new.columns[at].ty = ty;
             if !old.has_former_key {
@@ -182,8 +181,7 @@ impl Ddl<'_> {
         let may_change =
             |ty: Oid| types::is_row_type(ty) || types::oid::is_citext(types::code_of(ty));
         let mut columns = table.key.iter().filter_map(|key| table.column(key.column));
-        self.shared.engine.client().active_version() >= base::Version::DDL_WITHOUT_REWRITE
-            && table.has_rows()
+        table.has_rows()
             && table.buckets(PRIMARY_INDEX) == 0
             && table.key.iter().all(|key| key.is_current())
             && !columns.any(|column| types::has_part(column.ty.oid, &may_change))

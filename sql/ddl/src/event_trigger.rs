@@ -99,9 +99,6 @@ impl Ddl<'_> {
             ));
         }
         let tags = tags(filters)?;
-        if event == DdlEvent::Login || tags.iter().any(|tag| tag == "REINDEX") {
-            plan::CatalogView::require_upgrade(&*view, "an event trigger for logins or REINDEX")?;
-        }
 
         self.check_event_trigger_name(&name)?;
         let trigger = EventTrigger {

@@ -63,26 +63,13 @@ impl Ddl<'_> {
     /// transactions that have used it in another way.
     pub(super) async fn fence_as(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
         let view = self.view();
-        let Some(found) = view.catalog.table(table) else {
-            return self.fence_one(table, lock).await;
-        };
 
         // A temporary table has no other writers. But DDL of another session may be checking its rows.
-        if is_own_temporary(self.shared, &view.catalog, found) {
+        let found = view.catalog.table(table);
+        if found.is_some_and(|own| is_own_temporary(self.shared, &view.catalog, own)) {
             return fence_wait::wait(self.shared, self.tx, table, lock).await;
         }
-
-        // Other partitions may be read.
-        let above = match lock {
-            TableLock::Exclusive => TableLock::ShareRowExclusive,
-            TableLock::AccessExclusive => TableLock::Exclusive,
-            _ => lock,
-        };
-        for table in self.pinned_for(&view.catalog, found).iter().rev() {
-            let lock = if table.oid == found.oid { lock } else { above };
-            self.fence_one(table.oid, lock).await?;
-        }
-        Ok(())
+        self.fence_one(table, lock).await
     }
 
     /// The same for the tables below it that the lock [reaches](reached_children).

@@ -190,11 +190,6 @@ impl Ddl<'_> {
         self.shared.engine.new_oid_after(newest, &self.view.catalog).await
     }
 
-    /// Whether constraints note the indexes and operators that they rest on.
-    pub(crate) fn binds_constraints(&self) -> bool {
-        self.shared.engine.client().active_version() >= base::Version::BOUND_CONSTRAINTS
-    }
-
     /// Checks an expression that is to be stored: a default, a check constraint. Answers its type.
     pub(crate) fn check_expression(
         &mut self,

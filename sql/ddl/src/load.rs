@@ -87,9 +87,7 @@ impl Ddl<'_> {
         let sent = sink.send(self.shared, &mut self.tx.txn).await;
         sent.map_err(|error| self.load_error(table, error))?;
 
-        // Older ranges would show spilled writes to a query of the statement.
-        let version = self.shared.engine.client().active_version();
-        if self.fill_mode() == LoadMode::Inside && version >= base::Version::INTEGRITY {
+        if self.fill_mode() == LoadMode::Inside {
             sql::load::spill_if_full(self.tx)
                 .await
                 .map_err(|error| self.duplicate(table, error))?;

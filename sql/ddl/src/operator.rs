@@ -10,7 +10,6 @@ use functions::postgres::{Proc, procs_in};
 use grammar::ast::{
     AlterOperator, CreateOperator, DataType, DropOperator, ObjectName, OperatorOption,
 };
-use plan::CatalogView;
 use sql::common::names::parts;
 use sql::depend::{Address, OPERATOR};
 use std::sync::Arc;
@@ -88,12 +87,6 @@ impl Ddl<'_> {
     }
 
     fn new_operator_schema(&mut self, operator: &Operator, name: &str) -> SqlResult<Oid> {
-        // Without bindings, no view would follow it.
-        if !self.view().stores_bindings() {
-            let message = "an operator cannot be moved before the cluster's upgrade is complete";
-            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
-        }
-
         let schema = self.new_schema_of(operator.schema, name)?;
         let known = self.find_operator(schema, &operator.name, (operator.left, operator.right));
         if known.is_some_and(|known| known.oid != operator.oid) {

@@ -314,7 +314,6 @@ impl Ddl<'_> {
         let locator = Locator::new(self.sql);
         let text = self.sql.get(locator.byte(action.from)..locator.byte(action.to));
         let text = text.unwrap_or_default().to_owned();
-        crate::stored::check_numbers(&text, &*view)?;
         self.kept_rule(&text, relation, event, false)
     }
 

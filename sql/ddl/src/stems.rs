@@ -16,7 +16,6 @@ impl Ddl<'_> {
             .flat_map(|own| &own.settings)
             .find(|own| own.name == PostgresVersion::PARAMETER);
         setting.is_some_and(|own| PostgresVersion::parse(&own.value).unwrap_or_default().is_18())
-            && self.shared.engine.client().active_version() >= base::Version::UNICODE_KEYS
     }
 
     /// After the reported version of a database has changed, or that of all (0).

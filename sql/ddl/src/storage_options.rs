@@ -7,7 +7,6 @@ use Kind::{Bool, Int, Real, Word};
 use base::Version;
 use catalog::{IndexMethod, Oid, Table};
 use grammar::ast::{ObjectName, StorageParameter};
-use plan::CatalogView;
 use sql::common::expiry::Expiry;
 use sql::common::names::{parts, simple};
 use sql::state::guc::parse_bool;
@@ -38,9 +37,6 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         set_of_table(&mut table.options, changes)?;
         self.check_expiry_version(table)?;
-        if !self.view().stores_bindings() {
-            return Ok(());
-        }
 
         // All other namespaces are refused by now.
         let mut toast = changes.to_vec();
@@ -72,16 +68,12 @@ impl Ddl<'_> {
         self.replace_table(&old, new).await.map(|_| ())
     }
 
-    /// Nodes of earlier releases refuse to alter such a table.
+    /// Nodes of release 0.3.1 refuse to alter such a table.
     fn check_expiry_version(&self, table: &Table) -> SqlResult<()> {
         if sql::common::expiry_awaits::of(table).is_some() {
             self.shared.engine.require_version(Version::EXPIRY_AWAITS, "expire_awaits")?;
         }
-        if !Expiry::lacks_column(table) {
-            return Ok(());
-        }
-        let feature = "a parameter of row expiry without expire_column";
-        self.shared.engine.require_version(Version::EXPIRY_GRACE, feature)
+        Ok(())
     }
 
     /// Tells the client if more rows will expire, and gives it time to react.
@@ -89,9 +81,6 @@ impl Ddl<'_> {
         let engine = &self.shared.engine;
         if let Some(report) = Expiry::follow_change(old, new, engine.clock().wall_micros())? {
             self.tell(report.severity, report);
-        }
-        if engine.client().active_version() < Version::EXPIRY_GRACE {
-            new.expires_from = 0;
         }
         Ok(())
     }

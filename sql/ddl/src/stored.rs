@@ -96,14 +96,6 @@ impl Ddl<'_> {
     }
 }
 
-/// Fails for a text that is stored as it was written, while some node may be unable to read its numbers.
-pub(crate) fn check_numbers(text: &str, view: &dyn plan::CatalogView) -> SqlResult<()> {
-    match view.require_upgrade("a number with underscores or a radix") {
-        Err(error) if grammar::has_newer_numbers(text) => Err(error),
-        _ => Ok(()),
-    }
-}
-
 /// A `regclass` constant by OID, in place of a literal and of the cast that follows it.
 pub(super) fn relation_constant(
     text: &str,

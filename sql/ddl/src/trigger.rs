@@ -312,12 +312,6 @@ impl Ddl<'_> {
             return Ok(());
         }
 
-        if new.triggers.iter().any(|trigger| !trigger.partition_firings.is_empty())
-            && self.shared.engine.client().active_version() < base::Version::INTEGRITY
-        {
-            let message = "a trigger cannot be changed for only some partitions before the cluster's upgrade is complete";
-            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
-        }
         self.replace(&Descriptor::Table(old), new.into()).await
     }
 

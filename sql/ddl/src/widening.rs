@@ -38,9 +38,7 @@ impl Ddl<'_> {
         let (mut to, mut found, mut rest) = (new.ty, Conversion::Widened, new.using);
 
         // Readers retag by the column's type, and do not look into a domain.
-        let may_retag = is_timestamp(new.ty)
-            && self.shared.settings().time_zone.is_utc()
-            && self.shared.engine.client().active_version() >= base::Version::DDL_WITHOUT_REWRITE;
+        let may_retag = is_timestamp(new.ty) && self.shared.settings().time_zone.is_utc();
         if column.is_retagged && !is_timestamp(new.ty) {
             return Conversion::Rewritten;
         }

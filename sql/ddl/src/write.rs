@@ -4,7 +4,6 @@ use super::Ddl;
 use super::constraints::check_periods;
 use super::generated::check_virtual_columns;
 use catalog::{Descriptor, Oid, Table, store};
-use plan::CatalogView;
 use sql::common::expiry::Expiry;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
@@ -153,16 +152,13 @@ impl Ddl<'_> {
         super::foreign::check_foreign(&self.view, table)?;
         check_virtual_columns(table)?;
         check_periods(table)?;
-        if Expiry::of(table)?.is_some() {
-            self.shared.engine.require_version(base::Version::SCHEDULED_JOBS, "row expiry")?;
-        }
+        Expiry::of(table)?;
         if table.is_partitioned() && table.columns.iter().any(|own| own.not_null.no_inherit) {
             return Err(SqlError::not_supported(
                 "not-null constraints on partitioned tables cannot be NO INHERIT",
             ));
         }
-
-        newer_feature(table).map_or(Ok(()), |feature| self.view.require_upgrade(feature))
+        Ok(())
     }
 
     /// Drops a locked object.
@@ -175,28 +171,4 @@ impl Ddl<'_> {
     pub(crate) fn is_own(&self, oid: Oid) -> bool {
         self.tx.changes.has_created(oid)
     }
-}
-
-/// Something in a table that a node of an earlier release would ignore or get wrong.
-fn newer_feature(table: &Table) -> Option<&'static str> {
-    let Table { columns, checks, foreign_keys: keys, indexes, .. } = table;
-    let is_partitioned = table.is_partitioned();
-
-    let features = [
-        (columns.iter().any(|own| own.is_virtual), "a virtual generated column"),
-        (columns.iter().any(|own| own.not_null.is_not_valid), "NOT NULL with NOT VALID"),
-        (columns.iter().any(|own| own.not_null.no_inherit), "NOT NULL with NO INHERIT"),
-        (checks.iter().any(|own| own.is_not_enforced), "NOT ENFORCED"),
-        (keys.iter().any(|own| own.is_not_enforced), "NOT ENFORCED"),
-        (indexes.iter().any(|own| own.has_period), "WITHOUT OVERLAPS"),
-        (
-            is_partitioned && indexes.iter().any(|own| own.is_exclusion()),
-            "EXCLUDE on a partitioned table",
-        ),
-        (
-            is_partitioned && keys.iter().any(|own| own.is_not_valid),
-            "a NOT VALID foreign key on a partitioned table",
-        ),
-    ];
-    features.into_iter().find_map(|(is_used, name)| is_used.then_some(name))
 }

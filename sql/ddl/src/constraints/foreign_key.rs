@@ -70,12 +70,11 @@ impl Ddl<'_> {
             initially_deferred,
             ..ForeignKey::default()
         };
-        if self.binds_constraints() {
-            // Without a list of columns it is the primary key's.
-            let is_named = !key.referred_columns.is_empty();
-            let index = oldest_index(&parent, &new, |index| is_named || index.is_primary);
-            new.index = index.map_or(0, |index| index.oid);
-        }
+
+        // Without a list of columns it is the primary key's.
+        let is_named = !key.referred_columns.is_empty();
+        let index = oldest_index(&parent, &new, |index| is_named || index.is_primary);
+        new.index = index.map_or(0, |index| index.oid);
 
         table.foreign_keys.push(new.clone());
         self.add_copies(table, &new, &parent).await

@@ -95,7 +95,7 @@ impl Ddl<'_> {
                 is_primary: true,
                 is_constraint: true,
                 constraint_oid,
-                buckets: self.buckets(&options)?,
+                buckets: crate::storage_options::buckets(&options),
                 options,
                 ..Index::default()
             },
@@ -132,22 +132,18 @@ impl Ddl<'_> {
             method: plan.method,
             classes: plan.classes,
             class_options: plan.class_options,
-            buckets: self.buckets(&plan.options)?,
+            buckets: crate::storage_options::buckets(&plan.options),
             options: plan.options,
             is_primary: plan.is_primary,
             is_deferrable: plan.is_deferrable,
             initially_deferred: plan.initially_deferred,
             exclusion: plan.exclusion,
-            exclusion_operators: if self.binds_constraints() {
-                plan.exclusion_operators
-            } else {
-                Vec::new()
-            },
+            exclusion_operators: plan.exclusion_operators,
             has_period: plan.has_period,
             ..Index::default()
         };
 
-        index.has_unicode_trigrams = index.has_trigrams() && self.view.has_unicode_keys();
+        index.has_unicode_trigrams = index.has_trigrams();
         Box::pin(self.choose_columns(table, &mut index)).await?;
         self.choose_entries(table, &mut index);
         let columns = self.order_keys(table, &index)?;
@@ -156,21 +152,9 @@ impl Ddl<'_> {
         Ok(id)
     }
 
-    /// The hash buckets of a new index. A node of an earlier release would write its keys without them.
-    fn buckets(&self, options: &[String]) -> SqlResult<u8> {
-        let buckets = crate::storage_options::buckets(options);
-        if buckets > 0 && self.shared.engine.client().active_version() < base::Version::INTEGRITY {
-            let message = "an index with hash buckets cannot be made before the cluster's upgrade is complete";
-            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
-        }
-        Ok(buckets)
-    }
-
     /// Decides what kind of entries a new or rebuilt index gets (`docs/design/queries.md#brin-indexes`).
     pub(crate) fn choose_entries(&self, table: &Table, index: &mut Index) {
         let is_brin = index.method == IndexMethod::Brin;
-        let has_entries =
-            !is_brin || self.shared.engine.client().active_version() >= base::Version::BRIN;
 
         // A btree would refuse long texts, and serve only the first of several columns.
         let is_short = |key: &IndexColumn| {
@@ -178,9 +162,8 @@ impl Ddl<'_> {
             ty == types::oid::UUID
                 || types::type_by_oid(ty).is_some_and(|info| "NDT".contains(info.category))
         };
-        index.is_ordered_brin =
-            is_brin && has_entries && matches!(&index.columns[..], [key] if is_short(key));
-        index.has_search_keys = has_entries && !index.method.is_stored() && !index.is_ordered_brin;
+        index.is_ordered_brin = is_brin && matches!(&index.columns[..], [key] if is_short(key));
+        index.has_search_keys = !index.method.is_stored() && !index.is_ordered_brin;
     }
 
     /// A number that no other index of the table ever had, those of rolled back DDL included.

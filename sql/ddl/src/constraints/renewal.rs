@@ -36,9 +36,6 @@ impl Ddl<'_> {
         table: &mut Table,
         renewed: &[Oid],
     ) -> SqlResult<()> {
-        if !self.binds_constraints() {
-            return Ok(());
-        }
         let others = table.indexes.iter().filter(|own| !renewed.contains(&own.oid));
         let mut last = others.map(Index::creation_order).max().unwrap_or(0);
 
@@ -55,9 +52,6 @@ impl Ddl<'_> {
 
     /// Makes these keys fire after all others, in this order.
     pub(crate) async fn renew_triggers(&mut self, keys: Vec<TableKey>) -> SqlResult<()> {
-        if !self.binds_constraints() {
-            return Ok(());
-        }
         let renew = |key: &mut ForeignKey, oid| key.trigger_oid = oid;
         self.put_last(keys, ForeignKey::firing_order, renew).await
     }
@@ -68,9 +62,6 @@ impl Ddl<'_> {
         tables: &[Oid],
         changed: &[String],
     ) -> SqlResult<()> {
-        if !self.binds_constraints() {
-            return Ok(());
-        }
         for table in tables {
             let old = self.lock_table(*table).await?;
             let mut new = (*old).clone();

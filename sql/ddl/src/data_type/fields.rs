@@ -54,15 +54,15 @@ impl Ddl<'_> {
     /// Encodes the missing values and partition bounds of a type that an earlier release has kept as text, whose
     /// fields count by their places.
     async fn encode_values(&mut self, (ty, of): Row) -> SqlResult<()> {
-        let (view, active) = (self.view(), self.shared.engine.client().active_version());
+        let view = self.view();
         for user in users_of(&view, of) {
             let Descriptor::Table(table) = user else { continue };
             let parent = table.parents.first().and_then(|parent| view.catalog.table(*parent));
             let key = parent.and_then(|parent| parent.partition_key.as_ref());
 
-            if table.with_encoded_values(ty, key, active) != *table {
+            if table.with_encoded_values(ty, key) != *table {
                 let old = self.lock_table(table.oid).await?;
-                self.replace_table(&old, old.with_encoded_values(ty, key, active)).await?;
+                self.replace_table(&old, old.with_encoded_values(ty, key)).await?;
             }
         }
         Ok(())

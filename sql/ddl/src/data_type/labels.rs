@@ -37,11 +37,6 @@ impl Ddl<'_> {
         let Some(list) = self.shared.guc.lock().enum_hash_oids().map(str::to_owned) else {
             return Ok(body);
         };
-        if self.shared.engine.client().active_version() < base::Version::INTEGRITY {
-            let message =
-                "sharddb.enum_hash_oids cannot be used before the cluster's upgrade is complete";
-            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
-        }
 
         let oids: Vec<Option<u32>> = list.split(',').map(|oid| oid.trim().parse().ok()).collect();
         if oids.len() != body.labels.len() || oids.contains(&None) {

@@ -3,7 +3,6 @@
 use crate::Ddl;
 use crate::data_type::TypeLookup;
 use crate::schema::existing_schema;
-use base::Version;
 use catalog::{
     CatalogSnapshot, Dependency, DependencyKind, Descriptor, Extension, Header, InitialAcl, Oid,
 };
@@ -57,7 +56,7 @@ impl Ddl<'_> {
         let is_member = can_be_member(&view.catalog, object)
             || view.catalog.object(script.extension).is_some_and(is_beside);
 
-        if is_member && (script.is_built_in || self.notes_details()) {
+        if is_member {
             let kind =
                 if script.is_built_in { DependencyKind::Extension } else { DependencyKind::Member };
             object.header_mut().dependencies.push(membership(script.extension, kind));
@@ -116,7 +115,7 @@ impl Ddl<'_> {
 
     /// After GRANT or REVOKE in a script: CREATE EXTENSION restores these privileges, so dumps leave them out.
     pub(crate) async fn note_initial_acls(&mut self, before: &CatalogSnapshot) -> SqlResult<()> {
-        let Some(script) = self.script.filter(|_| self.notes_details()) else { return Ok(()) };
+        let Some(script) = self.script else { return Ok(()) };
         let view = self.view();
         let members = view.catalog.extension_members(script.extension);
         let is_changed = |own: &&Descriptor| {
@@ -143,9 +142,6 @@ impl Ddl<'_> {
                 "pg_extension_config_dump() can only be called from an SQL script executed by CREATE EXTENSION",
             ));
         };
-        self.shared
-            .engine
-            .require_version(Version::STORED_EXTENSIONS, "pg_extension_config_dump()")?;
 
         let view = self.view();
         let Some(found) = view.catalog.relation_by_oid(relation) else {
@@ -236,9 +232,6 @@ impl Ddl<'_> {
     }
 
     async fn lock_member(&mut self, named: &ExtensionMember) -> SqlResult<Descriptor> {
-        self.shared
-            .engine
-            .require_version(Version::STORED_EXTENSIONS, "ALTER EXTENSION with ADD or DROP")?;
         let oid = self.find_member(named)?;
         if self.view().catalog.object(oid).is_none() {
             return Err(SqlError::not_supported(

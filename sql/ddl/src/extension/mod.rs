@@ -8,7 +8,7 @@ mod stored;
 
 use super::Ddl;
 use super::schema::{default_schema, existing_schema};
-use base::{BoxFuture, Version};
+use base::BoxFuture;
 use catalog::{Descriptor, Extension, Header, NameKind, Oid, Schema};
 use grammar::ast::{CreateExtension, DropObjects};
 use sql::common::missing::no_object;
@@ -109,11 +109,6 @@ impl Ddl<'_> {
     }
 
     fn check_built_in(&mut self, package: &Package) -> SqlResult<()> {
-        if let Package::BuiltIn(own) = package
-            && let Some(version) = own.since
-        {
-            self.shared.engine.require_version(version, own.name)?;
-        }
         if package.name() != PG_CRON {
             return Ok(());
         }
@@ -189,11 +184,6 @@ impl Ddl<'_> {
             change(Arc::make_mut(own));
         }
         if new == old { Ok(()) } else { self.replace(&old, new).await }
-    }
-
-    /// False while older nodes would not keep up what an extension notes beside its version.
-    fn notes_details(&self) -> bool {
-        self.shared.engine.client().active_version() >= Version::STORED_EXTENSIONS
     }
 }
 

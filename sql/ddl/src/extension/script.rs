@@ -55,13 +55,11 @@ impl Ddl<'_> {
         for script in scripts {
             let role = self.role_for_script(package, script)?;
             let required = self.required_extensions(&script.control, request).await?;
-            let notes_details = self.notes_details();
             self.change_extension(oid, |own| {
                 own.release.clone_from(&script.step.to);
                 own.is_relocatable = own.is_stored && script.control.is_relocatable;
                 own.requires =
-                    required.iter().map(|other| other.oid).filter(|_| notes_details).collect();
-                own.requires.retain(|other| *other != oid);
+                    required.iter().map(|other| other.oid).filter(|other| *other != oid).collect();
             })
             .await?;
 

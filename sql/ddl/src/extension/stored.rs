@@ -1,16 +1,12 @@
 //! The files of extensions in plain SQL enter and leave the cluster. Databases that have created one are not affected.
 
 use crate::Ddl;
-use base::Version;
 use catalog::StoredExtension;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Ddl<'_> {
     /// The files take the place of all that the extension had.
     pub(crate) async fn store_extension(&mut self, files: &StoredExtension) -> SqlResult<()> {
-        self.shared
-            .engine
-            .require_version(Version::STORED_EXTENSIONS, "an extension in plain SQL")?;
         let mut new = files.clone();
         let Some(known) = self.view().catalog.stored_extension(&files.name).map(|own| own.oid)
         else {

@@ -14,7 +14,6 @@ use types::{SqlError, SqlResult, oid, sqlstate};
 impl Ddl<'_> {
     pub(super) async fn create_wrapper(&mut self, definition: &WrapperDefinition) -> SqlResult<()> {
         self.check_may_define("create", definition)?;
-        self.shared.engine.require_version(base::Version::FOREIGN_DATA, "foreign data")?;
 
         let name = self.free_foreign_name(ForeignKind::Wrapper, &definition.name)?;
         let header = Header::new(self.new_oid().await?, 0, name);

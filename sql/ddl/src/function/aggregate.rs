@@ -15,7 +15,6 @@ use grammar::ast::{DataType, Ident, ObjectName};
 use grammar::function_reference;
 use grammar::utility::aggregate::{AggregateValue, CreateAggregate};
 use grammar::utility::function::{self, Mode};
-use plan::CatalogView;
 use sql::common::missing::no_object;
 use sql::depend::FUNCTION;
 use std::collections::BTreeSet;
@@ -89,17 +88,10 @@ impl Ddl<'_> {
         let name = value.operator.clone().unwrap_or_else(quoted);
         let (schema, symbol) = self.qualified(&name)?;
         let built_in = functions::operator(&symbol, ty, ty);
-        let oid = match built_in.filter(|_| reaches_built_in(schema.as_deref())) {
+        Ok(match built_in.filter(|_| reaches_built_in(schema.as_deref())) {
             Some(operator) => operator.oid,
             None => self.operator_named(&name, (ty, ty))?.oid,
-        };
-
-        if self.shared.engine.client().active_version() >= base::Version::SORT_OPERATORS {
-            return Ok(oid);
-        }
-        let message = "SORTOP is not kept before the cluster's upgrade is complete";
-        self.warn(sqlstate::WARNING, message.to_owned());
-        Ok(0)
+        })
     }
 
     /// The options of the statement. Warnings about unknown ones come before any error.
@@ -564,11 +556,6 @@ impl Ddl<'_> {
         }
         self.check_first_state(moving.initial, state)?;
 
-        // A node of the last release would not follow their OIDs in a copy. The plain functions give the same results.
-        if let Err(early) = self.view().require_upgrade("a moving-aggregate implementation") {
-            self.warn(early.code, early.message.clone());
-            return Ok(None);
-        }
         Ok(Some(MovingAggregate {
             state,
             step: step.oid,

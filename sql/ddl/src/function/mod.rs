@@ -56,7 +56,6 @@ impl Ddl<'_> {
         if function.is_sql_body {
             check_not_polymorphic(&function)?;
             function.oid = existing.unwrap_or_default();
-            crate::stored::check_numbers(&function.body, &*view)?;
             let (statements, settings) = (read_body(&view, &function)?, self.shared.settings());
             let uses = uses_of_body(&view, &*view, &function, &statements, &settings)?;
             function.header.dependencies = needs_of_body(&function, &uses);

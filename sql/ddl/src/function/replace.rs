@@ -6,7 +6,6 @@ use crate::data_type::texts::{texts_of, users_of};
 use binder::kept_places::Places;
 use catalog::{Descriptor, Function, FunctionKind, Oid, ParameterMode};
 use grammar::{Binding, Bindings, with_bindings};
-use plan::CatalogView;
 use sql::deparse::routine::Routine;
 use sql::depend::{Address, FUNCTION};
 use sql::resolve::statement_context::StatementContext;
@@ -53,7 +52,7 @@ impl Ddl<'_> {
 
         let mut unbound = Vec::new();
         for user in other_users(&view, old) {
-            match with_signature(&user, old.oid, &former).filter(|_| view.stores_later_bindings()) {
+            match with_signature(&user, old.oid, &former) {
                 None => unbound.push(user),
                 Some(bound) if bound == user => {}
                 Some(_) => {

@@ -24,11 +24,6 @@ impl Ddl<'_> {
             return Err(SqlError::not_supported("functions in language \"c\" are not supported")
                 .with_detail(format!("\"{file}\" is not the library of a built-in extension.")));
         };
-        self.shared.engine.require_version(base::Version::C_SYMBOLS, "language \"c\"")?;
-
-        if let Some(version) = extension.since {
-            self.shared.engine.require_version(version, extension.name)?;
-        }
 
         for parsed in grammar::parse((extension.script)())? {
             if let Some(Utility::CreateFunction(create)) = parsed.ast.utility()

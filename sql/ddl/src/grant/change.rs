@@ -207,7 +207,6 @@ impl Ddl<'_> {
         if let Some(object) =
             view.catalog.object(oid).filter(|own| built_in::is_system_relation(own))
         {
-            plan::CatalogView::require_upgrade(&*view, "a privilege for a system catalog")?;
             let whole = self.possible(object, AclKind::Table, wanted)?;
             if whole != 0 {
                 self.grant_on_built_in((built_in::RELATIONS, oid), wanted, change).await?;

@@ -128,12 +128,7 @@ impl Ddl<'_> {
             }
         }
 
-        if new == old {
-            return Ok(());
-        }
-        let feature = "a privilege for a column of a system catalog";
-        self.shared.engine.require_version(base::Version::CATALOG_COLUMN_PRIVILEGES, feature)?;
-        self.replace(&old, new).await
+        if new == old { Ok(()) } else { self.replace(&old, new).await }
     }
 }
 

@@ -27,16 +27,10 @@ impl Ddl<'_> {
             return Err(invalid("cannot use IN SCHEMA clause when using GRANT/REVOKE ON SCHEMAS"));
         }
 
-        if kind == GrantKind::LargeObject {
-            plan::CatalogView::require_upgrade(
-                &*self.view,
-                "a default privilege for large objects",
-            )?;
-            if !schemas.is_empty() {
-                return Err(invalid(
-                    "cannot use IN SCHEMA clause when using GRANT/REVOKE ON LARGE OBJECTS",
-                ));
-            }
+        if kind == GrantKind::LargeObject && !schemas.is_empty() {
+            return Err(invalid(
+                "cannot use IN SCHEMA clause when using GRANT/REVOKE ON LARGE OBJECTS",
+            ));
         }
 
         let wanted = wanted::of(grant, &self.view)?;

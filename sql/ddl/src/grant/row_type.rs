@@ -15,8 +15,6 @@ impl Ddl<'_> {
         wanted: &PrivilegeSet,
         change: &Change,
     ) -> SqlResult<()> {
-        let feature = "a privilege for the row type of a relation";
-        self.shared.engine.require_version(base::Version::ROW_TYPE_PRIVILEGES, feature)?;
         let old = self.lock(relation).await?;
         let (acl, owner, name) = (row_type::acl_of(&old), old.header().owner, old.name());
 

@@ -3,7 +3,6 @@
 use super::invalid;
 use catalog::acl::{AclKind, right, right_named};
 use grammar::utility::grant::{Grant, GrantKind, GrantTarget, Privileges};
-use plan::CatalogView;
 use sql::common::names::fold;
 use sql::resolve::statement_context::StatementContext;
 use types::{SqlError, SqlResult, sqlstate};
@@ -53,9 +52,6 @@ pub(super) fn of(grant: &Grant, view: &StatementContext) -> SqlResult<PrivilegeS
         let name = name.value.to_ascii_lowercase();
         let right = right_of(&name)?;
         let name = name.to_uppercase();
-        if right == right::MAINTAIN {
-            view.require_upgrade("the privilege MAINTAIN")?;
-        }
 
         // `SELECT` is for the whole table, `SELECT (a)` for a column.
         if columns.is_empty() {

@@ -232,16 +232,8 @@ impl Ddl<'_> {
 
     /// Waits for the open transactions that would be in the way of a lock, and keeps no others out.
     async fn wait_for_users(&mut self, table: Oid, lock: TableLock) -> SqlResult<()> {
-        let catalog = self.shared.engine.catalog().current();
-        let found = catalog.table(table).ok_or_else(catalog_changed)?;
-
-        for table in self.pinned_for(&catalog, found) {
-            select(Box::pin(self.drain(table.oid, lock)), pin!(self.watch_job()))
-                .await
-                .factor_first()
-                .0?;
-        }
-        Ok(())
+        self.shared.engine.catalog().current().table(table).ok_or_else(catalog_changed)?;
+        select(Box::pin(self.drain(table, lock)), pin!(self.watch_job())).await.factor_first().0
     }
 
     /// The table and its index as the last step has left them.

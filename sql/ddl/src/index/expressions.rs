@@ -6,7 +6,6 @@
 use super::redefinition::definitions_of;
 use crate::Ddl;
 use crate::rewrite::CHUNK_BYTES;
-use base::Version;
 use catalog::layout::{RowReader, is_stored_alike, row_span};
 use catalog::{Column, ColumnId, Index, Table};
 use sql::utility::check::is_about_data;
@@ -20,7 +19,7 @@ impl Ddl<'_> {
         table: &mut Table,
         index: &mut Index,
     ) -> SqlResult<()> {
-        let predicate = index.predicate.as_deref().filter(|_| self.has_partial_columns());
+        let predicate = index.predicate.as_deref();
         for key in &mut index.columns {
             let Some(column) = table.computed_columns().find(|own| own.id == key.column).cloned()
             else {
@@ -45,9 +44,9 @@ impl Ddl<'_> {
 
     /// The column that stores the predicate of an index, unless writers can compute that again for an old row.
     async fn membership_column(&mut self, table: &mut Table, index: &Index) -> SqlResult<ColumnId> {
-        let can_store = !table.is_partitioned()
-            && self.shared.engine.client().active_version() >= Version::STORED_PREDICATES;
-        let Some(predicate) = index.predicate.as_ref().filter(|_| can_store) else { return Ok(0) };
+        let Some(predicate) = index.predicate.as_ref().filter(|_| !table.is_partitioned()) else {
+            return Ok(0);
+        };
         if self.is_trusted_predicate(table, predicate) {
             return Ok(0);
         }
@@ -62,11 +61,6 @@ impl Ddl<'_> {
             return Ok(known.id);
         }
         Ok(table.add_computed("(predicate)", SqlType::BOOL, predicate.clone()))
-    }
-
-    /// Nodes of earlier releases would read such a column in all rows.
-    fn has_partial_columns(&self) -> bool {
-        self.shared.engine.client().active_version() >= Version::INTEGRITY
     }
 
     /// A column of the same expression that has the right value in all rows with this predicate.
@@ -132,7 +126,7 @@ impl Ddl<'_> {
     pub(crate) fn narrow_columns(&self, old: &Table, new: &mut Table) {
         let indexes = &new.indexes;
         let is_gone = |index: &&Index| indexes.iter().all(|own| own.id != index.id);
-        for gone in old.indexes.iter().filter(is_gone).filter(|_| self.has_partial_columns()) {
+        for gone in old.indexes.iter().filter(is_gone) {
             for column in
                 new.columns.iter_mut().filter(|own| own.is_hidden && gone.has_column(own.id))
             {

@@ -4,7 +4,7 @@
 
 use super::concurrent::Step;
 use crate::Ddl;
-use base::{Key, MonoTime, Version};
+use base::{Key, MonoTime};
 use catalog::record::record;
 use catalog::wire::{Wire, wire_enum};
 use catalog::{CatalogSnapshot, Index, IndexState, Oid, Table, UnknownFields};
@@ -257,9 +257,6 @@ impl Ddl<'_> {
     /// Makes the build of a fenced table's index a job. The job of a new index begins with the step that creates it.
     pub(super) async fn begin_job(&mut self, table: Oid, index: Option<Oid>) -> SqlResult<()> {
         let engine = &self.shared.engine;
-        if engine.client().active_version() < Version::INTEGRITY {
-            return Ok(());
-        }
 
         // A superuser's session may resume the job, so it keeps the path that maintenance has for this role.
         let owner = self.view.catalog.table(table).map_or(0, |table| table.owner);

@@ -3,7 +3,7 @@
 use super::concurrent::Step;
 use super::job::{Build, BuildRun, Stage, database_of};
 use crate::Ddl;
-use base::{BoxFuture, Version};
+use base::BoxFuture;
 use catalog::{Index, IndexState, Oid, TableLock};
 use jobs::{Claim, INDEX_BUILD, Job, JobError, JobResult, Worker, rows};
 use sql::Engine;
@@ -17,15 +17,13 @@ pub fn register_jobs(engine: &Arc<Engine>) {
     engine.jobs().register(INDEX_BUILD, Arc::new(worker));
 }
 
-/// Does nothing during an upgrade: the next ANALYZE asks again.
+/// Starts a job that rebuilds an index, unless one is running.
 pub(crate) async fn queue_reindex(engine: &Engine, table: Oid, index: Oid) -> JobResult<()> {
     let client = engine.client();
     let is_same = |job: &Job| {
         job.kind == INDEX_BUILD && job.checkpoint::<Build>().is_ok_and(|build| build.index == index)
     };
-    if client.active_version() < Version::INTEGRITY
-        || rows::active(client).await?.iter().any(is_same)
-    {
+    if rows::active(client).await?.iter().any(is_same) {
         return Ok(());
     }
 

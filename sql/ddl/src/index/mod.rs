@@ -424,7 +424,7 @@ impl Ddl<'_> {
         Ok((out, classes))
     }
 
-    /// The options of the operator classes. Below their cluster version they are only checked.
+    /// The options of the operator classes.
     pub(super) fn class_options(
         &self,
         elements: &[IndexElement],
@@ -437,9 +437,7 @@ impl Ddl<'_> {
             let options = storage_options::of_class(method, &class, &element.class_options)?;
             all.push(ClassOptions { place, options, ..ClassOptions::default() });
         }
-
-        let is_kept = self.shared.engine.client().active_version() >= base::Version::CLASS_OPTIONS;
-        Ok(if is_kept { all } else { Vec::new() })
+        Ok(all)
     }
 
     /// The column that an element of an index names, or one that holds its expression.

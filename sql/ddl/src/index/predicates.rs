@@ -5,7 +5,7 @@ use super::function_purity::{Body, is_of_extension};
 use super::redefinition::{definitions_in, has_other_meaning, stale_entries};
 use super::trial::Trial;
 use crate::Ddl;
-use base::{BoxFuture, Version};
+use base::BoxFuture;
 use catalog::{CatalogSnapshot, Descriptor, Oid, TableKind};
 use sql::execute::pins::is_own_temporary;
 use sql::utility::check::is_about_data;
@@ -84,10 +84,8 @@ impl Ddl<'_> {
         new: Descriptor,
     ) -> BoxFuture<'f, SqlResult<Descriptor>> {
         Box::pin(async move {
-            let can_store =
-                self.shared.engine.client().active_version() >= Version::STORED_PREDICATES;
             let mut unstored = Vec::new();
-            if can_store && has_other_answers(old, &new) && !is_of_extension(new.header()) {
+            if has_other_answers(old, &new) && !is_of_extension(new.header()) {
                 for (table, index) in self.indexes_resting_on(old.oid()).await? {
                     self.fence(table).await?;
                     let locked = self.lock_table(table).await?;

@@ -195,7 +195,7 @@ impl Ddl<'_> {
             })?;
         table.next_index = id + 1;
 
-        index.has_unicode_trigrams = index.has_trigrams() && self.view.has_unicode_keys();
+        index.has_unicode_trigrams = index.has_trigrams();
         Box::pin(self.choose_columns(table, &mut index)).await?;
         index.columns = self.order_keys(table, &index)?;
         self.choose_entries(table, &mut index);

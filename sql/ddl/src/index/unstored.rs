@@ -5,7 +5,7 @@
 use super::function_purity::{Body, is_plain, is_printer, is_text_search};
 use super::redefinition::definitions_of;
 use crate::Ddl;
-use base::{BoxFuture, Version};
+use base::BoxFuture;
 use catalog::{Column, FunctionVolatility, Oid, Table, TableKind};
 use functions::Volatility;
 use grammar::ast::CreateIndex;
@@ -117,9 +117,6 @@ impl Ddl<'_> {
 
     pub(super) fn is_reproducible(&mut self, table: &Table, column: &Column) -> bool {
         let (view, Some(text)) = (self.view(), &column.generated) else { return false };
-        if self.shared.engine.client().active_version() < Version::DDL_WITHOUT_REWRITE {
-            return false;
-        }
 
         // Another session could not rewrite a temporary table.
         let definitions = definitions_of(&view.catalog, column);

@@ -1,7 +1,6 @@
 //! Finds the centres for an index of vectors, from a sample of the table's rows.
 
 use super::Ddl;
-use base::Version;
 use bytes::Bytes;
 use catalog::layout::{RowReader, row_span};
 use catalog::{Index, IndexMethod, Table};
@@ -42,15 +41,13 @@ impl Ddl<'_> {
         }
 
         let class = operator_class_name(index.class(0)).map_or("", |(name, _)| name);
-        let active = self.shared.engine.client().active_version();
-        let mut trainer =
-            Trainer::new(Metric::of_class(class), dimensions as u16, active >= Version::INTEGRITY);
+        let mut trainer = Trainer::new(Metric::of_class(class), dimensions as u16);
         self.offer_vectors(table, (column, index), &mut trainer).await?;
 
         let lists =
             index.options.iter().find_map(|option| option.strip_prefix("lists=")?.parse().ok());
         let lists = lists.or((index.method == IndexMethod::Ivfflat).then_some(100));
-        trainer.begin(lists, active >= Version::CENTROID_TREE);
+        trainer.begin(lists);
         loop {
             while trainer.step() {
                 self.breathe().await?;

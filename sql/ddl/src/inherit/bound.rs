@@ -342,19 +342,7 @@ impl Ddl<'_> {
         let (text, view) = (value.to_string(), self.view());
         match internal::value_in_column(self.shared, self.tx, &view, &text, ty).await? {
             Datum::Null => Ok(without_text(BoundKind::Null)),
-            value => {
-                let bound =
-                    BoundValue::new(&value, ty, self.shared.engine.client().active_version());
-
-                // Nodes of cluster version 7 check the text against its domain, without a catalog.
-                if bound.encoded.is_none()
-                    && types::text::parse(ty, &bound.text, &types::Settings::default()).is_err()
-                {
-                    let message = "a bound of this type cannot be stored before the cluster's upgrade is complete";
-                    return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
-                }
-                Ok(bound)
-            }
+            value => Ok(BoundValue::new(&value, ty)),
         }
     }
 }

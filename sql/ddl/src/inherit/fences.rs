@@ -3,12 +3,9 @@
 use crate::Ddl;
 use crate::related::children_of;
 use crate::table_facts::is_default_partition;
-use base::Version;
-use catalog::{CatalogSnapshot, Fence, Oid, Table, TableLock};
+use catalog::{Fence, Oid, Table, TableLock};
 use futures::future::{Either, select};
-use sql::deparse::partition_text::ancestors;
 use std::pin::pin;
-use std::sync::Arc;
 use std::time::Duration;
 use types::SqlResult;
 
@@ -17,18 +14,6 @@ use types::SqlResult;
 const DETACH_PATIENCE: Duration = Duration::from_millis(150);
 
 impl Ddl<'_> {
-    /// The tables whose pins may stand for a write to this one. Nodes of an earlier release pin the table that they name.
-    pub(crate) fn pinned_for(
-        &self,
-        catalog: &CatalogSnapshot,
-        table: &Arc<Table>,
-    ) -> Vec<Arc<Table>> {
-        match self.shared.engine.client().active_version() >= Version::PARTITION_PINS {
-            true => vec![table.clone()],
-            false => ancestors(catalog, table),
-        }
-    }
-
     /// As in PostgreSQL, DROP and DETACH keep others out of the whole table: another partition may take over the rows.
     pub(crate) async fn fence_ancestors(&mut self, partition: &Table) -> SqlResult<()> {
         let tables: Vec<Oid> =

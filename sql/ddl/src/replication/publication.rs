@@ -9,7 +9,6 @@ use grammar::ast::Ident;
 use grammar::utility::replication::{Options, Published, Side};
 use replication::publication::table_entries;
 use sql::access::refused;
-use sql::resolve::statement_context::StatementContext;
 use sql::state::guc::{boolean_option, split_names};
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -34,7 +33,7 @@ impl Ddl<'_> {
             actions: Actions { insert: true, update: true, delete: true, truncate: true },
             ..Publication::default()
         };
-        set_options(&view, &mut publication, options)?;
+        set_options(&mut publication, options)?;
         self.create(publication.clone().into()).await?;
         self.publish_first(&publication, objects.unwrap_or_default()).await
     }
@@ -49,7 +48,7 @@ impl Ddl<'_> {
             return Err(SqlError::internal("no publication"));
         };
         let mut new = Publication::clone(known);
-        set_options(&self.view, &mut new, options)?;
+        set_options(&mut new, options)?;
 
         let catalog = self.view().catalog.clone();
         for entry in table_entries(&catalog, new.oid) {
@@ -70,16 +69,11 @@ impl Ddl<'_> {
     }
 }
 
-fn set_options(
-    view: &StatementContext,
-    publication: &mut Publication,
-    options: &Options,
-) -> SqlResult<()> {
+fn set_options(publication: &mut Publication, options: &Options) -> SqlResult<()> {
     for (name, value) in folded(options)? {
         match name.as_str() {
             "publish" => publication.actions = actions(required(&name, value)?)?,
             "publish_generated_columns" => {
-                plan::CatalogView::require_upgrade(view, &name)?;
                 publication.has_generated_columns = is_stored(&name, value.unwrap_or_default())?;
             }
             "publish_via_partition_root" => publication.is_via_root = boolean_option(&name, value)?,

@@ -255,13 +255,6 @@ impl Ddl<'_> {
         view.need_owner(table.oid)?;
         let filter = named.filter.map(|filter| self.row_filter(table, filter)).transpose()?;
         let columns = column_list(table, named.columns)?;
-        if columns
-            .iter()
-            .filter_map(|id| table.column(*id))
-            .any(|column| column.generated.is_some())
-        {
-            plan::CatalogView::require_upgrade(&*view, "a generated column in a publication")?;
-        }
         let entry = PublishedTable {
             publication: publication.oid,
             table: table.oid,

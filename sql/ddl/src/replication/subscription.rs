@@ -127,7 +127,6 @@ impl Ddl<'_> {
             ));
         };
         self.check_outside_block("ALTER SUBSCRIPTION ... SET (failover)")?;
-        plan::CatalogView::require_upgrade(&*self.view, "failover")?;
 
         let command = format!("ALTER_REPLICATION_SLOT {} (FAILOVER {is_on})", quoted(slot));
         let altered =
@@ -208,24 +207,20 @@ impl Ddl<'_> {
         self.check_outside_block("DROP SUBSCRIPTION")?;
         let (engine, command) =
             (self.shared.engine.clone(), format!("DROP_REPLICATION_SLOT {} WAIT", quoted(slot)));
-        let tell = async |order| {
-            let mut txn = rows::begin(engine.client());
-            if subscription.is_enabled {
-                jobs::give(engine.client(), &mut txn, subscription.job, order, |_| Ok(())).await?;
-            }
-            jobs::JobResult::Ok(txn.commit().await?)
-        };
 
-        // The next run waits for the lock, so it goes on however this statement ends. That of an earlier release does not.
-        let waits = engine.client().active_version() >= base::Version::SUBSCRIPTION_LOCKS;
-        tell(if waits { Order::Resume } else { Order::Pause }).await.map_err(from_job)?;
+        // This order ends the worker's run. The next run waits for the lock, so it goes on however this statement ends.
+        if subscription.is_enabled {
+            let (client, mut txn) = (engine.client(), rows::begin(engine.client()));
+            let given = jobs::give(client, &mut txn, subscription.job, Order::Resume, |_| Ok(()));
+            given.await.map_err(from_job)?;
+            txn.commit().await.map_err(|error| self.kv(error))?;
+        }
         match engine.publishers()?.run(&subscription.connection, &command).await {
             Ok(_) => self.notice(
                 sqlstate::SUCCESSFUL_COMPLETION,
                 format!("dropped replication slot \"{slot}\" on publisher"),
             ),
             Err(error) => {
-                tell(Order::Resume).await.map_err(from_job)?;
                 let error = of_publisher(
                     &format!("could not drop replication slot \"{slot}\" on publisher"),
                     sqlstate::CONNECTION_FAILURE,
@@ -328,17 +323,9 @@ impl Ddl<'_> {
         subscription: &mut Subscription,
         refresh: Option<Refresh>,
     ) -> SqlResult<()> {
-        if subscription.has_newer_options() {
-            plan::CatalogView::require_upgrade(
-                &*self.view,
-                "a subscription option of PostgreSQL 16 or later",
-            )?;
-        }
-
         // Only a restore or a standby leaves a subscription without a job.
-        let is_restored = subscription.job == 0
-            && self.view().catalog.object(subscription.oid).is_some()
-            && self.shared.engine.client().active_version() >= base::Version::AWAITED_REFRESH;
+        let is_restored =
+            subscription.job == 0 && self.view().catalog.object(subscription.oid).is_some();
 
         let (client, txn) = (self.shared.engine.client(), &mut self.tx.txn);
         let description = format!("{}, {}", subscription.name, self.shared.database_name);

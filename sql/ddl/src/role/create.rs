@@ -103,7 +103,6 @@ impl Ddl<'_> {
             return Ok(());
         }
 
-        plan::CatalogView::require_upgrade(&*self.view, "createrole_self_grant")?;
         let admin = MembershipOptions { admin: Some(true), inherit: Some(false), set: Some(false) };
         self.store_membership(role, &creator, RoleGrantor::Tracked(catalog::POSTGRES_ROLE), admin)
             .await?;

@@ -7,11 +7,9 @@
 use super::super::Ddl;
 use super::authority::only_holders;
 use crate::grant::dependent_privileges;
-use base::Version;
-use catalog::builtin_roles::{NEWER_ROLES, PG_READ_HISTORY};
+use catalog::builtin_roles::NEWER_ROLES;
 use catalog::{Membership, Oid, PG_DATABASE_OWNER, POSTGRES_ROLE, Role, Through};
 use grammar::utility::role::{MembershipOptions, RoleName};
-use plan::CatalogView;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -32,7 +30,7 @@ impl Ddl<'_> {
         options: MembershipOptions,
     ) -> SqlResult<()> {
         self.check_may_grant(role, "grant", options)?;
-        self.check_grantable(role)?;
+        self.check_not_database_owner(role, "have explicit members")?;
         let grantor = self.role_grantor(role, by, options)?;
         if let RoleGrantor::Tracked(admin) = grantor
             && admin != POSTGRES_ROLE
@@ -126,14 +124,11 @@ impl Ddl<'_> {
                 Err(self.role_refusal("must be superuser to set grantor", &action, detail))
             }
             None if is_independent && !is_newer => Ok(RoleGrantor::Untracked(own.oid)),
-            _ => {
-                view.require_upgrade("an option of a role membership")?;
-                match by.map(|by| by.oid).or_else(|| self.usual_grantor(role)) {
-                    Some(grantor) => Ok(RoleGrantor::Tracked(grantor)),
-                    None if is_independent => Ok(RoleGrantor::Untracked(own.oid)),
-                    None => Err(self.lacks_admin(role, "grant")),
-                }
-            }
+            _ => match by.map(|by| by.oid).or_else(|| self.usual_grantor(role)) {
+                Some(grantor) => Ok(RoleGrantor::Tracked(grantor)),
+                None if is_independent => Ok(RoleGrantor::Untracked(own.oid)),
+                None => Err(self.lacks_admin(role, "grant")),
+            },
         }
     }
 
@@ -314,9 +309,6 @@ impl Ddl<'_> {
         options: MembershipOptions,
     ) -> SqlResult<()> {
         let (own, view) = (self.role_named(&RoleName::Current)?, self.view());
-        if options.is_newer() {
-            view.require_upgrade("an option of a role membership")?;
-        }
 
         if role.is_superuser && !own.is_superuser {
             let action = format!("{verb} role \"{}\"", role.name);
@@ -339,21 +331,6 @@ impl Ddl<'_> {
             &format!("{verb} {role}"),
             detail,
         )
-    }
-
-    fn check_grantable(&self, role: &Role) -> SqlResult<()> {
-        // An older program would show a membership in no role.
-        if (role.oid == PG_READ_HISTORY || NEWER_ROLES.contains(&role.oid))
-            && self.shared.engine.client().active_version() < Version::INTEGRITY
-        {
-            let message = format!(
-                "role \"{}\" cannot be granted before the cluster's upgrade is complete",
-                role.name
-            );
-            return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
-        }
-
-        self.check_not_database_owner(role, "have explicit members")
     }
 
     /// The owner of each database is a member of `pg_database_owner` without a grant.

@@ -4,7 +4,6 @@ mod options;
 mod tables;
 
 use super::Ddl;
-use base::Version;
 use catalog::{Descriptor, Header, NameKind, Oid, PG_DEFAULT, PG_GLOBAL, Tablespace};
 use grammar::ast::StorageParameter;
 use grammar::utility::role::RoleName;
@@ -85,7 +84,6 @@ impl Ddl<'_> {
             return Err(SqlError::new(sqlstate::INVALID_OBJECT_DEFINITION, message));
         }
         self.check_tablespace_name(&name)?;
-        self.shared.engine.require_version(Version::REGIONS, "tablespaces")?;
 
         let header = Header::new(self.new_oid().await?, 0, name).owned_by(owner);
         let mut new = Tablespace { header, location: location.to_owned(), ..Tablespace::default() };
@@ -131,7 +129,6 @@ impl Ddl<'_> {
             let error = SqlError::not_supported("tablespace \"pg_global\" cannot be changed");
             return Err(error.with_hint("The system tables follow pg_default."));
         }
-        self.shared.engine.require_version(Version::REGIONS, "tablespaces")?;
         self.store_default_tablespace(found.oid).await?;
         Ok(found.oid)
     }

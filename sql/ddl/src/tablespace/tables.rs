@@ -1,7 +1,6 @@
 //! The tablespaces of tables and databases, and the placing of new storage.
 
 use crate::Ddl;
-use base::Version;
 use catalog::acl::right;
 use catalog::{
     CatalogSnapshot, Oid, PG_DEFAULT, PG_GLOBAL, Table, TableKind, TableLock, Tablespace,
@@ -136,13 +135,10 @@ impl Ddl<'_> {
         }
     }
 
-    /// Precedes GRANT and REVOKE. Until the cluster's upgrade is complete they change nothing.
+    /// Precedes GRANT and REVOKE. They need a descriptor, which `pg_default` gets at its first change.
     pub(crate) async fn prepare_grant(&mut self, name: &str) -> SqlResult<()> {
         let oid = self.existing_tablespace(name)?.oid;
-        match self.shared.engine.client().active_version() >= Version::REGIONS {
-            true => self.store_default_tablespace(oid).await,
-            false => Ok(()),
-        }
+        self.store_default_tablespace(oid).await
     }
 
     /// Brings the new storage of a table into the regions of its tablespace, before it has a row.
