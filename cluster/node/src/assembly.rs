@@ -123,7 +123,7 @@ fn connect(
     let client = TxnClient::new(TxnEnv {
         transport: sender.clone(),
         clock: clock.clone(),
-        pushdown: Arc::new(FragmentHost(sender.clone())),
+        pushdown: Arc::new(FragmentHost),
         config: config.txn,
     });
     client.set_lease_peers(Box::new(ControlPeers(host.clone())));
@@ -137,7 +137,7 @@ fn connect(
         peers: sender.clone(),
         router: plugs.clone(),
         coordinator: plugs,
-        pushdown: Arc::new(FragmentHost(sender.clone())),
+        pushdown: Arc::new(FragmentHost),
         config: config.store,
     });
     local.store.get_or_init(|| store.clone());

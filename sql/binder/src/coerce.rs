@@ -60,12 +60,11 @@ impl Binder<'_> {
             self.element_cast(from.oid, to.oid).filter(|cast| cast.context <= context)
             && !(self.has_legacy_resolution() && can_coerce(from.oid, to.oid, context))
         {
-            self.require_bindings("a user-defined cast of array elements")?;
             return self.cast_elements(expr, to, context, &cast).map(Some);
         }
-        if context == CastContext::Explicit && types::cast::has_integer_bytes(from, to) {
-            self.context.catalog.require_upgrade("a cast between an integer and bytea")?;
-        } else if !can_coerce(from.oid, to.oid, context) {
+        let is_integer_bytes =
+            context == CastContext::Explicit && types::cast::has_integer_bytes(from, to);
+        if !is_integer_bytes && !can_coerce(from.oid, to.oid, context) {
             return Ok(None);
         }
 

@@ -6,7 +6,7 @@ use crate::columns::sorted_once;
 use crate::scope::fold;
 use grammar::ast::{self, Span};
 use grammar::{Binding, Bindings};
-use plan::expr::{ColId, Expr, ExprKind};
+use plan::expr::ColId;
 use schema::ViewSource;
 use std::cell::RefCell;
 use std::ops::Range;
@@ -57,8 +57,6 @@ pub struct Notes {
     pub(crate) function_fields: Vec<(Oid, Vec<ColId>)>,
     /// Values that are known by their addresses, which no other text may get.
     pub(crate) texts: Vec<Datum>,
-    /// Below cluster version 8: the texts of subqueries, by their first columns.
-    pub(crate) subqueries: Vec<(ColId, String)>,
     /// Primary keys by which further columns follow from those of GROUP BY.
     keys: RefCell<Vec<Oid>>,
     /// The types of the relations whose whole rows it reads.
@@ -96,23 +94,9 @@ impl Notes {
         sorted_once(self.bindings.borrow().iter().filter_map(operator).collect())
     }
 
-    /// The bindings to store with the text; `None` while some node may be unable to read them.
-    pub(crate) fn bindings(&self, catalog: &dyn plan::CatalogView) -> Option<Bindings> {
-        catalog.stores_bindings().then(|| self.bindings.borrow().clone())
-    }
-
-    /// The noted texts of the subqueries in an expression.
-    pub(crate) fn subquery_texts(&self, expr: &Expr) -> Vec<&str> {
-        let is_within = |id: &ColId| {
-            expr.any(
-                &|part| matches!(&part.kind, ExprKind::Subquery(own) if own.columns.contains(id)),
-            )
-        };
-        self.subqueries
-            .iter()
-            .filter(|(id, _)| is_within(id))
-            .map(|(_, text)| text.as_str())
-            .collect()
+    /// The bindings to store with the text.
+    pub(crate) fn bindings(&self) -> Bindings {
+        self.bindings.borrow().clone()
     }
 
     /// The constraints that make GROUP BY enough.

@@ -212,10 +212,6 @@ impl Binder<'_> {
             }
         }
 
-        let value = Datum::Array(Arc::new(objects));
-        if !self.context.catalog.stores_bindings() {
-            self.note_names(text, &value, to);
-        }
-        Ok(Expr::constant(value, to))
+        Ok(Expr::constant(Datum::Array(Arc::new(objects)), to))
     }
 }

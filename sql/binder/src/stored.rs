@@ -273,8 +273,7 @@ impl Binder<'_> {
             Meaning::Source(_) | Meaning::Star(_) | Meaning::Field(..) => None,
         };
         let operators = notes.operators().into_iter().map(|oid| (0..0, StoredPart::Operator(oid)));
-        let bindings =
-            notes.bindings(self.context.catalog).map(|own| (0..0, StoredPart::Bindings(own)));
+        let bindings = [(0..0, StoredPart::Bindings(notes.bindings()))];
         Ok(notes.places().into_iter().filter_map(named).chain(operators).chain(bindings).collect())
     }
 }

@@ -28,7 +28,7 @@ pub struct BoundView {
     /// The primary keys that make its GROUP BY enough.
     pub keys: Vec<Oid>,
     /// To be stored with its text.
-    pub bindings: Option<Bindings>,
+    pub bindings: Bindings,
 }
 
 /// Binds the query of a view. The context's text is the query's own. `sources`: what its names stand
@@ -63,7 +63,7 @@ pub struct Uses {
     /// The primary keys that make its GROUP BY enough.
     pub keys: Vec<Oid>,
     /// To be stored with its text.
-    pub bindings: Option<Bindings>,
+    pub bindings: Bindings,
 }
 
 /// What a statement of a function's body names. The context's text is the body. `sources`: what its names stand
@@ -99,7 +99,7 @@ impl Binder<'_> {
         }
 
         let notes = self.notes.take().unwrap_or_default();
-        let bindings = notes.bindings(self.context.catalog);
+        let bindings = notes.bindings();
         let (places, operators, keys) = (notes.places(), notes.operators(), notes.keys());
         let has_whole_rows = !notes.whole_rows().is_empty();
         let sources = notes.sources().into_iter();

@@ -352,7 +352,7 @@ impl Ddl<'_> {
         let edits: Vec<_> = places.filter_map(|(place, what)| kept_as(text, place, what)).collect();
         let kept = grammar::with_operators(spliced(text, &edits), &bound.uses.operators);
         let condition = Condition {
-            query: grammar::with_bindings(kept, bound.uses.bindings.as_ref()),
+            query: grammar::with_bindings(kept, Some(&bound.uses.bindings)),
             search_path: self.view().stored_path(),
             sources: std::mem::take(&mut bound.uses.sources),
             unknown: UnknownFields::default(),

@@ -356,7 +356,7 @@ impl Ddl<'_> {
         let edits: Vec<_> =
             bound.places.iter().filter_map(|(place, what)| kept_as(&text, place, what)).collect();
         let kept = grammar::with_operators(spliced(&text, &edits), &bound.operators);
-        Ok((grammar::with_bindings(kept, bound.bindings.as_ref()), bound))
+        Ok((grammar::with_bindings(kept, Some(&bound.bindings)), bound))
     }
 }
 

@@ -127,17 +127,16 @@ pub fn with_modifier(name: &str, ty: types::SqlType) -> String {
 
 /// A number made of all the values of a row and its stamp, for the system column `xmin`. Like the transaction ids that clients expect it is a positive int4 and none of the
 /// first three, which have a meaning of their own.
-pub static ROW_VERSION: Function = Function::new("row_version", &[ANY], XID, |args, context| {
-    Ok(row_version(args, context.settings))
-})
-.variadic()
-.null_aware();
+pub static ROW_VERSION: Function =
+    Function::new("row_version", &[ANY], XID, |args, _| Ok(row_version(args)))
+        .variadic()
+        .null_aware();
 
 /// For [`ROW_VERSION`] a longer value equals its digest as a UUID. So one that is stored out of line need not be fetched.
 pub const UNDIGESTED_BYTES_MAX: usize = 4 << 10;
 
 /// The value of [`ROW_VERSION`].
-pub fn row_version(args: &[Datum], settings: &types::Settings) -> Datum {
+pub fn row_version(args: &[Datum]) -> Datum {
     const FIRST: u64 = 3;
     let mut encoded = Vec::new();
 
@@ -146,8 +145,7 @@ pub fn row_version(args: &[Datum], settings: &types::Settings) -> Datum {
     for value in values {
         let start = encoded.len();
         types::tuple::put_value(&mut encoded, value);
-        if settings.digests_long_values
-            && encoded.len() - start > UNDIGESTED_BYTES_MAX
+        if encoded.len() - start > UNDIGESTED_BYTES_MAX
             && let Some(digest) = types::tuple::digest_if_longer(value, UNDIGESTED_BYTES_MAX)
         {
             encoded.truncate(start);

@@ -93,18 +93,6 @@ pub trait CatalogView: Send + Sync {
     fn postgres_version(&self) -> types::PostgresVersion {
         types::PostgresVersion::default()
     }
-    /// Fails while nodes of the last release may be in the cluster, which lack a feature.
-    fn require_upgrade(&self, _feature: &str) -> SqlResult<()> {
-        Ok(())
-    }
-    /// Whether new definitions are stored with their [`grammar::Bindings`].
-    fn stores_bindings(&self) -> bool {
-        true
-    }
-    /// Whether these may have the kinds of cluster version 9.
-    fn stores_later_bindings(&self) -> bool {
-        true
-    }
     /// The collation that COLLATE gives a domain.
     fn domain_collation(&self, _ty: Oid) -> Option<Oid> {
         None

@@ -1,7 +1,7 @@
 //! Binary input and output of every type: the dispatch. The layouts are PostgreSQL's send and
 //! receive functions.
 
-use crate::extension::{cube, ltree, vector};
+use crate::extension::{cube, vector};
 use crate::extension::{hstore, spatial};
 use crate::oid::{self, Oid};
 use crate::{
@@ -17,38 +17,6 @@ pub fn decode(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
     let _reserved = crate::memory::reserve_input(ty, input.len())?;
     let value = decode_plain(ty, input)?;
     if ty.typmod < 0 { Ok(value) } else { typmod::apply(value, ty, false) }
-}
-
-/// The same for what a client sends, which may be a value that the cluster cannot store yet.
-pub fn receive(ty: SqlType, input: &[u8], settings: &Settings) -> SqlResult<Datum> {
-    let value = decode(ty, input)?;
-    if !settings.allows_newer_values {
-        check_storable(&value, ty.oid, settings)?;
-    }
-    Ok(value)
-}
-
-fn check_storable(value: &Datum, ty: Oid, settings: &Settings) -> SqlResult<()> {
-    match value {
-        Datum::Interval(span) => span.checked(settings).map(drop),
-        Datum::Text(path) if crate::base_oid(ty) == oid::LTREE => {
-            ltree::check_storable(path, settings)
-        }
-        Datum::Array(array) => array
-            .values
-            .iter()
-            .try_for_each(|part| check_storable(part, array.element_oid, settings)),
-        Datum::Record(record) => {
-            let mut fields = record.values.iter().zip(&record.row_type.fields);
-            fields.try_for_each(|(part, field)| check_storable(part, field.ty.oid, settings))
-        }
-        Datum::Range(range) => {
-            let mut bounds = range.bounds.iter().flat_map(|(lower, upper)| [lower, upper]);
-            let subtype = crate::subtype_of(ty).unwrap_or(ty);
-            bounds.try_for_each(|bound| check_storable(&bound.value, subtype, settings))
-        }
-        _ => Ok(()),
-    }
 }
 
 fn decode_plain(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {

@@ -86,7 +86,7 @@ fn parse_special(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Dat
             Datum::Int8(isn::parse(input, other, settings.has_weak_isn)?)
         }
         oid::XML => crate::xml::parse(input, settings.xml_is_document)?,
-        oid::LTREE => ltree::parse(input, settings)?,
+        oid::LTREE => ltree::parse(input)?,
         // As for `jsonpath`, the canonical text stands for the condition.
         oid::LQUERY => Datum::Text(ltree::parse_pattern(input)?.to_string().into()),
         oid::LTXTQUERY => Datum::Text(ltree::parse_condition(input)?.to_string().into()),

@@ -12,7 +12,7 @@ use plan::catalog_view::{HostFunction, UserCast, UserOperator};
 use plan::expr::Expr;
 use schema::Table;
 use std::sync::Arc;
-use types::{Oid, SqlError, SqlResult, sqlstate};
+use types::{Oid, SqlResult};
 
 impl Binder<'_> {
     /// Binds a stored expression within another text. It has its own bindings, and no place in the notes.
@@ -49,11 +49,10 @@ impl Binder<'_> {
             || !self.sources.is_empty()
     }
 
-    /// True for a definition without bindings, and for all that may become one. Its names are resolved by the rules
-    /// of cluster version 7, on which stored rows and index entries may rest.
+    /// True for a definition without bindings. Its names are resolved by the rules of cluster version 7, on which
+    /// stored rows and index entries may rest.
     pub(crate) fn has_legacy_resolution(&self) -> bool {
-        self.bindings.is_none()
-            && (self.reads_definition() || !self.context.catalog.stores_bindings())
+        self.bindings.is_none() && self.reads_definition()
     }
 
     /// False for a stored definition, whose names were looked up with the privileges of its author.
@@ -61,21 +60,6 @@ impl Binder<'_> {
         // Only this setting marks a stored function body that has neither bindings nor tables.
         let is_body = self.context.settings.reads_former_labels && !self.is_quoted_body;
         !is_body && self.bindings.is_none() && !self.has_legacy_resolution()
-    }
-
-    /// True while a text is bound that will be stored for nodes of cluster version 7 to read.
-    pub(crate) fn is_storing_legacy_text(&self) -> bool {
-        self.notes.is_some() && !self.context.catalog.stores_bindings()
-    }
-
-    /// Keeps out of such a text what those nodes cannot bind.
-    pub(crate) fn require_bindings(&self, construct: &str) -> SqlResult<()> {
-        if !self.is_storing_legacy_text() {
-            return Ok(());
-        }
-        let message =
-            format!("{construct} cannot be stored before the cluster's upgrade is complete");
-        Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
     }
 
     fn each_binding(&self) -> impl Iterator<Item = &Binding> {

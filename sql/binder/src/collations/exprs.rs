@@ -312,16 +312,11 @@ impl Assigner<'_, '_> {
             return self.needed(inputs).map(|inputs| self.order(inputs, ty));
         }
 
-        let Some(what) = by_bytes(name).filter(|_| is_collatable(ty)) else { return Ok(None) };
-        let rules = self.equality(inputs, ty);
-        if rules.is_none() || functions::lookup(&format!("collation.{name}")).is_empty() {
+        if by_bytes(name).is_none() || !is_collatable(ty) {
             return Ok(None);
         }
-        self.binder
-            .context
-            .catalog
-            .require_upgrade(&format!("{what} with a nondeterministic collation"))?;
-        Ok(rules)
+        let has_form = || !functions::lookup(&format!("collation.{name}")).is_empty();
+        Ok(self.equality(inputs, ty).filter(|_| has_form()))
     }
 
     fn call(&mut self, expr: &mut Expr, inputs: Derived) -> SqlResult<()> {

@@ -345,10 +345,6 @@ impl Assigner<'_, '_> {
                 exprs.push((column, Expr::column(column, ty)));
                 continue;
             };
-            self.binder
-                .context
-                .catalog
-                .require_upgrade("recursive UNION with a nondeterministic collation")?;
             self.retype(&mut recursive.base, &mut recursive.base_columns[at], rules);
             self.retype(&mut recursive.step, &mut recursive.step_columns[at], rules);
             recursive.columns[at] = self.binder.new_column("?order?", rules.sql_type());

@@ -40,9 +40,6 @@ impl Binder<'_> {
         if self.given.is_some() {
             return Err(SqlError::not_supported("MERGE cannot be the action of a rule"));
         }
-        if merge.returning.is_some() || has_clause(merge, MergeClauseKind::NotMatchedBySource) {
-            self.context.catalog.require_upgrade("MERGE with RETURNING or BY SOURCE")?;
-        }
         let written = self.merge_target(merge)?;
         let shown =
             merge.table.alias.as_ref().map_or_else(|| written.name.clone(), |a| fold(&a.name));

@@ -14,9 +14,6 @@ impl Binder<'_> {
         let verb = verbs.first().copied().unwrap_or(CommandType::Delete);
         let (named, _) = self.target_relation(&merge.table.name)?;
         let view = if let Relation::View(view) = &named { Some(view.oid) } else { None };
-        if view.is_some() {
-            self.context.catalog.require_upgrade("MERGE into a view")?;
-        }
 
         // Triggers and rules may change until a stored statement runs.
         if !self.is_kept() {

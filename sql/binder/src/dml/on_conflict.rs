@@ -317,7 +317,7 @@ impl Binder<'_> {
     ) -> SqlResult<Vec<ColumnId>> {
         // The parts of an index are bound like conditions: without aggregates and windows.
         let bound = self.in_level(Clause::Where, |binder| binder.expr(element, scope))?;
-        let bound = self.collate_target(bound)?;
+        let bound = self.collate_stored(bound)?;
         let mut found = Vec::new();
 
         // An expression with an index has a hidden column, which holds its values.
@@ -376,7 +376,7 @@ impl Binder<'_> {
 
         // PostgreSQL takes a value of any type here; one that is not a boolean matches no index.
         let bound = self.in_level(Clause::Where, |binder| binder.expr(predicate, scope))?;
-        let mut bound = self.collate_target(bound)?;
+        let mut bound = self.collate_stored(bound)?;
 
         // Query builders send the constant of an index's predicate as a parameter.
         let (values, mut unknown) = (self.context.param_values, BTreeSet::new());
@@ -391,11 +391,6 @@ impl Binder<'_> {
         // Folded constants make equal conditions look alike.
         fold_expr(&mut bound, self.context.settings);
         Ok((bound.into_conjuncts(), unknown))
-    }
-
-    /// Cluster version 7 matches a conflict target without its collations.
-    fn collate_target(&mut self, part: Expr) -> SqlResult<Expr> {
-        if self.is_storing_legacy_text() { Ok(part) } else { self.collate_stored(part) }
     }
 }
 

@@ -137,7 +137,6 @@ impl Binder<'_> {
     ) -> SqlResult<[Option<String>; 2]> {
         let mut taken: Vec<String> = items.iter().map(|item| item.name.clone()).collect();
         for alias in returning.old.iter().chain(&returning.new) {
-            self.context.catalog.require_upgrade("RETURNING WITH")?;
             let name = fold(alias);
             if taken.contains(&name) {
                 let message = format!("table name \"{name}\" specified more than once");
@@ -157,7 +156,6 @@ impl Binder<'_> {
     fn means_image(&mut self, returning: &Returning, row: &str) -> bool {
         let references = references(returning, row);
         !references.is_empty()
-            && self.context.catalog.require_upgrade("RETURNING old and new").is_ok()
             && !references.iter().any(|names| {
                 matches!(self.variable(names), Ok(Some(_)))
                     || self.parameter_named(names).is_some()

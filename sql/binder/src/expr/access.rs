@@ -52,9 +52,6 @@ impl Binder<'_> {
             .row_type(value.ty)
             .is_some_and(|row| self.field_place(value.ty.oid, &row, &fold(name)).is_some());
         if !is_field && let Some(call) = self.field_notation_call(&value, name, scope)? {
-            if !types::is_row_type(types::base_oid(value.ty.oid)) {
-                self.require_bindings("field notation on a scalar")?;
-            }
             return Ok(call);
         }
         self.field(value, name)
@@ -67,7 +64,7 @@ impl Binder<'_> {
         name: &ast::Ident,
         scope: &Scope<'_>,
     ) -> SqlResult<Option<Expr>> {
-        // Cluster version 7 finds only functions.
+        // A definition without bindings prefers a function.
         if self.has_legacy_resolution()
             && !self.is_user_aggregate(&super::call::call_name(&name.clone().into())?)
             && let Some(call) = self.called_as_field(value, name)?
@@ -76,9 +73,7 @@ impl Binder<'_> {
         }
         match self.aggregate_as_field(value, name, scope)? {
             None => self.called_as_field(value, name),
-            aggregate => {
-                self.require_bindings("an aggregate in field notation").map(|()| aggregate)
-            }
+            aggregate => Ok(aggregate),
         }
     }
 

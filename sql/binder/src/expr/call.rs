@@ -233,12 +233,7 @@ impl Binder<'_> {
             "quote_ident" => "quote_ident.newer",
             "age" if function.args == [oid::TIMESTAMP; 2] => "age.infinite",
             "age" if function.args == [oid::TIMESTAMPTZ; 2] => "age.infinite_zoned",
-            name if name.starts_with("pg_trgm.")
-                && has_unicode_letters()
-                && catalog.require_upgrade(name).is_ok() =>
-            {
-                name
-            }
+            name if name.starts_with("pg_trgm.") && has_unicode_letters() => name,
             _ => return function,
         };
 

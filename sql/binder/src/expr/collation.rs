@@ -76,8 +76,7 @@ impl Binder<'_> {
             Some(bindings) => bindings.iter().any(|own| *own == Binding::OpenLiterals),
             None if self.context.catalog.has_revised_text_rules() => true,
             None if self.has_legacy_resolution() => false,
-            None if is_new_definition => self.context.catalog.stores_later_bindings(),
-            None => self.follows_session_zone(),
+            None => is_new_definition || self.follows_session_zone(),
         };
         if is_open {
             self.note_binding(|| Binding::OpenLiterals);
@@ -118,7 +117,6 @@ impl Binder<'_> {
         };
 
         if let Some(newer) = Collation::newer_name(found.oid) {
-            catalog.require_upgrade(&format!("collation \"{newer}\""))?;
             self.note(name.0[0].span, name.last().span, || Meaning::BuiltIn(newer));
         }
 

@@ -146,7 +146,7 @@ impl Binder<'_> {
         }
 
         // Arrays among the items are the rows of a wider one, unless they convert to an element: a domain, or a `vector`.
-        // In cluster version 7 they also convert to a string.
+        // In a definition without bindings they also convert to a string.
         let is_string = |item: &Expr| {
             self.has_legacy_resolution()
                 && crate::can_coerce(item.ty.oid, element.oid, types::cast::CastContext::Explicit)
@@ -159,9 +159,6 @@ impl Binder<'_> {
                 && !is_string(item)
         };
         nested |= bound.iter().any(is_row);
-        if nested && !elements.iter().all(|item| matches!(item, ast::Expr::Array(_))) {
-            self.require_bindings("a cast of ARRAY over arrays")?;
-        }
 
         let to = if nested { array } else { element };
         let bound =

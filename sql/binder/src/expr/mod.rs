@@ -241,7 +241,6 @@ impl Binder<'_> {
             return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message));
         }
         let array = self.array_of(items, SqlType::new(element), scope)?;
-        self.require_bindings("a cast of an array to oidvector or int2vector")?;
         Ok(crate::make::cast_expr(array, to, true))
     }
 }

@@ -18,7 +18,6 @@ impl Binder<'_> {
         function: &'static str,
         args: &[Expr],
     ) -> SqlResult<()> {
-        self.context.catalog.require_upgrade(&format!("function {function}"))?;
         self.note(name.span, name.end, || Meaning::BuiltIn(function));
 
         match (function, args) {

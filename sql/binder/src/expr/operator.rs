@@ -276,7 +276,6 @@ impl Binder<'_> {
             U::Plus => "+",
             U::Custom(symbol) => symbol,
             U::Qualified { schema, symbol } => {
-                self.require_bindings("a qualified prefix operator")?;
                 return self.prefix_operator((Some(&**schema), &**symbol), arg, scope);
             }
         };

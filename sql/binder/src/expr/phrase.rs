@@ -29,9 +29,6 @@ impl Binder<'_> {
     }
 
     pub(super) fn xml(&mut self, xml: &ast::XmlExpr, scope: &Scope<'_>) -> SqlResult<Expr> {
-        if matches!(xml.kind, ast::XmlKind::Serialize { indent: true, .. }) {
-            self.context.catalog.require_upgrade("XMLSERIALIZE with INDENT")?;
-        }
         self.expr(&xml.to_call(), scope)
     }
 

@@ -123,7 +123,6 @@ impl Binder<'_> {
                     && let Some(at) =
                         signatures.iter().position(|own| own.args == [oid::ANYARRAY]) =>
             {
-                self.require_bindings("_pg_expandarray of this type")?;
                 self.chosen(name, candidates.swap_remove(at), args)
             }
             Choice::None => self

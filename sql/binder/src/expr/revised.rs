@@ -53,10 +53,7 @@ impl Binder<'_> {
             || self.is_kept()
             || self.checks_immutability
             || self.parameters.as_ref().is_some_and(|own| own.is_immutable);
-        let is_query = || match self.parameters {
-            Some(_) => self.context.catalog.stores_bindings(),
-            None => self.bindings.is_none() && !self.has_legacy_resolution(),
-        };
+        let is_query = || self.parameters.is_some() || !self.reads_definition();
         !is_fixed && self.outer_follows_zone.unwrap_or_else(is_query)
     }
 

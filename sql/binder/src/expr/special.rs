@@ -148,7 +148,6 @@ impl Binder<'_> {
                 call(self, name)?
             }
             "system_user" => {
-                self.context.catalog.require_upgrade("SYSTEM_USER")?;
                 let Some(function) = functions::lookup(word).first().copied() else {
                     return Ok(None);
                 };

@@ -34,11 +34,6 @@ impl Binder<'_> {
             bound.output.push((column, OutputColumn::computed(String::new(), SqlType::BOOL)));
         }
         self.record_subquery(&bound);
-        if self.is_storing_legacy_text()
-            && let Some(notes) = &mut self.notes
-        {
-            notes.subqueries.extend(bound.output.first().map(|(id, _)| (*id, query.to_string())));
-        }
         Ok(bound)
     }
 

@@ -22,7 +22,7 @@ impl Binder<'_> {
     }
 
     pub(super) fn note_called_type(&self, name: &CallName, ty: Oid) {
-        if ty > BUILT_IN_MAX && self.context.catalog.stores_bindings() {
+        if ty > BUILT_IN_MAX {
             self.note(name.span, name.end, || Meaning::Type(ty, name.name.clone()));
         }
     }

@@ -48,7 +48,6 @@ pub(crate) fn construct_named(name: &CallName) -> Option<&'static str> {
 
 impl Binder<'_> {
     pub(crate) fn json(&mut self, json: &ast::JsonExpr, scope: &Scope<'_>) -> SqlResult<Expr> {
-        self.require_sql_json()?;
         match json {
             ast::JsonExpr::Predicate(predicate) => self.json_predicate(predicate, scope),
             ast::JsonExpr::Constructor(call) if call.kind.is_aggregate() => {
@@ -61,10 +60,6 @@ impl Binder<'_> {
             ast::JsonExpr::ArraySubquery(array) => self.json_array_subquery(array, scope),
             ast::JsonExpr::Query(query) => self.json_query(query, scope),
         }
-    }
-
-    fn require_sql_json(&self) -> SqlResult<()> {
-        self.context.catalog.require_upgrade("SQL/JSON")
     }
 
     /// The construct that an ordinary call means, if any.
@@ -85,7 +80,6 @@ impl Binder<'_> {
             return Ok(None);
         }
 
-        self.require_sql_json()?;
         self.note(name.span, name.end, || Meaning::BuiltIn(own));
         let operands = args.values.iter().map(|value| Operand {
             value: value.clone(),
@@ -130,7 +124,6 @@ impl Binder<'_> {
             return Ok(None);
         }
 
-        self.require_sql_json()?;
         self.note(name.span, name.end, || Meaning::BuiltIn(NAME));
         let args = vec![ast::JsonArgument { value: value.clone(), format: None }];
         let aggregate = ast::JsonConstructor {

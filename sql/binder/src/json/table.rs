@@ -68,7 +68,6 @@ impl Binder<'_> {
         written: &ast::JsonTable,
         scope: &Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Vec<Item>)> {
-        self.require_sql_json()?;
         let table =
             self.in_level(Clause::CallInFrom, |binder| binder.json_table_parts(written, scope))?;
         let mut args = vec![

@@ -6,7 +6,7 @@ use crate::columns::column_ids;
 use crate::deparse::tree::Source;
 use crate::scope::{Item, Scope, ScopeColumn, fold};
 use crate::suggest::with_later;
-use crate::syntax::{alias_columns, aliased, is_merge};
+use crate::syntax::{alias_columns, aliased};
 use grammar::ast::{self, SetExpr, Span};
 use plan::OutputColumn;
 use plan::expr::ColId;
@@ -188,10 +188,6 @@ impl Binder<'_> {
     fn check_items(&self, with: &ast::With) -> SqlResult<()> {
         let mut names = BTreeSet::new();
         for cte in &with.cte_tables {
-            if is_merge(&cte.query) {
-                self.context.catalog.require_upgrade("MERGE in WITH")?;
-            }
-
             let name = fold(&cte.alias.name);
             if names.contains(&name) {
                 return Err(self.error_at(

@@ -160,10 +160,6 @@ impl Binder<'_> {
         alias: Option<&ast::TableAlias>,
         scope: &Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Vec<Item>)> {
-        if alias.is_none() {
-            self.context.catalog.require_upgrade("a subquery without an alias")?;
-        }
-
         // Without LATERAL, the subquery sees the queries around it, but no other item of this FROM.
         let rows = scope.items.iter().filter(|item| is_row_of_rule(item)).cloned().collect();
         let rows = Scope { items: rows, ..*scope };

@@ -296,7 +296,6 @@ impl<'b, 'a> Grouping<'b, 'a> {
                 if let Some((id, _)) =
                     self.groups.iter().find(|(_, g)| self.binder.is_same_expr(g, &test))
                 {
-                    self.binder.require_bindings("the negation of a key of GROUP BY")?;
                     *expr = crate::make::negation(Expr::column(*id, test.ty));
                     return Ok(());
                 }

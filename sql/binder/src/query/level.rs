@@ -4,7 +4,7 @@ use super::clause::Clause;
 use crate::scope::{Item, Scope};
 use crate::{Binder, Stored};
 use grammar::ast;
-use plan::expr::equal::{Definition, Placeholders, same_expr, same_expr_with};
+use plan::expr::equal::{Definition, Placeholders, same_expr_with};
 use plan::expr::{ColId, Expr};
 use plan::logical::{AggregateCall, FunctionSource, WindowCall};
 use std::collections::BTreeSet;
@@ -52,11 +52,7 @@ impl Placeholders for Binder<'_> {
 impl Binder<'_> {
     /// True if two expressions of this level are the same, though each call of an aggregate has a column of its own.
     pub(crate) fn is_same_expr(&self, a: &Expr, b: &Expr) -> bool {
-        match self.notes.as_ref().filter(|_| self.is_storing_legacy_text()) {
-            // Cluster version 7 knows no placeholders, and compares subqueries by their texts.
-            Some(notes) => same_expr(a, b) && notes.subquery_texts(a) == notes.subquery_texts(b),
-            None => same_expr_with(a, b, self),
-        }
+        same_expr_with(a, b, self)
     }
 
     /// Begins a query level with this clause.

@@ -213,9 +213,7 @@ impl Binder<'_> {
     fn sample_handler(&self, name: &ObjectName) -> Option<Arc<HostFunction>> {
         let name = call_name(name).ok().filter(|name| name.name == "system_rows")?;
         let handler = self.host_functions_meant(&name).into_iter().next()?;
-        if self.context.catalog.stores_bindings() {
-            self.note(name.span, name.end, || Meaning::Function(handler.oid, name.name.clone()));
-        }
+        self.note(name.span, name.end, || Meaning::Function(handler.oid, name.name.clone()));
         Some(handler)
     }
 

@@ -109,8 +109,7 @@ pub(super) fn keep_names(function: &mut Function, statements: &[ParsedStatement]
     let body = &function.body;
     let places = printed.flat_map(|(_, uses)| &uses.places);
     let edits: Vec<_> = places.filter_map(|(place, what)| kept_as(body, place, what)).collect();
-    let bindings =
-        uses.iter().filter_map(|uses| uses.bindings.clone()).reduce(grammar::Bindings::union);
+    let bindings = uses.iter().map(|uses| uses.bindings.clone()).reduce(grammar::Bindings::union);
     let bindings = bindings.filter(|_| statements.iter().all(is_printed));
     let kept = grammar::with_bindings(spliced(body, &edits), bindings.as_ref());
     function.written_body = std::mem::replace(&mut function.body, kept);

@@ -56,7 +56,7 @@ fn is_checked_again(scan: &Scan) -> bool {
 fn groups(partial: &PartialAggregate, env: &Env<'_>) -> SqlResult<Output> {
     let groups = all_with_values(&partial.groups, env)?;
     let calls = partial.calls.iter().map(|call| partial_call(call, env));
-    Ok(Output::Partial { stages: Vec::new(), groups, calls: calls.collect::<SqlResult<_>>()? })
+    Ok(Output::Partial { groups, calls: calls.collect::<SqlResult<_>>()? })
 }
 
 fn partial_call(call: &AggregateSlot, env: &Env<'_>) -> SqlResult<PartialCall> {

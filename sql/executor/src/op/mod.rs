@@ -37,7 +37,6 @@ mod with;
 
 pub(crate) use function::call_host;
 pub(crate) use hash_join::build::BuildSide;
-pub(crate) use hash_join::join_batch;
 pub(crate) use nearest::SearchRound;
 pub(crate) use prefetch::{PrefetchedRows, Prefetcher};
 pub use scan::key_set;

@@ -1,7 +1,6 @@
 //! The fragment and its encoding.
 
 use super::KeyFilter;
-use super::broadcast::Stage;
 use super::expr_codec::{
     get_expr, put_expr, put_exprs, put_optional, put_signature, put_type, take_byte, take_exprs,
     take_flag, take_list, take_optional, take_signature, take_slot, take_type,
@@ -60,8 +59,8 @@ pub struct Fragment {
 pub enum Output {
     /// These slots.
     Emit(Vec<usize>),
-    /// Groups and aggregate states, of the rows as some stages leave them.
-    Partial { stages: Vec<Stage>, groups: Vec<Expr>, calls: Vec<PartialCall> },
+    /// Groups and aggregate states.
+    Partial { groups: Vec<Expr>, calls: Vec<PartialCall> },
     /// These slots of the first `limit` rows by these keys: expression, descending, NULLs first.
     Top { emit: Vec<usize>, keys: Vec<(Expr, bool, bool)> },
 }
@@ -72,10 +71,7 @@ impl Output {
         let mut slots = BTreeSet::new();
         match self {
             Output::Emit(emit) => slots.extend(emit),
-            Output::Partial { stages, .. } if !stages.is_empty() => {
-                stages[0].exprs().for_each(|expr| add_slots(expr, &mut slots));
-            }
-            Output::Partial { groups, calls, .. } => {
+            Output::Partial { groups, calls } => {
                 let args = calls.iter().flat_map(|call| call.args.iter().chain(&call.filter));
                 groups.iter().chain(args).for_each(|expr| add_slots(expr, &mut slots));
             }
@@ -141,14 +137,9 @@ impl Fragment {
         match &self.output {
             Output::Emit(_) => {}
             Output::Top { keys, .. } => keys.iter().for_each(|(key, ..)| key.visit(f)),
-            Output::Partial { stages, groups, calls } => {
+            Output::Partial { groups, calls } => {
                 let args = calls.iter().flat_map(|call| call.args.iter().chain(&call.filter));
-                stages
-                    .iter()
-                    .flat_map(Stage::exprs)
-                    .chain(groups)
-                    .chain(args)
-                    .for_each(|expr| expr.visit(f));
+                groups.iter().chain(args).for_each(|expr| expr.visit(f));
             }
         }
     }
@@ -274,7 +265,6 @@ fn take_runtime_filters(
 const EMIT: u8 = 0;
 const PARTIAL: u8 = 1;
 const TOP: u8 = 2;
-const STAGED: u8 = 3;
 
 /// What comes out; `width`: how many slots there are.
 fn take_output(rest: &mut &[u8], width: usize) -> Result<Output, CodecError> {
@@ -284,10 +274,9 @@ fn take_output(rest: &mut &[u8], width: usize) -> Result<Output, CodecError> {
             let emit = take_slots(rest, width)?;
             Output::Top { emit, keys: take_list(rest, take_sort_key)? }
         }
-        kind @ (PARTIAL | STAGED) => {
-            let stages = if kind == STAGED { take_list(rest, Stage::take)? } else { Vec::new() };
+        PARTIAL => {
             let groups = take_exprs(rest)?;
-            Output::Partial { stages, groups, calls: take_list(rest, take_call)? }
+            Output::Partial { groups, calls: take_list(rest, take_call)? }
         }
         _ => return Err(CodecError("fragment: kind of output")),
     })
@@ -300,12 +289,8 @@ fn put_output(out: &mut Vec<u8>, output: &Output) {
             put_slots(out, slots);
         }
         // `SELECT count(*) … GROUP BY a`: the shard aggregates its own rows.
-        Output::Partial { stages, groups, calls } => {
-            out.push(if stages.is_empty() { PARTIAL } else { STAGED });
-            if !stages.is_empty() {
-                put_varint(out, stages.len() as u64);
-                stages.iter().for_each(|stage| stage.put(out));
-            }
+        Output::Partial { groups, calls } => {
+            out.push(PARTIAL);
             put_exprs(out, groups);
             put_varint(out, calls.len() as u64);
             for call in calls {

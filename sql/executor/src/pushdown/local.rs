@@ -19,19 +19,16 @@ use types::SqlResult;
 pub(crate) struct LocalFragment {
     fragment: Fragment,
     searched: Arc<SearchedArrays>,
-    allows_newer_values: bool,
 }
 
 impl LocalFragment {
-    pub(crate) fn new(fragment: Fragment, env: &Env<'_>) -> LocalFragment {
-        let allows_newer_values = env.settings.allows_newer_values;
-        LocalFragment { fragment, searched: Arc::default(), allows_newer_values }
+    pub(crate) fn new(fragment: Fragment) -> LocalFragment {
+        LocalFragment { fragment, searched: Arc::default() }
     }
 
     /// The output that a shard would have sent for these rows.
     pub(crate) fn run(&self, rows: &[(Key, Bytes)]) -> KvResult<Bytes> {
-        let mut run =
-            Run::new(self.fragment.clone(), self.searched.clone(), self.allows_newer_values);
+        let mut run = Run::new(self.fragment.clone(), self.searched.clone());
         for (key, value) in rows {
             if run.push(key, value)? == RowFlow::Done {
                 break;

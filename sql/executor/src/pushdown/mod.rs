@@ -13,7 +13,6 @@
 //! registry, and a node that does not know one refuses the fragment.
 
 mod block;
-mod broadcast;
 mod drafted;
 mod expr_codec;
 mod fragment;

@@ -2,7 +2,6 @@
 //! transaction's own writes.
 
 use super::block::{self, Column, Wanted};
-use super::broadcast::RunningStages;
 use super::drafted::with_drafts;
 use super::fragment::{Fragment, Output};
 use super::partial::PartialState;
@@ -15,7 +14,7 @@ use base::chunks::Chunk;
 use base::codec::CodecError;
 use base::layout::split_key;
 use base::{BlockBuilder, ColumnBlock};
-use base::{FragmentRun, KvError, KvResult, Pushdown, RowFlow, StoredRows, Transport, Version};
+use base::{FragmentRun, KvError, KvResult, Pushdown, RowFlow, StoredRows};
 use bytes::Bytes;
 use functions::vector::Vector;
 use plan::Batch;
@@ -36,27 +35,20 @@ const PENDING_BYTES_MAX: usize = 256 << 10;
 /// the host can end the page in time, however slow the rows are.
 const BATCH_GROWTH: usize = 4;
 
-/// Compiles fragments. The transport knows the cluster's version.
-pub struct FragmentHost(pub Arc<dyn Transport>);
+/// Compiles fragments.
+pub struct FragmentHost;
 
 impl Pushdown for FragmentHost {
     fn start(&self, fragment: &[u8]) -> KvResult<Box<dyn FragmentRun>> {
         tracing::trace!(target: "statement", "FragmentHost::start");
-        Self::start_at(self.0.active_version(), fragment)
-    }
-}
-
-impl FragmentHost {
-    /// Begins a run whose output all nodes of this version can read.
-    pub(crate) fn start_at(active: Version, fragment: &[u8]) -> KvResult<Box<dyn FragmentRun>> {
         if let Some(sample) = Sample::begin(fragment) {
             return sample;
         }
-        if let Some(writing) = super::writing::begin(active, fragment) {
+        if let Some(writing) = super::writing::begin(fragment) {
             return writing;
         }
         let (fragment, drafts) = Fragment::decode(fragment).map_err(damaged)?;
-        let run = drafts.apply(|| Run::new(fragment, Arc::default(), active >= Version::INTEGRITY));
+        let run = drafts.apply(|| Run::new(fragment, Arc::default()));
         Ok(with_drafts(Box::new(run), drafts))
     }
 }
@@ -121,11 +113,7 @@ impl PendingRows {
 }
 
 impl Run {
-    pub(super) fn new(
-        fragment: Fragment,
-        searched: Arc<SearchedArrays>,
-        allows_newer_values: bool,
-    ) -> Run {
+    pub(super) fn new(fragment: Fragment, searched: Arc<SearchedArrays>) -> Run {
         let is_costly = fragment.is_costly();
         let of_blocks = fragment.takes_blocks().then(|| Wanted::new(&fragment.columns)).flatten();
         let Fragment { columns, with_key, filter, limit, output, runtime_filters, deferred } =
@@ -154,7 +142,7 @@ impl Run {
             of_blocks,
             pending,
             passed,
-            settings: Settings { allows_newer_values, ..Settings::default() },
+            settings: Settings::default(),
             searched,
             largest: Largest::default(),
             bytes: 0,
@@ -435,7 +423,7 @@ pub(super) fn storage_of(key: &[u8]) -> u32 {
 /// The output so far.
 pub(super) enum Sink {
     Rows { emit: Vec<usize>, out: Vec<Vector>, rows: u64 },
-    Groups(RunningStages, PartialState),
+    Groups(PartialState),
     Top(TopState),
 }
 
@@ -447,9 +435,7 @@ impl Sink {
                 let out = emit.iter().map(|&s| Vector::for_type(types[s].oid, 0)).collect();
                 Sink::Rows { emit, out, rows: 0 }
             }
-            Output::Partial { stages, groups, calls } => {
-                Sink::Groups(RunningStages::new(stages), PartialState::new(groups, calls))
-            }
+            Output::Partial { groups, calls } => Sink::Groups(PartialState::new(groups, calls)),
             Output::Top { emit, keys } => {
                 Sink::Top(TopState::new(emit, keys, types, limit as usize))
             }
@@ -473,8 +459,8 @@ impl Sink {
             }
 
             // These keep less than they are given.
-            Sink::Groups(stages, state) => {
-                stages.push(batch.clone(), env, |batch| state.push(batch, env))?;
+            Sink::Groups(state) => {
+                state.push(batch, env)?;
                 *bytes = state.memory();
             }
             Sink::Top(state) => {
@@ -492,7 +478,7 @@ impl Sink {
                 debug_assert_eq!(out.len(), emit.len());
                 encode_batch(&out, rows as usize)
             }
-            Sink::Groups(_, state) => state.finish(),
+            Sink::Groups(state) => state.finish(),
             Sink::Top(state) => state.finish()?,
         })
     }

@@ -10,7 +10,7 @@ use super::wire::decode_batch;
 use crate::write::fragment::RowProgram;
 use base::chunks::has_references;
 use base::codec::CodecError;
-use base::{FragmentRun, Key, KvResult, RowFlow, StoredRows, Version};
+use base::{FragmentRun, Key, KvResult, Pushdown, RowFlow, StoredRows};
 use bytes::Bytes;
 use plan::batch::add_slots;
 use plan::eval::{Env, SearchedArrays};
@@ -68,27 +68,21 @@ pub(crate) fn encode_writing(
 }
 
 /// Begins a run, if these are the bytes of a writing fragment.
-pub(super) fn begin(active: Version, bytes: &[u8]) -> Option<KvResult<Box<dyn FragmentRun>>> {
-    bytes.strip_prefix(&[KIND]).map(|bytes| start(active, bytes))
+pub(super) fn begin(bytes: &[u8]) -> Option<KvResult<Box<dyn FragmentRun>>> {
+    bytes.strip_prefix(&[KIND]).map(start)
 }
 
-fn start(active: Version, mut bytes: &[u8]) -> KvResult<Box<dyn FragmentRun>> {
+fn start(mut bytes: &[u8]) -> KvResult<Box<dyn FragmentRun>> {
     let rest = &mut bytes;
     let drafts = types::take_definitions(rest).map_err(damaged)?;
     let encoded = take_sized(rest).map_err(damaged)?;
-    let (scan, filtered) = (FragmentHost::start_at(active, encoded)?, filtered_columns(encoded)?);
+    let (scan, filtered) = (FragmentHost.start(encoded)?, filtered_columns(encoded)?);
     let width = take_varint(rest).map_err(damaged)? as usize;
     let transaction_timestamp = take_varint(rest).map_err(damaged)? as i64;
     let program = drafts.apply(|| take_program(rest, width)).map_err(damaged)?;
 
     let inline_bytes_max = take_varint(rest).ok().map(|bytes| bytes as u32);
-    let allows_newer_values = active >= Version::INTEGRITY;
-    let settings = Settings {
-        transaction_timestamp,
-        allows_newer_values,
-        inline_bytes_max,
-        ..Settings::default()
-    };
+    let settings = Settings { transaction_timestamp, inline_bytes_max, ..Settings::default() };
     let run = WritingRun { scan, program, settings, filtered, left: BTreeSet::new() };
     Ok(with_drafts(Box::new(run), drafts))
 }

@@ -3,6 +3,7 @@
 
 use super::Db;
 use crate::pushdown::FragmentHost;
+use base::Pushdown;
 use std::fmt::Write;
 
 const QUERIES: &[&str] = &[
@@ -49,7 +50,7 @@ fn kept_fragments_give_their_kept_output() {
         // Release 0.3.1 may add a list of the slots whose large values it does not need, behind one of runtime filters.
         for unread in [&[][..], &[0, 1, 0]] {
             let fragment = [&fragment[..], unread].concat();
-            let mut run = FragmentHost::start_at(base::Version::LATEST, &fragment).expect(line);
+            let mut run = FragmentHost.start(&fragment).expect(line);
             let store = db.store.lock();
             for (key, value) in store.rows.iter().filter(|(key, _)| key.starts_with(&table)) {
                 run.push(key, value).unwrap();

@@ -2,6 +2,7 @@
 //! so the store needs neither versions nor a lock table.
 
 use crate::pushdown::FragmentHost;
+use base::Pushdown;
 use base::api::commit_1pc::Commit1PcResponse;
 use base::api::get::GetResponse;
 use base::api::lock::{LockRequest, LockResponse, LockedValue};
@@ -53,8 +54,8 @@ pub(super) fn with_txn<T>(store: &Arc<Mutex<Store>>, work: impl AsyncFnOnce(Txn)
     let node = Arc::new(Node { store: store.clone(), tasks });
     let client = TxnClient::new(TxnEnv {
         transport: node.clone(),
-        clock: node.clone(),
-        pushdown: Arc::new(FragmentHost(node)),
+        clock: node,
+        pushdown: Arc::new(FragmentHost),
         config: TxnConfig::default(),
     });
 
@@ -183,7 +184,7 @@ impl Store {
 
         let (rows_read, mut output, mut done) = (rows.len() as u64, None, false);
         if let Some(fragment) = fragment {
-            let mut run = FragmentHost::start_at(base::Version::LATEST, &fragment.0)?;
+            let mut run = FragmentHost.start(&fragment.0)?;
             for (key, value) in rows.drain(..) {
                 self.few_rows.push(run.few_rows());
                 done = run.push(&key, &value.0)? == RowFlow::Done;

@@ -523,11 +523,7 @@ impl Changes {
         self.blocked_until = 2 * self.bytes;
         let is_ordered =
             self.logged.is_some() && target.table.indexes.iter().any(Index::is_exclusion);
-        if is_ordered || !cx.txn.can_undo_spills() {
-            return Ok(false);
-        }
-
-        if !self.are_new_keys_free(cx).await? {
+        if is_ordered || !self.are_new_keys_free(cx).await? {
             return Ok(false);
         }
 

@@ -137,7 +137,7 @@ impl InsertOp {
             cx.state.charge(batch.memory())?;
             self.batches.push(batch);
 
-            if spilling::is_large(bytes + rows * ENTRY_BYTES, cx) {
+            if cx.txn.wants_spill(bytes + rows * ENTRY_BYTES) {
                 cx.state.release(bytes);
                 return Box::pin(self.store(plan, cx)).await.map(Some);
             }

@@ -1,15 +1,12 @@
 //! When a statement lets its transaction spill, and how it still knows afterwards which rows it has written.
 
-use super::{has_triggers_before_rows, is_instead};
+use super::has_triggers_before_rows;
 use crate::errors::ExecResult;
 use crate::state::Cx;
 use base::Key;
-use plan::Plan;
 use plan::batch::Batch;
-use plan::physical::{Awaited, Op, PhysicalPlan, WriteTarget};
-use std::collections::BTreeSet;
+use plan::physical::{Op, PhysicalPlan};
 use txn::TxnMemory;
-use types::Oid;
 
 /// What a row counts towards a spill while its statement keeps it in a set or list.
 const LISTED_ROW_BYTES: usize = 256;
@@ -17,7 +14,6 @@ const LISTED_ROW_BYTES: usize = 256;
 /// What a run knows about that.
 #[derive(Default)]
 pub(crate) struct Spilling {
-    is_allowed: Option<bool>,
     has_begun: bool,
     /// Writes are hidden although the plan does not ask for that.
     is_tracking: bool,
@@ -25,19 +21,11 @@ pub(crate) struct Spilling {
     has_triggers: bool,
 }
 
-/// True if so many bytes are too many to keep, and the statement may spill.
-pub(super) fn is_large(bytes: usize, cx: &mut Cx<'_>) -> bool {
-    let state = &mut *cx.state;
-    cx.txn.wants_spill(bytes)
-        && (cx.txn.can_undo_spills()
-            || *state.spilling.is_allowed.get_or_insert_with(|| is_allowed(&state.plan)))
-}
-
-/// The same of the transaction's buffer, together with changes that the statement still has itself.
+/// True if the transaction's buffer is too large to keep, together with changes that the statement still has itself.
 pub(super) fn is_due(pending: usize, cx: &mut Cx<'_>) -> bool {
     let TxnMemory { unspilled_bytes, has_many_locks, .. } = cx.txn.memory();
     let bytes = pending + unspilled_bytes;
-    is_large(bytes, cx) || bytes > 0 && has_many_locks
+    cx.txn.wants_spill(bytes) || bytes > 0 && has_many_locks
 }
 
 /// True if so many rows are too many to keep a list of.
@@ -47,7 +35,7 @@ pub(super) fn are_many(rows: usize, cx: &Cx<'_>) -> bool {
 
 /// Before the first write of a large statement: its reads will not see its writes, and the transaction will know them.
 pub(super) fn track_writes(cx: &mut Cx<'_>) {
-    if !cx.state.plan.hides_writes && cx.txn.can_undo_spills() {
+    if !cx.state.plan.hides_writes {
         cx.txn.hide_later_writes();
         cx.state.spilling.is_tracking = true;
     }
@@ -63,7 +51,7 @@ pub(super) fn track_upsert(node: &PhysicalPlan, cx: &mut Cx<'_>) {
             || leaves.any(|leaf| has_triggers_before_rows(&leaf.target)))
     {
         track_writes(cx);
-        cx.state.spilling.has_triggers = cx.txn.can_undo_spills();
+        cx.state.spilling.has_triggers = true;
     }
 }
 
@@ -74,9 +62,7 @@ pub(super) fn may_free_keys(cx: &Cx<'_>) -> bool {
 
 /// True if a set of so many rows that the transaction has got should be dropped: `Txn::is_hidden` tells them.
 pub(super) fn may_forget(rows: usize, cx: &Cx<'_>) -> bool {
-    (cx.state.spilling.is_tracking || cx.state.plan.hides_writes)
-        && are_many(rows, cx)
-        && cx.txn.can_undo_spills()
+    (cx.state.spilling.is_tracking || cx.state.plan.hides_writes) && are_many(rows, cx)
 }
 
 /// Comes before a question whether a locked row was written, if there may have been a spill since its lock.
@@ -113,87 +99,4 @@ pub(crate) async fn settle(cx: &mut Cx<'_>) -> ExecResult<()> {
         Box::pin(cx.txn.settle_spilled()).await?;
     }
     Ok(())
-}
-
-/// Below cluster version 7 a statement reads what it has spilled, and cannot run again. True if it minds neither.
-fn is_allowed(plan: &Plan) -> bool {
-    let Some(writes) = writes_of(&plan.root) else { return false };
-    let targets = || writes.iter().flat_map(|write| targets_of(write));
-    let mut written: BTreeSet<Oid> = targets().map(|target| target.table.oid).collect();
-    for write in &writes {
-        if let Op::Insert(insert) = &write.op {
-            written.extend(
-                insert.routes.iter().flat_map(|routes| routes.tree.leaves()).map(|leaf| leaf.oid),
-            );
-        }
-    }
-
-    // Triggers may write to any table that a subquery reads.
-    let has_triggers = targets().any(has_triggers_before_rows);
-    let is_harmless = |awaited: &Awaited| match awaited {
-        Awaited::Call(function) => function.code.is_none(),
-        Awaited::Query(query) => {
-            !has_triggers && !may_read(&query.node, |table| written.contains(&table))
-        }
-    };
-
-    // The write to the next partition begins when the one before it has spilled.
-    let is_apart = |write: &&PhysicalPlan| {
-        let own = targets_of(write).first().map(|target| target.table.oid);
-        scanned_input(write).is_some() && !may_read(write, |table| Some(table) != own)
-    };
-    !targets().any(is_instead)
-        && plan.awaited.iter().all(is_harmless)
-        && (writes.len() == 1 || writes.iter().all(is_apart))
-}
-
-/// The writes at the top of a plan. `None` if it is no plain INSERT, UPDATE or DELETE.
-fn writes_of(root: &PhysicalPlan) -> Option<Vec<&PhysicalPlan>> {
-    let (mut writes, mut left) = (Vec::new(), vec![root]);
-    while let Some(node) = left.pop() {
-        match &node.op {
-            Op::Project { .. } | Op::InheritedWrite(_) | Op::Append { .. } | Op::Empty => {
-                left.extend(node.inputs())
-            }
-            Op::With { ctes, body } if ctes.iter().all(|cte| !cte.writes) => left.push(body),
-            Op::Insert(_) | Op::Delete(_) => writes.push(node),
-            Op::Update(update) if update.moves.is_none() => writes.push(node),
-            _ => return None,
-        }
-    }
-    Some(writes)
-}
-
-fn targets_of(write: &PhysicalPlan) -> Vec<&WriteTarget> {
-    match &write.op {
-        Op::Update(update) => vec![&update.target],
-        Op::Delete(delete) => vec![&delete.target],
-        Op::Insert(insert) => {
-            let leaves = insert.routes.iter().flat_map(|routes| &routes.samples);
-            leaves.map(|leaf| &*leaf.target).chain([&*insert.target]).collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
-/// The scan that finds and locks the rows of an UPDATE or DELETE by itself.
-pub(super) fn scanned_input(write: &PhysicalPlan) -> Option<&plan::physical::Scan> {
-    let mut node = *write.inputs().first()?;
-    loop {
-        match &node.op {
-            Op::Filter { input, .. } | Op::Project { input, .. } => node = input,
-            Op::Scan(scan) if scan.lock.is_some() => return Some(scan),
-            _ => return None,
-        }
-    }
-}
-
-/// True if a part of a plan may read such a table, or lock rows and have the statement run again for them.
-fn may_read(part: &PhysicalPlan, is_meant: impl Fn(Oid) -> bool) -> bool {
-    part.descendants().any(|node| match &node.op {
-        Op::Scan(scan) => is_meant(scan.table.oid),
-        Op::LookupJoin(join) => is_meant(join.right.table.oid),
-        Op::CteScan { .. } | Op::Function { .. } | Op::ProjectSet { .. } | Op::Lock { .. } => true,
-        _ => false,
-    })
 }

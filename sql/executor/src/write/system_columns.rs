@@ -104,7 +104,6 @@ async fn of_old(key: &Key, mut values: Vec<Datum>, cx: &mut Cx<'_>) -> ExecResul
 
     let old_ctid = ctid(key, &stamp[0], &cx.state.settings);
     values.extend(stamp);
-    let old_xmin =
-        if is_own { Datum::Null } else { functions::row_version(&values, &cx.state.settings) };
+    let old_xmin = if is_own { Datum::Null } else { functions::row_version(&values) };
     Ok(SystemColumns { old_ctid, old_xmin, new_ctid: Datum::Null })
 }

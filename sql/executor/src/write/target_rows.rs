@@ -102,7 +102,7 @@ impl<'a> TargetRows<'a> {
             cx.state.charge(batch.memory())?;
             bytes += batch.memory() + batch.rows * LOCK_BYTES;
             rows.known.push_back(batch);
-            if spilling::is_large(bytes, cx) {
+            if cx.txn.wants_spill(bytes) {
                 cx.state.release(rows.known.iter().map(Batch::memory).sum());
                 rows.rest = Rest::Scanned;
                 if is_merge || !has_keys {
@@ -343,9 +343,21 @@ impl HeldLocks {
     }
 }
 
+/// The scan that finds and locks the rows of an UPDATE or DELETE by itself.
+fn scanned_input(write: &PhysicalPlan) -> Option<&plan::physical::Scan> {
+    let mut node = *write.inputs().first()?;
+    loop {
+        match &node.op {
+            Op::Filter { input, .. } | Op::Project { input, .. } => node = input,
+            Op::Scan(scan) if scan.lock.is_some() => return Some(scan),
+            _ => return None,
+        }
+    }
+}
+
 /// True if a write changes nothing that its scan has still to pass.
 fn stays_behind_its_scan(write: &PhysicalPlan) -> bool {
-    let Some(scan) = spilling::scanned_input(write) else { return false };
+    let Some(scan) = scanned_input(write) else { return false };
     match &write.op {
         Op::Delete(delete) => delete.locked && !has_triggers_before_rows(&delete.target),
         // Rows with new keys are hidden from it, or wait for the end of the statement.

@@ -180,7 +180,7 @@ impl Work<'_> {
                 }
                 // Before a row, so that a single one spills nothing.
                 if self.buffers.changes.is_spill_due(cx)
-                    || spilling::is_large(self.in_order.len() * MOVED_ROW_BYTES, cx)
+                    || cx.txn.wants_spill(self.in_order.len() * MOVED_ROW_BYTES)
                 {
                     Box::pin(self.spill(cx)).await?;
                 } else if spilling::are_many(self.changed.len(), cx) {

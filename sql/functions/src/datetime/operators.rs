@@ -91,10 +91,8 @@ fn timestamptz_minus_interval(args: Args<'_>, context: Context<'_, '_>) -> SqlRe
         .map(Datum::Timestamptz)
 }
 
-fn timestamp_minus_timestamp(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    datetime::sub_timestamps(micros_of(&args[0])?, micros_of(&args[1])?)?
-        .checked(context.settings)
-        .map(Datum::Interval)
+fn timestamp_minus_timestamp(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+    datetime::sub_timestamps(micros_of(&args[0])?, micros_of(&args[1])?).map(Datum::Interval)
 }
 
 fn interval_plus(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -113,10 +111,8 @@ fn negated_interval(datum: &Datum) -> SqlResult<Interval> {
     datetime::negate_interval(interval_of(datum)?)
 }
 
-fn interval_times_float(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    datetime::mul_interval(interval_of(&args[0])?, f64::get(&args[1])?)?
-        .checked(context.settings)
-        .map(Datum::Interval)
+fn interval_times_float(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+    datetime::mul_interval(interval_of(&args[0])?, f64::get(&args[1])?).map(Datum::Interval)
 }
 
 fn interval_over_float(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {

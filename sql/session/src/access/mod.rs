@@ -100,9 +100,7 @@ impl StatementContext {
         let settings =
             self.catalog.db_role_settings(self.shared.database).flat_map(|own| &own.settings);
         let set = settings.filter(|own| own.name == PostgresVersion::PARAMETER).last();
-        set.filter(|_| self.shared.engine.client().active_version() >= base::Version::INTEGRITY)
-            .and_then(|own| PostgresVersion::parse(&own.value))
-            .unwrap_or_default()
+        set.and_then(|own| PostgresVersion::parse(&own.value)).unwrap_or_default()
     }
 
     /// The role that the session acts as.

@@ -417,7 +417,7 @@ impl Load<'_> {
     fn receive(&self, ty: SqlType, bytes: &[u8]) -> SqlResult<Datum> {
         let converted =
             self.options.binary_charset.map(|own| own.decode_binary(ty.oid, bytes)).transpose()?;
-        types::binary::receive(ty, converted.as_deref().unwrap_or(bytes), &self.settings)
+        types::binary::decode(ty, converted.as_deref().unwrap_or(bytes))
     }
 
     /// NULL as a value of a column.

@@ -156,9 +156,6 @@ pub(super) async fn finish_log(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
 ) -> SqlResult<()> {
-    if !transaction.new_storages.is_empty() && !transaction.txn.can_log() {
-        shared.engine.ddl.mark_rewritten_changes(shared, transaction).await?;
-    }
     if transaction.needs_log(shared)
         && let Err(error) = Box::pin(transaction.write_log(shared)).await
     {

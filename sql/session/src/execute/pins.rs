@@ -32,7 +32,7 @@ pub(crate) async fn prepare_write(
     }
     let is_first = transaction.txn.isolation() != txn::Isolation::ReadCommitted
         && transaction.txn.snapshot_ts().is_none();
-    if is_first && tells_snapshot(planned) && shared.engine.counts_ticks() {
+    if is_first && tells_snapshot(planned) {
         let drawn = Box::pin(transaction.txn.draw_snapshot_between_ticks()).await;
         drawn.map_err(|error| errors::from_kv(error, &planned.view.catalog))?;
     }

@@ -9,7 +9,7 @@ use crate::prepare::planning::{CachedPlan, Run};
 use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
-use base::{BoxFuture, Version};
+use base::BoxFuture;
 use plan::physical::{Op, PhysicalPlan};
 use plan::{Batch, Plan};
 use std::collections::VecDeque;
@@ -118,9 +118,7 @@ impl Reading {
             storage_checks::after_first_read(shared, transaction, planned).await?;
         }
 
-        // Without forwarding entries, each deleted row makes the query begin again.
-        let goes_on = run.execution.plan().rechecks_rows
-            && shared.engine.client().active_version() >= Version::INTEGRITY;
+        let goes_on = run.execution.plan().rechecks_rows;
         run.execution.hold_rows(planned.has_locks() && !goes_on);
         let moves = has_ctid.then(|| transaction.txn.watch_moves());
         Ok(Reading::new(run, access, moves))

@@ -207,7 +207,6 @@ pub(crate) async fn run_with_retries(
     // A statement that was interrupted may have left these as they were.
     transaction.calls.clear();
     transaction.guards = 0;
-    transaction.functions_running = 0;
 
     let clock = shared.engine.clock().clone();
     let mark = sink.mark();

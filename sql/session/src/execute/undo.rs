@@ -41,7 +41,7 @@ impl UndoMark {
             placed_indexes: _, placed_storages: _, exported: _,
             // The code that sets one of these also resets it.
             changed_apart: _, wants_tables: _, copied_keys: _, is_in_stable_function: _,
-            unstarted_at: _, named_drops: _, calls: _, guards: _, functions_running: _,
+            unstarted_at: _, named_drops: _, calls: _, guards: _,
             // These hold for the whole transaction.
             isolation: _, savepoints: _, text_aliases: _, has_run: _, first_catalog: _, stored: _,
             started: _, id: _, functions: _, can_end: _, endings: _, last_step: _,

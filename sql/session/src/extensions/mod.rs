@@ -16,7 +16,6 @@ pub use script_text::Placeholders;
 pub use symbols::functions_of_symbol;
 pub use versions::{Step, check_version_name};
 
-use base::Version;
 use catalog::IndexMethod::{Bloom, Brin, Btree, Gin, Gist, Hash, Hnsw, Ivfflat, Spgist};
 use catalog::{IndexMethod, Oid};
 use types::oid::*;
@@ -35,8 +34,6 @@ pub struct Available {
     /// The schema that it has to be in.
     pub schema: Option<&'static str>,
     pub requires: &'static [&'static str],
-    /// The cluster version that it waits for.
-    pub since: Option<Version>,
 }
 
 /// What holds for most.
@@ -49,7 +46,6 @@ const PLAIN: Available = Available {
     is_relocatable: true,
     schema: None,
     requires: &[],
-    since: None,
 };
 
 /// All of them.
@@ -94,7 +90,6 @@ pub const AVAILABLE: &[Available] = &[
         comment: "connect to other PostgreSQL databases from within a database",
         script: || include_str!("dblink.sql"),
         is_trusted: false,
-        since: Some(Version::FOREIGN_DATA),
         ..PLAIN
     },
     Available {
@@ -132,7 +127,6 @@ pub const AVAILABLE: &[Available] = &[
         release: "1.2",
         comment: "data types for international product numbering standards",
         script: || isn::SCRIPT,
-        since: Some(Version::ISN),
         ..PLAIN
     },
     Available {
@@ -174,7 +168,6 @@ pub const AVAILABLE: &[Available] = &[
         is_trusted: false,
         is_relocatable: false,
         schema: Some("pg_catalog"),
-        since: Some(Version::SCHEDULED_JOBS),
         ..PLAIN
     },
     Available {
@@ -221,7 +214,6 @@ pub const AVAILABLE: &[Available] = &[
         script: || types::extension::spatial::installed().map_or("", |own| own.script()),
         is_trusted: false,
         is_relocatable: false,
-        since: Some(Version::POSTGIS),
         ..PLAIN
     },
     Available {
@@ -230,7 +222,6 @@ pub const AVAILABLE: &[Available] = &[
         comment: "foreign-data wrapper for remote PostgreSQL servers",
         script: || include_str!("postgres_fdw.sql"),
         is_trusted: false,
-        since: Some(Version::FOREIGN_DATA),
         ..PLAIN
     },
     Available {

@@ -181,7 +181,7 @@ pub fn spill_if_full(tx: &mut Transaction) -> BoxFuture<'_, KvResult<()>> {
 #[inline(never)]
 pub fn spill_large_objects(tx: &mut Transaction) -> BoxFuture<'_, KvResult<()>> {
     Box::pin(async move {
-        if tx.txn.can_undo_spills() && tx.txn.is_spill_due(tx.txn.buffered_bytes()) {
+        if tx.txn.is_spill_due(tx.txn.buffered_bytes()) {
             // To the statement around it, it is like a function whose INSERT spills.
             let mut scope = ViewScope::function(&mut tx.txn, false);
             scope.spill_buffer(&layout::table_span(layout::LARGE_OBJECT_TABLE).start).await?;

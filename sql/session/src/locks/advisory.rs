@@ -12,7 +12,7 @@ use crate::state::session_state::SessionState;
 use crate::transaction::info::AwaitedLock;
 use base::meta_api::{LEASE_DURATION, LeaseEpoch};
 use base::zoo::Bug;
-use base::{BoxFuture, MonoTime, Timestamp, Version};
+use base::{BoxFuture, MonoTime, Timestamp};
 use catalog::advisory::{self, AdvisoryKey, Attempt, Grant, Place};
 use catalog::{CatalogError, FenceOwner};
 use futures::channel::oneshot::Receiver;
@@ -309,12 +309,10 @@ async fn take(shared: &Arc<SessionState>, request: Request) -> SqlResult<Option<
 async fn take_when_free(shared: &Arc<SessionState>, request: Request) -> SqlResult<Option<Grant>> {
     let Request { key, is_shared, waits, .. } = request;
     let engine = &shared.engine;
-    let has_places = engine.client().active_version() >= Version::ADVISORY_QUEUES;
 
     // A session that has the lock in its other strength is what the others wait for, so it goes before them.
     let is_holder = shared.transaction.advisory.lock().held.contains_key(&(key, !is_shared));
-    let newcomer =
-        if has_places && !(waits && is_holder) { Timestamp::MAX } else { Timestamp::ZERO };
+    let newcomer = if waits && is_holder { Timestamp::ZERO } else { Timestamp::MAX };
     let mut waiter: Option<Box<Waiter<'_>>> = None;
 
     // `pg_locks` shows the wait until this is dropped.
@@ -336,7 +334,7 @@ async fn take_when_free(shared: &Arc<SessionState>, request: Request) -> SqlResu
                     _ => engine.client().now().await.map_err(|error| to_sql(engine, error.into())),
                 };
                 since.map(|since| {
-                    let own = Waiter::new(shared, (key, is_shared), since, has_places, is_holder);
+                    let own = Waiter::new(shared, (key, is_shared), since, is_holder);
                     waiter = Some(Box::new(own));
                     shown =
                         Some(shared.transaction.wait_for(AwaitedLock::Advisory { key, is_shared }));
@@ -361,7 +359,7 @@ struct Waiter<'a> {
     lock: HeldLock,
     /// It waits behind those with a lower timestamp, so behind nobody if this is zero.
     since: Timestamp,
-    /// `None` below [`Version::ADVISORY_QUEUES`].
+    /// `None` only while it is given up for an earlier one.
     place: Option<Place>,
     /// `None` for a holder, which must not stand behind those who wait for it.
     queued: Option<QueueEntry<'a>>,
@@ -377,12 +375,10 @@ impl<'a> Waiter<'a> {
         shared: &'a Arc<SessionState>,
         lock: HeldLock,
         since: Timestamp,
-        has_place: bool,
         is_holder: bool,
     ) -> Waiter<'a> {
         let (engine, session) = (&shared.engine, shared.session_id);
-        let place =
-            has_place.then(|| advisory::queue(engine.catalog(), session, lock.0, lock.1, since));
+        let place = Some(advisory::queue(engine.catalog(), session, lock.0, lock.1, since));
         let queued =
             (!is_holder).then(|| engine.fence_waits().advisory_queues.join(lock, since, session));
         let (queued, turn) = queued.unzip();
@@ -461,7 +457,7 @@ impl<'a> Waiter<'a> {
             && is_queued_in_cycle(&shared.engine, shared.session_id).await;
         if passes {
             (self.queued, self.place) = (None, None);
-            *self = Waiter::new(shared, lock, Timestamp::ZERO, true, false);
+            *self = Waiter::new(shared, lock, Timestamp::ZERO, false);
         }
         Ok(passes)
     }

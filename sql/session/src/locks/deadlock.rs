@@ -14,7 +14,7 @@ use crate::state::listed_session::SessionInfo;
 use crate::transaction::info::AwaitedLock;
 use base::codec::Since;
 use base::session_wait::{AdvisoryUse, SessionId, SessionWait};
-use base::{BoxFuture, MonoTime, Version};
+use base::{BoxFuture, MonoTime};
 use catalog::Oid;
 use std::sync::Arc;
 use std::time::Duration;
@@ -160,10 +160,9 @@ impl Engine {
 
     async fn wait_of(&self, session: &Arc<SessionInfo>) -> Option<SessionWait> {
         let transaction = &session.transaction;
-        let tells_advisory = self.client().active_version() >= Version::ADVISORY_QUEUES;
         let (for_table, for_advisory) = match transaction.awaited() {
             Some(AwaitedLock::Table(table, lock)) => (Some((table, lock.number())), None),
-            Some(AwaitedLock::Advisory { key, is_shared }) if tells_advisory => {
+            Some(AwaitedLock::Advisory { key, is_shared }) => {
                 (None, Some(advisory_use((key, is_shared))))
             }
             _ => (None, None),
@@ -184,7 +183,7 @@ impl Engine {
 
         let (tables, active) = (transaction.tables(), self.client().active_version());
         let uses = tables.into_iter().map(|(table, lock)| (table, lock.number_of_held(active)));
-        let held = if tells_advisory { transaction.advisory.lock().held() } else { Vec::new() };
+        let held = transaction.advisory.lock().held();
         Some(SessionWait {
             session: (self.node(), session.id),
             txn: transaction.rows.txn(),

@@ -5,10 +5,10 @@ use crate::state::engine::Engine;
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use crate::transaction::prepared;
+use base::Timestamp;
 use base::meta_api::LeaseEpoch;
 use base::session_wait::SessionId;
 use base::zoo::Bug;
-use base::{Timestamp, Version};
 use catalog::{
     CatalogChanges, Claim, Drain, Fence, FenceOwner, Oid, TableLock, UnloggedFence, changes, fence,
 };
@@ -66,9 +66,7 @@ impl Fences {
     /// Tries to take claimed fences without a commit. False if a table is in use, or the transaction has no anchor.
     pub async fn take_unlogged(&mut self, tables: &[Oid], lock: TableLock) -> SqlResult<bool> {
         let (engine, owner) = (&self.shared.engine, self.shared.fence_owner());
-        let is_possible =
-            lock.is_alone() && engine.client().active_version() >= Version::UNLOGGED_FENCES;
-        let Some(anchor) = self.anchor.filter(|_| is_possible) else { return Ok(false) };
+        let Some(anchor) = self.anchor.filter(|_| lock.is_alone()) else { return Ok(false) };
         let (catalog, first) = (engine.catalog(), self.unlogged.len());
         let drains: Vec<Drain> = tables.iter().map(|table| Drain { table: *table, lock }).collect();
         if drains.iter().any(|drain| catalog.is_in_use(*drain)) {

@@ -12,7 +12,7 @@ impl Transaction {
         // Only a log has the transaction's descriptors and its origin.
         let has_context = !self.changes.is_empty() || shared.is_subscriber();
         let is_needed = self.txn.needs_log(|| has_context || self.id.lock().is_some());
-        if is_needed || !has_context || !self.txn.can_log() {
+        if is_needed || !has_context {
             return is_needed;
         }
 

@@ -162,12 +162,6 @@ fn plugin_options(shared: &SessionState, given: &[(String, String)]) -> SqlResul
         }
     }
 
-    if options.skips_replicated
-        && shared.engine.client().active_version() < base::Version::INTEGRITY
-    {
-        let message = "origin = none cannot be used before the cluster's upgrade is complete";
-        return Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
-    }
     if !(1..=4).contains(&version) {
         return Err(SqlError::not_supported(format!(
             "client sent proto_version={version} but we only support protocol 1 to 4"

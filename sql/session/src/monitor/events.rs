@@ -1,9 +1,9 @@
 //! Changes of roles and settings, for `sharddb.events` and the audit log. Passwords and the values of parameters are left out.
 
 use crate::state::session_state::SessionState;
+use base::BoxFuture;
 use base::meta_api::MetaRequest;
 use base::placement::{Event, EventKind};
-use base::{BoxFuture, Version};
 use catalog::{CatalogChanges, CatalogSnapshot, DbRoleSetting, Role, SYSTEM};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -42,9 +42,6 @@ pub(crate) fn record(shared: &SessionState, mut actions: Vec<Action>) -> BoxFutu
             .map_or("a dropped role", |own| own.name.as_str());
         for (kind, action) in &actions {
             tracing::info!(target: "audit", user, action = action.as_str(), "a {} has changed", kind.name());
-        }
-        if client.active_version() < Version::INTEGRITY {
-            return;
         }
 
         if actions.len() > EVENTS_MAX {

@@ -177,12 +177,9 @@ impl Engine {
                 return Answer::Sessions(sessions::reports(self, with_locks).await);
             }
             Question::Counters => return Answer::Counters(counters::of_node(self)),
-            Question::Statements => {
-                return self.statement_statistics.reports(self.client().active_version());
-            }
+            Question::Statements => return self.statement_statistics.reports(),
             Question::StatementWindows => {
-                let windows = self.statement_statistics.windows(self.client().active_version());
-                return Answer::StatementWindows(windows);
+                return Answer::StatementWindows(self.statement_statistics.windows());
             }
             Question::DdlLog => return Answer::DdlLog(self.ddl_log.entries()),
             Question::Reload(_) => return self.reload(),

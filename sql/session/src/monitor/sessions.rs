@@ -127,15 +127,10 @@ fn report(engine: &Engine, session: &SessionInfo) -> SessionReport {
         state: activity.state.to_owned(),
         query: super::statements::redaction::redacted(activity.shown_query()),
         txn: transaction.rows.txn(),
-        wait: wait_of(engine, session).or_else(|| {
-            let is_known = engine.client().active_version() >= Version::REQUEST_WAITS;
-            (is_known && transaction.rows.awaits_request()).then_some(Wait::Request)
-        }),
+        wait: wait_of(engine, session)
+            .or_else(|| transaction.rows.awaits_request().then_some(Wait::Request)),
         progress: activity.progress,
-        skipped_rows: match engine.client().active_version() >= Version::INTEGRITY {
-            true => Since(activity.skipped_rows),
-            false => Since::default(),
-        },
+        skipped_rows: Since(activity.skipped_rows),
         application: activity.application_name,
         locks: Locks::default(),
     }

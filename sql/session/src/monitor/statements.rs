@@ -111,18 +111,6 @@ impl StatementReport {
         self.local_calls.0 += other.local_calls.0;
     }
 
-    /// Without what programs of the active version cannot read.
-    fn at_version(mut self, active: Version) -> StatementReport {
-        if active < Version::INTEGRITY {
-            (self.round_trips, self.commits, self.distributed_commits, self.outcomes) =
-                Default::default();
-        }
-        if active < Version::READ_COUNTS {
-            (self.reads, self.local_calls) = Default::default();
-        }
-        self
-    }
-
     /// The share of its commits that involved several Raft groups.
     pub fn distributed_share(&self) -> Option<f64> {
         (self.commits.0 > 0).then(|| self.distributed_commits.0 as f64 / self.commits.0 as f64)
@@ -285,7 +273,7 @@ impl StatementStatistics {
         self.interval.store(uptime.as_secs() / 60 / INTERVAL_MINUTES, Ordering::Relaxed);
     }
 
-    pub(super) fn windows(&self, active: Version) -> Vec<Window> {
+    pub(super) fn windows(&self) -> Vec<Window> {
         self.flush();
 
         let (mut windows, interval) = (Vec::new(), self.interval.load(Ordering::Relaxed));
@@ -296,19 +284,18 @@ impl StatementStatistics {
                     .extend(WINDOW_MINUTES.iter().filter_map(|own| known.window(interval, *own)));
             }
         }
-        windows.into_iter().map(|(minutes, report)| (minutes, report.at_version(active))).collect()
+        windows
     }
 
     /// As in PostgreSQL, without the statements that have only failed.
-    pub(super) fn reports(&self, active: Version) -> Answer {
+    pub(super) fn reports(&self) -> Answer {
         self.flush();
 
-        let readable = |report: StatementReport| report.at_version(active);
         let of_part = |part: &Mutex<Part>| {
             part.lock().known.values().map(|known| known.all.clone()).collect::<Vec<_>>()
         };
         Answer::Statements(
-            self.parts.iter().flat_map(of_part).filter(|own| own.calls > 0).map(readable).collect(),
+            self.parts.iter().flat_map(of_part).filter(|own| own.calls > 0).collect(),
             self.evictions.load(Ordering::Relaxed),
         )
     }
@@ -337,12 +324,8 @@ pub async fn of_cluster(shared: &SessionState) -> (Vec<StatementReport>, u64) {
     (all.into_values().collect(), evictions)
 }
 
-/// The windows of all nodes. Older programs have only the sums since their start.
+/// The windows of all nodes.
 pub async fn windows_of_cluster(shared: &SessionState) -> Vec<Window> {
-    if shared.engine.client().active_version() < Version::INTEGRITY {
-        return of_cluster(shared).await.0.into_iter().map(|report| (None, report)).collect();
-    }
-
     let mut all = BTreeMap::<(Option<u64>, Key), StatementReport>::new();
     for (_, answer) in gather(shared, Question::StatementWindows).await {
         let Answer::StatementWindows(windows) = answer else { continue };
@@ -369,22 +352,20 @@ mod tests {
             (StatementStatistics::default(), Fingerprint::of("SELECT a", true));
         let record = |call| statistics.record((1, 1), &query, None, call);
         let counts = || -> Vec<_> {
-            let windows = statistics.windows(Version::LATEST).into_iter();
+            let windows = statistics.windows().into_iter();
             windows
                 .map(|(minutes, own)| (minutes, own.calls, own.outcomes.0.failures.len()))
                 .collect()
         };
 
         record(Measurement { failure: Some("23505"), ..call(0.1) });
-        assert!(
-            matches!(statistics.reports(Version::LATEST), Answer::Statements(all, _) if all.is_empty())
-        );
+        assert!(matches!(statistics.reports(), Answer::Statements(all, _) if all.is_empty()));
         (1..=100).for_each(|millis| record(call(f64::from(millis))));
         statistics.advance(Duration::from_secs(15 * 60));
         record(call(500.0));
         assert_eq!(counts(), [(None, 101, 1), (Some(15), 1, 0), (Some(60), 101, 1)]);
 
-        let windows = statistics.windows(Version::LATEST);
+        let windows = statistics.windows();
         assert_eq!((windows[0].1.min, windows[1].1.quantile(0.5)), (1.0, Some(500.0)));
         assert!((46.0..56.0).contains(&windows[0].1.quantile(0.5).unwrap()));
         assert!((91.0..110.0).contains(&windows[0].1.quantile(0.99).unwrap()));
@@ -406,9 +387,7 @@ mod tests {
                 call(1.0),
             );
         }
-        let Answer::Statements(reports, evictions) = statistics.reports(Version::LATEST) else {
-            panic!()
-        };
+        let Answer::Statements(reports, evictions) = statistics.reports() else { panic!() };
         let busy = reports.iter().find(|report| report.text == busy.text).unwrap();
         assert!(reports.len() <= STATEMENTS_MAX && evictions > 0);
         assert_eq!(

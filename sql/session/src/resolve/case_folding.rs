@@ -2,21 +2,15 @@
 
 use super::statement_context::StatementContext;
 use super::stored::columns_in;
-use base::Version;
 use catalog::{Descriptor, Index, Oid, Table, Type, TypeBody};
 use std::sync::Arc;
 use types::oid;
 
 impl StatementContext {
-    /// True if all nodes can make keys of letters beyond ASCII.
-    pub fn has_unicode_keys(&self) -> bool {
-        self.shared.engine.client().active_version() >= Version::UNICODE_KEYS
-    }
-
-    /// The same, if the database's locale has such letters.
+    /// True if the database's locale has cases for letters beyond ASCII.
     pub fn folds_all_letters(&self) -> bool {
         let database = self.catalog.database(self.shared.database);
-        self.has_unicode_keys() && database.is_some_and(|own| own.locale.has_unicode_case())
+        database.is_some_and(|own| own.locale.has_unicode_case())
     }
 
     /// The database's type `citext`, if it knows fewer letters than a new one would.
@@ -38,7 +32,6 @@ impl StatementContext {
             && index.is_valid()
             && !index.is_stored()
             && table.has_rows()
-            && self.shared.engine.client().active_version() >= base::Version::BRIN
         {
             return Some("it has no entries, so queries read all rows");
         }

@@ -104,22 +104,6 @@ impl CatalogView for StatementContext {
         self.version
     }
 
-    fn require_upgrade(&self, feature: &str) -> SqlResult<()> {
-        if self.shared.engine.client().active_version() >= base::Version::INTEGRITY {
-            return Ok(());
-        }
-        let message = format!("{feature} cannot be used before the cluster's upgrade is complete");
-        Err(SqlError::new(types::sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
-    }
-
-    fn stores_bindings(&self) -> bool {
-        self.shared.engine.client().active_version() >= base::Version::BOUND_DEFINITIONS
-    }
-
-    fn stores_later_bindings(&self) -> bool {
-        self.shared.engine.client().active_version() >= base::Version::LATER_BINDINGS
-    }
-
     fn domain_collation(&self, ty: Oid) -> Option<Oid> {
         self.collation_of_domain(ty)
     }
@@ -128,8 +112,6 @@ impl CatalogView for StatementContext {
         match self.catalog.object_with(object)? {
             catalog::Descriptor::SearchConfiguration(_) => Some(types::oid::REGCONFIG),
             catalog::Descriptor::SearchDictionary(_) => Some(types::oid::REGDICTIONARY),
-            // Older nodes cannot read the references that stand for other constants.
-            _ if self.shared.engine.client().active_version() < base::Version::INTEGRITY => None,
             _ if self.is_in_other_database(object) => None,
             catalog::Descriptor::Function(_) => Some(types::oid::REGPROC),
             catalog::Descriptor::Schema(_) => Some(types::oid::REGNAMESPACE),

@@ -64,9 +64,7 @@ pub(super) async fn call(
 async fn snapshot(view: &StatementContext, txn: &mut Txn) -> Result<Datum, ExecError> {
     let engine = &view.shared.engine;
     let to_sql = |error| errors::from_kv(error, &view.catalog);
-    if engine.counts_ticks() {
-        txn.draw_snapshot_between_ticks().await.map_err(to_sql)?;
-    }
+    txn.draw_snapshot_between_ticks().await.map_err(to_sql)?;
     let at = txn.snapshot().await.map_err(to_sql)?;
     let prepared = Box::pin(prepared::ids_at(engine, at));
     let (all, prepared) = futures::join!(engine.catalog().transactions_elsewhere(at), prepared);

@@ -9,7 +9,6 @@ use crate::extensions::cron_schedule::Schedule;
 use crate::session::Session;
 use crate::state::engine::Engine;
 use crate::state::guc::system;
-use base::Version;
 use catalog::record::record;
 use catalog::wire::Wire;
 use catalog::{CatalogSnapshot, Extension, Oid, UnknownFields};
@@ -224,9 +223,7 @@ impl Scheduler {
         });
 
         self.failed_runs.retain(|own| is_active(own.id));
-        if self.failed_runs != self.saved_runs
-            && self.engine.client().active_version() >= Version::CRON_FAILURES
-        {
+        if self.failed_runs != self.saved_runs {
             self.claim.save(|job| job.failed_runs.clone_from(&self.failed_runs)).await?;
             self.saved_runs.clone_from(&self.failed_runs);
         }

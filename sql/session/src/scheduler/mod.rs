@@ -8,7 +8,7 @@ mod expiry;
 
 use crate::common::expiry::Expiry;
 use crate::state::engine::Engine;
-use base::{BoxFuture, Version};
+use base::BoxFuture;
 use catalog::record::get_field;
 use catalog::wire::Wire;
 use catalog::{CatalogSnapshot, Oid};
@@ -50,9 +50,7 @@ impl Launcher {
                 (self.subjects, self.rounds) = ((catalog.id(), subjects(&catalog)), 0);
             }
 
-            let is_due = self.rounds.is_multiple_of(ROUNDS_A_CHECK)
-                && !self.subjects.1.is_empty()
-                && self.engine.client().active_version() >= Version::SCHEDULED_JOBS;
+            let is_due = self.rounds.is_multiple_of(ROUNDS_A_CHECK) && !self.subjects.1.is_empty();
             if is_due && !self.missing().await?.is_empty() {
                 self.create(&catalog).await?;
             }

@@ -236,7 +236,7 @@ impl Session {
 
 fn decode(ty: SqlType, format: Format, bytes: &Bytes, settings: &Settings) -> SqlResult<Datum> {
     match format {
-        Format::Binary => types::binary::receive(ty, bytes, settings),
+        Format::Binary => types::binary::decode(ty, bytes),
         Format::Text => types::text::parse(ty, text_of(bytes)?, settings),
     }
 }

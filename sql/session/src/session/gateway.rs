@@ -110,7 +110,6 @@ impl Session {
     fn is_tied(&mut self) -> bool {
         let (view, shared) = (self.view(), &self.shared);
         view.schema_named("pg_temp").is_some()
-            || view.is_audited && shared.engine.client().active_version() < base::Version::AUDIT
             || shared.is_in_past()
             || !shared.transaction.advisory.lock().held().is_empty()
             || shared.portals.any(|portal| portal.is_declared)

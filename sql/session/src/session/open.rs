@@ -105,20 +105,6 @@ impl Engine {
     }
 }
 
-/// Nodes of the last release answer only as PostgreSQL 15. That release stored any value of the setting, so it must not keep
-/// a session out: the answer is a warning.
-fn hold_version_back(engine: &Engine, guc: &mut Guc) -> SqlResult<Option<SqlError>> {
-    if !guc.postgres_version().is_18()
-        || engine.client().active_version() >= base::Version::INTEGRITY
-    {
-        return Ok(None);
-    }
-    guc.set_initial(types::PostgresVersion::PARAMETER, "15")?;
-    guc.take_reports();
-    let message = "the server answers as PostgreSQL 15 until the cluster's upgrade is complete";
-    Ok(Some(crate::transaction::misplaced::warning(sqlstate::WARNING, message)))
-}
-
 fn no_database(name: &str) -> SqlError {
     SqlError::new(sqlstate::UNDEFINED_DATABASE, format!("database \"{name}\" does not exist"))
 }
@@ -190,7 +176,6 @@ impl Session {
         params: ConnectParams,
         mut guc: Guc,
     ) -> SqlResult<Session> {
-        let held_back = hold_version_back(&engine, &mut guc)?;
         guc.set_standby(engine.catalog().is_standby());
         guc.take_reports();
 
@@ -205,7 +190,7 @@ impl Session {
         });
 
         let warnings = std::mem::take(&mut shared.guc.lock().left_out);
-        warnings.into_iter().chain(held_back).for_each(|warning| shared.notice(warning));
+        warnings.into_iter().for_each(|warning| shared.notice(warning));
         shared.count_in_database(Counter::Sessions);
         Ok(Session::of(shared, catalog))
     }

@@ -215,13 +215,8 @@ impl ShadowSession {
             Err(error) if error.routine.is_some() => drop(shadow.decline(Decline::Transient)),
             _ => drop(shadow.check_session(&shared)),
         }
-        let has_counts = engine.client().active_version() >= base::Version::READ_COUNTS;
         let feedback = Box::new(Feedback {
-            reads: base::codec::Since(if has_counts {
-                costs.reads.delegated()
-            } else {
-                Default::default()
-            }),
+            reads: base::codec::Since(costs.reads.delegated()),
             costs: [costs.round_trips, costs.draws, costs.commits, costs.distributed_commits],
             horizon: engine.client().horizon(),
             is_miss: footprint.remote > footprint.local

@@ -10,7 +10,7 @@ use super::engine::Engine;
 use super::guc::parse_bool;
 use crate::common::quote;
 use crate::transaction::prepared;
-use base::{MonoTime, Striped, Version};
+use base::{MonoTime, Striped};
 use catalog::change_counts::{self, Report};
 use catalog::{Catalog, CatalogSnapshot, Index, IndexMethod, Oid, Table, TableKind};
 use parking_lot::Mutex;
@@ -85,12 +85,10 @@ impl Engine {
     /// The tables that need ANALYZE. Their changes are forgotten.
     pub async fn take_stale_tables(&self) -> Vec<StaleTable> {
         self.gather_changes().await;
-        if self.client().active_version() >= Version::INCREMENTAL_MAINTENANCE {
-            let mut reports =
-                self.changed_rows().reports(|table| self.known_rows(table), self.clock().now());
-            reports.extend(self.review_counts().await);
-            self.report_changes(reports).await;
-        }
+        let mut reports =
+            self.changed_rows().reports(|table| self.known_rows(table), self.clock().now());
+        reports.extend(self.review_counts().await);
+        self.report_changes(reports).await;
 
         let due = self.changed_rows().take_due(|table| self.known_rows(table), self.clock().now());
         let snapshot = self.catalog().current();
@@ -99,9 +97,6 @@ impl Engine {
 
     /// Hands all counts of a stopping node to the cluster.
     pub async fn save_changed_rows(&self) {
-        if self.client().active_version() < Version::INCREMENTAL_MAINTENANCE {
-            return;
-        }
         self.gather_changes().await;
         let tables = std::mem::take(&mut *self.changed_rows().tables.lock());
         let reports = tables.into_iter().map(|(table, own)| Report {
@@ -330,14 +325,11 @@ impl StaleTable {
             Some((statistics.rows as f64 * (1.0 - column.share_of_nulls())) as usize)
         };
 
-        let allows_tree = catalog.client().active_version() >= base::Version::CENTROID_TREE;
         let is_outgrown = |index: &&Index| {
             let found = Quantizer::of(&index.quantizer).zip(vectors(index));
             index.method == IndexMethod::Hnsw
                 && index.is_valid()
-                && found.is_some_and(|(quantizer, vectors)| {
-                    quantizer.is_outgrown_by(vectors, allows_tree)
-                })
+                && found.is_some_and(|(quantizer, vectors)| quantizer.is_outgrown_by(vectors))
         };
         table.indexes.iter().filter(is_outgrown).map(|index| index.oid).collect()
     }

@@ -77,13 +77,6 @@ pub trait DdlRunner: Sync {
         tx: &'a mut Transaction,
     ) -> BoxFuture<'a, SqlResult<()>>;
 
-    /// Before a commit without a change log: marks published tables that were both written and rewritten.
-    fn mark_rewritten_changes<'a>(
-        &self,
-        shared: &'a Arc<SessionState>,
-        tx: &'a mut Transaction,
-    ) -> BoxFuture<'a, SqlResult<()>>;
-
     /// Moves tables that a restore has loaded and this transaction has created to new storage.
     fn rebuild_restored<'a>(
         &self,

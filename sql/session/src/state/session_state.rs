@@ -410,11 +410,8 @@ impl SessionState {
     pub fn settings(&self) -> Settings {
         let (active, guc) = (self.engine.client().active_version(), self.guc.lock());
         let mut settings = guc.derived().types.clone();
-        settings.allows_newer_values = active >= base::Version::INTEGRITY;
-        settings.digests_long_values = active >= base::Version::DEFERRED_VALUES;
         settings.has_versioned_tids = active >= base::Version::VERSIONED_TIDS;
-        settings.inline_bytes_max =
-            (active >= base::Version::LARGE_VALUES).then_some(guc.derived().inline_bytes_max);
+        settings.inline_bytes_max = Some(guc.derived().inline_bytes_max);
         settings
     }
 
@@ -443,9 +440,7 @@ impl SessionState {
             statement_timestamp: known.statement_timestamp,
             names: known.names.clone(),
             reads_former_labels: known.reads_former_labels,
-            allows_newer_values: known.allows_newer_values,
             inline_bytes_max: known.inline_bytes_max,
-            digests_long_values: known.digests_long_values,
             has_versioned_tids: known.has_versioned_tids,
             ..now.clone()
         })

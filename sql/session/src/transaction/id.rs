@@ -5,7 +5,7 @@
 //! numbers grow over all nodes (`docs/design/transactions.md#transaction-ids`). Each process knows how its own transactions have ended, and a snapshot asks all of them.
 
 use crate::state::engine::Engine;
-use base::{KvError, Timestamp, Version};
+use base::{KvError, Timestamp};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -106,24 +106,16 @@ impl Engine {
             self.clock().sleep(POLL).await;
         }
 
-        let next = if self.counts_ticks() { Snapshot::id_of(at.next().0) } else { at.next().0 };
+        let next = Snapshot::id_of(at.next().0);
         let snapshot = ids.known.lock().snapshot(at, next);
         (snapshot.next, snapshot.running)
-    }
-
-    /// Before, numbers are timestamps.
-    pub(crate) fn counts_ticks(&self) -> bool {
-        self.client().active_version() >= Version::TICK_IDS
     }
 }
 
 impl TransactionId {
     pub(crate) async fn draw(engine: &Arc<Engine>) -> Result<TransactionId, KvError> {
         let drawing = engine.transaction_ids().begin_draw();
-        let number = match engine.counts_ticks() {
-            true => Snapshot::id_of(engine.client().draw_tick().await?.0),
-            false => engine.client().now().await?.0,
-        };
+        let number = Snapshot::id_of(engine.client().draw_tick().await?.0);
         let mut known = engine.transaction_ids().known.lock();
         known.running.insert(number);
         known.highest = known.highest.max(number);

@@ -123,8 +123,6 @@ pub struct Transaction {
     pub calls: CodeStack,
     /// How many blocks of code that handle errors are open.
     pub(crate) guards: u32,
-    /// How many functions are running, procedures aside.
-    pub(crate) functions_running: u32,
     /// A procedure may end it: its statement is a transaction of its own, or part of a pipeline.
     pub can_end: bool,
     /// How many transactions its statement has ended before: it cannot be run again then.
@@ -236,7 +234,6 @@ impl Transaction {
             rewritten: Vec::new(),
             calls: CodeStack::default(),
             guards: 0,
-            functions_running: 0,
             can_end: false,
             endings: 0,
             last_step: None,

@@ -14,7 +14,7 @@ impl Transaction {
 
 impl TxnOwner for Transaction {
     fn wants_spill(&self, bytes: usize) -> bool {
-        self.txn.is_spill_due(bytes) && self.may_spill()
+        self.txn.is_spill_due(bytes)
     }
 
     fn insert_observer(&mut self) -> Option<&mut dyn InsertObserver> {

@@ -117,7 +117,7 @@ impl Entry {
         FenceOwner::prepared(self.txn)
     }
 
-    /// Below [`base::Version::PARTITION_PINS`], a writer may have pinned only the table above a partition.
+    /// A writer that was prepared before cluster version 8 may have pinned only the table above a partition.
     fn is_in_the_way(&self, engine: &Engine, table: Oid, lock: TableLock) -> bool {
         let catalog = engine.catalog().current();
         self.conflicts(table, lock)

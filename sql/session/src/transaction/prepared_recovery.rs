@@ -8,7 +8,7 @@ use crate::state::engine::Engine;
 use crate::state::errors::from_job;
 use base::api::list_prepared::PreparedRecord;
 use base::codec::Blob;
-use base::{BoxFuture, Timestamp, TxnId, Version, layout};
+use base::{BoxFuture, Timestamp, TxnId, layout};
 use catalog::layout::PREPARED_TABLE;
 use catalog::record::get_field;
 use catalog::wire::Wire;
@@ -40,15 +40,11 @@ fn substitute_identifier(txn: TxnId) -> String {
     format!("recovered-{txn}")
 }
 
-/// The entries that are missing. This asks every range, so it finds none before [`Version::NAMED_RECORDS`].
+/// The entries that are missing. This asks every range.
 #[inline(never)]
 pub(crate) fn lost_entries(engine: &Engine) -> BoxFuture<'_, SqlResult<Vec<Entry>>> {
     Box::pin(async move {
         let client = engine.client();
-        if client.active_version() < Version::NAMED_RECORDS {
-            return Ok(Vec::new());
-        }
-
         let records = client.prepared_records().await.map_err(|error| kv(engine, error))?;
         let mut unlisted: BTreeSet<TxnId> = records.into_iter().map(|own| own.anchor.txn).collect();
         let listed = rows::scan::<Entry>(client, layout::table_span(PREPARED_TABLE)).await;

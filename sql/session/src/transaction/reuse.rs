@@ -20,7 +20,6 @@ impl Transaction {
             transition: None,
             named_drops: None,
             guards: 0,
-            functions_running: 0,
             endings: 0,
             last_step: None,
             txn,

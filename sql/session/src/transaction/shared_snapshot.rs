@@ -8,7 +8,7 @@ use crate::state::engine::Engine;
 use crate::state::errors;
 use crate::state::identity::is_superuser_role;
 use crate::state::session_state::SessionState;
-use base::{Timestamp, Version};
+use base::Timestamp;
 use catalog::Oid;
 use executor::{ExecError, TxnOwner};
 use std::sync::{Arc, Weak};
@@ -82,11 +82,7 @@ pub(crate) async fn may_import(shared: &SessionState, at: Timestamp) -> bool {
     let is_privileged = shared.is_in_past()
         || is_superuser_role(&engine.catalog().current(), shared.identity().current);
 
-    // Older programs cannot be asked for their exports.
-    if is_privileged
-        || engine.client().active_version() < Version::INTEGRITY
-        || is_exported(engine, shared.database, at)
-    {
+    if is_privileged || is_exported(engine, shared.database, at) {
         return true;
     }
     let answers = engine.ask(Question::Exports(shared.database, at)).await;

@@ -5,13 +5,6 @@ use base::KvResult;
 use executor::TxnOwner;
 
 impl Transaction {
-    /// Below cluster version 7 nothing may ask for the writes back: neither a savepoint, nor a statement that has called a
-    /// function and must not see them.
-    pub(crate) fn may_spill(&self) -> bool {
-        self.txn.can_undo_spills()
-            || self.savepoints.is_empty() && self.guards == 0 && self.functions_running == 0
-    }
-
     /// True between two statements, or two rows of COPY, if the buffer is large.
     pub(crate) fn is_buffer_full(&self) -> bool {
         self.wants_spill(self.txn.unspilled_bytes()) || self.txn.has_many_locks()

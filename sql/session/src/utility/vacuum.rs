@@ -252,7 +252,7 @@ async fn collect_garbage(
     };
     for storage in storages {
         let span = layout::table_span(*storage);
-        match is_full || client.active_version() < base::Version::INCREMENTAL_MAINTENANCE {
+        match is_full {
             true => client.collect_garbage_of(&span, safe_point).await?,
             false => client.vacuum(&span).await?,
         }

@@ -2,9 +2,9 @@
 
 use crate::cell::{int8, opt_text, text};
 use crate::source::{Items, ScanRequest, source};
+use base::BoxFuture;
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::placement::Bottleneck;
-use base::{BoxFuture, Version};
 use sql::resolve::statement_context::StatementContext;
 use sql::state::errors;
 use types::{Datum, SqlResult};
@@ -25,10 +25,6 @@ fn bottleneck<'a>(
 ) -> BoxFuture<'a, SqlResult<Vec<Bottleneck>>> {
     Box::pin(async move {
         let client = view.shared.engine.client();
-        if client.active_version() < Version::NON_VOTERS {
-            return Ok(Vec::new());
-        }
-
         let answer = client.meta(MetaRequest::Bottleneck).await;
         match answer.map_err(|error| errors::from_kv(error, &view.catalog))? {
             MetaResponse::Bottleneck(found) => Ok(vec![*found]),

@@ -3,7 +3,7 @@
 use super::ranges::named_table;
 use crate::cell::{int8, moment, opt_text};
 use crate::source::{Items, ScanRequest, source};
-use base::{BoxFuture, NodeId, Timestamp, Version};
+use base::{BoxFuture, NodeId, Timestamp};
 use sql::monitor::{Answer, Question, gather};
 use sql::resolve::statement_context::StatementContext;
 use types::SqlResult;
@@ -35,9 +35,6 @@ fn rows<'a>(view: &'a StatementContext, _: &ScanRequest<'_>) -> BoxFuture<'a, Sq
         _ => Vec::new(),
     };
     Box::pin(async move {
-        if view.shared.engine.client().active_version() < Version::INTEGRITY {
-            return Ok(Vec::new());
-        }
         Ok(gather(&view.shared, Question::CachedTables)
             .await
             .into_iter()

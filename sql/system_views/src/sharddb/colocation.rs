@@ -32,10 +32,6 @@ fn memberships<'a>(
 ) -> BoxFuture<'a, SqlResult<Vec<Membership>>> {
     Box::pin(async move {
         let client = view.shared.engine.client();
-        if client.active_version() < base::Version::INTEGRITY {
-            return Ok(Vec::new());
-        }
-
         let mut tables = table_keys(&view.catalog);
         tables.retain(|table| !view.is_in_other_database(table.oid));
         let answer = client.meta(MetaRequest::Memberships(tables)).await;

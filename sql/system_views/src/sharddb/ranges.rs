@@ -6,7 +6,7 @@ use crate::source::{Items, ScanRequest, source};
 use base::meta_api::{MetaRequest, MetaResponse, RangeStatus};
 use base::range_listing::SpanDetail;
 use base::regions::Survival;
-use base::{BoxFuture, Key, KvError, KvResult, RangeId, ReplicaKind, Span, Version, layout};
+use base::{BoxFuture, Key, KvError, KvResult, RangeId, ReplicaKind, Span, layout};
 use catalog::{CatalogSnapshot, PG_READ_ALL_STATS, Table};
 use sql::resolve::statement_context::StatementContext;
 use sql::state::errors;
@@ -71,10 +71,7 @@ fn ranges<'a>(
     wanted: &ScanRequest<'_>,
 ) -> BoxFuture<'a, SqlResult<Vec<RangeSpan>>> {
     let client = view.shared.engine.client();
-    let requests = match client.active_version() >= Version::PAGED_RANGES {
-        true => narrow_requests(wanted),
-        false => None,
-    };
+    let requests = narrow_requests(wanted);
     let detail =
         if is_distinct_in(wanted, &RANGE_COLUMNS) { SpanDetail::First } else { SpanDetail::All };
     let needs_nodes = wanted.columns.iter().any(|at| wanted.table.columns[*at].name == "survives");

@@ -4,13 +4,11 @@
 //! key has the character behind the point in its place.
 
 use super::condition::{self, Condition};
-use crate::{Datum, Settings, SqlError, SqlResult, sqlstate};
+use crate::{Datum, SqlError, SqlResult, sqlstate};
 use std::fmt::{Display, Formatter, Result as FmtResult};
 
 /// The longest label.
 const LABEL_MAX: usize = 1000;
-/// The same below cluster version 7, where labels have no hyphens either.
-const OLDER_LABEL_MAX: usize = 255;
 const KEY_HYPHEN: u8 = b'/';
 /// The most labels, and what a quantifier without an upper limit has.
 const LEVELS_MAX: u32 = 65_535;
@@ -31,9 +29,8 @@ fn problem(what: &str, at: Option<usize>) -> SqlError {
 }
 
 /// Reads a path.
-pub fn parse(input: &str, settings: &Settings) -> SqlResult<Datum> {
+pub fn parse(input: &str) -> SqlResult<Datum> {
     check(input)?;
-    check_storable(input, settings)?;
     Ok(Datum::Text(input.into()))
 }
 
@@ -45,16 +42,6 @@ pub(crate) fn key_bytes(path: &str) -> impl Iterator<Item = u8> {
 /// The path that has this key.
 pub(crate) fn of_key(key: &str) -> String {
     key.replace(char::from(KEY_HYPHEN), "-")
-}
-
-/// Fails for a path that a node of the last release would misplace or refuse, while there may be one.
-pub(crate) fn check_storable(path: &str, settings: &Settings) -> SqlResult<()> {
-    let is_newer = |label: &str| label.len() > OLDER_LABEL_MAX || label.contains('-');
-    if settings.allows_newer_values || !path.split('.').any(is_newer) {
-        return Ok(());
-    }
-    let message = "a label with a hyphen or more than 255 characters cannot be used before the cluster's upgrade is complete";
-    Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
 }
 
 fn check(input: &str) -> SqlResult<()> {

@@ -216,9 +216,9 @@ impl<'a> Quantizer<'a> {
         self.tree.map_or(self.centres.len() / self.code_bytes(), Tree::lists).max(1)
     }
 
-    /// True if an index of so many vectors would get twice the lists. `allows_tree`: all nodes know two levels of centres.
-    pub fn is_outgrown_by(self, vectors: usize, allows_tree: bool) -> bool {
-        let lists = lists_for(vectors).min(lists_max(self.dimensions, allows_tree));
+    /// True if an index of so many vectors would get twice the lists.
+    pub fn is_outgrown_by(self, vectors: usize) -> bool {
+        let lists = lists_for(vectors).min(lists_max(self.dimensions));
         vectors >= OUTGROWN_FROM && lists >= 2 * self.lists()
     }
 
@@ -297,9 +297,12 @@ fn lists_for(vectors: usize) -> usize {
     4 * vectors.isqrt()
 }
 
-fn lists_max(dimensions: usize, allows_tree: bool) -> usize {
-    let flat = (CENTRE_BYTES_MAX / (HEAD_BYTES + dimensions)).min(u16::MAX.into());
-    if allows_tree { flat.max(tree::lists_max(dimensions)) } else { flat }
+fn lists_max(dimensions: usize) -> usize {
+    flat_lists_max(dimensions).max(tree::lists_max(dimensions))
+}
+
+fn flat_lists_max(dimensions: usize) -> usize {
+    (CENTRE_BYTES_MAX / (HEAD_BYTES + dimensions)).min(u16::MAX.into())
 }
 
 /// Finds centres by k-means, in steps of about a millisecond. Each level takes a pass over the vectors.
@@ -368,12 +371,12 @@ impl Trainer {
         }
     }
 
-    /// Ends the first pass. `allows_tree`: all nodes know two levels of centres.
-    pub fn begin(&mut self, lists: Option<usize>, allows_tree: bool) {
+    /// Ends the first pass.
+    pub fn begin(&mut self, lists: Option<usize>) {
         let (dimensions, sample) = (usize::from(self.dimensions), std::mem::take(&mut self.sample));
         let lists = lists.unwrap_or(lists_for(self.seen)).min(self.seen / 4);
-        let lists = lists.min(lists_max(dimensions, allows_tree));
-        let is_tree = lists > lists_max(dimensions, false);
+        let lists = lists.min(lists_max(dimensions));
+        let is_tree = lists > flat_lists_max(dimensions);
 
         let centres = if is_tree { tree::parents_for(lists, dimensions) } else { lists };
         let centres = centres.min(sample.len() / 4);

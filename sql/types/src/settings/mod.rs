@@ -60,12 +60,8 @@ pub struct Settings {
     pub lc_time: FormatLocale,
     /// The session's. Shards and stored texts have the default, so no immutable function may take its result from it.
     pub version: PostgresVersion,
-    /// False while the cluster may have nodes that cannot read infinite intervals or the newer labels of `ltree`.
-    pub allows_newer_values: bool,
-    /// Longer values are stored out of line. `None` while the cluster may have nodes that cannot read them.
+    /// Longer values are stored out of line. `None` outside a session: all new values stay inline.
     pub inline_bytes_max: Option<u32>,
-    /// `xmin` is made of the digests of long values. False while the cluster may have nodes that take the values.
-    pub digests_long_values: bool,
     /// An UPDATE changes the row's `ctid`. False while the cluster may have nodes that know only its key.
     pub has_versioned_tids: bool,
 }
@@ -168,9 +164,7 @@ impl Default for Settings {
             lc_numeric: FormatLocale::default(),
             lc_time: FormatLocale::default(),
             version: PostgresVersion::default(),
-            allows_newer_values: true,
             inline_bytes_max: None,
-            digests_long_values: false,
             has_versioned_tids: false,
         }
     }

@@ -7,7 +7,6 @@ mod probe;
 mod runtime_filter;
 
 pub(super) use batched::BatchedJoinOp;
-pub(crate) use probe::join_batch;
 pub(super) use runtime_filter::{checks_left_first, is_left_first, tell_left, tell_right};
 
 use super::join::needs_partner;

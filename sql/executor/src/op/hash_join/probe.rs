@@ -59,21 +59,6 @@ pub(super) async fn probe(
     .await
 }
 
-/// Joins all rows of a left batch. For joins that give no more rows than they take.
-pub(crate) fn join_batch(
-    plan: &HashJoin,
-    built: &mut BuildSide,
-    batch: Batch,
-    env: &Env<'_>,
-) -> SqlResult<Batch> {
-    let mut current = Probe::new(plan, batch, env)?;
-    let mut parts = vec![probe_now(plan, built, &mut current, env)?];
-    while current.has_rows_left() {
-        parts.push(probe_now(plan, built, &mut current, env)?);
-    }
-    Ok(Batch::chained(parts))
-}
-
 fn probe_now(
     plan: &HashJoin,
     built: &mut BuildSide,

@@ -427,7 +427,7 @@ impl ScanOp {
         }
 
         if fragment.has_huge_value() {
-            return Ok(Fetch::Huge(Box::new(LocalFragment::new(fragment, env))));
+            return Ok(Fetch::Huge(Box::new(LocalFragment::new(fragment))));
         }
         if let Source::Buckets(_) = self.source {
             fragment = buckets::with_keys(fragment)?;

@@ -93,9 +93,6 @@ impl QueueRun<'_> {
         plan: &Arc<dyn ConstraintStatement>,
         references: &[Vec<Datum>],
     ) -> ExecResult<Option<usize>> {
-        // Nodes of an older cluster version remove periods without predicate locks.
-        let has_predicates = PredicateRequest::is_supported(self.txn);
-        let strength = if has_predicates { LockStrength::KeyShared } else { LockStrength::Shared };
         let mut locked = BTreeSet::new();
         loop {
             let mut wanted = BTreeSet::new();
@@ -116,8 +113,10 @@ impl QueueRun<'_> {
             if keys.is_empty() {
                 return Ok(None);
             }
-            let found =
-                self.txn.lock_rows(RowLockRequest::new(&keys, strength, LockWait::Block)).await?;
+            let found = self
+                .txn
+                .lock_rows(RowLockRequest::new(&keys, LockStrength::KeyShared, LockWait::Block))
+                .await?;
             let is_gone = |own: &TxnLocked| matches!(own, TxnLocked::Held { value: None, .. });
             let held: Vec<Key> = keys
                 .into_iter()
@@ -125,7 +124,7 @@ impl QueueRun<'_> {
                 .filter(|(_, own)| !is_gone(own))
                 .map(|(key, _)| key)
                 .collect();
-            if has_predicates && !Bug::PeriodOnlyKeyShared.is_planted() {
+            if !Bug::PeriodOnlyKeyShared.is_planted() {
                 self.lock_periods(&held, PeriodUse::Reference).await?;
             }
 

@@ -5,7 +5,7 @@ use crate::resolve::statement_context::StatementContext;
 use crate::state::cancel::Irreversible;
 use crate::state::engine::Engine;
 use backup::{Archive, BACKUP, Backup, RESTORE, Restore, SCHEDULE, Schedule, public_url};
-use base::{BoxFuture, Version};
+use base::BoxFuture;
 use bytes::Bytes;
 use catalog::record::get_field;
 use catalog::wire::Wire;
@@ -169,7 +169,6 @@ async fn restart(engine: &Engine, archive: &Archive, backup: &Backup) -> JobResu
 }
 
 pub(super) async fn schedule(view: &StatementContext, args: &[Datum]) -> JobResult<Datum> {
-    view.require_upgrade("a backup schedule")?;
     let engine = &view.shared.engine;
     let url = optional(args, 0).ok_or_else(|| invalid("url must not be null"))?;
     let micros = |at: usize| match &args[at] {
@@ -275,10 +274,7 @@ pub(super) async fn restore(view: &StatementContext, args: &[Datum]) -> JobResul
     let archive = open_to_read(engine, &url, passphrase).await?;
     let description =
         [public_url(&url)].into_iter().chain(database.as_deref()).collect::<Vec<_>>().join(", ");
-    let mut callers = Vec::new();
-    if engine.client().active_version() >= Version::MERGED_LAYERS {
-        callers = vec![view.shared.guc.lock().derived().identity.session, view.role];
-    }
+    let callers = vec![view.shared.guc.lock().derived().identity.session, view.role];
     let restore = Restore {
         location: archive.location(&url),
         time,

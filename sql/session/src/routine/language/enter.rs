@@ -43,7 +43,6 @@ pub(super) struct CallScope<'t> {
     was_read_only: Option<bool>,
     could_end: bool,
     was_stable: bool,
-    functions_running: u32,
     endings: u32,
 }
 
@@ -86,8 +85,6 @@ impl Entry<'_> {
         let names = self.settings.into_iter().map(|(name, _)| name);
         let settings = settings.map(|before| (before, names.collect()));
 
-        let functions_running = transaction.functions_running;
-        transaction.functions_running += u32::from(!self.is_procedure);
         shared.code_depth.fetch_add(1, Ordering::Relaxed);
         Ok(CallScope {
             shared,
@@ -97,7 +94,6 @@ impl Entry<'_> {
             was_read_only,
             could_end,
             was_stable: std::mem::replace(&mut transaction.is_in_stable_function, !self.is_fresh),
-            functions_running,
             endings,
             transaction: ViewScope::function(transaction, self.is_fresh),
         })
@@ -148,7 +144,6 @@ impl Drop for CallScope<'_> {
         shared.code_depth.fetch_sub(1, Ordering::Relaxed);
         transaction.can_end = self.could_end;
         transaction.is_in_stable_function = self.was_stable;
-        transaction.functions_running = self.functions_running;
         if transaction.endings != self.endings {
             transaction.dismiss();
         }

@@ -39,9 +39,6 @@ pub(super) async fn analyze(
     let mut seen: Vec<Values> = parts.iter().map(|part| Values::new(part.ty)).collect();
     let rows = sample::look(shared, tx, view, table, &parts, &mut seen).await?;
     let mut found = Statistics::of_rows(rows);
-    if shared.engine.client().active_version() < base::Version::DEFERRED_VALUES {
-        seen.iter_mut().for_each(|values| values.large = 0);
-    }
     if rows > 0 {
         // With SET STATISTICS 0 a column has no statistics.
         let columns = parts.iter().zip(&seen).filter(|(part, _)| part.target > 0);
@@ -51,11 +48,6 @@ pub(super) async fn analyze(
         let joint = table.statistics.iter().filter_map(|o| together(o, &parts, &seen, rows));
         found.joint = joint.collect();
         found.joint.sort_by_key(|joint| joint.object);
-
-        if shared.engine.client().active_version() < base::Version::SAMPLED_KEYS {
-            let expressions = found.joint.iter_mut().flat_map(|joint| &mut joint.expressions);
-            found.columns.iter_mut().chain(expressions).for_each(|own| own.search_keys.clear());
-        }
     }
     if view.catalog.has_confined_rows(table) {
         found.forget_values();

@@ -19,7 +19,7 @@ pub fn parse_interval(input: &str, typmod: i32, settings: &Settings) -> SqlResul
         .trim_ascii_start()
         .eq_ignore_ascii_case("infinity")
     {
-        return Interval::infinity(word.starts_with('-')).checked(settings);
+        return Ok(Interval::infinity(word.starts_with('-')));
     }
 
     let value = match decode(input, range_of(typmod), settings) {

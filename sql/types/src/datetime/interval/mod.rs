@@ -12,7 +12,7 @@ pub use typmod::{apply_interval_typmod, display_interval_typmod, field};
 
 use super::calendar::MICROS_PER_DAY;
 use super::out_of_range;
-use crate::{Settings, SqlError, SqlResult, sqlstate};
+use crate::{SqlError, SqlResult, sqlstate};
 
 /// A span of time. Months, days and microseconds are separate, because a month has no fixed number
 /// of days and a day no fixed number of hours.
@@ -47,16 +47,6 @@ impl Interval {
 
     pub fn is_negative(&self) -> bool {
         self.span_micros() < 0
-    }
-
-    /// Fails for an infinite interval while the cluster may have nodes that cannot read one.
-    pub fn checked(self, settings: &Settings) -> SqlResult<Interval> {
-        if !self.is_infinite || settings.allows_newer_values {
-            return Ok(self);
-        }
-        let message =
-            "an infinite interval cannot be used before the cluster's upgrade is complete";
-        Err(SqlError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
     }
 
     /// The length for comparisons and keys. Infinity lies one microsecond beyond all others.
