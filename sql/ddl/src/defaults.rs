@@ -6,6 +6,7 @@ use super::schema::split_schema;
 use catalog::{Oid, Table};
 use grammar::ast::{Expr, Function, ObjectName, UnaryOperator, Value};
 use grammar::{Binding, Bindings, type_reference, with_bindings};
+use plan::CatalogView;
 use sql::common::names::parts;
 use sql::resolve::statement_context::StatementContext;
 use sql::resolve::stored::columns_in;

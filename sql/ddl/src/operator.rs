@@ -10,6 +10,7 @@ use functions::postgres::{Proc, procs_in};
 use grammar::ast::{
     AlterOperator, CreateOperator, DataType, DropOperator, ObjectName, OperatorOption,
 };
+use plan::CatalogView;
 use sql::common::names::parts;
 use sql::depend::{Address, OPERATOR};
 use std::sync::Arc;

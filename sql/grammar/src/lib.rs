@@ -47,7 +47,6 @@ mod write;
 
 pub use body::{body_parts, function_body, is_quoted_body, text_of_body};
 pub use locate::{LineIndex, Locator};
-pub use numbers::has_newer_numbers;
 pub use plain_strings::{check_code_strings, standard_strings};
 pub use reference::{
     Binding, Bindings, References, assignment_reference, column_reference, expression_reference,

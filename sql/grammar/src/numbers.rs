@@ -1,7 +1,6 @@
 //! Numeric constants. They end where a blank, a sign or a bracket follows: `123abc` is an error, not a number and a name.
 
 use crate::locate::Locator;
-use crate::scanner::{self, Kind};
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan};
 use types::digits::{run_length, split_radix};
 use types::{Settings, SqlError, SqlResult, SqlType, sqlstate};
@@ -55,13 +54,6 @@ fn begins_with_digit(text: &str) -> bool {
 
 fn stray_dollar() -> SqlError {
     SqlError::new(sqlstate::SYNTAX_ERROR, "syntax error at or near \"$\"")
-}
-
-/// Whether a text has a number such as `1_000` or `0x1F`.
-pub fn has_newer_numbers(sql: &str) -> bool {
-    scanner::tokens(sql).any(|token| {
-        token.kind == Kind::Number && (token.text.contains('_') || split_radix(token.text).0 != 10)
-    })
 }
 
 fn make_decimal(text: &mut String) -> SqlResult<()> {

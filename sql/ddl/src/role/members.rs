@@ -7,7 +7,6 @@
 use super::super::Ddl;
 use super::authority::only_holders;
 use crate::grant::dependent_privileges;
-use catalog::builtin_roles::NEWER_ROLES;
 use catalog::{Membership, Oid, PG_DATABASE_OWNER, POSTGRES_ROLE, Role, Through};
 use grammar::utility::role::{MembershipOptions, RoleName};
 use std::sync::Arc;

@@ -53,7 +53,7 @@ impl Expiry {
     }
 
     /// True if the table has parameters that wait for a column.
-    pub fn lacks_column(table: &Table) -> bool {
+    fn lacks_column(table: &Table) -> bool {
         Expiry::column_name(table).is_none() && option(table, "expire_").is_some()
     }
 
