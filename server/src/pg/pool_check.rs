@@ -4,6 +4,7 @@
 //! node that is about to stop fails the check, and the pool takes another node.
 
 use super::client::Client;
+use grammar::scanner;
 use sql::{Session, TxnStatus};
 use std::time::Duration;
 use wire::FrontendEvent;
@@ -30,25 +31,17 @@ pub(super) fn is_begun_by(event: &FrontendEvent, session: &Session, client: &Cli
 }
 
 /// Nothing or `SELECT 1`, apart from comments and semicolons.
-fn is_check(mut sql: &str) -> bool {
+fn is_check(sql: &str) -> bool {
     if sql.len() > TEXT_BYTES_MAX {
         return false;
     }
 
-    let mut code = String::new();
-    while let Some(next) = sql.chars().next() {
-        let rest = match (sql.strip_prefix("--"), sql.strip_prefix("/*")) {
-            (Some(comment), _) => comment.split_once(['\n', '\r']).map(|(_, rest)| rest),
-            (_, Some(comment)) => comment.split_once("*/").map(|(_, rest)| rest),
-            _ => {
-                let counts = next != ';' && !next.is_whitespace();
-                code.extend(counts.then(|| next.to_ascii_lowercase()));
-                Some(&sql[next.len_utf8()..])
-            }
-        };
-        sql = rest.unwrap_or_default();
+    let code = scanner::tokens(sql).filter(|token| !token.is_blank() && token.text != ";");
+    match Vec::from_iter(code.map(|token| token.text))[..] {
+        [] => true,
+        [verb, "1"] => verb.eq_ignore_ascii_case("select"),
+        _ => false,
     }
-    code.is_empty() || code == "select1"
 }
 
 #[cfg(test)]

@@ -60,7 +60,7 @@ fn sql() {
 /// The tokens of the parser's tokenizer as the scanner names them, without white space and symbols.
 fn tokenizer_bounds(sql: &str) -> Vec<(Kind, Range<usize>)> {
     let (locator, mut bounds) = (Locator::new(sql), Vec::new());
-    for found in grammar::token_pieces(sql, &locator).expect("the text has been parsed") {
+    for found in grammar::raw_tokens(sql).expect("the text has been parsed") {
         let (mut start, end) = (locator.byte(found.span.start), locator.byte(found.span.end));
         let kind = match found.token {
             Token::Whitespace(_) if sql[start..].starts_with(['-', '/']) => Kind::Comment,

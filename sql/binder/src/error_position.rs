@@ -3,6 +3,7 @@
 use crate::Binder;
 use crate::expr::place_at;
 use grammar::ast::Span;
+use grammar::scanner::{self, Kind};
 use plan::expr::{Expr, ExprKind};
 use types::{Datum, SqlError, SqlState};
 
@@ -94,70 +95,23 @@ const TYPE_WORDS: [&str; 6] = ["precision", "varying", "with", "without", "time"
 /// How many bytes of this text still belong to the operand whose last expression ends in front of it. What follows
 /// is its operator.
 fn operand_end(text: &str) -> usize {
-    let mut at = 0;
-    while let Some(next) = text[at..].chars().next() {
-        let rest = &text[at..];
-        at += match next {
-            _ if next.is_whitespace() => next.len_utf8(),
-            _ if rest.starts_with("--") => rest.find('\n').unwrap_or(rest.len()),
-            _ if rest.starts_with("/*") => rest.find("*/").map_or(rest.len(), |end| end + 2),
-            ')' | ']' => 1,
-            // The arguments of a call without expressions, a type's length, the brackets of an array type.
-            '(' | '[' => closed(rest),
-            _ if rest.starts_with("::") => 2 + name(&rest[2..]),
-            _ => match word(rest) {
-                "" => return at,
-                found if found.eq_ignore_ascii_case("as") || found.eq_ignore_ascii_case("over") => {
-                    found.len() + name(&rest[found.len()..])
-                }
-                found if TYPE_WORDS.iter().any(|word| word.eq_ignore_ascii_case(found)) => {
-                    found.len()
-                }
-                _ => return at,
-            },
-        };
-    }
-    at
-}
+    let (mut depth, mut expects_name) = (0_usize, false);
+    let operator = scanner::tokens(text).filter(|token| !token.is_blank()).find(|token| {
+        let is_any = |words: &[&str]| words.iter().any(|own| own.eq_ignore_ascii_case(token.text));
+        let is_name = std::mem::take(&mut expects_name)
+            && matches!(token.kind, Kind::Word | Kind::QuotedName);
 
-/// The length of what stands in parentheses or brackets, with them.
-fn closed(text: &str) -> usize {
-    let (mut depth, mut quote) = (0, None);
-    for (at, c) in text.char_indices() {
-        match (quote, c) {
-            (Some(open), _) if open == c => quote = None,
-            (Some(_), _) => {}
-            (None, '\'' | '"') => quote = Some(c),
-            (None, '(' | '[') => depth += 1,
-            (None, ')' | ']') => depth -= 1,
-            _ => {}
+        match token.text {
+            // Brackets hold the arguments of a call without expressions, a type's length, or the bounds of an array type.
+            "(" | "[" => depth += 1,
+            ")" | "]" => depth = depth.saturating_sub(1),
+            _ if depth > 0 || is_name || is_any(&TYPE_WORDS) => {}
+            _ if is_any(&[":", ".", "as", "over"]) => expects_name = true,
+            _ => return true,
         }
-        if depth == 0 {
-            return at + c.len_utf8();
-        }
-    }
-    text.len()
-}
-
-/// The length of a name, which may have a schema and quotes, with the space in front of it.
-fn name(text: &str) -> usize {
-    let mut at = text.len() - text.trim_start().len();
-    loop {
-        let rest = &text[at..];
-        at += match rest.strip_prefix('"').and_then(|inner| inner.find('"')) {
-            Some(end) => end + 2,
-            None => word(rest).len(),
-        };
-        match text[at..].starts_with('.') {
-            true => at += 1,
-            false => return at,
-        }
-    }
-}
-
-fn word(text: &str) -> &str {
-    let end = text.find(|c: char| !c.is_alphanumeric() && c != '_');
-    &text[..end.unwrap_or(text.len())]
+        false
+    });
+    operator.map_or(text.len(), |token| token.start)
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::any::TypeId;
 pub(crate) struct Postgres;
 
 /// What is not said otherwise is as `sqlparser` knows it.
-pub(crate) const BASE: PostgreSqlDialect = PostgreSqlDialect {};
+const BASE: PostgreSqlDialect = PostgreSqlDialect {};
 
 macro_rules! as_in_base {
     ($($feature:ident)*) => {

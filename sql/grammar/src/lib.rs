@@ -56,7 +56,7 @@ pub use reference::{
 };
 pub use relations::relations_read;
 pub use sqlparser::tokenizer::{Token, TokenWithSpan};
-pub use tokenizer::{cut_names, pieces as token_pieces, raw_tokens};
+pub use tokenizer::{cut_names, raw_tokens};
 pub use utility::Utility;
 
 use ast::{DataType, Expr, Statement};

@@ -1,6 +1,6 @@
 //! From a text to its tokens. `sqlparser` reads most of them; where it gives up, functions of this crate read one.
 
-use crate::dialect::{BASE, Postgres};
+use crate::dialect::Postgres;
 use crate::locate::{self, Locator};
 use crate::scanner::{self, Kind};
 use crate::{continued, escape_string, escapes, numbers, operators, strings};
@@ -22,11 +22,11 @@ pub(crate) fn tokenize(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenW
 
 /// The tokens of a text with blanks and comments, unchecked, for those who look for a word in it.
 pub fn raw_tokens(sql: &str) -> Option<Vec<TokenWithSpan>> {
-    Tokenizer::new(&BASE, sql).tokenize_with_location().ok()
+    pieces(sql, &Locator::new(sql)).ok()
 }
 
 /// The tokens as they stand in the text. A string may have several of them.
-pub fn pieces(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenWithSpan>> {
+pub(crate) fn pieces(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenWithSpan>> {
     let mut tokens = Vec::new();
 
     // What is still to be read begins here.
