@@ -32,7 +32,7 @@ ALTER TABLE parent ADD UNIQUE USING INDEX i DEFERRABLE;
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
--- | CREATE OR REPLACE FUNCTION with VARIADIC added or removed, under an operator, cast or aggregate; that or another name for the only result column, under a definition from before cluster version 8 | is done | is refused (0A000), as under any definition until cluster version 9. A query with a column alias, as in `f() AS f(id)`, does not rely on the name |
+-- | CREATE OR REPLACE FUNCTION with VARIADIC added or removed, under an operator, cast or aggregate; that or another name for the only result column, under a definition from before cluster version 8 | is done | is refused (0A000). A query with a column alias, as in `f() AS f(id)`, does not rely on the name |
 -- Class: stricter
 CREATE FUNCTION f(a int[]) RETURNS int LANGUAGE sql AS 'SELECT 1'; CREATE OPERATOR ### (RIGHTARG = int[], FUNCTION = f);
 CREATE OR REPLACE FUNCTION f(VARIADIC a int[]) RETURNS int LANGUAGE sql AS 'SELECT 1';

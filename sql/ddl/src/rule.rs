@@ -351,8 +351,9 @@ impl Ddl<'_> {
         let places = bound.uses.places.iter();
         let edits: Vec<_> = places.filter_map(|(place, what)| kept_as(text, place, what)).collect();
         let kept = grammar::with_operators(spliced(text, &edits), &bound.uses.operators);
+        let has_names = !matches!(statement, Statement::Notify { .. });
         let condition = Condition {
-            query: grammar::with_bindings(kept, Some(&bound.uses.bindings)),
+            query: grammar::with_bindings(kept, has_names.then_some(&bound.uses.bindings)),
             search_path: self.view().stored_path(),
             sources: std::mem::take(&mut bound.uses.sources),
             unknown: UnknownFields::default(),

@@ -136,7 +136,7 @@ impl Binder<'_> {
             A::Trim { trim_where, trim_what, expr, trim_characters } => {
                 self.trim(*trim_where, trim_what.as_deref(), expr, trim_characters, scope)
             }
-            A::Xml(xml) => self.xml(xml, scope),
+            A::Xml(xml) => self.expr(&xml.to_call(), scope),
             A::Json(json) => self.json(json, scope),
         }
     }

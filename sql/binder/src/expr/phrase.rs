@@ -28,10 +28,6 @@ impl Binder<'_> {
         Ok(self.special(call, Special::AtTimeZone))
     }
 
-    pub(super) fn xml(&mut self, xml: &ast::XmlExpr, scope: &Scope<'_>) -> SqlResult<Expr> {
-        self.expr(&xml.to_call(), scope)
-    }
-
     pub(super) fn extract(
         &mut self,
         field: &ast::Ident,

@@ -507,7 +507,7 @@ impl Changes {
     }
 
     /// True if the changes of an UPDATE or DELETE so far should leave memory.
-    pub(super) fn is_spill_due(&self, cx: &mut Cx<'_>) -> bool {
+    pub(super) fn is_spill_due(&self, cx: &Cx<'_>) -> bool {
         self.bytes >= self.blocked_until && spilling::is_due(self.bytes, cx)
     }
 

@@ -22,7 +22,7 @@ pub(crate) struct Spilling {
 }
 
 /// True if the transaction's buffer is too large to keep, together with changes that the statement still has itself.
-pub(super) fn is_due(pending: usize, cx: &mut Cx<'_>) -> bool {
+pub(super) fn is_due(pending: usize, cx: &Cx<'_>) -> bool {
     let TxnMemory { unspilled_bytes, has_many_locks, .. } = cx.txn.memory();
     let bytes = pending + unspilled_bytes;
     cx.txn.wants_spill(bytes) || bytes > 0 && has_many_locks

@@ -75,7 +75,7 @@ impl MergeWriter<'_> {
         Ok(())
     }
 
-    pub(super) fn is_spill_due(&self, cx: &mut Cx<'_>) -> bool {
+    pub(super) fn is_spill_due(&self, cx: &Cx<'_>) -> bool {
         let changed: usize = self.tables.iter().map(|own| own.changes.memory()).sum();
         spilling::is_due(changed + self.inserts.memory(), cx)
     }

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use catalog::record::get_field;
 use catalog::wire::Wire;
 use jobs::{Job, JobError, JobResult, JobState, Order, rows};
-use plan::catalog_view::{CatalogView, HostFunction};
+use plan::catalog_view::HostFunction;
 use replication::{EPOCH_MICROS, subscription};
 use std::ops::RangeInclusive;
 use txn::Spawned;
