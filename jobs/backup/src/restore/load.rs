@@ -130,7 +130,7 @@ impl<'a> Loader<'a> {
         // The ranges refuse a fence below the safe point.
         let (client, mut writes) = (&self.claim.client, std::mem::take(&mut self.writes));
         let _pinned = client.pin_now().await?;
-        let condition = WriteCondition::unchanged_since(self.claim.fence().await?);
+        let condition = WriteCondition::UnchangedSince(self.claim.fence().await?);
         writes.iter_mut().for_each(|write| write.condition = condition);
         self.bytes = 0;
         Ok(self.claim.client.load(writes).answer().await?)
