@@ -3,7 +3,7 @@
 //! Rows stay in their partitions unless the key names objects, so an enum value must hash in the copy as in the original.
 
 use crate::descriptor::value::renumber;
-use crate::descriptor::{BoundKind, Descriptor, Object, Oid, Table, Trigger, Type, TypeBody};
+use crate::descriptor::{BoundKind, Descriptor, Oid, Table, Trigger, Type, TypeBody};
 use crate::object_columns::Parts;
 use crate::snapshot::CatalogSnapshot;
 use base::Version;
