@@ -204,7 +204,7 @@ impl Collation {
         &BUILT_IN
     }
 
-    /// The name of a built-in collation that PostgreSQL 15 and the last release lack.
+    /// The name of a built-in collation that PostgreSQL 15 lacks.
     pub fn newer_name(oid: Oid) -> Option<&'static str> {
         NEWER.iter().find(|own| own.0 == oid).map(|own| own.1)
     }
