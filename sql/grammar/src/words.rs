@@ -31,7 +31,7 @@ pub(crate) trait Words {
     fn qualified_name(&mut self) -> Parsed<ObjectName>;
     /// The same for a function, which may also be called IS, LEFT, LIKE, ….
     fn function_name(&mut self) -> Parsed<ObjectName>;
-    /// The name of a parameter or of a column of RETURNS TABLE, or the first word of a function's name.
+    /// The name of a parameter or of a column of RETURNS TABLE.
     fn parameter_name(&mut self) -> Parsed<Ident>;
     /// A qualified name, of which the first word was taken.
     fn rest_of_name(&mut self, first: Ident) -> Parsed<ObjectName>;
@@ -113,12 +113,12 @@ impl Words for Parser<'_> {
     }
 
     fn function_name(&mut self) -> Parsed<ObjectName> {
-        let first = self.parameter_name()?;
+        let first = take_name(self, &[Category::U, Category::C, Category::T])?;
         self.rest_of_name(first)
     }
 
     fn parameter_name(&mut self) -> Parsed<Ident> {
-        take_name(self, &[Category::U, Category::C, Category::T])
+        take_name(self, &[Category::U, Category::T])
     }
 
     fn rest_of_name(&mut self, first: Ident) -> Parsed<ObjectName> {
