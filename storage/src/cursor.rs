@@ -59,7 +59,7 @@ impl Cursor {
         lower: &[u8],
         upper: &[u8],
     ) -> Cursor {
-        let (lower, upper) = (KeyBuf::from_slice_copy(lower), KeyBuf::from_slice_copy(upper));
+        let (lower, upper) = (KeyBuf::from(lower), KeyBuf::from(upper));
         Cursor { opened: None, snapshot: snapshot.clone(), keyspace, reach, lower, upper }
     }
 

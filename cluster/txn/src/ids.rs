@@ -28,7 +28,7 @@ impl TxnIds {
     /// [`TxnIds::next`], unless a block has to be fetched.
     pub(crate) fn try_next(&self, env: &TxnEnv) -> Option<TxnId> {
         let advance = |next| (next < self.end.load(SeqCst)).then_some(next + 1);
-        let unique = self.next.fetch_update(SeqCst, SeqCst, advance).ok()?;
+        let unique = self.next.try_update(SeqCst, SeqCst, advance).ok()?;
         Some(TxnId::new(env.transport.local_node(), unique))
     }
 

@@ -40,7 +40,7 @@ impl ConnectionSlots {
         };
 
         let one_more = |taken: usize| (taken < limit).then_some(taken + 1);
-        match self.taken.fetch_update(Ordering::Relaxed, Ordering::Relaxed, one_more) {
+        match self.taken.try_update(Ordering::Relaxed, Ordering::Relaxed, one_more) {
             Ok(_) => Ok(ConnectionSlot(self.taken.clone())),
             Err(taken) if taken >= self.all => Err(Box::new(too_many_clients())),
             Err(taken) if taken < self.all - self.for_superusers => Err(fatal(

@@ -197,7 +197,7 @@ impl OwnThread {
     /// `None` if there are too many.
     fn take() -> Option<OwnThread> {
         let more = |count| (count < OWN_THREADS_MAX).then_some(count + 1);
-        let taken = OWN_THREADS.fetch_update(Ordering::Relaxed, Ordering::Relaxed, more);
+        let taken = OWN_THREADS.try_update(Ordering::Relaxed, Ordering::Relaxed, more);
 
         // `then_some` would make the value in both cases, and dropping it gives back a thread.
         taken.is_ok().then(|| OwnThread)

@@ -81,7 +81,7 @@ fn server_settings_are_listed_with_their_defaults() {
 
     let defaults = literals(&declared("server/src/settings", "const DEFAULTS:", "];"));
     let defaults: BTreeMap<String, String> =
-        defaults.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone())).collect();
+        defaults.as_chunks::<2>().0.iter().map(|pair| (pair[0].clone(), pair[1].clone())).collect();
     assert_eq!(documented("Server settings", 1), defaults);
 }
 

@@ -29,7 +29,7 @@ fn ancestors(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
 /// `pg_partition_tree(regclass)`: a table and all below it; each row comes as four numbers.
 fn tree(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
     let found = numbers("pg_partition_tree", args, context)?;
-    let rows: Vec<_> = found.chunks_exact(4).map(tree_row).map(Ok).collect();
+    let rows: Vec<_> = found.as_chunks::<4>().0.iter().map(|row| Ok(tree_row(row))).collect();
     Ok(Box::new(rows.into_iter()))
 }
 

@@ -81,9 +81,9 @@ impl ChangeLog {
         if !self.open_writes.contains(&write) {
             self.open_writes.push(write);
         }
-        let mut keys = KeyBuf::from_slice_copy(first);
+        let mut keys = KeyBuf::from(first);
         if last != first {
-            keys.extend_from_slice(last);
+            keys.extend_from_slice_copy(last);
         }
 
         self.extra_capacity = self.extra_capacity.saturating_sub(1);

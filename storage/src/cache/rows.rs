@@ -157,7 +157,7 @@ impl Caches {
 
         let found = look(stored);
         if shard.is_about_to_go(slot) {
-            let stored = smallvec::SmallVec::<[u8; 512]>::from_slice(stored);
+            let stored = smallvec::SmallVec::<u8, 512>::from(stored);
             base::memory::uncharged(|| shard.append(hash, slot, [row, &stored, &[]]));
         }
         Some(found)
@@ -171,9 +171,9 @@ impl Caches {
         begun: Tick,
         [suffix, value]: [&[u8]; 2],
     ) {
-        let mut upper = KeyBuf::from_slice_copy(&[INTENT][..partition::side(keyspace)]);
-        upper.extend_from_slice(row);
-        upper.extend_from_slice(&[0xff; TIMESTAMP_LEN + 1]);
+        let mut upper = KeyBuf::from(&[INTENT][..partition::side(keyspace)]);
+        upper.extend_from_slice_copy(row);
+        upper.extend_from_slice_copy(&[0xff; TIMESTAMP_LEN + 1]);
         let lower = &upper[..upper.len() - TIMESTAMP_LEN - 1];
         let Some(number) = partition::of_span(keyspace, lower, &upper) else { return };
 

@@ -87,7 +87,7 @@ impl Writing<'_> {
         let partitions = &self.caches.partitions;
         // The locked partition, kept for its next key. Never two at once.
         let mut held = None;
-        let mut stretch = SmallVec::<[_; STRETCH]>::new();
+        let mut stretch = SmallVec::<_, STRETCH>::new();
         while let Some(op) = ops.next() {
             if let BatchOp::DeleteRange(lower, upper) = op {
                 held = None;

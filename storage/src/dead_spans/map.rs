@@ -23,7 +23,7 @@ pub(super) struct Bound {
 impl Bound {
     /// A bound between two keys.
     pub(super) fn border(key: &[u8]) -> Bound {
-        Bound { key: KeyBuf::from_slice_copy(key), is_in_row: false }
+        Bound { key: KeyBuf::from(key), is_in_row: false }
     }
 }
 
@@ -86,7 +86,7 @@ impl SpanMap {
     ) -> Option<Chain> {
         self.clock += 1;
         let clock = self.clock;
-        let first = self.covering(lower).map(|(start, _)| KeyBuf::from_slice_copy(start));
+        let first = self.covering(lower).map(|(start, _)| KeyBuf::from(start));
         let from = first.as_deref().unwrap_or(lower);
         let inside = self.spans.range_mut::<[u8], _>((Included(from), Excluded(upper)));
         let usable = inside.filter(|(_, kept)| {
@@ -262,6 +262,6 @@ fn first_chain<'a>(
         }
     }
 
-    let start = Bound { key: KeyBuf::from_slice_copy(lowest.0), is_in_row: lowest.1.starts_in_row };
-    Some(Chain { start, end: KeyBuf::from_slice_copy(end), since: lowest.1.span.since, is_long })
+    let start = Bound { key: KeyBuf::from(lowest.0), is_in_row: lowest.1.starts_in_row };
+    Some(Chain { start, end: KeyBuf::from(end), since: lowest.1.span.since, is_long })
 }

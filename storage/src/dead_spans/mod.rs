@@ -239,8 +239,8 @@ pub(crate) fn behind_row(row: &[u8]) -> KeyBuf {
 }
 
 fn joined(key: &[u8], suffix: &[u8]) -> KeyBuf {
-    let mut joined = KeyBuf::from_slice_copy(key);
-    joined.extend_from_slice(suffix);
+    let mut joined = KeyBuf::from(key);
+    joined.extend_from_slice_copy(suffix);
     joined
 }
 

@@ -74,7 +74,7 @@ impl Sweep {
             keyspace,
             at,
             mode,
-            lower: KeyBuf::from_slice_copy(lower),
+            lower: KeyBuf::from(lower),
             upper: Bound::border(upper),
             ahead: None,
             since_above: Timestamp::ZERO,
@@ -131,7 +131,7 @@ impl Sweep {
             return self.start();
         }
         if key >= self.route.segment_bounds().1 {
-            (self.route.lower, self.route.has_jumped) = (KeyBuf::from_slice_copy(key), false);
+            (self.route.lower, self.route.has_jumped) = (KeyBuf::from(key), false);
             self.replace_iter();
             return self.start();
         }
@@ -189,7 +189,7 @@ impl Sweep {
     /// Like [`Sweep::open`], without an allocation: scans do this for each row.
     fn reopen(passed: &mut Passed, key: [&[u8]; 2], is_in_row: bool, steps: u64) {
         passed.from.key.clear();
-        key.into_iter().for_each(|part| passed.from.key.extend_from_slice(part));
+        key.into_iter().for_each(|part| passed.from.key.extend_from_slice_copy(part));
         (passed.from.is_in_row, passed.steps) = (is_in_row, steps);
         (passed.is_open, passed.is_attached, passed.since) = (true, false, Timestamp::ZERO);
     }

@@ -91,15 +91,15 @@ pub(crate) fn is_tombstone(value: &[u8]) -> bool {
 
 /// Where a reader at the timestamp finds its version of a key.
 pub(super) fn seek_key(key: &[u8], at: Timestamp) -> KeyBuf {
-    let mut out = KeyBuf::from_slice_copy(key);
-    out.extend_from_slice(&(!at.0).to_be_bytes());
+    let mut out = KeyBuf::from(key);
+    out.extend_from_slice_copy(&(!at.0).to_be_bytes());
     out
 }
 
 /// The place of a key or bound among the intents.
 pub(crate) fn intent_key(key: &[u8]) -> KeyBuf {
-    let mut out = KeyBuf::from_slice_copy(&[INTENT]);
-    out.extend_from_slice(key);
+    let mut out = KeyBuf::from(&[INTENT]);
+    out.extend_from_slice_copy(key);
     out
 }
 

@@ -23,7 +23,7 @@ impl VersionSkipper {
     /// Moves to the first version of the next key.
     pub(super) fn next_key(&mut self, iter: &mut Iter) -> StorageResult<bool> {
         self.key.clear();
-        self.key.extend_from_slice(split_version_key(iter.key())?.0);
+        self.key.extend_from_slice_copy(split_version_key(iter.key())?.0);
 
         if self.seeks_left > 0 {
             self.seeks_left -= 1;
@@ -43,7 +43,7 @@ impl VersionSkipper {
         }
 
         // Behind the key's oldest possible version.
-        self.key.extend_from_slice(&[0xff; TIMESTAMP_LEN]);
+        self.key.extend_from_slice_copy(&[0xff; TIMESTAMP_LEN]);
         self.key.push(0);
         self.seeks += 1;
         iter.seek(&self.key)

@@ -34,7 +34,7 @@ impl HandleCore {
 
 impl ReplicaShared {
     pub(crate) fn tick_expedited(&self) {
-        let _ = self.expedited_ticks.fetch_update(SeqCst, SeqCst, |ticks| ticks.checked_sub(1));
+        let _ = self.expedited_ticks.try_update(SeqCst, SeqCst, |ticks| ticks.checked_sub(1));
     }
 }
 

@@ -76,7 +76,7 @@ impl IntentCount {
 
     fn update(&self, term: u64, f: impl Fn(u64) -> u64) {
         // The update does nothing if another term has begun.
-        let _ = self.0.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |word| {
+        let _ = self.0.try_update(Ordering::SeqCst, Ordering::SeqCst, |word| {
             (word & !COUNT_MASK == tag(term)).then(|| tag(term) | f(word & COUNT_MASK))
         });
     }

@@ -200,7 +200,7 @@ impl Generation {
         if !self.bounds.contains_key(key) {
             let entry = self.covering(key);
             self.weight += key.len() + ENTRY_WEIGHT;
-            self.bounds.insert(OwnKey::from_slice_copy(key), entry);
+            self.bounds.insert(OwnKey::from(key), entry);
         }
     }
 
@@ -225,7 +225,7 @@ fn raise(entries: &mut FxHashMap<OwnKey, Entry>, key: &[u8], entry: Entry) -> us
         *known = known.merge(entry);
         return 0;
     }
-    entries.insert(OwnKey::from_slice_copy(key), entry);
+    entries.insert(OwnKey::from(key), entry);
     key.len() + ENTRY_WEIGHT
 }
 

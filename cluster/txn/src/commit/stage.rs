@@ -84,7 +84,7 @@ impl Stage {
     fn advance(&self, to: u8) -> u8 {
         let next = |stage| matches!(stage, QUIET | WRITING).then_some(to);
         let (Ok(before) | Err(before)) =
-            self.progress.fetch_update(Ordering::AcqRel, Ordering::Acquire, next);
+            self.progress.try_update(Ordering::AcqRel, Ordering::Acquire, next);
         before
     }
 

@@ -94,7 +94,7 @@ impl Printer<'_> {
     }
 
     fn xml_names(&mut self, before: &str, pairs: &[Expr]) {
-        for (at, pair) in pairs.chunks_exact(2).enumerate() {
+        for (at, pair) in pairs.as_chunks::<2>().0.iter().enumerate() {
             self.xml_around(if at == 0 { before } else { ", " }, &pair[1], "");
             self.xml_name(" AS ", &pair[0]);
         }
@@ -149,7 +149,7 @@ impl Printer<'_> {
         self.xml_around(if elements(namespaces).is_empty() { "(" } else { "), (" }, path, ")");
         self.xml_around(" PASSING (", document, ")");
 
-        for (at, column) in columns.chunks_exact(4).enumerate() {
+        for (at, column) in columns.as_chunks::<4>().0.iter().enumerate() {
             self.out.push_str(if at == 0 { " COLUMNS " } else { ", " });
             self.identifier(text(&column[0]));
             let Some(is_nullable) = truth(&column[3]) else {

@@ -91,7 +91,7 @@ fn put_all<T: Copy, const N: usize>(out: &mut Vec<u8>, values: &[T], bytes: impl
     // With the room made first, the loop copies and does nothing else.
     let start = out.len();
     out.resize(start + values.len() * N, 0);
-    for (place, value) in out[start..].chunks_exact_mut(N).zip(values) {
+    for (place, value) in out[start..].as_chunks_mut::<N>().0.iter_mut().zip(values) {
         place.copy_from_slice(&bytes(*value));
     }
 }

@@ -186,8 +186,8 @@ pub(super) fn take_floats<const N: usize>(encoded: &[u8]) -> SqlResult<[f64; N]>
     if encoded.len() != N * 8 {
         return Err(SqlError::internal("state of a statistical aggregate"));
     }
-    for (value, bytes) in out.iter_mut().zip(encoded.chunks_exact(8)) {
-        *value = f64::from_le_bytes(bytes.try_into().unwrap_or_default());
+    for (value, bytes) in out.iter_mut().zip(encoded.as_chunks().0) {
+        *value = f64::from_le_bytes(*bytes);
     }
     Ok(out)
 }

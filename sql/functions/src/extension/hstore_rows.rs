@@ -66,7 +66,7 @@ fn from_array(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
         _ => return Err(wrong_dimensions()),
     }
     let texts = texts(&args[0])?;
-    let pairs = texts.chunks_exact(2).map(|pair| Ok((key(pair[0])?, pair[1])));
+    let pairs = texts.as_chunks::<2>().0.iter().map(|pair| Ok((key(pair[0])?, pair[1])));
     hstore(pairs.collect::<SqlResult<_>>()?)
 }
 

@@ -56,10 +56,10 @@ fn word(bytes: &[u8], at: usize) -> u32 {
 
 pub(super) fn hash_bytes(bytes: &[u8], seed: u64) -> u64 {
     let mut state = State::new(bytes.len(), seed);
-    let mut chunks = bytes.chunks_exact(12);
+    let (chunks, rest) = bytes.as_chunks::<12>();
 
     // Twelve bytes fill the three words of the state once.
-    for chunk in &mut chunks {
+    for chunk in chunks {
         state.a = state.a.wrapping_add(word(chunk, 0));
         state.b = state.b.wrapping_add(word(chunk, 4));
         state.c = state.c.wrapping_add(word(chunk, 8));
@@ -67,7 +67,6 @@ pub(super) fn hash_bytes(bytes: &[u8], seed: u64) -> u64 {
     }
 
     // The lowest byte of the last word belongs to the length.
-    let rest = chunks.remainder();
     state.a = state.a.wrapping_add(word(rest, 0));
     state.b = state.b.wrapping_add(word(rest, 4));
     state.c = state.c.wrapping_add(word(rest, 8) << 8);

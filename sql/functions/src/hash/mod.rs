@@ -118,7 +118,8 @@ fn hash_numeric(value: &Numeric, seed: u64) -> u64 {
     binary::encode(&Datum::Numeric(value.clone().into()), SqlType::NUMERIC, &mut sent);
 
     // Count, weight, sign and scale come first, two bytes each.
-    let mut numbers = sent.chunks_exact(2).map(|pair| i16::from_be_bytes([pair[0], pair[1]]));
+    let mut numbers =
+        sent.as_chunks::<2>().0.iter().map(|pair| i16::from_be_bytes([pair[0], pair[1]]));
     let weight = numbers.nth(1).unwrap_or(0);
     let digits: Vec<i16> = numbers.skip(2).collect();
     let Some(first) = digits.iter().position(|digit| *digit != 0) else {

@@ -181,7 +181,9 @@ fn table(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
     let mut storage = None;
     let (namespaces, document) = (Namespaces::of(Some(namespaces))?, document(text, &mut storage)?);
     let paths = columns
-        .chunks_exact(4)
+        .as_chunks::<4>()
+        .0
+        .iter()
         .map(|column| namespaces.compile(&column[1]))
         .collect::<SqlResult<Vec<_>>>()?;
     let Value::Nodes(nodes) = namespaces.compile(rows)?.evaluate(Node::of(document.root()))? else {
@@ -192,7 +194,7 @@ fn table(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
     for (number, node) in (1..).zip(nodes) {
         context.env.interrupted().map_or(Ok(()), Err)?;
         let mut row = Vec::with_capacity(paths.len());
-        for (at, (column, path)) in columns.chunks_exact(4).zip(&paths).enumerate() {
+        for (at, (column, path)) in columns.as_chunks::<4>().0.iter().zip(&paths).enumerate() {
             let Datum::Bool(is_nullable) = column[3] else {
                 row.push(Datum::Int4(number));
                 continue;

@@ -60,8 +60,8 @@ pub struct Question {
 /// Knows nothing and never will: for expressions without a run.
 pub(super) static NO_ANSWERS: Answers = Answers {
     known: Vec::new(),
-    missing: parking_lot::const_mutex(None),
-    volatile: parking_lot::const_mutex(None),
+    missing: parking_lot::Mutex::new(None),
+    volatile: parking_lot::Mutex::new(None),
 };
 
 impl Answers {

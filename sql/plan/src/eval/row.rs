@@ -151,7 +151,7 @@ fn call_with_list<R: Row + ?Sized>(
     row: &R,
     env: &Env<'_>,
 ) -> Result<Datum> {
-    let mut values = SmallVec::<[Datum; 4]>::with_capacity(args.len());
+    let mut values = SmallVec::<Datum, 4>::with_capacity(args.len());
     for arg in args {
         values.push(eval_row(arg, row, env)?);
     }
@@ -477,7 +477,7 @@ fn element<R: Row + ?Sized>(
     env: &Env<'_>,
 ) -> Result<Datum> {
     let array = eval_row(array, row, env)?;
-    let mut at = SmallVec::<[i32; 4]>::new();
+    let mut at = SmallVec::<i32, 4>::new();
     for index in indexes {
         match eval_row(index, row, env)? {
             Datum::Int4(i) => at.push(i),

@@ -147,7 +147,7 @@ impl CancelToken {
         let forget = |request| {
             (matches!(request, CANCEL | CLIENT_LOST) && !self.is_sticky).then_some(RUNNING)
         };
-        let _ = self.request.fetch_update(Ordering::AcqRel, Ordering::Acquire, forget);
+        let _ = self.request.try_update(Ordering::AcqRel, Ordering::Acquire, forget);
         self.clear_deadline();
         self.next_client_check.store(0, Ordering::Relaxed);
     }

@@ -185,5 +185,5 @@ pub(crate) fn kml(shape: &Shape, decimals: i32, prefix: &str) -> SqlResult<Optio
     let writer = Writer { dialect: Dialect::Kml, frame, decimals, options: 0, prefix };
     let mut out = String::new();
     writer.body(&mut out, &shape.body, "");
-    Ok(Some(out).filter(|_| !shape.body.is_empty()))
+    Ok((!shape.body.is_empty()).then_some(out))
 }

@@ -93,7 +93,9 @@ fn widest_section(rings: &[Vec<Coord>]) -> (Coord, f64) {
     crossings.sort_by(f64::total_cmp);
 
     let sections = crossings
-        .chunks_exact(2)
+        .as_chunks::<2>()
+        .0
+        .iter()
         .map(|own| (Coord::new((own[0] + own[1]) / 2.0, y), own[1] - own[0]));
     sections.fold((rings[0][0], 0.0), |best, own| if own.1 > best.1 { own } else { best })
 }

@@ -78,7 +78,7 @@ fn point(a: &Arguments<'_>, has_z: bool, has_m: bool) -> Shape {
         Coord { m: a.float(2), ..Coord::new(a.float(0), a.float(1)) }
     };
     let is_empty = at.x.is_nan() && at.y.is_nan();
-    frame.with(Body::Point(Some(at).filter(|_| !is_empty))).with_srid(a.int(frame.dimensions()))
+    frame.with(Body::Point((!is_empty).then_some(at))).with_srid(a.int(frame.dimensions()))
 }
 
 fn hashed(a: &Arguments<'_>) -> SqlResult<Option<Rect>> {

@@ -101,7 +101,7 @@ fn of_vertices(text: &str, dimension: i32) -> SqlResult<Shape> {
     let numbers: Vec<f64> =
         numbers.collect::<Result<_, _>>().map_err(|_| invalid("a vertex has two numbers"))?;
     let mut path: Vec<Coord> =
-        numbers.chunks_exact(2).map(|own| Coord::new(own[0], own[1])).collect();
+        numbers.as_chunks::<2>().0.iter().map(|own| Coord::new(own[0], own[1])).collect();
 
     Ok(Frame::plane(0).with(match dimension {
         0 => Body::Point(path.pop()),

@@ -138,14 +138,13 @@ impl Shape for Polygon {
 }
 
 fn points(bytes: &[u8]) -> Vec<Point> {
-    numbers(bytes).chunks_exact(2).map(|pair| Point::new(pair[0], pair[1])).collect()
+    numbers(bytes).as_chunks::<2>().0.iter().map(|pair| Point::new(pair[0], pair[1])).collect()
 }
 
 /// The numbers of a value; not those of a path's first byte.
 pub(crate) fn numbers(bytes: &[u8]) -> Vec<f64> {
     // A path has one byte in front of its numbers.
-    let chunks = bytes[bytes.len() % 8..].chunks_exact(8);
-    chunks.map(|chunk| f64::from_be_bytes(chunk.try_into().unwrap_or_default())).collect()
+    bytes.as_rchunks().1.iter().copied().map(f64::from_be_bytes).collect()
 }
 
 /// Numbers as they are kept.

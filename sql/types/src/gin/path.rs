@@ -8,7 +8,7 @@ pub(super) struct Paths;
 
 fn key(labels: &[&str]) -> Vec<u8> {
     std::iter::once(b'.')
-        .chain(labels.iter().flat_map(|label| label.bytes().chain([b'.'])))
+        .chain(labels.iter().flat_map(|label| label.bytes().chain(*b".")))
         .collect()
 }
 

@@ -223,7 +223,8 @@ fn base_10000(decimal: &Decimal) -> (Vec<u16>, i16) {
 
 /// Reads the binary form.
 pub(crate) fn decode(input: &[u8]) -> SqlResult<Numeric> {
-    let mut fields = input.chunks_exact(2).map(|pair| u16::from_be_bytes([pair[0], pair[1]]));
+    let mut fields =
+        input.as_chunks::<2>().0.iter().map(|pair| u16::from_be_bytes([pair[0], pair[1]]));
     let mut next = || fields.next().ok_or_else(binary::short);
     let (count, weight, sign, scale) = (next()?, next()? as i16, next()?, next()?);
 

@@ -264,7 +264,7 @@ fn take_base(rest: &mut &[u8]) -> Result<BaseType, CodecError> {
         collation: take_varint(rest)? as Oid,
         default: {
             let has_default = take_byte(rest)? != 0;
-            Some(take_string(rest)?).filter(|_| has_default)
+            has_default.then_some(take_string(rest)?)
         },
     })
 }

@@ -291,7 +291,7 @@ impl PageReader {
 
     /// There are no more entries before the upper bound.
     fn finish_at_end(&mut self) {
-        let upper = KeyBuf::from_slice_copy(&self.iter.upper);
+        let upper = KeyBuf::from(&self.iter.upper);
 
         // A page needs an end, and a scan without an upper bound has none.
         if !upper.is_empty() {
@@ -325,7 +325,7 @@ impl Drop for PageReader {
         if matches!(&self.place, Place::Making { page, .. } if page.entry_bytes() >= least)
             && !self.iter.key().is_empty()
         {
-            self.finish(&KeyBuf::from_slice_copy(self.iter.key()));
+            self.finish(&KeyBuf::from(self.iter.key()));
         }
     }
 }

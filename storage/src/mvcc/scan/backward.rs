@@ -17,7 +17,7 @@ impl Scan {
 
             // The iterator leaves the key below, and the caller still needs it.
             self.key.clear();
-            self.key.extend_from_slice(key);
+            self.key.extend_from_slice_copy(key);
             let is_visible = ts <= self.at;
             match is_visible {
                 true => self.take_newest_visible()?,
@@ -91,7 +91,7 @@ impl Scan {
         // interest lies between the bare key and its versions.
         let mut target = std::mem::take(&mut self.key);
         let length = target.len();
-        target.extend_from_slice(&[0; TIMESTAMP_LEN]);
+        target.extend_from_slice_copy(&[0; TIMESTAMP_LEN]);
         let mut result = self.sweep.iter.seek_for_prev(&target);
         if result == Ok(true) && self.sweep.iter.key() == &target[..] {
             result = self.sweep.iter.prev();

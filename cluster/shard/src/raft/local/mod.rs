@@ -49,7 +49,7 @@ pub(crate) struct KnownState {
 
 pub(crate) fn put_applied(batch: &mut WriteBatch, range: RangeId, state: &AppliedState) {
     let mut value = [APPLIED_VERSION; 33];
-    for (slot, number) in value[1..].chunks_exact_mut(8).zip([
+    for (slot, number) in value[1..].as_chunks_mut::<8>().0.iter_mut().zip([
         state.index,
         state.term,
         state.max_ts.0,

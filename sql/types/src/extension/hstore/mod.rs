@@ -42,7 +42,7 @@ pub fn pairs(stored: &[u8]) -> Vec<Pair<'_>> {
     let Some(texts) = stored.iter().position(|byte| *byte == 0) else { return Vec::new() };
 
     // The number of pairs stands between the zero byte and the entries.
-    let entries = stored.get(texts + 5..).unwrap_or_default().chunks_exact(ENTRY);
+    let entries = stored.get(texts + 5..).unwrap_or_default().as_chunks::<ENTRY>().0.iter();
     let mut start = 0;
     let parts = entries.map(|entry| {
         let end = u32::from_be_bytes([entry[0], entry[1], entry[2], entry[3]]) as usize;
@@ -51,7 +51,7 @@ pub fn pairs(stored: &[u8]) -> Vec<Pair<'_>> {
         text.filter(|_| entry[4] == 0)
     });
     let parts: Vec<Option<&str>> = parts.collect();
-    parts.chunks_exact(2).map(|pair| (pair[0].unwrap_or_default(), pair[1])).collect()
+    parts.as_chunks::<2>().0.iter().map(|pair| (pair[0].unwrap_or_default(), pair[1])).collect()
 }
 
 /// The bytes that PostgreSQL keeps in a row, for hashes: the number of pairs, where each key and value
