@@ -24,7 +24,7 @@ mod table;
 use crate::{Catalog, CatalogError};
 use base::codec::Since;
 use base::meta_api::{LEASE_DURATION, LeaseEpoch};
-use base::{BoxFuture, KvError, NodeId, Timestamp, Version};
+use base::{BoxFuture, KvError, NodeId, Timestamp};
 use bincode::{Decode, Encode};
 use futures::future::{join_all, select};
 use roster::{Scope, Update};
@@ -62,11 +62,11 @@ pub struct Question {
     key: AdvisoryKey,
     is_shared: bool,
     /// The places below this timestamp count.
-    behind: Since<{ Version::ADVISORY_QUEUES.0 }, Timestamp>,
+    behind: Since<9, Timestamp>,
     /// The answer is put off while it would be this.
-    unless: Since<{ Version::ADVISORY_QUEUES.0 }, Option<Obstacle>>,
+    unless: Since<9, Option<Obstacle>>,
     /// The roster lists this lock for the asker, which is not open.
-    is_listed: Since<{ Version::LASTING_FAULTS.0 }, bool>,
+    is_listed: Since<9, bool>,
 }
 
 /// What a process answers to a [`Question`].

@@ -3,7 +3,7 @@
 use crate::api::span_transfer::{SpanTransfer, TransferPhase};
 use crate::codec::Since;
 
-use crate::{Key, NodeId, RangeId, ReplicaId, SpanSet, Version};
+use crate::{Key, NodeId, RangeId, ReplicaId, SpanSet};
 use bincode::{Decode, Encode};
 
 /// The role of a replica in its Raft group.
@@ -47,7 +47,7 @@ pub struct RangeDescriptor {
     /// The id that the next new replica will get.
     pub next_replica: ReplicaId,
     /// Its part in merges.
-    pub merging: Since<{ Version::REPAIR.0 }, Merging>,
+    pub merging: Since<4, Merging>,
 }
 
 /// A range's part in merges (`docs/design/placement.md#merges`).
@@ -68,7 +68,7 @@ pub enum MergePhase {
         right: RangeId,
         epoch: u64,
         /// Where that one begins, unless that is where this one ends.
-        start: Since<{ Version::INTEGRITY.0 }, Option<Key>>,
+        start: Since<7, Option<Key>>,
     },
     /// The range serves nothing, until this other one absorbs or thaws it.
     Frozen {

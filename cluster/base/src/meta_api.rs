@@ -7,7 +7,7 @@ use crate::range_listing::SpanDetail;
 use crate::regions::{NewStorage, StorageStep};
 use crate::{
     ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, RangeId, RemovedNode, Span, SpanSet,
-    Timestamp, TxnId, Version,
+    Timestamp, TxnId,
 };
 use bincode::{Decode, Encode};
 use std::time::Duration;
@@ -140,7 +140,7 @@ pub enum MetaResponse {
         /// How long superseded versions are kept, in milliseconds.
         gc_retention_ms: u64,
         /// The nodes whose connections are refused.
-        removed: Since<{ Version::REPAIR.0 }, Vec<RemovedNode>>,
+        removed: Since<4, Vec<RemovedNode>>,
     },
     Ranges(Vec<RangeStatus>),
     Nodes(Vec<NodeStatus>),
@@ -231,13 +231,13 @@ pub struct NodeHeartbeat {
     /// How many ranges it leads.
     pub leaders: u64,
     /// A node that has not told it gets no replicas.
-    pub condition: Since<{ Version::REPAIR.0 }, Option<NodeCondition>>,
+    pub condition: Since<4, Option<NodeCondition>>,
     /// What has happened since the last heartbeat.
-    pub traffic: Since<{ Version::REPAIR.0 }, Traffic>,
+    pub traffic: Since<4, Traffic>,
     /// The voters that lag in the groups which it leads, meta included. Sorted.
-    pub lagging: Since<{ Version::REPLICA_PROGRESS.0 }, Vec<(RangeId, NodeId)>>,
+    pub lagging: Since<8, Vec<(RangeId, NodeId)>>,
     /// How much of its processors it has used in the last seconds.
-    pub processor_percent: Since<{ Version::NON_VOTERS.0 }, u8>,
+    pub processor_percent: Since<8, u8>,
 }
 
 /// What a live node means for the majorities of its groups, meta included.
@@ -263,15 +263,15 @@ impl NodeQuorum {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Traffic {
     /// The transactions that it has coordinated. Its draws count as calls of [`RangeId::META`].
-    pub calls: Since<{ Version::INTEGRITY.0 }, Vec<RangeCalls>>,
+    pub calls: Since<7, Vec<RangeCalls>>,
     /// The ranges that it leads and that were used.
     pub requests: Vec<RangeTraffic>,
     /// Always empty, but the later fields need its place.
     pub commits: Vec<((RangeId, RangeId), u64)>,
     /// The statements that a replica at their gateway has served, or could have.
-    pub reads: Since<{ Version::NON_VOTERS.0 }, Vec<RangeCalls>>,
+    pub reads: Since<8, Vec<RangeCalls>>,
     /// The writers' part of `requests`.
-    pub writes: Since<{ Version::NON_VOTERS.0 }, Vec<RangeWrites>>,
+    pub writes: Since<8, Vec<RangeWrites>>,
 }
 
 /// The requests that only the leader of a range can serve.
@@ -308,17 +308,17 @@ pub struct NodeCondition {
     pub zone: String,
     /// It has found damage in its files.
     pub is_damaged: bool,
-    pub disk: Since<{ Version::INTEGRITY.0 }, DiskState>,
+    pub disk: Since<7, DiskState>,
     /// It has the role reader: it holds only non-voting replicas.
-    pub is_reader: Since<{ Version::NON_VOTERS.0 }, bool>,
+    pub is_reader: Since<8, bool>,
     /// What pauses, its disk or its network have lately added to a request, in milliseconds.
-    pub delay_ms: Since<{ Version::LASTING_FAULTS.0 }, u32>,
+    pub delay_ms: Since<9, u32>,
     /// Empty for none. Meta keeps the last one that a node has told.
-    pub region: Since<{ Version::REGIONS.0 }, String>,
+    pub region: Since<9, String>,
     /// Set by meta: some rule has the region among its `read_regions`.
-    pub is_read_region: Since<{ Version::REGIONS.0 }, bool>,
+    pub is_read_region: Since<9, bool>,
     /// Set by meta for a node with a region: it has the role meta, whether or not it votes there.
-    pub has_meta_role: Since<{ Version::REGIONS.0 }, bool>,
+    pub has_meta_role: Since<9, bool>,
 }
 
 impl NodeCondition {
@@ -381,7 +381,7 @@ pub struct RangeReport {
     /// Estimated size of the range's data in bytes.
     pub bytes: u64,
     /// The same for each of its spans. Empty for a single span, or if it is not known.
-    pub span_bytes: Since<{ Version::INTEGRITY.0 }, Vec<u64>>,
+    pub span_bytes: Since<7, Vec<u64>>,
 }
 
 /// A range as meta knows it.
@@ -394,7 +394,7 @@ pub struct RangeStatus {
     /// Estimated size of the range's data in bytes.
     pub bytes: u64,
     /// The same for each of its spans. Empty for a single span, or if it is not known.
-    pub span_bytes: Since<{ Version::INTEGRITY.0 }, Vec<u64>>,
+    pub span_bytes: Since<7, Vec<u64>>,
 }
 
 impl RangeStatus {
@@ -445,9 +445,9 @@ pub struct NodeStatus {
     /// True for the node that leads the meta group.
     pub leads_meta: bool,
     /// As it has told the present leader.
-    pub condition: Since<{ Version::REPAIR.0 }, NodeCondition>,
+    pub condition: Since<4, NodeCondition>,
     /// True if its replicas are to move away.
-    pub is_draining: Since<{ Version::REPAIR.0 }, bool>,
+    pub is_draining: Since<4, bool>,
 }
 
 impl NodeStatus {

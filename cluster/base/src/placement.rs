@@ -2,7 +2,7 @@
 
 use crate::codec::Since;
 use crate::colocation::CutRequest;
-use crate::{NodeId, RangeId, SpanSet, Version};
+use crate::{NodeId, RangeId, SpanSet};
 use bincode::{Decode, Encode};
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -212,7 +212,7 @@ pub struct Event {
     pub reason: String,
     /// Why it has failed, if it has.
     pub error: Option<String>,
-    pub kind: Since<{ Version::INTEGRITY.0 }, EventKind>,
+    pub kind: Since<7, EventKind>,
 }
 
 impl Event {

@@ -1,7 +1,7 @@
 //! What nodes tell each other of sessions that wait, to find deadlocks over tables and advisory locks.
 
 use crate::codec::Since;
-use crate::{NodeId, TxnId, Version};
+use crate::{NodeId, TxnId};
 use bincode::{Decode, Encode};
 
 /// A session of a node.
@@ -23,9 +23,9 @@ pub struct SessionWait {
     /// It waits for the lock of this number on a table, until no other session uses the table.
     pub for_table: Option<(u32, u8)>,
     /// The advisory locks that it holds.
-    pub advisory: Since<{ Version::ADVISORY_QUEUES.0 }, Vec<AdvisoryUse>>,
+    pub advisory: Since<9, Vec<AdvisoryUse>>,
     /// It waits for this one. Below that version `for_session` names one of its holders.
-    pub for_advisory: Since<{ Version::ADVISORY_QUEUES.0 }, Option<AdvisoryUse>>,
+    pub for_advisory: Since<9, Option<AdvisoryUse>>,
 }
 
 /// An advisory lock in one of its strengths.

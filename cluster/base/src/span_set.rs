@@ -1,7 +1,7 @@
 //! Sets of keys as sorted spans: what a range owns (`docs/design/placement.md#ranges`).
 
 use crate::codec::Since;
-use crate::{Key, Span, Version};
+use crate::{Key, Span};
 use bincode::de::Decoder;
 use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
@@ -207,7 +207,7 @@ impl fmt::Display for SpanSet {
 }
 
 /// The spans behind the first. Without any, a set has the bytes of a [`Span`].
-type Rest<T> = Since<{ Version::INTEGRITY.0 }, T>;
+type Rest<T> = Since<7, T>;
 
 impl Encode for SpanSet {
     fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
@@ -235,6 +235,7 @@ bincode::impl_borrow_decode!(SpanSet);
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Version;
     use crate::codec::{from_message, to_message, to_message_at};
 
     fn set(bits: u8) -> SpanSet {

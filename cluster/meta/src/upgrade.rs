@@ -1,8 +1,8 @@
 //! A node's part in raising the cluster's version.
 //!
 //! ```text
-//!   all nodes know 4 ─► one node takes 4 as its minimum ─► the others follow ─► 4 is active
-//!                       (after a delay, or by command)
+//!   all nodes know 10 ─► one node takes 10 as its minimum ─► the others follow ─► 10 is active
+//!                        (after a delay, or by command)
 //! ```
 //!
 //! **A version is active only when every node has it as its minimum**: its data directory then refuses

@@ -51,7 +51,7 @@ pub enum Kind {
     Cancel = 12,
     /// The server's policy refuses the client; the payload is the reason.
     Denied = 13,
-    /// A control request that runs SQL, on a connection of its own. Since [`base::Version::INTEGRITY`].
+    /// A control request that runs SQL, on a connection of its own.
     Statement = 14,
     /// The server asks for a proof of its secret. Since [`base::Version::RPC_PROOFS`].
     Challenge = 15,

@@ -23,3 +23,23 @@ fn the_binary_names_its_version_and_commit() {
     let line = String::from_utf8(output.expect("sharddb runs").stdout).expect("text");
     assert_eq!(line, format!("sharddb {VERSION} (commit {})\n", env!("BUILD_COMMIT")));
 }
+
+#[test]
+fn the_design_lists_the_gates_of_the_next_version() {
+    let value = format!(": Version = Version({});", base::Version::LATEST);
+    let mut gates: Vec<&str> = include_str!("../../../cluster/base/src/version.rs")
+        .lines()
+        .filter_map(|line| line.trim().strip_prefix("pub const ")?.strip_suffix(&value))
+        .filter(|name| *name != "LATEST")
+        .collect();
+
+    let mut listed: Vec<&str> = include_str!("../../../docs/design/upgrades.md")
+        .lines()
+        .skip_while(|line| !line.starts_with("| gate |"))
+        .take_while(|line| line.starts_with('|'))
+        .filter_map(|line| line.strip_prefix("| `")?.split('`').next())
+        .collect();
+    gates.sort_unstable();
+    listed.sort_unstable();
+    assert_eq!(listed, gates);
+}

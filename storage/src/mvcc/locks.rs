@@ -8,7 +8,7 @@ use super::visit::{ScanMode, visit_intents};
 use crate::{Keyspace, Snapshot, StorageError, StorageResult, WriteBatch};
 use base::api::{TxnAnchor, TxnStatus, WriteOp};
 use base::codec::{Blob, Since, from_message, put_message};
-use base::{Key, Span, SpanSet, Timestamp, TxnId, Version};
+use base::{Key, Span, SpanSet, Timestamp, TxnId};
 use bincode::de::{Decoder, read::Reader};
 use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
@@ -27,7 +27,7 @@ pub struct Intent {
     /// It commits at or above this.
     pub ts: Timestamp,
     /// The row lock that it stands for.
-    pub lock: Since<{ Version::INTEGRITY.0 }, Option<IntentLock>>,
+    pub lock: Since<7, Option<IntentLock>>,
     /// What it will become.
     pub op: WriteOp,
 }
@@ -45,7 +45,7 @@ pub struct TxnRecord {
     /// Every key it writes, known from STAGING on.
     pub keys: Vec<Key>,
     /// Once it is prepared, a copy of its entry in the catalog.
-    pub entry: Since<{ Version::NAMED_RECORDS.0 }, Blob>,
+    pub entry: Since<8, Blob>,
     /// Where its keys are, once it is COMMITTED, if they were too many to name.
     pub spans: Vec<Span>,
 }

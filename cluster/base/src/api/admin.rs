@@ -15,9 +15,9 @@ pub struct SplitRequest {
     /// Id for the new range, allocated by meta.
     pub new_range: RangeId,
     /// The cluster has chosen the keys, and may undo the split: see [`crate::Merging`].
-    pub is_automatic: Since<{ Version::REPAIR.0 }, bool>,
+    pub is_automatic: Since<4, bool>,
     /// The new range gets the range's part of these.
-    pub spans: Since<{ Version::INTEGRITY.0 }, Option<SpanSet>>,
+    pub spans: Since<7, Option<SpanSet>>,
 }
 
 impl SplitRequest {
@@ -60,7 +60,7 @@ pub struct ChangeReplicasRequest {
     /// Nodes that will no longer hold one.
     pub remove: Vec<NodeId>,
     /// The lists name non-voters. These change one by one, and the answer does not wait for their snapshots.
-    pub are_non_voters: Since<{ Version::NON_VOTERS.0 }, bool>,
+    pub are_non_voters: Since<8, bool>,
 }
 
 impl ChangeReplicasRequest {

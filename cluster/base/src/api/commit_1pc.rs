@@ -23,9 +23,9 @@ pub struct Commit1PcRequest {
     /// exists, the answer is [`Commit1PcResponse::Committed`] and nothing is written twice.
     pub is_retry: bool,
     /// Written by the same command. Its ticket lies in the range.
-    pub receipt: Since<{ Version::INTEGRITY.0 }, Option<ticket::Receipt>>,
+    pub receipt: Since<7, Option<ticket::Receipt>>,
     /// `commit_ts` is an older draw that only identifies the commit, and the leader draws the timestamp. Not with `exact`.
-    pub leader_draws: Since<{ Version::LEADER_DRAWS.0 }, bool>,
+    pub leader_draws: Since<8, bool>,
 }
 
 /// The result of a one-phase commit.

@@ -39,7 +39,7 @@ pub enum EndTxnAction {
     Reserve { now: Timestamp },
     /// Keeps a PENDING record without heartbeats, until `EndPrepared` and nothing else ends it. `spans` cover the intents.
     /// The record keeps `entry` for [`super::list_prepared`].
-    Prepare { spans: Vec<Span>, entry: Since<{ Version::NAMED_RECORDS.0 }, Blob> },
+    Prepare { spans: Vec<Span>, entry: Since<8, Blob> },
     /// With a timestamp, `CommitBy` for a prepared transaction. Without one, `Abort`, also for one that is not yet prepared.
     EndPrepared { commit: Option<Timestamp> },
 }

@@ -3,7 +3,6 @@
 
 use super::local::LockMode;
 use super::*;
-use crate::Version;
 use crate::codec::{Blob, Since};
 use std::time::Duration;
 
@@ -26,12 +25,12 @@ pub struct LockRequest {
     pub rows_only: bool,
     /// For one row that is to be overwritten: the lock may come from a holder whose commit is only proposed, and
     /// the answer is the version that it proposes (`docs/design/transactions.md#early-lock-release`).
-    pub accepts_proposed: Since<{ Version::SPILL.0 }, bool>,
+    pub accepts_proposed: Since<6, bool>,
     /// The lock of a query, which is not going to write the rows. An insert of their keys need not wait for it.
-    pub is_lock_only: Since<{ Version::LISTED_LOCKS.0 }, bool>,
+    pub is_lock_only: Since<8, bool>,
     /// Unless 0, at most so many are locked, as with [`LockWait::Skip`]. The keys may then have any order, and only the first
     /// ones are answered.
-    pub limit: Since<{ Version::BATCHED_LOCKS.0 }, u32>,
+    pub limit: Since<8, u32>,
 }
 
 impl LockRequest {
@@ -112,9 +111,9 @@ pub struct LockResponse {
     /// Earlier holders of these locks have committed at or below this, and later ones will above.
     pub since: Timestamp,
     /// The value is not committed yet, and may never be.
-    pub is_proposed: Since<{ Version::SPILL.0 }, bool>,
+    pub is_proposed: Since<6, bool>,
     /// The keys that the transaction has written and spilled.
-    pub stamps: Since<{ Version::INTEGRITY.0 }, Vec<(Key, spill::WriteStamp)>>,
+    pub stamps: Since<7, Vec<(Key, spill::WriteStamp)>>,
 }
 
 /// The value under a requested key.

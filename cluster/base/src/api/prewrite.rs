@@ -26,7 +26,7 @@ pub struct PrewriteRequest {
     /// record, if any, stays PENDING.
     pub staging: Option<Staging>,
     /// Set on the anchor's range only: claims the ticket, whose key is the anchor. There need not be any writes.
-    pub receipt: crate::codec::Since<{ Version::INTEGRITY.0 }, Option<ticket::Receipt>>,
+    pub receipt: crate::codec::Since<7, Option<ticket::Receipt>>,
 }
 
 /// The record of a transaction that is about to be committed.

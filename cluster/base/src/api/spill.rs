@@ -20,7 +20,7 @@ pub struct SpillRequest {
     /// The same in every attempt. The leader may write above it.
     pub ts: Timestamp,
     /// Without it the writes cannot be rolled back.
-    pub sequencing: Since<{ Version::INTEGRITY.0 }, Option<Sequencing>>,
+    pub sequencing: Since<7, Option<Sequencing>>,
 }
 
 /// Where spilled writes stand in their transaction (`docs/design/transactions.md#savepoints`).

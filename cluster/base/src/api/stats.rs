@@ -4,7 +4,7 @@
 use super::*;
 use crate::codec::Since;
 use crate::colocation::CutRequest;
-use crate::{ReplicaDescriptor, SpanSet, Version};
+use crate::{ReplicaDescriptor, SpanSet};
 
 /// Asks a replica for its state.
 #[derive(Clone, Debug, Default, Encode, Decode)]
@@ -12,7 +12,7 @@ pub struct StatsRequest {
     /// Also count versions and intents, and estimate the size. This reads the whole range.
     pub count: bool,
     /// Estimate the size and look for the keys to split off, without counting.
-    pub hint: Since<{ Version::REPAIR.0 }, Option<SplitBy>>,
+    pub hint: Since<4, Option<SplitBy>>,
 }
 
 /// What a split divides evenly.
@@ -54,7 +54,7 @@ pub struct StatsResponse {
     /// Numbers of versions and intents, if the request asked for them.
     pub counts: Option<StoredCounts>,
     /// The keys to split off, if they were asked for and a split is due.
-    pub cut: Since<{ Version::INTEGRITY.0 }, Option<SpanSet>>,
+    pub cut: Since<7, Option<SpanSet>>,
 }
 
 /// The contents of one replica, counted.

@@ -6,7 +6,7 @@
 //! refuses the message as a whole.
 //!
 //! Messages below the floor are still read: they lie in old directories, and release 0.3.1 sends each message at the lowest
-//! version that can express it. So a [`Since`] stays when the floor passes it, while a [`Needs`] goes.
+//! version that can express it. So a [`Since`] stays when the floor passes it, with a bare number, while a [`Needs`] goes.
 
 use super::CodecError;
 use crate::Version;

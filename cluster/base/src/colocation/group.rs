@@ -3,7 +3,7 @@
 use super::LeadingColumn;
 use crate::codec::Since;
 use crate::layout::{index_prefix, index_span, split_key};
-use crate::{Key, Span, SpanSet, Version};
+use crate::{Key, Span, SpanSet};
 use bincode::{Decode, Encode};
 
 /// An index in a group.
@@ -124,5 +124,5 @@ pub struct CutRequest {
     /// If its size gives no cut, its load may.
     pub is_busy: bool,
     /// Over how many leaders its writes should be spread. Below two, no load divides a set that is kept whole.
-    pub leaders: Since<{ Version::NON_VOTERS.0 }, u32>,
+    pub leaders: Since<8, u32>,
 }

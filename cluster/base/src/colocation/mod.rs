@@ -9,7 +9,7 @@ pub use value::{KeyForm, LeadingColumn};
 
 use crate::codec::Since;
 use crate::layout::{FIRST_USER_OID, INDEX_PREFIX_LEN, table_span};
-use crate::{Key, Span, Timestamp, Version};
+use crate::{Key, Span, Timestamp};
 use bincode::{Decode, Encode};
 
 /// What a commit within one range costs its leader, in requests.
@@ -46,7 +46,7 @@ pub struct TableKeys {
     /// Where its database prefers to have its leaders.
     pub leader_zone: Option<String>,
     /// That whose rule it follows.
-    pub tablespace: Since<{ Version::REGIONS.0 }, u32>,
+    pub tablespace: Since<9, u32>,
 }
 
 /// The table option `colocation`.
@@ -72,11 +72,11 @@ pub struct ColocationReport {
     pub tables: Option<Vec<TableKeys>>,
     pub commits: Vec<CommitSample>,
     /// Those that its open transactions have placed.
-    pub new_indexes: Since<{ Version::SPAN_TRANSFERS.0 }, Vec<NewIndex>>,
+    pub new_indexes: Since<8, Vec<NewIndex>>,
     /// It goes with the tables.
-    pub tablespaces: Since<{ Version::REGIONS.0 }, crate::regions::TablespaceReport>,
+    pub tablespaces: Since<9, crate::regions::TablespaceReport>,
     /// Those that its open transactions and its restores have placed.
-    pub new_storages: Since<{ Version::REGIONS.0 }, Vec<u32>>,
+    pub new_storages: Since<9, Vec<u32>>,
 }
 
 /// An index that the committed catalog does not show yet.

@@ -12,11 +12,11 @@ mod resolution;
 
 pub use resolution::{ApplyReads, Resolution};
 
+use base::RangeId;
 use base::api::lock::GrantedLock;
 use base::codec::Since;
 use base::codec::{Blob, from_message, put_message};
 use base::{Key, RangeDescriptor, Span, Timestamp};
-use base::{RangeId, Version};
 use bincode::{Decode, Encode};
 
 /// Room for what the encoding adds to the keys and values, for each effect and once.
@@ -38,7 +38,7 @@ pub struct Command {
     /// The writes, in order.
     pub effects: Vec<Effect>,
     /// The trace of its key checks.
-    pub checks: Since<{ Version::RETAKEN_LOCKS.0 }, KeyChecks>,
+    pub checks: Since<9, KeyChecks>,
     /// A change beyond data, if there is one.
     pub trigger: Option<Trigger>,
 }

@@ -5,7 +5,7 @@ use crate::common::sink::{Field, Format};
 use crate::state::session_state::Modes;
 use base::api::ticket::Ticket;
 use base::codec::{Blob, Since};
-use base::{Key, NodeId, RangeDescriptor, RangeId, ReadCounts, Timestamp, Version};
+use base::{Key, NodeId, RangeDescriptor, RangeId, ReadCounts, Timestamp};
 use bincode::{Decode, Encode};
 use catalog::Oid;
 use std::net::SocketAddr;
@@ -149,7 +149,7 @@ pub struct Feedback {
     pub(crate) horizon: Timestamp,
     /// The range of the routing key and its leader, if the gateway knows others.
     pub(crate) range: Option<(RangeDescriptor, Option<NodeId>)>,
-    pub(crate) reads: Since<{ Version::READ_COUNTS.0 }, ReadCounts>,
+    pub(crate) reads: Since<8, ReadCounts>,
 }
 
 /// A call of the client's sink.

@@ -123,7 +123,7 @@ pub struct Sample {
     pub memory_bytes: u64,
     pub disk_bytes: u64,
     pub free_bytes: u64,
-    pub reads: Since<{ Version::READ_COUNTS.0 }, ReadCounts>,
+    pub reads: Since<8, ReadCounts>,
 }
 
 impl Sample {

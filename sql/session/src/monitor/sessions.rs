@@ -8,7 +8,7 @@ use crate::state::session_state::SessionState;
 use crate::transaction::info::AwaitedLock;
 use base::codec::Since;
 use base::session_wait::SessionId;
-use base::{NodeId, TxnId, Version};
+use base::{NodeId, TxnId};
 use bincode::{Decode, Encode};
 use catalog::advisory::AdvisoryKey;
 use catalog::{CatalogSnapshot, Oid, TableLock};
@@ -42,7 +42,7 @@ pub struct SessionReport {
     /// Empty unless they are asked for.
     pub locks: Locks,
     /// By COPY with ON_ERROR.
-    pub skipped_rows: Since<{ Version::INTEGRITY.0 }, u64>,
+    pub skipped_rows: Since<7, u64>,
 }
 
 /// What a session waits for. Table locks go by their numbers.

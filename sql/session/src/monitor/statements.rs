@@ -9,7 +9,7 @@ use super::fingerprint::TEXT_BYTES_MAX;
 use super::{Answer, Fingerprint, Question, gather};
 use crate::state::session_state::SessionState;
 use base::codec::Since;
-use base::{ReadCounts, Striped, Version};
+use base::{ReadCounts, Striped};
 use bincode::{Decode, Encode};
 use catalog::Oid;
 use parking_lot::Mutex;
@@ -64,13 +64,13 @@ pub struct StatementReport {
     pub squares: f64,
     pub min: f64,
     pub max: f64,
-    pub round_trips: Since<{ Version::INTEGRITY.0 }, u64>,
-    pub commits: Since<{ Version::INTEGRITY.0 }, u64>,
-    pub distributed_commits: Since<{ Version::INTEGRITY.0 }, u64>,
-    pub outcomes: Since<{ Version::INTEGRITY.0 }, Outcomes>,
-    pub reads: Since<{ Version::READ_COUNTS.0 }, ReadCounts>,
+    pub round_trips: Since<7, u64>,
+    pub commits: Since<7, u64>,
+    pub distributed_commits: Since<7, u64>,
+    pub outcomes: Since<7, Outcomes>,
+    pub reads: Since<8, ReadCounts>,
     /// Calls that have read something, and have sent no request.
-    pub local_calls: Since<{ Version::READ_COUNTS.0 }, u64>,
+    pub local_calls: Since<8, u64>,
 }
 
 impl StatementReport {
