@@ -3,6 +3,7 @@
 use parking_lot::Mutex;
 use schema::descriptor::{Descriptor, Oid};
 use schema::map::Map;
+use schema::validate::{Violation, new_violations};
 use schema::{CatalogSnapshot, Statistics};
 use std::sync::Arc;
 
@@ -26,6 +27,9 @@ pub struct CatalogChanges {
     created: Map<Oid, ()>,
     /// Tables with new statistics.
     analysed: PendingStatistics,
+    /// The objects are copied from a backup or a template, with whatever damage they have there. So the commit names
+    /// violations instead of refusing them.
+    pub is_copy: bool,
     /// The catalog with all changes so far, once it was asked for: each further change is added to
     /// it, so that a transaction of many statements does not apply all changes for each of them.
     seen: Mutex<Option<Overlay>>,
@@ -44,6 +48,7 @@ impl Clone for CatalogChanges {
             objects: self.objects.clone(),
             created: self.created.clone(),
             analysed: self.analysed.clone(),
+            is_copy: self.is_copy,
             seen: Mutex::new(self.seen.lock().clone()),
         }
     }
@@ -96,6 +101,11 @@ impl CatalogChanges {
         });
         *seen = Some(Overlay { committed: committed.clone(), changed: changed.clone() });
         changed
+    }
+
+    /// The rules that a commit of these changes would newly break.
+    pub fn violations(&self, committed: &Arc<CatalogSnapshot>) -> Vec<Violation> {
+        new_violations(committed, &self.over(committed), &self.changed())
     }
 
     /// True if all of it is about temporary objects.

@@ -29,6 +29,7 @@ mod spellings;
 pub mod statistics;
 pub mod stored_hint;
 mod table_lock;
+pub mod validate;
 pub mod wire;
 
 pub use builtin_roles::{

@@ -83,7 +83,7 @@ fn with_partitions(catalog: &CatalogSnapshot, tables: &[Arc<Table>]) -> Vec<Arc<
     let (mut all, mut left) = (Vec::new(), tables.to_vec());
     while let Some(table) = left.pop() {
         if table.is_partitioned() {
-            left.extend(table.children.iter().filter_map(|oid| catalog.table(*oid).cloned()));
+            left.extend(catalog.children(&table).cloned());
         }
         all.push(table);
     }
@@ -103,7 +103,7 @@ fn deferrable_constraints(catalog: &CatalogSnapshot, tables: &[Arc<Table>]) -> V
 }
 
 fn is_emptied(catalog: &CatalogSnapshot, table: &Table, emptied: &BTreeSet<Oid>) -> bool {
-    let mut children = table.children.iter().filter_map(|oid| catalog.table(*oid));
+    let mut children = catalog.children(table);
     emptied.contains(&table.oid)
         || (table.is_partitioned() && children.all(|child| is_emptied(catalog, child, emptied)))
 }

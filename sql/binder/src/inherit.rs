@@ -33,6 +33,17 @@ pub(crate) struct InheritanceSet {
 }
 
 impl Binder<'_> {
+    /// As [`schema::CatalogSnapshot::children`], by way of the view that notes what a plan rests on.
+    fn children(&self, table: &Table) -> impl Iterator<Item = Arc<Table>> {
+        let listed =
+            table.children.iter().filter_map(move |oid| self.context.catalog.table_by_oid(*oid));
+        listed.filter(move |child| child.parents.contains(&table.oid))
+    }
+
+    pub(crate) fn has_children(&self, table: &Table) -> bool {
+        self.children(table).next().is_some()
+    }
+
     /// The tables that hold the rows that a table stands for, itself first. A partitioned table has none.
     pub(crate) fn holders(&self, table: &Arc<Table>) -> Vec<Arc<Table>> {
         let mut waiting = vec![table.clone()];
@@ -42,8 +53,7 @@ impl Binder<'_> {
         // A table may be reached by way of several parents.
         while let Some(next) = waiting.get(at).cloned() {
             at += 1;
-            let children = next.children.iter();
-            for child in children.filter_map(|oid| self.context.catalog.table_by_oid(*oid)) {
+            for child in self.children(&next) {
                 if seen.insert(child.oid) && !self.context.catalog.is_anothers(&child) {
                     waiting.push(child);
                 }

@@ -106,7 +106,7 @@ impl Binder<'_> {
         using: bool,
         columns: &[(ColId, usize)],
     ) -> SqlResult<Vec<PolicyCheck>> {
-        let is_shared = table.is_partitioned() || !table.children.is_empty();
+        let is_shared = table.is_partitioned() || self.has_children(table);
         let holder = is_shared.then(|| self.new_column("tableoid", SqlType::OID));
         let row = (columns, holder);
 

@@ -186,8 +186,8 @@ impl Ddl<'_> {
         while let Some(table) = changed.pop() {
             check(self, "ALTER TABLE", &table)?;
             let view = self.view();
-            let below = table.children.iter().filter(|_| !is_only);
-            changed.extend(below.filter_map(|oid| view.catalog.table(*oid)).cloned());
+            let below = view.catalog.children(&table).filter(|_| !is_only);
+            changed.extend(below.cloned());
         }
         Ok(())
     }

@@ -5,7 +5,6 @@ use super::alter::missing_column;
 use super::column_source::check_alterable;
 use super::columns::{check_not_inside, is_made_of};
 use super::inherit::inherited_columns;
-use super::related::has_children;
 use super::rename::column_exists;
 use super::rewrite::{Changed, RowChange, changed, contains_nulls};
 use super::table_facts::is_computed_from;
@@ -206,7 +205,7 @@ impl Ddl<'_> {
             self.create(Descriptor::Sequence(Arc::new(sequence))).await?;
         }
 
-        if is_filled && has_children(&self.view().catalog, &old) {
+        if is_filled && self.view().catalog.has_children(&old) {
             self.unfilled.push(old);
         } else if is_filled {
             self.fill_rows(&old, &new).await?;

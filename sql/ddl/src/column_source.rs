@@ -7,7 +7,7 @@ use super::constraints::not_null::check_validated;
 use super::generated::refused_for_virtual;
 use super::inherit::not_with_only;
 use super::messages::needs_integer_type;
-use super::related::{family_of, has_children};
+use super::related::family_of;
 use catalog::{Column, Identity, Oid, Table};
 use grammar::ast::{AlterColumnOperation, Ident, SequenceOption, SourceChange};
 use sql::common::names::fold;
@@ -146,7 +146,7 @@ impl Ddl<'_> {
         is_only: bool,
     ) -> SqlResult<()> {
         let view = self.view();
-        if is_only && has_children(&view.catalog, table) {
+        if is_only && view.catalog.has_children(table) {
             let message = "ALTER TABLE / DROP EXPRESSION must be applied to child tables too";
             return Err(SqlError::not_supported(message));
         }

@@ -41,7 +41,7 @@ struct Family {
     first: Arc<Table>,
     targets: BTreeMap<Oid, Target>,
     /// By partitioned table.
-    bounds: BTreeMap<Oid, Partitions>,
+    bounds: BTreeMap<Oid, (Partitions, Vec<Arc<Table>>)>,
     /// One for all, so that memory does not grow with the number of partitions.
     load: Sink,
 }
@@ -235,9 +235,9 @@ impl Ddl<'_> {
         while !family.targets.contains_key(&oid) {
             let table = self.copied_table(oid)?;
             if let Entry::Vacant(entry) = family.bounds.entry(oid) {
-                let children: SqlResult<Vec<_>> =
-                    table.children.iter().map(|child| self.copied_table(*child)).collect();
-                entry.insert(Partitions::of(&table, &children?)?.ok_or_else(catalog_changed)?);
+                let children: Vec<_> = self.view().catalog.children(&table).cloned().collect();
+                let bounds = Partitions::of(&table, &children)?.ok_or_else(catalog_changed)?;
+                entry.insert((bounds, children));
             }
             let parts = match keys.entry(oid) {
                 Entry::Occupied(entry) => entry.into_mut(),
@@ -248,11 +248,12 @@ impl Ddl<'_> {
             for part in parts {
                 key.push(self.copied_value(part, row).await?);
             }
-            let Some(place) = family.bounds[&oid].find(&key)? else {
+            let (bounds, children) = &family.bounds[&oid];
+            let Some(place) = bounds.find(&key)? else {
                 let message = format!("no partition of relation \"{}\" found for row", table.name);
                 return Err(SqlError::new(sqlstate::CHECK_VIOLATION, message));
             };
-            oid = table.children[place];
+            oid = children[place].oid;
         }
         Ok(oid)
     }

@@ -36,7 +36,6 @@ impl Ddl<'_> {
         let (columns, classes) = self.index_columns(table, &keys, method)?;
         let (exclusion, exclusion_operators) =
             self.exclusion_operators(table, constraint, &columns, method)?;
-        self.check_covers_partition_key(table, &columns, &exclusion, "EXCLUDE")?;
 
         // `EXCLUDE … WHERE (is_active)`: other rows conflict with none.
         let predicate = self.stored_predicate(table, constraint.predicate.as_ref())?;

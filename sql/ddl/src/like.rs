@@ -314,7 +314,6 @@ impl Ddl<'_> {
         if index.is_primary && has_primary_key(table) {
             return Err(second_key(table));
         }
-        self.check_copy_covers_partition_key(table, &columns, index)?;
 
         let names = column_names(table, &columns, &include);
         let name = self.name_of_copy(table, index, &names, taken)?;

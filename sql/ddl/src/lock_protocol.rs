@@ -228,7 +228,7 @@ impl Ddl<'_> {
 /// The objects, parts and roles that a descriptor needs in a way that its predecessor did not.
 fn new_dependencies(old: Option<&Descriptor>, new: &Descriptor) -> BTreeSet<Oid> {
     let named = |object: &Descriptor| -> BTreeSet<Oid> {
-        object.references().into_iter().chain(roles_of(object)).collect()
+        object.references().into_iter().chain(object.roles()).collect()
     };
     let mut found = &named(new) - &old.map(named).unwrap_or_default();
 
@@ -237,26 +237,6 @@ fn new_dependencies(old: Option<&Descriptor>, new: &Descriptor) -> BTreeSet<Oid>
     let added = new.header().dependencies.iter().filter(|needed| !known.contains(needed));
     found.extend(added.map(|needed| needed.object));
     found
-}
-
-/// The roles that could not be dropped beside an object.
-fn roles_of(object: &Descriptor) -> Vec<Oid> {
-    let (header, mut roles) = (object.header(), Vec::new());
-    let mut lists = vec![&header.acl];
-    match object {
-        Descriptor::Table(table) => {
-            lists.extend(table.columns.iter().map(|column| &column.acl));
-            roles.extend(table.policies.iter().flat_map(|policy| &policy.roles));
-            roles.extend(table.statistics.iter().map(|own| own.owner));
-        }
-        Descriptor::View(view) => lists.extend(view.columns.iter().map(|column| &column.acl)),
-        Descriptor::Role(role) => roles.extend(role.memberships.iter().map(|own| own.role)),
-        _ => {}
-    }
-
-    let items = lists.into_iter().flatten().flatten();
-    roles.extend(items.flat_map(|item| [item.grantee, item.grantor]).chain([header.owner]));
-    roles
 }
 
 /// True if the name that has found an object finds it still, with the same owner. One that is newer than the first catalog was

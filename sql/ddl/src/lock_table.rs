@@ -141,7 +141,7 @@ impl Ddl<'_> {
 
     /// Partitions, and tables that inherit from this one.
     async fn lock_below(&mut self, table: &Table, lock: TableLock, nowait: bool) -> SqlResult<()> {
-        let mut below = table.children.clone();
+        let mut below = Vec::from_iter(self.view().catalog.children(table).map(|own| own.oid));
         let mut at = 0;
         while let Some(oid) = below.get(at).copied() {
             at += 1;
@@ -151,7 +151,7 @@ impl Ddl<'_> {
             // Only the session that has made a temporary table can use it.
             if !view.is_anothers(child) {
                 self.lock_in_mode(&Relation::Table(child.clone()), lock, nowait).await?;
-                below.extend(&child.children);
+                below.extend(view.catalog.children(child).map(|own| own.oid));
             }
         }
         Ok(())

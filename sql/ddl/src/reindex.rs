@@ -174,7 +174,7 @@ impl Ddl<'_> {
             let Some(table) = catalog.table(table).filter(|table| table.is_partitioned()) else {
                 continue;
             };
-            for partition in table.children.iter().filter_map(|child| catalog.table(*child)) {
+            for partition in catalog.children(table) {
                 let own = partition.indexes.iter().find(|own| Some(own.parent) == index);
                 if own.is_some() || index.is_none() {
                     targets.push((partition.oid, own.map(|own| own.oid)));

@@ -5,29 +5,15 @@ use catalog::{CatalogSnapshot, Descriptor, Object, Oid, Sequence, Table};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The partitions of a table, or the tables that inherit from it.
-pub(super) fn children_of<'c>(
-    catalog: &'c CatalogSnapshot,
-    table: &Table,
-) -> impl Iterator<Item = &'c Arc<Table>> {
-    // Dropped children are still in the list.
-    table.children.iter().filter_map(|oid| catalog.table(*oid))
-}
-
 /// A table and all below it, each once.
 pub(super) fn family_of(catalog: &CatalogSnapshot, table: Oid) -> Vec<Oid> {
     let (mut found, mut seen, mut at) = (vec![table], BTreeSet::new(), 0);
     while let Some(table) = found.get(at).and_then(|oid| catalog.table(*oid)) {
-        found.extend(
-            children_of(catalog, table).map(|child| child.oid).filter(|oid| seen.insert(*oid)),
-        );
+        found
+            .extend(catalog.children(table).map(|child| child.oid).filter(|oid| seen.insert(*oid)));
         at += 1;
     }
     found
-}
-
-pub(super) fn has_children(catalog: &CatalogSnapshot, table: &Table) -> bool {
-    children_of(catalog, table).next().is_some()
 }
 
 /// The tables that a table inherits from, or the one whose partition it is.

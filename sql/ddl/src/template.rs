@@ -39,6 +39,7 @@ impl Ddl<'_> {
     ) -> SqlResult<()> {
         let catalog = self.view().catalog.clone();
         let objects = contents(&catalog, template.oid)?;
+        self.tx.changes.is_copy = true;
 
         // Roles and tablespaces belong to the cluster.
         let mut oids = BTreeSet::new();

@@ -44,7 +44,9 @@ impl Ddl<'_> {
         let (view, mut open, mut found) = (self.view(), vec![table], Vec::new());
         while let Some(oid) = open.pop() {
             let Some(own) = view.catalog.table(oid) else { continue };
-            open.extend(own.children.iter().filter(|_| own.is_partitioned()));
+            open.extend(
+                view.catalog.children(own).filter(|_| own.is_partitioned()).map(|own| own.oid),
+            );
             let same = own.triggers.iter().find(|trigger| oid != table && trigger.name == name);
             found.extend(same.map(|trigger| (Relation::Table(own.clone()), trigger.oid)));
         }
@@ -223,9 +225,8 @@ impl Ddl<'_> {
         let changed =
             if is_only { BTreeSet::from([table.oid]) } else { self.partition_tree(table.oid) };
         let view = self.view();
-        let is_spared =
-            |child: &Oid| is_only && table.is_partitioned() && view.catalog.table(*child).is_some();
-        let spared: Vec<Oid> = table.children.iter().copied().filter(is_spared).collect();
+        let spared = view.catalog.children(&table).filter(|_| is_only && table.is_partitioned());
+        let spared: Vec<Oid> = spared.map(|own| own.oid).collect();
 
         // A partition's copies of row triggers are kept with the tables above it.
         let (mut path, mut is_found) = (Vec::new(), false);
@@ -290,7 +291,9 @@ impl Ddl<'_> {
         let (view, mut open, mut found) = (self.view(), vec![table], BTreeSet::new());
         while let Some(oid) = open.pop() {
             let Some(own) = view.catalog.table(oid) else { continue };
-            open.extend(own.children.iter().filter(|_| own.is_partitioned()));
+            open.extend(
+                view.catalog.children(own).filter(|_| own.is_partitioned()).map(|own| own.oid),
+            );
             found.insert(oid);
         }
         found

@@ -1,7 +1,6 @@
 //! TRUNCATE: the tables get new, empty storage.
 
 use super::Ddl;
-use super::related::children_of;
 use super::table_facts::refers_to;
 use catalog::acl::right;
 use catalog::{Descriptor, Oid, Statistics, Table, TableLock, TriggerTiming, statistics};
@@ -88,7 +87,7 @@ impl Ddl<'_> {
     /// The tables below a table, except temporary ones of other sessions.
     fn add_children(&mut self, table: &Table, tables: &mut Vec<Arc<Table>>) {
         let view = self.view();
-        for child in children_of(&view.catalog, table).filter(|child| !view.is_anothers(child)) {
+        for child in view.catalog.children(table).filter(|child| !view.is_anothers(child)) {
             tables.push(child.clone());
             self.add_children(child, tables);
         }

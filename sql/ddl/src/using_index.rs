@@ -2,12 +2,11 @@
 
 use super::Ddl;
 use super::constraints::not_null::check_fits_key;
-use super::constraints::{IndexPlan, second_key};
-use super::related::tables_needing;
+use super::constraints::{IndexPlan, keys_to, second_key};
 use super::rewrite::NoChange;
 use super::table_facts::has_primary_key;
 use base::codec::Direction;
-use catalog::{ForeignKey, Index, IndexColumn, Oid, Relation, Table};
+use catalog::{Index, IndexColumn, Oid, Relation, Table};
 use grammar::ast::{ConstraintUsingIndex, Deferral};
 use sql::common::missing::no_object;
 use sql::common::names::fold;
@@ -82,15 +81,8 @@ impl Ddl<'_> {
         initially_deferred: bool,
     ) -> SqlResult<()> {
         let view = self.view();
-        let rests_on = |key: &ForeignKey| {
-            let columns = &key.referenced_columns;
-            key.references == old.oid
-                && columns.len() == index.columns.len()
-                && columns.iter().all(|column| index.has_column(*column))
-        };
-        if tables_needing(&view.catalog, old.oid)
-            .any(|child| child.foreign_keys.iter().any(rests_on))
-        {
+        let mut needed = keys_to(&view.catalog, old.oid).filter_map(|(_, key)| old.index_for(key));
+        if needed.any(|own| own.oid == index.oid) {
             let message = "an index that a foreign key refers to cannot become deferrable";
             return Err(SqlError::not_supported(message));
         }

@@ -140,10 +140,26 @@ impl Ddl<'_> {
         self.narrow_columns(old, &mut new);
         self.keep_not_null_names(old, &mut new)?;
         Expiry::follow_rename(old, &mut new);
+        self.name_key_indexes(old, &mut new);
         self.check_table(&new)?;
         match self.put(&Descriptor::Table(old.clone()), new.into()).await? {
             Descriptor::Table(table) => Ok(table),
             other => Err(SqlError::internal(format!("\"{}\" is not a table", other.name()))),
+        }
+    }
+
+    /// Keys of earlier releases name no index. They come to name theirs when the table's keys change anyway, since only then
+    /// are its writers kept out.
+    fn name_key_indexes(&mut self, old: &Table, new: &mut Table) {
+        if old.foreign_keys == new.foreign_keys {
+            return;
+        }
+
+        // The copy for a new partition may be made before that has its part of the index.
+        let view = self.view();
+        for key in new.foreign_keys.iter_mut().filter(|key| key.index == 0 && key.parent == 0) {
+            let index = view.catalog.table(key.references).and_then(|own| own.index_for(key));
+            key.index = index.filter(|own| own.is_finished()).map_or(0, |own| own.oid);
         }
     }
 

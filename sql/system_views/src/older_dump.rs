@@ -44,7 +44,7 @@ fn of_relation(view: &StatementContext, relation: &Descriptor) -> Option<String>
     }
 
     let Descriptor::Table(table) = relation else { return None };
-    let has_children = table.children.iter().any(|child| view.catalog.table(*child).is_some());
+    let has_children = view.catalog.has_children(table);
     table.visible_columns().find_map(|column| {
         let what = if overrides_expression(view, table, column) {
             "generation expression"

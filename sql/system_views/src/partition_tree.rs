@@ -25,8 +25,7 @@ fn above(catalog: &CatalogSnapshot, relation: Oid) -> Option<Oid> {
 fn below(catalog: &CatalogSnapshot, relation: Oid) -> Vec<Oid> {
     let Some(table) = table_of(catalog, relation) else { return Vec::new() };
 
-    // Children that were dropped stay in the list.
-    let children = table.children.iter().filter_map(|oid| catalog.table(*oid));
+    let children = catalog.children(table);
     if catalog.index(relation).is_none() {
         return children.map(|table| table.oid).collect();
     }

@@ -31,6 +31,19 @@ record!(Check {
     41: no_inherit
 });
 
+impl Check {
+    /// In what the check of a child promises less than that of its parent.
+    pub fn weakness(&self, of_parent: &Check) -> Option<&'static str> {
+        if self.no_inherit {
+            return Some("non-inherited");
+        }
+        if self.is_not_enforced && !of_parent.is_not_enforced {
+            return Some("NOT ENFORCED");
+        }
+        (self.is_not_valid && !of_parent.is_not_valid).then_some("NOT VALID")
+    }
+}
+
 /// FOREIGN KEY.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ForeignKey {

@@ -335,28 +335,24 @@ impl Index {
         self.is_primary && self.is_unique
     }
 
-    /// True if it makes exactly the columns unique that a foreign key refers to, in all rows.
-    pub fn serves(&self, key: &ForeignKey) -> bool {
-        let is_of_kind = match key.has_period {
-            true => {
-                self.has_period
-                    && !self.is_deferrable
-                    && self.columns.last().map(|last| &last.column) == key.referenced_columns.last()
-            }
-            false => self.is_unique,
-        };
-
-        is_of_kind && self.keeps_unique(&key.referenced_columns)
+    /// True if it is valid, and so is a part of it in each partition.
+    pub fn is_finished(&self) -> bool {
+        self.is_valid() && !self.lacks_partitions
     }
 
-    /// True if it keeps exactly these columns, in any order, unique in all rows.
-    pub fn keeps_unique(&self, columns: &[ColumnId]) -> bool {
+    /// True if a foreign key can refer to it once it is finished.
+    pub fn fits(&self, key: &ForeignKey) -> bool {
+        !self.is_deferrable && self.has_period == key.has_period && self.is_key_over(key)
+    }
+
+    /// True if it is a key of all rows over exactly the referenced columns, in any order but with a period last.
+    pub fn is_key_over(&self, key: &ForeignKey) -> bool {
+        let columns = &key.referenced_columns;
         self.is_key()
-            && self.is_valid()
-            && !self.lacks_partitions
             && self.predicate.is_none()
             && self.columns.len() == columns.len()
             && columns.iter().all(|column| self.has_column(*column))
+            && (!key.has_period || self.columns.last().map(|own| &own.column) == columns.last())
     }
 
     /// Lower for the older of two indexes of a table.

@@ -60,7 +60,7 @@ pub struct Table {
     pub materialized: Option<Materialized>,
     /// Tables that it inherits from, in their order. A partition has one: the partitioned table.
     pub parents: Vec<Oid>,
-    /// Tables that inherit from it: queries read their rows with its own.
+    /// Where [`crate::CatalogSnapshot::children`] looks for the tables that inherit from it. Dropped ones stay listed.
     pub children: Vec<Oid>,
     /// For a partitioned table: how its rows are divided. It has none itself.
     pub partition_key: Option<PartitionKey>,
@@ -260,10 +260,17 @@ impl Table {
         key.parent == 0 || self.is_copy_for_partition(key)
     }
 
-    /// The index by which a foreign key refers to this table, and which cannot be dropped without the key.
+    /// The index by which a foreign key refers to this table, and which cannot be dropped without the key. That is the one
+    /// which the key names, in whatever state. A key of an earlier release names none, and may rest on an unfinished one.
     pub fn index_for(&self, key: &ForeignKey) -> Option<&Index> {
-        let serving = self.indexes.iter().filter(|index| index.serves(key));
-        serving.min_by_key(|index| index.oid != key.index)
+        let is_candidate = |index: &&Index| index.oid == key.index || index.is_valid();
+        let fitting = self.indexes.iter().filter(is_candidate).filter(|index| index.fits(key));
+        fitting.min_by_key(|index| (index.oid != key.index, index.lacks_partitions))
+    }
+
+    /// The index of this partition that belongs to an index of the table above.
+    pub fn part_of(&self, whole: Oid) -> Option<&Index> {
+        self.indexes.iter().find(|index| index.parent == whole)
     }
 
     /// Its constraints but for the not-null ones, each with its name and OID.

@@ -1,4 +1,4 @@
-//! Tells in constant time whether anything below a partitioned table has changed.
+//! The tables above and below a table. A generation tells in constant time whether any below have changed.
 
 use super::{CatalogSnapshot, NEXT_ID};
 use crate::descriptor::{Oid, Table};
@@ -9,6 +9,17 @@ impl CatalogSnapshot {
     /// Unique in the process to one state of a partitioned table and all its partitions.
     pub fn partition_generation(&self, table: Oid) -> Option<u64> {
         self.generations.get(&table).copied()
+    }
+
+    /// The partitions of a table, or the tables that inherit from it. Its list only says where to look: a dropped child stays
+    /// there, and another table may get the OID of a temporary one.
+    pub fn children<'a>(&'a self, table: &Table) -> impl Iterator<Item = &'a Arc<Table>> {
+        let listed = table.children.iter().filter_map(move |oid| self.table(*oid));
+        listed.filter(move |child| child.parents.contains(&table.oid))
+    }
+
+    pub fn has_children(&self, table: &Table) -> bool {
+        self.children(table).next().is_some()
     }
 
     /// The partitioned tables above a partition, the nearest first.

@@ -71,7 +71,7 @@ impl CatalogSnapshot {
 
     /// The same for a table or any that inherits from it.
     pub fn has_confined_rows(&self, table: &Table) -> bool {
-        let mut children = table.children.iter().filter_map(|child| self.table(*child));
+        let mut children = self.children(table);
         self.is_confined(table) || children.any(|child| self.has_confined_rows(child))
     }
 

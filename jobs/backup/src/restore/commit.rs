@@ -63,6 +63,9 @@ pub(super) async fn run(
         put(&env.catalog, &mut txn, &mut changes, object, is_there, &restore, &mut report).await?;
     }
 
+    changes.is_copy = true;
+    report.violations = changes.violations(&env.catalog.current());
+
     let tables: Vec<Oid> =
         selection.rebuilt(&contents).into_iter().map(|old| selection.number(old)).collect();
     // The cluster may have given a tablespace fewer regions than it had.

@@ -1,6 +1,7 @@
-//! What a restore does to the logins of existing roles, and what it reports about roles, settings, prepared transactions and
-//! scheduled work.
+//! What a restore does to the logins of existing roles, and what it reports about roles, settings, prepared transactions,
+//! scheduled work and invalid objects.
 
+use catalog::validate::Violation;
 use catalog::{Oid, Role};
 
 const CREATED: &str = "roles created without login, password or attributes: ";
@@ -11,13 +12,14 @@ const PREPARED: &str = "prepared transactions that are rolled back: ";
 const EXPIRING: &str =
     "tables whose rows expire after one expire_every, unless sharddb.row_expiry is set to off: ";
 const CRON: &str = "cron jobs run, unless cron.launch_active_jobs is set to off";
+const INVALID: &str = "invalid objects, which sharddb.check() lists: ";
 
-/// So many tables are named.
+/// So many tables or invalid objects are named.
 const TABLES_MAX: usize = 20;
 
 /// The notice in the description of a restore that has ended.
 pub fn role_notice(description: &str) -> Option<&str> {
-    [CREATED, CHANGED, KEPT, SETTINGS, PREPARED, EXPIRING, CRON]
+    [CREATED, CHANGED, KEPT, SETTINGS, PREPARED, EXPIRING, CRON, INVALID]
         .iter()
         .find_map(|lead| description.find(lead))
         .map(|at| &description[at..])
@@ -33,6 +35,7 @@ pub(super) struct RoleReport {
     pub prepared: Vec<String>,
     pub expiring: Vec<String>,
     pub runs_jobs: bool,
+    pub violations: Vec<Violation>,
 }
 
 impl RoleReport {
@@ -76,6 +79,9 @@ impl RoleReport {
         }
         if self.runs_jobs {
             *description += &format!("; {CRON}");
+        }
+        for (at, violation) in self.violations.iter().take(TABLES_MAX).enumerate() {
+            *description += &format!("; {}{violation}", if at == 0 { INVALID } else { "" });
         }
     }
 }

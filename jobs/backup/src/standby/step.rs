@@ -176,6 +176,9 @@ impl<'a> Step<'a> {
 
         let (mut changes, next) = (CatalogChanges::default(), replica.stored.next(&objects));
         store::overwrite(&mut txn, &mut changes, &replica.stored, &objects);
+        for violation in changes.violations(&replica.catalog.current()) {
+            tracing::warn!(%violation, "the standby replays an invalid object");
+        }
         for (table, value) in self.statistics {
             if next.object_with(table).is_some() {
                 statistics::put(&mut txn, &mut changes, table, get_field(&value)?);

@@ -190,7 +190,7 @@ impl Output {
 
     /// True if the changes of a partitioned table's partitions are sent as its own.
     fn is_via_root(&self, table: &Table) -> bool {
-        let mut partitions = table.children.iter().filter_map(|oid| self.catalog.table(*oid));
+        let mut partitions = self.catalog.children(table);
         partitions.any(|below| {
             super::route::memberships(&self.catalog, &self.options, below)
                 .iter()

@@ -23,7 +23,7 @@ impl Binder<'_> {
         written: &ResultRelation,
         scope: &mut Scope<'_>,
     ) -> SqlResult<(LogicalPlan, Item)> {
-        if !written.table.children.is_empty() && !written.is_only {
+        if self.has_children(&written.table) && !written.is_only {
             let message = "rules of a table with children do not act through views";
             return Err(SqlError::not_supported(message));
         }

@@ -97,7 +97,7 @@ impl Binder<'_> {
         let policies = self.as_target(written, |b| {
             b.merge_policies(&written.table, &target.new, reads, returns)
         })?;
-        let is_routed = written.table.is_partitioned() || !written.table.children.is_empty();
+        let is_routed = written.table.is_partitioned() || self.has_children(&written.table);
         self.add_view_checks(written, target, item, is_routed)?;
         Ok(policies)
     }
@@ -120,7 +120,7 @@ impl Binder<'_> {
         is_only: bool,
     ) -> SqlResult<(LogicalPlan, Item, ColId, Vec<ColId>, Option<ColId>)> {
         let table = &written.table;
-        if table.is_partitioned() || !table.children.is_empty() && !is_only {
+        if table.is_partitioned() || self.has_children(table) && !is_only {
             let (rows, item, row_key, table_oid) =
                 self.as_target(written, |b| b.inherited_rows(table, shown))?;
             return Ok((

@@ -47,7 +47,7 @@ impl Binder<'_> {
     ) -> SqlResult<Vec<ResultRelation>> {
         // Which rows a view shows is the view's own affair.
         let is_only = if written.is_view() { written.is_only } else { is_only };
-        if is_only || written.table.children.is_empty() {
+        if is_only || !self.has_children(&written.table) {
             return Ok(vec![written.clone()]);
         }
 

@@ -79,7 +79,7 @@ impl Binder<'_> {
         let aliases = alias_columns(reference.alias);
         let (mut item, columns) =
             self.table_item(&table, &reference.shown, aliases, reference.known)?;
-        let has_children = !is_only && !table.children.is_empty();
+        let has_children = !is_only && self.has_children(&table);
 
         // Without an alias, the schema may stand in front: `s.t.a`.
         let Reference { name, named, alias, shown, known } = reference;

@@ -131,10 +131,9 @@ impl Ddl<'_> {
         }
 
         // The tables below have the same check for rows of their own.
-        for child in table.children.iter().filter(|_| !check.no_inherit) {
-            if self.view().catalog.table(*child).is_some() {
-                Box::pin(self.validate_constraint(*child, name)).await?;
-            }
+        let view = self.view();
+        for child in view.catalog.children(table).filter(|_| !check.no_inherit) {
+            Box::pin(self.validate_constraint(child.oid, name)).await?;
         }
         self.validate_check(table, Some(check)).await?;
         let mut new = (**table).clone();

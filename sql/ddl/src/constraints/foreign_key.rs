@@ -250,33 +250,29 @@ pub(super) fn oldest_index<'t>(
     key: &ForeignKey,
     is_wanted: impl Fn(&Index) -> bool,
 ) -> Option<&'t Index> {
-    let serving = parent.indexes.iter().filter(|index| index.serves(key) && is_wanted(index));
+    let serving =
+        parent.indexes.iter().filter(|own| own.is_finished() && own.fits(key) && is_wanted(own));
     serving.min_by_key(|index| index.creation_order())
 }
 
 /// A foreign key needs a key that keeps the referenced columns unique.
 fn check_has_key(parent: &Table, ids: &[catalog::ColumnId], has_period: bool) -> SqlResult<()> {
-    let covers = |index: &&Index| {
-        let is_period_last = index.columns.last().map(|last| &last.column) == ids.last();
-        index.keeps_unique(ids) && index.has_period == has_period && (!has_period || is_period_last)
-    };
+    let key = ForeignKey { referenced_columns: ids.to_vec(), has_period, ..ForeignKey::default() };
+    if oldest_index(parent, &key, |_| true).is_some() {
+        return Ok(());
+    }
 
-    // One key that is not deferrable is enough: the foreign key refers to that one.
-    let mut covering = parent.indexes.iter().filter(covers).peekable();
-    if covering.peek().is_some() && covering.all(|index| index.is_deferrable) {
+    // The error tells what is wrong with a key over these columns.
+    let near = || parent.indexes.iter().filter(|own| own.is_finished() && own.is_key_over(&key));
+    if near().any(|index| index.has_period == has_period) {
         return Err(deferrable_key(parent, "unique constraint"));
     }
-
-    if parent.indexes.iter().find(covers).is_none() {
-        if !has_period && parent.indexes.iter().any(|index| index.keeps_unique(ids)) {
-            let message =
-                "foreign key must use PERIOD when referencing a primary key using WITHOUT OVERLAPS";
-            return Err(SqlError::new(sqlstate::INVALID_FOREIGN_KEY, message));
-        }
-        let what = "unique constraint matching given keys";
-        return Err(no_key(parent, sqlstate::INVALID_FOREIGN_KEY, what));
+    if !has_period && near().next().is_some() {
+        let message =
+            "foreign key must use PERIOD when referencing a primary key using WITHOUT OVERLAPS";
+        return Err(SqlError::new(sqlstate::INVALID_FOREIGN_KEY, message));
     }
-    Ok(())
+    Err(no_key(parent, sqlstate::INVALID_FOREIGN_KEY, "unique constraint matching given keys"))
 }
 
 /// What a foreign key without a list of columns refers to.

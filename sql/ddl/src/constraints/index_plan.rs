@@ -2,6 +2,7 @@
 
 use crate::Ddl;
 use crate::columns::{constraint_exists, has_constraint};
+use crate::inherit::check_covers_partition_key;
 use crate::names::free_relation_name;
 use base::layout::PRIMARY_INDEX;
 use catalog::{ColumnId, Index, IndexColumn, IndexMethod, NameKind, Table};
@@ -100,7 +101,7 @@ impl Ddl<'_> {
                 ..Index::default()
             },
         );
-        Ok(())
+        check_covers_partition_key(table, &table.indexes[0])
     }
 
     /// Adds a secondary index to the descriptor; its number in keys.
@@ -148,7 +149,9 @@ impl Ddl<'_> {
         self.choose_entries(table, &mut index);
         let columns = self.order_keys(table, &index)?;
         let quantizer = Box::pin(self.train(table, &index)).await?;
-        table.indexes.push(Index { columns, quantizer, ..index });
+        let index = Index { columns, quantizer, ..index };
+        check_covers_partition_key(table, &index)?;
+        table.indexes.push(index);
         Ok(id)
     }
 

@@ -31,8 +31,6 @@ impl Ddl<'_> {
             return self.add_temporal_key(table, key, columns, true, taken).await;
         }
 
-        // The index of a partition finds duplicates in this partition only.
-        self.check_covers_partition_key(table, &columns, &[], "PRIMARY KEY")?;
         let given = key.name.as_ref();
 
         // The name of a primary key has no columns in it: `t_pkey`.
@@ -73,7 +71,6 @@ impl Ddl<'_> {
         if unique.has_period {
             return self.add_temporal_key(table, unique, columns, false, taken).await;
         }
-        self.check_covers_partition_key(table, &columns, &[], "UNIQUE")?;
         let given = unique.name.as_ref();
         let include = include_columns(table, &unique.include)?;
         let names = column_names(table, &columns, &include);

@@ -3,7 +3,6 @@
 use crate::Ddl;
 use crate::alter::missing_column;
 use crate::columns::{constraint_exists, has_constraint, is_system_column};
-use crate::related::has_children;
 use crate::rewrite::contains_nulls;
 use crate::table_facts::{has_no_nulls, is_in_primary_key};
 use catalog::{Column, IndexColumn, NotNull, NotNullSyntax, Oid, Table, TableLock};
@@ -209,7 +208,7 @@ impl Ddl<'_> {
             let no_inherit = is_only
                 && view.version.is_18()
                 && !table.is_partitioned()
-                && has_children(&view.catalog, table);
+                && view.catalog.has_children(table);
             column.set_not_null(Some(NotNull { no_inherit, ..NotNull::default() }));
         } else if column.not_null.no_inherit && !is_only {
             return Err(inheritance_differs(sqlstate::FEATURE_NOT_SUPPORTED, table, &column));

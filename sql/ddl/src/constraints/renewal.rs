@@ -195,7 +195,7 @@ fn renewed_index<'c>(
 
     // A copy for a partition takes that partition's part of the index.
     let whole = renewed_index(catalog, table, whole)?;
-    parent.indexes.iter().find(|index| index.parent == whole.oid)
+    parent.part_of(whole.oid)
 }
 
 /// The keys that refer to a table, each behind its own table.

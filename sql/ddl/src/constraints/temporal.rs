@@ -35,11 +35,10 @@ impl Ddl<'_> {
         let exclusion_operators = meanings.map(|own| own.map_or(0, |own| own.oid)).collect();
 
         let include = include_columns(table, &key.include)?;
-        let (word, label, names) = match is_primary {
-            true => ("PRIMARY KEY", "pkey", Vec::new()),
-            false => ("UNIQUE", "key", column_names(table, &columns, &include)),
+        let (label, names) = match is_primary {
+            true => ("pkey", Vec::new()),
+            false => ("key", column_names(table, &columns, &include)),
         };
-        self.check_covers_partition_key(table, &columns, &exclusion, word)?;
         if is_primary {
             self.require_values(table, &columns)?;
         }

@@ -26,6 +26,7 @@ use sql::Irreversible;
 use sql::deparse::partition_text::ancestors;
 use sql::depend::{Address, RELATION};
 use sql::state::errors::{self, catalog_changed};
+use sql::transaction::validation::validate;
 use sql::transaction::{Transaction, begin};
 use sql::utility::check::is_about_data;
 use std::collections::BTreeSet;
@@ -285,6 +286,7 @@ impl Ddl<'_> {
         else {
             return Ok(None);
         };
+        validate(shared, &own.changes).await?;
         let build = match &mut self.job {
             Some(run) => Some(run.save_step(&mut own.txn, step, &changed, index).await?),
             None => None,

@@ -152,9 +152,7 @@ impl Ddl<'_> {
             ..IndexPlan::default()
         };
 
-        // The index of a partition finds duplicates in this partition only.
         if plan.is_unique {
-            self.check_covers_partition_key(table, &plan.columns, &[], "UNIQUE")?;
             self.check_unique_order(table, &plan.columns)?;
         }
         Ok(plan)

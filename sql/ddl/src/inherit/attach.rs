@@ -5,7 +5,7 @@ use crate::attached::taken;
 use crate::columns::constraint_name;
 use crate::constraints::sort_checks;
 use crate::messages::{action_refused, unsupported_for};
-use crate::related::{children_of, has_children, parents_of};
+use crate::related::parents_of;
 use crate::table_facts::{is_default_partition, refers_to};
 use catalog::{Check, Column, Oid, PartitionStrategy, Relation, Table, TableKind, Trigger};
 use grammar::ast::{DetachPartitionMode, ForValues, ObjectName};
@@ -48,8 +48,7 @@ impl Ddl<'_> {
 
         // No session may write rows while they are compared with the bounds. As in PostgreSQL, the default partition comes first.
         let view = self.view();
-        if let Some(default) =
-            children_of(&view.catalog, &parent).find(|own| is_default_partition(own))
+        if let Some(default) = view.catalog.children(&parent).find(|own| is_default_partition(own))
         {
             self.fence(default.oid).await?;
         }
@@ -91,7 +90,7 @@ impl Ddl<'_> {
             self.fence(table.oid).await?;
             let view = self.view();
             if table.is_partitioned() {
-                left.extend(children_of(&view.catalog, &table).cloned());
+                left.extend(view.catalog.children(&table).cloned());
                 continue;
             }
 
@@ -151,7 +150,7 @@ impl Ddl<'_> {
             return wrong("cannot attach inheritance child as partition".to_owned());
         }
 
-        if has_children(&self.view().catalog, child) && !child.is_partitioned() {
+        if self.view().catalog.has_children(child) && !child.is_partitioned() {
             return wrong("cannot attach inheritance parent as partition".to_owned());
         }
         match differs_in_duration(parent, child) {
@@ -213,13 +212,12 @@ impl Ddl<'_> {
 
         // The partitions of the new partition become a part of the table too.
         let view = self.view();
-        let mut below = child.children.clone();
-        while let Some(oid) = below.pop() {
-            let Some(table) = view.catalog.table(oid) else { continue };
-            if refers_to(parent, oid) {
+        let mut below: Vec<_> = view.catalog.children(child).collect();
+        while let Some(table) = below.pop() {
+            if refers_to(parent, table.oid) {
                 return Err(in_use(&table.name));
             }
-            below.extend(&table.children);
+            below.extend(view.catalog.children(table));
         }
         Ok(())
     }
@@ -234,7 +232,7 @@ impl Ddl<'_> {
         }
 
         let view = self.view();
-        for below in child.children.iter().filter_map(|oid| view.catalog.table(*oid)) {
+        for below in view.catalog.children(child) {
             self.check_trigger_names(parent, below)?;
         }
         Ok(())
@@ -269,7 +267,7 @@ impl Ddl<'_> {
             let view = self.view();
 
             // A detach changes the bounds of the default partition, which needs a lock.
-            let mut partitions = children_of(&view.catalog, &parent);
+            let mut partitions = view.catalog.children(&parent);
             if partitions.any(|partition| is_default_partition(partition)) {
                 let message =
                     "cannot detach partitions concurrently when a default partition exists";
@@ -374,8 +372,7 @@ impl Ddl<'_> {
 
         let old = self.lock_table(parent.oid).await?;
         let mut new = (*old).clone();
-        new.children.retain(|oid| *oid != child);
-        self.forget_dropped(&mut new);
+        self.list_children_without(&mut new, child);
         self.replace_table(&old, new).await.map(|_| ())
     }
 }

@@ -3,8 +3,6 @@
 
 use crate::Ddl;
 use crate::messages::{action_refused, unsupported_for};
-use crate::related::children_of;
-use base::BoxFuture;
 use catalog::{Index, Oid, Relation, Table};
 use grammar::ast::ObjectName;
 use std::sync::Arc;
@@ -17,14 +15,12 @@ impl Ddl<'_> {
         before: &Table,
         table: Oid,
     ) -> SqlResult<()> {
-        let old = self.lock_table(table).await?;
-        if !old.is_partitioned() || old.children.is_empty() {
-            return Ok(());
+        let now = self.lock_table(table).await?;
+        let new = now.indexes.iter().filter(|index| before.index_by_oid(index.oid).is_none());
+        for index in new.filter(|_| now.is_partitioned()) {
+            self.note_missing_parts(index.oid).await?;
         }
-        let mut new = (*old).clone();
-        let is_new = |index: &&mut Index| before.index_by_oid(index.oid).is_none();
-        new.indexes.iter_mut().filter(is_new).for_each(|index| index.lacks_partitions = true);
-        self.replace_table(&old, new).await.map(|_| ())
+        Ok(())
     }
 
     /// `ALTER INDEX parent ATTACH PARTITION name`.
@@ -59,7 +55,7 @@ impl Ddl<'_> {
         // PostgreSQL accepts an index that is attached already. The partitions without one may have left since.
         if index.parent == parent.oid {
             return match parent.lacks_partitions {
-                true => self.complete_index(above.oid, parent.oid).await,
+                true => self.note_missing_parts(parent.oid).await,
                 false => Ok(()),
             };
         }
@@ -71,7 +67,7 @@ impl Ddl<'_> {
         self.replace_table(&table, new).await?;
 
         // This may have been the last partition without the index.
-        self.complete_index(above.oid, parent.oid).await
+        self.note_missing_parts(parent.oid).await
     }
 
     fn check_attachable(
@@ -89,7 +85,7 @@ impl Ddl<'_> {
         let state = sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE;
 
         // Each index above has one counterpart in a partition.
-        if table.indexes.iter().any(|other| other.parent == parent.oid) {
+        if table.part_of(parent.oid).is_some() {
             let detail =
                 format!("Another index is already attached for partition \"{}\".", table.name);
             return refused(state, detail);
@@ -98,7 +94,7 @@ impl Ddl<'_> {
             let detail = format!("Index \"{}\" is already attached to another index.", index.name);
             return refused(state, detail);
         }
-        if !above.children.contains(&table.oid) {
+        if !table.parents.contains(&above.oid) {
             let detail = format!(
                 "Index \"{}\" is not an index on any partition of table \"{}\".",
                 index.name, above.name
@@ -125,43 +121,22 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// A part of this index lacks partitions, and so do the index and those above it.
-    pub(super) async fn mark_incomplete(&mut self, mut index: Oid) -> SqlResult<()> {
-        let view = self.view();
-        while let Some((table, found)) = view.catalog.index(index) {
-            let old = self.lock_table(table.oid).await?;
+    /// Works out whether an index of a partitioned table lacks partitions, and then the same of those above it.
+    pub(super) async fn note_missing_parts(&mut self, mut index: Oid) -> SqlResult<()> {
+        while let Some(table) = self.view().catalog.index(index).map(|(table, _)| table.oid) {
+            let (old, view) = (self.lock_table(table).await?, self.view());
+            let has_part = |own: &Arc<Table>| own.part_of(index).is_some_and(Index::is_finished);
+            let lacks_partitions = !view.catalog.children(&old).all(has_part);
+
             let mut new = (*old).clone();
-            let own = new.indexes.iter_mut().filter(|own| own.oid == index);
-            own.for_each(|own| own.lacks_partitions = true);
+            let own = new.indexes.iter_mut().find(|own| own.oid == index);
+            let Some(own) = own.filter(|own| own.lacks_partitions != lacks_partitions) else {
+                break;
+            };
+            (own.lacks_partitions, index) = (lacks_partitions, own.parent);
             self.replace_table(&old, new).await?;
-            index = found.parent;
         }
         Ok(())
-    }
-
-    /// An index of a partitioned table is whole once all partitions have theirs.
-    fn complete_index<'a>(&'a mut self, table: Oid, index: Oid) -> BoxFuture<'a, SqlResult<()>> {
-        Box::pin(async move {
-            let view = self.view();
-            let old = self.lock_table(table).await?;
-            if !children_of(&view.catalog, &old).all(|partition| has_whole_part(partition, index)) {
-                return Ok(());
-            }
-
-            let mut new = (*old).clone();
-            let Some(own) = new.indexes.iter_mut().find(|own| own.oid == index) else {
-                return Ok(());
-            };
-            own.lacks_partitions = false;
-            let above = own.parent;
-            self.replace_table(&old, new).await?;
-
-            // The index above may have waited for this one only.
-            match view.catalog.index(above).map(|(table, _)| table.oid) {
-                Some(table) => self.complete_index(table, above).await,
-                None => Ok(()),
-            }
-        })
     }
 
     /// DROP INDEX of one that belongs to an index of the table above.
@@ -171,11 +146,6 @@ impl Ddl<'_> {
         let Some((_, above)) = view.catalog.index(index.parent) else { return Ok(()) };
         Err(required_by_index(&index.name, &above.name))
     }
-}
-
-/// True when a partition has its part of an index of the table above, and so have all below it.
-fn has_whole_part(partition: &Table, index: Oid) -> bool {
-    partition.indexes.iter().any(|own| own.parent == index && !own.lacks_partitions)
 }
 
 fn required_by_index(index: &str, above: &str) -> SqlError {

@@ -2,7 +2,6 @@
 
 use crate::Ddl;
 use crate::alter_column::type_text;
-use crate::related::children_of;
 use crate::table_facts::is_default_partition;
 use binder::Stored;
 use catalog::{
@@ -89,7 +88,7 @@ impl Ddl<'_> {
         }
 
         let view = self.view();
-        let others: Vec<Arc<Table>> = children_of(&view.catalog, parent).cloned().collect();
+        let others: Vec<Arc<Table>> = view.catalog.children(parent).cloned().collect();
         check_modulus(&bound, &others)?;
 
         if let Some((other, known)) = overlapped(&new, key, &others)? {

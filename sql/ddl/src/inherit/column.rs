@@ -1,6 +1,5 @@
 //! The part of a column that the tables below its own have.
 
-use crate::related::children_of;
 use catalog::{CatalogSnapshot, Oid, Table};
 use sql::depend::Address;
 
@@ -25,7 +24,7 @@ fn collect(
 ) {
     losing.push(table.oid);
 
-    for child in children_of(catalog, table) {
+    for child in catalog.children(table) {
         if losing.contains(&child.oid) {
             continue;
         }

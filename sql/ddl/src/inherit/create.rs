@@ -6,7 +6,7 @@ use crate::alter_column::type_text;
 use crate::constraints::sort_checks;
 use crate::rename::missing_column;
 use crate::table_facts::inheritable_checks;
-use catalog::{Check, Descriptor, Oid, Table};
+use catalog::{Check, Oid, Table};
 use grammar::ast::ColumnDef;
 use grammar::renumbered;
 use sql::common::names::fold;
@@ -101,7 +101,7 @@ impl Ddl<'_> {
             let mut new = (*old).clone();
 
             // The list is written anyway, so children that are gone can leave it now.
-            self.forget_dropped(&mut new);
+            self.list_children_without(&mut new, child);
             new.children.push(child);
             let parent = self.replace_table(&old, new).await?;
             if parent.is_partitioned() {
@@ -111,11 +111,11 @@ impl Ddl<'_> {
         Ok(())
     }
 
-    /// Children that were dropped are still in the list.
-    pub(super) fn forget_dropped(&mut self, parent: &mut Table) {
+    /// Leaves only the other children in the list of a parent.
+    pub(super) fn list_children_without(&mut self, parent: &mut Table, child: Oid) {
         let view = self.view();
-        let is_there = |oid: &Oid| matches!(view.catalog.object(*oid), Some(Descriptor::Table(_)));
-        parent.children.retain(is_there);
+        let children = view.catalog.children(parent).map(|own| own.oid);
+        parent.children = children.filter(|oid| *oid != child).collect();
     }
 }
 

@@ -1,6 +1,6 @@
 //! Errors about families of tables that several statements have in common.
 
-use catalog::{Check, Column, Table};
+use catalog::{Column, Table};
 use types::{SqlError, SqlResult, SqlState, sqlstate};
 
 /// The error for a parent of a kind that can have no children. `kind`: `partitioned table`.
@@ -35,17 +35,6 @@ fn column_differs(code: SqlState, what: &str, child: &Table, column: &Column) ->
     let (child, column) = (&child.name, &column.name);
     let message = format!("child table \"{child}\" has different {what} for column \"{column}\"");
     SqlError::new(code, message)
-}
-
-/// How a check of a child promises less than the parent's, as errors say it.
-pub(super) fn weakness(own: &Check, of_parent: &Check) -> Option<&'static str> {
-    if own.no_inherit {
-        return Some("non-inherited");
-    }
-    if own.is_not_enforced && !of_parent.is_not_enforced {
-        return Some("NOT ENFORCED");
-    }
-    (own.is_not_valid && !of_parent.is_not_valid).then_some("NOT VALID")
 }
 
 /// The error for a check that cannot become one with another check of its name. `place`: `relation "t"`.

@@ -5,7 +5,7 @@
 
 use super::errors::not_with_only;
 use crate::Ddl;
-use crate::related::{children_of, family_of, has_children, parents_of};
+use crate::related::{family_of, parents_of};
 use crate::table_facts::{find_check, find_check_by_oid, inheritable_checks};
 use catalog::{CatalogSnapshot, Check, Column, Oid, Table};
 use grammar::ast::{
@@ -26,7 +26,7 @@ impl Ddl<'_> {
         let before = self.lock_table(oid).await?;
         self.check_inherited(&before, operation)?;
         self.check_new_foreign_key(&before, operation, is_only)?;
-        let has_children = has_children(&self.view().catalog, &before);
+        let has_children = self.view().catalog.has_children(&before);
         self.need_owner_below(&before, operation, is_only)?;
         if has_children && is_only {
             self.check_only(&before, operation)?;
@@ -54,7 +54,7 @@ impl Ddl<'_> {
         is_only: bool,
     ) -> SqlResult<()> {
         let view = self.view();
-        if view.is_superuser || table.children.is_empty() {
+        if view.is_superuser || !view.catalog.has_children(table) {
             return Ok(());
         }
 
@@ -290,13 +290,9 @@ impl Ddl<'_> {
         let freed: Vec<&Column> = before.visible_columns().filter(is_freed).collect();
         let has_lost = !lost.is_empty() || !freed.is_empty() || !checks.is_empty();
 
-        for child in after.children.iter().filter(|_| has_lost) {
-            // Dropped children are still in the list.
-            if self.view().catalog.table(*child).is_none() {
-                continue;
-            }
-
-            let old = self.lock_table(*child).await?;
+        let view = self.view();
+        for child in view.catalog.children(after).filter(|_| has_lost) {
+            let old = self.lock_table(child.oid).await?;
             let mut new = (*old).clone();
             for column in &lost {
                 // This holds for a column of another parent, too: it stays when that one drops it.
@@ -349,7 +345,7 @@ impl Ddl<'_> {
         for column in after.visible_columns().filter(promises_more) {
             // In PostgreSQL 15 only partitions have to follow: another child may have NULL there.
             let must_follow = after.is_partitioned() || self.is_constraint(&column.not_null);
-            for child in children_of(&view.catalog, after).filter(|_| must_follow) {
+            for child in view.catalog.children(after).filter(|_| must_follow) {
                 if child
                     .column_named(&column.name)
                     .is_none_or(|own| promise(own) >= promise(column))
@@ -424,7 +420,7 @@ fn made_not_null(table: &Table, operation: &AlterTableOperation) -> Vec<String> 
 fn gaining(catalog: &CatalogSnapshot, table: &Table, has_it: impl Fn(&Table) -> bool) -> Vec<Oid> {
     let (mut found, mut seen, mut open) = (Vec::new(), BTreeSet::new(), vec![table]);
     while let Some(parent) = open.pop() {
-        for child in children_of(catalog, parent).filter(|child| seen.insert(child.oid)) {
+        for child in catalog.children(parent).filter(|child| seen.insert(child.oid)) {
             found.push(child.oid);
             open.extend((!has_it(child)).then_some(&**child));
         }
@@ -441,7 +437,7 @@ fn losing(
     let (mut found, mut gone) = (Vec::new(), BTreeSet::from([table.oid]));
     let mut open = Vec::from_iter(is_inherited(table).map(|_| table));
     while let Some(parent) = open.pop() {
-        for child in children_of(catalog, parent) {
+        for child in catalog.children(parent) {
             let stays = parents_of(catalog, child)
                 .any(|other| !gone.contains(&other.oid) && is_inherited(other).is_some());
             if is_inherited(child) == Some(true) && !stays && gone.insert(child.oid) {

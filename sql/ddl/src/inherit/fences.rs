@@ -1,7 +1,6 @@
 //! What DDL on a partition means for the tables above it.
 
 use crate::Ddl;
-use crate::related::children_of;
 use crate::table_facts::is_default_partition;
 use catalog::{Fence, Oid, Table, TableLock};
 use futures::future::{Either, select};
@@ -26,7 +25,7 @@ impl Ddl<'_> {
         let view = self.view();
         let default: Option<Oid> =
             view.catalog.partition_ancestors(partition).next().and_then(|parent| {
-                let mut siblings = children_of(&view.catalog, parent);
+                let mut siblings = view.catalog.children(parent);
                 siblings.find(|own| is_default_partition(own)).map(|own| own.oid)
             });
         match default {

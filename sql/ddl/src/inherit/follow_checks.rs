@@ -4,7 +4,6 @@ use super::create::in_child;
 use super::refusals::check_mergeable;
 use crate::Ddl;
 use crate::constraints::sort_checks;
-use crate::related::children_of;
 use crate::table_facts::find_check;
 use catalog::{Check, Oid, Table};
 use types::SqlResult;
@@ -16,7 +15,7 @@ impl Ddl<'_> {
         while let Some(parent) = parents.pop() {
             let (parent, view) = (self.lock_table(parent).await?, self.view());
             let Some(check) = find_check(&parent, name) else { continue };
-            for child in children_of(&view.catalog, &parent) {
+            for child in view.catalog.children(&parent) {
                 if self.add_inherited_check(&parent, check, child.oid).await? {
                     parents.push(child.oid);
                 }
@@ -30,7 +29,7 @@ impl Ddl<'_> {
         let mut parents = vec![root];
         while let Some(parent) = parents.pop() {
             let (parent, view) = (self.lock_table(parent).await?, self.view());
-            for child in children_of(&view.catalog, &parent) {
+            for child in view.catalog.children(&parent) {
                 let old = self.lock_table(child.oid).await?;
                 if find_check(&old, name).is_some_and(|own| own.is_inherited)
                     && !self.is_check_of_parent(&old, name)

@@ -4,7 +4,6 @@ use super::create::in_child;
 use super::errors::check_same_type;
 use super::follow_not_null::inherited_not_null;
 use crate::Ddl;
-use crate::related::children_of;
 use catalog::{Column, Oid, Table};
 use std::sync::Arc;
 use types::{SqlResult, sqlstate};
@@ -31,7 +30,7 @@ impl Ddl<'_> {
         let view = self.view();
         let below = |parent: &Table| {
             let mut edges: Vec<_> =
-                children_of(&view.catalog, parent).map(|child| (child.oid, parent.oid)).collect();
+                view.catalog.children(parent).map(|child| (child.oid, parent.oid)).collect();
             edges.sort_unstable_by(|a, b| b.cmp(a));
             edges
         };

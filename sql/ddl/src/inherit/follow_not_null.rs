@@ -3,7 +3,7 @@
 use super::errors::conflicting_check;
 use crate::Ddl;
 use crate::constraints::not_null::inheritance_differs;
-use crate::related::{children_of, parents_of};
+use crate::related::parents_of;
 use crate::table_facts::is_in_primary_key;
 use catalog::{Column, NotNull, NotNullSyntax, Oid, Table};
 use grammar::ast::AlterColumnOperation::DropNotNull;
@@ -31,7 +31,7 @@ impl Ddl<'_> {
             let column = parent.column_named(name).filter(|own| own.has_inheritable_not_null());
             let Some(column) = column else { continue };
 
-            for child in children_of(&view.catalog, &parent) {
+            for child in view.catalog.children(&parent) {
                 self.inherit_not_null(&parent, column, child.oid).await?;
                 parents.push(child.oid);
             }
@@ -79,7 +79,7 @@ impl Ddl<'_> {
         let mut parents = vec![before.oid];
         while let Some(parent) = parents.pop() {
             let (parent, view) = (self.lock_table(parent).await?, self.view());
-            for child in children_of(&view.catalog, &parent) {
+            for child in view.catalog.children(&parent) {
                 let table = self.lock_table(child.oid).await?;
                 if self.lose_not_null(&parent, &table, former).await? {
                     parents.push(child.oid);

@@ -3,9 +3,9 @@
 
 use crate::Ddl;
 use crate::constraints::{IndexPlan, column_names, second_key};
-use crate::related::children_of;
 use crate::table_facts::has_primary_key;
 use base::BoxFuture;
+use catalog::validate::UncoveredPart;
 use catalog::{ColumnId, Index, IndexColumn, IndexMethod, Oid, Table};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ impl Ddl<'_> {
             for index in indexes.into_iter().filter(|index| is_new || !index.lacks_partitions) {
                 // Each step changes the descriptor, so it is read again.
                 let old = self.lock_table(child).await?;
-                if !old.indexes.iter().any(|own| own.parent == index.oid) {
+                if old.part_of(index.oid).is_none() {
                     self.add_partition_index(parent, index, child, new_partition).await?;
                 }
             }
@@ -40,12 +40,10 @@ impl Ddl<'_> {
                 }
             }
 
-            // A partition can have partitions, which need the same. Dropped ones are still in the list.
-            let child = self.lock_table(child).await?;
-            for below in child.children.iter().filter(|_| child.is_partitioned()) {
-                if self.view().catalog.table(*below).is_some() {
-                    self.complete_partition(&child, *below, new_partition).await?;
-                }
+            // A partition can have partitions, which need the same.
+            let (child, view) = (self.lock_table(child).await?, self.view());
+            for below in view.catalog.children(&child).filter(|_| child.is_partitioned()) {
+                self.complete_partition(&child, below.oid, new_partition).await?;
             }
             Ok(())
         })
@@ -54,7 +52,7 @@ impl Ddl<'_> {
     /// The same for all partitions of a table. Tables that merely inherit share neither.
     pub(crate) async fn complete_partitions(&mut self, table: Oid) -> SqlResult<()> {
         let (parent, view) = (self.lock_table(table).await?, self.view());
-        for child in children_of(&view.catalog, &parent).filter(|child| child.is_partition()) {
+        for child in view.catalog.children(&parent).filter(|child| child.is_partition()) {
             self.complete_partition(&parent, child.oid, None).await?;
         }
         Ok(())
@@ -76,7 +74,6 @@ impl Ddl<'_> {
         let old = self.lock_table(child).await?;
         let mut table = (*old).clone();
         let wanted = self.counterpart(&mut table, parent, index)?;
-        self.check_copy_covers_partition_key(&table, &wanted.columns, index)?;
 
         // An index that says the same becomes the counterpart. A new partition must not make the whole invalid.
         let is_same = |own: &Index| {
@@ -92,10 +89,12 @@ impl Ddl<'_> {
         }
         let fitting = table.indexes.iter_mut().filter(|own| is_same(own) && !is_unfinished(own));
         if let Some(own) = fitting.min_by_key(|own| own.creation_order()) {
+            // An earlier release may have made it without the partition key.
+            check_covers_partition_key(&old, own)?;
             own.parent = index.oid;
             let is_incomplete = own.lacks_partitions;
             self.replace_table(&old, table).await?;
-            return if is_incomplete { self.mark_incomplete(index.oid).await } else { Ok(()) };
+            return if is_incomplete { self.note_missing_parts(index.oid).await } else { Ok(()) };
         }
 
         if index.is_primary && has_primary_key(&table) {
@@ -252,70 +251,33 @@ impl Ddl<'_> {
     }
 }
 
-// Unique keys of a partitioned table hold its partition key.
-
-impl Ddl<'_> {
-    /// For the copy of another table's index, over these columns.
-    pub(crate) fn check_copy_covers_partition_key(
-        &mut self,
-        table: &Table,
-        columns: &[IndexColumn],
-        index: &Index,
-    ) -> SqlResult<()> {
-        let word = match index.is_key() {
-            true if index.is_primary => "PRIMARY KEY",
-            true => "UNIQUE",
-            false if index.is_exclusion() => "EXCLUDE",
-            false => return Ok(()),
-        };
-        self.check_covers_partition_key(table, columns, &index.exclusion, word)
-    }
-
-    /// Rows are unique within their partition. So a unique key of the whole table has to hold what tells the
-    /// partition. An exclusion constraint has to compare that by `=` in its `operators`. `word`: the kind of constraint.
-    pub(crate) fn check_covers_partition_key(
-        &mut self,
-        table: &Table,
-        columns: &[IndexColumn],
-        operators: &[String],
-        word: &str,
-    ) -> SqlResult<()> {
-        let view = self.view();
-        for part in table.partition_key.iter().flat_map(|key| &key.parts) {
-            // An expression in the partition key has no column.
-            let Some(column) = table.column(part.column) else {
-                return Err(key_has_expression(word));
-            };
-
-            // Values that the key takes for equal have to go to one partition.
-            let is_part = |key: &IndexColumn| {
-                key.column == column.id
-                    && view
-                        .order_of(key.collation, column.ty)
-                        .is_none_or(|rules| rules.is_deterministic() || rules.oid() == part.order)
-            };
-            if let Some(at) = columns.iter().position(is_part) {
-                let Some(operator) = operators.get(at).filter(|own| *own != "=") else { continue };
-                return Err(SqlError::not_supported(format!(
-                    "cannot match partition key to index on column \"{}\" using non-equal operator \"{operator}\"",
-                    column.name
-                )));
-            }
+/// PostgreSQL's errors for a key or an exclusion constraint that partitions could not keep each by itself.
+pub(crate) fn check_covers_partition_key(table: &Table, index: &Index) -> SqlResult<()> {
+    let word = match index.is_key() {
+        true if index.is_primary => "PRIMARY KEY",
+        true => "UNIQUE",
+        false => "EXCLUDE",
+    };
+    let error = match table.uncovered_part(index) {
+        None => return Ok(()),
+        Some(UncoveredPart::Expression) => {
+            let message = format!("unsupported {word} constraint with partition key definition");
+            SqlError::not_supported(message).with_detail(format!(
+                "{word} constraints cannot be used when partition keys include expressions."
+            ))
+        }
+        Some(UncoveredPart::Column(column)) => {
             let message =
                 "unique constraint on partitioned table must include all partitioning columns";
-            let detail = format!(
+            SqlError::not_supported(message).with_detail(format!(
                 "{word} constraint on table \"{}\" lacks column \"{}\" which is part of the partition key.",
                 table.name, column.name
-            );
-            return Err(SqlError::not_supported(message).with_detail(detail));
+            ))
         }
-        Ok(())
-    }
-}
-
-fn key_has_expression(word: &str) -> SqlError {
-    let message = format!("unsupported {word} constraint with partition key definition");
-    let detail =
-        format!("{word} constraints cannot be used when partition keys include expressions.");
-    SqlError::not_supported(message).with_detail(detail)
+        Some(UncoveredPart::Operator(column, operator)) => SqlError::not_supported(format!(
+            "cannot match partition key to index on column \"{}\" using non-equal operator \"{operator}\"",
+            column.name
+        )),
+    };
+    Err(error)
 }

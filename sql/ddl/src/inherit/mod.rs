@@ -38,4 +38,5 @@ mod unreferenced;
 pub(super) use column::inherited_columns;
 pub(super) use create::in_child;
 pub(super) use errors::{conflicting_check, not_with_only};
+pub(super) use index::check_covers_partition_key;
 pub(super) use reference::{KeyChange, drop_with_copies};

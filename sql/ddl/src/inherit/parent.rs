@@ -3,7 +3,6 @@
 use super::attach::check_triggers;
 use super::errors::{
     cannot_inherit_from, check_same_kind, check_same_type, conflicting_check, inherited_twice,
-    weakness,
 };
 use crate::Ddl;
 use crate::related::parents_of;
@@ -155,7 +154,7 @@ fn check_same_check(check: &Check, name: &str, own: &Check, is_same: bool) -> Sq
     }
 
     // The child would not keep what the parent promises for all rows below it.
-    match weakness(own, check) {
+    match own.weakness(check) {
         Some(kind) => Err(conflicting_check(&check.name, kind, &format!("child table \"{name}\""))),
         None => Ok(()),
     }

@@ -8,7 +8,6 @@
 
 use crate::Ddl;
 use crate::constraints::keys_to;
-use crate::related::children_of;
 use base::BoxFuture;
 use catalog::{CatalogSnapshot, ForeignKey, Oid, Table, TableLock};
 use grammar::ast::{AlterTableOperation, Deferral, TableConstraint};
@@ -111,7 +110,7 @@ impl Ddl<'_> {
 
             // Those of partitions belong to it too.
             let view = self.view();
-            for child in children_of(&view.catalog, &old) {
+            for child in view.catalog.children(&old) {
                 let own = child.foreign_keys.iter().find(|own| own.parent == key);
                 if let Some(own) = own {
                     self.change_key(child.oid, own.oid, change).await?;
@@ -143,7 +142,7 @@ impl Ddl<'_> {
         let name = self.derived_key_name(table, key, &key.columns)?;
         let oid = self.new_key_oid(table, partition.oid).await?;
         let (references, parent) = (partition.oid, key.oid);
-        let below = partition.indexes.iter().find(|own| key.index != 0 && own.parent == key.index);
+        let below = partition.part_of(key.index).filter(|_| key.index != 0);
         let index = below.map_or(0, |own| own.oid);
         let copy = ForeignKey {
             oid,
@@ -256,7 +255,7 @@ pub(super) fn referring(catalog: &CatalogSnapshot, table: Oid) -> Vec<(Arc<Table
 
 /// The partitions of a table in the order of what they hold.
 fn partitions(catalog: &CatalogSnapshot, table: &Table) -> SqlResult<Vec<Arc<Table>>> {
-    let children: Vec<Arc<Table>> = children_of(catalog, table).cloned().collect();
+    let children: Vec<Arc<Table>> = catalog.children(table).cloned().collect();
     let Some(partitions) = Partitions::of(table, &children)? else { return Ok(Vec::new()) };
     Ok(partitions.in_order().into_iter().map(|place| children[place].clone()).collect())
 }

@@ -1,9 +1,9 @@
 //! What ALTER TABLE refuses on tables that are part of a family.
 
-use super::errors::{conflicting_check, weakness};
+use super::errors::conflicting_check;
 use crate::Ddl;
 use crate::columns::is_system_column;
-use crate::related::{children_of, has_children, parents_of};
+use crate::related::parents_of;
 use crate::table_facts::{inheritable_checks, is_in_primary_key};
 use catalog::{Check, Column, Table};
 use grammar::ast::{AlterColumnOperation, AlterTableOperation, ColumnOption, ColumnType};
@@ -115,7 +115,7 @@ impl Ddl<'_> {
 
         // Only partitions share the sequence of an identity column.
         if !table.is_partitioned()
-            && has_children(&self.view().catalog, table)
+            && self.view().catalog.has_children(table)
             && column_def.options.iter().any(is_identity)
         {
             let message = "cannot recursively add identity column to table that has child tables";
@@ -138,7 +138,7 @@ impl Ddl<'_> {
 
         // The tables below lose the column too, or get it with the new type.
         let view = self.view();
-        for child in children_of(&view.catalog, table) {
+        for child in view.catalog.children(table) {
             self.check_partition_key(child, operation)?;
         }
         if let Some(column) = key_column(table, &fold(name)) {
@@ -194,7 +194,7 @@ pub(super) fn check_mergeable(
     }
 
     // The inherited check has to hold for all rows, also in the tables below.
-    match weakness(known, new) {
+    match known.weakness(new) {
         Some(kind) => Err(conflicting_check(name, kind, &format!("relation \"{relation}\""))),
         None => Ok(()),
     }

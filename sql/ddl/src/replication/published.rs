@@ -141,9 +141,8 @@ impl Ddl<'_> {
             // Partitions follow their table by themselves, also later ones. Tables that inherit are added now.
             let mut tables = vec![publishable(self.find(name)?)?];
             while let Some(table) = tables.pop() {
-                let children =
-                    table.children.iter().filter(|_| !is_only && !table.is_partitioned());
-                tables.extend(children.filter_map(|oid| view.catalog.table(*oid)).cloned());
+                let is_expanded = !is_only && !table.is_partitioned();
+                tables.extend(view.catalog.children(&table).filter(|_| is_expanded).cloned());
                 named.add(NamedTable { table, columns, filter })?;
             }
         }

@@ -6,8 +6,8 @@ use crate::grant::is_usual;
 use catalog::acl::{AclChange, changed, with_owner};
 use catalog::{AclItem, Descriptor, Oid, Role};
 use grammar::utility::role::RoleName;
+use sql::access::refused;
 use sql::access::role_dependencies::database_of;
-use sql::access::{owner_of, refused};
 use sql::depend::{Address, STATISTICS};
 use std::sync::Arc;
 use types::SqlResult;
@@ -120,7 +120,7 @@ impl Ddl<'_> {
     fn owned_by(&mut self, roles: &[Arc<Role>], databases: bool) -> Vec<Oid> {
         let view = self.view();
         let is_owned = |object: &&Descriptor| {
-            roles.iter().any(|role| Some(role.oid) == owner_of(object))
+            roles.iter().any(|role| Some(role.oid) == object.owning_role())
                 && match database_of(&view, object) {
                     None => {
                         databases

@@ -90,8 +90,9 @@ impl StatementContext {
             return Err(denied(&format!("{} {}", super::word(object), object.name())));
         }
 
-        let children = self.catalog.table(oid).into_iter().flat_map(|table| &table.children);
-        let mut children = children.filter_map(|child| self.catalog.object(*child));
+        let children =
+            self.catalog.table(oid).into_iter().flat_map(|own| self.catalog.children(own));
+        let mut children = children.filter_map(|child| self.catalog.object(child.oid));
         children.try_for_each(|child| self.check_present_owners(access, child))
     }
 }

@@ -22,7 +22,7 @@ pub use columns::column_acl;
 pub(crate) use columns::count as column_count;
 pub(crate) use inquire::has_large_object_privilege;
 pub use inquire::inquire;
-pub use object::{acl_kind, acl_of, owner_of, word};
+pub use object::{acl_kind, acl_of, word};
 pub(crate) use policy::PolicyReader;
 pub(crate) use server_query::SecurityContext;
 pub use server_query::ServerQuery;

@@ -1,7 +1,7 @@
 //! Objects by their privileges.
 
 use catalog::acl::AclKind;
-use catalog::{AclItem, Descriptor, FunctionKind, Oid};
+use catalog::{AclItem, Descriptor, FunctionKind};
 use std::borrow::Cow;
 
 /// What the privileges of an object are like; `None` for kinds without privileges.
@@ -34,17 +34,6 @@ pub fn acl_kind(object: &Descriptor) -> Option<AclKind> {
         | Descriptor::UserMapping(_)
         | Descriptor::Unknown(_) => return None,
     })
-}
-
-/// Its owner. Some kinds have none, although their header names the role that has made them.
-pub fn owner_of(object: &Descriptor) -> Option<Oid> {
-    match object {
-        Descriptor::Cast(_)
-        | Descriptor::DbRoleSetting(_)
-        | Descriptor::PublishedTable(_)
-        | Descriptor::PublishedSchema(_) => None,
-        _ => Some(object.header().owner),
-    }
 }
 
 /// Its list, or the default of its kind.

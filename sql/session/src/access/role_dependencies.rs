@@ -1,7 +1,7 @@
 //! What rests on a role: the objects that it owns, those for which it has privileges, and the policies that name it.
 //! DROP ROLE and DROP OWNED act on this, and `pg_shdepend` shows it.
 
-use super::{owner_of, row_type};
+use super::row_type;
 use crate::depend::{Address, POLICY, STATISTICS, TYPE};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors::from_catalog;
@@ -42,7 +42,7 @@ impl std::fmt::Display for Reason {
 pub fn dependencies(object: &Descriptor) -> Vec<(Oid, Reason, Address)> {
     let header = object.header();
     let whole = Address::new(object.class(), object.oid());
-    let mut out = Vec::from_iter(owner_of(object).map(|owner| (owner, Reason::Owner, whole)));
+    let mut out = Vec::from_iter(object.owning_role().map(|owner| (owner, Reason::Owner, whole)));
 
     let own = header.acl.iter().map(|acl| (whole, &acl[..]));
     let of_row_type = row_type::granted(object).map(|(ty, acl)| (Address::new(TYPE, ty), &acl[..]));

@@ -98,13 +98,12 @@ impl Expiry {
             let after = option(table, AFTER).and_then(|text| micros("expire_after", text).ok());
             after.is_some_and(|after| after > self.after)
         };
-        let mut open: Vec<_> = table.children.iter().map(|oid| (*oid, false)).collect();
+        let mut open: Vec<_> = catalog.children(table).map(|child| (child, false)).collect();
         let mut spared = BTreeSet::new();
-        while let Some((oid, is_below_spared)) = open.pop() {
-            let Some(child) = catalog.table(oid) else { continue };
+        while let Some((child, is_below_spared)) = open.pop() {
             let is_spared = is_below_spared || is_longer(child);
-            spared.extend(is_spared.then_some(oid));
-            open.extend(child.children.iter().map(|oid| (*oid, is_spared)));
+            spared.extend(is_spared.then_some(child.oid));
+            open.extend(catalog.children(child).map(|below| (below, is_spared)));
         }
 
         if !spared.is_empty() {

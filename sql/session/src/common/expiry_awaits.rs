@@ -93,7 +93,7 @@ fn set_off_by_deletion(catalog: &CatalogSnapshot, table: &Table) -> BTreeSet<Str
     let (mut open, mut seen) = (vec![table.oid], BTreeSet::new());
     while let Some(oid) = open.pop() {
         let Some(changed) = catalog.table(oid).filter(|_| seen.insert(oid)) else { continue };
-        open.extend(&changed.children);
+        open.extend(catalog.children(changed).map(|child| child.oid));
 
         // What a partitioned table has also holds for its partitions.
         for holder in [changed].into_iter().chain(catalog.partition_ancestors(changed)) {

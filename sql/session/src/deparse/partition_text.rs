@@ -90,7 +90,7 @@ fn condition_of(
     }
 
     // DEFAULT holds what no other partition does.
-    let others = parent.children.iter().filter_map(|oid| catalog.table(*oid));
+    let others = catalog.children(parent);
     let others = others.filter_map(|other| other.bound.as_ref()).filter(|bound| !bound.is_default);
     let others: Vec<String> =
         others.map(|bound| format!("({})", explicit(parent, key, &parts, bound))).collect();

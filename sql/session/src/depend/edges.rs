@@ -53,6 +53,7 @@ impl Edges<'_> {
                 if class.hash != 0 {
                     self.add(own, Normal, Address::new(FUNCTION, class.hash));
                 }
+                self.calls(own, class.compare);
             }
             // A cast goes with either of its types.
             Descriptor::Cast(cast) => {

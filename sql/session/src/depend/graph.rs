@@ -87,18 +87,23 @@ pub fn needs(catalog: &CatalogSnapshot, object: &Descriptor) -> Vec<Dependency> 
     };
     let edges = edges_of(catalog, object).into_iter().filter(is_other);
 
-    let mut out: Vec<Dependency> = edges
-        .map(|edge| Dependency {
-            part: if edge.dependent.oid == object.oid() { 0 } else { edge.dependent.oid },
-            part_column: u32::try_from(edge.dependent.part).unwrap_or(0),
-            column: u32::try_from(edge.on.part).unwrap_or(0),
-            ..Dependency::on(edge.on.class, edge.on.oid)
-        })
-        .chain(of_extension.copied())
-        .collect();
+    let mut out: Vec<Dependency> =
+        edges.map(|edge| edge.noted_by(object)).chain(of_extension.copied()).collect();
     out.sort_unstable();
     out.dedup();
     out
+}
+
+impl Edge {
+    /// As the header of the dependent object keeps it.
+    pub(crate) fn noted_by(&self, object: &Descriptor) -> Dependency {
+        Dependency {
+            part: if self.dependent.oid == object.oid() { 0 } else { self.dependent.oid },
+            part_column: u32::try_from(self.dependent.part).unwrap_or(0),
+            column: u32::try_from(self.on.part).unwrap_or(0),
+            ..Dependency::on(self.on.class, self.on.oid)
+        }
+    }
 }
 
 impl Graph {

@@ -22,6 +22,7 @@ use crate::state::session_state::{CopyCheckpoint, Modes, SessionState};
 use crate::transaction::id::{Outcome, TransactionId};
 use crate::transaction::misplaced::warning;
 use crate::transaction::referential::{self, ConstraintModes};
+use crate::transaction::validation::validate;
 use crate::transaction::{Transaction, begin, prepared, prepared_reads};
 use base::zoo::Bug;
 use base::{BoxFuture, KvError, KvResult, Timestamp};
@@ -455,6 +456,9 @@ async fn prepare(
     }
 
     require_lease(shared, transaction, has_ddl)?;
+    if !transaction.changes.is_empty() {
+        Box::pin(validate(shared, &transaction.changes)).await?;
+    }
     let (released, mut draw) = match has_ddl {
         true => transaction.fences.release_with(&mut transaction.txn).await?,
         false => (Vec::new(), None),

@@ -14,6 +14,7 @@ use crate::transaction::Transaction;
 use crate::transaction::id::Outcome;
 use crate::transaction::prepared::{self, Entry};
 use crate::transaction::prepared_reads;
+use crate::transaction::validation::validate;
 use base::api::TxnStatus;
 use base::meta_api::LeaseEpoch;
 use base::{KvError, Timestamp};
@@ -140,6 +141,7 @@ async fn write_intents(
     let failed = |error| commit_error(shared, error, catalog.clone());
     let mut draw = Timestamp::ZERO;
     if !transaction.changes.is_empty() {
+        validate(shared, &transaction.changes).await?;
         draw = shared.engine.client().now().await.map_err(failed)?;
         changes::note(&mut transaction.txn, &transaction.changes, &[], draw);
     }

@@ -283,8 +283,9 @@ fn with_tables_below(table: Oid, view: &StatementContext) -> Vec<Oid> {
     let mut at = 0;
     while let Some(next) = found.get(at).copied() {
         at += 1;
-        let children = view.catalog.table(next).map_or(Vec::new(), |table| table.children.clone());
-        found.extend(children.into_iter().filter(|child| seen.insert(*child)));
+        let children =
+            view.catalog.table(next).into_iter().flat_map(|own| view.catalog.children(own));
+        found.extend(children.map(|child| child.oid).filter(|child| seen.insert(*child)));
     }
     found
 }

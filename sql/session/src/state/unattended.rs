@@ -122,10 +122,8 @@ impl StatementContext {
         for index in table.indexes.iter().filter(|index| index.is_exclusion()) {
             self.check_exclusion(table, index)?;
         }
-        let partitions = table.children.iter().filter(|_| table.is_partitioned());
-        partitions
-            .filter_map(|oid| self.catalog.table(*oid))
-            .try_for_each(|partition| self.check_exclusions_below(partition))
+        let mut partitions = self.catalog.children(table).filter(|_| table.is_partitioned());
+        partitions.try_for_each(|partition| self.check_exclusions_below(partition))
     }
 
     /// The role for which a trigger's function runs instead of the current one, if that is not to lend its rights.

@@ -135,7 +135,7 @@ fn with_partitions(view: &StatementContext, table: Oid) -> Vec<Arc<Table>> {
     while let Some(oid) = left.pop() {
         let Some(table) = view.catalog.table(oid) else { continue };
         if table.is_partitioned() {
-            left.extend(table.children.iter().copied());
+            left.extend(view.catalog.children(table).map(|child| child.oid));
         }
         all.push(table.clone());
     }

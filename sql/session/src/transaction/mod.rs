@@ -18,6 +18,7 @@ pub(crate) mod shared_snapshot;
 mod spill;
 mod temporary_oids;
 mod uncommitted_types;
+pub mod validation;
 
 use crate::depend::Address;
 use crate::locks::fence::{Fences, HeldLocks};

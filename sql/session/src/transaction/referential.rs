@@ -319,8 +319,8 @@ fn add_written(view: &StatementContext, table: &Table, written: &mut WrittenTabl
     }
     add_acting(view, table.oid, written);
     let is_expanded = written.has_partitions && table.is_partitioned();
-    let partitions = table.children.iter().filter(|_| is_expanded);
-    for partition in partitions.filter_map(|oid| plan::CatalogView::table_by_oid(view, *oid)) {
+    let partitions = view.catalog.children(table).filter(|_| is_expanded);
+    for partition in partitions.filter_map(|own| plan::CatalogView::table_by_oid(view, own.oid)) {
         add_written(view, &partition, written);
     }
 }
@@ -457,7 +457,7 @@ fn add_standing_for(view: &StatementContext, constraints: &mut Vec<Oid>) {
     while let Some(constraint) = constraints.get(at).copied() {
         at += 1;
         let Some(Descriptor::Table(table)) = view.catalog.object_with(constraint) else { continue };
-        let partitions = || table.children.iter().filter_map(|oid| view.catalog.table(*oid));
+        let partitions = || view.catalog.children(table);
         let keys = partitions().chain([table]).flat_map(|table| &table.foreign_keys);
         let more = keys.filter(|key| key.parent == constraint).map(|key| key.oid);
 

@@ -102,7 +102,7 @@ source! {
         relhassubclass => yes(match relation {
             Relation::Table(table) => !table.children.is_empty(),
             Relation::Index(table, index) => {
-                let mut partitions = table.children.iter().filter_map(|oid| view.catalog.table(*oid));
+                let mut partitions = view.catalog.children(table);
                 partitions.any(|table| table.indexes.iter().any(|own| own.parent == *index))
             }
             _ => false,

@@ -61,7 +61,7 @@ fn class(view: &StatementContext, table: &Table, part: &PartitionKeyPart) -> cat
 }
 
 fn default_partition(view: &StatementContext, table: &Table) -> catalog::Oid {
-    let children = table.children.iter().filter_map(|oid| view.catalog.table(*oid));
+    let children = view.catalog.children(table);
     let is_default =
         |child: &&Arc<Table>| child.bound.as_ref().is_some_and(|bound| bound.is_default);
     children.into_iter().find(is_default).map_or(0, |child| child.oid)

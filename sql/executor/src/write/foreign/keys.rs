@@ -105,7 +105,8 @@ pub(super) fn equality_rules((parent, referenced): (&Table, &[ColumnId])) -> Vec
     if all.clone().any(|own| own.is_some()) { all.collect() } else { Vec::new() }
 }
 
-/// The primary key and the other unique indexes, each with its columns.
+/// The primary key and the other unique indexes, each with its columns. Both ends of a foreign key lock an entry of the first
+/// that fits, whichever index the key depends on, so nodes of all releases have to agree on this order.
 fn unique_indexes(table: &Table) -> impl Iterator<Item = (u16, &[IndexColumn])> {
     // A partial or invalid one lacks rows.
     let others = table

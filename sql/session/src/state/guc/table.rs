@@ -338,6 +338,7 @@ pub(super) const TABLE: &[Parameter] = &[
     p("sharddb.postgres_version", Enum(&["15", "18"]), super::Context::Backend, "15", false, "Version and Platform Compatibility / Other Platforms and Clients", "Sets the version of PostgreSQL that the server answers as."),
     p("sharddb.row_expiry", Bool, Superuser, "on", false, "Customized Options", "Deletes expired rows."),
     p("sharddb.tzdata_version", Text, Internal, types::datetime::TZDATA_VERSION, false, "Preset Options", "Shows the release of the time zone database."),
+    p("sharddb.validate_catalog", Bool, Superuser, "on", false, "Developer Options", "Refuses commits that break a rule of the catalog."),
     p("shared_buffers", Int(16, 1073741823, "8kB"), Postmaster, "16384", false, "Resource Usage / Memory", "Sets the number of shared memory buffers used by the server."),
     p("shared_memory_size", Int(0, 2147483647, "MB"), Internal, "0", false, "Preset Options", "Shows the size of the server's main shared memory area (rounded up to the nearest MB)."),
     p("shared_memory_size_in_huge_pages", Int(-1, 2147483647, ""), Internal, "-1", false, "Preset Options", "Shows the number of huge pages needed for the main shared memory area."),

@@ -39,9 +39,7 @@ pub(super) async fn look(
     while let Some(next) = left.pop() {
         pins::pin_to_read(shared, tx, next.oid, TableLock::AccessShare).await?;
         match next.is_partitioned() {
-            true => {
-                left.extend(next.children.iter().filter_map(|child| view.catalog.table(*child)))
-            }
+            true => left.extend(view.catalog.children(next)),
             false => leaves.push(next),
         }
     }

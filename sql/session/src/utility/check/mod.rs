@@ -117,8 +117,7 @@ fn with_partitions(
 
     let (mut tables, mut next) = (vec![table.clone()], 0);
     while let Some(table) = tables.get(next).cloned() {
-        let partitions = table.children.iter().filter(|_| table.is_partitioned());
-        tables.extend(partitions.filter_map(|child| view.catalog.table(*child)).cloned());
+        tables.extend(view.catalog.children(&table).filter(|_| table.is_partitioned()).cloned());
         next += 1;
     }
     Ok(tables)

@@ -1,7 +1,7 @@
 //! `sharddb.recreate_schema` and `sharddb.recreate_role`. No statement can name what lies in a lost schema, or revoke from
 //! a lost role, so these functions make a new one under the old OID.
 
-use super::dependencies::{database_by_ties, is_lost_role, roles_of};
+use super::dependencies::database_by_ties;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::cancel::Irreversible;
 use crate::state::errors::{self, from_job};
@@ -30,9 +30,9 @@ pub(crate) async fn schema(view: &StatementContext, oid: Oid, name: &str) -> Sql
 /// Makes the role, without any attribute that gives a right.
 pub(crate) async fn role(view: &StatementContext, oid: Oid, name: &str) -> SqlResult<()> {
     let catalog = view.shared.engine.catalog().current();
-    let is_lost = is_lost_role(&catalog, oid)
+    let is_lost = catalog.lacks_role(oid)
         && catalog.object_with(oid).is_none()
-        && catalog.objects().any(|object| roles_of(object).any(|role| role == oid));
+        && catalog.objects().any(|object| object.roles().contains(&oid));
     if !is_lost {
         return Err(not_lost("role", oid));
     }

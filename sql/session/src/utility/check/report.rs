@@ -38,6 +38,7 @@ pub(super) enum Problem {
     DanglingChunk,
     DanglingDependency,
     MismatchedIndex,
+    InvalidDefinition,
     UnreadableFunction,
     RefusedSetting,
     ReplicaMismatch,
@@ -68,6 +69,7 @@ impl Problem {
 
             Problem::DanglingDependency => "dangling_dependency",
             Problem::MismatchedIndex => "mismatched_index",
+            Problem::InvalidDefinition => "invalid_definition",
             Problem::UnreadableFunction => "unreadable_function",
             Problem::RefusedSetting => "refused_setting",
             Problem::ReplicaMismatch => "replica_mismatch",
