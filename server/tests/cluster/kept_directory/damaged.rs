@@ -3,6 +3,7 @@
 use super::fixture::{address, expect_answers, start};
 use crate::common::{rows, succeeds, value};
 use crate::past::{failure, run};
+use std::process::Command;
 
 const FIXTURE: &str = "format-8-damaged";
 
@@ -35,4 +36,40 @@ async fn the_damage_of_an_earlier_release_is_found_and_repaired() {
     succeeds(&["check", "--url", &cluster.url(0)]);
     assert_eq!(value(&client, "TABLE found.boxes").await, "1");
     crate::backup::dump(&cluster.url(0));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_commit_refuses_new_damage_and_a_copy_names_it() {
+    let (cluster, dir) = (start(FIXTURE).await, tempfile::tempdir().expect("a folder"));
+    let expect = |statements: &[&str], wanted: &[&str]| {
+        let mut psql = Command::new("psql");
+        psql.args(["-XAt", &cluster.url(0)]).args(statements.iter().flat_map(|sql| ["-c", sql]));
+        let said = String::from_utf8(psql.output().expect("psql runs").stderr).expect("text");
+        assert!(wanted.iter().all(|text| said.contains(text)), "{statements:?}: {said}");
+        assert_eq!(
+            said.contains("ERROR"),
+            wanted[0].starts_with("ERROR"),
+            "{statements:?}: {said}"
+        );
+    };
+
+    // The child would get a default whose function is gone.
+    let inherit = "CREATE TABLE heir () INHERITS (notes)";
+    let refusal = ["ERROR:  invalid catalog: \"heir\" breaks the rule DependencyExists: function"];
+    let turn_off = "SET sharddb.validate_catalog = off";
+    expect(&[inherit], &refusal);
+    expect(&["BEGIN", inherit, "PREPARE TRANSACTION 'heir'"], &refusal);
+    expect(&["SET ROLE app", turn_off], &["ERROR:  permission denied to set parameter"]);
+    expect(&[turn_off, inherit], &["WARNING:  the catalog is invalid", "\"heir\" breaks the rule"]);
+
+    // Rows of a lost type cannot be copied.
+    run(&cluster.client(0).await, "DROP TABLE moods").await;
+    let key = "\"children_keyless_fkey\" of \"children\" breaks the rule ForeignKeyHasIndex";
+    let place = format!("file://{}", dir.path().display());
+    let backup = format!("SELECT sharddb.backup('{place}')");
+    let restore = format!(
+        "SELECT sharddb.restore('{place}', database => 'postgres', new_name => 'restored')"
+    );
+    expect(&[&backup, &restore], &["invalid objects", key]);
+    expect(&["CREATE DATABASE twin TEMPLATE postgres"], &["WARNING:  the catalog is invalid", key]);
 }
