@@ -59,14 +59,14 @@ impl Iter {
 
     /// Goes to the first entry.
     pub fn seek_to_first(&mut self) -> StorageResult<bool> {
-        let lower = KeyBuf::from(&self.cursor().lower);
+        let lower = self.cursor().lower.clone();
         let found = step!(self, seek(&lower))?;
         Ok(self.settle(found))
     }
 
     /// Goes to the last entry.
     pub fn seek_to_last(&mut self) -> StorageResult<bool> {
-        let upper = KeyBuf::from(&self.cursor().upper);
+        let upper = self.cursor().upper.clone();
         let found = if upper.is_empty() {
             step!(self, seek_to_last())?
         } else {

@@ -165,7 +165,7 @@ pub(crate) fn find(snapshot: &Snapshot, key: &[u8], at: Timestamp) -> Lookup {
     let found = caches.hot_spans.find(caches, Keyspace::Data, key, |_, entry| {
         let is_visible = entry.value.since <= at || Bug::HotSpanTooYoung.is_planted();
         Some(match entry.valid_from.is_valid_for(snapshot.begun) && is_visible {
-            true => Lookup::Found(entry.value.clone(), KeyBuf::from(&entry.end)),
+            true => Lookup::Found(entry.value.clone(), KeyBuf::from(&*entry.end)),
             false => Lookup::TooNew,
         })
     });
@@ -200,7 +200,7 @@ pub(super) fn begin_write(caches: &Caches, state: &mut State, write: Tick, op: B
             if (!is_pending || span.write == write) && span.apply(key, stored).is_some() =>
         {
             (entry.valid_from, span.write) = (Tick::OPEN, write);
-            state.pending_spans.extend((!is_pending).then(|| (write, KeyBuf::from(start))));
+            state.pending_spans.extend((!is_pending).then(|| (write, KeyBuf::from(&**start))));
         }
         _ => caches.hot_spans.remove(state, Keyspace::Data, key, Included(key)),
     }

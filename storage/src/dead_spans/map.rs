@@ -262,6 +262,6 @@ fn first_chain<'a>(
         }
     }
 
-    let start = Bound { key: KeyBuf::from(lowest.0), is_in_row: lowest.1.starts_in_row };
-    Some(Chain { start, end: KeyBuf::from(end), since: lowest.1.span.since, is_long })
+    let start = Bound { key: KeyBuf::from(&**lowest.0), is_in_row: lowest.1.starts_in_row };
+    Some(Chain { start, end: KeyBuf::from(&**end), since: lowest.1.span.since, is_long })
 }

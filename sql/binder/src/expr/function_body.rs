@@ -92,7 +92,7 @@ impl Binder<'_> {
         let level = self.levels.pop().unwrap_or_default();
         let is_plain =
             level.aggregates.is_empty() && level.windows.is_empty() && level.sets.is_empty();
-        Ok(Some(bound?).filter(|_| is_plain))
+        Ok(is_plain.then_some(bound?))
     }
 
     /// The first row's value of a query.

@@ -174,7 +174,7 @@ fn selectivity_above(input: &LogicalPlan, part: &Expr) -> f64 {
 fn only_table<'p>(rel: &'p LogicalPlan, columns: &BTreeSet<ColId>) -> Option<&'p Get> {
     plan::walk::deep(|| match rel {
         LogicalPlan::Get(get) if get.rows().is_some() && !columns.is_empty() => {
-            Some(get).filter(|_| columns.iter().all(|id| get.has_column(*id)))
+            columns.iter().all(|id| get.has_column(*id)).then_some(get)
         }
         LogicalPlan::Filter { input, .. } => only_table(input, columns),
         LogicalPlan::Join { kind: JoinKind::Inner, left, right, .. } => {

@@ -291,7 +291,7 @@ impl PageReader {
 
     /// There are no more entries before the upper bound.
     fn finish_at_end(&mut self) {
-        let upper = KeyBuf::from(&self.iter.upper);
+        let upper = self.iter.upper.clone();
 
         // A page needs an end, and a scan without an upper bound has none.
         if !upper.is_empty() {

@@ -4,7 +4,6 @@ use super::target::Target;
 use super::tpcc::{self, Statements, Terminal};
 use super::workload::{Request, Script, statements};
 use crate::exit::Failure;
-use rand::SeedableRng;
 use rand::rngs::StdRng;
 use std::sync::Arc;
 use std::time::Duration;

@@ -85,8 +85,8 @@ impl Ispell {
         for (text, rest) in cuts(word) {
             for prefix in self.affixes.prefixes.get(text).into_iter().flatten() {
                 let stem = [&prefix.strip, rest].concat();
-                let flag = Some(prefix.flag)
-                    .filter(|_| !(prefix.crosses && suffix.is_some_and(|suffix| suffix.crosses)));
+                let flag = (!(prefix.crosses && suffix.is_some_and(|suffix| suffix.crosses)))
+                    .then_some(prefix.flag);
                 if self.knows(&stem, flag, place) && prefix.fits(&stem, place, BEGIN) {
                     found.push(stem);
                 }
