@@ -27,7 +27,7 @@ pub struct CatalogChanges {
     created: Map<Oid, ()>,
     /// Tables with new statistics.
     analysed: PendingStatistics,
-    /// The objects are copied from a backup or a template, with whatever damage they have there. So the commit names
+    /// The objects are copied from a backup, a primary or a template, with whatever damage they have there. So the commit names
     /// violations instead of refusing them.
     pub is_copy: bool,
     /// The catalog with all changes so far, once it was asked for: each further change is added to
@@ -105,7 +105,14 @@ impl CatalogChanges {
 
     /// The rules that a commit of these changes would newly break.
     pub fn violations(&self, committed: &Arc<CatalogSnapshot>) -> Vec<Violation> {
-        new_violations(committed, &self.over(committed), &self.changed())
+        let changed = self.over(committed);
+        let mut found = new_violations(committed, &changed, &self.changed());
+
+        // A copier must name each relation that it has left out.
+        found.retain(|own| {
+            self.is_copy || self.has_changed(own.other) || !own.may_be_constant(committed, &changed)
+        });
+        found
     }
 
     /// True if all of it is about temporary objects.

@@ -17,7 +17,7 @@ mod tests;
 
 pub use table::UncoveredPart;
 
-use crate::descriptor::{Descriptor, Oid, Table};
+use crate::descriptor::{Dependency, Descriptor, Object, Oid, Table};
 use crate::snapshot::CatalogSnapshot;
 use std::collections::BTreeSet;
 use std::fmt;
@@ -95,6 +95,24 @@ pub fn new_violations(
         out.append(&mut found);
     }
     out
+}
+
+impl Violation {
+    /// True if it may be a constant such as `'123456'::regclass`, which PostgreSQL stores whether or not there is such a
+    /// relation. One that the earlier catalog has was dropped since.
+    pub fn may_be_constant(&self, before: &CatalogSnapshot, after: &CatalogSnapshot) -> bool {
+        let Some(object) = after.object(self.object) else { return false };
+        let is_of_text =
+            self.part != 0 || matches!(object, Descriptor::Function(_) | Descriptor::Type(_));
+        let is_whole_relation = |own: &Dependency| {
+            (own.part, own.class, own.object, own.column)
+                == (self.part, Table::CLASS, self.other, 0)
+        };
+        self.rule == Invariant::DependencyExists
+            && is_of_text
+            && before.object_with(self.other).is_none()
+            && object.header().dependencies.iter().any(is_whole_relation)
+    }
 }
 
 /// True if the earlier version of an object, with these violations, had this one already.

@@ -176,6 +176,7 @@ impl<'a> Step<'a> {
 
         let (mut changes, next) = (CatalogChanges::default(), replica.stored.next(&objects));
         store::overwrite(&mut txn, &mut changes, &replica.stored, &objects);
+        changes.is_copy = true;
         for violation in changes.violations(&replica.catalog.current()) {
             tracing::warn!(%violation, "the standby replays an invalid object");
         }

@@ -214,7 +214,7 @@ fn with_children(view: &StatementContext, tables: Vec<(Arc<Table>, bool)>) -> Ve
             && (table.is_partitioned() || view.version.is_18())
             && expanded.insert(table.oid)
         {
-            let children = view.catalog.children(table);
+            let children = view.catalog.children(&table);
             let own = children.filter(|child| !plan::CatalogView::is_anothers(view, child));
             left.extend(own.map(|child| (child.clone(), false)));
         }
