@@ -1,9 +1,9 @@
 //! Iteration in key order, both ways.
 
+use crate::StorageResult;
 use crate::cache::pages::{PageReader, Purpose};
 use crate::cursor::Cursor;
 use crate::mvcc::IntentRun;
-use crate::{KeyBuf, StorageResult};
 use base::{StoredRows, Timestamp};
 
 /// Walks a stretch of one keyspace. Starts nowhere: seek first. Every step says whether it found an

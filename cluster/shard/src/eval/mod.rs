@@ -98,14 +98,14 @@ pub(crate) fn run(mut call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<
         RangeOp::Unlock(request) => boxed!(unlock(request) => done),
         RangeOp::Blockers(request) => boxed!(blockers(request) => Answer::Blockers),
         RangeOp::ListLocks(spans) => {
-            boxed!(list_locks(spans) => |locks| Answer::Locks(locks))
+            boxed!(list_locks(spans) => Answer::Locks)
         }
         RangeOp::Commit1Pc(request) => boxed!(commit_1pc(request) => Answer::Commit1Pc),
         RangeOp::Prewrite(request) => boxed!(prewrite(request) => Answer::Prewrite),
         RangeOp::Rollback(request) => boxed!(rollback(request) => Answer::Gc),
         RangeOp::Spill(request) => boxed!(spill(request) => done),
         RangeOp::WriteScan(request) => {
-            boxed!(write_scan(request) => |page| Answer::WriteScan(page))
+            boxed!(write_scan(request) => Answer::WriteScan)
         }
         RangeOp::ResolvePage(request) => {
             Box::pin(async move { resolve::page(&call, request).await.map(Answer::Gc) })
@@ -135,13 +135,13 @@ pub(crate) fn run(mut call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<
         }
         RangeOp::Cleanup(request) => boxed!(cleanup(request) => Answer::Cleanup),
         RangeOp::QueryCommit(request) => {
-            boxed!(query_commit(request) => |ts| Answer::QueryCommit(ts))
+            boxed!(query_commit(request) => Answer::QueryCommit)
         }
         RangeOp::Ticket(request) => {
-            boxed!(ticket(request) => |outcome| Answer::Ticket(outcome))
+            boxed!(ticket(request) => Answer::Ticket)
         }
         RangeOp::ListPrepared(request) => {
-            boxed!(list_prepared(request) => |page| Answer::ListPrepared(page))
+            boxed!(list_prepared(request) => Answer::ListPrepared)
         }
         RangeOp::Clear(request) => boxed!(clear(request) => Answer::Gc),
         RangeOp::Changes(request) => boxed!(changes(request) => Answer::Changes),
