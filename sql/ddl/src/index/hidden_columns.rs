@@ -38,7 +38,7 @@ impl Ddl<'_> {
 
             match columns.is_empty() {
                 true => Ok(()),
-                false => self.fill_rows(table, &mut columns).await,
+                false => self.fill_hidden_columns(table, &mut columns).await,
             }
         };
         let filled = filled.await;
@@ -47,7 +47,7 @@ impl Ddl<'_> {
     }
 
     /// Goes through the table. `columns` has the place and the expression of each hidden column.
-    async fn fill_rows(
+    async fn fill_hidden_columns(
         &mut self,
         table: &Table,
         columns: &mut [(usize, RowExpr)],
