@@ -67,8 +67,10 @@ async fn first_inside(
     let checked = checks.filter_map(|(key, checker)| (checker == txn).then_some(key)).collect();
     under(call, txn, status, checked).await?;
 
-    let commands = (!call.replica.sequencer.is_being_written(LatchSpans::spans(from_ref(span))))
-        .then_some(call.replica.writes.load(Ordering::SeqCst));
+    // The count is read first, so that no write can begin unnoticed between the two.
+    let commands = call.replica.writes.load(Ordering::SeqCst);
+    let is_written = call.replica.sequencer.is_being_written(LatchSpans::spans(from_ref(span)));
+    let commands = (!is_written).then_some(commands);
     let view = call.pin(term).await?;
     let mut page = IntentPage::read(call, &view, txn, span, page_keys(call, SPAN_BATCH))?;
     if let (Some((key, sequence, written)), TxnStatus::Committed(ts)) = (&page.deletion, status)

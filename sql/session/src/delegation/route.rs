@@ -94,7 +94,7 @@ impl Route {
         arguments: &[(Source, Argument)],
         (router, catalog, settings): (&Router, &CatalogSnapshot, &Settings),
     ) -> Option<Route> {
-        let requests = Some(&footprint.requests).filter(|_| !footprint.is_bulk)?;
+        let requests = (!footprint.is_bulk).then_some(&footprint.requests)?;
         let places: Vec<_> = requests
             .iter()
             .map(|(_, keys)| place_of(router, keys.first()?))
