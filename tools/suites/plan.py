@@ -152,7 +152,7 @@ def replica_reads(plan: Plan) -> list[Unit]:
 
 def upgrade(plan: Plan) -> list[Unit]:
     old = plan.snapshot.add(plan.old or sys.exit("upgrade needs --old"))
-    return plan.fault_runs(f"--upgrade-from ./{old} --nodes 3 --faults kill,power", 30, sample=1, whole=3)
+    return list(plan.fault_runs(f"--upgrade-from ./{old} --nodes 3 --faults kill,power", 30, sample=1, whole=3))
 
 
 def large_tests(module: str) -> Callable[[Plan], list[Unit]]:
