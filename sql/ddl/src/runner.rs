@@ -3,7 +3,6 @@
 use super::Ddl;
 use super::copied_rows::rebuild_restored;
 use super::lock_table::lock_tables;
-use super::replication::mark_rewritten_changes;
 use super::temporary::end_temporary;
 use base::BoxFuture;
 use catalog::{Oid, Table};
@@ -105,14 +104,6 @@ impl DdlRunner for Runner {
         tx: &'a mut Transaction,
     ) -> BoxFuture<'a, SqlResult<()>> {
         Box::pin(end_temporary(shared, tx))
-    }
-
-    fn mark_rewritten_changes<'a>(
-        &self,
-        shared: &'a Arc<SessionState>,
-        tx: &'a mut Transaction,
-    ) -> BoxFuture<'a, SqlResult<()>> {
-        Box::pin(mark_rewritten_changes(shared, tx))
     }
 
     fn rebuild_restored<'a>(

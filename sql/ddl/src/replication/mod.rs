@@ -8,18 +8,15 @@ mod subscription_options;
 use super::Ddl;
 use super::messages::conflicting_options;
 use catalog::acl::right;
-use catalog::{Descriptor, NameKind, Role, Table};
+use catalog::{Descriptor, NameKind, Role};
 use grammar::ast::Ident;
 use grammar::utility::replication::{Options, ReplicationCommand, Side};
-use replication::publication::{is_publishable, schema_entries};
+use replication::publication::schema_entries;
 use sql::access::refused;
 use sql::common::missing::no_object;
 use sql::common::names::fold;
 use sql::depend::Address;
 use sql::state::errors::{self, name_taken};
-use sql::state::session_state::SessionState;
-use sql::transaction::Transaction;
-use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
 fn kind_of(side: Side) -> (NameKind, &'static str) {
@@ -162,37 +159,6 @@ impl Ddl<'_> {
 
         self.drop_with_dependents(&named, false).await
     }
-}
-
-/// Before the commit of a transaction that has made storage, in a cluster without change logs. If it has both moved a
-/// table's rows and changed some, versions do not tell the changes from the copies: a slot then sends the table anew.
-pub(crate) async fn mark_rewritten_changes(
-    shared: &Arc<SessionState>,
-    tx: &mut Transaction,
-) -> SqlResult<()> {
-    let (committed, mut ddl) = (shared.engine.catalog().current(), Ddl::new(shared, tx, ""));
-    let catalog = ddl.view().catalog.clone();
-    if replication::publication::of_database(&catalog, shared.database).next().is_none() {
-        return Ok(());
-    }
-
-    let is_written = |table: &&Arc<Table>| {
-        let mut above =
-            std::iter::successors(Some(*table), |below| catalog.table(*below.parents.first()?));
-        above.any(|table| ddl.tx.written.contains(&table.oid))
-    };
-    let moved = ddl.tx.new_storages.iter().filter_map(|storage| catalog.table_by_storage(*storage));
-    let moved = moved.filter(|table| {
-        is_publishable(table)
-            && committed.table(table.oid).is_some_and(|old| old.truncations == table.truncations)
-    });
-    for table in moved.filter(is_written).cloned().collect::<Vec<_>>() {
-        ddl.tx.txn.begin_statement(false);
-        let old = ddl.lock_table(table.oid).await?;
-        ddl.replace_table(&old, Table { truncations: old.truncations + 1, ..(*old).clone() })
-            .await?;
-    }
-    Ok(())
 }
 
 impl Ddl<'_> {
