@@ -1,7 +1,7 @@
 //! The privileges that a statement names.
 
 use super::invalid;
-use catalog::acl::{AclKind, right, right_named};
+use catalog::acl::{AclKind, right_named};
 use grammar::utility::grant::{Grant, GrantKind, GrantTarget, Privileges};
 use sql::common::names::fold;
 use sql::resolve::statement_context::StatementContext;

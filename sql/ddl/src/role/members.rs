@@ -28,7 +28,7 @@ impl Ddl<'_> {
         by: Option<&Role>,
         options: MembershipOptions,
     ) -> SqlResult<()> {
-        self.check_may_grant(role, "grant", options)?;
+        self.check_may_grant(role, "grant")?;
         self.check_not_database_owner(role, "have explicit members")?;
         let grantor = self.role_grantor(role, by, options)?;
         if let RoleGrantor::Tracked(admin) = grantor
@@ -172,7 +172,7 @@ impl Ddl<'_> {
         (by, cascade): (Option<&Role>, bool),
         options: MembershipOptions,
     ) -> SqlResult<()> {
-        self.check_may_grant(role, "revoke", options)?;
+        self.check_may_grant(role, "revoke")?;
         let (grantor, is_meant) = self.revoked_grants(role, by)?;
 
         let mut former_admins = Vec::new();
@@ -301,12 +301,7 @@ impl Ddl<'_> {
     }
 
     /// `verb`: grant or revoke.
-    fn check_may_grant(
-        &mut self,
-        role: &Role,
-        verb: &str,
-        options: MembershipOptions,
-    ) -> SqlResult<()> {
+    fn check_may_grant(&mut self, role: &Role, verb: &str) -> SqlResult<()> {
         let (own, view) = (self.role_named(&RoleName::Current)?, self.view());
 
         if role.is_superuser && !own.is_superuser {

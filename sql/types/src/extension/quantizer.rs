@@ -323,11 +323,10 @@ pub struct Trainer {
 }
 
 impl Trainer {
-    /// `may_shift`: all nodes know quantizers with an origin.
-    pub fn new(metric: Metric, dimensions: u16, may_shift: bool) -> Trainer {
+    pub fn new(metric: Metric, dimensions: u16) -> Trainer {
         let is_invariant = matches!(metric, Metric::Euclidean | Metric::Cosine | Metric::Taxicab);
         Trainer {
-            first: (may_shift && is_invariant).then(Vec::new),
+            first: is_invariant.then(Vec::new),
             origin: Vec::new(),
             metric,
             dimensions,
