@@ -159,9 +159,14 @@ impl Node {
             region: Since(self.region.clone()),
             ..NodeCondition::default()
         };
-        let [calls, reads] = self.client.take_calls().map(Since);
-        let (requests, writes) = (found.traffic, Since(found.writes));
-        let traffic = Traffic { calls, requests, reads, writes, ..Traffic::default() };
+        let [calls, reads] = self.client.take_calls();
+        let traffic = Traffic {
+            calls: Since(calls),
+            requests: found.traffic,
+            commits: Vec::new(),
+            reads: Since(reads),
+            writes: Since(found.writes),
+        };
 
         NodeHeartbeat {
             node: self.id,
