@@ -167,7 +167,7 @@ impl Foundation {
                 page_bytes_max: settings.scan_page_bytes,
                 // Rows that a filter drops count too, at 8 bytes each.
                 fragment_rows_max: settings.scan_page_bytes.div_ceil(8) as u64,
-                ..StoreConfig::default()
+                ..Default::default()
             },
             raft: Sizing::of(settings).raft(RaftStoreConfig::new(identity.node, rand::random())),
             meta: MetaConfig {
