@@ -14,7 +14,9 @@ const STOPPING: &str = "STOPPING=1\nEXTEND_TIMEOUT_USEC=30000000";
 
 /// Reports what `/ready` says, for as long as the node accepts clients.
 pub(crate) async fn report(observed: &Observed) -> Infallible {
-    let Ok(address) = std::env::var("NOTIFY_SOCKET") else { return std::future::pending().await };
+    let Ok(address) = std::env::var("NOTIFY_SOCKET") else {
+        std::future::pending::<Infallible>().await
+    };
     let mut sent = String::new();
     loop {
         let state = match observed.ready() {
@@ -29,7 +31,7 @@ pub(crate) async fn report(observed: &Observed) -> Infallible {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
                 Err(error) => {
                     tracing::warn!(%error, address, "cannot notify systemd");
-                    return std::future::pending().await;
+                    std::future::pending::<Infallible>().await;
                 }
             }
         }

@@ -81,7 +81,7 @@ impl Distances {
 
 pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
     let (distances, clock) = (&node.distances, &node.clock);
-    for round in 0.. {
+    for round in 0..=usize::MAX {
         let peers: Vec<NodeId> = distances.0.lock().keys().copied().collect();
         let due = peers.chunks(PROBES_MAX).nth(round % peers.len().div_ceil(PROBES_MAX).max(1));
         let probes = due.unwrap_or_default().iter().map(|other| async {

@@ -70,7 +70,7 @@ impl Node {
             }
             ControlRequest::UnloggedFences(request) => self.unlogged_fences(request).await,
             ControlRequest::Repair(request) => {
-                self.serve_repair(request).await.map(|own| ControlResponse::Repair(own))
+                self.serve_repair(request).await.map(ControlResponse::Repair)
             }
             ControlRequest::Advisory(question) => self.advisory(question).await,
             ControlRequest::AgreeToReadLease { table, quiet_ms, is_binding, .. } => {

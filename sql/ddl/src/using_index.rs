@@ -174,10 +174,9 @@ fn why_unusable(table: &Table, index: &Index) -> Option<String> {
         format!("index \"{name}\" contains expressions")
     } else if index.predicate.is_some() {
         format!("\"{name}\" is a partial index")
-    } else if let Some(at) = unusual_column(table, index) {
-        format!("index \"{name}\" column number {at} does not have default sorting behavior")
     } else {
-        return None;
+        let at = unusual_column(table, index)?;
+        format!("index \"{name}\" column number {at} does not have default sorting behavior")
     })
 }
 

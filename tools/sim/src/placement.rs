@@ -70,7 +70,7 @@ pub(crate) async fn disturb(clients: Clients, can_lose: bool, end: u64) {
             match is_lost {
                 true => cluster.lose(node),
                 false => {
-                    drop(ask(&clients, MetaRequest::DrainNode { node, is_draining: true }).await)
+                    ask(&clients, MetaRequest::DrainNode { node, is_draining: true }).await;
                 }
             }
         }
