@@ -72,27 +72,29 @@ async fn definitions_without_bindings_keep_their_meaning() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn older_indexes_keep_their_letters_until_reindex() {
     let (cluster, _) = open("format-7-definitions").await;
-    for database in ["plain", "german"] {
-        let client = client_in(&cluster, database).await;
-        let other = client_in(&cluster, database).await;
-        let named = ["by_trigrams", "towns_pkey", "visits_town_idx"]
-            .map(|index| [format!("{index} outdated_index")]);
-        assert_eq!(rows(&client, OUTDATED).await, named);
-        assert!(!searches_by_index(&client).await);
 
-        // Duplicates fail the change, and leave all as it was.
-        run(&client, "INSERT INTO towns VALUES ('київ')").await;
-        assert_eq!(failure(&client, "REINDEX TABLE visits").await, "23505");
-        assert_eq!(value(&other, EVRY).await, "0");
-        run(&client, "DELETE FROM towns WHERE name = 'київ'").await;
+    // The locale C has no letters beyond ASCII, so the same indexes are up to date there.
+    assert!(rows(&client_in(&cluster, "plain").await, OUTDATED).await.is_empty());
 
-        run(&client, "REINDEX TABLE visits").await;
-        run(&client, "REINDEX INDEX CONCURRENTLY by_trigrams").await;
-        assert_eq!(value(&other, EVRY).await, "1");
-        assert_eq!(failure(&other, "INSERT INTO towns VALUES ('київ')").await, "23505");
-        assert!(searches_by_index(&other).await);
-        assert!(rows(&other, OUTDATED).await.is_empty());
-    }
+    let client = client_in(&cluster, "german").await;
+    let other = client_in(&cluster, "german").await;
+    let named = ["by_trigrams", "towns_pkey", "visits_town_idx"]
+        .map(|index| [format!("{index} outdated_index")]);
+    assert_eq!(rows(&client, OUTDATED).await, named);
+    assert!(!searches_by_index(&client).await);
+
+    // Duplicates fail the change, and leave all as it was.
+    run(&client, "INSERT INTO towns VALUES ('київ')").await;
+    assert_eq!(failure(&client, "REINDEX TABLE visits").await, "23505");
+    assert_eq!(value(&other, EVRY).await, "0");
+    run(&client, "DELETE FROM towns WHERE name = 'київ'").await;
+
+    run(&client, "REINDEX TABLE visits").await;
+    run(&client, "REINDEX INDEX CONCURRENTLY by_trigrams").await;
+    assert_eq!(value(&other, EVRY).await, "1");
+    assert_eq!(failure(&other, "INSERT INTO towns VALUES ('київ')").await, "23505");
+    assert!(searches_by_index(&other).await);
+    assert!(rows(&other, OUTDATED).await.is_empty());
     expect_no_problems(&address(&cluster));
 }
 
