@@ -155,6 +155,7 @@ impl Store {
             RangeOp::Lock(lock) => RangeResponse::Lock(self.lock(&lock)),
             RangeOp::Unlock(_) => RangeResponse::Done,
             RangeOp::Commit1Pc(commit) => RangeResponse::Commit1Pc(self.commit(commit.writes)?),
+            RangeOp::ExpectsCommits(needs) => RangeResponse::ExpectsCommits(false, needs),
             other => panic!("unexpected request: {other:?}"),
         })
     }
