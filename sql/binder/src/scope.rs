@@ -2,7 +2,7 @@
 
 use crate::errors::{ambiguous_column, invalid_reference, undefined_column};
 use crate::notes::Meaning;
-use crate::suggest::with_suggestion;
+use crate::suggest::{with_hidden, with_suggestion};
 use crate::{Binder, Stored};
 use grammar::ast::{Ident, Span};
 use plan::expr::{ColId, Expr, ExprKind};
@@ -400,10 +400,11 @@ impl Binder<'_> {
         let (span, code) = (prefix[0].span, sqlstate::UNDEFINED_TABLE);
 
         // An alias hides the table's own name: say so.
-        let Some(item) = scope.items.iter().find(|item| self.refers_to(item, table)) else {
+        let is_renamed = |item: &&Item| item.name != table && self.refers_to(item, table);
+        let Some(item) = scope.items.iter().find(is_renamed) else {
             // For example `SELECT t.a` without a FROM clause.
             let message = format!("missing FROM-clause entry for table \"{table}\"");
-            return self.error_at(span, code, message);
+            return with_hidden(self.error_at(span, code, message), &scope.items);
         };
         let hint = format!("Perhaps you meant to reference the table alias \"{}\".", item.name);
         self.error_at(span, code, invalid_reference(table)).with_hint(hint)

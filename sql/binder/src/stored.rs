@@ -3,7 +3,7 @@
 
 use crate::notes::Meaning;
 use crate::query::Clause;
-use crate::scope::Scope;
+use crate::scope::{Item, Scope};
 use crate::{BindContext, Binder};
 use functions::Volatility;
 use functions::postgres::{is_immutable_cast, is_immutable_function, is_immutable_operator};
@@ -159,7 +159,8 @@ impl Binder<'_> {
     pub(crate) fn table_scope(&mut self, table: Option<&Table>) -> SqlResult<Scope<'static>> {
         let Some(table) = table else { return Ok(Scope::default()) };
         let (item, _) = self.table_item(table, &table.name, &[], None)?;
-        Ok(Scope::of(vec![item]))
+        let schema = self.context.catalog.schema_name(table.schema);
+        Ok(Scope::of(vec![Item { schema, ..item }]))
     }
 }
 

@@ -115,7 +115,7 @@ pub trait CatalogView: Send + Sync {
     }
     /// The name of a schema.
     fn schema_name(&self, oid: Oid) -> Option<String>;
-    /// While a query of the server's own is bound: the catalog for what users have written, without the server's exemptions.
+    /// The catalog for what users have stored, if this one has the server's exemptions or a trigger's transition tables.
     fn for_user_text(&self) -> Option<Arc<dyn CatalogView>> {
         None
     }

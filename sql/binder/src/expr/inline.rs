@@ -115,7 +115,7 @@ impl Binder<'_> {
     }
 
     /// A body that reads a relation needs the privileges and policies of its caller. A stored expression is computed apart
-    /// from those of its statement, and a query of the server's own has exemptions.
+    /// from those of its statement, a query of the server's own has exemptions, and one of a trigger has transition tables.
     fn may_inline_reads(&self) -> bool {
         !self.is_stored && self.context.catalog.for_user_text().is_none()
     }

@@ -146,8 +146,8 @@ impl StatementContext {
             _ => {}
         }
 
-        // Only superusers write to the system's own tables.
-        if built_in::is_system_relation(object) {
+        // Only superusers write to the system's own tables. An UPDATE of `pg_settings` is a SET.
+        if built_in::is_system_relation(object) && object.name() != "pg_settings" {
             held & (right::SELECT | right::REFERENCES | right::TRIGGER | right::MAINTAIN)
         } else {
             held

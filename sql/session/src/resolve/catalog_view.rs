@@ -146,7 +146,12 @@ impl CatalogView for StatementContext {
     }
 
     fn for_user_text(&self) -> Option<Arc<dyn CatalogView>> {
-        let mut view = self.security.as_ref()?.plain.without_notes();
+        let mut view = match &self.security {
+            Some(security) => security.plain.without_notes(),
+            None if self.transition.is_some() => self.without_notes(),
+            None => return None,
+        };
+        view.transition = None;
         view.notes.clone_from(&self.notes);
         Some(Arc::new(view))
     }

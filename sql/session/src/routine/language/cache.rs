@@ -28,6 +28,8 @@ pub struct Cache {
     /// `None` until the first call, so that other sessions take no lock.
     code: Option<Arc<SharedCode>>,
     view: Option<(ViewKey, Arc<StatementContext>)>,
+    /// The same with the tables of a trigger. Its code and the functions that it calls take turns, so both views are kept.
+    trigger_view: Option<Arc<StatementContext>>,
     /// The view has nothing that belongs to one transaction.
     is_view_plain: bool,
     /// It is from an earlier transaction, and this one has not asked for it yet.
@@ -59,8 +61,8 @@ impl Reclaim for SharedCode {
     }
 }
 
-/// Catalog, own changes of it, search path, tables of a trigger, old snapshot.
-type ViewKey = (u64, u64, u64, usize, Option<Timestamp>);
+/// Catalog, own changes of it, search path, old snapshot.
+type ViewKey = (u64, u64, u64, Option<Timestamp>);
 
 impl Cache {
     /// The transaction ends. Returns what may serve the next one.
@@ -83,6 +85,7 @@ impl Cache {
             }
         }
 
+        self.trigger_view = None;
         self.is_view_inherited = true;
     }
 
@@ -127,17 +130,15 @@ pub(super) fn borrow_view<'t>(
     shared: &Arc<SessionState>,
     transaction: &'t mut Transaction,
 ) -> &'t Arc<StatementContext> {
-    // Each run of a trigger has its own tables under the same names, so they are a part of the key.
     let key = (
         shared.engine.catalog().current_id(),
         transaction.changes_version,
         shared.guc.lock().path_version(),
-        transaction.transition.as_ref().map_or(0, |tables| Arc::as_ptr(tables) as usize),
         transaction.old_snapshot(shared),
     );
     let is_inherited = std::mem::take(&mut transaction.functions.is_view_inherited);
     let is_plain = |transaction: &Transaction| {
-        matches!(key, (_, 0, _, 0, None))
+        matches!(key, (_, 0, _, None))
             && transaction.first_catalog.as_ref().is_none_or(|first| first.id() == key.0)
             && !shared.is_in_past()
     };
@@ -146,10 +147,22 @@ pub(super) fn borrow_view<'t>(
     let known = transaction.functions.view.take();
     let known = known.filter(|(own, _)| *own == key && (!is_inherited || is_plain(transaction)));
     let entry = known.unwrap_or_else(|| {
-        let view = statement_view(shared, Some(&*transaction));
+        let mut view = statement_view(shared, Some(&*transaction));
+        view.transition = None;
+        transaction.functions.trigger_view = None;
         transaction.functions.is_view_plain = is_plain(transaction);
         transaction.functions.code().programs.clear();
         (key, Arc::new(view))
     });
-    &transaction.functions.view.insert(entry).1
+    let (_, view) = transaction.functions.view.insert(entry);
+    let Some(tables) = &transaction.transition else { return view };
+
+    // Each run of a trigger has its own tables under the same names.
+    let known = &mut transaction.functions.trigger_view;
+    known.take_if(|own| !own.transition.as_ref().is_some_and(|own| Arc::ptr_eq(own, tables)));
+    known.get_or_insert_with(|| {
+        let mut own = view.without_notes();
+        own.transition = Some(tables.clone());
+        Arc::new(own)
+    })
 }

@@ -1,5 +1,6 @@
 //! What a call changes in the session while it runs, and how deep calls may be.
 
+use super::Transition;
 use crate::state::errors;
 use crate::state::guc::GucMark;
 use crate::state::identity::set_parameter;
@@ -9,6 +10,7 @@ use crate::transaction::modes::NamedMode;
 use catalog::{CatalogSnapshot, Oid};
 use executor::{ExecError, TxnOwner};
 use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use txn::ViewScope;
 use types::{SqlError, SqlResult, sqlstate};
@@ -41,6 +43,8 @@ pub(super) struct CallScope<'t> {
     last_cursor: Option<u64>,
     /// The mode of the transaction, if the function has its own.
     was_read_only: Option<bool>,
+    /// The transition tables of the caller, which only its own code may read.
+    transition: Option<Arc<Transition>>,
     could_end: bool,
     was_stable: bool,
     endings: u32,
@@ -92,6 +96,7 @@ impl Entry<'_> {
             is_confined: confined.is_some(),
             last_cursor: stranger.map(|_| shared.portals.last()),
             was_read_only,
+            transition: transaction.transition.take(),
             could_end,
             was_stable: std::mem::replace(&mut transaction.is_in_stable_function, !self.is_fresh),
             endings,
@@ -142,6 +147,7 @@ impl Drop for CallScope<'_> {
     fn drop(&mut self) {
         let (shared, transaction) = (self.shared, &mut self.transaction);
         shared.code_depth.fetch_sub(1, Ordering::Relaxed);
+        transaction.transition = self.transition.take();
         transaction.can_end = self.could_end;
         transaction.is_in_stable_function = self.was_stable;
         if transaction.endings != self.endings {

@@ -50,9 +50,8 @@ impl Cached {
         // A polymorphic function has other plans for other types of arguments, and one of RECORD for other columns.
         let (view, called, text) =
             (current_view(call.shared, call.transaction), call.function, call.body());
-        let (types_key, has_tables) =
-            (call.shared.guc.lock().derived().types_key, view.transition.is_some());
-        let mode = (has_tables, called.has_inverse(), &called.columns);
+        let types_key = call.shared.guc.lock().derived().types_key;
+        let mode = (called.has_inverse(), &called.columns);
         let surroundings = FxBuildHasher.hash_one((&called.args, types_key, view.role, mode));
         let (key, function) =
             ((called.oid, called.collation, surroundings), view.catalog.function(called.oid));
@@ -73,7 +72,7 @@ impl Cached {
             catalog: view.catalog.base_id(),
             function: function.cloned(),
             args: called.args.clone(),
-            is_lasting: !has_tables && text.len() <= LASTING_BYTES_MAX,
+            is_lasting: text.len() <= LASTING_BYTES_MAX,
             ..Cached::new(text, statements)
         });
         call.transaction.functions.make_room(text.len() * SYNTAX_BYTES);

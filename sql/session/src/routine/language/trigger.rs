@@ -140,9 +140,7 @@ pub async fn fire(
     };
 
     let mut transaction = entry.enter(shared, txn)?;
-
-    // A trigger may cause others: the tables of this one come back after them.
-    let outer = std::mem::replace(&mut transaction.transition, Transition::new(firing));
+    transaction.transition = Transition::new(firing);
 
     // `pg_trigger_depth()` shows this.
     let depth = shared.trigger_depth.fetch_add(1, Ordering::Relaxed);
@@ -156,7 +154,6 @@ pub async fn fire(
     // This is done after an error, too: a handler may let the statement go on.
     transaction.firing.pop();
     shared.trigger_depth.store(depth, Ordering::Relaxed);
-    transaction.transition = outer;
     Ok(result?)
 }
 

@@ -48,7 +48,8 @@ impl SessionProgram {
         let surroundings =
             (called.returns.oid, called.collation, view.shared.guc.lock().derived().types_key);
         let fits = |origin: &Origin| {
-            Arc::ptr_eq(&origin.function, function)
+            Arc::ptr_eq(&origin.view, view)
+                && Arc::ptr_eq(&origin.function, function)
                 && origin.args == called.args
                 && origin.surroundings == surroundings
         };
