@@ -6,8 +6,8 @@ use crate::workload::number;
 use futures::future::{Either, select};
 use std::pin::pin;
 
-/// No number of whole pages makes it up, so the last page of its resolution is as small as a short commit.
-const ROWS: u32 = 4_100;
+/// Whole pages leave two rows. Those are too few for a span, so their resolution looks like that of a short commit.
+const ROWS: u32 = 4_098;
 
 /// Commits a batch of rows. True if that has taken one command.
 async fn is_uncut(script: &Script, batch: u32) -> bool {
