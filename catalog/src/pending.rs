@@ -108,7 +108,7 @@ impl CatalogChanges {
         let changed = self.over(committed);
         let mut found = new_violations(committed, &changed, &self.changed());
 
-        // A copier must name each relation that it has left out.
+        // A copier must name each object that it has left out.
         found.retain(|own| {
             self.is_copy || self.has_changed(own.other) || !own.may_be_constant(committed, &changed)
         });

@@ -17,7 +17,7 @@ mod tests;
 
 pub use table::UncoveredPart;
 
-use crate::descriptor::{Dependency, Descriptor, Object, Oid, Table};
+use crate::descriptor::{Dependency, Descriptor, Object, Oid, Table, Type};
 use crate::snapshot::CatalogSnapshot;
 use std::collections::BTreeSet;
 use std::fmt;
@@ -98,20 +98,22 @@ pub fn new_violations(
 }
 
 impl Violation {
-    /// True if it may be a constant such as `'123456'::regclass`, which PostgreSQL stores whether or not there is such a
-    /// relation. One that the earlier catalog has was dropped since.
+    /// True if it may be a constant such as `'123456'::regclass`, which PostgreSQL stores whether or not there is such an
+    /// object. One that the earlier catalog has was dropped since.
     pub fn may_be_constant(&self, before: &CatalogSnapshot, after: &CatalogSnapshot) -> bool {
         let Some(object) = after.object(self.object) else { return false };
         let is_of_text =
             self.part != 0 || matches!(object, Descriptor::Function(_) | Descriptor::Type(_));
-        let is_whole_relation = |own: &Dependency| {
-            (own.part, own.class, own.object, own.column)
-                == (self.part, Table::CLASS, self.other, 0)
+
+        // A text names a configuration of text search as it names a type.
+        let is_named = |own: &Dependency| {
+            (own.part, own.object, own.column) == (self.part, self.other, 0)
+                && [Table::CLASS, Type::CLASS].contains(&own.class)
         };
         self.rule == Invariant::DependencyExists
             && is_of_text
             && before.object_with(self.other).is_none()
-            && object.header().dependencies.iter().any(is_whole_relation)
+            && object.header().dependencies.iter().any(is_named)
     }
 }
 

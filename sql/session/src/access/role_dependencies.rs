@@ -75,7 +75,7 @@ pub fn others_in(acl: &[AclItem], owner: Oid) -> std::collections::BTreeSet<Oid>
 pub fn column_acls(object: &Descriptor) -> Vec<(i16, &Vec<AclItem>)> {
     match object {
         Descriptor::Table(table) => {
-            table.columns.iter().filter_map(|c| Some((c.attnum, c.acl.as_ref()?))).collect()
+            table.visible_columns().filter_map(|c| Some((c.attnum, c.acl.as_ref()?))).collect()
         }
         Descriptor::View(view) => {
             view.columns.iter().zip(1..).filter_map(|(c, at)| Some((at, c.acl.as_ref()?))).collect()

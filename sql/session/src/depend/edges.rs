@@ -566,9 +566,30 @@ impl Edges<'_> {
         for column in columns.iter().filter_map(|id| table.column(*id)) {
             // An index on an expression is about the columns in it.
             match column.generated.as_ref().filter(|_| column.is_hidden) {
-                Some(expression) => self.expression(dependent, Auto, table, expression),
+                Some(expression) => {
+                    self.expression(dependent, Auto, table, expression);
+                    self.result_type(dependent, table, expression, column.ty);
+                }
                 None => self.add(dependent, Auto, Address::column(table.oid, column.attnum)),
             }
+        }
+    }
+
+    /// An expression needs its type, unless it does so by way of what it names. That of a field, `(a).b`, does not.
+    fn result_type(&mut self, dependent: Address, table: &Table, text: &str, ty: SqlType) {
+        if ty.oid <= BUILT_IN_MAX {
+            return;
+        }
+        let found = References::of(text);
+        let read = table.visible_columns().filter(|own| found.columns.contains(&own.attnum));
+        let functions = found.functions.iter().filter_map(|oid| self.catalog.function(*oid));
+        let operators = found.operators.iter().filter_map(|oid| self.catalog.get::<Operator>(*oid));
+
+        let results = functions.map(|own| own.returns).chain(operators.map(|own| own.returns));
+        let mut named: Vec<Oid> = read.map(|own| own.ty.oid).chain(results).collect();
+        named.extend(&found.types);
+        if !named.contains(&ty.oid) {
+            self.column_type(dependent, ty);
         }
     }
 }
