@@ -35,17 +35,6 @@ CREATE FUNCTION guarded_rows() RETURNS SETOF int STABLE LANGUAGE sql AS 'TABLE p
 CREATE FUNCTION of_rows(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.guarded_rows() v'
 CREATE FUNCTION of_role(int) RETURNS int IMMUTABLE LANGUAGE sql AS $$SELECT (current_user::text <> 'app')::int * 1000 + $1$$
 
-CREATE FUNCTION stable_table(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.closed'
-CREATE FUNCTION stable_column(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.half_closed'
-CREATE FUNCTION stable_view(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.invoker'
-CREATE FUNCTION stable_policy(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.guarded'
-CREATE FUNCTION stable_nested(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT probe.stable_table($1) + 0'
-CREATE FUNCTION stable_caller(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT probe.inlined(min(v) + $1) FROM probe.guarded'
-CREATE FUNCTION closed_rows() RETURNS SETOF int STABLE LANGUAGE sql AS 'TABLE probe.closed'
-CREATE FUNCTION stable_rows(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.closed_rows() v'
-CREATE FUNCTION stable_closed(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT min(v) + 1000 + $1 FROM probe.guarded'
-REVOKE EXECUTE ON FUNCTION stable_closed FROM PUBLIC
-
 CREATE FUNCTION definer(int) RETURNS int IMMUTABLE SECURITY DEFINER LANGUAGE plpgsql AS 'BEGIN RETURN $1 + 1000; END'
 CREATE FUNCTION inlined(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT $1 + 1000'
 CREATE FUNCTION of_definer(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT probe.definer($1)'
@@ -88,3 +77,14 @@ CREATE SERVER far FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', p
 CREATE USER MAPPING FOR PUBLIC SERVER far OPTIONS (user 'postgres', password_required 'false')
 CREATE FOREIGN TABLE far_closed (v int) SERVER far OPTIONS (schema_name 'probe', table_name 'closed')
 CREATE FUNCTION of_foreign(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.far_closed'
+
+CREATE FUNCTION stable_table(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.closed'
+CREATE FUNCTION stable_column(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.half_closed'
+CREATE FUNCTION stable_view(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.invoker'
+CREATE FUNCTION stable_policy(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.guarded'
+CREATE FUNCTION stable_nested(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT probe.stable_table($1) + 0'
+CREATE FUNCTION stable_caller(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT probe.inlined(min(v) + $1) FROM probe.guarded'
+CREATE FUNCTION closed_rows() RETURNS SETOF int STABLE LANGUAGE sql AS 'TABLE probe.closed'
+CREATE FUNCTION stable_rows(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT max(v) + $1 FROM probe.closed_rows() v'
+CREATE FUNCTION stable_closed(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT min(v) + 1000 + $1 FROM probe.guarded'
+REVOKE EXECUTE ON FUNCTION stable_closed FROM PUBLIC
