@@ -149,9 +149,13 @@ fn concerned(before: &CatalogSnapshot, after: &CatalogSnapshot, changed: &[Oid])
                 if is_same_to_others(old, new) =>
             {
                 if old.children != new.children {
+                    out.extend(after.referencing_tables(oid).map(|table| table.oid));
+                }
+
+                // A new child is added at the end.
+                if !new.children.starts_with(&old.children) {
                     let listed: BTreeSet<&Oid> = new.children.iter().collect();
                     out.extend(old.children.iter().filter(|child| !listed.contains(child)));
-                    out.extend(after.referencing_tables(oid).map(|table| table.oid));
                 }
             }
             (Descriptor::Table(_), _) | (_, None) => different.push(oid),

@@ -258,6 +258,7 @@ pub(crate) fn check_covers_partition_key(table: &Table, index: &Index) -> SqlRes
         true => "UNIQUE",
         false => "EXCLUDE",
     };
+
     let error = match table.uncovered_part(index) {
         None => return Ok(()),
         Some(UncoveredPart::Expression) => {
