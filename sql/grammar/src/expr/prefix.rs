@@ -2,7 +2,7 @@
 
 use super::precedence::{self, is_operator, is_string};
 use super::word::word;
-use crate::ast::{AccessExpr, Expr, TokenSpan, UnaryOperator};
+use crate::ast::{AccessExpr, Expr, TokenSpan, UnaryOperator, Value, ValueWithSpan};
 use crate::parser::Parser;
 use crate::phrases::Phrases;
 use crate::query;
@@ -81,10 +81,21 @@ fn parentheses(parser: &mut Parser<'_>) -> Parsed<Expr> {
     indirection(parser, root)
 }
 
-/// `.field`, `.*`, `[index]` and `[from:to]` behind a value.
+/// `.field`, `.*`, `[index]` and `[from:to]` behind a name, a parameter or parentheses. So `f(a)[1]` is an error.
 pub(super) fn indirection(parser: &mut Parser<'_>, root: Expr) -> Parsed<Expr> {
-    let mut chain = Vec::new();
+    let may_have_parts = matches!(
+        root,
+        Expr::Identifier(_)
+            | Expr::CompoundIdentifier(_)
+            | Expr::Value(ValueWithSpan { value: Value::Placeholder(_), .. })
+            | Expr::Nested(_)
+            | Expr::Subquery(_)
+    );
+    if !may_have_parts && !parser.takes_old_spellings() {
+        return Ok(root);
+    }
 
+    let mut chain = Vec::new();
     loop {
         if parser.consume_token(&Token::Period) {
             chain.push(field(parser)?);

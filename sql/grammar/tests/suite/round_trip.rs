@@ -124,6 +124,7 @@ fn old_spellings_survive_printing_and_only_the_catalog_may_have_them() {
     for sql in [
         "select a::nvarchar(max), a::array<int>, a::float(5, 2)",
         "select interval '1' day(3), current_date(), cast(a as date format 'DD')",
+        "select f(a)[1], array[1, 2][1:], row(1, 2).f1",
         "(select a order by a) order by b",
         "(select a limit 2 offset 2) limit 1 offset 1",
         "with a as (select 1) (with b as (select 2) select 3)",
