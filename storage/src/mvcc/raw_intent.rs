@@ -154,9 +154,12 @@ impl Head {
             false => (None, 0),
         };
         let sequence = found.as_ref().map_or(0, IntentLock::sequence);
-        let is_shared = found.is_some_and(|found| found.is_shared());
         let mut bytes = std::mem::take(&mut self.bytes);
         stored[..lock + length].clone_into(&mut bytes);
+
+        // The byte that says `None` is no lock.
+        let lock = if found.is_some() { lock } else { bytes.len() };
+        let is_shared = found.is_some_and(|found| found.is_shared());
         *self = Head { bytes, txn, anchor, ts, lock, is_shared, sequence };
         Ok(())
     }

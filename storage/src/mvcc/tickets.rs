@@ -77,10 +77,10 @@ mod tests {
     fn tickets_keep_their_stored_form_and_are_collected_by_pages() {
         let answer = || Some(vec![9].into());
         let forms: [(TicketState, &[u8]); 4] = [
-            (TicketState::Renewed, &[7, 0, 0]),
-            (TicketState::Claimed { txn: TxnId(5), answer: answer() }, &[7, 1, 1, 5, 1, 1, 9]),
-            (TicketState::Committed { answer: answer() }, &[7, 2, 2, 1, 1, 9]),
-            (TicketState::Fenced, &[7, 3, 3]),
+            (TicketState::Renewed, &[9, 0, 0]),
+            (TicketState::Claimed { txn: TxnId(5), answer: answer() }, &[9, 1, 1, 5, 1, 1, 9]),
+            (TicketState::Committed { answer: answer() }, &[9, 2, 2, 1, 1, 9]),
+            (TicketState::Fenced, &[9, 3, 3]),
         ];
         let engine = Engine::in_memory(MemDisk::default());
         for (number, (state, form)) in (0_u8..).zip(forms) {
