@@ -12,6 +12,14 @@ SELECT false AND EXISTS (TABLE closed);
 --   PostgreSQL: f
 --   ShardDB:    ERROR:  42501
 
+-- | an error in the body of a SQL function whose call no row reaches, such as a schema without USAGE | is raised if the planner tries to inline the body | is not raised |
+-- Class: lenient
+CREATE SCHEMA shut; CREATE FUNCTION shut.one() RETURNS int RETURN 1; CREATE FUNCTION outer_one() RETURNS int LANGUAGE sql AS 'SELECT shut.one()';
+CREATE TABLE t AS SELECT 1 AS k; GRANT SELECT ON t TO PUBLIC; CREATE ROLE passer_by; SET ROLE passer_by;
+SELECT CASE WHEN k < 0 THEN outer_one() ELSE 0 END FROM t;
+--   PostgreSQL: ERROR:  42501
+--   ShardDB:    0
+
 -- | values in the DETAIL of a broken constraint or check option | are told as far as the role may read the columns | are told to roles that may read the whole table |
 -- Class: stricter
 CREATE TABLE t (a int CHECK (a > 0), b int); CREATE ROLE column_reader; GRANT SELECT (a), INSERT (a) ON t TO column_reader; SET ROLE column_reader;

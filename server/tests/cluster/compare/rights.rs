@@ -154,7 +154,8 @@ fn exceptions(place: &[String]) -> impl Iterator<Item = (&str, &str)> {
 
 #[test]
 fn no_exception_is_a_wrong_answer() {
-    for (_, quotation) in exceptions(&paragraphs("rights/places.sql").concat()) {
+    let places = ["rights/places.sql", "rights/unreached.sql"].map(paragraphs).concat();
+    for (_, quotation) in exceptions(&places.concat()) {
         assert!(Excuse::quoting(quotation).covers(Outcome::OtherError), "{quotation}");
     }
 }
