@@ -146,6 +146,15 @@ impl Assigner<'_, '_> {
             ExprKind::Call(callee, args) if functions::sql_json::is_construct(callee.name()) => {
                 self.all(args).map(|_| Derived::Nothing)?
             }
+            // COLLATION FOR answers a conflict with NULL, and does not hand it on.
+            ExprKind::Call(callee, args) if callee.name() == "pg_collation_for" => {
+                let inputs = self.all(args)?;
+                if let Derived::Conflict(..) = inputs {
+                    self.follow(expr, inputs)?;
+                    return Ok(self.of_type(ty));
+                }
+                inputs
+            }
             ExprKind::Subquery(subquery) => {
                 self.rel(&mut subquery.rel)?;
                 let gives_rows =

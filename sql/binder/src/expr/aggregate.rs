@@ -251,11 +251,22 @@ impl Binder<'_> {
         star: bool,
     ) -> SqlResult<ResolvedAggregate> {
         // The search path finds `min` and `max` of `citext` where it finds the type's operators.
-        let args = match name.schema.is_none() && matches!(name.name.as_str(), "min" | "max") {
-            true => {
-                args.into_iter().map(|arg| self.comparable(None, arg)).collect::<SqlResult<_>>()?
+        // `pg_catalog` has only those of text, but a stored definition has that schema for the ones of `citext` too. So
+        // its binding has a qualifier that no operator has.
+        let qualifier = match (name.schema.as_deref(), name.name.as_str()) {
+            (None, "min" | "max") => Some(None),
+            (Some("pg_catalog"), "min" | "max")
+                if self.is_new_text() || self.bindings.is_some() =>
+            {
+                Some(Some(format!("pg_catalog.{}", name.name)))
             }
-            false => args,
+            _ => None,
+        };
+        let args = match qualifier {
+            Some(qualifier) => (args.into_iter())
+                .map(|arg| self.comparable(qualifier.as_deref(), arg))
+                .collect::<SqlResult<_>>()?,
+            None => args,
         };
         let actual = type_oids(&args);
 

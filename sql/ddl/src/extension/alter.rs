@@ -5,6 +5,7 @@ use crate::Ddl;
 use catalog::{DependencyKind, Descriptor, Extension, Oid};
 use grammar::ast::Ident;
 use grammar::utility::ExtensionChange;
+use sql::access::refused;
 use sql::common::missing::no_object;
 use sql::common::names::fold;
 use sql::extensions::{PLPGSQL, Package, is_relocatable};
@@ -43,6 +44,7 @@ impl Ddl<'_> {
     fn alter_plpgsql(&self, change: &ExtensionChange) -> SqlResult<()> {
         let (name, installed) = (PLPGSQL.name, PLPGSQL.release);
         match change {
+            _ if !self.view().is_superuser => Err(refused("must be owner of extension plpgsql")),
             ExtensionChange::Update(Some(wanted)) if wanted != installed => {
                 Err(no_path(name, installed, wanted))
             }

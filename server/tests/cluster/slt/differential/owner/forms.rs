@@ -102,7 +102,9 @@ async fn forms(
     let columns = postgres.rows(&COLUMNS.replace("$words", &words)).await;
     let columns: Vec<Column> = columns.iter().filter_map(|row| column(row)).collect();
     let built_in = functions(postgres, &words, "oid < 16384").await;
-    let plain = functions(postgres, &words, "prokind = 'f'").await;
+    let no_aggregate =
+        "proname NOT IN (SELECT proname FROM pg_catalog.pg_proc WHERE prokind <> 'f')";
+    let plain = functions(postgres, &words, no_aggregate).await;
 
     let qualified = rewrite::catalog_calls(&judge.qualified(sql).await, &built_in);
     [
