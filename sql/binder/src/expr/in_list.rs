@@ -110,6 +110,8 @@ impl Binder<'_> {
         // An operator for any array names no type that the operands could be converted to. They
         // take their common type.
         let eq = self.built_in_operator("=", arg.ty.oid, common)?;
+        let ne = negated.then(|| self.built_in_operator("<>", arg.ty.oid, common).ok()).flatten();
+        self.note_operator(ne.unwrap_or(eq));
         let own = |code: Oid| if types::code_of(common) == code { common } else { code };
         let arg_type = if arg.ty.oid == oid::UNKNOWN { common } else { own(eq.left) };
         let arg = if crate::coerce::is_polymorphic(arg_type) {
@@ -243,6 +245,7 @@ impl Binder<'_> {
         if op.returns != oid::BOOL {
             return Err(not_boolean());
         }
+        self.note_operator(op);
         let decided_left = if arg.ty.oid == oid::UNKNOWN { element } else { arg.ty.oid };
         let poly = polymorphic(&[op.left, op.right], &[decided_left, element]).unwrap_or_default();
         let arg = self.argument(arg, op.left, &poly)?;

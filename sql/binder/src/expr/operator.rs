@@ -201,6 +201,26 @@ impl Binder<'_> {
         }
     }
 
+    /// An operator needs EXECUTE on its function. For the type of an extension, the catalog's operator names that.
+    pub(super) fn note_operator(&mut self, op: &Operator) {
+        let is_same = |own: &plan::UserOperator| {
+            own.left.max(own.right) > types::BUILT_IN_MAX
+                && [own.left, own.right].map(types::code_of) == [op.left, op.right]
+        };
+        let function = match operator_function(op) {
+            0 => {
+                // A database may have thousands of schemas, so those of the search path are asked first.
+                let catalog = self.context.catalog;
+                let find = |among: Vec<_>| among.into_iter().find(is_same);
+                let found = find(catalog.operators(None, op.symbol))
+                    .or_else(|| find(catalog.all_operators(op.symbol)));
+                found.map_or(0, |own| own.function)
+            }
+            function => function,
+        };
+        self.note_called(function);
+    }
+
     /// Brings operands to the operator's types.
     pub fn operator_args(
         &mut self,
@@ -208,7 +228,7 @@ impl Binder<'_> {
         a: Expr,
         b: Expr,
     ) -> SqlResult<(Vec<Expr>, SqlType)> {
-        self.note_called(operator_function(op));
+        self.note_operator(op);
         let declared = [op.left, op.right];
         let actual = [a.ty.oid, b.ty.oid];
         let poly = polymorphic(&declared, &actual).unwrap_or_default();
@@ -327,7 +347,7 @@ impl Binder<'_> {
         match self.choose(&signatures, &[arg.ty.oid]) {
             Choice::One(i) => {
                 let op = candidates[i];
-                self.note_called(operator_function(op));
+                self.note_operator(op);
                 let arg = self.implicit(arg, SqlType::new(op.right))?;
                 let ty = SqlType::new(op.returns);
                 Ok(Expr::new(ExprKind::Call(Callee::Operator(op), vec![arg]), ty))
