@@ -41,7 +41,7 @@ impl Ddl<'_> {
     }
 
     /// This one is a part of the server.
-    fn alter_plpgsql(&self, change: &ExtensionChange) -> SqlResult<()> {
+    fn alter_plpgsql(&mut self, change: &ExtensionChange) -> SqlResult<()> {
         let (name, installed) = (PLPGSQL.name, PLPGSQL.release);
         match change {
             _ if !self.view().is_superuser => Err(refused("must be owner of extension plpgsql")),

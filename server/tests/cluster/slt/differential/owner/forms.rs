@@ -128,14 +128,15 @@ async fn functions(postgres: &mut Session, words: &str, condition: &str) -> Hash
 }
 
 /// A trigger runs the statement. The rows of a query come back through a table, which is made from the transition table too.
+/// Nothing is temporary: PostgreSQL would refuse to prepare the script's transaction even after the rollback.
 fn in_trigger(sql: &str, answer: &Answer) -> String {
     let (body, read) = match answer {
         Answer::Rows(width @ 1.., _) if !starts_with(sql, &WRITES) => {
             let names: Vec<String> = (1..=*width).map(|number| format!("c{number}")).collect();
-            let table = format!("CREATE TEMP TABLE probe_rows ({})", names.join(", "));
+            let table = format!("CREATE TABLE public.probe_rows ({})", names.join(", "));
             (
                 format!("{table} AS SELECT probe.* FROM ({sql}\n) probe, probe_new"),
-                "TABLE probe_rows",
+                "TABLE public.probe_rows",
             )
         }
         Answer::Rows(1.., _) => (format!("EXECUTE $returning${sql}$returning$"), ""),
@@ -143,9 +144,9 @@ fn in_trigger(sql: &str, answer: &Answer) -> String {
     };
 
     format!(
-        "CREATE FUNCTION pg_temp.probe() RETURNS trigger LANGUAGE plpgsql AS $probe$ BEGIN {body}\n; RETURN NULL; END $probe$;
-         CREATE TEMP TABLE probe_fired (n int);
-         CREATE TRIGGER probe AFTER INSERT ON probe_fired REFERENCING NEW TABLE probe_new EXECUTE FUNCTION pg_temp.probe();
-         INSERT INTO probe_fired VALUES (1); {read}"
+        "CREATE FUNCTION public.probe_trigger() RETURNS trigger LANGUAGE plpgsql AS $probe$ BEGIN {body}\n; RETURN NULL; END $probe$;
+         CREATE TABLE public.probe_fired (n int);
+         CREATE TRIGGER probe AFTER INSERT ON public.probe_fired REFERENCING NEW TABLE probe_new EXECUTE FUNCTION public.probe_trigger();
+         INSERT INTO public.probe_fired VALUES (1); {read}"
     )
 }
