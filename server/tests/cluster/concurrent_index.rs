@@ -117,3 +117,15 @@ async fn without_writers_a_concurrent_build_writes_no_entry_singly() {
     }
     assert_eq!(value(&client, "SELECT count(*) FROM sharddb.check('t')").await, "0");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn entries_that_are_larger_than_their_rows_leave_the_memory() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    run(&client, "CREATE TABLE t AS SELECT generate_series(1, 10000) id").await;
+    run(&client, "SET work_mem = '1MB'; SET temp_file_limit = 1").await;
+
+    let build = "CREATE INDEX CONCURRENTLY ON t (repeat(md5(id::text), 20))";
+    let error = client.batch_execute(build).await.expect_err("the sort needs a file");
+    assert_eq!(error.code().map(|code| code.code()), Some("53400"));
+}

@@ -37,6 +37,9 @@ use types::SqlResult;
 /// A very low `sharddb.transaction_spill_bytes` makes blocks smaller, down to this.
 const BLOCK_BYTES_MIN: usize = 512;
 
+/// The entries of so many rows are made between two looks at the sorter's memory. They may be far larger than their rows.
+const PAGE_ROWS: u64 = 2_048;
+
 /// A unique index that differs from its table after so many passes counts as having duplicates.
 const PASSES_MAX: usize = 2;
 
@@ -155,7 +158,8 @@ impl Ddl<'_> {
         span: Span,
         mut visit: impl FnMut(IndexEntry, &Key),
     ) -> SqlResult<TxnScanPage> {
-        let page = large_values::scan(page_of(span), maker.reader.columns(), txn).await;
+        let request = TxnScan { limit_rows: PAGE_ROWS, ..page_of(span) };
+        let page = large_values::scan(request, maker.reader.columns(), txn).await;
         let page = page.map_err(|error| self.failed(error))?;
         for (key, stored) in &page.rows {
             let row = maker.reader.read(stored)?;
