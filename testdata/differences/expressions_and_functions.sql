@@ -186,3 +186,10 @@ SELECT f();
 -- | `=` on the shapes of PostGIS, outside the search path | is refused as ambiguous (42725), or compares them as `bytea` | compares two shapes of one type, and is refused otherwise (42883) |
 -- Class: stricter, lenient
 -- Not shown: it needs PostGIS on both servers.
+
+-- | a plain function named like an aggregate of 15 | is called by its name | is called only with its schema; the bare call is refused (42883) |
+-- Class: stricter
+CREATE FUNCTION max(bytea) RETURNS int LANGUAGE sql AS 'SELECT 1';
+SELECT max('a'::bytea);
+--   PostgreSQL: 1
+--   ShardDB:    ERROR:  42883
