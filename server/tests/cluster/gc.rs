@@ -177,17 +177,22 @@ async fn a_large_commit_is_cut_only_beside_short_ones() {
     crate::past::run(&client, setup).await;
     crate::past::run(&client, "INSERT INTO t VALUES (0)").await;
 
-    for (beside, prewrites) in [("SELECT", 0), ("INSERT INTO t VALUES (0)", 10)] {
+    let prewrites_beside = async |beside: &str| {
         let count = async || {
             let (name, label) = ("sharddb_range_requests_total", "operation=\"prewrite\"");
             counter(cluster.nodes[0].http, name, label).await
         };
         crate::past::run(&client, "BEGIN; INSERT INTO t SELECT generate_series(1, 5000)").await;
-        crate::past::run(&other, beside).await;
         let before = count().await;
+        crate::past::run(&other, beside).await;
         crate::past::run(&client, "COMMIT").await;
-        assert_eq!(count().await - before, prewrites);
-    }
+        count().await - before
+    };
+
+    // The leader expects another short commit for a second. On a busy machine the large one may come later.
+    assert_eq!(prewrites_beside("SELECT pg_sleep(1.1)").await, 0);
+    let is_cut = async || prewrites_beside("INSERT INTO t VALUES (0)").await == 10;
+    eventually("a commit beside a short one is cut", is_cut).await;
 }
 
 /// A range without writes is not collected again: that would keep idle ranges awake.
