@@ -34,6 +34,7 @@ async fn report(engine: &Engine) -> KvResult<()> {
             new_storages: Since(client.new_storages()),
         }))
     };
+
     if let MetaResponse::TablesWanted =
         send(None, TablespaceReport::default(), client.take_commit_samples()).await?
     {

@@ -308,6 +308,7 @@ async fn resolve_pages(
             let make = |_: &[Key], _: Attempt| {
                 RangeOp::ResolvePage(ResolvePageRequest { txn, status, span: rest.clone() })
             };
+
             next = match core.scatter(vec![start], sending, make).await.complete()?.pop() {
                 Some((_, Sent { response: RangeResponse::Gc(page), .. })) => page.next,
                 _ => return Err(mismatch("a page of intents")),
