@@ -154,8 +154,12 @@ pub(crate) async fn run_block(
         .map_err(|error| context::transposed(error, code, sql, "inline_code_block"))?;
     let program = Trees::new(shared, code.len(), Arc::new(program));
     let mut own = SessionProgram::new(Arc::clone(&program));
-    let mut interpreter = Interpreter::new(shared, transaction, &mut own);
-    interpreter.body().await.map(|_| ())
+
+    // As a function, it does not see the transition tables of a trigger that runs it.
+    let outer = transaction.transition.take();
+    let done = Interpreter::new(shared, transaction, &mut own).body().await.map(|_| ());
+    transaction.transition = outer;
+    done
 }
 
 /// The settings of the session, which name objects as its search path finds them.
