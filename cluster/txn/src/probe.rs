@@ -104,7 +104,13 @@ impl Txn {
             rows.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
         }
         let visibility = self.visibility();
-        let mut own = spans.iter().flat_map(|span| self.buffer.range(span, visibility)).peekable();
+        let own = || spans.iter().flat_map(|span| self.buffer.range(span, visibility));
+        if rows_max < usize::MAX
+            && own().filter(|(_, own)| own.value().is_some()).nth(rows_max).is_some()
+        {
+            return Ok(None);
+        }
+        let mut own = own().peekable();
         Ok(Some(if own.peek().is_some() { merge(rows, own, false).collect() } else { rows }))
     }
 

@@ -4,8 +4,8 @@
 //! its kin; `definitions` are expressions and queries that it writes back; `dependencies` is what DROP
 //! says of the objects that need the dropped one; `copy` is COPY with data, and `copy_features` into
 //! tables with constraints, triggers and partitions; `load` are many rows in tables
-//! that their transaction has made or emptied; `rules` are queries that rules add to statements; `pgtap` loads
-//! Debian's pgTAP and runs its kinds of assertions.
+//! that their transaction has made or emptied; `batches` are many rows under EXCLUDE constraints and late keys;
+//! `rules` are queries that rules add to statements; `pgtap` loads Debian's pgTAP and runs its kinds of assertions.
 //!
 //! The expected output is recorded, never typed:
 //! `UPDATE=1 cargo test --release -p sharddb-server --test cluster -- psql::record`
@@ -15,7 +15,7 @@ use crate::postgres::Postgres;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-const SESSIONS: [&str; 10] = [
+const SESSIONS: [&str; 11] = [
     "first",
     "errors",
     "describe",
@@ -24,6 +24,7 @@ const SESSIONS: [&str; 10] = [
     "copy",
     "copy_features",
     "load",
+    "batches",
     "rules",
     "pgtap",
 ];

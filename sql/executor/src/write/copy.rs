@@ -47,7 +47,7 @@ impl CopyWriter {
         }
         let width = parts(plan)?.0.values.len();
         let mut writer = RowWriter::default();
-        writer.names_rows = true;
+        writer.line = Some(0);
         Ok(CopyWriter {
             plan: plan.clone(),
             first_plan: None,
@@ -107,12 +107,13 @@ impl CopyWriter {
         }
     }
 
-    /// Writes a row, whose given values it takes. [`CopyWriter::take_entries`] has what the transaction has not got.
+    /// Writes the row of a line, and takes its values. [`CopyWriter::take_entries`] has what the transaction has not got.
     pub async fn write(
         &mut self,
-        values: &mut Vec<Datum>,
+        (values, line): (&mut Vec<Datum>, u64),
         txn: &mut dyn TxnOwner,
     ) -> ExecResult<()> {
+        self.writer.line = Some(line);
         let (insert, condition) = parts(&self.plan)?;
         let (mut cx, row) = (Cx { txn, state: &mut self.state }, &mut self.writer.row);
         row.clone_from(&self.template);
@@ -135,6 +136,16 @@ impl CopyWriter {
             return Ok(());
         }
         self.writer.write(&Destination::of(insert), &mut cx).await
+    }
+
+    /// The line of the last row, or of the earlier one that has violated an EXCLUDE constraint.
+    pub fn line(&self) -> u64 {
+        self.writer.line.unwrap_or(0)
+    }
+
+    /// True if EXCLUDE constraints will check some rows with the next [`CopyWriter::flush`].
+    pub fn has_unchecked_rows(&self) -> bool {
+        self.writer.has_unchecked_lines()
     }
 
     /// True if the last row has failed before it reached its partition.

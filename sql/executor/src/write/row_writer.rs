@@ -92,8 +92,9 @@ pub(super) struct RowWriter {
     pub(super) expected: Option<u64>,
     /// Row ids that the caller provides.
     pub(super) own_ids: Option<Range<i64>>,
-    /// Errors of EXCLUDE constraints and of the conditions of AFTER triggers come with their row, too.
-    pub(super) names_rows: bool,
+    /// The line of the row in the data of a COPY, whose errors of EXCLUDE constraints and of the conditions of AFTER
+    /// triggers name their row, too. After such an error it is the line of that row.
+    pub(super) line: Option<u64>,
     /// Nothing can read the storage yet, and no constraint between rows is checked.
     pub(super) is_unwatched: bool,
     /// The partition of the row could not be opened. The row is as it was given.
@@ -134,6 +135,8 @@ struct TableWriter {
     has_triggers_after: bool,
     /// Constraints between rows or triggers ask for written rows.
     is_watched: bool,
+    /// The lines of the rows that are still to be noted, if EXCLUDE constraints check them at that time.
+    lines: Option<Vec<u64>>,
     /// Each row is a portion.
     is_checked_singly: bool,
     /// The position of the hidden row id, the ids that are left, and how many were drawn.
@@ -260,7 +263,7 @@ impl RowWriter {
             && last.leaf != leaf
         {
             let way = to.way(self.leaves.get(&last.leaf));
-            Box::pin(last.note(&way, self.names_rows, cx)).await?;
+            Box::pin(last.note(&way, &mut self.line, cx)).await?;
         }
         Ok(leaf)
     }
@@ -270,7 +273,7 @@ impl RowWriter {
         let found = self.tables.binary_search_by_key(&leaf, |table| table.leaf);
         self.current = found.unwrap_or_else(|at| {
             let mut table = self.spare.take().unwrap_or_default();
-            table.begin(leaf, way, self.names_rows, cx);
+            table.begin(leaf, way, self.line.is_some(), cx);
             table.is_watched &= !self.is_unwatched;
             self.tables.insert(at, table);
             at
@@ -325,8 +328,13 @@ impl RowWriter {
             // A view may have no columns.
             self.row.extend(self.row.is_empty().then_some(Datum::Null));
             table.written.append(&mut self.row);
+            table.lines.iter_mut().for_each(|lines| lines.extend(self.line));
         }
         Ok(())
+    }
+
+    pub(super) fn has_unchecked_lines(&self) -> bool {
+        self.tables.iter().flat_map(|table| &table.lines).any(|lines| !lines.is_empty())
     }
 
     pub(super) fn pending_bytes(&self) -> usize {
@@ -401,7 +409,7 @@ impl RowWriter {
                     .extend(table.proposed.drain(..).map(|(place, row)| (place, leaf, row)));
             }
             if table.is_watched {
-                table.note(&way, self.names_rows, cx).await?;
+                table.note(&way, &mut self.line, cx).await?;
             }
         }
 
@@ -518,8 +526,13 @@ impl TableWriter {
         }
         self.is_watched =
             self.has_triggers_after || target.seen_by.is_some() || target.compares_rows();
-        self.is_checked_singly =
-            names_rows && (has_conditions || table.indexes.iter().any(foreign::excludes_at_once));
+
+        // Triggers and functions must not run for the rows behind one that is refused.
+        let excludes = names_rows && table.indexes.iter().any(foreign::excludes_at_once);
+        let runs_code =
+            self.has_triggers_before || self.has_triggers_after || cx.state.plan.row_by_row;
+        self.lines = excludes.then(Vec::new);
+        self.is_checked_singly = names_rows && has_conditions || excludes && runs_code;
     }
 
     /// Lets ON CONFLICT decide about the proposed rows; those that it has written stay. `upserted` gets them for AFTER
@@ -551,15 +564,22 @@ impl TableWriter {
     async fn note(
         &mut self,
         way: &Inserter<'_>,
-        names_rows: bool,
+        line: &mut Option<u64>,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
         let target = way.target;
-        if names_rows && self.is_checked_singly && !self.written.is_empty() {
-            Box::pin(foreign::check_exclusions(target, &self.written, cx)).await?;
+        if let Some(lines) = self.lines.as_mut().filter(|lines| !lines.is_empty()) {
+            let rows: Vec<&[Datum]> = self.written.chunks(target.table.columns.len()).collect();
+            if let Some((at, error)) =
+                Box::pin(foreign::check_exclusions(target, &rows, cx)).await?
+            {
+                *line = Some(lines[at]);
+                return Err(error.into());
+            }
+            lines.clear();
         }
 
-        self.note_written(way, names_rows, cx)?;
+        self.note_written(way, line.is_some(), cx)?;
         if self.has_triggers_after {
             triggers::note_rows(target, TriggerOp::INSERT, &self.inserted, cx).await?;
             self.inserted.clear();

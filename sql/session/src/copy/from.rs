@@ -82,6 +82,8 @@ pub(super) async fn copy_in(
     // The last row may come without an end of its line.
     load.take(&mut source, &mut foreign, &[], true).await?;
 
+    load.target.check_rest(load.tx).await.map_err(|error| load.late_error(error))?;
+
     load.report_skipped();
     load.target.finish(shared, load.tx).await
 }
@@ -215,14 +217,23 @@ impl Load<'_> {
         if let Some(keys) = &mut self.tx.copied_keys {
             keys.line = self.line;
         }
-        if let Err(error) = self.target.put(self.tx, &mut self.values).await {
+        if let Err(error) = self.target.put(self.tx, (&mut self.values, self.line)).await {
             return Err(Box::pin(self.refusal(error, text)).await);
         }
         if !self.target.is_full(self.tx) {
             return Ok(());
         }
         let sent = Box::pin(self.target.send(self.shared, self.tx)).await;
-        sent.map_err(|error| copy_error(error, self.tx, &self.target.view))
+        sent.map_err(|error| self.late_error(error))
+    }
+
+    /// An error that may be about any of the rows so far.
+    fn late_error(&self, error: ExecError) -> SqlError {
+        let error = copy_error(error, self.tx, &self.target.view);
+        match error.code == sqlstate::EXCLUSION_VIOLATION {
+            true => self.at_line(error, self.target.line()),
+            false => error,
+        }
     }
 
     /// The error with which the table has refused a row.
@@ -248,7 +259,7 @@ impl Load<'_> {
         ];
         match text.filter(|_| !is_of_table.contains(&error.code)) {
             Some(row) => self.in_line(error, row),
-            None => self.at_line(error, self.line),
+            None => self.at_line(error, self.target.line()),
         }
     }
 

@@ -109,13 +109,13 @@ impl Target {
         self.writer.begin(tx).await.map_err(|error| copy_error(error, tx, &self.view))
     }
 
-    /// Puts a row into the table, and takes its values.
+    /// Puts the row of a line into the table, and takes its values.
     pub(super) async fn put(
         &mut self,
         tx: &mut Transaction,
-        values: &mut Vec<Datum>,
+        (values, line): (&mut Vec<Datum>, u64),
     ) -> ExecResult<()> {
-        let mut written = self.writer.write(values, tx).await;
+        let mut written = self.writer.write((values, line), tx).await;
         while self.writer.is_unrouted()
             && matches!(&written, Err(ExecError::Sql(error)) if is_catalog_changed(error))
         {
@@ -147,6 +147,16 @@ impl Target {
             std::mem::replace(&mut self.sink, inside).finish(&shared, &mut tx.txn).await?;
         }
         Ok(())
+    }
+
+    /// The line of the row that the last error of a row or of an EXCLUDE constraint is about.
+    pub(super) fn line(&self) -> u64 {
+        self.writer.line()
+    }
+
+    /// Checks the rows that are still unchecked against EXCLUDE constraints. That comes before younger unique keys.
+    pub(super) async fn check_rest(&mut self, tx: &mut Transaction) -> ExecResult<()> {
+        if self.writer.has_unchecked_rows() { self.writer.flush(tx).await } else { Ok(()) }
     }
 
     /// True when [`Target::send`] should be called.

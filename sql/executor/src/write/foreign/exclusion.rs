@@ -1,5 +1,5 @@
 //! EXCLUDE constraints: there are no two rows for which all operators of the constraint hold. Once
-//! everything is written, a query looks for the rows with which those that were written conflict.
+//! everything is written, a query looks for the conflicts of each row that a [sweep](super::exclusion_sweep) cannot clear.
 
 use super::exclusion_locks::ValueLocks;
 use super::keys::{has_values, key_columns, key_to_check, shown_values, values_of};
@@ -14,16 +14,21 @@ use crate::{Context, RowExpr, start};
 use base::Key;
 use base::api::lock::LockWait;
 use plan::Plan;
+use plan::batch::BATCH_ROWS;
 use plan::eval::Env;
 use plan::eval::values::has_null;
 use plan::expr::{Expr, ExprKind};
 use plan::physical::WriteTarget;
+use rustc_hash::FxHashMap;
 use schema::RowEncoder;
 use schema::descriptor::{Index, Table};
-use schema::layout::{self, RowReader};
+use schema::layout::RowReader;
 use std::sync::Arc;
 use txn::{Isolation, RowLockRequest, ViewScope};
 use types::{Datum, SqlError, SqlResult, sqlstate};
+
+/// The key of a row, and the values that a constraint compares.
+pub(super) type CheckedRow = (Key, Vec<Datum>);
 
 /// Notes rows that were written, unless they have the same key as the one that they replace. `are_checked`:
 /// [`check_exclusions`] has seen them.
@@ -63,23 +68,27 @@ pub(in crate::write) fn excludes_at_once(index: &Index) -> bool {
     index.is_exclusion() && !index.is_deferrable
 }
 
-/// Checks such constraints for a row that was just written.
+/// Checks such constraints for rows that were just written. Answers a violation, behind the place of its row.
 pub(in crate::write) async fn check_exclusions(
     target: &Arc<WriteTarget>,
-    row: &[Datum],
+    rows: &[&[Datum]],
     cx: &mut Cx<'_>,
-) -> ExecResult<()> {
-    for index in &target.table.indexes {
-        if excludes_at_once(index) {
-            let rows = vec![layout::row_key(&target.table, row)?];
-            recheck::note(
-                || Event::Apart { target: target.clone(), index: index.id, rows: rows.clone() },
-                cx,
-            );
-            QueueRun::new(cx.txn, cx.state.context()).check_apart(target, index.id, rows).await?;
+) -> ExecResult<Option<(usize, SqlError)>> {
+    let mut encoder = RowEncoder::default();
+    let keys = rows.iter().map(|row| encoder.row_key(&target.table, row));
+    let keys = keys.collect::<SqlResult<Vec<Key>>>()?;
+
+    for index in target.table.indexes.iter().filter(|index| excludes_at_once(index)) {
+        recheck::note(
+            || Event::Apart { target: target.clone(), index: index.id, rows: keys.clone() },
+            cx,
+        );
+        let mut run = QueueRun::new(cx.txn, cx.state.context());
+        if let Some((key, error)) = run.first_violation(target, index.id, &keys).await? {
+            return Ok(Some((keys.iter().rposition(|own| *own == key).unwrap_or(0), error)));
         }
     }
-    Ok(())
+    Ok(None)
 }
 
 /// An EXCLUDE constraint that ON CONFLICT DO NOTHING asks before each row is written.
@@ -121,7 +130,7 @@ impl ExclusionCheck {
         // Of two transactions that insert such rows the second one waits here, and then sees the
         // row of the first one.
         let (mut run, rows) = (QueueRun::new(cx.txn, cx.state.context()), [(Key::MIN, values)]);
-        let found = run.lock_and_search(&target.table, &self.index, &self.plan, &rows).await?;
+        let found = run.lock_and_search(target, &self.index, &self.plan, &rows).await?;
 
         // As for a unique key, the row in the way is read, and a transaction with one snapshot has to see it.
         let Some(conflict) = found else { return Ok(false) };
@@ -171,15 +180,17 @@ struct Conflict {
 }
 
 impl QueueRun<'_> {
+    /// The key of a written row that conflicts with another one, and the error for it.
+    ///
     /// A transaction locks the values of its rows first, and looks for the others in the
     /// newest state. So of two transactions one sees the other's row.
-    pub(super) async fn check_apart(
+    pub(super) async fn first_violation(
         &mut self,
         target: &WriteTarget,
         index: u16,
-        rows: Vec<Key>,
-    ) -> ExecResult<()> {
-        let Some(index) = target.table.index(index) else { return Ok(()) };
+        rows: &[Key],
+    ) -> ExecResult<Option<(Key, SqlError)>> {
+        let Some(index) = target.table.index(index) else { return Ok(None) };
 
         // PostgreSQL waits and fails in the order of the indexes.
         let comes_later =
@@ -190,33 +201,24 @@ impl QueueRun<'_> {
 
         let mut latest = ViewScope::latest(&mut *self).await?;
         let rows = latest.rows_that_count(target, index, rows).await?;
-        if !rows.is_empty() {
-            let plan = latest.host.plan_exclusion(&target.table, index)?;
-            if let Some(found) = latest.lock_and_search(&target.table, index, &plan, &rows).await? {
-                return Err(latest
-                    .violation(target, index, &rows[found.place].1, &found.values)
-                    .into());
-            }
+        if rows.is_empty() {
+            return Ok(None);
         }
-
-        Ok(())
+        let plan = latest.host.plan_exclusion(&target.table, index)?;
+        let conflict = latest.lock_and_search(target, index, &plan, &rows).await?;
+        Ok(conflict.map(|other| {
+            let (key, values) = &rows[other.place];
+            (key.clone(), latest.violation(target, index, values, &other.values))
+        }))
     }
 
-    /// The keys of those rows that are still there and that the constraint is about.
+    /// Those of the rows that are still there and that the constraint is about.
     async fn rows_that_count(
         &mut self,
         target: &WriteTarget,
         index: &Index,
-        rows: Vec<Key>,
-    ) -> ExecResult<Vec<(Key, Vec<Datum>)>> {
-        let reader = RowReader::new(&target.table)?;
-        let columns = key_columns(index);
-        let mut found = self.txn.get(&rows).await?;
-        resolve_constrained(target, &mut found, self.txn).await?;
-        let (host, settings) = (self.host.clone(), self.settings.clone());
-        let env = || Env { functions: host.functions(), ..Env::bare(&settings) };
-        let mut out = Vec::with_capacity(rows.len());
-
+        keys: &[Key],
+    ) -> ExecResult<Vec<CheckedRow>> {
         // The calls in a predicate belong to the plan of the statement, which may have ended.
         let is_awaited = |expr: &Expr| matches!(expr.kind, ExprKind::Awaited { .. });
         let mut predicate = None;
@@ -226,23 +228,62 @@ impl QueueRun<'_> {
                 Some(RowExpr::new(&self.host.plan_predicate(&target.table, index)?, context)?);
         }
 
-        for (key, row) in rows.into_iter().zip(found) {
+        let (host, settings) = (self.host.clone(), self.settings.clone());
+        let env = || Env { functions: host.functions(), ..Env::bare(&settings) };
+        let (columns, mut out) = (key_columns(index), Vec::with_capacity(keys.len()));
+        for keys in keys.chunks(BATCH_ROWS) {
+            for (key, row) in self.stored_rows(target, index, keys).await? {
+                let values = values_of(&target.table, &columns, &row);
+
+                // NULL conflicts with nothing.
+                let counts = match &mut predicate {
+                    _ if has_null(&values) => false,
+                    Some(own) => matches!(own.value(&row, self.txn).await?, Datum::Bool(true)),
+                    None => belongs(target, index, &row, &env())?,
+                };
+                out.extend(counts.then_some((key, values)));
+            }
+        }
+        Ok(out)
+    }
+
+    /// The same for rows that the index has led to, which fulfil its predicate.
+    pub(super) async fn indexed_rows(
+        &mut self,
+        target: &WriteTarget,
+        index: &Index,
+        keys: &[Key],
+    ) -> ExecResult<Vec<CheckedRow>> {
+        let (columns, mut rows) =
+            (key_columns(index), self.stored_rows(target, index, keys).await?);
+        rows.retain_mut(|(_, row)| {
+            *row = values_of(&target.table, &columns, row);
+            !has_null(row)
+        });
+        Ok(rows)
+    }
+
+    /// The rows that exist under some keys, with the expressions of the index.
+    async fn stored_rows(
+        &mut self,
+        target: &WriteTarget,
+        index: &Index,
+        keys: &[Key],
+    ) -> ExecResult<Vec<(Key, Vec<Datum>)>> {
+        let mut found = self.txn.get(keys).await?;
+        resolve_constrained(target, &mut found, self.txn).await?;
+
+        let (reader, mut out) = (RowReader::new(&target.table)?, Vec::with_capacity(keys.len()));
+        let env = Env { functions: self.host.functions(), ..Env::bare(&self.settings) };
+        for (key, row) in keys.iter().zip(found) {
             let Some(row) = row else { continue };
             let mut row = reader.read(&row)?;
             for (at, expr) in crate::write::unstored::columns(target) {
                 if index.has_column(target.table.columns[*at].id) {
-                    row[*at] = plan::eval::eval_row(expr, &row[..], &env())?;
+                    row[*at] = plan::eval::eval_row(expr, &row[..], &env)?;
                 }
             }
-            let values = values_of(&target.table, &columns, &row);
-
-            // NULL conflicts with nothing.
-            let counts = match &mut predicate {
-                _ if has_null(&values) => false,
-                Some(own) => matches!(own.value(&row, self.txn).await?, Datum::Bool(true)),
-                None => belongs(target, index, &row, &env())?,
-            };
-            out.extend(counts.then_some((key, values)));
+            out.push((key.clone(), row));
         }
         Ok(out)
     }
@@ -250,18 +291,19 @@ impl QueueRun<'_> {
     /// Locks the values of some rows, or finds a row that conflicts with one of them. **No new lock is held during a wait.**
     async fn lock_and_search(
         &mut self,
-        table: &Table,
+        target: &WriteTarget,
         index: &Index,
         plan: &Arc<Plan>,
-        rows: &[(Key, Vec<Datum>)],
+        rows: &[CheckedRow],
     ) -> ExecResult<Option<Conflict>> {
         let values: Vec<&[Datum]> = rows.iter().map(|(_, values)| &values[..]).collect();
         let (mut locks, mut awaited) = (ValueLocks::None, Vec::new());
         loop {
             // Another transaction may have committed while this one waited. Its rows are seen only from here on.
-            locks = self.lock_values(table, index, &values, locks).await?;
+            locks = self.lock_values(&target.table, index, &values, locks).await?;
             let mut latest = ViewScope::latest(&mut *self).await?;
-            let conflict = match latest.search(plan, rows).await? {
+            let suspects = latest.suspects(target, index, rows).await?;
+            let conflict = match latest.search(plan, rows, &suspects).await? {
                 Some(conflict) => conflict,
                 None if matches!(locks, ValueLocks::Blocked(_)) => continue,
                 None => return Ok(None),
@@ -277,25 +319,39 @@ impl QueueRun<'_> {
         }
     }
 
+    /// Runs the query for the rows at some places. As in PostgreSQL, of two written rows the later one is at fault.
     async fn search(
         &mut self,
         plan: &Arc<Plan>,
-        rows: &[(Key, Vec<Datum>)],
+        rows: &[CheckedRow],
+        places: &[usize],
     ) -> ExecResult<Option<Conflict>> {
-        for (place, (own, values)) in rows.iter().enumerate() {
+        let (mut first, mut written) = (None, FxHashMap::<&[u8], usize>::default());
+        for &place in places {
+            let (own, values) = &rows[place];
             let context = Context { host: self.host.clone(), settings: self.settings.clone() };
             let found = start(plan, values.clone().into(), context).rows_beside(self.txn).await?;
 
-            // The query also finds the row itself.
             for row in &found {
                 let [Datum::Bytea(ctid), values @ ..] = &row[..] else { return mismatch() };
-                let key = types::tid::key_of(ctid);
-                if key != own.0 {
-                    return Ok(Some(Conflict { place, key: Key(key), values: values.to_vec() }));
+                let key = Key(types::tid::key_of(ctid));
+
+                // The query also finds the row itself.
+                if key == *own {
+                    continue;
                 }
+                if written.is_empty() {
+                    written.extend(places.iter().map(|at| (&rows[*at].0[..], *at)));
+                }
+                let is_later = written.get(&key[..]).is_some_and(|other| *other > place);
+                let conflict = Conflict { place, key, values: values.to_vec() };
+                if !is_later {
+                    return Ok(Some(conflict));
+                }
+                first.get_or_insert(conflict);
             }
         }
-        Ok(None)
+        Ok(first)
     }
 
     fn violation(

@@ -14,6 +14,7 @@ mod action;
 mod children;
 mod exclusion;
 mod exclusion_locks;
+mod exclusion_sweep;
 mod keys;
 mod parents;
 mod periods;
@@ -41,6 +42,7 @@ use crate::spill::ResourceLimits;
 use crate::state::Cx;
 use crate::{Context, ExecError};
 use base::{BoxFuture, Key};
+use exclusion_sweep::SWEPT_ROWS_MAX;
 use parents::RemovedKey;
 use plan::physical::WriteTarget;
 use schema::descriptor::{ColumnId, Index, Timing, Trigger};
@@ -517,8 +519,22 @@ impl<'a> QueueRun<'a> {
                     Event::Single { target, index, keys } => {
                         self.check_single(&target, index, keys).await?;
                     }
-                    Event::Apart { target, index, rows } => {
-                        self.check_apart(&target, index, rows).await?;
+                    Event::Apart { target, index, mut rows } => {
+                        // The more rows a sweep has, the fewer of their neighbours it has to read.
+                        while rows.len() < SWEPT_ROWS_MAX
+                            && let Some(Event::Apart { target: next, index: same, rows: more }) =
+                                queue.front_mut()
+                            && (Arc::as_ptr(&next.table), *same)
+                                == (Arc::as_ptr(&target.table), index)
+                        {
+                            rows.append(more);
+                            queue.pop_front();
+                        }
+                        if let Some((_, error)) =
+                            self.first_violation(&target, index, &rows).await?
+                        {
+                            return Err(error.into());
+                        }
                     }
                     Event::Left { target, number, left } => {
                         // What an action has changed is looked at after all that waits already.
