@@ -13,7 +13,7 @@ use crate::write::row_writer::IDS_MAX;
 use crate::write::stored_row::with_values;
 use crate::write::triggers::{self, TriggerOp, TriggerRow};
 use crate::write::update_strength;
-use crate::write::{RowChange, has_triggers_before_rows, routed, second_time, spilling};
+use crate::write::{RowChange, foreign, has_triggers_before_rows, routed, second_time, spilling};
 use base::Key;
 use base::api::lock::LockStrength;
 use plan::eval::{self, BatchRow, eval_row};
@@ -21,10 +21,9 @@ use plan::expr::Expr;
 use plan::logical::{MergeAction, PolicyCheck};
 use plan::physical::{MergeNode, WriteTarget};
 use plan::routes::{PlaceInNamed, RoutesNode};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use schema::TableKind;
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 use txn::PreviousRow;
@@ -44,11 +43,13 @@ pub(super) struct MergeWriter<'p> {
     /// The rows for AFTER triggers in their order, each behind the place of its table.
     pub(super) events: Vec<(usize, TriggerEvent, TriggerRow)>,
     /// Rows that were updated or deleted, or would have been but for a trigger.
-    pub(super) touched: BTreeSet<Key>,
+    pub(super) touched: FxHashSet<Key>,
     pub(super) affected: u64,
     pub(super) has_triggers_before: bool,
     /// False for a view, whose triggers do the work.
     is_stored: bool,
+    /// RETURNING, views or other tables ask for the written rows.
+    tells_rows: bool,
 }
 
 /// What happens to the rows of one table.
@@ -83,7 +84,7 @@ pub(super) struct MatchedRow {
     pub(super) table: usize,
 }
 
-/// The place of a table, and a row of it with the columns of the named one.
+/// The place of a table, and a row of it with the columns of the named one; with none if nothing asks for them.
 type WrittenRow = (usize, Vec<Datum>);
 
 impl<'p> TableChanges<'p> {
@@ -138,7 +139,7 @@ fn position(place: Option<&PlaceInNamed>, named: usize) -> Option<usize> {
 }
 
 impl<'p> MergeWriter<'p> {
-    pub(super) fn new(plan: &'p MergeNode) -> Self {
+    pub(super) fn new(plan: &'p MergeNode, returns_rows: bool) -> Self {
         let updates = plan.clauses.iter().filter_map(|clause| match &clause.action {
             MergeAction::Update(assignments) => Some(assignments),
             _ => None,
@@ -170,9 +171,13 @@ impl<'p> MergeWriter<'p> {
             tables,
             inserts: Changes::default(),
             events: Vec::new(),
-            touched: BTreeSet::new(),
+            touched: FxHashSet::default(),
             affected: 0,
             is_stored: plan.target.table.kind != TableKind::Virtual,
+            tells_rows: returns_rows
+                || plan.spread.is_some()
+                || plan.target.seen_by.is_some()
+                || !plan.target.view_checks.is_empty(),
         }
     }
 
@@ -235,6 +240,9 @@ impl<'p> MergeWriter<'p> {
             Box::pin(self.check_shown(at, row.clone(), matched.as_ref(), cx)).await?;
         }
         self.affected += 1;
+        if !self.tells_rows {
+            return Ok(Some(row.into_iter()));
+        }
         let target = &self.tables[at].target;
         if target.seen_by.is_some() {
             let old = matched.map(|row| self.tables[row.table].as_named(&row.old));
@@ -329,7 +337,11 @@ impl<'p> MergeWriter<'p> {
     ) -> ExecResult<WrittenRow> {
         self.check_policies("new", checks, at, row, cx).await?;
         complete(&self.tables[at].target, row, cx).await?;
-        Ok((at, self.tables[at].as_named(row)))
+        Ok(self.written(at, row))
+    }
+
+    fn written(&self, at: usize, row: &[Datum]) -> WrittenRow {
+        (at, if self.tells_rows { self.tables[at].as_named(row) } else { Vec::new() })
     }
 
     fn note_event(
@@ -371,7 +383,7 @@ impl<'p> MergeWriter<'p> {
             know_entries(target, &new, cx).await?;
             self.inserts.insert(target, &new, &cx.state.env())?;
             self.note_event(at, TriggerEvent::Insert, None, Some(&new));
-            self.tables[at].unchecked.inserted.push(new);
+            self.tables[at].unchecked.inserted.extend(target.compares_rows().then_some(new));
         }
         Ok(Some(written))
     }
@@ -454,7 +466,9 @@ impl<'p> MergeWriter<'p> {
                 changes.hold_if_excluded(target, (old, &new[..]), cx).await?;
             }
             self.note_event(at, TriggerEvent::Update, Some(old), Some(&new));
-            self.tables[at].unchecked.updated.push((old.to_vec(), new));
+            if target.triggers.is_some() || foreign::may_concern(target, old, &new) {
+                self.tables[at].unchecked.updated.push((old.to_vec(), new));
+            }
         }
         Ok(Some(written))
     }
@@ -516,9 +530,9 @@ impl<'p> MergeWriter<'p> {
                     old,
                     &cx.state.env(),
                 )?;
-                unchecked.deleted.push(old.to_vec());
+                unchecked.deleted.extend((!target.children.is_empty()).then(|| old.to_vec()));
             }
         }
-        Ok(Some((at, self.tables[at].as_named(old))))
+        Ok(Some(self.written(at, old)))
     }
 }

@@ -52,9 +52,9 @@ impl MergeOp {
         plan: &MergeNode,
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
-        let mut writer = MergeWriter::new(plan);
-        writer.begin(cx).await?;
         self.returned.begin(node, cx);
+        let mut writer = MergeWriter::new(plan, self.returned.has_columns());
+        writer.begin(cx).await?;
 
         let locks = Locks { strength: writer.lock_strength(), row_key: plan.row_key };
         let mut known = VecDeque::new();
