@@ -334,8 +334,15 @@ impl RowReader {
 
     /// For the entries of an index alone: the other columns are not read.
     pub fn for_entries(table: &Table, index: &Index) -> SqlResult<RowReader> {
+        RowReader::for_columns(
+            table,
+            &[entry_columns(table, index), table.key_sources(index)].concat(),
+        )
+    }
+
+    /// For some columns alone.
+    pub fn for_columns(table: &Table, needed: &[ColumnId]) -> SqlResult<RowReader> {
         let mut reader = RowReader::new(table)?;
-        let needed = [entry_columns(table, index), table.key_sources(index)].concat();
         reader.wanted.retain(|(id, _)| needed.contains(id));
         Ok(reader)
     }

@@ -70,22 +70,22 @@ impl RowEncoder {
         Ok(())
     }
 
-    /// The same for a caller that copies keys and values.
+    /// The same for a caller that copies keys and values. It also gets [`IndexEntry::is_unique`].
     pub fn visit_entries(
         &mut self,
         table: &Table,
         index: &Index,
         row: &[Datum],
-        mut visit: impl FnMut(&[u8], &[u8]),
+        mut visit: impl FnMut(&[u8], &[u8], bool),
     ) -> SqlResult<()> {
         if index.has_search_keys {
-            return search_keys::put(table, index, row, |key| visit(key, &[]));
+            return search_keys::put(table, index, row, |key| visit(key, &[], false));
         }
 
-        self.set_entry_key(table, index, row)?;
+        let is_unique = self.set_entry_key(table, index, row)?;
         let value = self.tuples.encode(stored_values(&mut self.stored, table, index, row));
         check_size("row", value.len(), VALUE_BYTES_MAX)?;
-        visit(&self.key, value);
+        visit(&self.key, value, is_unique);
         Ok(())
     }
 

@@ -72,9 +72,11 @@ pub(crate) fn put(
         found.sort_unstable();
         found.dedup();
 
+        out.clear();
+        put_start(table, index, place, &mut out);
+        let start = out.len();
         for key in found.drain(..) {
-            out.clear();
-            put_start(table, index, place, &mut out);
+            out.truncate(start);
             put_bytes(&mut out, &gin::stored(key));
             out.extend_from_slice(&row_key);
             check_key(&out, &index.name)?;
@@ -93,7 +95,9 @@ const USUAL_BYTES: usize = 48;
 
 fn put_start(table: &Table, index: &Index, place: usize, out: &mut Vec<u8>) {
     out.reserve(USUAL_BYTES);
-    out.extend(layout::index_prefix(table.storage_id, index.id));
+    out.push(layout::TABLE_DATA);
+    out.extend(table.storage_id.to_be_bytes());
+    out.extend(index.id.to_be_bytes());
     // An index has at most 32 columns.
     out.push(place as u8);
 }

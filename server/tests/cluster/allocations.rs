@@ -157,3 +157,43 @@ async fn a_savepoint_copies_no_deferred_checks_and_no_advisory_locks() {
     assert!((1..ROWS * 2).contains(&each), "{each}");
     run("COMMIT").await;
 }
+
+/// A statement with its preparation, the rows or entries that it writes, and the most allocations for each.
+const BATCHES: [(&str, &str, u64, u64); 6] = [
+    ("", "CREATE TABLE copied AS SELECT id, n FROM source", 20_000, 1),
+    ("CREATE TABLE late AS TABLE source", "ALTER TABLE late ADD PRIMARY KEY (id)", 20_000, 1),
+    ("", "CREATE INDEX ON source ((n + id))", 20_000, 3),
+    ("", "CREATE INDEX ON source USING gin (tags)", 200_000, 3),
+    ("", "INSERT INTO booking SELECT n, int4range(id, id + 1) FROM source", 20_000, 80),
+    (
+        "CREATE TABLE apart (n int, EXCLUDE (n WITH =))",
+        "INSERT INTO apart SELECT id FROM source",
+        20_000,
+        50,
+    ),
+];
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn builds_and_checks_of_many_rows_allocate_little() {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.nodes[0].spawn_with(&[("MALLOC_CONF", "tcache:false")]);
+    let client = cluster.client(0).await;
+    let run = async |sql: &str| client.batch_execute(sql).await.expect(sql);
+    run("CREATE EXTENSION btree_gist;
+         CREATE TABLE booking (room int, at int4range, EXCLUDE USING gist (room WITH =, at WITH &&));
+         CREATE TABLE source WITH (autovacuum_enabled = off) AS
+           SELECT g AS id, g % 50 AS n, ARRAY(SELECT generate_series(g % 90, g % 90 + 9)) AS tags
+           FROM generate_series(1, 20000) g")
+    .await;
+
+    let mut excess = Vec::new();
+    for (preparation, statement, count, most) in BATCHES {
+        run(preparation).await;
+        let before = counter(&cluster);
+        run(statement).await;
+        let each = (counter(&cluster) - before) / count;
+        println!("{statement}: {each}");
+        excess.extend((each > most).then_some((statement, each)));
+    }
+    assert_eq!(excess, []);
+}

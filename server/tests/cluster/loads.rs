@@ -234,3 +234,26 @@ async fn the_condition_of_copy_needs_select_for_its_columns() {
         assert_eq!(copied.map_err(|error| code(&error)), expected, "{grant}: {condition}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn short_and_unordered_keys_are_ingested_as_files() {
+    let cluster = Cluster::start(1).await;
+    let client = cluster.client(0).await;
+    let ingested = || metric(cluster.nodes[0].http, "sharddb_storage_ingested_keys_total") as u64;
+    let values = "g * 7919 % 20011 AS id, ARRAY[g % 7, 7 + g % 11, 18 + g % 13] AS tags";
+    run(&client, &format!("CREATE TABLE t AS SELECT {values} FROM generate_series(1, 20000) g"))
+        .await;
+
+    for (statement, keys) in [
+        ("ALTER TABLE t ADD PRIMARY KEY (id)", 20_000),
+        ("CREATE INDEX ON t USING gin (tags)", 60_000),
+        ("CREATE INDEX ON t USING gin ((tags || 99))", 80_000),
+    ] {
+        let before = ingested();
+        run(&client, statement).await;
+
+        // The last block may be too short for a file.
+        let count = ingested() - before;
+        assert!((keys * 9 / 10..=keys).contains(&count), "{statement}: {count}");
+    }
+}

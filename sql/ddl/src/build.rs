@@ -70,8 +70,7 @@ impl Ddl<'_> {
             );
             for (_, value) in &page.rows {
                 reader.read_into(value, &mut row)?;
-                writer.index(&row, &mut *self.tx).await.map_err(|error| self.failed(error))?;
-                load.put_all(writer.take_entries(), &mut self.tx.txn);
+                self.put_entries(&mut writer, &row, &mut load).await?;
             }
 
             // No query reads the index yet, and the fence keeps writers off.

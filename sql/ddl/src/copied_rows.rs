@@ -288,7 +288,7 @@ impl Ddl<'_> {
             row[*at] = self.copied_value(expr, &row).await?;
         }
         check_not_null(&target.schema, table, &row)?;
-        self.put_row(&mut target.writer, row, load).await
+        self.put_row(&mut target.writer, &mut row, load).await
     }
 
     async fn copied_value(&mut self, expr: &mut RowExpr, row: &[Datum]) -> SqlResult<Datum> {

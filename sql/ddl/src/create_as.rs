@@ -134,9 +134,11 @@ impl Ddl<'_> {
         let mut load = self.sorted_load();
         let mut run = planned.start(params, self.shared.settings())?;
 
-        let mut count = 0;
-        while let Some(rows) = internal::next_rows(self.shared, self.tx, &mut run).await? {
-            for mut row in rows {
+        let (mut count, mut row) = (0, Vec::new());
+        while let Some(batch) = internal::next_batch(self.shared, self.tx, &mut run).await? {
+            for at in 0..batch.rows {
+                batch.row_into(at, &mut row);
+
                 // Behind the columns of the query come the row id and the values of indexed
                 // expressions.
                 row.resize(table.columns.len(), Datum::Null);
@@ -144,7 +146,7 @@ impl Ddl<'_> {
                     let value = value.value(&row, &mut *self.tx).await;
                     row[*position] = value.map_err(|error| self.failed(error))?;
                 }
-                self.put_row(&mut writer, row, &mut load).await?;
+                self.put_row(&mut writer, &mut row, &mut load).await?;
                 count += 1;
             }
             writer.log(&mut *self.tx).map_err(|error| self.failed(error))?;

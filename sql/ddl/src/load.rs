@@ -62,16 +62,28 @@ impl Ddl<'_> {
         Sink::new(self.shared, self.fill_mode(), Sorting::All)
     }
 
-    /// Writes a row and its entries.
+    /// Writes a row and its entries, and uses it up.
     pub(super) async fn put_row(
         &mut self,
         writer: &mut FillWriter,
-        row: Vec<Datum>,
+        row: &mut Vec<Datum>,
         sink: &mut Sink,
     ) -> SqlResult<()> {
         writer.write(row, &mut *self.tx).await.map_err(|error| self.failed(error))?;
         sink.put_all(writer.take_entries(), &mut self.tx.txn);
         Ok(())
+    }
+
+    /// Writes the entries of a row.
+    pub(super) async fn put_entries(
+        &mut self,
+        writer: &mut FillWriter,
+        row: &[Datum],
+        sink: &mut Sink,
+    ) -> SqlResult<()> {
+        let written = writer
+            .index(row, self.tx, |entry, is_unique, tx| sink.put(entry, is_unique, &mut tx.txn));
+        written.await.map_err(|error| self.failed(error))
     }
 
     /// Moves keys out of memory if they are many. `index`: the one that is new, unless the whole storage is.

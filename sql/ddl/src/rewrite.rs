@@ -1,11 +1,12 @@
 //! Moving a table's rows to new storage: a new primary key, a changed column type.
 
 use super::Ddl;
+use super::build::entry_reader;
 use super::load::fill_writer;
 use base::layout::{PRIMARY_INDEX, table_span};
 use base::{BoxFuture, KvError};
-use catalog::Table;
 use catalog::layout::{RowReader, row_span};
+use catalog::{Column, Table};
 use executor::{ExecError, ExecResult, RowExpr, RowOrigin, TxnOwner};
 use sql::monitor::sessions::LongCommand;
 use std::sync::Arc;
@@ -18,6 +19,11 @@ pub(super) const CHUNK_BYTES: u64 = 2 << 20;
 pub(super) trait RowChange: Send {
     /// Makes a row of the new table from a row of the old one. Functions of users run in the transaction.
     fn change<'a>(&'a mut self, row: Vec<Datum>, txn: &'a mut dyn TxnOwner) -> Changed<'a>;
+
+    /// True if every row stays as it is.
+    fn keeps_values(&self) -> bool {
+        false
+    }
 
     /// The command whose progress the rows are, if a view shows it.
     fn command(&self) -> Option<LongCommand> {
@@ -44,6 +50,10 @@ pub(super) struct NoChange;
 impl RowChange for NoChange {
     fn change<'a>(&'a mut self, row: Vec<Datum>, _: &'a mut dyn TxnOwner) -> Changed<'a> {
         changed(Ok(row))
+    }
+
+    fn keeps_values(&self) -> bool {
+        true
     }
 }
 
@@ -84,6 +94,8 @@ impl Ddl<'_> {
         let mut writer = fill_writer(&self.view(), new, RowOrigin::Stored, |_| true)?;
         let mut load = self.sorted_load();
         let mut pages = self.pages(old, &reader, row_span(old));
+        let rekeying = if change.keeps_values() { Rekeying::new(old, new)? } else { None };
+        let mut row = Vec::new();
 
         while let Some(page) = pages.next(self).await? {
             if let Some(command) = change.command() {
@@ -91,12 +103,22 @@ impl Ddl<'_> {
             }
 
             for (_, value) in &page.rows {
-                let row = change.change(reader.read(value)?, &mut *self.tx).await;
-                let row = row.map_err(|error| self.failed(error))?;
+                if let Some(rekeying) = &rekeying
+                    && rekeying.read(value, &mut row)?
+                    && let Some(key) = writer.key_if_plain(value, &row)?
+                {
+                    load.put((&key, value), true, &mut self.tx.txn);
+                    self.put_entries(&mut writer, &row, &mut load).await?;
+                    continue;
+                }
+
+                reader.read_into(value, &mut row)?;
+                let changed = change.change(row, &mut *self.tx).await;
+                row = changed.map_err(|error| self.failed(error))?;
 
                 // `TYPE int USING NULL` gives rows that a NOT NULL column must not have.
                 check_not_null(&schema, new, &row)?;
-                self.put_row(&mut writer, row, &mut load).await?;
+                self.put_row(&mut writer, &mut row, &mut load).await?;
             }
 
             // The store may say only later that two rows have the same key.
@@ -130,6 +152,54 @@ impl Ddl<'_> {
             Some(index) => self.not_unique(table, index, key),
             None => self.kv(error),
         }
+    }
+}
+
+/// Rows that only get other keys are copied as they are stored, and decoded as far as their keys and entries need. A row id
+/// that a primary key replaces stays in them, like any dropped column.
+struct Rekeying {
+    reader: RowReader,
+    /// The positions of the columns that have become NOT NULL.
+    required: Vec<usize>,
+}
+
+impl Rekeying {
+    /// `None` if rows have to be encoded anew: for new row ids, to shed dropped columns, or to take in what only their
+    /// descriptor has said so far.
+    fn new(old: &Table, new: &Table) -> SqlResult<Option<Rekeying>> {
+        let is_kept = |(before, after): (&Column, &Column)| {
+            before.ty == after.ty
+                && !before.is_retagged
+                && before.missing.is_none()
+                && before.missing_encoded.is_none()
+                && (old.is_in_rows(before) == new.is_in_rows(after) && !before.is_dropped
+                    || old.row_id().is_some_and(|id| id.id == before.id))
+        };
+        if new.row_id().is_some()
+            || old.columns.len() != new.columns.len()
+            || !old.columns.iter().zip(&new.columns).all(is_kept)
+        {
+            return Ok(None);
+        }
+
+        let is_required = |at: &usize| {
+            new.columns[*at].is_always_stored()
+                && new.columns[*at].is_visible()
+                && !old.columns[*at].is_always_stored()
+        };
+        let required: Vec<usize> = (0..new.columns.len()).filter(is_required).collect();
+        let mut needed: Vec<_> = required.iter().map(|at| new.columns[*at].id).collect();
+        needed.extend(new.key.iter().map(|key| key.column));
+        for index in new.secondary_indexes() {
+            needed.extend(entry_reader(new, index)?.columns());
+        }
+        Ok(Some(Rekeying { reader: RowReader::for_columns(old, &needed)?, required }))
+    }
+
+    /// False for a row that lacks a required value.
+    fn read(&self, value: &[u8], row: &mut Vec<Datum>) -> SqlResult<bool> {
+        self.reader.read_into(value, row)?;
+        Ok(self.required.iter().all(|at| !matches!(row[*at], Datum::Null)))
     }
 }
 

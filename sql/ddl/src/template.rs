@@ -9,7 +9,7 @@ use backup::{abandon_needed_schemas, copied_objects, displaced_oids};
 use base::Key;
 use base::api::increment::{Counter, IncrementOp};
 use base::layout::{CHUNK_INDEX, PRIMARY_INDEX, index_span};
-use catalog::layout::{IndexEntry, row_id_key, sequence_key};
+use catalog::layout::{row_id_key, sequence_key};
 use catalog::{
     CatalogSnapshot, Database, DbRoleSetting, Descriptor, Header, Oid, Table, TableKind,
     large_objects,
@@ -161,7 +161,7 @@ impl Ddl<'_> {
                         }
                         false => value,
                     };
-                    load.put(index, IndexEntry { key: key.into(), value, is_unique: false });
+                    load.put((&key, &value), false, &mut self.tx.txn);
                 }
                 self.send_sorted(&mut load, new, None).await?;
                 next = page.resume;

@@ -61,10 +61,24 @@ impl<F: Format> Merge<F> {
 
     /// Hands out records until `take` has answered false for one. True if some are left.
     pub async fn feed(&mut self, mut take: impl FnMut(&F::Cursor) -> bool) -> SqlResult<bool> {
+        let mut wants_more = true;
+        self.take_while(|cursor| {
+            let takes = wants_more;
+            wants_more = takes && take(cursor);
+            takes
+        })
+        .await
+    }
+
+    /// The same, but the record for which `take` answers false stays.
+    pub async fn take_while(
+        &mut self,
+        mut take: impl FnMut(&F::Cursor) -> bool,
+    ) -> SqlResult<bool> {
         while let Some(&run) = self.winners.get(1)
             && let Some(cursor) = &mut self.cursors[run]
+            && take(cursor)
         {
-            let wants_more = take(cursor);
             if !cursor.advance()? {
                 self.load(run).await?;
             }
@@ -73,9 +87,6 @@ impl<F: Format> Merge<F> {
             while node > 1 {
                 node /= 2;
                 self.play(node);
-            }
-            if !wants_more {
-                break;
             }
         }
         Ok(self.peek().is_some())

@@ -28,6 +28,18 @@ pub struct Sorter {
 }
 
 impl Sorter {
+    /// An empty one with room for a run like the current one.
+    pub fn like(&self) -> Sorter {
+        let Buffer { records, slots, .. } = &self.gathered;
+        let room = |len: usize| len + len / 4;
+        let gathered = Buffer {
+            records: Vec::with_capacity(room(records.len())),
+            slots: Vec::with_capacity(room(slots.len())),
+            taken: 0,
+        };
+        Sorter { gathered, ..Sorter::default() }
+    }
+
     /// Adds a record, whose value may come in parts.
     #[inline]
     pub fn push(&mut self, key: &[u8], value: &[&[u8]]) {

@@ -17,6 +17,9 @@ use storage::{Keyspace, mvcc};
 /// Rows get a file from this fraction of `command_bytes_max` on.
 const FILE_FRACTION: usize = 8;
 
+/// What a row counts towards that besides its bytes. A write buffer pays for each key, however tightly it was packed.
+const ROW_OVERHEAD: usize = 16;
+
 pub(super) async fn run(call: &Call, request: LoadRequest) -> KvResult<Option<Timestamp>> {
     let (LoadRequest { rows, ts: requested, empty_since, .. }, replica) = (request, &call.replica);
     rows.validate().map_err(|error| KvError::Fatal(error.to_string()))?;
@@ -43,7 +46,8 @@ pub(super) async fn run(call: &Call, request: LoadRequest) -> KvResult<Option<Ti
     else {
         return Ok(None);
     };
-    let is_file = rows.bytes.len() >= call.config().command_bytes_max / FILE_FRACTION;
+    let weight = rows.bytes.len() + rows.count as usize * ROW_OVERHEAD;
+    let is_file = weight >= call.config().command_bytes_max / FILE_FRACTION;
     let versions =
         LoadedVersions { rows, ts, requested_ts: (ts != requested).then_some(requested), is_file };
     let files = replica.prepare_files(&versions).await;

@@ -12,6 +12,7 @@ use base::api::{RangeOp, RangeResponse, Write, WriteCondition, WriteOp};
 use base::codec::CodecError;
 use base::{Key, KvError, KvResult, MonoTime, Timestamp, TxnId};
 use futures::future::{try_join, try_join3};
+use futures::stream::{StreamExt, TryStreamExt, iter};
 
 /// Fewer writes gain nothing, or are too large to be copied once more.
 const PACKED_WRITES_MIN: usize = 4;
@@ -24,25 +25,36 @@ pub(super) enum PackedOutcome {
 }
 
 impl TxnClient {
-    /// Like [`TxnClient::load`], for rows without conditions.
-    pub fn load_packed(&self, rows: PackedRows) -> Spawned<()> {
+    /// Like [`TxnClient::load`], for rows of one index that all have the same condition, which an empty span fulfils.
+    pub fn load_packed(&self, rows: PackedRows, condition: WriteCondition) -> Spawned<()> {
         let client = self.clone();
         let writer = self.exclude_read_leases(std::iter::once(&rows.span.start));
         let work = async move {
             let (_writer, mut rest) = (writer.await?, vec![rows]);
-            while let Some(rows) = rest.pop() {
-                let end = client.clock().now() + client.core.env.config.outage * OUTAGES_MAX;
-                let parts = loop {
-                    match client.commit_packed(&rows, end).await {
-                        Ok(parts) => break parts,
-                        Err(error) => client.back_off(error, end).await?,
-                    }
-                };
-                rest.extend(parts);
+            while !rest.is_empty() {
+                let commits: Vec<_> =
+                    rest.iter().map(|rows| client.commit_patiently(rows, condition)).collect();
+                let at_once = client.core.env.config.parallelism;
+                rest = iter(commits).buffered(at_once).try_concat().await?;
             }
             Ok(())
         };
         Spawned::begin(&**self.clock(), Box::pin(work))
+    }
+
+    /// Repeats [`TxnClient::commit_packed`] during an outage.
+    async fn commit_patiently(
+        &self,
+        rows: &PackedRows,
+        condition: WriteCondition,
+    ) -> KvResult<Vec<PackedRows>> {
+        let end = self.clock().now() + self.core.env.config.outage * OUTAGES_MAX;
+        loop {
+            match self.commit_packed((rows, condition), end).await {
+                Ok(parts) => return Ok(parts),
+                Err(error) => self.back_off(error, end).await?,
+            }
+        }
     }
 
     /// Loads the parts of some rows in whose spans nothing has been written since a pinned timestamp. Returns the other
@@ -70,7 +82,11 @@ impl TxnClient {
     }
 
     /// Commits rows that lie in one span of a range. Others are returned in parts.
-    async fn commit_packed(&self, rows: &PackedRows, end: MonoTime) -> KvResult<Vec<PackedRows>> {
+    async fn commit_packed(
+        &self,
+        (rows, condition): (&PackedRows, WriteCondition),
+        end: MonoTime,
+    ) -> KvResult<Vec<PackedRows>> {
         let core = &self.core;
         let (pieces, txn, pinned) =
             try_join3(core.router.pieces(&rows.span), core.ids.next(&core.env), self.pin_now())
@@ -90,8 +106,9 @@ impl TxnClient {
                 return Err(KvError::Unavailable("no range has taken the rows".into()));
             }
             PackedOutcome::Unsettled => {
-                let left =
-                    self.commit_as(attempt, unpack(rows).map_err(malformed)?, true, end).await?;
+                let left = self
+                    .commit_as(attempt, unpack(rows, condition).map_err(malformed)?, true, end)
+                    .await?;
                 self.commit(left).await?;
             }
         }
@@ -145,9 +162,8 @@ pub(super) fn pack(writes: &[Write]) -> Option<(PackedRows, Timestamp)> {
     Some((packer.take()?, since))
 }
 
-fn unpack(rows: &PackedRows) -> Result<Vec<Write>, CodecError> {
+fn unpack(rows: &PackedRows, condition: WriteCondition) -> Result<Vec<Write>, CodecError> {
     let (mut reader, mut writes) = (rows.reader(), Vec::new());
-    let condition = WriteCondition::NotNewerThan(Timestamp::MAX);
     while let Some((key, value)) = reader.next_row()? {
         writes.push(Write {
             key: Key::copy_from(key),

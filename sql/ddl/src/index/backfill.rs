@@ -20,7 +20,7 @@ use base::api::load::{PackedRows, RowPacker};
 use base::zoo::Bug;
 use base::{Key, KvResult, Span, Timestamp};
 use bytes::Bytes;
-use catalog::layout::{IndexEntry, RowReader, index_span, row_key, row_span};
+use catalog::layout::{RowReader, index_span, row_key, row_span};
 use catalog::{Index, Table};
 use executor::{FillWriter, RowOrigin, large_values};
 use futures::future::{Either, select};
@@ -137,7 +137,7 @@ impl Ddl<'_> {
         let (mut sorter, mut next) = (Sorter::default(), Some(row_span(table)));
 
         while let Some(span) = next {
-            let push = |entry: IndexEntry, _: &Key| sorter.push(&entry.key, &[&entry.value[..]]);
+            let push = |key: &[u8], value: &[u8], _: &Key| sorter.push(key, &[value]);
             let page = self.visit_page(maker, txn, span, push).await?;
             if is_full(&sorter, run_bytes(&limits))? {
                 sorter.end_run(&*clock, &limits).await?;
@@ -156,15 +156,16 @@ impl Ddl<'_> {
         maker: &mut EntryMaker,
         txn: &mut Txn,
         span: Span,
-        mut visit: impl FnMut(IndexEntry, &Key),
+        mut visit: impl FnMut(&[u8], &[u8], &Key),
     ) -> SqlResult<TxnScanPage> {
         let request = TxnScan { limit_rows: PAGE_ROWS, ..page_of(span) };
         let page = large_values::scan(request, maker.reader.columns(), txn).await;
         let page = page.map_err(|error| self.failed(error))?;
         for (key, stored) in &page.rows {
             let row = maker.reader.read(stored)?;
-            maker.writer.index(&row, &mut *self.tx).await.map_err(|error| self.failed(error))?;
-            maker.writer.take_entries().for_each(|entry| visit(entry, key));
+            let made =
+                maker.writer.index(&row, self.tx, |(entry, value), _, _| visit(entry, value, key));
+            made.await.map_err(|error| self.failed(error))?;
         }
 
         self.breathe().await?;
@@ -288,7 +289,7 @@ impl Ddl<'_> {
 
         let mut next = Some(row_span(table));
         while let Some(span) = next {
-            let add = |entry: IndexEntry, row: &Key| wanted.add(&entry.key, row);
+            let add = |entry: &[u8], _: &[u8], row: &Key| wanted.add(entry, row);
             next = self.visit_page(maker, &mut txn, span, add).await?.resume;
         }
 

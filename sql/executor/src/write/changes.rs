@@ -23,6 +23,7 @@ use schema::large_values::references;
 use schema::layout::{self, IndexEntry};
 use schema::{RowEncoder, Table, stored_columns};
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 use txn::{LockMark, RowLockRequest, RowMove, WriteGuard};
 use types::Oid;
@@ -106,17 +107,7 @@ impl Changes {
         let entry =
             if target.table.row_id().is_some() { NewEntry::Numbered } else { NewEntry::Insert };
         let logged = self.put_row(target, entry, (key, None), (row, None), env)?;
-        self.insert_entries(target, row, env)?;
-        self.log(target, (None, Some(row)), logged, before, env)
-    }
 
-    /// The index entries of a row that has none yet.
-    pub(super) fn insert_entries(
-        &mut self,
-        target: &WriteTarget,
-        row: &[Datum],
-        env: &Env<'_>,
-    ) -> SqlResult<()> {
         for index in target.table.secondary_indexes().filter(|index| index.takes_entries()) {
             if belongs(target, index, row, env)? {
                 self.encoder.entries(&target.table, index, row, |entry| {
@@ -125,7 +116,7 @@ impl Changes {
                 })?;
             }
         }
-        Ok(())
+        self.log(target, (None, Some(row)), logged, before, env)
     }
 
     /// Adds a row with its stamp, and the changes of its chunks. Answers what a change log gets.
@@ -381,22 +372,28 @@ impl Changes {
         old: Option<&[Datum]>,
         new: Option<&[Datum]>,
     ) -> SqlResult<()> {
-        let table = &target.table;
-        let keys = |row: Option<&[Datum]>| -> SqlResult<BTreeSet<Key>> {
-            let mut out = BTreeSet::new();
-            if let Some(row) = row {
-                layout::index_entries(table, index, row, |entry| {
-                    out.insert(entry.key);
-                })?;
-            }
-            Ok(out)
-        };
-        let (before, after) = (keys(old)?, keys(new)?);
-        self.gone.extend(before.difference(&after).cloned().map(RemovedEntry::Entry));
+        // The keys of both rows, each with whether it is of the new one.
+        let (mut bytes, mut keys) = (Vec::new(), Vec::new());
+        for (row, is_new) in [(old, false), (new, true)] {
+            let Some(row) = row else { continue };
+            self.encoder.visit_entries(&target.table, index, row, |key, _, _| {
+                keys.push((bytes.len()..bytes.len() + key.len(), is_new));
+                bytes.extend_from_slice(key);
+            })?;
+        }
 
-        // An entry of a GIN index has no value, as its key names the row.
-        let new = after.difference(&before).cloned();
-        self.new.extend(new.map(|key| NewEntry::Entry(key, Bytes::new())));
+        // Those of one row come nearly in order, and this sort merges them.
+        let key = |(place, _): &(Range<usize>, bool)| &bytes[place.clone()];
+        keys.sort_by_key(key);
+        for same in keys.chunk_by(|a, b| key(a) == key(b)) {
+            let copied = || Key::copy_from(key(&same[0]));
+            match (same[0].1, same[same.len() - 1].1) {
+                (false, false) => self.gone.push(RemovedEntry::Entry(copied())),
+                // An entry of a GIN index has no value, as its key names the row.
+                (true, _) => self.new.push(NewEntry::Entry(copied(), Bytes::new())),
+                (false, true) => {}
+            }
+        }
         Ok(())
     }
 

@@ -1,16 +1,19 @@
 //! Rows and index entries for storage that DDL has made. No trigger runs for them, and DDL validates constraints itself.
 
 use super::inserter::Inserter;
-use super::row::know_entries;
+use super::row::{belongs, know_entries};
 use super::row_writer::{Destination, RowWriter};
+use super::stored_row::fits_inline;
 use crate::Context;
 use crate::errors::ExecResult;
 use crate::owner::TxnOwner;
 use crate::state::{Cx, State};
+use base::Key;
+use base::chunks::has_references;
 use plan::Plan;
 use plan::physical::{Op, WriteTarget};
 use schema::layout::IndexEntry;
-use schema::{Index, IndexState, Table};
+use schema::{Index, IndexState, RowEncoder, Table};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult};
 
@@ -28,6 +31,7 @@ pub struct FillWriter {
     target: Arc<WriteTarget>,
     state: State,
     writer: RowWriter,
+    encoder: RowEncoder,
 }
 
 impl FillWriter {
@@ -91,22 +95,42 @@ impl FillWriter {
             triggers: None,
             seen_by: None,
         });
-        Ok(FillWriter { target, state: State::new(plan, Arc::new([]), context), writer })
+        let state = State::new(plan, Arc::new([]), context);
+        Ok(FillWriter { target, state, writer, encoder: RowEncoder::default() })
     }
 
-    /// Writes a row with its entries. It gets a new row id, if the table has those.
-    pub async fn write(&mut self, row: Vec<Datum>, txn: &mut dyn TxnOwner) -> ExecResult<()> {
-        self.writer.row = row;
+    /// Writes a row with its entries, and uses it up. It gets a new row id, if the table has those.
+    pub async fn write(&mut self, row: &mut Vec<Datum>, txn: &mut dyn TxnOwner) -> ExecResult<()> {
+        std::mem::swap(&mut self.writer.row, row);
         let to = Destination::table(Inserter::new(&self.target));
         self.writer.write(&to, &mut Cx { txn, state: &mut self.state }).await
     }
 
-    /// Writes the entries of a row that stays where it is.
-    pub async fn index(&mut self, row: &[Datum], txn: &mut dyn TxnOwner) -> ExecResult<()> {
+    /// The key under which a stored row can be written as it is; `None` if it has large values. `row` needs only its key.
+    pub fn key_if_plain(&mut self, stored: &[u8], row: &[Datum]) -> SqlResult<Option<Key>> {
+        let is_plain = !has_references(stored) && fits_inline(stored, &self.state.settings);
+        is_plain.then(|| self.encoder.row_key(&self.target.table, row)).transpose()
+    }
+
+    /// Visits key, value and uniqueness of the entries of a row that is stored already.
+    pub async fn index<T: TxnOwner>(
+        &mut self,
+        row: &[Datum],
+        txn: &mut T,
+        mut visit: impl FnMut((&[u8], &[u8]), bool, &mut T),
+    ) -> ExecResult<()> {
         know_entries(&self.target, row, &mut Cx { txn, state: &mut self.state }).await?;
-        let env = self.state.env();
+        let (env, table) = (self.state.env(), &self.target.table);
         let row = super::unstored::filled(&self.target, row, &env)?;
-        Ok(self.writer.changes.insert_entries(&self.target, &row, &env)?)
+
+        for index in table.secondary_indexes().filter(|index| index.takes_entries()) {
+            if belongs(&self.target, index, &row, &env)? {
+                self.encoder.visit_entries(table, index, &row, |key, value, is_unique| {
+                    visit((key, value), is_unique, txn)
+                })?;
+            }
+        }
+        Ok(())
     }
 
     /// The latest rows, as entries of the primary index, and other entries. The caller has to store them.

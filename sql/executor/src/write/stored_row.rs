@@ -13,7 +13,7 @@ use schema::large_values::{DeferredValue, Externalized, externalize, references}
 use schema::layout::RowReader;
 use schema::{RowEncoder, Table};
 use txn::PreviousRow;
-use types::{Datum, SqlResult};
+use types::{Datum, Settings, SqlResult};
 
 /// The key of a locked row, and its stored version unless that is known to have no references.
 pub(super) type FoundRow<'a> = (Key, Option<&'a PreviousRow>);
@@ -42,13 +42,19 @@ pub(super) fn encode(
 
     let inline = encoder.row_value(table, row, stamp.as_ref())?;
     if before.is_empty()
-        && inline.len() <= most.map_or(base::layout::VALUE_BYTES_MAX, |most| most as usize)
+        && fits_inline(&inline, env.settings)
         && row.iter().all(|value| DeferredValue::of(value).is_none())
     {
         return Ok((inline, None));
     }
     let stored = externalize(table, key, (row, &inline), before, most)?;
     Ok((inline, Some(stored)))
+}
+
+/// True if no value of an encoded row has to lie apart.
+pub(super) fn fits_inline(row: &[u8], settings: &Settings) -> bool {
+    row.len()
+        <= settings.inline_bytes_max.map_or(base::layout::VALUE_BYTES_MAX, |most| most as usize)
 }
 
 /// Shows values instead of the digests of deferred ones where an error quotes a row.

@@ -54,6 +54,23 @@ pub fn next_rows<'a>(
     Box::pin(query::next_rows(shared, transaction, run))
 }
 
+/// The same as a batch.
+#[inline(never)]
+pub fn next_batch<'a>(
+    shared: &'a Arc<SessionState>,
+    transaction: &'a mut Transaction,
+    run: &'a mut Run,
+) -> BoxFuture<'a, SqlResult<Option<plan::batch::Batch>>> {
+    Box::pin(async move {
+        let batch = query::next_unchecked(shared, transaction, run).await?;
+        match &batch {
+            Some(batch) => run.rows_sent += batch.rows as u64,
+            None => query::check_written_keys(transaction, run).await?,
+        }
+        Ok(batch)
+    })
+}
+
 fn start(view: &StatementContext, query: ServerQuery<'_>) -> SqlResult<Run> {
     Arc::new(plan_server_query(view, query)?).start(Arc::new([]), view.server_settings())
 }

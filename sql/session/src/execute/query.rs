@@ -194,11 +194,22 @@ pub(crate) async fn next_rows(
     run: &mut Run,
 ) -> SqlResult<Option<VecDeque<Vec<Datum>>>> {
     let rows = next_rows_unchecked(shared, transaction, run).await?;
-    if rows.is_none() && run.planned.is_write() {
+    if rows.is_none() {
+        check_written_keys(transaction, run).await?;
+    }
+    Ok(rows)
+}
+
+/// At the end of a run: fails if it has inserted a duplicate.
+pub(super) async fn check_written_keys(
+    transaction: &mut Transaction,
+    run: &mut Run,
+) -> SqlResult<()> {
+    if run.planned.is_write() {
         let checked = transaction.txn.check_inserts().await;
         checked.map_err(|error| exec_error(ExecError::Kv(error), &run.planned))?;
     }
-    Ok(rows)
+    Ok(())
 }
 
 /// The same for callers that check the keys of many runs together.
@@ -207,6 +218,20 @@ pub(crate) async fn next_rows_unchecked(
     transaction: &mut Transaction,
     run: &mut Run,
 ) -> SqlResult<Option<VecDeque<Vec<Datum>>>> {
+    let batch = next_unchecked(shared, transaction, run).await?;
+    Ok(batch.map(|batch| {
+        let rows = run.hand_out(&batch);
+        run.execution.recycle(batch);
+        rows
+    }))
+}
+
+/// The same as a batch, which the caller counts.
+pub(super) async fn next_unchecked(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    run: &mut Run,
+) -> SqlResult<Option<Batch>> {
     // Before its first rows the statement pins its tables.
     if run.rows_sent == 0 {
         prepare_write(shared, transaction, &run.planned).await?;
@@ -216,19 +241,11 @@ pub(crate) async fn next_rows_unchecked(
         super::domain_condition::settle(shared, transaction).await?;
     }
 
-    match batch {
-        Some(batch) => {
-            let rows = run.hand_out(&batch);
-            run.execution.recycle(batch);
-            Ok(Some(rows))
-        }
-        None if run.planned.is_write() => {
-            // COMMIT, or SET CONSTRAINTS, looks at the deferred checks of the rows.
-            put_off(shared, transaction, run.execution.take_deferred())?;
-            Ok(None)
-        }
-        None => Ok(None),
+    // COMMIT, or SET CONSTRAINTS, looks at the deferred checks of the rows.
+    if batch.is_none() && run.planned.is_write() {
+        put_off(shared, transaction, run.execution.take_deferred())?;
     }
+    Ok(batch)
 }
 
 /// An error of the executor as the client sees it.

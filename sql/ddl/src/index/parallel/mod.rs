@@ -15,17 +15,16 @@ pub use service::SortService;
 pub(super) use task::{SortTask, is_full};
 
 use crate::Ddl;
-use base::api::load::RowPacker;
-use base::{BoxFuture, Key, Timestamp};
+use base::{BoxFuture, Timestamp};
 use catalog::layout::{entry_columns, key_type, row_span};
 use catalog::{Index, Table};
 use executor::pushdown::{Fragment, Output};
 use futures::future::{Either, select};
 use part::{Part, Remote};
-use spill::{Cursor, Merge, Records, ResourceLimits, Run, SortedRecords};
+use spill::{Merge, Records, ResourceLimits, Run, SortedRecords};
+use sql::load::PackedLoad;
 use sql::monitor::sessions::LongCommand;
 use sql::resolve::stored::query_text;
-use std::collections::VecDeque;
 use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -34,9 +33,6 @@ use types::SqlResult;
 
 /// The size of a part's runs, unless `work_mem` is lower.
 const RUN_BYTES: usize = 8 << 20;
-
-/// Loads that may be under way.
-const LOADS_MAX: usize = 3;
 
 const PROGRESS_EVERY: Duration = Duration::from_millis(200);
 
@@ -59,7 +55,7 @@ impl Ddl<'_> {
             self.answer_for(table, Some(index.id)).await?;
             let parts = self.start_parts(&task).await?;
             let sorted = self.merge_parts(parts, &task, false, &AtomicU64::new(0)).await?;
-            self.load_entries(sorted, table, index).await.map(|()| true)
+            self.load_entries(sorted, table).await.map(|()| true)
         })
     }
 
@@ -179,48 +175,19 @@ impl Ddl<'_> {
         }
     }
 
-    async fn load_entries(
-        &mut self,
-        mut sorted: SortedRecords,
-        table: &Table,
-        index: &Index,
-    ) -> SqlResult<()> {
-        let client = self.shared.engine.client();
-        let most = client.config().command_bytes_max;
-        let (mut packer, mut loads) = (RowPacker::default(), VecDeque::<txn::Spawned<()>>::new());
-
-        while sorted.peek().is_some() {
-            let (mut full, mut is_duplicate) = (None, false);
-            let packed = sorted.feed(|entry| {
-                // The key of an entry that is not unique ends with that of its row.
-                let (key, value) = (entry.key(), entry.value());
-                is_duplicate = key == packer.last_key();
-                if packer.plain_bytes() + key.len() + value.len() > most {
-                    full = packer.take();
-                }
-                packer.push(key, value);
-                full.is_none() && !is_duplicate
-            });
-            packed.await?;
-            if is_duplicate {
-                return Err(self.not_unique(table, index, &Key::copy_from(packer.last_key())));
-            }
+    async fn load_entries(&mut self, mut sorted: SortedRecords, table: &Table) -> SqlResult<()> {
+        let mut load = PackedLoad::new(self.shared.engine.client());
+        loop {
+            // The key of an entry that is not unique ends with that of its row, so no key may come twice.
+            let bytes = load.block_bytes();
+            let block = load.pack(&mut sorted, |value| (true, value), bytes).await?;
+            let Some(block) = block else { break };
 
             // Without the fence, the sweeper may have passed these keys already.
             self.fence_epoch()?;
-            loads.extend(full.map(|rows| client.load_packed(rows)));
-            if loads.len() > LOADS_MAX
-                && let Some(oldest) = loads.pop_front()
-            {
-                oldest.answer().await.map_err(|error| self.kv(error))?;
-            }
+            load.send(block).await.map_err(|error| self.duplicate(table, error))?;
             self.breathe().await?;
         }
-
-        loads.extend(packer.take().map(|rows| client.load_packed(rows)));
-        for load in loads {
-            load.answer().await.map_err(|error| self.kv(error))?;
-        }
-        Ok(())
+        load.finish().await.map_err(|error| self.kv(error))
     }
 }

@@ -82,7 +82,7 @@ impl SortTask {
                                     &self.table,
                                     &self.index,
                                     &row,
-                                    |key, value| sorter.push(key, &[value]),
+                                    |key, value, _| sorter.push(key, &[value]),
                                 )
                             })
                         })?;
