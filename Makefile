@@ -36,6 +36,7 @@
 # make postgres-18  psql, dumps and an import against PostgreSQL 18, which micromamba installs unless PG18_BIN names its programs
 # make s3        backup, restore and a standby against a real server of S3, which micromamba installs
 # make perf-speed, -tpcc, -tpch, -trips, -growth, -endurance, -rolling, -idle, -instructions, -large, -serial, -sizes   benchmarks; they take SHARDDB=binary and ARGS (docs/performance.md)
+# make perf-wide  a workload for each feature beside PostgreSQL 18, which micromamba installs unless PG18_BIN names its programs
 # make perf-soak  10 GB under load, through maintenance and a restore; resumes, and takes MEGABYTES and MINUTES
 # make model     checks the protocol of read leases exhaustively
 # make placement the model of a cluster of 200 nodes (docs/performance.md)
@@ -173,14 +174,15 @@ $(VENV)/perf-installed: tools/perf/requirements.txt $(VENV)/installed
 	$(VENV)/bin/pip install --quiet --disable-pip-version-check --requirement $<
 	touch $@
 
-PERF := $(addprefix perf-,speed tpcc tpch trips growth endurance rolling idle instructions large serial sizes soak)
+PERF := $(addprefix perf-,speed wide tpcc tpch trips growth endurance rolling idle instructions large serial sizes soak)
 .PHONY: $(PERF)
 
+perf-wide: WITH_TOOLS := PG18_PACKAGES=postgis .ci/with-postgres-18
 perf-soak: override ARGS += $(call option,MEGABYTES,megabytes) $(call option,MINUTES,minutes)
 
 # Nothing is built if the command line names a binary.
 $(PERF): perf-%: $(if $(filter file,$(origin SHARDDB)),build) $(VENV)/perf-installed
-	@PYTHONPATH=tools/perf $(VENV)/bin/python -m compare $* $(SHARDDB) $(ARGS)
+	@PYTHONPATH=tools/perf $(WITH_TOOLS) $(VENV)/bin/python -m compare $* $(SHARDDB) $(ARGS)
 
 # The last release. server/tests/repository/release.rs demands a higher version of Cargo.toml.
 RELEASED := a7a481c6

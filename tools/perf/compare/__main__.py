@@ -2,18 +2,21 @@
 
 import argparse
 import math
+import os
+import re
 import signal
 import sys
 from pathlib import Path
 
 import psycopg
 
-from compare import growth, idle, instructions, large, rolling, scale, serial, sizes, soak, speed, tpcc, tpch
+from compare import growth, idle, instructions, large, rolling, scale, serial, sizes, soak, speed, tpcc, tpch, wide
 from compare.application import Application
 from compare.forum import Forum
 from compare.launch import Launcher
 from compare.server import BenchmarkError
 from compare.shop import Shop
+from compare.wide.workloads import SIZES
 
 
 def count(text: str) -> int:
@@ -26,6 +29,13 @@ def factor(text: str) -> float:
     if not 0 < float(text) < math.inf:
         raise ValueError(text)
     return float(text)
+
+
+def pattern(text: str) -> re.Pattern[str]:
+    try:
+        return re.compile(text)
+    except re.error as error:
+        raise ValueError(text) from error
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -49,6 +59,12 @@ def parse_arguments() -> argparse.Namespace:
     command.add_argument("--rounds", type=count, default=1, help="runs of each workload; the median counts")
     command.add_argument("--scale", type=count, default=4, help="size of the data, in 100,000 rows")
     command.add_argument("--parts", nargs="+", choices=speed.PARTS, default=list(speed.PARTS), help="what to run")
+
+    command = add("wide", "a workload for each feature, beside PostgreSQL 18, with the worst first", nodes=[1, 3])
+    command.set_defaults(pg_bin=os.environ.get("PG18_BIN", "/usr/lib/postgresql/18/bin"))
+    command.add_argument("--sizes", nargs="+", choices=SIZES, default=list(SIZES), help="of the inputs")
+    command.add_argument("--only", type=pattern, default="", help="a regular expression for names such as 'json: paths'")
+    command.add_argument("--by-processor", action="store_true", help="rank by processor time, which suits a busy machine")
 
     command = add("tpcc", "the transactions of TPC-C", nodes=[1], seconds=8)
     command.add_argument("--warehouses", type=count, default=2, help="about 70 MB each")
@@ -129,6 +145,8 @@ def run(args: argparse.Namespace) -> None:
     match args.command:
         case "speed":
             speed.measure(launcher, args.nodes, args.parts, speed.Options(args.scale, args.seconds, args.rounds))
+        case "wide":
+            wide.measure(launcher, wide.Options(args.nodes, args.sizes, args.only, args.by_processor))
         case "tpcc":
             tpcc.measure(launcher, args.nodes, args.warehouses, args.clients, args.seconds)
         case "tpch":

@@ -21,6 +21,7 @@ POSTGRES_SETTINGS = [
     f"--listen_addresses={HOST}",
     "--unix_socket_directories=",
     "--max_connections=300",
+    "--max_prepared_transactions=2",
     "--max_wal_size=8GB",
 ]
 
@@ -130,6 +131,11 @@ class Launcher:
     def pair(self, size: int) -> Iterator[tuple[Server, Server]]:
         """PostgreSQL, and one node of an equally durable cluster: a follower, which is what most clients connect to."""
         with self.postgres(replicated=size > 1) as postgres, self.cluster(size) as nodes:
-            query = "select rpc_address from sharddb.nodes where node_id in (select leader from sharddb.ranges)"
-            leaders = nodes[0].psql(query, database="postgres").split()
-            yield postgres, min(reversed(nodes), key=lambda node: f"{HOST}:{node.port + 1}" in leaders)
+            yield postgres, follower(nodes)
+
+
+def follower(nodes: list[Server]) -> Server:
+    """A node that leads no range, if there is one."""
+    query = "select rpc_address from sharddb.nodes where node_id in (select leader from sharddb.ranges)"
+    leaders = nodes[0].psql(query, database="postgres").split()
+    return min(reversed(nodes), key=lambda node: f"{HOST}:{node.port + 1}" in leaders)

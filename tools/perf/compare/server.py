@@ -1,5 +1,7 @@
 """A running ShardDB node or PostgreSQL server, and the client programs that talk to it."""
 
+import ctypes
+import os
 import re
 import subprocess
 import time
@@ -18,6 +20,7 @@ DATABASE = "perf"
 # A server that uses less of a core than this has no background work left.
 IDLE_SHARE = 0.1
 SETTLE_SECONDS_MAX = 120
+LIBC = ctypes.CDLL(None)
 
 
 class BenchmarkError(Exception):
@@ -37,6 +40,14 @@ def number_after(pattern: str, output: str) -> float:
     if not found:
         raise BenchmarkError(f"no {pattern!r} in:\n{output}")
     return float(found[1])
+
+
+def own_cpu_seconds(pid: int) -> float:
+    """Of all threads of a process. Its clock counts nanoseconds, where /proc has hundredths of a second."""
+    clock = ctypes.c_int()
+    if error := LIBC.clock_getcpuclockid(pid, ctypes.byref(clock)):
+        raise OSError(error, os.strerror(error))
+    return time.clock_gettime(clock.value)
 
 
 @dataclass(frozen=True)
@@ -85,11 +96,13 @@ class Server:
 
     def cpu_seconds(self) -> float:
         """Of the process and its children, running or ended."""
-        parent, total = psutil.Process(self.pid), 0.0
-        for process in [parent, *parent.children()]:
-            with suppress(psutil.NoSuchProcess):
-                times = process.cpu_times()
-                total += times.user + times.system + times.children_user + times.children_system
+        times = psutil.Process(self.pid).cpu_times()
+        total = times.children_user + times.children_system
+
+        # psutil would find the children by reading the state of every process on the machine.
+        for pid in [self.pid, *map(int, Path(f"/proc/{self.pid}/task/{self.pid}/children").read_text().split())]:
+            with suppress(OSError):
+                total += own_cpu_seconds(pid)
         return total
 
     def cpu_share(self, seconds: float) -> float:
