@@ -341,6 +341,13 @@ impl Ddl<'_> {
             self.forget_partition(&old).await?;
             self.forget_firings(&old).await?;
         }
+
+        // The parent goes first: a foreign key of the child may refer to it, and gets a copy for each partition that is left.
+        let old = self.lock_table(parent.oid).await?;
+        let mut new = (*old).clone();
+        self.list_children_without(&mut new, child);
+        self.replace_table(&old, new).await?;
+
         let old = self.lock_table(child).await?;
         let mut new = (*old).clone();
         new.parents.retain(|oid| *oid != parent.oid);
@@ -368,11 +375,6 @@ impl Ddl<'_> {
         new.indexes.iter_mut().for_each(|index| index.parent = 0);
         let freed = self.free_foreign_keys(&mut new).await?;
         self.replace_table(&old, new).await?;
-        self.renew_triggers(freed).await?;
-
-        let old = self.lock_table(parent.oid).await?;
-        let mut new = (*old).clone();
-        self.list_children_without(&mut new, child);
-        self.replace_table(&old, new).await.map(|_| ())
+        self.renew_triggers(freed).await
     }
 }
