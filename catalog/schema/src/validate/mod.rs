@@ -17,10 +17,11 @@ mod tests;
 
 pub use table::UncoveredPart;
 
-use crate::descriptor::{Dependency, Descriptor, Object, Oid, Table, Type};
+use crate::descriptor::{Column, Dependency, Descriptor, Object, Oid, Table, Type};
 use crate::snapshot::CatalogSnapshot;
 use std::collections::BTreeSet;
 use std::fmt;
+use std::sync::Arc;
 
 /// What must hold of a descriptor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -145,18 +146,8 @@ fn concerned(before: &CatalogSnapshot, after: &CatalogSnapshot, changed: &[Oid])
 
         match (old, new) {
             (Descriptor::Role(_), None) => _ = lost_roles.insert(oid),
-            (Descriptor::Table(old), Some(Descriptor::Table(new)))
-                if is_same_to_others(old, new) =>
-            {
-                if old.children != new.children {
-                    out.extend(after.referencing_tables(oid).map(|table| table.oid));
-                }
-
-                // A new child is added at the end.
-                if !new.children.starts_with(&old.children) {
-                    let listed: BTreeSet<&Oid> = new.children.iter().collect();
-                    out.extend(old.children.iter().filter(|child| !listed.contains(child)));
-                }
+            (Descriptor::Table(old), Some(Descriptor::Table(new))) => {
+                add_resting_on(after, old, new, &mut out);
             }
             (Descriptor::Table(_), _) | (_, None) => different.push(oid),
             _ => {}
@@ -175,8 +166,45 @@ fn concerned(before: &CatalogSnapshot, after: &CatalogSnapshot, changed: &[Oid])
     out
 }
 
-/// True if no rule of another object can tell two versions of a table apart, other than by their children.
-fn is_same_to_others(old: &Table, new: &Table) -> bool {
+/// Adds the objects whose rules can tell two versions of a table apart. Thousands of partitions may refer to it, and hardly any
+/// of its changes concerns them.
+fn add_resting_on(after: &CatalogSnapshot, old: &Table, new: &Table, out: &mut BTreeSet<Oid>) {
+    // A new child is added at the end.
+    if !is_same_to_children(old, new) {
+        out.extend(old.children.iter().chain(&new.children));
+    } else if !new.children.starts_with(&old.children) {
+        let listed: BTreeSet<&Oid> = new.children.iter().collect();
+        out.extend(old.children.iter().filter(|child| !listed.contains(child)));
+    }
+
+    // The foreign key of a partition is judged at the table above it.
+    if (&old.indexes, &old.children, &old.parents) != (&new.indexes, &new.children, &new.parents) {
+        let is_judged = |table: &&Arc<Table>| {
+            table.foreign_keys.iter().any(|key| key.references == new.oid && table.acts_by(key))
+        };
+        out.extend(after.referencing_tables(new.oid).filter(is_judged).map(|table| table.oid));
+    }
+
+    let is_lost = |column: &&Column| column.is_dropped && old.column(column.id) != Some(column);
+    for column in new.columns.iter().filter(is_lost) {
+        let needs_it = |object: &&Descriptor| {
+            let mut needs = object.header().dependencies.iter();
+            needs.any(|needed| needed.object == new.oid && is_column(object, needed, column))
+        };
+        out.extend(after.referencing(new.oid).filter(needs_it).map(Descriptor::oid));
+    }
+}
+
+/// True if a dependency on a table means this column. A function notes the id of a column, all others its number.
+fn is_column(object: &Descriptor, needed: &Dependency, column: &Column) -> bool {
+    match object {
+        Descriptor::Function(_) => column.id == needed.column,
+        _ => i64::from(column.attnum) == i64::from(needed.column),
+    }
+}
+
+/// True if two versions of a table demand the same of its children.
+fn is_same_to_children(old: &Table, new: &Table) -> bool {
     // The copies of a key come and go with the partitions that it refers to, and no other table rests on them.
     let declared = |table: &Table| -> Vec<Oid> {
         let all: BTreeSet<Oid> = table.foreign_keys.iter().map(|key| key.oid).collect();
@@ -188,7 +216,7 @@ fn is_same_to_others(old: &Table, new: &Table) -> bool {
             .collect()
     };
     (&old.columns, &old.indexes, &old.checks) == (&new.columns, &new.indexes, &new.checks)
-        && (&old.parents, &old.partition_key) == (&new.parents, &new.partition_key)
+        && old.partition_key == new.partition_key
         && declared(old) == declared(new)
 }
 

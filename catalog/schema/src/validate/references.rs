@@ -1,9 +1,9 @@
 //! All exists that an object rests on: its schema, its roles, and what it or a part of it needs.
 
-use super::{Invariant, Validator};
+use super::{Invariant, Validator, is_column};
 use crate::descriptor::{
-    Collation, Column, Dependency, Descriptor, Extension, Function, Object, Oid, Operator,
-    Publication, Schema, Table, Type,
+    Collation, Dependency, Descriptor, Extension, Function, Object, Oid, Operator, Publication,
+    Schema, Table, Type,
 };
 use crate::snapshot::CatalogSnapshot;
 use std::collections::BTreeSet;
@@ -78,14 +78,9 @@ impl Validator<'_> {
         let Dependency { class, object: oid, column: number, .. } = *needed;
         let exists = match self.catalog.object_with(oid) {
             Some(Descriptor::Table(table)) if class == Table::CLASS && number > 0 => {
-                // A function notes the id of a column, all others its number.
-                let is_meant = |column: &Column| match self.object {
-                    Descriptor::Function(_) => column.id == number,
-                    _ => i64::from(column.attnum) == i64::from(number),
-                };
                 let mut dropped =
                     table.columns.iter().filter(|own| own.is_dropped && !own.is_hidden);
-                let column = dropped.find(|own| is_meant(own))?;
+                let column = dropped.find(|own| is_column(self.object, needed, own))?;
                 return Some(format!(
                     "column {} of table {} does not exist",
                     column.attnum, table.name

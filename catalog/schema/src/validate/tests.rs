@@ -340,3 +340,32 @@ fn a_new_partition_visits_no_sibling() {
     assert_eq!(visited((PARTITION, None)), 1);
     assert_eq!(visited(altered(&catalog, PARENT, |table| table.checks.clear())), 2_001);
 }
+
+#[test]
+fn a_change_of_a_referenced_table_visits_only_what_rests_on_it() {
+    const LOOKUP: Oid = REFERRING + 100;
+    let refer = |mut table: Table, parent| {
+        let key = referring().foreign_keys[0].clone();
+        let oid = table.oid + KEY;
+        table.foreign_keys = vec![ForeignKey { oid, parent, references: LOOKUP, ..key }];
+        Descriptor::from(table)
+    };
+    let lookup = Table { header: header(LOOKUP, SCHEMA, "lookup"), ..referring() };
+    let mut reader = Function { header: header(LOOKUP + 50, SCHEMA, "g"), ..Function::default() };
+    reader.header.dependencies =
+        vec![Dependency { column: 2, ..Dependency::on(Table::CLASS, LOOKUP) }];
+    let catalog = CatalogSnapshot::new([
+        Table { foreign_keys: Vec::new(), indexes: vec![Index::default()], ..lookup }.into(),
+        refer(parent(vec![PARTITION]), 0),
+        refer(partition(PARTITION), PARENT + KEY),
+        reader.into(),
+    ]);
+
+    let visited = |alter: fn(&mut Table)| {
+        let (after, changed) = applied(&catalog, &[altered(&catalog, LOOKUP, alter)]);
+        concerned(&catalog, &after, &changed)
+    };
+    assert_eq!(visited(|table| table.columns[1].is_not_null = true), [LOOKUP].into());
+    assert_eq!(visited(|table| table.columns[1].is_dropped = true), [LOOKUP, LOOKUP + 50].into());
+    assert_eq!(visited(|table| table.indexes[0].is_unique = true), [LOOKUP, PARENT].into());
+}
