@@ -35,9 +35,7 @@ pub(crate) struct InheritanceSet {
 impl Binder<'_> {
     /// As [`schema::CatalogSnapshot::children`], by way of the view that notes what a plan rests on.
     fn children(&self, table: &Table) -> impl Iterator<Item = Arc<Table>> {
-        let listed =
-            table.children.iter().filter_map(move |oid| self.context.catalog.table_by_oid(*oid));
-        listed.filter(move |child| child.parents.contains(&table.oid))
+        table.children_by(|oid| self.context.catalog.table_by_oid(oid))
     }
 
     pub(crate) fn has_children(&self, table: &Table) -> bool {

@@ -82,7 +82,7 @@ impl Ddl<'_> {
             // PostgreSQL has foreign keys as triggers, so its reason names only these.
             _ if !table.triggers.is_empty() || !table.foreign_keys.is_empty() => "it has triggers",
             _ if table.all_indexes().next().is_some() => "it has indexes",
-            _ if !table.children.is_empty() => "it has child tables",
+            _ if view.catalog.has_children(table) => "it has child tables",
             _ if !table.parents.is_empty() => "it has parent tables",
             _ if table.row_security => "it has row security enabled",
             _ if !table.policies.is_empty() => "it has row security policies",

@@ -57,8 +57,7 @@ impl PartitionTree {
 
         while let Some(table) = tree.nodes.get(at).map(|node| node.table.clone()) {
             tree.numbers.insert(table.oid, at);
-            let listed = table.children.iter().filter_map(|oid| find(*oid));
-            let children: Vec<_> = listed.filter(|own| own.parents.contains(&table.oid)).collect();
+            let children: Vec<_> = table.children_by(find).collect();
             if let Some(bounds) = Partitions::of(&table, &children)? {
                 let key = intern(&mut keys, Shape::of_key(&table), &mut tree.keys, &table);
                 let (bounds, first_child) = (Arc::new(bounds), tree.nodes.len());

@@ -10,6 +10,7 @@ use crate::record::{UnknownFields, record};
 use crate::wire::wire_enum;
 use base::codec::Direction;
 use base::layout::PRIMARY_INDEX;
+use std::borrow::Borrow;
 use std::sync::Arc;
 use types::SqlType;
 
@@ -266,6 +267,32 @@ impl Table {
         let is_candidate = |index: &&Index| index.oid == key.index || index.is_valid();
         let fitting = self.indexes.iter().filter(is_candidate).filter(|index| index.fits(key));
         fitting.min_by_key(|index| (index.oid != key.index, index.lacks_partitions))
+    }
+
+    /// The id and the columns of the index in which both ends of a foreign key lock the referenced values. That is the first one
+    /// that fits, and need not be [`Table::index_for`]: nodes of all releases have to lock the same entry.
+    pub fn locked_index(&self, referenced: &[ColumnId]) -> Option<(u16, &[IndexColumn])> {
+        // A partial or invalid one lacks rows.
+        let is_whole =
+            |index: &&Index| index.is_unique && index.predicate.is_none() && index.is_valid();
+        let others =
+            self.secondary_indexes().filter(is_whole).map(|index| (index.id, &index.columns[..]));
+
+        std::iter::once((PRIMARY_INDEX, &self.key[..])).chain(others).find(|(_, columns)| {
+            columns.len() == referenced.len()
+                && referenced.iter().all(|id| columns.iter().any(|key| key.column == *id))
+                && columns.iter().all(|key| referenced.contains(&key.column))
+        })
+    }
+
+    /// Its partitions, or the tables that inherit from it. Its list only says where to look: a dropped child stays there, and
+    /// another table may get the OID of a temporary one.
+    pub fn children_by<T: Borrow<Arc<Table>>>(
+        &self,
+        find: impl Fn(Oid) -> Option<T>,
+    ) -> impl Iterator<Item = T> {
+        let listed = self.children.iter().filter_map(move |oid| find(*oid));
+        listed.filter(|child| child.borrow().parents.contains(&self.oid))
     }
 
     /// The index of this partition that belongs to an index of the table above.

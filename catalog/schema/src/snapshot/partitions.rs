@@ -11,11 +11,9 @@ impl CatalogSnapshot {
         self.generations.get(&table).copied()
     }
 
-    /// The partitions of a table, or the tables that inherit from it. Its list only says where to look: a dropped child stays
-    /// there, and another table may get the OID of a temporary one.
+    /// The partitions of a table, or the tables that inherit from it.
     pub fn children<'a>(&'a self, table: &Table) -> impl Iterator<Item = &'a Arc<Table>> {
-        let listed = table.children.iter().filter_map(move |oid| self.table(*oid));
-        listed.filter(move |child| child.parents.contains(&table.oid))
+        table.children_by(|oid| self.table(oid))
     }
 
     pub fn has_children(&self, table: &Table) -> bool {

@@ -82,44 +82,23 @@ pub(super) fn referenced_index<'t>(
     values: &[Datum],
     ordered: &mut Vec<Datum>,
 ) -> SqlResult<(u16, &'t [IndexColumn])> {
+    let (index, columns) = parent.locked_index(referenced).ok_or_else(|| {
+        SqlError::internal(format!("no unique index of \"{}\" is referenced", parent.name))
+    })?;
     let place = |key: &IndexColumn| referenced.iter().position(|id| *id == key.column);
-    for (index, columns) in
-        unique_indexes(parent).filter(|(_, own)| are_same_columns(own, referenced))
-    {
-        ordered.clear();
-        ordered.extend(columns.iter().filter_map(place).map(|at| values[at].clone()));
-        if ordered.len() == columns.len() {
-            return Ok((index, columns));
-        }
-    }
-    Err(SqlError::internal(format!("no unique index of \"{}\" is referenced", parent.name)))
+    ordered.clear();
+    ordered.extend(columns.iter().filter_map(place).map(|at| values[at].clone()));
+    Ok((index, columns))
 }
 
 /// For each referenced column, the nondeterministic collation by which its unique index tells equal keys.
 pub(super) fn equality_rules((parent, referenced): (&Table, &[ColumnId])) -> Vec<Option<Rules>> {
-    let index = unique_indexes(parent).find(|(_, own)| are_same_columns(own, referenced));
+    let index = parent.locked_index(referenced);
     let rules = |id: &ColumnId| index?.1.iter().find(|key| key.column == *id)?.rules();
 
     // Without such a collation this is empty, which takes no memory.
     let all = referenced.iter().map(|id| rules(id).filter(|own| !own.is_deterministic()));
     if all.clone().any(|own| own.is_some()) { all.collect() } else { Vec::new() }
-}
-
-/// The primary key and the other unique indexes, each with its columns. Both ends of a foreign key lock an entry of the first
-/// that fits, whichever index the key depends on, so nodes of all releases have to agree on this order.
-fn unique_indexes(table: &Table) -> impl Iterator<Item = (u16, &[IndexColumn])> {
-    // A partial or invalid one lacks rows.
-    let others = table
-        .secondary_indexes()
-        .filter(|index| index.is_unique && index.predicate.is_none() && index.is_valid());
-    let others = others.map(|index| (index.id, index.columns.as_slice()));
-    std::iter::once((layout::PRIMARY_INDEX, table.key.as_slice())).chain(others)
-}
-
-/// Whether an index has just the named columns, in any order.
-fn are_same_columns(columns: &[IndexColumn], named: &[ColumnId]) -> bool {
-    let has = |id: &ColumnId| columns.iter().any(|key| key.column == *id);
-    columns.len() == named.len() && named.iter().all(has)
 }
 
 /// A table with its columns of a foreign key.
