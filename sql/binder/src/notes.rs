@@ -25,6 +25,8 @@ pub enum Meaning {
     Function(Oid, String),
     /// The name of a built-in function that needs its schema, or a later function of a user would take its place.
     BuiltIn(&'static str),
+    /// A name that must be stored without quotes.
+    Unquoted(&'static str),
     /// The name of a type that was made at run time.
     Type(Oid, String),
     /// The name of a field, and the composite type that it is a field of.

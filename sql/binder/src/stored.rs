@@ -218,13 +218,17 @@ fn varies(expr: &Expr) -> bool {
 pub enum StoredPart {
     /// Columns of the expression's table, by their numbers. `row`: where there are several rows of the
     /// table, the one that they belong to.
-    Columns { row: Option<String>, numbers: Vec<i16> },
+    Columns {
+        row: Option<String>,
+        numbers: Vec<i16>,
+    },
     /// The text of a `regclass` constant.
     Relation(Oid),
     /// The name of a function of a user.
     Function(Oid, String),
     /// See [`Meaning::BuiltIn`].
     BuiltIn(&'static str),
+    Unquoted(&'static str),
     /// The name of a type that was made at run time.
     Type(Oid, String),
     /// A literal, as it reads under any settings.
@@ -269,6 +273,7 @@ impl Binder<'_> {
             Meaning::Literal(text) => Some((place, StoredPart::Literal(text))),
             Meaning::Function(oid, name) => Some((place, StoredPart::Function(oid, name))),
             Meaning::BuiltIn(name) => Some((place, StoredPart::BuiltIn(name))),
+            Meaning::Unquoted(name) => Some((place, StoredPart::Unquoted(name))),
             Meaning::Type(oid, name) => Some((place, StoredPart::Type(oid, name))),
             // Only queries have a FROM clause and a select list. Fields are kept by their names.
             Meaning::Source(_) | Meaning::Star(_) | Meaning::Field(..) => None,

@@ -75,6 +75,7 @@ impl Ddl<'_> {
                 StoredPart::Relation(oid) => relation_constant(&text, &place, oid),
                 StoredPart::Function(oid, name) => (place, function_reference(oid, &name)),
                 StoredPart::BuiltIn(name) => (place, format!("pg_catalog.\"{name}\"")),
+                StoredPart::Unquoted(name) => (place, name.to_owned()),
                 StoredPart::Type(oid, name) => (place, type_reference(oid, &name)),
                 StoredPart::Literal(value) => (place, literal(&value)),
                 StoredPart::Bindings(own) => {

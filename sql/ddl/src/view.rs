@@ -374,6 +374,7 @@ pub(super) fn kept_as(
         // An OID stays the same when the function or type gets another name.
         Meaning::Function(oid, name) => grammar::function_reference(*oid, name),
         Meaning::BuiltIn(name) => format!("pg_catalog.\"{name}\""),
+        Meaning::Unquoted(name) => (*name).to_owned(),
         Meaning::Type(oid, name) => grammar::type_reference(*oid, name),
         Meaning::Relation(oid) => {
             return Some(relation_constant(text, place, *oid));

@@ -140,6 +140,13 @@ impl Binder<'_> {
             });
         }
 
+        if name.schema.as_deref() == Some("pg_catalog")
+            && matches!(name.name.as_str(), "min" | "max")
+        {
+            let extreme = |arg| self.extreme_of_text(call, name, arg);
+            args = args.into_iter().map(extreme).collect::<SqlResult<_>>()?;
+        }
+
         let is_written =
             is_written && !is_of_citext && self.means_user_aggregate(call, name, &args, star);
         let ((function, args, ty), over_rows) = match is_written {
@@ -159,6 +166,30 @@ impl Binder<'_> {
             ty,
         };
         Ok((call, over_rows))
+    }
+
+    /// The argument of `min` or `max` in `pg_catalog`, which has those of text but not those of `citext`.
+    ///
+    /// A stored definition spells the ones of `citext` as `pg_catalog."max"`, and may have both kinds. So it keeps those of text
+    /// without quotes, and with a binding, since earlier releases took any spelling for the ones of `citext`.
+    fn extreme_of_text(
+        &mut self,
+        call: &ast::Function,
+        name: &CallName,
+        arg: Expr,
+    ) -> SqlResult<Expr> {
+        let is_bare = self.bindings.is_some() && call.name.last().quote_style.is_none();
+        if !is_bare && !self.is_new_text() {
+            return Ok(arg);
+        }
+
+        let ty = arg.ty;
+        let arg = self.comparable(Some(&format!("pg_catalog.{}", name.name)), arg)?;
+        if arg.ty != ty {
+            let word = functions::aggregates(&name.name)[0].name;
+            self.note(name.end, name.end, || crate::notes::Meaning::Unquoted(word));
+        }
+        Ok(arg)
     }
 
     /// The type, if this is `min` or `max` in the schema of `citext`. They are built in here.
@@ -251,22 +282,11 @@ impl Binder<'_> {
         star: bool,
     ) -> SqlResult<ResolvedAggregate> {
         // The search path finds `min` and `max` of `citext` where it finds the type's operators.
-        // `pg_catalog` has only those of text, but a stored definition has that schema for the ones of `citext` too. So
-        // its binding has a qualifier that no operator has.
-        let qualifier = match (name.schema.as_deref(), name.name.as_str()) {
-            (None, "min" | "max") => Some(None),
-            (Some("pg_catalog"), "min" | "max")
-                if self.is_new_text() || self.bindings.is_some() =>
-            {
-                Some(Some(format!("pg_catalog.{}", name.name)))
+        let args = match name.schema.is_none() && matches!(name.name.as_str(), "min" | "max") {
+            true => {
+                args.into_iter().map(|arg| self.comparable(None, arg)).collect::<SqlResult<_>>()?
             }
-            _ => None,
-        };
-        let args = match qualifier {
-            Some(qualifier) => (args.into_iter())
-                .map(|arg| self.comparable(qualifier.as_deref(), arg))
-                .collect::<SqlResult<_>>()?,
-            None => args,
+            false => args,
         };
         let actual = type_oids(&args);
 
