@@ -173,6 +173,11 @@ impl StatementContext {
         if !self.shared.guc.lock().derived().identity.is_definer {
             return self;
         }
+        self.for_other_readers()
+    }
+
+    /// The view for a query whose rows another role may fetch, as after DECLARE and SET ROLE.
+    pub(crate) fn for_other_readers(&self) -> Arc<StatementContext> {
         Arc::new(StatementContext { has_other_readers: true, ..self.without_notes() })
     }
 

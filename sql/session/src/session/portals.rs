@@ -349,7 +349,8 @@ impl Session {
         declare: &ast::Declare,
         params: &Arc<[Datum]>,
     ) -> SqlResult<()> {
-        let (shared, view, settings) = (self.shared.clone(), self.view(), self.settings());
+        let (shared, view, settings) =
+            (self.shared.clone(), self.view().for_other_readers(), self.settings());
         let has_block = !self.is_idle();
         let declaring =
             DeclareContext { shared: &shared, view: &view, settings: &settings, has_block };

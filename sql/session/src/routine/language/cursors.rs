@@ -68,7 +68,7 @@ impl NestedReader<'_> {
         declare: &ast::Declare,
         params: &Arc<[Datum]>,
     ) -> SqlResult<()> {
-        let view = current_view(self.shared, self.transaction).for_cursor();
+        let view = current_view(self.shared, self.transaction).for_other_readers();
         let settings = self.shared.settings();
 
         // The cursor lives until the transaction ends, which goes on behind the function.
