@@ -113,6 +113,7 @@ impl Daemon for Server {
 fn threads(name: &str) -> Result<Runtime, Failure> {
     let mut builder = Builder::new_multi_thread();
     builder.thread_name(name).max_blocking_threads(COMPUTING_MAX).enable_all();
+    builder.event_interval(time_slices::EVENT_INTERVAL);
     // Code in functions runs inside of the statement that calls it, which may be any command.
     builder.thread_stack_size(STACK);
     let runtime = builder.build();

@@ -266,16 +266,28 @@ pub(crate) fn keep_watch(runtimes: Vec<Handle>) -> std::io::Result<()> {
             std::thread::sleep(LOOK_EVERY);
             QUEUE.expire(Instant::now());
             if RUNNING.load(Ordering::Relaxed) > 0 {
-                runtimes.iter().for_each(wake_one);
+                runtimes.iter().for_each(poll_sockets);
             }
         }
     };
     std::thread::Builder::new().name("watch".into()).spawn(watch).map(drop)
 }
 
-/// Wakes a sleeping thread of the runtime. It finds no work and polls the sockets instead.
-fn wake_one(runtime: &Handle) {
-    drop(runtime.spawn(async {}));
+/// A thread of a runtime looks at sockets and timers after so many polls of tasks. It is Tokio's default.
+pub(crate) const EVENT_INTERVAL: u32 = 61;
+
+/// Gives a free thread of the runtime so many polls that it must look at the sockets, as [`Builder::event_interval`] promises.
+///
+/// [`Builder::event_interval`]: tokio::runtime::Builder::event_interval
+fn poll_sockets(runtime: &Handle) {
+    let mut polls = 0..EVENT_INTERVAL;
+    runtime.spawn(std::future::poll_fn(move |cx| match polls.next() {
+        Some(_) => {
+            cx.waker().wake_by_ref();
+            Poll::Pending
+        }
+        None => Poll::Ready(()),
+    }));
 }
 
 /// Runs the cluster's own work of unknown length in time slices. It never waits for admission.

@@ -73,3 +73,41 @@ fn work_goes_on_although_the_way_back_to_it_outlasts_a_time_slice() {
     }
     assert_eq!(answers, [[true, true, true], [false, false, true]]);
 }
+
+#[test]
+fn sockets_are_served_while_the_thread_that_has_polled_them_is_blocked() {
+    use std::io::Write;
+    use std::os::unix::net::UnixStream;
+    use tokio::io::AsyncReadExt;
+
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    builder.worker_threads(2).event_interval(EVENT_INTERVAL).enable_all();
+    let runtime = builder.build().expect("threads");
+    keep_watch(vec![runtime.handle().clone()]).expect("a thread");
+
+    // Runs a call in a time slice, once a byte arrives at the returned socket.
+    let on_byte = |call: Box<dyn FnOnce() + Send>| {
+        let (near, far) = UnixStream::pair().expect("sockets");
+        far.set_nonblocking(true).expect("a socket");
+        runtime.spawn(async move {
+            let mut far = tokio::net::UnixStream::from_std(far).expect("a socket");
+            far.read_u8().await.expect("a byte");
+            in_time_slices(async { call() }).await;
+        });
+        near
+    };
+    let [(block, is_blocked), (release, is_released), (end, has_ended)] =
+        [(); 3].map(|()| std::sync::mpsc::channel::<bool>());
+    let mut second = on_byte(Box::new(move || _ = release.send(true)));
+    let mut first = on_byte(Box::new(move || {
+        _ = block.send(true);
+        _ = end.send(is_released.recv_timeout(Duration::from_secs(20)).is_ok());
+    }));
+
+    // Both threads fall asleep first.
+    std::thread::sleep(10 * LOOK_EVERY);
+    first.write_all(b"x").expect("a write");
+    assert_eq!(is_blocked.recv(), Ok(true));
+    second.write_all(b"x").expect("a write");
+    assert_eq!(has_ended.recv(), Ok(true));
+}
