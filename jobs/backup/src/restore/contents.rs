@@ -7,13 +7,14 @@ use crate::prepared::{self, PreparedEntry};
 use crate::reader::{FileReader, in_order};
 use crate::rows::RowReader;
 use base::codec::{Direction, KeyReader};
-use base::layout::{PRIMARY_INDEX, index_span, split_key};
+use base::layout::{FIRST_USER_OID, PRIMARY_INDEX, index_span, split_key};
 use catalog::large_objects::LargeObject;
 use catalog::layout::{DESCRIPTOR_TABLE, LARGE_OBJECT_TABLE, STATISTICS_TABLE, counter_id};
 use catalog::record::get_field;
 use catalog::{CatalogSnapshot, Descriptor, Malformed, Oid, Schema, Statistics};
 use jobs::JobResult;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// The temporary schemas of a node that does not exist are dropped.
 const NO_NODE: u64 = 0;
@@ -89,9 +90,7 @@ impl Contents {
             }
         }
 
-        // The backup of a standby restores to a cluster that takes writes.
-        descriptors.remove(&catalog::standby::MARKER);
-        descriptors.remove(&catalog::DbRoleSetting::OF_STANDBY);
+        descriptors.retain(|oid, _| !OF_STANDBY.contains(oid));
         let catalog = abandon_needed_schemas(&CatalogSnapshot::new(descriptors.into_values()));
         Ok(Contents { catalog, statistics, large_objects, prepared })
     }
@@ -105,23 +104,32 @@ impl Contents {
     }
 }
 
-/// What belongs to some databases, and to no session.
+/// What a copy of some databases gets.
 pub fn copied_objects<'a>(
     catalog: &'a CatalogSnapshot,
     databases: &'a [Oid],
 ) -> impl Iterator<Item = &'a Descriptor> {
-    let is_of_session = |oid| {
-        let name = catalog.schema(oid).map_or("", |schema| &schema.name);
-        name.starts_with("pg_temp")
-            && CatalogSnapshot::temporary_schema_session(name)
-                .is_none_or(|(node, _)| node != NO_NODE)
-    };
     catalog.objects().filter(move |object| {
         catalog.database_of(object).is_some_and(|database| databases.contains(&database))
-            && !is_of_session(object.oid())
-            && !is_of_session(object.header().schema)
+            && is_copied(catalog, object)
     })
 }
+
+/// False for what no restore, standby or TEMPLATE takes over: the objects of a session, and those whose schema is gone. The
+/// standbys of earlier releases have left temporary schemas out, so their own backups have such objects.
+pub(crate) fn is_copied(catalog: &CatalogSnapshot, object: &Descriptor) -> bool {
+    let schema = catalog.schema(object.oid()).or(catalog.schema(object.header().schema));
+    let has_session = |schema: &Arc<Schema>| {
+        CatalogSnapshot::temporary_schema_session(&schema.name)
+            .is_none_or(|(node, _)| node != NO_NODE)
+    };
+    let is_lost = schema.is_none() && object.header().schema >= FIRST_USER_OID;
+    !(is_lost || catalog.is_temporary(object) && schema.is_some_and(has_session))
+}
+
+/// The descriptors that make a cluster a standby. Its backup restores to a cluster that takes writes.
+pub(crate) const OF_STANDBY: [Oid; 2] =
+    [catalog::standby::MARKER, catalog::DbRoleSetting::OF_STANDBY];
 
 /// A trigger, default, column or cast may need a temporary object, and goes with it. So that object is copied too, in a
 /// schema without a session.

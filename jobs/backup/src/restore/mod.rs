@@ -20,7 +20,7 @@ mod tablespaces;
 
 pub use commit::{PendingRestore, Rebuilder, commit_and_publish};
 pub(crate) use commit::{detach, revert};
-pub(crate) use contents::{abandon, drawn_oid};
+pub(crate) use contents::{OF_STANDBY, abandon, drawn_oid, is_copied};
 pub use contents::{abandon_needed_schemas, copied_objects};
 pub(crate) use load::{run_part, verbatim_parts};
 pub use roles::role_notice;

@@ -3,7 +3,7 @@
 use super::{Progress, leftovers};
 use crate::lineage::Lineage;
 use crate::prepared;
-use crate::restore::{abandon, commit_and_publish, detach, drawn_oid};
+use crate::restore::{OF_STANDBY, abandon, commit_and_publish, detach, drawn_oid, is_copied};
 use base::layout::{FIRST_USER_OID, FORWARDING_INDEX, PRIMARY_INDEX, split_key, table_span};
 use base::{Key, Timestamp, yield_if_due};
 use bytes::Bytes;
@@ -14,8 +14,8 @@ use catalog::record::get_field;
 use catalog::standby::{MARKER, marker};
 use catalog::wire::Wire;
 use catalog::{
-    Catalog, CatalogChanges, CatalogSnapshot, DbRoleSetting, Descriptor, Garbage, Malformed, Oid,
-    statistics, store,
+    Catalog, CatalogChanges, CatalogSnapshot, Descriptor, Garbage, Malformed, Oid, statistics,
+    store,
 };
 use jobs::{Claim, Job, JobError, JobResult, rows};
 use std::collections::BTreeMap;
@@ -202,7 +202,7 @@ impl<'a> Step<'a> {
 
 /// Turns the primary's descriptors into the changes that this cluster needs.
 fn adapt(objects: &mut Objects, stored: &CatalogSnapshot) -> JobResult<()> {
-    objects.retain(|oid, _| ![MARKER, DbRoleSetting::OF_STANDBY].contains(oid));
+    objects.retain(|oid, _| !OF_STANDBY.contains(oid));
 
     // A later step may make a lasting object need a temporary one. Both are dropped after the promotion.
     for object in objects.values_mut().flatten() {
@@ -213,19 +213,12 @@ fn adapt(objects: &mut Objects, stored: &CatalogSnapshot) -> JobResult<()> {
         }
     }
 
-    // Earlier releases have left temporary schemas out, and with them all that they hold.
     let next = stored.next(&*objects);
-    let is_lasting = |object: &Descriptor| {
-        object.header().schema < FIRST_USER_OID || next.schema(object.header().schema).is_some()
-    };
-    objects.retain(|_, object| object.as_ref().is_none_or(is_lasting));
+    objects.retain(|_, object| object.as_ref().is_none_or(|object| is_copied(&next, object)));
 
     for object in objects.values_mut().flatten() {
         match object {
             Descriptor::Subscription(own) => detach(Arc::make_mut(own)),
-            Descriptor::Table(table) => Arc::make_mut(table)
-                .children
-                .retain(|child| next.object(*child).is_some_and(is_lasting)),
             Descriptor::Unknown(own) => {
                 let message = format!("\"{}\" in the backup needs a later release", own.name);
                 return Err(JobError::new(sqlstate::FEATURE_NOT_SUPPORTED, message));
