@@ -71,9 +71,7 @@ fn first_objects(active: Version) -> Vec<Descriptor> {
 
     let header = Header::new(POSTGRES_DATABASE, 0, "postgres")
         .with_comment("default administrative connection database");
-    let has_revised_text_rules = active >= Version::REVISED_TEXT_RULES;
-    let database =
-        Database { header, has_revised_stems: true, has_revised_text_rules, ..Database::default() };
+    let database = Database { header, ..Database::first(active) };
     let mut objects =
         vec![role.into(), database.into(), public_schema(PUBLIC, POSTGRES_DATABASE).into()];
     objects.extend(TEMPLATES.iter().flat_map(|template| template.objects(active)));

@@ -223,6 +223,22 @@ fn joined(pages: Vec<Option<Bytes>>) -> Vec<u8> {
 
 /// All objects of a database, by their numbers.
 pub async fn all(txn: &mut Txn, database: Oid) -> Result<Vec<(Oid, LargeObject)>, CatalogError> {
+    matching(txn, database, |_| true).await
+}
+
+/// Those with a comment.
+pub async fn commented(
+    txn: &mut Txn,
+    database: Oid,
+) -> Result<Vec<(Oid, LargeObject)>, CatalogError> {
+    matching(txn, database, |object| object.comment.is_some()).await
+}
+
+async fn matching(
+    txn: &mut Txn,
+    database: Oid,
+    is_wanted: fn(&LargeObject) -> bool,
+) -> Result<Vec<(Oid, LargeObject)>, CatalogError> {
     let mut out = Vec::new();
 
     // Two databases may have large objects with the same OID.
@@ -232,7 +248,7 @@ pub async fn all(txn: &mut Txn, database: Oid) -> Result<Vec<(Oid, LargeObject)>
         let page = txn.scan(TxnScan::forward(span)).await?;
         for (key, value) in &page.rows {
             let oid = oid_of(key).ok_or(Malformed("key of a large object"))?;
-            out.push((oid, get_field(value)?));
+            out.extend(Some(get_field(value)?).filter(is_wanted).map(|object| (oid, object)));
         }
         next = page.resume;
     }

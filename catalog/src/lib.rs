@@ -25,6 +25,7 @@ mod bootstrap;
 mod catalog;
 pub mod change_counts;
 pub mod changes;
+mod comment_notes;
 mod counters;
 mod error;
 mod fair_mutex;

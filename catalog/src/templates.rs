@@ -4,7 +4,7 @@
 //! only while neither exists, so one that was dropped or renamed does not come back. A user's database keeps its name.
 
 use crate::pending::CatalogChanges;
-use crate::{Catalog, CatalogError, changes, public_schema, store};
+use crate::{Catalog, CatalogError, public_schema, store};
 use base::Version;
 use schema::acl::{AclKind, EVERYBODY, right};
 use schema::descriptor::{Database, Descriptor, Header, Oid};
@@ -54,9 +54,7 @@ impl Template {
             header,
             is_closed: self.is_closed,
             is_template: true,
-            has_revised_stems: true,
-            has_revised_text_rules: active >= Version::REVISED_TEXT_RULES,
-            ..Database::default()
+            ..Database::first(active)
         };
         [database.into(), public_schema(self.schema, self.oid).into()]
     }
@@ -108,25 +106,13 @@ impl Catalog {
                     store::create(&mut txn, &mut changed, object).await?;
                 }
             }
-            Ok::<_, CatalogError>(if missing.is_empty() { None } else { Some(client.now().await?) })
+            Ok::<_, CatalogError>(!missing.is_empty())
         };
-        let draw = match created.await {
-            Ok(Some(draw)) => draw,
+        match created.await {
+            Ok(true) => self.commit(txn, &changed).await,
             other => {
                 txn.rollback().await;
-                return other.map(drop);
-            }
-        };
-
-        changes::note(&mut txn, &changed, &[], draw);
-        txn.require_lease(self.lease_epoch());
-        match txn.commit().await {
-            Ok(at) => self.publish(draw, at.unwrap_or(draw)).await,
-            Err(error) => {
-                if error.is_ambiguous() {
-                    self.publish_later(draw);
-                }
-                Err(error.into())
+                other.map(drop)
             }
         }
     }

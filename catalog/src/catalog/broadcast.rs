@@ -22,7 +22,7 @@ use super::excerpt::Excerpt;
 use super::pin::Pin;
 use super::unlogged::{FenceRequest, UnloggedFence};
 use crate::advisory::{Answer, Question};
-use crate::{CatalogError, changes};
+use crate::{CatalogChanges, CatalogError, changes};
 use base::meta_api::{CATALOG_VERSION, LEASE_DURATION, MetaRequest, NodeStatus};
 use base::session_wait::SessionWait;
 use base::{BoxFuture, Key, KvResult, MonoTime, NodeId, Timestamp};
@@ -35,6 +35,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use txn::Txn;
 
 /// Pause before a change that could not be made known is announced again.
 const PUBLISH_AGAIN: Duration = Duration::from_millis(500);
@@ -304,6 +305,27 @@ impl Catalog {
     async fn try_to_publish(&self, draw: Timestamp, at: Timestamp) -> Result<(), CatalogError> {
         let at = self.settle(draw, at).await?;
         self.announce(at, None).await
+    }
+
+    /// Commits changes that no session has made, and publishes them.
+    pub async fn commit(
+        self: &Arc<Self>,
+        mut txn: Txn,
+        changed: &CatalogChanges,
+    ) -> Result<(), CatalogError> {
+        let draw = self.client.now().await?;
+        changes::note(&mut txn, changed, &[], draw);
+        txn.require_lease(self.lease_epoch());
+
+        match txn.commit().await {
+            Ok(at) => self.publish(draw, at.unwrap_or(draw)).await,
+            Err(error) => {
+                if error.is_ambiguous() {
+                    self.publish_later(draw);
+                }
+                Err(error.into())
+            }
+        }
     }
 
     /// Makes every committed change known, also one whose process has ended before it could.

@@ -76,7 +76,8 @@ impl Foundation {
                 jobs.watch(client, reporter)
             });
 
-            super::templates::add(&self.supervisor, engine).await;
+            super::old_databases::add_templates(&self.supervisor, engine).await;
+            super::old_databases::note_comments(&self.supervisor, engine);
 
             // With 0, ANALYZE runs only when a client asks for it.
             if self.settings.analyze_every_s > 0 {

@@ -19,6 +19,7 @@ mod host;
 mod identify;
 mod local_state;
 pub(crate) mod lone_commits;
+mod old_databases;
 mod old_peers;
 pub(crate) mod own_session;
 mod peer_watch;
@@ -31,7 +32,6 @@ mod secret_agreement;
 mod sizing;
 mod statistics;
 mod temp;
-mod templates;
 mod threads;
 
 use crate::cli::Role;

@@ -1,7 +1,11 @@
 //! Rolling upgrades. With `version_max` a node takes part as the program of that version does.
 
 use crate::bank::Bank;
-use crate::common::{Cluster, eventually, fails, http, one_line, rows, succeeds};
+use crate::common::{
+    Cluster, connect_to, eventually, fails, http, one_line, rows, succeeds, value,
+};
+use crate::past::run;
+use tokio_postgres::Client;
 
 const FLOOR: u8 = base::Version::FLOOR.0;
 const LATEST: u8 = base::Version::LATEST.0;
@@ -116,4 +120,39 @@ async fn a_new_cluster_has_the_latest_version() {
 
     let sql = "SELECT name FROM sharddb.settings WHERE name LIKE '.%'";
     assert!(rows(&cluster.client(0).await, sql).await.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_comments_of_an_older_database_include_those_on_large_objects() {
+    const COMMENTS: &str = "SELECT count(*) FROM pg_description WHERE description = 'scan'";
+    let reads = async |client: &Client| {
+        run(client, &format!("SELECT sharddb.reset_statements(0, 0, 0); {COMMENTS}")).await;
+        let of_query = "query LIKE 'SELECT count(*) FROM pg_description%'";
+        value(
+            client,
+            &format!("SELECT local_reads + remote_reads FROM sharddb.statements WHERE {of_query}"),
+        )
+        .await
+    };
+    let to_commented = async |cluster: &Cluster| {
+        let url = format!("{}commented", cluster.url(0).trim_end_matches("postgres"));
+        connect_to(&url).await.expect("connects")
+    };
+
+    // A node of the previous release may make a comment at any time, and leaves no note of it.
+    let mut cluster = cluster_of_the_previous_release(1).await;
+    let client = cluster.client(0).await;
+    assert_ne!(reads(&client).await, "0");
+    run(&client, "CREATE DATABASE commented").await;
+    let commented = to_commented(&cluster).await;
+    run(&commented, "SELECT lo_create(7); COMMENT ON LARGE OBJECT 7 IS 'scan'").await;
+    assert_eq!(value(&commented, COMMENTS).await, "1");
+
+    cluster.roll(0, &[]).await;
+    succeeds(&["cluster", "--join", &cluster.rpc_address(0), "upgrade"]);
+    wait_for_version(&cluster, LATEST).await;
+    cluster.roll(0, &[]).await;
+    let client = cluster.client(0).await;
+    eventually("a database without comments is noted", async || reads(&client).await == "0").await;
+    assert_eq!(value(&to_commented(&cluster).await, COMMENTS).await, "1");
 }

@@ -39,22 +39,18 @@ impl Ddl<'_> {
         let built_in =
             template.as_ref().map(|template| template.built_in.clone()).unwrap_or_default();
         let mut database = Database { header, locale, built_in, ..Database::default() };
-        database.has_revised_stems =
-            template.as_ref().is_none_or(|template| template.has_revised_stems);
-
         database.has_stems_of_18 = match template.as_ref() {
             Some(template) if !is_bare => template.has_stems_of_18,
             bare => self.wants_stems_of_18(bare.map_or(0, |template| template.oid)),
         };
 
-        database.has_large_object_comments =
-            template.as_ref().is_some_and(|template| template.has_large_object_comments);
-        database.has_revised_text_rules = match template.as_ref().filter(|_| !is_bare) {
-            Some(template) => template.has_revised_text_rules,
-            None => {
-                self.shared.engine.client().active_version() >= base::Version::REVISED_TEXT_RULES
-            }
-        };
+        let first = Database::first(self.shared.engine.client().active_version());
+        let source = template.as_deref().unwrap_or(&first);
+        database.has_revised_stems = source.has_revised_stems;
+        database.has_large_object_comments = source.has_large_object_comments;
+        database.notes_comments = source.notes_comments;
+        database.has_revised_text_rules =
+            if is_bare { first.has_revised_text_rules } else { source.has_revised_text_rules };
 
         database.tablespace = template.as_ref().map_or(0, |template| template.tablespace);
         if let Some(name) = option_of(options, "tablespace") {

@@ -30,9 +30,10 @@ pub struct Database {
     pub has_revised_text_rules: bool,
     /// That of its tables unless they name another; 0 for `pg_default`. Since cluster version 9.
     pub tablespace: Oid,
-    /// One of its large objects has got a comment, so a list of all comments has to read those objects. Since
-    /// [`base::Version::LARGE_OBJECT_COMMENTS`].
+    /// One of its large objects has got a comment, so a list of all comments has to read those objects.
     pub has_large_object_comments: bool,
+    /// No comment lacks that note, as those of earlier releases do. Since [`base::Version::LARGE_OBJECT_COMMENTS`].
+    pub notes_comments: bool,
     pub unknown: UnknownFields,
 }
 record!(Database {
@@ -46,10 +47,21 @@ record!(Database {
     8: has_stems_of_18,
     9: tablespace,
     10: has_revised_text_rules,
-    20: has_large_object_comments
+    20: has_large_object_comments,
+    21: notes_comments
 });
 
 impl Database {
+    /// One that is no copy of another, in a cluster whose version is `active`.
+    pub fn first(active: base::Version) -> Database {
+        Database {
+            has_revised_stems: true,
+            has_revised_text_rules: active >= base::Version::REVISED_TEXT_RULES,
+            notes_comments: active >= base::Version::LARGE_OBJECT_COMMENTS,
+            ..Database::default()
+        }
+    }
+
     pub fn stems(&self) -> Stems {
         match (self.has_stems_of_18, self.has_revised_stems) {
             (true, _) if self.has_revised_text_rules => Stems::Revised18,

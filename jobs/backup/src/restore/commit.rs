@@ -11,7 +11,7 @@ use catalog::descriptor::{DefaultAcl, RoleSetting};
 use catalog::layout::LARGE_OBJECT_TABLE;
 use catalog::wire::Wire;
 use catalog::{
-    Catalog, CatalogChanges, Descriptor, Garbage, Oid, Role, changes, garbage, statistics, store,
+    Catalog, CatalogChanges, Descriptor, Garbage, Oid, Role, garbage, statistics, store,
 };
 use futures::channel::oneshot;
 use jobs::{Claim, Job, JobError, JobResult, JobState, rows};
@@ -108,25 +108,10 @@ pub async fn commit_and_publish(
     changes: CatalogChanges,
 ) -> JobResult<()> {
     let ((sender, outcome), own) = (oneshot::channel(), catalog.clone());
-    let work = async move { drop(sender.send(commit(&own, txn, &changes).await)) };
+    let work =
+        async move { drop(sender.send(own.commit(txn, &changes).await.map_err(JobError::from))) };
     catalog.client().clock().spawn(Box::pin(work));
     outcome.await.unwrap_or(Err(JobError::Lost))
-}
-
-async fn commit(catalog: &Arc<Catalog>, mut txn: Txn, changes: &CatalogChanges) -> JobResult<()> {
-    let draw = catalog.client().now().await?;
-    changes::note(&mut txn, changes, &[], draw);
-    txn.require_lease(catalog.lease_epoch());
-
-    match txn.commit().await {
-        Ok(at) => Ok(catalog.publish(draw, at.unwrap_or(draw)).await?),
-        Err(error) => {
-            if error.is_ambiguous() {
-                catalog.publish_later(draw);
-            }
-            Err(error.into())
-        }
-    }
 }
 
 /// The descriptors as the cluster gets them, each with its OID in the backup.

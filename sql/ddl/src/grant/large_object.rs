@@ -5,15 +5,14 @@ use super::super::Ddl;
 use super::change::Change;
 use super::wanted::PrivilegeSet;
 use crate::role::needs::names;
-use base::Version;
 use catalog::acl::{self, AclKind};
 use catalog::large_objects::{self as store, Address, LargeObject};
 use catalog::{CatalogError, Database, Descriptor, Oid};
 use grammar::utility::role::RoleName;
-use plan::CatalogView;
 use sql::access::refused;
 use sql::routine::large_objects::missing;
 use sql::state::errors;
+use std::sync::Arc;
 use types::SqlResult;
 
 impl Ddl<'_> {
@@ -87,10 +86,10 @@ impl Ddl<'_> {
         object.comment = text;
         self.save_large_object(oid, &object);
 
-        let is_first = object.comment.is_some()
-            && !self.view().has_large_object_comments()
-            && self.shared.engine.client().active_version() >= Version::LARGE_OBJECT_COMMENTS;
-        if !is_first {
+        let is_noted = |database: &Arc<Database>| database.has_large_object_comments;
+        if object.comment.is_none()
+            || self.view().catalog.database(self.shared.database).is_some_and(is_noted)
+        {
             return Ok(());
         }
         let old = self.lock(self.shared.database).await?;

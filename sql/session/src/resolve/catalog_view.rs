@@ -59,7 +59,8 @@ impl CatalogView for StatementContext {
 
     fn has_large_object_comments(&self) -> bool {
         self.note_object(self.shared.database);
-        self.catalog.database(self.shared.database).is_some_and(|own| own.has_large_object_comments)
+        let database = self.catalog.database(self.shared.database);
+        database.is_some_and(|own| own.has_large_object_comments || !own.notes_comments)
     }
 
     fn type_named(&self, schema: Option<&str>, name: &str) -> Option<Oid> {

@@ -1,7 +1,8 @@
 //! Shows the comments on large objects, in `pg_description` and by `obj_description`.
 //!
 //! Such a comment lies with its object, and a database may have millions of those. Drivers join `pg_description` whenever
-//! they list columns, so that relation reads the objects only in a database that notes that it has such comments.
+//! they list columns, so that relation reads the objects only in a database that may have such comments
+//! (`catalog/src/comment_notes.rs`).
 
 use super::large_objects::failed_read;
 use crate::resolve::statement_context::StatementContext;
@@ -23,8 +24,7 @@ pub(super) fn are_wanted(view: &StatementContext, wanted: &WantedRows<'_>) -> bo
     match wanted.equal.iter().find(|(column, _)| *column == CLASS_COLUMN) {
         Some((_, classes)) if classes.iter().all(is_other) => false,
         Some((_, classes)) if classes.len() == 1 => true,
-        // Earlier releases made no note. pg_dump lists all large objects anyway.
-        _ => view.has_large_object_comments() || view.is_of_pg_dump(),
+        _ => view.has_large_object_comments(),
     }
 }
 
@@ -35,7 +35,7 @@ pub(super) async fn descriptions(
     txn: &mut Txn,
 ) -> ExecResult<Vec<Vec<Datum>>> {
     let mut rows = view.rows(wanted).await?;
-    let all = store::all(txn, view.shared.database).await;
+    let all = store::commented(txn, view.shared.database).await;
     for (oid, object) in all.map_err(|error| failed_read(error, view))? {
         let Some(comment) = object.comment else { continue };
         let row = [Datum::Oid(oid), Datum::Oid(CLASS), Datum::Int4(0), Datum::Text(comment.into())];
