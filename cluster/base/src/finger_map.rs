@@ -1,11 +1,13 @@
 //! An ordered map with finger search: it remembers where the last search ended, and looks there first.
 //!
 //! A large statement locks, checks and releases its rows in the order of their keys, and looks each one up a dozen
-//! times. A B-tree compares some forty keys for each of these; this map compares two. Other searches are binary.
+//! times. A B-tree compares some forty keys for each of these; this map compares two. Other searches are binary,
+//! within the finger's leaf if the key lies ahead in it.
 
 use std::cmp::Ordering;
 use std::collections::VecDeque;
 use std::fmt;
+use std::ops::Range;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 /// Most entries of a leaf. An insertion moves at most half of them.
@@ -24,11 +26,19 @@ pub struct FingerMap<K, V> {
     len: usize,
     /// The place of the last search as one number. It is only a hint: any value gives the same answers.
     finger: AtomicUsize,
+    /// The place behind the last insertion, where that of the next ascending key is. It is a hint too.
+    run_end: Place,
 }
 
 impl<K, V> Default for FingerMap<K, V> {
     fn default() -> Self {
-        FingerMap { leaves: VecDeque::new(), len: 0, finger: AtomicUsize::new(0) }
+        FingerMap { leaves: VecDeque::new(), len: 0, finger: AtomicUsize::new(0), run_end: (0, 0) }
+    }
+}
+
+impl<K: Clone, V: Clone> Clone for FingerMap<K, V> {
+    fn clone(&self) -> Self {
+        FingerMap { leaves: self.leaves.clone(), len: self.len, ..FingerMap::default() }
     }
 }
 
@@ -120,8 +130,46 @@ impl<K: Ord, V> FingerMap<K, V> {
 
     /// The keys from this one on, ascending.
     pub fn keys_from<'a>(&'a self, key: &K) -> impl Iterator<Item = &'a K> + use<'a, K, V> {
-        let (Ok((leaf, at)) | Err((leaf, at))) = self.find(key);
+        let (leaf, at) = self.place_of(key);
         self.leaves.range(leaf..).flatten().skip(at).map(|(key, _)| key)
+    }
+
+    /// The entries between two keys, ascending.
+    pub fn range<'a>(
+        &'a self,
+        keys: Range<&K>,
+    ) -> impl DoubleEndedIterator<Item = (&'a K, &'a V)> + use<'a, K, V> {
+        let from = self.place_of(keys.start);
+        let to = self.place_of(keys.end).max(from);
+        let part = move |leaf: usize| {
+            let entries = &self.leaves[leaf];
+            let start = if leaf == from.0 { from.1 } else { 0 };
+            entries.range(start..if leaf == to.0 { to.1 } else { entries.len() })
+        };
+        (from.0..self.leaves.len().min(to.0 + 1)).flat_map(part).map(|(key, value)| (key, value))
+    }
+
+    /// Takes out the entries from a key on.
+    pub fn split_off(&mut self, key: &K) -> FingerMap<K, V> {
+        let (leaf, at) = self.place_of(key);
+        let mut leaves = self.leaves.split_off(leaf);
+        if at > 0
+            && let Some(mut lower) = leaves.pop_front()
+        {
+            if at < lower.len() {
+                leaves.push_front(lower.split_off(at));
+            }
+            self.leaves.push_back(lower);
+        }
+
+        let len = leaves.iter().map(VecDeque::len).sum();
+        self.len -= len;
+        FingerMap { leaves, len, ..FingerMap::default() }
+    }
+
+    fn place_of(&self, key: &K) -> Place {
+        let (Ok(place) | Err(place)) = self.find(key);
+        place
     }
 
     /// The place of a key, or the place at which it would be inserted.
@@ -134,7 +182,7 @@ impl<K: Ord, V> FingerMap<K, V> {
         found
     }
 
-    /// Looks at the entry under the finger and at the next one.
+    /// Looks at the entry under the finger, at the next one, and at the rest of that one's leaf.
     fn near_finger(&self, key: &K) -> Option<Result<Place, Place>> {
         let finger = self.finger.load(Relaxed);
         let leaf = (finger / LEAF_MAX).min(self.leaves.len() - 1);
@@ -151,12 +199,19 @@ impl<K: Ord, V> FingerMap<K, V> {
         match self.leaves.get(next.0).map(|entries| key.cmp(&entries[next.1].0)) {
             Some(Ordering::Equal) => Some(Ok(next)),
             Some(Ordering::Less) | None => Some(Err((leaf, at + 1))),
-            Some(Ordering::Greater) => None,
+            Some(Ordering::Greater) => {
+                let (last, _) = self.leaves[next.0].back()?;
+                (key <= last).then(|| self.search_leaf(next.0, key))
+            }
         }
     }
 
     fn search(&self, key: &K) -> Result<Place, Place> {
         let leaf = self.leaves.partition_point(|entries| entries[0].0 <= *key).saturating_sub(1);
+        self.search_leaf(leaf, key)
+    }
+
+    fn search_leaf(&self, leaf: usize, key: &K) -> Result<Place, Place> {
         let found = self.leaves[leaf].binary_search_by(|(own, _)| own.cmp(key));
         found.map(|at| (leaf, at)).map_err(|at| (leaf, at))
     }
@@ -167,21 +222,24 @@ impl<K: Ord, V> FingerMap<K, V> {
             self.leaves.push_back(VecDeque::with_capacity(FIRST_CAPACITY));
         }
 
-        // Ascending keys leave full leaves behind.
-        if at == LEAF_MAX && leaf + 1 == self.leaves.len() {
-            self.leaves.push_back(VecDeque::with_capacity(LEAF_MAX));
+        // Ascending keys leave full leaves behind, and get the end of a leaf, where they move no other entry.
+        let ascends = (leaf, at) == self.run_end;
+        if at == LEAF_MAX && (ascends || leaf + 1 == self.leaves.len()) {
+            self.leaves.insert(leaf + 1, VecDeque::with_capacity(LEAF_MAX));
             (leaf, at) = (leaf + 1, 0);
         } else if self.leaves[leaf].len() == LEAF_MAX {
-            let upper = self.leaves[leaf].split_off(LEAF_MAX / 2);
+            let cut = if ascends { at.max(LEAF_MAX / 2) } else { LEAF_MAX / 2 };
+            let upper = self.leaves[leaf].split_off(cut);
             self.leaves.insert(leaf + 1, upper);
-            if at > LEAF_MAX / 2 {
-                (leaf, at) = (leaf + 1, at - LEAF_MAX / 2);
+            if at > cut {
+                (leaf, at) = (leaf + 1, at - cut);
             }
         }
 
         self.leaves[leaf].insert(at, entry);
         self.len += 1;
         self.point_at((leaf, at));
+        self.run_end = (leaf, at + 1);
         (leaf, at)
     }
 
@@ -247,6 +305,13 @@ mod tests {
                 map.retain(|key, _| *key < first);
                 model.retain(|key, _| *key < first);
             }
+            if round % 70 == 0 {
+                let (tail, expected) = (map.split_off(&first), model.split_off(&first));
+                assert!(tail.len() == expected.len() && tail.iter().eq(expected.iter()));
+            }
+
+            let end = draw(2_000) as i64;
+            assert!(map.range(&first..&end).rev().eq(model.range(first..end.max(first)).rev()));
             assert_eq!(map.len(), model.len());
             assert!(map.iter().eq(model.iter()));
         }

@@ -45,8 +45,37 @@ impl Key {
     }
 }
 
+/// Fewer items are sorted by comparing their keys.
+const ABBREVIATED_MIN: usize = 64;
+
+/// A stable sort of items by their keys. The keys of one index have a long common beginning, so it sorts by the eight
+/// bytes behind that as numbers, and compares whole keys only where these are equal.
+pub fn sort_by_keys<T>(items: &mut [T], key: impl Fn(&T) -> &Key) {
+    let compare = |a: &T, b: &T| key(a).cmp(key(b));
+    if items.len() < ABBREVIATED_MIN {
+        return items.sort_by(compare);
+    }
+    if items.is_sorted_by(|a, b| key(a) <= key(b)) {
+        return;
+    }
+
+    let common = items.iter().fold(&key(&items[0])[..], |common, item| {
+        &common[..common.iter().zip(key(item).iter()).take_while(|(a, b)| a == b).count()]
+    });
+    let common = common.len();
+    let head = |item: &T| {
+        let mut head = [0; 8];
+        head.iter_mut().zip(&key(item)[common..]).for_each(|(to, from)| *to = *from);
+        u64::from_be_bytes(head)
+    };
+
+    items.sort_by_cached_key(head);
+    items.chunk_by_mut(|a, b| head(a) == head(b)).for_each(|equal| equal.sort_by(compare));
+}
+
 impl Deref for Key {
     type Target = [u8];
+    #[inline]
     fn deref(&self) -> &[u8] {
         &self.0
     }
@@ -88,3 +117,24 @@ impl<C> Decode<C> for Key {
 }
 
 bincode::impl_borrow_decode!(Key);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn abbreviated_keys_sort_as_whole_ones() {
+        for (prefix, middle) in [("", ""), ("table", ""), ("table", "\0\0\0\0\0\0\0\0\0")] {
+            let key = |n: usize| format!("{prefix}{}{middle}{}", n % 3, n * 7_919 % 401);
+            let mut items: Vec<(Key, usize)> =
+                (0..1_000).map(|n| (Key::from(key(n).into_bytes()), n)).collect();
+            items.extend_from_within(..100);
+            items.push((Key::copy_from(prefix.as_bytes()), 0));
+
+            let mut expected = items.clone();
+            expected.sort_by(|a, b| a.0.cmp(&b.0));
+            sort_by_keys(&mut items, |(key, _)| key);
+            assert_eq!(items, expected);
+        }
+    }
+}

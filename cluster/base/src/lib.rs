@@ -44,7 +44,7 @@ pub use descriptor::{
 pub use error::{KvError, KvResult};
 pub use finger_map::FingerMap;
 pub use ids::{ClusterId, NodeId, RangeId, ReplicaId, TxnId};
-pub use key::Key;
+pub use key::{Key, sort_by_keys};
 pub use primitives::{cache, memory, varint};
 pub use pushdown::{BlockBuilder, ColumnBlock, FragmentRun, Pushdown, RowFlow};
 pub use read_counts::ReadCounts;

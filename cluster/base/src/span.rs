@@ -41,6 +41,7 @@ impl Span {
     }
 
     /// True when the key lies inside.
+    #[inline]
     pub fn contains(&self, key: &[u8]) -> bool {
         &self.start[..] <= key && key < &self.end[..]
     }

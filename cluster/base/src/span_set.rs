@@ -42,6 +42,23 @@ impl SpanSet {
         self.span_of(key).is_some()
     }
 
+    /// [`SpanSet::contains`] for many keys. It searches again only when a key leaves the span of the one before.
+    pub fn membership(&self) -> impl FnMut(&[u8]) -> bool {
+        let mut last: Option<&Span> = None;
+        move |key| {
+            if !last.is_some_and(|span| span.contains(key)) {
+                last = self.span_of(key);
+            }
+            last.is_some()
+        }
+    }
+
+    /// True when all keys lie inside.
+    pub fn contains_all<'a>(&self, keys: impl IntoIterator<Item = &'a Key>) -> bool {
+        let mut contains = self.membership();
+        keys.into_iter().all(|key| contains(key))
+    }
+
     /// The spans that share keys with this one, uncut.
     pub fn overlapping(&self, span: &Span) -> &[Span] {
         let rest = if span.is_empty() { &[] } else { self.at_or_after(&span.start) };
@@ -253,6 +270,10 @@ mod tests {
             assert_eq!(one.subtract(&other), set(a & !b));
             assert_eq!(one.is_superset(&other), a & b == b);
             assert_eq!(one.is_disjoint(&other), a & b == 0);
+
+            let keys: Vec<Key> =
+                (0..8).filter(|key| (b >> key) & 1 == 1).map(|key| vec![key].into()).collect();
+            assert_eq!(one.contains_all(&keys), a & b == b);
 
             let key = b % 8;
             assert_eq!(one.contains(&[key]), (a >> key) & 1 == 1);
