@@ -119,6 +119,12 @@ impl Iter {
         self.is_valid
     }
 
+    /// True if a page has answered its last move.
+    #[inline]
+    pub(crate) fn is_in_page(&self) -> bool {
+        matches!(&self.inner, Inner::Pages(reader) if reader.is_in_page())
+    }
+
     /// The entry's key; empty when there is no entry.
     #[inline]
     pub fn key(&self) -> &[u8] {

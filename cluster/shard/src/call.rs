@@ -251,7 +251,7 @@ pub(crate) fn check_keys<'a>(
     descriptor: &RangeDescriptor,
     keys: impl IntoIterator<Item = &'a Key>,
 ) -> KvResult<()> {
-    if keys.into_iter().all(|key| descriptor.contains(key)) {
+    if descriptor.spans.contains_all(keys) {
         return Ok(());
     }
     Err(stale(descriptor))

@@ -1,18 +1,19 @@
 //! Reads many keys at once. If the keys are in order, one iterator steps from each to the next.
 //! Then a key in an empty part of the table costs only a comparison.
 
-use super::layout::{INTENT, intent_key, lock_bounds, split_version_key, version_key};
+use super::layout::{INTENT, intent_key, lock_bounds, version_key};
 use super::locks::{Intent, stored_intent};
-use super::point::Reader;
+use super::point::{Reader, RowCaching, decode, stored_version};
 use super::raw_intent::{Head, RawIntent};
 use super::scan::STEPS_BEFORE_SEEK;
-use super::version::{RawVersion, Version};
+use super::version::Version;
 use crate::cache::pages::Purpose;
 use crate::cursor::{Cursor, Reach, TOMBSTONES_PER_READ};
 use crate::dead_spans::Kind;
 use crate::{Iter, Keyspace, Snapshot, StorageResult};
 use base::layout::table_of;
 use base::{Key, Span, Timestamp};
+use std::borrow::Borrow;
 use std::ops::ControlFlow;
 
 /// Fewer keys than this are read one by one: filters make such reads cheap.
@@ -25,58 +26,71 @@ const CACHED_KEYS_MAX: usize = 128;
 const SEEKS_MAX: usize = 16;
 const PAUSE_KEYS: usize = 256;
 
+/// A search in a page costs no more than a few steps.
+const STEPS_IN_PAGE: usize = 2;
+
+/// A query or a request for locks with more keys is bulk work.
+const SHORT_READ_KEYS_MAX: usize = 256;
+
+/// What some keys are read for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum KeyUse {
+    Query,
+    /// The commit is going to read them again, so the row cache keeps even many of them if each has taken a seek.
+    Lock,
+    Commit,
+}
+
+impl KeyUse {
+    fn caching(self, keys: usize) -> RowCaching {
+        match self {
+            KeyUse::Query if keys > SHORT_READ_KEYS_MAX => RowCaching::Bypass,
+            KeyUse::Lock if keys > SHORT_READ_KEYS_MAX => RowCaching::Sought,
+            KeyUse::Commit if keys > CACHED_KEYS_MAX => RowCaching::Lookup,
+            _ => RowCaching::All,
+        }
+    }
+}
+
 /// The newest committed version of each key, in the order of the keys.
 pub fn newest_of(snapshot: &Snapshot, keys: &[&Key]) -> StorageResult<Vec<Option<Version>>> {
     let mut out = Vec::with_capacity(keys.len());
-
-    // One reader serves all keys: a new iterator is the largest part of a read's cost.
-    let mut reader = Reader::for_keys(snapshot, keys.len());
-    if keys.len() <= CACHED_KEYS_MAX {
-        for key in keys {
-            out.push(reader.get(key, Timestamp::MAX)?);
-        }
-        return Ok(out);
-    }
-
-    for (keys, walked) in groups(snapshot, Keyspace::Data, keys) {
-        match walked {
-            Some(span) => walk_newest(snapshot, &mut reader, &span, keys, &mut out)?,
-            None => {
-                for key in keys {
-                    out.push(reader.get(key, Timestamp::MAX)?);
-                }
-            }
-        }
-    }
+    visit_versions_of(snapshot, keys, Timestamp::MAX, KeyUse::Commit, |_, found| out.push(found))?;
     Ok(out)
 }
 
-fn walk_newest(
+/// Gives `take` the place of each key and its newest version at or below `at`, in the order of the keys.
+pub fn visit_versions_of<K: Borrow<Key>>(
     snapshot: &Snapshot,
-    reader: &mut Reader<'_>,
-    span: &Span,
-    keys: &[&Key],
-    out: &mut Vec<Option<Version>>,
+    keys: &[K],
+    at: Timestamp,
+    purpose: KeyUse,
+    mut take: impl FnMut(usize, Option<Version>),
 ) -> StorageResult<()> {
-    let mut walk = Walk::new(snapshot, Keyspace::Data, &span.start, &span.end, keys.len());
-    let mut target = Vec::new();
-    for key in keys {
-        // Newer versions come first, so the first entry from here on is the newest of the key.
-        version_key(&mut target, key, Timestamp::MAX);
-        let Some(walk) = walk.if_worth_it(&target) else {
-            out.push(reader.get(key, Timestamp::MAX)?);
-            continue;
-        };
-
-        let mut found = None;
-        if walk.is_valid {
-            let (at, ts) = split_version_key(walk.iter.key())?;
-            if at == &key[..] {
-                found = Some(RawVersion::parse(walk.iter.value())?.to_version(ts));
-            }
+    // One reader serves all keys: a new iterator is the largest part of a read's cost.
+    let caching = purpose.caching(keys.len());
+    let mut reader = Reader::with(snapshot, caching);
+    if caching == RowCaching::All {
+        for (place, key) in keys.iter().map(Borrow::<Key>::borrow).enumerate() {
+            take(place, reader.get(key, at)?);
         }
+        return Ok(());
+    }
 
-        out.push(found);
+    let (mut target, mut place) = (Vec::new(), 0);
+    for (keys, walked) in groups(snapshot, Keyspace::Data, keys) {
+        let mut walk = walked
+            .map(|span| Walk::new(snapshot, Keyspace::Data, &span.start, &span.end, keys.len()));
+        for key in keys.iter().map(Borrow::<Key>::borrow) {
+            // Newer versions come first, so the first entry from here on is the wanted one, if the key has any.
+            version_key(&mut target, key, at);
+            let found = match walk.as_mut().and_then(|walk| walk.if_worth_it(&target)) {
+                Some(walk) => decode(stored_version(&walk.iter, key)?)?,
+                None => reader.get(key, at)?,
+            };
+            take(place, found);
+            place += 1;
+        }
     }
     Ok(())
 }
@@ -92,9 +106,9 @@ pub fn intents_of(snapshot: &Snapshot, keys: &[&Key]) -> StorageResult<Vec<Optio
 }
 
 /// Gives each key with its intent to `take`, in the order of the keys, until it breaks.
-pub fn visit_intents_of(
+pub fn visit_intents_of<K: Borrow<Key>>(
     snapshot: &Snapshot,
-    keys: &[&Key],
+    keys: &[K],
     take: &mut dyn FnMut(&Key, Option<RawIntent<'_>>) -> ControlFlow<()>,
 ) -> StorageResult<()> {
     let is_bulk = keys.len() > CACHED_KEYS_MAX;
@@ -107,7 +121,7 @@ pub fn visit_intents_of(
             _ => None,
         };
 
-        for key in keys {
+        for key in keys.iter().map(Borrow::<Key>::borrow) {
             let flow = match walk.as_mut().and_then(|walk| walk.if_worth_it(&intent_key(key))) {
                 Some(walk) => take(key, walk.intent(key)?),
                 None => {
@@ -128,14 +142,14 @@ pub fn visit_intents_of(
 
 /// The keys in groups, each with its span if it is worth a walk: many keys, in order. No walk crosses a dead span,
 /// such as the one between a queue's newest rows and the newest entries of its index.
-fn groups<'a>(
+fn groups<'a, K: Borrow<Key>>(
     snapshot: &Snapshot,
     keyspace: Keyspace,
-    mut keys: &'a [&'a Key],
-) -> impl Iterator<Item = (&'a [&'a Key], Option<Span>)> {
-    let is_ascending = keys.is_sorted_by(|a, b| a < b);
+    mut keys: &'a [K],
+) -> impl Iterator<Item = (&'a [K], Option<Span>)> {
+    let is_ascending = keys.iter().map(Borrow::<Key>::borrow).is_sorted();
     std::iter::from_fn(move || {
-        let first = *keys.first()?;
+        let first: &Key = keys.first()?.borrow();
         if !is_ascending || keys.len() < WALK_KEYS_MIN {
             return Some((std::mem::take(&mut keys), None));
         }
@@ -148,13 +162,14 @@ fn groups<'a>(
         };
 
         // Dead spans are known by table, so a walk ends with its table too.
-        let is_before = |key: &&Key| {
+        let is_before = |key: &K| {
+            let key: &Key = key.borrow();
             table_of(key) == table_of(first)
                 && border.as_ref().is_none_or(|border| key[..] < border[..])
         };
         let count = keys.partition_point(is_before);
         let group = keys.split_off(..count.max(1))?;
-        let span = || Span::new(first.clone(), group[group.len() - 1].after());
+        let span = || Span::new(first.clone(), group[group.len() - 1].borrow().after());
         Some((group, (group.len() >= WALK_KEYS_MIN).then(span)))
     })
 }
@@ -216,18 +231,21 @@ impl Walk {
     /// first, because they are cheaper than a seek and often enough: many new keys of an index lie
     /// between few others.
     fn to(&mut self, target: &[u8]) -> StorageResult<()> {
-        for _ in 0..STEPS_BEFORE_SEEK {
+        for step in 0..STEPS_BEFORE_SEEK {
             if !self.is_valid || self.iter.key() >= target {
                 self.seeks = self.seeks.saturating_sub(1);
                 return Ok(());
+            }
+            if step == STEPS_IN_PAGE && self.iter.is_in_page() {
+                break;
             }
             self.is_valid = self.iter.next()?;
         }
 
         // They were not enough, so many entries may lie before the target.
         if self.is_valid && self.iter.key() < target {
-            self.seeks += 2;
             self.is_valid = self.iter.seek(target)?;
+            self.seeks += if self.iter.is_in_page() { 0 } else { 2 };
         }
         Ok(())
     }
@@ -277,6 +295,14 @@ mod tests {
                 for ((key, newest), found) in refs.iter().zip(newest).zip(intents) {
                     assert_eq!(newest, get(&snapshot, key, Timestamp::MAX).expect("reads"));
                     assert_eq!(found, crate::mvcc::intent(&snapshot, key).expect("reads"));
+                }
+                for (at, purpose) in [(2, KeyUse::Query), (1, KeyUse::Lock), (9, KeyUse::Lock)] {
+                    let (at, mut found) = (Timestamp(at), Vec::new());
+                    let take = |place, version| found.push((place, version));
+                    visit_versions_of(&snapshot, &refs, at, purpose, take).expect("reads");
+                    let singly = |key: &&Key| Reader::uncached(&snapshot).get(key, at);
+                    let expected = refs.iter().map(|key| singly(key).expect("reads"));
+                    assert_eq!(found, Vec::from_iter(expected.enumerate()));
                 }
                 // Out of order they are still answered, if more slowly.
                 refs.reverse();

@@ -56,10 +56,10 @@ pub use locks::{
     Intent, TxnRecord, bare_intents, count_intents, intent, intents, put_intent, put_record,
     record, records, remove_intent, remove_record,
 };
-pub use many::{intents_of, newest_of, visit_intents_of};
+pub use many::{KeyUse, intents_of, newest_of, visit_intents_of, visit_versions_of};
 pub use near::near;
 pub(crate) use plain::Newest;
-pub use point::{Reader, any_newer, get, newest, versions};
+pub use point::{Reader, any_newer, copy_shared, get, newest, versions};
 pub use quantiles::{Quantile, Quantiles, midpoint};
 pub use raw_intent::{RawIntent, RawOp};
 pub use scan::Scan;

@@ -11,9 +11,6 @@ use base::{Key, Span, Timestamp};
 use bytes::{Bytes, BytesMut};
 use std::cell::RefCell;
 
-/// A reader with more misses is bulk work. It leaves the row cache to others.
-const MISSES_MAX: u32 = 256;
-
 /// Values up to a quarter of this are copied into shared chunks of this size.
 const CHUNK_BYTES: usize = 4 << 10;
 
@@ -32,31 +29,44 @@ pub fn versions(snapshot: &Snapshot, key: &Key, above: Timestamp) -> StorageResu
     Reader::new(snapshot).versions(key, above)
 }
 
+/// What a reader has to do with the row cache.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum RowCaching {
+    /// It looks there first, and adds all that it reads.
+    All,
+    /// The same for what no page has: that is as quickly read again.
+    Sought,
+    /// It only looks.
+    Lookup,
+    /// Bulk work leaves the cache to others.
+    Bypass,
+}
+
 /// Reads one key after the other: from the row cache, or else with the same iterator.
 pub struct Reader<'a> {
     snapshot: &'a Snapshot,
     iter: Option<Iter>,
-    misses: u32,
+    caching: RowCaching,
 }
 
 impl<'a> Reader<'a> {
     /// Reads what the snapshot shows.
     pub fn new(snapshot: &'a Snapshot) -> Reader<'a> {
-        Reader { snapshot, iter: None, misses: 0 }
+        Reader::with(snapshot, RowCaching::All)
     }
 
-    /// The same for so many keys.
-    pub fn for_keys(snapshot: &'a Snapshot, keys: usize) -> Reader<'a> {
-        Reader {
-            snapshot,
-            iter: None,
-            misses: if keys > MISSES_MAX as usize { MISSES_MAX } else { 0 },
-        }
+    /// The same without the row cache.
+    pub fn uncached(snapshot: &'a Snapshot) -> Reader<'a> {
+        Reader::with(snapshot, RowCaching::Bypass)
+    }
+
+    pub(super) fn with(snapshot: &'a Snapshot, caching: RowCaching) -> Reader<'a> {
+        Reader { snapshot, iter: None, caching }
     }
 
     /// The newest version of the key at or below `at`, tombstones included.
     pub fn get(&mut self, key: &[u8], at: Timestamp) -> StorageResult<Option<Version>> {
-        if self.misses < MISSES_MAX {
+        if self.caching != RowCaching::Bypass {
             let newest = self.newest(key)?;
             if newest.as_ref().is_none_or(|newest| newest.ts <= at) {
                 return Ok(newest);
@@ -74,19 +84,20 @@ impl<'a> Reader<'a> {
             return cached;
         }
 
-        self.misses += 1;
-        let stored = self.seek(key, Timestamp::MAX)?;
-        caches.keep_row(Keyspace::Data, key, *begun, stored);
+        let iter = self.iter.get_or_insert_with(|| self.snapshot.point_iter());
+        iter.seek(&seek_key(key, Timestamp::MAX))?;
+        let stored = stored_version(iter, key)?;
+        let is_sought = self.caching == RowCaching::Sought && !iter.is_in_page();
+        if self.caching == RowCaching::All || is_sought {
+            caches.keep_row(Keyspace::Data, key, *begun, stored);
+        }
         decode(stored)
     }
 
-    /// The end of the stored key and the stored value; both empty if there is no such version.
     fn seek(&mut self, key: &[u8], at: Timestamp) -> StorageResult<[&[u8]; 2]> {
         let iter = self.iter.get_or_insert_with(|| self.snapshot.point_iter());
-
-        // If no version of the key is old enough, the seek ends on another key.
-        let is_found = iter.seek(&seek_key(key, at))? && split_version_key(iter.key())?.0 == key;
-        Ok(if is_found { [&iter.key()[key.len()..], iter.value()] } else { [&[], &[]] })
+        iter.seek(&seek_key(key, at))?;
+        stored_version(iter, key)
     }
 
     /// All versions of the key above `above`, newest first.
@@ -109,19 +120,31 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// The version that [`Reader::seek`] has found.
-fn decode([suffix, stored]: [&[u8]; 2]) -> StorageResult<Option<Version>> {
+/// The end of the stored key and the stored value on which an iterator stands. Both are empty unless it is a version of
+/// this key: if none is old enough, a seek ends on another key.
+pub(super) fn stored_version<'a>(iter: &'a Iter, key: &[u8]) -> StorageResult<[&'a [u8]; 2]> {
+    let entry = iter.key();
+    let is_found = iter.valid() && split_version_key(entry)?.0 == key;
+    Ok(if is_found { [&entry[key.len()..], iter.value()] } else { [&[], &[]] })
+}
+
+/// The version that [`stored_version`] has found.
+pub(super) fn decode([suffix, stored]: [&[u8]; 2]) -> StorageResult<Option<Version>> {
     if suffix.is_empty() {
         return Ok(None);
     }
     let RawVersion { value, requested_ts } = RawVersion::parse(stored)?;
-    Ok(Some(Version { ts: split_version_key(suffix)?.1, value: value.map(copy), requested_ts }))
+    Ok(Some(Version {
+        ts: split_version_key(suffix)?.1,
+        value: value.map(copy_shared),
+        requested_ts,
+    }))
 }
 
-/// Copies a value, mostly without an allocation: a chunk whose values are all dropped is used again.
-fn copy(value: &[u8]) -> Bytes {
+/// Copies a key or value, mostly without an allocation: a chunk whose copies are all dropped is used again.
+pub fn copy_shared(value: &[u8]) -> Bytes {
     thread_local!(static CHUNK: RefCell<BytesMut> = RefCell::default());
-    if value.len() > CHUNK_BYTES / 4 {
+    if value.is_empty() || value.len() > CHUNK_BYTES / 4 {
         return Bytes::copy_from_slice(value);
     }
 

@@ -2,6 +2,7 @@
 
 use super::listener::Listener;
 use crate::{EngineOptions, Keyspace};
+use base::layout::INDEX_PREFIX_LEN;
 use rocksdb::{
     BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamilyDescriptor, DB, DBCompressionType,
     DBRecoveryMode, LogLevel, Options, SliceTransform,
@@ -200,7 +201,7 @@ fn keyspace_options(
     cache: &Cache,
     metadata: Metadata,
 ) -> Options {
-    let mut column = Options::default();
+    let mut column = with_insertion_hints(keyspace);
     let mut table = BlockBasedOptions::default();
     table.set_block_cache(cache);
     table.set_block_size(8 << 10);
@@ -216,6 +217,18 @@ fn keyspace_options(
     column.set_level_zero_stop_writes_trigger(FIRST_LEVEL_FILES.1);
     column.set_block_based_table_factory(&table);
     column
+}
+
+/// The write buffer remembers where each index had its last insertion, and searches from there. Commands are sorted, so
+/// a large one passes the buffer once. By default every key but a direct successor is searched from the top.
+fn with_insertion_hints(keyspace: Keyspace) -> Options {
+    let prefix = match keyspace {
+        Keyspace::Data => INDEX_PREFIX_LEN,
+        Keyspace::Locks => 1 + INDEX_PREFIX_LEN,
+        Keyspace::Raft | Keyspace::Local => return Options::default(),
+    };
+    let option = format!("memtable_insert_with_hint_prefix_extractor=rocksdb.FixedPrefix.{prefix}");
+    Options::default().get_options_from_string(option).expect("RocksDB knows the option")
 }
 
 /// Indexes and filters take about a hundredth of the data, so they are read through the block cache.

@@ -11,7 +11,8 @@ use base::codec::Blob;
 use base::zoo::Bug;
 use base::{Key, KvResult, Timestamp};
 use bytes::Bytes;
-use storage::mvcc;
+use std::ops::ControlFlow;
+use storage::mvcc::{self, KeyUse};
 
 pub(super) async fn run(call: &Call, request: GetRequest) -> KvResult<GetResponse> {
     let GetRequest { keys, at } = request;
@@ -47,27 +48,38 @@ fn evaluate(
 
     // All intents come first: one may become a version meanwhile. All blocking ones are settled together.
     let (mut written, mut blocked) = (Vec::new(), Vec::new());
-    for (place, key) in keys.iter().enumerate() {
-        let mut overlay = Overlay::of_key(read_view, key)?;
-        blocked.append(&mut overlay.blocked);
-        if !overlay.written.is_empty() {
-            written.push((place, overlay.written.value(0).map(Bytes::copy_from_slice)));
-        }
+    if !read_view.view.is_free_of_intents {
+        let mut places = 0..;
+        mvcc::visit_intents_of(&read_view.view.snapshot, keys, &mut |key, intent| {
+            if let (Some(place), Some(intent)) = (places.next(), intent) {
+                let mut overlay = Overlay::of_intent(read_view, key, intent);
+                blocked.append(&mut overlay.blocked);
+                if !overlay.written.is_empty() {
+                    written.push((place, overlay.written.value(0).map(Bytes::copy_from_slice)));
+                }
+            }
+            ControlFlow::Continue(())
+        })?;
     }
 
-    let mut reader = mvcc::Reader::for_keys(&read_view.view.snapshot, keys.len());
     let wants_newest = read_view.is_optimistic && !Bug::NewerVersionPassed.is_planted();
     let at = if wants_newest { Timestamp::MAX } else { read_view.at };
     let mut written = written.into_iter().peekable();
-    for (place, (key, value)) in keys.iter().zip(values).enumerate() {
-        // What a visible intent writes replaces the stored version.
-        *value = match written.next_if(|(own, _)| *own == place) {
-            Some((_, written)) => written,
-            None => reader.get(key, at)?.and_then(|version| {
-                read_view.note_commit(version.ts);
-                version.value
-            }),
-        };
-    }
+    mvcc::visit_versions_of(
+        &read_view.view.snapshot,
+        keys,
+        at,
+        KeyUse::Query,
+        |place, version| {
+            // What a visible intent writes replaces the stored version.
+            values[place] = match written.next_if(|(own, _)| *own == place) {
+                Some((_, written)) => written,
+                None => version.and_then(|version| {
+                    read_view.note_commit(version.ts);
+                    version.value
+                }),
+            };
+        },
+    )?;
     Ok(if blocked.is_empty() { Outcome::Done(()) } else { Outcome::Blocked(blocked) })
 }

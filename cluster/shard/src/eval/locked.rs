@@ -7,7 +7,8 @@ use base::api::WriteOp;
 use base::api::lock::LockedValue;
 use base::codec::Blob;
 use base::{Key, KvResult, Timestamp};
-use storage::mvcc;
+use smallvec::SmallVec;
+use storage::mvcc::{self, KeyUse};
 
 /// Fills in the newest committed version under every key that was not skipped.
 pub(super) fn read(
@@ -16,18 +17,23 @@ pub(super) fn read(
     claims: &[Claim],
     values: &mut [LockedValue],
 ) -> KvResult<()> {
-    let mut reader = mvcc::Reader::for_keys(&view.snapshot, keys.len());
-    for ((key, claim), place) in keys.iter().zip(claims).zip(values) {
-        if *claim == Claim::Skipped {
-            *place = LockedValue::Skipped;
-            continue;
-        }
+    let claimed = |place: &usize| claims[*place] != Claim::Skipped;
+    let wanted: SmallVec<&Key, 16> = (0..keys.len()).filter(claimed).map(|at| &keys[at]).collect();
+    let mut places = (0..keys.len()).filter(claimed);
 
-        let version = reader.get(key, Timestamp::MAX)?;
-        let observed = version.as_ref().map(|version| version.ts).unwrap_or_default();
-        let value = version.and_then(|version| version.value).map(Blob);
-        *place = LockedValue::Held { value, observed };
-    }
+    values.fill(LockedValue::Skipped);
+    mvcc::visit_versions_of(
+        &view.snapshot,
+        &wanted,
+        Timestamp::MAX,
+        KeyUse::Lock,
+        |_, version| {
+            let observed = version.as_ref().map(|version| version.ts).unwrap_or_default();
+            let value = version.and_then(|version| version.value).map(Blob);
+            let place = places.next().expect("each wanted key has a place");
+            values[place] = LockedValue::Held { value, observed };
+        },
+    )?;
     Ok(())
 }
 

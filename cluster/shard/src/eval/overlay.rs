@@ -51,18 +51,14 @@ impl Overlay {
         Ok(Overlay { rest, ..overlay })
     }
 
-    /// Reads the intent under one key.
-    pub(super) fn of_key(read_view: &ReadView<'_>, key: &Key) -> KvResult<Overlay> {
+    /// That of one intent.
+    pub(super) fn of_intent(read_view: &ReadView<'_>, key: &Key, intent: RawIntent<'_>) -> Overlay {
         let mut overlay = Overlay::default();
-        if !read_view.view.is_free_of_intents
-            && let Some(intent) = mvcc::intent(&read_view.view.snapshot, key)?
-        {
-            match RawIntent::of(&intent) {
-                raw if is_too_new(read_view, raw) => overlay.add_earlier(read_view, key, &intent),
-                raw => overlay.add(read_view, key, raw),
-            }
+        match is_too_new(read_view, intent) {
+            true => overlay.add_earlier(read_view, key, &intent.to_intent()),
+            false => overlay.add(read_view, key, intent),
         }
-        Ok(overlay)
+        overlay
     }
 
     /// Adds what an own intent held when the statement began.

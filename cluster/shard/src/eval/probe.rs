@@ -10,7 +10,6 @@ use crate::sequencer::latches::LatchSpans;
 use base::api::probe::{ProbeRequest, ProbeResponse};
 use base::codec::Blob;
 use base::{Key, KvResult, Span};
-use bytes::BytesMut;
 use std::ops::ControlFlow;
 use storage::mvcc::{self, RowSink, ScanMode};
 
@@ -20,9 +19,6 @@ const ROW_OVERHEAD: usize = 16;
 /// Spans with so many rows and bytes on average are cached, as the lists of a vector index.
 const LONG_SPAN_ROWS: usize = 16;
 const LONG_SPAN_BYTES: usize = 2 << 10;
-
-/// Most bytes of keys that share an allocation.
-const KEY_BLOCK_BYTES: usize = 8 << 10;
 
 pub(super) async fn run(call: &Call, request: ProbeRequest) -> KvResult<ProbeResponse> {
     let ProbeRequest { spans, at, limit_bytes } = request;
@@ -42,7 +38,6 @@ struct Rows {
     found: Vec<(Key, Blob)>,
     /// The spans that were read.
     spans: usize,
-    key_block: BytesMut,
     bytes: usize,
     bytes_max: usize,
     /// Where to go on, once there is no more room.
@@ -50,16 +45,6 @@ struct Rows {
 }
 
 impl Rows {
-    /// For the entries of searches, which are many, and which their reader drops together.
-    fn share(&mut self, key: &[u8]) -> Key {
-        if self.key_block.capacity() < key.len() {
-            self.key_block =
-                BytesMut::with_capacity(self.bytes.min(KEY_BLOCK_BYTES).max(key.len()));
-        }
-        self.key_block.extend_from_slice(key);
-        Key(self.key_block.split().freeze())
-    }
-
     /// How to read the next span, judging by those so far.
     fn begin_span(&mut self) -> ScanMode {
         let read = self.spans.max(1);
@@ -73,12 +58,12 @@ impl Rows {
 impl RowSink for Rows {
     /// Breaks when there is no more room.
     fn row(&mut self, key: &[u8], value: &[u8]) -> ControlFlow<()> {
-        let key = if value.is_empty() { self.share(key) } else { Key::copy_from(key) };
+        let key = Key(mvcc::copy_shared(key));
         self.bytes += key.len() + value.len() + ROW_OVERHEAD;
         if self.bytes >= self.bytes_max {
             self.resume = Some(key.after());
         }
-        self.found.push((key, bytes::Bytes::copy_from_slice(value).into()));
+        self.found.push((key, mvcc::copy_shared(value).into()));
         if self.resume.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     }
 }

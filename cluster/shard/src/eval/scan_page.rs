@@ -313,8 +313,7 @@ fn local_chunks(snapshot: &Snapshot, chunks: &[Chunk]) -> KvResult<Option<Vec<By
         return Ok(None);
     }
 
-    // As for many keys, which keeps them out of the row cache.
-    let mut reader = mvcc::Reader::for_keys(snapshot, usize::MAX);
+    let mut reader = mvcc::Reader::uncached(snapshot);
     let read =
         |chunk: &Chunk| Ok(reader.get(&chunk.key, Timestamp::MAX)?.and_then(|own| own.value));
     chunks.iter().map(read).collect()

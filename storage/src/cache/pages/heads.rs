@@ -4,6 +4,9 @@
 use std::cmp::Ordering;
 use std::ops::Range;
 
+/// So many heads share a line of that cache, or nearly.
+const FEW_KEYS: usize = 4;
+
 /// For each key of a page the four bytes behind what all of them begin with.
 #[derive(Default)]
 pub(super) struct Heads {
@@ -32,7 +35,12 @@ impl Heads {
             Ordering::Equal => {
                 let wanted = head(rest);
                 let start = self.heads.partition_point(|head| *head < wanted);
-                let same = self.heads[start..].partition_point(|head| *head == wanted);
+
+                // Mostly few keys have this head, and a search among all would read further lines.
+                let rest = &self.heads[start..];
+                let are_few = rest.get(FEW_KEYS).is_some_and(|head| *head != wanted);
+                let near = if are_few { &rest[..FEW_KEYS] } else { rest };
+                let same = near.partition_point(|head| *head == wanted);
                 start..start + same
             }
         }

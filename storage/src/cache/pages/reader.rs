@@ -134,6 +134,11 @@ impl PageReader {
         }
     }
 
+    #[inline]
+    pub(crate) fn is_in_page(&self) -> bool {
+        matches!(self.place, Place::Page { .. })
+    }
+
     /// Those of the entry and the ones behind it in the same page that are rows for a reader at the timestamp.
     /// `None` if there are none, or if the reader has to look at each entry.
     #[inline]
@@ -166,23 +171,22 @@ impl PageReader {
 
     /// Goes to the page with this key, if there is one. False: behind its last wanted entry.
     fn enter_page(&mut self, key: &[u8]) -> Option<bool> {
-        let page = match &self.place {
-            // Reads of many keys in their order mostly stay in one page.
-            Place::Page { page, .. } if page.covers(key) => page.clone(),
-            _ => self.iter.snapshot.caches.find_page(
-                self.iter.keyspace,
-                key,
-                self.iter.snapshot.begun,
-            )?,
-        };
+        // Older versions of a single key may lie behind the page.
+        let answers = |at: usize, end: usize| at != end || self.purpose != Purpose::Points;
 
-        let at = page.first_at(key);
-        let reaches_upper = !self.iter.upper.is_empty() && &self.iter.upper[..] <= page.end();
-        let end = if reaches_upper { page.first_at(&self.iter.upper) } else { page.len() };
-        if at == end && self.purpose == Purpose::Points {
-            // Older versions of the key may lie behind the page.
-            return None;
+        // Reads of many keys in their order mostly stay in one page.
+        if let Place::Page { page, at, end } = &mut self.place
+            && page.covers(key)
+        {
+            *at = Some(page.first_at(key)).filter(|at| answers(*at, *end))?;
+            return Some(at < end);
         }
+
+        let Cursor { snapshot, keyspace, upper, .. } = &self.iter;
+        let page = snapshot.caches.find_page(*keyspace, key, snapshot.begun)?;
+        let reaches_upper = !upper.is_empty() && &upper[..] <= page.end();
+        let end = if reaches_upper { page.first_at(upper) } else { page.len() };
+        let at = Some(page.first_at(key)).filter(|at| answers(*at, end))?;
         self.place = Place::Page { page, at, end };
         Some(at < end)
     }
