@@ -219,6 +219,9 @@ impl Latches {
     /// The lowest timestamp that a running write to these keys may take.
     pub fn oldest_write(&self, latch_spans: LatchSpans<'_>) -> Timestamp {
         let mut oldest = Timestamp::MAX;
+        if self.writes == 0 {
+            return oldest;
+        }
         self.visit(latch_spans, &mut |id| {
             if let Some(Latch { access: Access::Write(min), blockers: 0, .. }) =
                 self.latches.get(&id)

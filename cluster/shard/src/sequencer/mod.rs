@@ -11,6 +11,9 @@
 //! the timestamp.
 //!
 //! Only a read that conflicts with a running write takes a latch, to keep its place in the queue.
+//!
+//! A read of many keys is admitted like a scan from its first key to its last, unless a write is running in between. That
+//! takes one step, and pushes no other reads out of the timestamp cache.
 
 pub mod latches;
 pub mod ts_cache;
@@ -18,11 +21,15 @@ pub mod ts_cache;
 use crate::replica::is_row_key;
 use crate::sequencer::latches::{Access, LatchId, LatchSpans, Latched, Latches};
 use crate::sequencer::ts_cache::TsCache;
+use base::layout::INDEX_PREFIX_LEN;
 use base::zoo::Bug;
-use base::{Key, Timestamp, TxnId};
+use base::{Key, Span, Timestamp, TxnId};
 use futures::channel::oneshot;
 use parking_lot::Mutex;
 use std::sync::Arc;
+
+/// From so many keys and spans on, a read is admitted by its [`hulls`].
+const HULLED_MIN: usize = 128;
 
 /// Admits the requests of one range.
 pub(crate) struct Sequencer {
@@ -75,12 +82,13 @@ impl Sequencer {
         at: Timestamp,
         owner: Option<TxnId>,
     ) -> bool {
+        let is_many = latch_spans.keys.len() + latch_spans.spans.len() >= HULLED_MIN;
+        let hulls = is_many.then(|| hulls(latch_spans));
+        let mut choices = hulls.as_deref().map(LatchSpans::spans).into_iter().chain([latch_spans]);
+
         let mut state = self.state.lock();
-        if state.latches.blocks_read(latch_spans, at) {
-            return false;
-        }
-        state.record(latch_spans, at, owner);
-        true
+        let free = choices.find(|choice| !state.latches.blocks_read(*choice, at));
+        free.inspect(|free| state.record(*free, at, owner)).is_some()
     }
 
     /// Waits until the earlier writes are done, and then admits and records a read.
@@ -177,7 +185,7 @@ impl Sequencer {
     }
 
     /// The same for all keys of a span.
-    pub(crate) fn span_floor(&self, wanted: Timestamp, span: &base::Span) -> Timestamp {
+    pub(crate) fn span_floor(&self, wanted: Timestamp, span: &Span) -> Timestamp {
         let state = self.state.lock();
         if state.latest() < wanted {
             state.latest()
@@ -230,6 +238,21 @@ impl State {
         latch_spans.keys.iter().for_each(|key| self.ts_cache.read_key(key, at, owner));
         latch_spans.spans.iter().for_each(|span| self.ts_cache.read_span(span, at, owner));
     }
+}
+
+/// Spans that cover some keys and spans, one for the neighbours of each index. Between two indexes lie the rows of others.
+fn hulls(LatchSpans { keys, spans }: LatchSpans<'_>) -> Vec<Span> {
+    let share_index = |a: &Key, b: &Key| {
+        a.first_chunk::<INDEX_PREFIX_LEN>() == b.first_chunk::<INDEX_PREFIX_LEN>()
+    };
+    let of_keys = keys
+        .chunk_by(share_index)
+        .filter_map(|run| Some(Span::new(run.iter().min()?.clone(), run.iter().max()?.after())));
+    let of_spans = spans.chunk_by(|a, b| share_index(&a.start, &b.start)).filter_map(|run| {
+        let start = run.iter().map(|span| &span.start).min()?;
+        Some(Span::new(start.clone(), run.iter().map(|span| &span.end).max()?.clone()))
+    });
+    of_keys.chain(of_spans).collect()
 }
 
 /// A latch that is perhaps not granted yet. Dropping it gives up the place in the queue.

@@ -1,7 +1,6 @@
 //! Threads that compete for latches: writers exclude each other, and each request gets its turn.
 
 use super::*;
-use base::Span;
 use futures::executor::block_on;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
@@ -75,4 +74,33 @@ fn writers_exclude_each_other_and_all_come_through() {
     // Every read has left its trace.
     let floor = sequencer.floor([&key(0)], None);
     assert!(floor > Timestamp::ZERO && floor <= Timestamp(ROUNDS));
+}
+
+#[test]
+fn a_read_of_many_keys_is_recorded_once_for_each_index_and_waits_only_for_its_own_keys() {
+    let row = |index: u16, id: u32| {
+        Key::from([&base::layout::index_prefix(20_000, index)[..], &id.to_be_bytes()].concat())
+    };
+    let keys: Vec<Key> =
+        [1, 3].into_iter().flat_map(|index| (0..500).map(move |id| row(index, 2 * id))).collect();
+    let spans: Vec<Span> = keys.iter().cloned().map(Span::point).collect();
+
+    for read in [LatchSpans::keys(&keys), LatchSpans::spans(&spans)] {
+        let sequencer = Sequencer::new(Timestamp::ZERO, 1 << 20);
+        let floor = |key: &Key| sequencer.floor([key], None);
+        assert!(sequencer.try_read(read, Timestamp(10), None));
+        assert!(keys.iter().all(|key| floor(key) == Timestamp(10)));
+        assert_eq!(floor(&row(2, 4)), Timestamp::ZERO);
+        assert!(sequencer.cache_bytes() < 1_000, "{}", sequencer.cache_bytes());
+
+        // A write between the keys neither holds the read up, nor has its floor raised under its latch.
+        let write = |key: Key| block_on(sequencer.write(LatchSpans::keys(&[key]), Timestamp(11)));
+        let _between = write(row(1, 5));
+        assert!(sequencer.try_read(read, Timestamp(20), None));
+        assert!(keys.iter().all(|key| floor(key) == Timestamp(20)));
+        assert_eq!(floor(&row(1, 5)), Timestamp(10));
+
+        let _own = write(row(3, 6));
+        assert!(!sequencer.try_read(read, Timestamp(30), None));
+    }
 }
