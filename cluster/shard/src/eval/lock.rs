@@ -28,6 +28,7 @@ use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Timestamp};
 use futures::future::{Either, select};
 use smallvec::SmallVec;
+use std::borrow::Cow;
 use std::pin::pin;
 use storage::mvcc;
 
@@ -62,13 +63,10 @@ impl<'a> Locking<'a> {
 
     /// Claims the next keys as far as they are free. True if none is left.
     fn claim_free(&mut self) -> KvResult<bool> {
-        for key in &self.keys[self.claims.len()..] {
-            if !self.taken.try_lock(self.call, key, self.mode.strength)? {
-                return Ok(false);
-            }
-            self.claims.push(Claim::Held);
-        }
-        Ok(true)
+        let rest = &self.keys[self.claims.len()..];
+        let count = self.taken.lock_while_free(self.call, rest, self.mode.strength)?;
+        self.claims.extend(std::iter::repeat_n(Claim::Held, count));
+        Ok(count == rest.len())
     }
 
     /// Claims the keys that have no claim yet. It stops before a wait if an intent may lie under one of the earlier ones.
@@ -109,7 +107,7 @@ impl<'a> Locking<'a> {
 
     /// Takes back the claims from this place on.
     fn give_back_from(&mut self, place: usize) {
-        self.keys[place..self.claims.len()].iter().rev().for_each(|key| self.taken.give_back(key));
+        self.taken.give_back(&self.keys[place..self.claims.len()]);
         self.claims.truncate(place);
     }
 
@@ -176,12 +174,12 @@ impl<'a> Locking<'a> {
 
     /// Releases the keys under which there is no row, so that others can insert there.
     fn leave_empty(&mut self, values: &mut [LockedValue]) {
-        for ((key, claim), value) in self.keys.iter().zip(&mut self.claims).zip(values) {
-            if let LockedValue::Held { value: None, observed } = *value {
-                self.taken.give_back(key);
-                (*claim, *value) = (Claim::Empty, LockedValue::Empty { observed });
-            }
-        }
+        let rows = self.keys.iter().zip(&mut self.claims).zip(values);
+        self.taken.give_back(rows.filter_map(|((key, claim), value)| {
+            let LockedValue::Held { value: None, observed } = *value else { return None };
+            (*claim, *value) = (Claim::Empty, LockedValue::Empty { observed });
+            Some(key)
+        }));
     }
 
     /// One round of [`run`] in which nothing is waited for.
@@ -316,12 +314,11 @@ fn skip(
 ) {
     let parts = found.blocking.iter().filter(|(_, part)| part.anchor.txn == holder.txn);
     let blocked: Vec<&Key> = parts.map(|(key, _)| key).collect();
-    for (key, claim) in keys.iter().zip(claims).rev() {
-        if blocked.binary_search(&key).is_ok() {
-            taken.give_back(key);
-            *claim = Claim::Skipped;
-        }
-    }
+    let skipped = keys.iter().zip(claims).filter(|(key, _)| blocked.binary_search(key).is_ok());
+    taken.give_back(skipped.map(|(key, claim)| {
+        *claim = Claim::Skipped;
+        key
+    }));
 }
 
 /// Locks a key that another transaction holds, or finds out that there is no row to lock.
@@ -414,7 +411,10 @@ async fn is_empty(call: &Call, term: u64, key: &Key) -> KvResult<bool> {
 }
 
 /// The keys that were not skipped.
-fn wanted(keys: &[Key], claims: &[Claim]) -> Vec<Key> {
+fn wanted<'a>(keys: &'a [Key], claims: &[Claim]) -> Cow<'a, [Key]> {
+    if !claims.contains(&Claim::Skipped) {
+        return Cow::Borrowed(&keys[..claims.len()]);
+    }
     let claimed = keys.iter().zip(claims).filter(|(_, claim)| **claim != Claim::Skipped);
     claimed.map(|(key, _)| key.clone()).collect()
 }

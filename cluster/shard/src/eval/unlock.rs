@@ -26,7 +26,7 @@ pub(super) async fn run(call: &Call, request: UnlockRequest) -> KvResult<()> {
         let wakers = match request.keep {
             Some(strength) => keys.flat_map(|key| locks.weaken(txn, key, strength)).collect(),
             None if request.keys.is_empty() => locks.release_all(txn),
-            None => keys.flat_map(|key| locks.release(txn, key)).collect(),
+            None => locks.release_each(txn, keys),
         };
         ((), wakers)
     });

@@ -20,6 +20,9 @@ use std::time::Duration;
 /// The time that one request in a queue is expected to hold the lock: about one commit.
 const TURN: Duration = Duration::from_millis(1);
 
+/// A large request lets others at the lock table after so many keys.
+const KEYS_AT_ONCE: usize = 128;
+
 /// The locks that a request has taken for its transaction. If the request fails, this is dropped
 /// and releases them.
 pub(crate) struct Taken {
@@ -76,16 +79,31 @@ impl Taken {
         Ok(true)
     }
 
-    /// The same without waiting.
-    pub(crate) fn try_lock(
+    /// Takes locks up to the first that it would have to wait for, and returns their number.
+    pub(crate) fn lock_while_free(
         &mut self,
         call: &Call,
-        key: &Key,
+        keys: &[Key],
         strength: LockStrength,
-    ) -> KvResult<bool> {
-        let is_held = self.request(key, strength, LockWait::Skip, call.now())?.is_some();
-        self.keys.extend(is_held.then(|| key.clone()));
-        Ok(is_held)
+    ) -> KvResult<usize> {
+        let (now, mut count) = (call.now(), 0);
+        self.keys.reserve(keys.len());
+        for portion in keys.chunks(KEYS_AT_ONCE) {
+            let mut locks = self.replica.locks();
+            if locks.has_ended(self.asker.txn) {
+                return Err(KvError::Cancelled);
+            }
+
+            let upgrade = |key: &Key, weaker| self.upgraded.push((key.clone(), weaker));
+            let taken = locks.request_while_free(portion, self.asker, strength, now, upgrade);
+            drop(locks);
+            self.keys.extend(portion[..taken].iter().cloned());
+            count += taken;
+            if taken < portion.len() {
+                break;
+            }
+        }
+        Ok(count)
     }
 
     /// Asks for a lock. Returns `None` if another transaction holds it and such keys are skipped.
@@ -114,16 +132,27 @@ impl Taken {
         Ok(Some(requested))
     }
 
-    /// Releases one of the locks, or makes it as weak as it was.
-    pub(crate) fn give_back(&mut self, key: &Key) {
-        if let Some(place) = self.keys.iter().rposition(|taken| taken == key) {
-            self.keys.swap_remove(place);
-            self.replica.with_locks(|locks| ((), locks.give_back(self.asker, key)));
+    /// Releases some of the locks, or makes them as weak as they were.
+    pub(crate) fn give_back<'a>(&mut self, keys: impl IntoIterator<Item = &'a Key>) {
+        let mut keys: SmallVec<&Key, 4> = keys.into_iter().collect();
+        if keys.is_empty() {
+            return;
         }
-        if let Some(place) = self.upgraded.iter().rposition(|(taken, _)| taken == key) {
-            let (_, weaker) = self.upgraded.swap_remove(place);
-            self.replica.with_locks(|locks| ((), locks.weaken(self.asker.txn, key, weaker)));
-        }
+        keys.sort_unstable();
+
+        let (asker, is_meant) = (self.asker, |key: &Key| keys.binary_search(&key).is_ok());
+        self.replica.with_locks(|locks| {
+            let mut wakers = Vec::new();
+            for key in self.keys.iter().rev().filter(|key| is_meant(key)) {
+                wakers.extend(locks.give_back(asker, key));
+            }
+            for (key, weaker) in self.upgraded.iter().rev().filter(|(key, _)| is_meant(key)) {
+                wakers.extend(locks.weaken(asker.txn, key, *weaker));
+            }
+            ((), wakers)
+        });
+        self.keys.retain(|key| !is_meant(key));
+        self.upgraded.retain(|(key, _)| !is_meant(key));
     }
 
     /// Called when the request has succeeded: the transaction keeps the locks.

@@ -33,9 +33,7 @@ impl Replica {
         self.with_locks(|locks| {
             let wakers = match keys {
                 None => locks.release_all(txn),
-                // Without this a large transaction would look up each of its keys in vain.
-                Some(_) if locks.seen(txn).is_none() => Vec::new(),
-                Some(keys) => keys.iter().flat_map(|key| locks.release(txn, key)).collect(),
+                Some(keys) => locks.release_each(txn, keys.iter()),
             };
             // Mark it as ended only after the release. A copy of the request that ended it may be
             // waiting here, and must ask again to get its answer.
@@ -45,11 +43,12 @@ impl Replica {
     }
 
     /// Releases locks of a transaction that goes on.
-    pub(crate) fn release_locks<'a>(&self, txn: TxnId, keys: impl Iterator<Item = &'a Key>) {
-        self.with_locks(|locks| match locks.seen(txn) {
-            Some(_) => ((), keys.flat_map(|key| locks.release(txn, key)).collect()),
-            None => ((), Vec::new()),
-        });
+    pub(crate) fn release_locks<'a>(
+        &self,
+        txn: TxnId,
+        keys: impl Iterator<Item = &'a Key> + Clone,
+    ) {
+        self.with_locks(|locks| ((), locks.release_each(txn, keys)));
     }
 
     /// Releases the locks of a node's transactions, up to the number `last`.

@@ -136,21 +136,44 @@ impl LockTable {
         strength: LockStrength,
         now: MonoTime,
     ) -> bool {
-        let lock = self.locks.get_or_insert_with(key, Lock::default);
-        if asker.accepts_proposed && lock.queue.is_empty() {
-            lock.pass_on(key, &mut self.txns);
-        }
-        let held = lock.holds(asker.txn);
+        self.request_while_free(std::slice::from_ref(key), asker, strength, now, |_, _| {}) == 1
+    }
 
-        // `FOR UPDATE` after `FOR SHARE` needs a stronger lock.
-        if held.is_none_or(|held| held < strength) && !lock.admits(asker.txn, strength) {
-            return false;
-        }
-        lock.hold(asker.txn, strength, asker.is_lock_only);
+    /// Requests locks up to the first that is not free, and returns their number. `upgrade` is told of those that the
+    /// transaction has held more weakly.
+    pub(crate) fn request_while_free(
+        &mut self,
+        keys: &[Key],
+        asker: Requester,
+        strength: LockStrength,
+        now: MonoTime,
+        mut upgrade: impl FnMut(&Key, LockStrength),
+    ) -> usize {
+        let mut count = 0;
+        for key in keys {
+            let lock = self.locks.get_or_insert_with(key, Lock::default);
+            if asker.accepts_proposed && lock.queue.is_empty() {
+                lock.pass_on(key, &mut self.txns);
+            }
 
-        // Now another request that fails cannot release the lock.
-        self.txns.note(asker.txn, now).claim(key, asker.ticket);
-        true
+            // `FOR UPDATE` after `FOR SHARE` needs a stronger lock.
+            let held = lock.holds(asker.txn);
+            if held < Some(strength) && !lock.admits(asker.txn, strength) {
+                break;
+            }
+            if let Some(weaker) = held.filter(|held| *held < strength) {
+                upgrade(key, weaker);
+            }
+            lock.hold(asker.txn, strength, asker.is_lock_only);
+            count += 1;
+        }
+
+        // Now another request that fails cannot release the locks.
+        if count > 0 {
+            let txn = self.txns.note(asker.txn, now);
+            keys[..count].iter().for_each(|key| txn.claim(key, asker.ticket));
+        }
+        count
     }
 
     /// Stops waiting. Returns false if the request does not wait any more: it holds the lock, or

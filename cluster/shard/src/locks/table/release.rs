@@ -4,7 +4,7 @@ use super::lock::Waiter;
 use super::{LockTable, Requester, Waker};
 use base::Timestamp;
 use base::api::lock::LockStrength;
-use base::{Key, KvError, TxnId};
+use base::{FingerMap, Key, KvError, TxnId};
 use std::collections::VecDeque;
 
 impl LockTable {
@@ -43,13 +43,33 @@ impl LockTable {
         self.let_go(txn, key)
     }
 
+    /// The same for many keys.
+    #[must_use]
+    pub(crate) fn release_each<'a>(
+        &mut self,
+        txn: TxnId,
+        keys: impl Iterator<Item = &'a Key> + Clone,
+    ) -> Vec<Waker> {
+        // Without this a large transaction whose locks have become intents would look up each of its keys in vain.
+        let Some(found) = self.txns.get(txn) else { return Vec::new() };
+        if !found.awaited.is_empty() {
+            return keys.flat_map(|key| self.release(txn, key)).collect();
+        }
+
+        self.txns.change(txn, |txn| keys.clone().for_each(|key| drop(txn.held.remove(key))));
+        keys.flat_map(|key| self.let_go(txn, key)).collect()
+    }
+
     /// The same for all keys of the transaction.
     #[must_use]
     pub(crate) fn release_all(&mut self, txn: TxnId) -> Vec<Waker> {
-        let Some(found) = self.txns.get(txn) else { return Vec::new() };
-        let mut keys = Vec::with_capacity(found.held.len() + found.awaited.len());
-        keys.extend(found.held.keys().chain(&found.awaited).cloned());
-        keys.iter().flat_map(|key| self.release(txn, key)).collect()
+        let awaited = self.txns.get(txn).map(|found| found.awaited.clone()).unwrap_or_default();
+        let mut wakers = self.release_each(txn, awaited.iter());
+
+        let mut held = FingerMap::default();
+        self.txns.change(txn, |txn| held = std::mem::take(&mut txn.held));
+        held.into_iter().for_each(|(key, _)| wakers.extend(self.let_go(txn, &key)));
+        wakers
     }
 
     /// Makes the transaction's lock on a key as weak as this, if it holds one.
@@ -88,6 +108,10 @@ impl LockTable {
     fn let_go(&mut self, txn: TxnId, key: &Key) -> Vec<Waker> {
         let Some(lock) = self.locks.get_mut(key) else { return Vec::new() };
         lock.let_go(txn);
+        if lock.is_free() {
+            self.locks.remove(key);
+            return Vec::new();
+        }
         self.grant(key)
     }
 

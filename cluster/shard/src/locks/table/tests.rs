@@ -11,6 +11,7 @@ enum Step {
     Request { key: u8, txn: u64, strength: LockStrength },
     GiveBack { key: u8, txn: u64 },
     Release { key: u8, txn: u64 },
+    ReleaseEach(u64),
     ReleaseAll(u64),
     SendAway(u8),
     GiveUp(usize),
@@ -34,6 +35,7 @@ fn step() -> impl Strategy<Value = Step> {
             .prop_map(|(key, txn, strength)| Step::Request { key, txn, strength }),
         1 => (0u8..3, 0u64..5).prop_map(|(key, txn)| Step::GiveBack { key, txn }),
         1 => (0u8..3, 0u64..5).prop_map(|(key, txn)| Step::Release { key, txn }),
+        1 => (0u64..5).prop_map(Step::ReleaseEach),
         1 => (0u64..5).prop_map(Step::ReleaseAll),
         1 => (0u8..3).prop_map(Step::SendAway),
         1 => any::<usize>().prop_map(Step::GiveUp),
@@ -94,6 +96,11 @@ fn take(table: &mut LockTable, waiting: &mut Vec<Waiting>, step: Step) {
         Step::Release { key: k, txn: t } => {
             fire(table.release(txn(t), &key(k)));
             sent_away(waiting, |w| w.txn == txn(t) && w.key == key(k));
+        }
+        Step::ReleaseEach(t) => {
+            fire(table.release_each(txn(t), [key(0), key(2)].iter()));
+            sent_away(waiting, |w| w.txn == txn(t) && w.key != key(1));
+            assert!(!holds(table, &key(0), txn(t)) && !holds(table, &key(2), txn(t)));
         }
         Step::ReleaseAll(t) => {
             fire(table.release_all(txn(t)));
