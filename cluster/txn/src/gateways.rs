@@ -111,7 +111,8 @@ impl Txn {
                 writes.first().and_then(|first| self.core.router.cached(&first.key))
         {
             self.used.add(route.descriptor.range, 0);
-            let run = writes.iter().take_while(|write| route.descriptor.contains(&write.key));
+            let mut contains = route.descriptor.spans.membership();
+            let run = writes.iter().take_while(|write| contains(&write.key));
             writes = &writes[run.count()..];
         }
     }

@@ -17,7 +17,7 @@ use bytes::Bytes;
 use smallvec::SmallVec;
 use std::sync::Arc;
 
-/// More keys are worth sorting, and the cost of a request does not count beside them.
+/// More keys are worth sorting first.
 pub(crate) const LOCAL_KEYS_MAX: usize = 64;
 
 /// Something for each key of a short statement.
@@ -53,7 +53,11 @@ impl Txn {
         Some(())
     }
 
-    fn try_get_committed(&mut self, keys: &[Key], values: &mut [Option<Bytes>]) -> Option<()> {
+    pub(crate) fn try_get_committed(
+        &mut self,
+        keys: &[Key],
+        values: &mut [Option<Bytes>],
+    ) -> Option<()> {
         let Some((first, last)) = keys.iter().min().zip(keys.iter().max()) else { return Some(()) };
 
         // No row's key is the bound of a table or an index, so the last key may stand for the end.
@@ -152,7 +156,8 @@ impl Txn {
         Some(values)
     }
 
-    fn try_lock_in_range(
+    /// The same for keys of one range, after the transaction has entered their tables.
+    pub(crate) fn try_lock_in_range(
         &mut self,
         keys: &[Key],
         mode: LockMode,
@@ -187,7 +192,7 @@ impl Txn {
     fn common_route(&self, keys: &[Key]) -> Option<Arc<Route>> {
         let (first, others) = keys.split_first()?;
         let route = self.core.router.cached(first)?;
-        others.iter().all(|key| route.descriptor.contains(key)).then_some(route)
+        route.descriptor.spans.contains_all(others).then_some(route)
     }
 
     /// The range in which a scan begins, if this node serves its reads.

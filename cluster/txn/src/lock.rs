@@ -2,7 +2,7 @@
 
 use crate::free_keys::OnDuplicate;
 use crate::keeper::KeptLocks;
-use crate::local::Few;
+use crate::local::{Few, LOCAL_KEYS_MAX};
 use crate::locks::HeldLock;
 use crate::meta_client::mismatch;
 use crate::refresh;
@@ -12,7 +12,9 @@ use crate::view::View;
 use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::api::{RangeOp, RangeResponse};
-use base::{BoxFuture, FingerMap, Key, KvError, KvResult, Span, SpanSet, Timestamp, TxnId};
+use base::{
+    BoxFuture, FingerMap, Key, KvError, KvResult, Span, SpanSet, Timestamp, TxnId, sort_by_keys,
+};
 use bytes::Bytes;
 
 /// Keys that are locked between two pauses: some milliseconds of work.
@@ -276,7 +278,7 @@ impl Txn {
         self.count_as_running(id);
 
         // `scatter` expects sorted keys, and a key that is named twice is locked once.
-        keys.sort();
+        sort_by_keys(&mut keys, |key| key);
         keys.dedup();
         if request.strength == LockStrength::KeyShared {
             self.lock_cached(id, &mut keys, &mut locked);
@@ -289,15 +291,33 @@ impl Txn {
         }
 
         // A range on this node answers without any wait, so only these pauses let a cancel in.
-        for (number, portion) in keys.chunks(PORTION_KEYS).enumerate() {
-            self.pause_after(number * PORTION_KEYS).await;
-            let request = LockRequest { keys: portion.to_vec(), ..request.clone() };
-            match request.wait == LockWait::Block && !self.core.are_in_one_range(portion).await? {
+        let (count, mut keys) = (keys.len(), keys.into_iter());
+        for done in (0..count).step_by(PORTION_KEYS) {
+            self.pause_after(done).await;
+            let portion: Vec<Key> = keys.by_ref().take(PORTION_KEYS).collect();
+            if let Some(values) = self.try_lock_portion(&portion, request.mode()) {
+                locked.extend(portion.into_iter().zip(values));
+                continue;
+            }
+
+            let may_wait = request.wait == LockWait::Block;
+            let is_spread = may_wait && !self.core.are_in_one_range(&portion).await?;
+            let request = LockRequest { keys: portion, ..request.clone() };
+            match is_spread {
                 true => Box::pin(self.lock_in_order(id, request, &mut locked)).await?,
                 false => self.lock_portion(id, request, &mut locked).await?,
             }
         }
         Ok(locked)
+    }
+
+    /// Locks many keys by a local call, if that takes them all. Few keys have had their try.
+    fn try_lock_portion(&mut self, keys: &[Key], mode: LockMode) -> Option<Vec<LockedValue>> {
+        if keys.len() <= LOCAL_KEYS_MAX || self.has_spilled() {
+            return None;
+        }
+        let mut values = vec![LockedValue::Skipped; keys.len()];
+        self.try_lock_in_range(keys, mode, &mut values).map(|()| values)
     }
 
     /// Locks sorted keys of several ranges: all at once if they are free, and else in key order. A wait in one range

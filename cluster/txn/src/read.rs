@@ -1,5 +1,6 @@
 //! Reads at the statement's snapshot: chooses the snapshot, and reads single keys.
 
+use crate::local::LOCAL_KEYS_MAX;
 use crate::meta_client::mismatch;
 use crate::optimistic::ReadTimes;
 use crate::reply::Reply;
@@ -10,8 +11,9 @@ use crate::view::View;
 use base::api::get::{GetRequest, GetResponse};
 use base::api::{RangeOp, RangeResponse, ReadAt};
 use base::codec::Blob;
-use base::{BoxFuture, FingerMap, Key, KvResult, Span, Timestamp, TxnId};
+use base::{BoxFuture, FingerMap, Key, KvResult, Span, Timestamp, TxnId, sort_by_keys};
 use bytes::Bytes;
+use std::borrow::Cow;
 use std::slice::from_ref;
 
 /// The snapshot of one read.
@@ -105,26 +107,25 @@ impl Txn {
         Reply::later(async move {
             self.confirm().await?;
             self.refuse_shadowed(&|key| keys.contains(key)).await?;
-            let mut missing: Vec<(Key, usize)> = Vec::with_capacity(keys.len());
+            let mut places = Vec::with_capacity(keys.len());
 
             // The ranges do not know the transaction's own writes yet.
-            for (i, key) in keys.iter().enumerate() {
+            for (place, key) in keys.iter().enumerate() {
                 match self.buffer.seen(key, self.visibility()) {
-                    Some(change) => values[i] = change.value().cloned(),
-                    None => missing.push((key.clone(), i)),
+                    Some(change) => values[place] = change.value().cloned(),
+                    None => places.push((key, place)),
                 }
             }
 
-            // Ranges get sorted keys. The numbers lead the values back to their places.
-            missing.sort();
-            let sorted: Vec<Key> = missing.iter().map(|(key, _)| key.clone()).collect();
-            if let (Some(first), Some(last)) = (sorted.first(), sorted.last()) {
-                let span = Span::new(first.clone(), last.after());
-                let mut found = self.get_sorted(sorted, &span).await?.into_iter();
-                for (_, i) in &missing {
-                    values[*i] = found.next().flatten();
-                }
-            }
+            // Ranges get sorted keys. The places lead the values back.
+            sort_by_keys(&mut places, |(key, _)| key);
+            let is_as_given = places.iter().map(|(_, place)| *place).eq(0..keys.len());
+            let sorted: Cow<'_, [Key]> = match is_as_given {
+                true => Cow::Borrowed(keys),
+                false => places.iter().map(|(key, _)| Key::clone(key)).collect(),
+            };
+            let found = self.get_sorted(&sorted).await?;
+            places.into_iter().zip(found).for_each(|((_, place), value)| values[place] = value);
             Ok(())
         })
     }
@@ -210,19 +211,29 @@ impl Txn {
         Ok(route.descriptor.spans.covers(span))
     }
 
-    /// Reads sorted keys, all within `span`, from their ranges.
-    async fn get_sorted(&mut self, keys: Vec<Key>, span: &Span) -> KvResult<Vec<Option<Bytes>>> {
+    /// Reads sorted keys from their ranges.
+    async fn get_sorted(&mut self, keys: &[Key]) -> KvResult<Vec<Option<Bytes>>> {
+        let (Some(first), Some(last)) = (keys.first(), keys.last()) else { return Ok(Vec::new()) };
+
+        // Few keys have had their try.
+        let mut values = vec![None; keys.len()];
+        let is_untried = keys.len() > LOCAL_KEYS_MAX && self.may_read_locally();
+        if is_untried && self.try_get_committed(keys, &mut values).is_some() {
+            return Ok(values);
+        }
+
+        let span = &Span::new(first.clone(), last.after());
         if let Some(copy) = self.local_copy(span).await? {
             if copy.is_shared {
-                self.note_keys(&keys);
+                self.note_keys(keys);
             }
             return Ok(keys.iter().map(|key| copy.get(key)).collect());
         }
 
-        self.note_keys(&keys);
+        self.note_keys(keys);
         let parts = loop {
-            let plan = self.plan_batch(span, &keys).await?;
-            let parts = self.send_gets(keys.clone(), plan).await.complete()?;
+            let plan = self.plan_batch(span, keys).await?;
+            let parts = self.send_gets(keys.to_vec(), plan).await.complete()?;
             let mut times = ReadTimes::default();
             for (part, sent) in &parts {
                 times = times.with(expect_get(&sent.response, part.len())?.read_ts);
@@ -232,7 +243,6 @@ impl Txn {
             }
         };
 
-        let mut values = vec![None; keys.len()];
         for (part, sent) in parts {
             self.count_read(sent.range, sent.node);
             let response = expect_get(&sent.response, part.len())?;
@@ -249,7 +259,7 @@ impl Txn {
                 }
             }
         }
-        self.note_optimistic_keys(&keys);
+        self.note_optimistic_keys(keys);
         Ok(values)
     }
 

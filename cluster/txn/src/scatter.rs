@@ -109,7 +109,7 @@ impl Core {
     pub(crate) async fn are_in_one_range<T: Routed>(&self, items: &[T]) -> KvResult<bool> {
         let [first, _, ..] = items else { return Ok(true) };
         let route = self.router.lookup(first.key()).await?;
-        Ok(items.iter().all(|item| route.descriptor.contains(item.key())))
+        Ok(route.descriptor.spans.contains_all(items.iter().map(T::key)))
     }
 
     /// Cuts sorted items wherever their range changes. The runs are in key order.
@@ -118,16 +118,20 @@ impl Core {
         items: Vec<T>,
     ) -> KvResult<Vec<(Arc<Route>, Vec<T>)>> {
         let mut groups: Vec<(Arc<Route>, Vec<T>)> = Vec::new();
-        for item in items {
-            // The items are sorted, so most of them belong to the range of the last one.
-            if let Some((route, group)) = groups.last_mut()
-                && route.descriptor.contains(item.key())
-            {
-                group.push(item);
-                continue;
+        let mut items = items.into_iter();
+        while let Some(first) = items.as_slice().first() {
+            let route = self.router.lookup(first.key()).await?;
+            let count = {
+                let mut contains = route.descriptor.spans.membership();
+                1 + items.as_slice()[1..].iter().take_while(|item| contains(item.key())).count()
+            };
+
+            // The last run takes over the memory of the list, and mostly it is the only one.
+            if count == items.len() {
+                groups.push((route, items.collect()));
+                break;
             }
-            let route = self.router.lookup(item.key()).await?;
-            groups.push((route, vec![item]));
+            groups.push((route, items.by_ref().take(count).collect()));
         }
         Ok(groups)
     }

@@ -4,7 +4,6 @@ use super::WriteBuffer;
 use super::slot::{Change, Slot};
 use base::api::spill::WriteStamp;
 use base::{Key, Span};
-use std::ops::Bound;
 use std::sync::Arc;
 
 /// Which of the buffered changes a reader sees.
@@ -126,11 +125,9 @@ impl WriteBuffer {
         span: &Span,
         visibility: Visibility,
     ) -> impl DoubleEndedIterator<Item = (&'a Key, &'a Change)> {
-        let bounds = (Bound::Included(&span.start), Bound::Excluded(&span.end));
-        let range = (!span.is_empty()).then(|| self.slots.range::<Key, _>(bounds));
         let horizon = self.horizon_of(visibility);
         let seen = move |(key, slot): (&'a Key, &'a Slot)| Some((key, slot.before(horizon)?));
-        range.into_iter().flatten().filter_map(seen)
+        self.slots.range(&span.start..&span.end).filter_map(seen)
     }
 
     fn horizon_of(&self, visibility: Visibility) -> u64 {

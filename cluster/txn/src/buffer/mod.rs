@@ -14,12 +14,11 @@ pub(crate) use slot::{Change, Guard, Slot};
 
 use base::api::Write;
 use base::api::spill::{Boundaries, WriteStamp};
-use base::{FingerMap, Key, Span};
+use base::{FingerMap, Key, Span, sort_by_keys};
 use bytes::Bytes;
 use deleted::DeletedSpans;
 use slot::EarlierChange;
 use smallvec::SmallVec;
-use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 use timeline::Timeline;
 
@@ -51,7 +50,7 @@ pub(crate) struct BufferMark {
 /// All changes of a transaction.
 #[derive(Debug, Default)]
 pub(crate) struct WriteBuffer {
-    slots: BTreeMap<Key, Slot>,
+    slots: FingerMap<Key, Slot>,
     bytes: usize,
     /// The size of the replaced changes that slots keep.
     earlier_bytes: usize,
@@ -140,31 +139,24 @@ impl WriteBuffer {
             }
         };
 
-        let slot = match self.slots.entry(key) {
-            Entry::Vacant(place) => {
-                note(place.key(), 0);
-                self.bytes += place.key().len() + change.size();
-                let slot = Slot { change, guard, stamp, earlier: Vec::new() };
+        let Some(slot) = self.slots.get_mut(&key) else {
+            note(&key, 0);
+            self.bytes += key.len() + change.size();
+            let slot = Slot { change, guard, stamp, earlier: Vec::new() };
 
-                // `check_inserts` locks these keys at the end of the statement.
-                if slot.is_unchecked() {
-                    self.unchecked.push_back(place.key().clone());
-                }
-                place.insert(slot);
-                return;
+            // `check_inserts` locks these keys at the end of the statement.
+            if slot.is_unchecked() {
+                self.unchecked.push_back(key.clone());
             }
-            // The statement reports this duplicate at its end.
-            Entry::Occupied(place)
-                if matches!(guard, Guard::Absent { .. })
-                    && place.get().change != Change::Delete =>
-            {
-                return self.duplicates.push((stamp.sequence, place.key().clone()));
-            }
-            Entry::Occupied(place) => {
-                note(place.key(), place.get().stamp.sequence);
-                place.into_mut()
-            }
+            self.slots.insert(key, slot);
+            return;
         };
+
+        // The statement reports this duplicate at its end.
+        if matches!(guard, Guard::Absent { .. }) && slot.change != Change::Delete {
+            return self.duplicates.push((stamp.sequence, key));
+        }
+        note(&key, slot.stamp.sequence);
 
         let is_unused =
             |earlier: &mut EarlierChange| !self.timeline.separates(earlier.stamp, slot.stamp);
@@ -214,7 +206,7 @@ impl WriteBuffer {
         for key in keys.iter().rev() {
             self.unchecked.push_front(key.clone());
         }
-        keys.sort();
+        sort_by_keys(&mut keys, |key| key);
         keys.dedup();
         keys
     }
@@ -330,7 +322,7 @@ impl WriteBuffer {
 
     /// The first key from this one on.
     pub(crate) fn first_from(&self, from: &Key) -> Option<&Key> {
-        self.slots.range::<Key, _>(from..).next().map(|(key, _)| key)
+        self.slots.keys_from(from).next()
     }
 
     /// Offers the changes from a key on, in key order. Those that `take` gives back stay.

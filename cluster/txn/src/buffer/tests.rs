@@ -206,7 +206,7 @@ fn a_row_that_many_statements_change_under_a_savepoint_does_not_grow() {
         put(&mut buffer, "a", "2");
         buffer.keep_savepoints(1);
     }
-    assert_eq!((buffer.undo.len(), buffer.slots[&key("a")].earlier.len()), (1, 2));
+    assert_eq!((buffer.undo.len(), buffer.slots.get(&key("a")).unwrap().earlier.len()), (1, 2));
 
     buffer.undo_to(mark);
     assert_eq!((buffer.writes(), buffer.earlier_bytes), (before, 0));

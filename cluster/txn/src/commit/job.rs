@@ -296,8 +296,9 @@ impl CommitJob {
 
     /// True if the range holds all its keys, and its ticket.
     pub(super) fn lies_in(&self, range: &base::RangeDescriptor) -> bool {
-        let mut keys = self.writes.iter().map(|write| &write.key).chain(self.ticket_key());
-        keys.all(|key| range.contains(key))
+        range
+            .spans
+            .contains_all(self.writes.iter().map(|write| &write.key).chain(self.ticket_key()))
     }
 
     pub(super) fn ticket_key(&self) -> Option<&Key> {
@@ -310,7 +311,7 @@ impl CommitJob {
         let range = &route.descriptor;
         let is_elsewhere =
             |spilled: &Spilled| spilled.spans().iter().any(|span| !range.spans.covers(span));
-        self.writes.iter().any(|write| !range.contains(&write.key))
+        !range.spans.contains_all(self.writes.iter().map(|write| &write.key))
             || self.spilled.as_deref().is_some_and(is_elsewhere)
     }
 

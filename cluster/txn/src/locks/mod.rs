@@ -301,7 +301,8 @@ impl LockSet {
     /// Those of [`LockSet::keys`] that lie in none of these spans.
     pub(crate) fn keys_outside(&self, spans: &base::SpanSet) -> Vec<Key> {
         let all = self.held.keys().chain(self.stray.keys());
-        let mut keys: Vec<Key> = all.filter(|key| !spans.contains(key)).cloned().collect();
+        let mut contains = spans.membership();
+        let mut keys: Vec<Key> = all.filter(|key| !contains(key)).cloned().collect();
         keys.sort();
         keys.dedup();
         keys
