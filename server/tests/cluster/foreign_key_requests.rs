@@ -2,6 +2,20 @@
 
 use crate::common::{Cluster, value};
 
+/// The reads and locks that the ranges of the first node have served.
+pub(crate) fn read_requests(cluster: &Cluster) -> u64 {
+    let text = crate::http::ask(cluster.nodes[0].http, "GET /metrics", "").1;
+    let is_counted = |line: &&str| {
+        let is_read =
+            ["get", "scan", "probe", "lock"].iter().any(|op| line.contains(&format!("\"{op}\"")));
+        line.starts_with("sharddb_range_requests_total") && is_read
+    };
+    text.lines()
+        .filter(is_counted)
+        .filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok())
+        .sum()
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn checks_and_actions_go_in_batches() {
     let cluster = Cluster::start(1).await;
@@ -9,19 +23,7 @@ async fn checks_and_actions_go_in_batches() {
     let run = async |sql: &str| {
         client.simple_query(sql).await.unwrap_or_else(|e| panic!("{sql}: {e:?}"));
     };
-    let requests = || -> u64 {
-        let text = crate::http::ask(cluster.nodes[0].http, "GET /metrics", "").1;
-        let is_counted = |line: &&str| {
-            let is_read = ["get", "scan", "probe", "lock"]
-                .iter()
-                .any(|op| line.contains(&format!("\"{op}\"")));
-            line.starts_with("sharddb_range_requests_total") && is_read
-        };
-        text.lines()
-            .filter(is_counted)
-            .filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok())
-            .sum()
-    };
+    let requests = || read_requests(&cluster);
 
     for table in ["cascaded", "checked"] {
         run(&format!("CREATE TABLE {table} (id int PRIMARY KEY)")).await;

@@ -70,3 +70,52 @@ async fn short_statements_need_no_snapshot_and_few_seeks() {
     }
     assert_eq!(wrong, []);
 }
+
+/// What a statement adds to a counter. The node's own work is counted too, so the quietest attempt tells.
+async fn least_of(count: impl Fn() -> u64, mut run: impl AsyncFnMut(u64)) -> u64 {
+    let mut least = u64::MAX;
+    for attempt in 0..5 {
+        let before = count();
+        run(attempt).await;
+        least = least.min(count() - before);
+    }
+    least
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn batches_of_keys_take_few_seeks_and_requests() {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.nodes[0].spawn_with(&[("SHARDDB_SCAN_CACHE_BYTES", "0")]);
+    let client = cluster.client(0).await;
+    let run = async |sql: &str| client.batch_execute(sql).await.expect(sql);
+    run("CREATE TABLE t (id int PRIMARY KEY, k int, v int); CREATE INDEX ON t (k)").await;
+    run("INSERT INTO t SELECT n, n / 4, 0 FROM generate_series(1, 20000) n").await;
+    run("ANALYZE t; SET enable_seqscan = off").await;
+    let seeks = || counters(&cluster)[2];
+
+    // One iterator passes 1,000 neighbours: for a query, and for locks.
+    for sql in ["SELECT sum(v) FROM t", "UPDATE t SET v = v + 1"] {
+        let neighbours = async |attempt: u64| {
+            run(&format!("{sql} WHERE k >= {attempt} * 250 AND k < {attempt} * 250 + 250")).await
+        };
+        let count = least_of(seeks, neighbours).await;
+        assert!((1..20).contains(&count), "{count} seeks for {sql}");
+    }
+
+    // The locks of 1,000 scattered rows seek each, and their commit does not.
+    let scattered = async |attempt: u64| {
+        let ids: Vec<String> = (0..1_000).map(|n| (1 + n * 20 + attempt).to_string()).collect();
+        run(&format!("UPDATE t SET v = v + 1 WHERE id IN ({})", ids.join(","))).await
+    };
+    let count = least_of(seeks, scattered).await;
+    assert!((1_000..1_300).contains(&count), "{count} seeks");
+
+    // The lateral sides of 1,000 rows are read together.
+    let lateral = async |_| {
+        run("SELECT sum(v) FROM generate_series(1, 1000) n,
+             LATERAL (SELECT v FROM t WHERE k = n ORDER BY v DESC LIMIT 3) best")
+        .await
+    };
+    let count = least_of(|| crate::foreign_key_requests::read_requests(&cluster), lateral).await;
+    assert!((1..40).contains(&count), "{count} requests");
+}

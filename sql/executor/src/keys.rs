@@ -297,7 +297,7 @@ fn union<R: Row + ?Sized>(
 
 /// The same keys in spans that are in order and do not touch.
 pub(crate) fn disjoint(mut spans: Vec<Span>) -> Vec<Span> {
-    spans.sort_unstable_by(|a, b| a.start.cmp(&b.start));
+    base::sort_by_keys(&mut spans, |span| &span.start);
     let mut out: Vec<Span> = Vec::with_capacity(spans.len());
     for span in spans {
         match out.last_mut() {
@@ -346,7 +346,7 @@ fn tid_span<R: Row + ?Sized>(range: &KeyRange, row: &R, env: &Env<'_>) -> SqlRes
 
 fn sort(keys: &mut Vec<Key>) {
     if keys.len() > 1 {
-        keys.sort();
+        base::sort_by_keys(keys, |key| key);
         keys.dedup();
     }
 }

@@ -1,8 +1,7 @@
 //! Helpers for reads and locks that several operators share.
 
-use base::{Key, KvResult, Span};
+use base::{Key, KvResult, Span, sort_by_keys};
 use bytes::Bytes;
-use std::collections::BTreeSet;
 use txn::{Txn, TxnLocked, TxnScan};
 
 /// The first rows of a span, at most `count`. One page may have fewer: it ends with its range.
@@ -32,8 +31,10 @@ pub(crate) fn present(
 /// Keys in the order in which they are locked unless the statement gives one, each once.
 pub(crate) fn lock_order<'k>(keys: impl IntoIterator<Item = &'k Key>) -> Vec<Key> {
     // Keys are locked in their own order, so that two statements do not wait for each other.
-    let sorted: BTreeSet<Key> = keys.into_iter().cloned().collect();
-    sorted.into_iter().collect()
+    let mut sorted: Vec<Key> = keys.into_iter().cloned().collect();
+    sort_by_keys(&mut sorted, |key| key);
+    sorted.dedup();
+    sorted
 }
 
 /// Whether a lock has found that a row has changed since the statement's snapshot.

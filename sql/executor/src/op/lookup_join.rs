@@ -173,15 +173,17 @@ impl LookupOp {
     }
 
     fn find_pairs(&mut self, env: &Env<'_>) -> SqlResult<()> {
-        let (lookup, mut from) = (&self.lookup, (0, 0));
+        let (lookup, mut from, mut guess) = (&self.lookup, (0, 0), 0);
         for (row, to) in self.ends.iter().enumerate() {
             env.go_on(row)?;
             let mut add = |right| self.pairs.push(row as u32, right);
             for key in &lookup.keys[from.0..to.0] {
-                lookup.rows_from(key, |place| place == key).for_each(&mut add);
+                lookup.rows_from(key, &mut guess, |place| place == key).for_each(&mut add);
             }
             for span in &lookup.spans[from.1..to.1] {
-                lookup.rows_from(&span.start, |place| *place < span.end).for_each(&mut add);
+                lookup
+                    .rows_from(&span.start, &mut guess, |place| *place < span.end)
+                    .for_each(&mut add);
             }
             from = *to;
         }
@@ -292,7 +294,7 @@ impl Lookup {
         if self.spans.is_empty() {
             // Several left rows may look for the same key.
             self.asked.extend_from_slice(&self.keys);
-            self.asked.sort_unstable();
+            base::sort_by_keys(&mut self.asked, |key| key);
             self.asked.dedup();
             cx.txn.get_into(&self.asked, &mut self.values).await?;
             let found = self.asked.drain(..).zip(self.values.drain(..));
@@ -351,11 +353,24 @@ impl Lookup {
         Ok(())
     }
 
-    /// The numbers of the rows from a key on, as long as their places belong to what is wanted.
-    fn rows_from(&self, start: &Key, is_inside: impl Fn(&Key) -> bool) -> Range<u32> {
-        let from = self.rows.partition_point(|row| row.place < *start);
-        let inside = self.rows[from..].iter().take_while(|row| is_inside(&row.place));
-        from as u32..(from + inside.count()) as u32
+    /// The numbers of the rows from a key on, as long as their places belong to what is wanted. `guess` is where
+    /// the last ones have ended: left rows often come in the order of their keys.
+    fn rows_from(
+        &self,
+        start: &Key,
+        guess: &mut usize,
+        is_inside: impl Fn(&Key) -> bool,
+    ) -> Range<u32> {
+        let is_before = |row: &StoredRow| row.place < *start;
+        let (before, behind) = self.rows.split_at(*guess);
+        let from =
+            match (before.last().is_none_or(is_before), behind.first().is_some_and(is_before)) {
+                (true, false) => *guess,
+                _ => self.rows.partition_point(is_before),
+            };
+
+        *guess = from + self.rows[from..].iter().take_while(|row| is_inside(&row.place)).count();
+        from as u32..*guess as u32
     }
 }
 

@@ -4,6 +4,7 @@
 use super::join::{
     Pairs, may_check_left, needs_partner, pads_left_rows, returns_left, returns_right, rows_with,
 };
+use super::prefetch::Window;
 use super::{Operator, Step, build, keep, mismatch};
 use crate::errors::{ExecError, ExecResult};
 use crate::spill::Store;
@@ -33,6 +34,7 @@ pub(super) struct NestedOp {
     drained: usize,
     /// A left row with its lateral side under way, and the memory that this has charged.
     streamed: Option<(Batch, Box<dyn Operator>, usize)>,
+    prefetched: Window,
 }
 
 impl NestedOp {
@@ -47,6 +49,7 @@ impl NestedOp {
             left_done: false,
             drained: 0,
             streamed: None,
+            prefetched: Window::new(),
         }
     }
 }
@@ -179,6 +182,7 @@ impl NestedOp {
         let right = match &self.kept {
             Some(kept) => kept,
             None => {
+                self.prefetched.reach_lateral(plan, (left, rows.start as usize), cx).await?;
                 fresh = run_lateral(plan, left, rows.start as usize, cx).await?;
                 &fresh
             }

@@ -19,12 +19,12 @@ use crate::host::TriggerEvent;
 use crate::op::{Operator, Step, mismatch};
 use crate::reuse;
 use crate::state::Cx;
-use base::Key;
+use base::{FingerMap, Key};
 use plan::batch::Batch;
 use plan::eval::eval_row;
 use plan::physical::{Awaited, Locking, Op, PhysicalPlan, UpdateNode};
 use plan::routes::RoutesNode;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::mem::take;
 use txn::PreviousRow;
 use types::Datum;
@@ -164,7 +164,7 @@ impl Work<'_> {
     ) -> ExecResult<()> {
         // A join may find a row several times: the first pairing counts. So does the first of two
         // writes of one statement.
-        let mut seen: BTreeSet<Key> = BTreeSet::new();
+        let mut seen: FingerMap<Key, ()> = FingerMap::default();
         let (plan, is_distinct) = (self.plan, found.is_distinct());
 
         while let Some(batch) = found.next(cx).await? {
@@ -190,7 +190,7 @@ impl Work<'_> {
                     && self.buffers.changes.is_applied()
                     && spilling::may_forget(seen.len(), cx)
                 {
-                    seen.clear();
+                    seen = FingerMap::default();
                 }
                 if self.buffers.returned.is_full() {
                     self.buffers.returned.store(node, cx).await?;
@@ -200,7 +200,9 @@ impl Work<'_> {
                 let Some(key) = key else { continue };
                 spilling::recall(&key, cx).await?;
                 triggers::check_untouched(&key, self.trigger_op, cx)?;
-                if (is_distinct || seen.insert(key.clone())) && !cx.txn.is_hidden(&key) {
+                if (is_distinct || seen.insert(key.clone(), ()).is_none())
+                    && !cx.txn.is_hidden(&key)
+                {
                     self.assign(&batch, at, cx).await?;
                     // A WITH query that SET reads may have just written the row.
                     if cx.state.plan.writes_aside {

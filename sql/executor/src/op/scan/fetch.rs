@@ -90,7 +90,7 @@ impl ScanOp {
 
         // Neighbours are read together, unless the plan relies on the order of the index.
         if !scan.ordered {
-            self.keys.sort();
+            base::sort_by_keys(&mut self.keys, |key| key);
         }
         Ok(())
     }

@@ -437,7 +437,7 @@ impl ScanOp {
 
     /// The rows that were read before the subquery around the scan has begun.
     fn prefetched(&mut self, cx: &Cx<'_>) -> Option<Vec<(Key, Bytes)>> {
-        if cx.state.plan.awaited.is_empty() || matches!(self.source, Source::Buckets(_)) {
+        if cx.state.ahead.is_empty() || matches!(self.source, Source::Buckets(_)) {
             return None;
         }
         cx.state.ahead.rows(self.id, self.points.make_contiguous(), self.spans.make_contiguous())
