@@ -75,7 +75,6 @@ impl Daemon for Server {
         // Sessions run on threads of their own, so that a long query never delays heartbeats,
         // leases or replication.
         let sessions = threads("session")?;
-        timers::keep_one_due(sessions.handle());
 
         let freeing = sessions.handle().clone();
         types::set_freer(move |remains| {
@@ -83,8 +82,7 @@ impl Daemon for Server {
             freeing.spawn_blocking(move || job.call(|| drop(remains)));
         });
 
-        let watched = vec![runtime.handle().clone(), sessions.handle().clone()];
-        time_slices::keep_watch(watched)
+        time_slices::keep_watch(runtime.handle().clone(), sessions.handle().clone())
             .map_err(|error| Failure::new(format!("cannot start threads: {error}")))?;
         let outcome = runtime.block_on(start::run(args, sessions.handle()));
         time_slices::end(SHUTDOWN);

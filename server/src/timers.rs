@@ -7,15 +7,16 @@
 
 use std::time::Duration;
 use tokio::runtime::Handle;
+use tokio::task::JoinHandle;
 
 /// Shorter than the timers that an ordinary statement starts.
 const TICK: Duration = Duration::from_millis(50);
 
-/// Keeps one timer of this runtime due soon, so that later ones wake no thread.
-pub(crate) fn keep_one_due(runtime: &Handle) {
+/// Keeps one timer of this runtime due soon, so that later ones wake no thread, until the task is aborted.
+pub(crate) fn keep_one_due(runtime: &Handle) -> JoinHandle<()> {
     runtime.spawn(async {
         loop {
             tokio::time::sleep(TICK).await;
         }
-    });
+    })
 }

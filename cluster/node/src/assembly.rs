@@ -22,7 +22,7 @@ use parking_lot::Mutex;
 use shard::raft::{RaftError, RaftHandle, RaftNotify, RaftWorkers};
 use shard::{Store, StoreEnv};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicU64};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64};
 use txn::{TxnClient, TxnEnv};
 
 /// What a node is made of, besides its host.
@@ -81,6 +81,8 @@ pub struct Node {
     pub(crate) life: AtomicU64,
     /// See [`base::meta_api::NodeCondition::delay_ms`].
     pub(crate) delay_ms: AtomicU32,
+    /// Meta's last answer has named no other node.
+    pub(crate) is_alone: AtomicBool,
     /// The other live nodes when a view last asked meta. Sessions can thus be seen and ended without a majority.
     pub(crate) others: Mutex<Vec<NodeId>>,
     pub(crate) sample_copies: Mutex<crate::sample_copies::SampleCopies>,
@@ -192,6 +194,7 @@ fn connect(
         meta_contact: MetaContact::default(),
         life: AtomicU64::new(0),
         delay_ms: AtomicU32::new(0),
+        is_alone: AtomicBool::new(false),
         others: Mutex::default(),
         sample_copies: Mutex::default(),
         scrubbed_millis: AtomicU64::new(0),

@@ -59,6 +59,13 @@ impl DelayWatch {
 pub(crate) async fn run(node: Arc<Node>, reporter: Reporter) {
     let mut watch = DelayWatch::default();
     loop {
+        // A node is slow only in comparison with others.
+        if node.is_alone.load(Ordering::Relaxed) {
+            node.clock.sleep(LOOKS * LOOK_EVERY).await;
+            reporter.succeed();
+            continue;
+        }
+
         let mut probes = Vec::new();
         for other in node.host.meta_nodes().into_iter().filter(|other| *other != node.id) {
             probes.push(round_trip(&node, other));

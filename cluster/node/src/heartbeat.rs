@@ -106,6 +106,7 @@ impl Node {
                 self.store.disks().see_nodes(self.id, &nodes);
                 self.see_join_workers(&nodes);
                 self.see_own_pace(&nodes);
+                self.is_alone.store(nodes.len() == 1, Ordering::Relaxed);
                 self.client.see_regions(&nodes);
                 self.distances.see_nodes(self.id, &nodes);
 

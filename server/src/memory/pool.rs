@@ -17,12 +17,15 @@ use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-/// The shortest and the longest pause between two measurements.
+/// The shortest and the usual pause between two measurements.
 const MEASURE_EVERY: Duration = Duration::from_millis(10);
 const MEASURE_IDLE_EVERY: Duration = Duration::from_millis(100);
 
-/// The rest does not grow by so much within the longer pause.
+/// The rest does not grow by so much within the usual pause.
 const ROOM_BYTES: usize = 2 << 30;
+
+/// With several times that room, it waits for up to so many usual pauses.
+const PAUSES_MAX: usize = 10;
 
 /// How long work waits for larger takers to free their memory. Then it is refused too.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -316,7 +319,8 @@ impl Pool {
     fn pause(&self, was_over: bool) {
         let budget = self.limits.budget;
         if self.used() < (budget / 8).max(budget.saturating_sub(ROOM_BYTES)) {
-            return std::thread::sleep(MEASURE_IDLE_EVERY);
+            let pauses = (budget.saturating_sub(self.used()) / ROOM_BYTES).clamp(1, PAUSES_MAX);
+            return std::thread::sleep(MEASURE_IDLE_EVERY * pauses as u32);
         }
 
         let (begun, before) = (Instant::now(), resident());

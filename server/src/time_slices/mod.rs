@@ -19,9 +19,11 @@
 
 mod admission;
 mod long_scans;
+mod watchdog;
 
 pub(crate) use admission::{AdmissionMetrics, set_slots};
 pub(crate) use long_scans::{LongScans, PageStart};
+pub(crate) use watchdog::{EVENT_INTERVAL, keep_watch};
 
 use admission::{QUEUE, Ticket};
 use std::cell::Cell;
@@ -29,7 +31,6 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
-use tokio::runtime::Handle;
 
 /// Work that has computed for longer than this moves to a thread of its own.
 const SHORT_WORK_MAX: Duration = Duration::from_millis(1);
@@ -152,6 +153,10 @@ impl TimeSlices {
         }
         let _slot = self.ticket.take();
 
+        if self.queues || self.is_long() {
+            watchdog::rouse();
+        }
+
         let own_thread = if self.is_long() { OwnThread::take() } else { None };
         let end = now + if own_thread.is_some() { LONG_SLICE } else { SHORT_SLICE };
 
@@ -253,43 +258,6 @@ impl Drop for Counted {
     }
 }
 
-/// Pause between two checks whether a time slice is running.
-const LOOK_EVERY: Duration = Duration::from_millis(10);
-
-/// Makes sure that the sockets of these runtimes are polled, until the process ends.
-///
-/// A thread that polls the sockets and gets a single event runs the task of that event without waking
-/// another thread. While that task computes, no thread polls, and new messages and timers wait.
-pub(crate) fn keep_watch(runtimes: Vec<Handle>) -> std::io::Result<()> {
-    let watch = move || {
-        loop {
-            std::thread::sleep(LOOK_EVERY);
-            QUEUE.expire(Instant::now());
-            if RUNNING.load(Ordering::Relaxed) > 0 {
-                runtimes.iter().for_each(poll_sockets);
-            }
-        }
-    };
-    std::thread::Builder::new().name("watch".into()).spawn(watch).map(drop)
-}
-
-/// A thread of a runtime looks at sockets and timers after so many polls of tasks. It is Tokio's default.
-pub(crate) const EVENT_INTERVAL: u32 = 61;
-
-/// Gives a free thread of the runtime so many polls that it must look at the sockets, as [`Builder::event_interval`] promises.
-///
-/// [`Builder::event_interval`]: tokio::runtime::Builder::event_interval
-fn poll_sockets(runtime: &Handle) {
-    let mut polls = 0..EVENT_INTERVAL;
-    runtime.spawn(std::future::poll_fn(move |cx| match polls.next() {
-        Some(_) => {
-            cx.waker().wake_by_ref();
-            Poll::Pending
-        }
-        None => Poll::Ready(()),
-    }));
-}
-
 /// Runs the cluster's own work of unknown length in time slices. It never waits for admission.
 pub(crate) async fn in_time_slices<F: Future>(work: F) -> F::Output {
     run(work, TimeSlices { queues: false, ..TimeSlices::new() }).await
@@ -314,6 +282,7 @@ pub(crate) fn beside_tasks<T>(call: impl FnOnce() -> T) -> T {
 /// Makes a call that blocks its thread, whose other tasks move to another one. [`end`] waits for it.
 pub(crate) fn blocking<T>(call: impl FnOnce() -> T) -> T {
     let _counted = Counted::new();
+    watchdog::rouse();
     tokio::task::block_in_place(call)
 }
 

@@ -83,7 +83,7 @@ fn sockets_are_served_while_the_thread_that_has_polled_them_is_blocked() {
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     builder.worker_threads(2).event_interval(EVENT_INTERVAL).enable_all();
     let runtime = builder.build().expect("threads");
-    keep_watch(vec![runtime.handle().clone()]).expect("a thread");
+    keep_watch(runtime.handle().clone(), runtime.handle().clone()).expect("a thread");
 
     // Runs a call in a time slice, once a byte arrives at the returned socket.
     let on_byte = |call: Box<dyn FnOnce() + Send>| {
@@ -105,7 +105,7 @@ fn sockets_are_served_while_the_thread_that_has_polled_them_is_blocked() {
     }));
 
     // Both threads fall asleep first.
-    std::thread::sleep(10 * LOOK_EVERY);
+    std::thread::sleep(10 * watchdog::LOOK_EVERY);
     first.write_all(b"x").expect("a write");
     assert_eq!(is_blocked.recv(), Ok(true));
     second.write_all(b"x").expect("a write");
