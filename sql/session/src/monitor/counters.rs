@@ -109,6 +109,11 @@ impl SessionState {
         }
     }
 
+    /// The rows that the open transaction has inserted into a table, also those that it has taken back.
+    pub(crate) fn inserted_rows(&self, table: Oid) -> Option<u64> {
+        Some(self.info.counters.lock().uncommitted.get(&table)?.inserted)
+    }
+
     /// ANALYZE is about to see the changes so far, so they call for no automatic one.
     pub(crate) fn reset_changes(&self, table: Oid) {
         let committed = self.engine.changed_rows().take(table);

@@ -225,7 +225,7 @@ impl CatalogView for StatementContext {
         if let Some(notes) = &self.notes {
             notes.statistics(table.oid, found.as_ref().map(|found| found.mark));
         }
-        found.filter(|found| !found.lacks_rows)
+        found.filter(|found| !found.lacks_rows).or_else(|| self.filled_statistics(table))
     }
 
     fn virtual_rows(&self, table: &Table) -> u64 {

@@ -345,6 +345,21 @@ impl StatementContext {
         }
     }
 
+    /// The size of a temporary table that was empty when the transaction began. No ANALYZE runs by itself so soon.
+    pub(super) fn filled_statistics(&self, table: &catalog::Table) -> Option<Arc<Statistics>> {
+        /// The table may grow while a plan is kept.
+        const ROWS_MIN: u64 = 100;
+
+        if table.kind != catalog::TableKind::Temporary {
+            return None;
+        }
+        let inserted = self.shared.inserted_rows(table.oid).filter(|rows| *rows > 0)?;
+        let was_empty = table.on_commit != catalog::OnCommit::PreserveRows
+            || self.shared.engine.catalog().current().table(table.oid).is_none();
+        was_empty
+            .then(|| Arc::new(Statistics { rows: inserted.max(ROWS_MIN), ..Statistics::default() }))
+    }
+
     /// The statistics of now hold values of the types of now.
     fn has_other_columns_now(&self, table: Oid) -> bool {
         let types = |catalog: &CatalogSnapshot| {
