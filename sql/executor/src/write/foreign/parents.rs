@@ -32,8 +32,9 @@ use txn::{LockMethod, RowLockRequest, Txn, TxnScan, ViewScope};
 use types::collation::Rules;
 use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
 
-/// Most keys of one statement of an action.
-const ACTION_KEYS_MAX: usize = 256;
+/// Most keys of one statement of an action: if it has only a list of them, and if it may compare each row with each key.
+const LISTED_KEYS_MAX: usize = 1_024;
+const COMPARED_KEYS_MAX: usize = 256;
 
 /// A referenced key that is no more.
 #[derive(Clone)]
@@ -289,7 +290,14 @@ impl QueueRun<'_> {
             let is_batched = left.len() > 1
                 && rows.iter().all(Option::is_none)
                 && latest.may_batch(&child.table);
-            let most = if is_batched { ACTION_KEYS_MAX } else { 1 };
+            let is_listed = change != Change::Follow
+                && matches!((&child.key.columns[..], &child.key.referenced_columns[..]), ([own], [other])
+                    if type_of(&child.table, *own) == type_of(&target.table, *other));
+            let most = match is_batched {
+                true if is_listed => LISTED_KEYS_MAX,
+                true => COMPARED_KEYS_MAX,
+                false => 1,
+            };
             for (part, rows) in left.chunks(most).zip(rows.chunks(most)) {
                 more.extend(latest.act(target, &child, change, part).await?);
                 latest.bound(&mut more).await?;
