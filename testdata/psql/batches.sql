@@ -16,6 +16,10 @@ SELECT count(*) FROM booking;
 INSERT INTO booking (room, during) VALUES (5, '[1000,900000)');
 INSERT INTO booking (room, during) VALUES (6, '[800000,800001)'), (7, '[800000,800001)'), (8, '[800000,800001)'), (5, '[800000,800001)');
 INSERT INTO booking (room, during) VALUES (6, '[-5,-4)'), (7, '[700,701)'), (8, '[701,702)'), (9, '[301,302)');
+-- DO NOTHING leaves out what conflicts with a stored row, an earlier one or a key, but not with one that was left out.
+INSERT INTO booking SELECT 90000 + g % 95, 40 + g % 3, int4range(g, g + 3 + (g % 10 = 0)::int) FROM generate_series(1, 100) g ON CONFLICT DO NOTHING;
+INSERT INTO booking SELECT 91000 + g, 41 + g % 3, int4range(g * 2, g * 2 + 1) FROM generate_series(1, 100) g ON CONFLICT DO NOTHING;
+SELECT count(*), md5(string_agg(booking::text, '' ORDER BY id)) FROM booking WHERE id >= 90000;
 -- COPY names the line.
 COPY booking (room, during) FROM stdin WITH (FORMAT csv, HEADER) WHERE room <> 99;
 room,during

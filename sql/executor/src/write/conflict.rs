@@ -1,7 +1,7 @@
 //! ON CONFLICT: the keys that decide are looked at first, and what they hold stays true.
 
 use super::changes::Changes;
-use super::foreign::{self, ExclusionCheck};
+use super::foreign::{self, ExclusionCheck, SWEPT_ROWS_MAX, SWEPT_ROWS_MIN};
 use super::inserter::Inserter;
 use super::row::{
     belongs, check_policies, complete, is_member, know_entries, know_replaced, leave_former_key,
@@ -204,7 +204,10 @@ impl Arbitration<'_> {
     ) -> ExecResult<()> {
         let keys = take(&mut self.buffers.keys);
         self.buffers.replaced.clear();
-        let apart = ExclusionCheck::all(&self.plan.target.table, &self.conflict.indexes, cx)?;
+        let mut apart = ExclusionCheck::all(&self.plan.target.table, &self.conflict.indexes, cx)?;
+        if !apart.is_empty() && (SWEPT_ROWS_MIN..=SWEPT_ROWS_MAX).contains(&rows.len()) {
+            Box::pin(self.clear(&mut apart, rows, &keys, cx)).await?;
+        }
 
         let (first_change, mut start) = (self.changed.len(), 0);
         for at in 0..rows.len() {
@@ -215,7 +218,7 @@ impl Arbitration<'_> {
             know_entries(self.plan.target, &row, cx).await?;
             let (written, replaced) = match decision {
                 Decision::Nothing => continue,
-                Decision::Insert if self.is_refused(&apart, &row, cx).await? => continue,
+                Decision::Insert if self.is_refused(&apart, (at, &row), cx).await? => continue,
                 Decision::Insert => (Some(self.insert(own, row, &apart, changes, cx)?), None),
                 Decision::Update(key, old) => {
                     let change = self.changed.len();
@@ -274,11 +277,30 @@ impl Arbitration<'_> {
         Ok(row)
     }
 
-    /// Whether a row would break one of these constraints. DO NOTHING then leaves it out.
+    /// Lets these constraints look at all proposed rows together.
+    async fn clear(
+        &self,
+        apart: &mut [ExclusionCheck],
+        rows: &[(usize, Vec<Datum>)],
+        keys: &[(u16, Key)],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let (mut proposed, mut start) = (Vec::with_capacity(rows.len()), 0);
+        for ((_, row), end) in rows.iter().zip(&self.buffers.ends) {
+            proposed.push((&row[..], self.first_taken(&keys[start..*end]).is_none()));
+            start = *end;
+        }
+        for constraint in apart {
+            constraint.clear(self.plan.target, &proposed, cx).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether the row at a place would break one of these constraints. DO NOTHING then leaves it out.
     async fn is_refused(
         &self,
         apart: &[ExclusionCheck],
-        row: &[Datum],
+        row: (usize, &[Datum]),
         cx: &mut Cx<'_>,
     ) -> ExecResult<bool> {
         for constraint in apart {

@@ -8,7 +8,7 @@ use crate::errors::ExecResult;
 use crate::large_values::resolve_constrained;
 use crate::op::mismatch;
 use crate::state::Cx;
-use crate::write::row::belongs;
+use crate::write::row::{belongs, know_entries};
 use crate::write::table_error;
 use crate::{Context, RowExpr, start};
 use base::Key;
@@ -96,6 +96,8 @@ pub(in crate::write) struct ExclusionCheck {
     index: Index,
     /// The query for rows that conflict.
     plan: Arc<Plan>,
+    /// The ascending places of the proposed rows that are known to conflict with none.
+    cleared: Vec<usize>,
 }
 
 impl ExclusionCheck {
@@ -108,18 +110,62 @@ impl ExclusionCheck {
         let found = indexes.iter().filter_map(|id| table.index(*id));
         let apart = |index: &Index| {
             let plan = cx.state.host.plan_exclusion(table, index)?;
-            Ok(ExclusionCheck { index: index.clone(), plan })
+            Ok(ExclusionCheck { index: index.clone(), plan, cleared: Vec::new() })
         };
         found.filter(|index| index.is_exclusion()).map(apart).collect()
     }
 
-    /// Whether a row that is not there yet conflicts with another one.
+    /// Locks the values of those proposed rows that conflict neither with a stored row nor with each other, so that they
+    /// need no query. Each comes with whether its unique keys are free: a row that is left out should hold no lock.
+    pub(in crate::write) async fn clear(
+        &mut self,
+        target: &WriteTarget,
+        proposed: &[(&[Datum], bool)],
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<()> {
+        let (index, columns) = (&self.index, key_columns(&self.index));
+        let (mut places, mut rows) = (Vec::new(), Vec::new());
+        for (place, (row, _)) in proposed.iter().enumerate() {
+            know_entries(target, row, cx).await?;
+            let values = values_of(&target.table, &columns, row);
+            if !has_null(&values) && belongs(target, index, row, &cx.state.env())? {
+                places.push(place);
+                rows.push((Key::MIN, values));
+            }
+        }
+
+        let mut run = QueueRun::new(cx.txn, cx.state.context());
+        let mut latest = ViewScope::latest(&mut run).await?;
+        let suspects = latest.suspects(target, index, &rows).await?;
+        let is_clear = |at: &usize| proposed[places[*at]].1 && suspects.binary_search(at).is_err();
+        let clear: Vec<usize> = (0..rows.len()).filter(is_clear).collect();
+        if clear.is_empty() {
+            return Ok(());
+        }
+
+        // Only a sweep behind the locks counts. If another transaction has come between, each row finds out for itself.
+        let values: Vec<&[Datum]> = clear.iter().map(|at| &rows[*at].1[..]).collect();
+        let locks = latest.lock_values(&target.table, index, &values, ValueLocks::None).await?;
+        let ValueLocks::Granted(request) = locks else { return Ok(()) };
+        latest.txn.advance_latest().await?;
+        if latest.suspects(target, index, &rows).await? == suspects {
+            self.cleared = clear.into_iter().map(|at| places[at]).collect();
+        } else {
+            request.withdraw(latest.txn).await;
+        }
+        Ok(())
+    }
+
+    /// Whether the proposed row at a place conflicts with another one.
     pub(in crate::write) async fn refuses(
         &self,
         target: &WriteTarget,
-        row: &[Datum],
+        (place, row): (usize, &[Datum]),
         cx: &mut Cx<'_>,
     ) -> ExecResult<bool> {
+        if self.cleared.binary_search(&place).is_ok() {
+            return Ok(false);
+        }
         let values = values_of(&target.table, &key_columns(&self.index), row);
 
         // NULL conflicts with nothing.

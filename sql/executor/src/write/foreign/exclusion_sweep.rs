@@ -27,10 +27,10 @@ use types::gin::Search;
 use types::{Datum, Range, SqlError, SqlResult, compare};
 
 /// Fewer rows are quicker by their queries.
-const SWEPT_ROWS_MIN: usize = 4;
+pub(in crate::write) const SWEPT_ROWS_MIN: usize = 4;
 
 /// Most rows of one sweep. Its memory is a multiple of theirs.
-pub(super) const SWEPT_ROWS_MAX: usize = 8 * BATCH_ROWS;
+pub(in crate::write) const SWEPT_ROWS_MAX: usize = 8 * BATCH_ROWS;
 
 /// A column is of no use if it leads to more entries for each row.
 const NEIGHBOURS_MAX: usize = 8;

@@ -42,7 +42,7 @@ use crate::spill::ResourceLimits;
 use crate::state::Cx;
 use crate::{Context, ExecError};
 use base::{BoxFuture, Key};
-use exclusion_sweep::SWEPT_ROWS_MAX;
+pub(super) use exclusion_sweep::{SWEPT_ROWS_MAX, SWEPT_ROWS_MIN};
 use parents::RemovedKey;
 use plan::physical::WriteTarget;
 use schema::descriptor::{ColumnId, Index, Timing, Trigger};
