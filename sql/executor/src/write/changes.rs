@@ -11,9 +11,10 @@ use crate::errors::{ExecError, ExecResult};
 use crate::host::{TableUse, TriggerEvent};
 use crate::reuse;
 use crate::state::Cx;
-use base::Key;
 use base::api::lock::{LockStrength, LockWait};
 use base::change_log::RowChange;
+use base::layout::split_key;
+use base::{Key, sort_by_keys};
 use bytes::Bytes;
 use plan::batch::BATCH_ROWS;
 use plan::eval::Env;
@@ -32,6 +33,9 @@ use types::{Datum, SqlResult};
 /// Unique entries that one statement locks because they go. To lock those of a large DELETE would take as long, and as
 /// much memory, as to lock its rows; and rarely does anybody want their keys at the same time.
 const FREED_MAX: usize = 8 * BATCH_ROWS;
+
+/// Fewer changes reach the transaction as they have come.
+const SORTED_MIN: usize = 256;
 
 /// Changes to be made, in two steps: what goes, then what comes.
 #[derive(Default)]
@@ -74,7 +78,22 @@ enum NewEntry {
     Entry(Key, Bytes),
 }
 
+impl RemovedEntry {
+    fn key(&self) -> &Key {
+        let (RemovedEntry::Row(key) | RemovedEntry::Entry(key)) = self;
+        key
+    }
+}
+
 impl NewEntry {
+    fn key(&self) -> &Key {
+        let (NewEntry::Put(key, _)
+        | NewEntry::Insert(key, _)
+        | NewEntry::Numbered(key, _)
+        | NewEntry::Entry(key, _)) = self;
+        key
+    }
+
     fn of(entry: IndexEntry) -> NewEntry {
         match entry.is_unique {
             true => NewEntry::Insert(entry.key, entry.value),
@@ -217,8 +236,7 @@ impl Changes {
             changes_key: old.is_some() && matches!(new, [NewEntry::Insert(..), ..]),
         };
 
-        let leaves =
-            gone.iter().map(|(RemovedEntry::Row(key) | RemovedEntry::Entry(key))| key.clone());
+        let leaves = gone.iter().map(|gone| gone.key().clone());
         let takes = new.iter().filter_map(|entry| match entry {
             NewEntry::Insert(key, _) => Some(key.clone()),
             _ => None,
@@ -543,8 +561,7 @@ impl Changes {
 
     /// The new unique keys that none of these changes sets free.
     fn keys_from_elsewhere(&self) -> Vec<Key> {
-        let gone = self.gone.iter().map(|(RemovedEntry::Row(key) | RemovedEntry::Entry(key))| key);
-        let gone: BTreeSet<&Key> = gone.collect();
+        let gone: BTreeSet<&Key> = self.gone.iter().map(RemovedEntry::key).collect();
         let taken = self.new.iter().filter_map(|new| match new {
             NewEntry::Insert(key, _) if !gone.contains(key) => Some(key.clone()),
             _ => None,
@@ -589,6 +606,10 @@ impl Changes {
             cx.txn.forward_rows(std::mem::take(&mut self.moves));
         }
 
+        if self.gone.len() + self.new.len() >= SORTED_MIN {
+            self.sort();
+        }
+
         // Old keys go first, so that rows can take the keys that others have left.
         for (at, gone) in self.gone.drain(..).enumerate() {
             cx.state.env().go_on(at)?;
@@ -621,6 +642,33 @@ impl Changes {
             }
         }
         check_size(0, cx)
+    }
+
+    /// Rows come with their entries in turn, but the write buffer is quickest with a run of ascending keys. Unique keys
+    /// keep the order of their rows, which decides who waits for whom and which duplicate is named.
+    fn sort(&mut self) {
+        sort_by_index(&mut self.gone, RemovedEntry::key, |_| false);
+
+        let has_inserts = self.new.iter().any(|new| matches!(new, NewEntry::Insert(..)));
+        sort_by_index(&mut self.new, NewEntry::key, |new| {
+            has_inserts && matches!(new, NewEntry::Insert(..) | NewEntry::Put(..))
+        });
+    }
+}
+
+/// A stable sort by key. The items that have to keep their order come first.
+fn sort_by_index<T>(items: &mut [T], key: impl Fn(&T) -> &Key, keeps_order: impl Fn(&T) -> bool) {
+    let index_of = |item: &T| {
+        let (table, index, _) = split_key(key(item)).filter(|_| !keeps_order(item))?;
+        Some((table, index))
+    };
+    if !items.is_sorted_by_key(index_of) {
+        items.sort_by_cached_key(index_of);
+    }
+    for same in items.chunk_by_mut(|a, b| index_of(a) == index_of(b)) {
+        if index_of(&same[0]).is_some() {
+            sort_by_keys(same, &key);
+        }
     }
 }
 
