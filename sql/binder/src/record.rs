@@ -53,29 +53,40 @@ impl Binder<'_> {
     pub(crate) fn row(&mut self, items: &[ast::Expr], scope: &Scope<'_>) -> SqlResult<Expr> {
         let mut values = Vec::with_capacity(items.len());
         for item in items {
-            if let ast::Expr::QualifiedWildcard(name, star) = item {
-                // In the body of a function, `name.*` may mean a variable that holds a row.
-                if let Some(row) = self.row_variable(name, scope)? {
-                    let fields = self.all_fields(row)?;
-                    values.extend(fields.into_iter().map(|(_, value)| value));
-                    continue;
+            match self.star_values(item, scope)? {
+                Some(fields) => values.extend(fields),
+                None => {
+                    let value = self.expr(item, scope)?;
+                    values.push(self.decided(value)?);
                 }
-
-                let item = self.wildcard_item(name, scope)?;
-                self.note_read_row(item);
-                self.note(name.0[0].span, star.0, || {
-                    Meaning::Columns(item.own_columns().map(|column| column.id).collect())
-                });
-                values.extend(item.values());
-            } else if let Some(record) = all_fields_of(item) {
-                // `ROW((record).*)` has all fields of the record.
-                values.extend(self.field_values(&record, item.span(), scope)?);
-            } else {
-                let value = self.expr(item, scope)?;
-                values.push(self.decided(value)?);
             }
         }
         Ok(self.unnamed_record(values))
+    }
+
+    /// What `t.*` or `(record).*` stands for in a list of values; `None` for any other item.
+    pub(crate) fn star_values(
+        &mut self,
+        item: &ast::Expr,
+        scope: &Scope<'_>,
+    ) -> SqlResult<Option<Vec<Expr>>> {
+        let ast::Expr::QualifiedWildcard(name, star) = item else {
+            let fields =
+                all_fields_of(item).map(|record| self.field_values(&record, item.span(), scope));
+            return fields.transpose();
+        };
+
+        // In the body of a function, `name.*` may mean a variable that holds a row.
+        if let Some(row) = self.row_variable(name, scope)? {
+            return Ok(Some(self.all_fields(row)?.into_iter().map(|(_, value)| value).collect()));
+        }
+
+        let item = self.wildcard_item(name, scope)?;
+        self.note_read_row(item);
+        self.note(name.0[0].span, star.0, || {
+            Meaning::Columns(item.own_columns().map(|column| column.id).collect())
+        });
+        Ok(Some(item.values().collect()))
     }
 
     /// The table reference in front of `.*`.

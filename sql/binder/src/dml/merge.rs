@@ -324,12 +324,22 @@ impl Binder<'_> {
             return self.row_values(overriding, written, &[], Vec::new());
         };
 
-        let place = || values.get(columns.len()).map_or(insert.keyword.0, |v| v.span());
-        if insert.columns.is_empty() {
-            written.check_first(values.len())?;
+        // `s.*` stands for several values, which are bound at once.
+        let mut items: Vec<(&ast::Expr, Option<Expr>)> = Vec::with_capacity(values.len());
+        for value in values {
+            match if has_parts(&insert.columns) { None } else { self.star_values(value, scope)? } {
+                Some(fields) => items.extend(fields.into_iter().map(|field| (value, Some(field)))),
+                None => items.push((value, None)),
+            }
         }
-        self.check_width(values.len(), columns.len(), &insert.columns, place)?;
-        self.note_written(written, &columns[..values.len()], true);
+
+        let place = || items.get(columns.len()).map_or(insert.keyword.0, |(value, _)| value.span());
+        if insert.columns.is_empty() {
+            written.check_first(items.len())?;
+        }
+        self.check_width(items.len(), columns.len(), &insert.columns, place)?;
+        let count = items.len();
+        self.note_written(written, &columns[..count], true);
 
         // `INSERT (a[1], a[2]) VALUES (…)` puts both values into one array.
         if has_parts(&insert.columns) {
@@ -339,13 +349,21 @@ impl Binder<'_> {
             return self.row_values(overriding, written, &positions, exprs);
         }
 
-        let mut given = Vec::with_capacity(values.len());
-        for (value, position) in values.iter().zip(&columns) {
-            given.push(self.insert_value(overriding, value, written, *position, scope)?);
+        let mut given = Vec::with_capacity(count);
+        for ((value, field), position) in items.into_iter().zip(&columns) {
+            given.push(match field {
+                Some(field) => {
+                    self.check_generated(overriding, &written.table, *position)?;
+                    let column = &*self.written_column(&written.table, *position);
+                    self.assign(field, column.ty, &column.name)
+                        .map_err(|error| self.place(error, value.span()))?
+                }
+                None => self.insert_value(overriding, value, written, *position, scope)?,
+            });
         }
 
         // Columns without a value get their defaults.
-        self.row_values(overriding, written, &columns[..values.len()], given)
+        self.row_values(overriding, written, &columns[..count], given)
     }
 }
 
