@@ -86,7 +86,7 @@ impl Step for FunctionOp {
 }
 
 /// A row value stands for its fields where columns of other types are expected.
-fn spread(row: Vec<Datum>, columns: &[SqlType]) -> SqlResult<Vec<Datum>> {
+pub(super) fn spread(row: Vec<Datum>, columns: &[SqlType]) -> SqlResult<Vec<Datum>> {
     let mut row = match (row.as_slice(), columns) {
         // The only column has the type of the row itself.
         ([Datum::Record(_)], [only]) if is_row(only) => row,

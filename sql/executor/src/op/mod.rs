@@ -11,6 +11,7 @@ mod function;
 mod hash_join;
 mod host_rows;
 mod join;
+mod lateral_sets;
 mod limit;
 mod lock;
 mod lookup_join;

@@ -4,6 +4,7 @@
 use super::join::{
     Pairs, may_check_left, needs_partner, pads_left_rows, returns_left, returns_right, rows_with,
 };
+use super::lateral_sets::{OpenSet, SetSide};
 use super::prefetch::Window;
 use super::{Operator, Step, build, keep, mismatch};
 use crate::errors::{ExecError, ExecResult};
@@ -29,6 +30,8 @@ pub(super) struct NestedOp {
     matched: Vec<Vec<bool>>,
     /// The left batch in work and the next row of it.
     current: Option<(Batch, usize)>,
+    /// What is left of that row's set, if the right side is a function.
+    open_set: OpenSet,
     left_done: bool,
     /// Right batches that were looked at for rows without a partner.
     drained: usize,
@@ -46,6 +49,7 @@ impl NestedOp {
             kept: None,
             matched,
             current: None,
+            open_set: OpenSet::default(),
             left_done: false,
             drained: 0,
             streamed: None,
@@ -84,6 +88,7 @@ impl Step for NestedOp {
         if plan.can_stream() && cx.state.is_paced(plan.left.id) {
             return Box::pin(self.stream(&pairing, cx)).await;
         }
+        let sets = SetSide::of(plan);
         while !self.left_done {
             let Some((batch, mut row)) = self.current.take() else {
                 match self.left.next(&plan.left, cx).await? {
@@ -95,6 +100,17 @@ impl Step for NestedOp {
 
             let (mut out, mut rows) = (Vec::new(), 0);
             while row < batch.rows && rows < BATCH_ROWS {
+                if let Some(sets) = &sets {
+                    let join = self.open_set.join((sets, &pairing), (&batch, &mut row), cx);
+                    let joined = Box::pin(join).await?;
+                    rows = joined.rows;
+                    if rows == 0 {
+                        continue;
+                    }
+                    out.push(joined);
+                    break;
+                }
+
                 cx.state.yield_if_due().await;
                 let to = batch.rows.min(row + self.rows_at_once(plan));
                 let joined = self.join(&pairing, &batch, row as u32..to as u32, cx).await?;
@@ -276,7 +292,7 @@ fn chosen(kind: JoinKind, left: &Batch, rows: Range<u32>, found: &[bool]) -> Bat
 }
 
 /// The rows that pairs come out as.
-fn joined(left: &Batch, right: &Batch, pairs: &Pairs, right_columns: usize) -> Batch {
+pub(super) fn joined(left: &Batch, right: &Batch, pairs: &Pairs, right_columns: usize) -> Batch {
     let mut columns: Vec<Arc<Vector>> = Vec::with_capacity(left.columns.len() + right_columns);
     columns.extend(left.columns.iter().map(|column| Arc::new(column.gather(&pairs.left))));
 
@@ -442,7 +458,7 @@ impl<'a> Pairing<'a> {
     }
 
     /// The places of those pairs that satisfy a condition; `None` when all do.
-    async fn fitting(
+    pub(super) async fn fitting(
         &self,
         on: &Expr,
         left: &Batch,
