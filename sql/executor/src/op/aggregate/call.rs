@@ -13,7 +13,7 @@ use plan::eval::blocks::{BLOCK_ITEMS, KeyList};
 use plan::eval::chains::Chains;
 use plan::eval::group_table::GroupTable;
 use plan::eval::values::has_null;
-use plan::eval::{self, BatchRow, Env, eval_condition, eval_row, hash_key};
+use plan::eval::{BatchRow, Env, eval_condition, eval_row, hash_key};
 use plan::physical::{AggregateNode, AggregateSlot, SortSlot};
 use std::sync::Arc;
 use types::size_limits::LARGE_BYTES;
@@ -34,13 +34,24 @@ pub(super) struct Call {
     pub(super) gathered: usize,
     /// The values of [`AggregateSlot::direct`] for the first groups.
     pub(super) direct: Vec<Vec<Datum>>,
+    /// Room for the arguments and the key of one row.
+    buffers: (Vec<Datum>, Vec<u8>),
 }
 
 impl Call {
     pub(super) fn new(slot: &AggregateSlot) -> Call {
         let types: Vec<SqlType> = slot.args.iter().map(|arg| arg.ty).collect();
         let (states, kept) = (slot.function.start_many(), GroupRows::default());
-        Call { types, states, kept, waits: false, deferred: None, gathered: 0, direct: Vec::new() }
+        Call {
+            types,
+            states,
+            kept,
+            waits: false,
+            deferred: None,
+            gathered: 0,
+            direct: Vec::new(),
+            buffers: Default::default(),
+        }
     }
 
     /// Some rows have left the memory.
@@ -69,11 +80,33 @@ impl Call {
         here: &BatchRow<'_>,
         env: &Env<'_>,
     ) -> SqlResult<usize> {
-        let Some(values) = passed(slot, args, here, env)? else { return Ok(0) };
+        let (mut values, mut key) = std::mem::take(&mut self.buffers);
+        let aside = match passes(slot, args, here, env, &mut values)? {
+            true => self.take_row(slot, group, (&mut values, &mut key), here, env)?,
+            false => 0,
+        };
 
+        // Nobody counts this memory, so that of a large key does not stay.
+        values.clear();
+        if key.capacity() < LARGE_BYTES {
+            self.buffers = (values, key);
+        }
+        Ok(aside)
+    }
+
+    /// The same for a row with these arguments. `key` is room for its keys.
+    fn take_row(
+        &mut self,
+        slot: &AggregateSlot,
+        group: usize,
+        (values, key): (&mut Vec<Datum>, &mut Vec<u8>),
+        here: &BatchRow<'_>,
+        env: &Env<'_>,
+    ) -> SqlResult<usize> {
         let mut aside = 0;
         if slot.distinct {
-            let key = distinct_key(slot, &values)?;
+            key.clear();
+            put_distinct_key(slot, values, key)?;
             aside += key.len() + 32;
             if !self.kept.see(group, key) {
                 return Ok(0);
@@ -83,15 +116,16 @@ impl Call {
         // `count(DISTINCT x)` needs no order: it can take a new value at once.
         let waits = waits_for_order(slot) || slot.distinct && self.waits || self.deferred.is_some();
         if !waits {
-            self.feed(slot, group, &values, env)?;
+            self.feed(slot, group, values, env)?;
             return Ok(aside);
         }
 
         // The others see their rows sorted, at the end.
-        let key = match &mut self.deferred {
-            Some(rows) => std::mem::replace(rows, *rows + 1).to_be_bytes().to_vec(),
-            None => order_key(slot, &values, here, env)?,
-        };
+        key.clear();
+        match &mut self.deferred {
+            Some(rows) => key.extend(std::mem::replace(rows, *rows + 1).to_be_bytes()),
+            None => put_order_key(slot, values, here, env, key)?,
+        }
         aside += key.len() + values.iter().map(functions::weight).sum::<usize>();
         self.kept.push(group, key, values, &self.types)?;
         Ok(aside)
@@ -111,9 +145,12 @@ impl Call {
 
         // Rows that were put aside until they could be sorted are taken in now.
         if puts_aside {
+            let mut values = Vec::new();
             for (done, (_, row)) in self.kept.sorted(group, env.functions)?.iter().enumerate() {
                 env.go_on(done)?;
-                let values = with_direct(self.kept.values(*row), self.direct.get(group));
+                values.clear();
+                values.extend(self.kept.values(*row));
+                values = with_direct(values, self.direct.get(group));
                 state.update(&values, &context)?;
             }
         }
@@ -158,55 +195,53 @@ fn with_direct(mut values: Vec<Datum>, direct: Option<&Vec<Datum>>) -> Vec<Datum
     values
 }
 
-/// The arguments for a row; `None` if the aggregate leaves the row out.
-fn passed(
+/// Appends the arguments for a row. False if the aggregate leaves the row out.
+fn passes(
     slot: &AggregateSlot,
     args: &[Arc<Vector>],
     here: &BatchRow<'_>,
     env: &Env<'_>,
-) -> SqlResult<Option<Vec<Datum>>> {
+    values: &mut Vec<Datum>,
+) -> SqlResult<bool> {
     // The arguments are evaluated only for rows that pass the filter: they may fail for the
     // others.
-    let values: Vec<Datum> = match &slot.filter {
-        Some(filter) => {
-            if !eval_condition(filter, here, env)? {
-                return Ok(None);
+    match &slot.filter {
+        Some(filter) if !eval_condition(filter, here, env)? => return Ok(false),
+        Some(_) => {
+            for arg in &slot.args {
+                values.push(eval_row(arg, here, env)?);
             }
-            eval::values(&slot.args, here, env)?
         }
-        None => args.iter().map(|column| column.get(here.row)).collect(),
-    };
-    if slot.function.strict && has_null(&values) {
-        return Ok(None);
+        None => values.extend(args.iter().map(|column| column.get(here.row))),
     }
-    Ok(Some(values))
+    Ok(!(slot.function.strict && has_null(values)))
 }
 
-/// The key by which DISTINCT compares the arguments of a row.
-fn distinct_key(slot: &AggregateSlot, values: &[Datum]) -> SqlResult<Vec<u8>> {
-    hash_key::of_values(values, slot.args.iter().map(|arg| arg.ty))
+/// Appends the key by which DISTINCT compares the arguments of a row.
+fn put_distinct_key(slot: &AggregateSlot, values: &[Datum], key: &mut Vec<u8>) -> SqlResult<()> {
+    values.iter().zip(&slot.args).try_for_each(|(value, arg)| hash_key::put(value, arg.ty, key))
 }
 
-/// The key by which the rows of a group are sorted.
-fn order_key(
+/// Appends the key by which the rows of a group are sorted.
+fn put_order_key(
     slot: &AggregateSlot,
     values: &[Datum],
     here: &BatchRow<'_>,
     env: &Env<'_>,
-) -> SqlResult<Vec<u8>> {
-    let mut key = Vec::new();
+    key: &mut Vec<u8>,
+) -> SqlResult<()> {
     for (expr, desc, nulls_first) in &slot.order {
         let value = eval_row(expr, here, env)?;
-        key::put(&value, expr.ty, *desc, *nulls_first, &mut key)?;
+        key::put(&value, expr.ty, *desc, *nulls_first, key)?;
     }
 
     // DISTINCT without ORDER BY sorts by the arguments, as in PostgreSQL.
     if slot.order.is_empty() {
         for (value, arg) in values.iter().zip(&slot.args) {
-            key::put(value, arg.ty, false, false, &mut key)?;
+            key::put(value, arg.ty, false, false, key)?;
         }
     }
-    Ok(key)
+    Ok(())
 }
 
 /// True when the rows of a call may be taken many at once.
@@ -241,9 +276,9 @@ pub(super) struct GroupRows {
 
 impl GroupRows {
     /// Notes that a group has met a key. Returns true the first time.
-    fn see(&mut self, group: usize, mut key: Vec<u8>) -> bool {
+    fn see(&mut self, group: usize, key: &mut Vec<u8>) -> bool {
         key.extend((group as u32).to_le_bytes());
-        self.seen.number(&key).1
+        self.seen.number(key).1
     }
 
     /// Each group with each key that it has met.
@@ -257,12 +292,12 @@ impl GroupRows {
         self.seen = GroupTable::default();
     }
 
-    /// Keeps a row of a group with its sort key.
+    /// Keeps a row of a group with its sort key. It may take both away.
     pub(super) fn push(
         &mut self,
         group: usize,
-        key: Vec<u8>,
-        values: Vec<Datum>,
+        key: &mut Vec<u8>,
+        values: &mut Vec<Datum>,
         types: &[SqlType],
     ) -> SqlResult<()> {
         let block = self.keys.len() / BLOCK_ITEMS;
@@ -270,13 +305,17 @@ impl GroupRows {
             self.blocks.push(types.iter().map(|ty| Vector::for_type(ty.oid, 0)).collect());
         }
 
-        self.blocks[block].iter_mut().zip(values).for_each(|(column, value)| column.push(value));
+        self.blocks[block]
+            .iter_mut()
+            .zip(values.drain(..))
+            .for_each(|(column, value)| column.push(value));
         self.chains.push(group);
 
         if key.len() < LARGE_BYTES {
-            self.keys.push(&key);
+            self.keys.push(key);
             return Ok(());
         }
+        let key = std::mem::take(key);
         offload_change(&NoEnv, &mut self.keys, move |keys| {
             keys.push(&key);
             Ok(())
@@ -312,8 +351,8 @@ impl GroupRows {
     }
 
     /// The arguments of a row.
-    pub(super) fn values(&self, row: usize) -> Vec<Datum> {
-        self.blocks[row / BLOCK_ITEMS].iter().map(|column| column.get(row % BLOCK_ITEMS)).collect()
+    pub(super) fn values(&self, row: usize) -> impl Iterator<Item = Datum> {
+        self.blocks[row / BLOCK_ITEMS].iter().map(move |column| column.get(row % BLOCK_ITEMS))
     }
 }
 
@@ -494,8 +533,10 @@ fn rows_of<'a>(
     });
 
     let waiting = kept.rows().map(move |(group, number)| {
-        let values = kept.values(number);
-        let distinct = if slot.distinct { distinct_key(slot, &values)? } else { Vec::new() };
+        let (values, mut distinct) = (Vec::from_iter(kept.values(number)), Vec::new());
+        if slot.distinct {
+            put_distinct_key(slot, &values, &mut distinct)?;
+        }
 
         // Counted values have no key for the order. The others must stand next to them.
         let order = if waits_for_order(slot) || !slot.distinct { kept.key(number) } else { &[] };
