@@ -124,6 +124,63 @@ async fn no_feature_of_a_table_is_a_cliff_for_copy() {
     assert!(counts.iter().all(|(each, more)| *each <= counts[0].0 + more), "{counts:?}");
 }
 
+/// A query over a table, and how many allocations a row may cost. A stored document or array is copied out of its row.
+const QUERIES: [(&str, u64); 14] = [
+    ("max(upper(split_part(note, ' ', 2)) || lpad(id::text, 10, '0')) FROM t", 0),
+    (
+        "max(replace(token::text, '-', '')), max(md5(note)), max(concat_ws('-', id, price)) FROM t",
+        0,
+    ),
+    ("count(*) FROM t WHERE note ILIKE '%A_B%' OR note || id LIKE '%7'", 0),
+    ("max(to_char(at, 'YYYY-MM-DD HH24')), max(at::text), sum(id::text::bigint) FROM t", 0),
+    ("sum((price * 1.19)::numeric(10, 2)), sum(round(price, 1)) FROM t", 0),
+    ("sum(round(price / 7, 2)) FROM t", 1),
+    ("max(doc ->> 'plan'), sum((doc ->> 'seats')::int), max(doc #>> '{address,city}') FROM t", 1),
+    ("count(*) FROM t WHERE doc @> '{\"address\": {\"zip\": 7}}' OR doc ? 'other'", 1),
+    ("max(length(doc::text)) FROM t", 1),
+    ("count(*) FROM t WHERE doc @? '$.logins[*] ? (@ > 10 && @ < 12)'", 2),
+    ("count(jsonb_build_object('note', note, 'id', id, 'price', price)) FROM t", 3),
+    ("count(jsonb_set(doc, '{address,zip}', '1')) FROM t", 6),
+    ("count(doc::text::jsonb) FROM t", 4),
+    ("count(*) FROM t, generate_series(id, id)", 3),
+];
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn functions_borrow_their_arguments() {
+    const ROWS: u64 = 20_000;
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.nodes[0].spawn_with(&[("MALLOC_CONF", "tcache:false")]);
+    let client = cluster.client(0).await;
+    let run = async |sql: &str| client.batch_execute(sql).await.expect(sql);
+
+    run(&format!(
+        "CREATE TABLE t (id int PRIMARY KEY, note text, token uuid, price numeric(10, 2), at timestamp, doc jsonb);
+         INSERT INTO t SELECT g, 'note ' || md5(g::text), md5(g::text)::uuid, g / 100.0, date '2024-01-01' + g,
+           jsonb_build_object('plan', 'p' || g % 5, 'seats', g % 97, 'logins', ARRAY[g % 7, g % 11, g % 13],
+             'address', jsonb_build_object('city', 'c' || g % 500, 'zip', g))
+         FROM generate_series(1, {ROWS}) g"
+    ))
+    .await;
+
+    let mut excess = Vec::new();
+    for (query, most) in QUERIES {
+        // The node's own work is counted too, so the quietest run tells.
+        let mut least = u64::MAX;
+        for _ in 0..4 {
+            let before = counter(&cluster);
+            run(&format!("SELECT {query}")).await;
+            least = least.min(counter(&cluster) - before);
+        }
+
+        // Each batch has some allocations of its own.
+        println!("{:.2} for {query}", least as f64 / ROWS as f64);
+        if least > most * ROWS + ROWS / 2 {
+            excess.push((query, least / ROWS));
+        }
+    }
+    assert_eq!(excess, []);
+}
+
 /// Django defers each foreign key, and sets a savepoint for each `get_or_create`. What a savepoint copies it also holds, so
 /// the bytes of open ones show their cost.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

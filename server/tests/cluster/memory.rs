@@ -61,7 +61,7 @@ async fn statements_beyond_the_budget_fail_and_their_session_goes_on() {
         "SELECT cardinality(string_to_array(repeat('a,', 10000000), ','))".into(),
         "SELECT length(replace(repeat('a', 30000), 'a', repeat('b', 30000)))".into(),
         "SELECT length(string_agg(repeat('x', 100000), '')) FROM generate_series(1, 4500)".into(),
-        "SELECT jsonb_array_length(('[' || repeat('0,', 12000000) || '0]')::jsonb)".into(),
+        "SELECT jsonb_array_length(jsonb_agg(repeat('x', 100000))) FROM generate_series(1, 2600)".into(),
         "SELECT npoints(polygon(2000000000, circle '<(0,0),1>'))".into(),
         "SELECT cardinality(array_fill('a'::text, ARRAY[2000])::char(10000000)[])".into(),
         "SELECT jsonb_path_query_array((repeat('[', 400) || repeat('1,', 500000) || '1' || repeat(']', 400))::jsonb, 'strict $.**') IS NULL".into(),

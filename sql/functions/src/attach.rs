@@ -8,7 +8,7 @@ use super::signatures::{
     OperatorSignature, functions_by_signature, operator_signature, operators_by_signature,
     proc_signature, signature,
 };
-use super::{Aggregate, Body, Eval, EvalContext, Function, Operator, support};
+use super::{Aggregate, Body, Code, Eval, EvalContext, Function, Operator, support};
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
 use types::{Datum, Oid, SqlResult, SqlType, cast};
@@ -55,14 +55,6 @@ pub(super) fn functions() -> Vec<Function> {
     out
 }
 
-/// The code of a function, if that is here and returns a single value.
-fn scalar(function: &Function) -> Option<Eval> {
-    match function.body {
-        Body::Scalar(eval) => Some(eval),
-        _ => None,
-    }
-}
-
 /// A function as its row describes it, without code.
 fn plain(proc: &'static Proc) -> Function {
     Function {
@@ -88,9 +80,9 @@ struct OtherCode {
     support: HashMap<Oid, Eval>,
     /// Functions that PostgreSQL has under several names, `isparallel` and `lseg_parallel`: by the
     /// name of their code and the arguments.
-    twins: HashMap<(&'static str, Vec<Oid>), Eval>,
+    twins: HashMap<(&'static str, Vec<Oid>), Code>,
     /// Questions about privileges take a role, an object and a privilege in many forms.
-    privileges: HashMap<&'static str, Eval>,
+    privileges: HashMap<&'static str, Code>,
 }
 
 impl OtherCode {
@@ -102,7 +94,7 @@ impl OtherCode {
         let twins = procs().iter().filter_map(|proc| {
             let function = declared.get(&proc_signature(proc));
             let operator = || operators.get(&proc.oid).and_then(|operator| operator.eval);
-            let eval = function.and_then(|function| scalar(function)).or_else(operator)?;
+            let eval = function.and_then(|function| function.code()).or_else(operator)?;
             // An unescaped field is a part of the recorded text and lives as long as the process.
             let Cow::Borrowed(source) = proc.source else { return None };
             Some(((source, proc.args.clone()), eval))
@@ -118,7 +110,7 @@ impl OtherCode {
             operators,
             casts: cast_functions(),
             support: support::code(),
-            privileges: privileges.filter_map(|f| Some((f.name, scalar(f)?))).collect(),
+            privileges: privileges.filter_map(|f| Some((f.name, f.code()?))).collect(),
         }
     }
 
@@ -138,7 +130,7 @@ impl OtherCode {
             || self.casts.contains(&proc.oid) && proc.args.first().is_some_and(is_known)
         {
             // The function of a cast does what the cast does, so it needs no code of its own.
-            return Body::Scalar(convert);
+            return Body::Scalar(Code::Datums(convert));
         }
 
         // `new` has kept only sources without escapes.
@@ -147,9 +139,9 @@ impl OtherCode {
             Cow::Owned(_) => None,
         };
 
-        let other = self.support.get(&proc.oid).or(twin);
-        match other.or_else(|| self.privileges.get(proc.name)) {
-            Some(eval) => Body::Scalar(*eval),
+        let other = self.support.get(&proc.oid).copied().map(Code::Datums).or(twin.copied());
+        match other.or_else(|| self.privileges.get(proc.name).copied()) {
+            Some(code) => Body::Scalar(code),
             None => Body::Missing,
         }
     }
@@ -222,7 +214,7 @@ pub(super) fn operators(functions: &'static [Function]) -> Vec<Operator> {
         }
         let Some(function) = by_oid.get(&row.code) else { continue };
         // An operator without code stays known, so that its name means the same as in PostgreSQL.
-        let eval = scalar(function);
+        let eval = function.code();
         out.push(Operator {
             symbol: row.symbol,
             left: row.left,

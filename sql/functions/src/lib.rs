@@ -12,6 +12,7 @@ mod array;
 mod array_assign;
 mod attach;
 mod bit_string;
+mod casts;
 mod catalog;
 pub mod collation;
 mod comparison;
@@ -68,18 +69,19 @@ pub use aggregate::hypothetical::{DESCENDING, NULLS_FIRST};
 pub use aggregate::start as start_aggregate;
 pub use array::{ARRAY_SLICE, NAME_ELEMENT, UNNEST_SEVERAL};
 pub use array_assign::{ARRAY_ASSIGN, ARRAY_ASSIGN_SLICE, POINT_ASSIGN};
+pub use casts::cast_code;
 pub use comparison::SORTABLE;
 pub use context::{EvalContext, FunctionEnv, NoEnv};
 pub use declare::{
-    AggState, AggStates, Aggregate, Begin, Body, Eval, Function, Operator, SetEval, SetRows,
-    Volatility,
+    AggState, AggStates, Aggregate, Begin, Body, Borrowing, Call, Calls, Code, Eval, Function,
+    Operator, SetEval, SetRows, Value, Volatility,
 };
 pub use hash::hash_value;
 pub use input::{input_error_info, soft_error};
 pub use json::{JSONB_ASSIGN, sql_json};
 pub use long_work::{
-    Effort, cast_value, copy_in_parts, effort, is_huge, is_large, may_run_user_code, offload,
-    offload_change, reserve_call,
+    Effort, cast_value, copy_in_parts, effort, is_huge, is_large, is_small_throughout,
+    may_run_user_code, offload, offload_change, reserve_call,
 };
 pub use partition_hash::{KeyHash, SEED as PARTITION_SEED, has_partition_hash, partition_hash};
 pub use range::{MULTIRANGE, RANGE};
@@ -94,6 +96,6 @@ pub use system::{
     LABELLED, ROW_PLACE, ROW_VERSION, UNDIGESTED_BYTES_MAX, UPDATE_STAMP, row_version,
     update_stamp, with_modifier,
 };
-pub use text::{Charset, like_matches, md5, quote_identifier, regex_first_group, regex_matches};
+pub use text::{Charset, md5, quote_identifier, regex_first_group, regex_matches};
 pub use textsearch::{Dictionary, KINDS as TOKEN_KINDS};
 pub use waiter::{BoxedCall, Waiter, waiter_interrupted, with_waiter};

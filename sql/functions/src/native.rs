@@ -3,8 +3,9 @@
 use super::text::too_long;
 use bytes::Bytes;
 use std::sync::Arc;
+use types::jsonb::{Node, Writer};
 use types::text::BYTES_MAX;
-use types::{Array, Datum, Interval, Jsonb, Numeric, Oid, Record, SqlError, SqlResult, jsonb};
+use types::{Array, Datum, Interval, Jsonb, Numeric, Oid, Record, SqlError, SqlResult};
 
 /// A plain value in a datum and back.
 pub(super) trait Native: Sized {
@@ -13,6 +14,7 @@ pub(super) trait Native: Sized {
 }
 
 /// The caller gave an argument of a type that the signature does not have.
+#[cold]
 pub(super) fn mismatch(wanted: &str, found: &Datum) -> SqlError {
     SqlError::internal(format!(
         "function expected {wanted}, got a value of type {}",
@@ -23,6 +25,7 @@ pub(super) fn mismatch(wanted: &str, found: &Datum) -> SqlError {
 macro_rules! native {
     ($($type:ty = $variant:ident),* $(,)?) => {
         $(impl Native for $type {
+            #[inline]
             fn get(datum: &Datum) -> SqlResult<Self> {
                 match datum {
                     Datum::$variant(value) => Ok(value.clone()),
@@ -47,12 +50,12 @@ native! {
     Arc<str> = Text,
     Bytes = Bytea,
     Interval = Interval,
-    Arc<Jsonb> = Jsonb,
     Arc<Array> = Array,
     [u8; 16] = Uuid,
 }
 
 /// The text of a text argument.
+#[inline]
 pub(super) fn text_of(datum: &Datum) -> SqlResult<&str> {
     match datum {
         Datum::Text(text) => Ok(text),
@@ -77,6 +80,7 @@ pub(super) fn present_texts(datum: &Datum) -> SqlResult<Vec<&str>> {
 }
 
 /// The numeric of a numeric argument.
+#[inline]
 pub(super) fn numeric_of(datum: &Datum) -> SqlResult<&Numeric> {
     match datum {
         Datum::Numeric(value) => Ok(value),
@@ -85,6 +89,7 @@ pub(super) fn numeric_of(datum: &Datum) -> SqlResult<&Numeric> {
 }
 
 /// The bytes of a bytea argument.
+#[inline]
 pub(super) fn bytes_of(datum: &Datum) -> SqlResult<&Bytes> {
     match datum {
         Datum::Bytea(value) => Ok(value),
@@ -93,14 +98,16 @@ pub(super) fn bytes_of(datum: &Datum) -> SqlResult<&Bytes> {
 }
 
 /// The value of a jsonb argument.
-pub(super) fn jsonb_of(datum: &Datum) -> SqlResult<&Jsonb> {
+#[inline]
+pub(super) fn jsonb_of(datum: &Datum) -> SqlResult<Node<'_>> {
     match datum {
-        Datum::Jsonb(value) => Ok(value),
+        Datum::Jsonb(value) => Ok(value.root()),
         other => Err(mismatch("jsonb", other)),
     }
 }
 
 /// The array of an array argument.
+#[inline]
 pub(super) fn array_of(datum: &Datum) -> SqlResult<&Array> {
     match datum {
         Datum::Array(value) => Ok(value),
@@ -109,6 +116,7 @@ pub(super) fn array_of(datum: &Datum) -> SqlResult<&Array> {
 }
 
 /// Any integer type.
+#[inline]
 pub(super) fn integer_of(datum: &Datum) -> SqlResult<i64> {
     match datum {
         Datum::Int2(value) => Ok(i64::from(*value)),
@@ -133,6 +141,7 @@ pub(super) fn has_null(values: &[Datum]) -> bool {
 }
 
 /// An int4 argument.
+#[inline]
 pub(super) fn int4_of(datum: &Datum) -> SqlResult<i32> {
     i32::get(datum)
 }
@@ -163,9 +172,7 @@ pub(super) fn record_of_nulls(type_oid: Oid) -> Option<Arc<Record>> {
     Some(Arc::new(Record { row_type: row_type.clone(), values }))
 }
 
-/// A jsonb result.
-pub(super) fn jsonb(value: Jsonb) -> SqlResult<Datum> {
-    // To make or copy the value took longer than this look at it.
-    jsonb::check_limits(&value)?;
-    Ok(Datum::Jsonb(Arc::new(value)))
+/// A jsonb result: the value that `write` appends.
+pub(super) fn jsonb(write: impl FnOnce(&mut Writer) -> SqlResult<()>) -> SqlResult<Datum> {
+    Jsonb::build(write).map(Datum::Jsonb)
 }

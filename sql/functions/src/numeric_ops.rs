@@ -2,28 +2,28 @@
 
 use super::arithmetic::plus;
 use super::native::{numeric, numeric_of};
-use super::{EvalContext, Operator};
+use super::{Call, EvalContext, Operator, Value};
 use types::oid::NUMERIC;
 use types::{Datum, PostgresVersion, SqlResult, numeric as math};
 
-fn add(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    numeric(math::add(numeric_of(&args[0])?, numeric_of(&args[1])?)?)
+fn add(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    math::add(&*args.numeric(0)?, &*args.numeric(1)?).map(Value::from)
 }
 
-fn sub(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    numeric(math::sub(numeric_of(&args[0])?, numeric_of(&args[1])?)?)
+fn sub(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    math::sub(&*args.numeric(0)?, &*args.numeric(1)?).map(Value::from)
 }
 
-fn mul(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    numeric(math::mul(numeric_of(&args[0])?, numeric_of(&args[1])?)?)
+fn mul(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    math::mul(&*args.numeric(0)?, &*args.numeric(1)?).map(Value::from)
 }
 
-fn div(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    numeric(math::div(numeric_of(&args[0])?, numeric_of(&args[1])?)?)
+fn div(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    math::div(&*args.numeric(0)?, &*args.numeric(1)?).map(Value::from)
 }
 
-pub(super) fn rem(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    numeric(math::rem(numeric_of(&args[0])?, numeric_of(&args[1])?)?)
+pub(super) fn rem(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    math::rem(&*args.numeric(0)?, &*args.numeric(1)?).map(Value::from)
 }
 
 fn neg(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -39,11 +39,11 @@ pub(super) fn newer_power(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datu
 }
 
 pub(super) const OPERATORS: &[Operator] = &[
-    Operator::new("+", NUMERIC, NUMERIC, NUMERIC, add),
-    Operator::new("-", NUMERIC, NUMERIC, NUMERIC, sub),
-    Operator::new("*", NUMERIC, NUMERIC, NUMERIC, mul),
-    Operator::new("/", NUMERIC, NUMERIC, NUMERIC, div),
-    Operator::new("%", NUMERIC, NUMERIC, NUMERIC, rem),
+    Operator::borrowing("+", NUMERIC, NUMERIC, NUMERIC, add),
+    Operator::borrowing("-", NUMERIC, NUMERIC, NUMERIC, sub),
+    Operator::borrowing("*", NUMERIC, NUMERIC, NUMERIC, mul),
+    Operator::borrowing("/", NUMERIC, NUMERIC, NUMERIC, div),
+    Operator::borrowing("%", NUMERIC, NUMERIC, NUMERIC, rem),
     Operator::new("^", NUMERIC, NUMERIC, NUMERIC, power),
     Operator::prefix("-", NUMERIC, NUMERIC, neg),
     Operator::prefix("+", NUMERIC, NUMERIC, plus),

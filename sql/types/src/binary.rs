@@ -40,7 +40,7 @@ fn decode_plain(ty: SqlType, input: &[u8]) -> SqlResult<Datum> {
             json::validate(text)?;
             Datum::Text(text.into())
         }
-        oid::JSONB => Datum::Jsonb(Arc::new(decode_jsonb(input)?)),
+        oid::JSONB => Datum::Jsonb(decode_jsonb(input)?),
         oid::CHAR => Datum::Char(fixed::<1>(input)?[0]),
         oid::BYTEA => Datum::Bytea(Bytes::copy_from_slice(input)),
         oid::TID => Datum::Bytea(tid::decode(input)?.into()),
@@ -174,7 +174,7 @@ pub fn encode(value: &Datum, ty: SqlType, out: &mut Vec<u8>) {
             // The layout's own version, then the text form.
             out.push(1);
             let mut text = String::new();
-            jsonb::format(value, &mut text);
+            jsonb::format(value.root(), &mut text);
             out.extend_from_slice(text.as_bytes());
         }
         Datum::Oid(value) => out.extend_from_slice(&value.to_be_bytes()),

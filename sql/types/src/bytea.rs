@@ -100,9 +100,11 @@ pub(crate) fn format(value: &[u8], output: ByteaOutput, out: &mut String) {
 pub fn encode_hex(value: &[u8], out: &mut String) {
     out.reserve(value.len() * 2);
 
-    // Piece by piece, so that the digits of a large value are in memory only once.
-    for piece in value.chunks(64 << 10) {
-        out.push_str(&const_hex::encode(piece));
+    // Piece by piece, so that the digits need no memory of their own.
+    let mut buffer = [0; 256];
+    for piece in value.chunks(buffer.len() / 2) {
+        let digits = const_hex::encode_to_str(piece, &mut buffer[..2 * piece.len()]);
+        out.push_str(digits.expect("each byte has room for two digits"));
     }
 }
 

@@ -35,7 +35,7 @@ pub fn cmp(a: &Datum, b: &Datum) -> Ordering {
         // By length: a month counts as 30 days, and a day as 24 hours.
         (Datum::Interval(a), Datum::Interval(b)) => a.span_micros().cmp(&b.span_micros()),
         (Datum::Uuid(a), Datum::Uuid(b)) => a.cmp(b),
-        (Datum::Jsonb(a), Datum::Jsonb(b)) => crate::jsonb::cmp(a, b),
+        (Datum::Jsonb(a), Datum::Jsonb(b)) => crate::jsonb::cmp(a.root(), b.root()),
         (Datum::Oid(a), Datum::Oid(b)) => a.cmp(b),
         (Datum::Char(a), Datum::Char(b)) => a.cmp(b),
         (Datum::Array(a), Datum::Array(b)) => cmp_arrays(a, b),
@@ -145,7 +145,7 @@ pub fn hash<H: Hasher>(value: &Datum, state: &mut H) {
         // By length, because one month equals 30 days.
         Datum::Interval(value) => value.span_micros().hash(state),
         Datum::Uuid(value) => value.hash(state),
-        Datum::Jsonb(value) => crate::jsonb::hash(value, state),
+        Datum::Jsonb(value) => crate::jsonb::hash(value.root(), state),
         Datum::Oid(value) => state.write_u32(*value),
         Datum::Char(value) => state.write_u8(*value),
         Datum::Array(value) => {

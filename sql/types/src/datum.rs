@@ -28,7 +28,7 @@ pub enum Datum {
     Timestamptz(i64),
     Interval(Interval),
     Uuid([u8; 16]),
-    Jsonb(Arc<Jsonb>),
+    Jsonb(Jsonb),
     /// oid, regclass and the other reg* types.
     Oid(u32),
     /// The one-byte type `"char"`.

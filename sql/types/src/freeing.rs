@@ -1,4 +1,4 @@
-//! Freeing the elements of huge arrays and documents.
+//! Freeing the elements of huge arrays.
 //!
 //! Ten million texts take some tenths of a second to free. The last owner of such a value may be any
 //! part of a statement, and a session cannot hear a cancel request meanwhile.
@@ -29,7 +29,7 @@ pub(crate) fn free_if_many<T: Send + 'static>(elements: &mut Vec<T>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Array, Datum, Jsonb, oid};
+    use crate::{Array, Datum, oid};
     use std::cell::Cell;
 
     thread_local! {
@@ -41,10 +41,8 @@ mod tests {
     fn only_huge_values_go_to_the_freer() {
         set_freer(|_| HANDED_OVER.set(HANDED_OVER.get() + 1));
 
-        for (count, expected) in [(HUGE_ELEMENTS - 1, 0), (HUGE_ELEMENTS, 3)] {
+        for (count, expected) in [(HUGE_ELEMENTS - 1, 0), (HUGE_ELEMENTS, 1)] {
             drop(Array::one_dimensional(oid::INT4, vec![Datum::Null; count]));
-            drop(Jsonb::Array(vec![Jsonb::Array(vec![Jsonb::Null; count])]));
-            drop(Jsonb::Object(vec![("a".into(), Jsonb::Null); count]));
             assert_eq!(HANDED_OVER.take(), expected, "{count} elements");
         }
     }

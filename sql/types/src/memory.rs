@@ -6,7 +6,7 @@ pub use primitives::memory::{
 };
 
 use crate::size_limits::LARGE_BYTES;
-use crate::{Datum, Jsonb, SqlError, SqlResult, SqlType, oid, sqlstate, text};
+use crate::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate, text};
 
 /// What a value takes beside its own bytes: its place in a list, and the header of its allocation.
 pub const VALUE_BYTES: usize = 48;
@@ -73,23 +73,11 @@ impl Walk {
             Datum::Numeric(number) => number.big_words() * 20,
             Datum::Array(array) => list(&array.values),
             Datum::Record(record) => list(&record.values),
-            Datum::Jsonb(document) => self.document(document),
+            // Its text has quotes and separators too.
+            Datum::Jsonb(document) => 2 * document.stored().len(),
             _ => 0,
         };
         own.saturating_add(size_of::<Datum>())
-    }
-
-    fn document(&self, document: &Jsonb) -> usize {
-        let own = match document {
-            Jsonb::String(text) => text.len(),
-            Jsonb::Number(number) => number.big_words() * 20,
-            Jsonb::Array(elements) => self.list(elements, |element| self.document(element)),
-            Jsonb::Object(members) => self.list(members, |(key, value)| {
-                self.document(value).saturating_add(VALUE_BYTES + key.len())
-            }),
-            _ => 0,
-        };
-        own.saturating_add(size_of::<Jsonb>())
     }
 
     fn list<T>(&self, list: &[T], size: impl Fn(&T) -> usize) -> usize {

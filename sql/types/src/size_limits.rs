@@ -11,5 +11,5 @@ pub const LARGE_BYTES: usize = 256 << 10;
 /// A value of so many bytes is huge: filling this much new memory takes some milliseconds.
 pub const HUGE_BYTES: usize = 4 << 20;
 
-/// An array or a document of so many elements is huge, however short they are.
+/// An array of so many elements is huge, however short they are.
 pub const HUGE_ELEMENTS: usize = 128 << 10;

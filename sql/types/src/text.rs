@@ -60,7 +60,7 @@ fn parse_plain(ty: SqlType, input: &str, settings: &Settings) -> SqlResult<Datum
             json::validate(input)?;
             Datum::Text(input.into())
         }
-        oid::JSONB => Datum::Jsonb(Arc::new(jsonb::parse(input)?)),
+        oid::JSONB => Datum::Jsonb(jsonb::parse(input)?),
         oid::RECORD => return Err(record::input_error()),
         _ => return parse_special(ty, input, settings),
     })
@@ -185,7 +185,7 @@ pub fn format(value: &Datum, ty: SqlType, settings: &Settings, out: &mut String)
             datetime::format_interval(*value, settings.interval_style, out);
         }
         Datum::Uuid(value) => uuid::format(value, out),
-        Datum::Jsonb(value) => jsonb::format(value, out),
+        Datum::Jsonb(value) => jsonb::format(value.root(), out),
         Datum::Oid(value) => reg::format(*value, ty.oid, settings, out),
         Datum::Char(value) => string::format_char(*value, out),
         // A multirange is kept as an array of its ranges.

@@ -28,13 +28,12 @@ fn scan(input: &str) -> Option<[u8; 16]> {
 }
 
 pub(crate) fn format(value: &[u8; 16], out: &mut String) {
-    for (at, part) in [&value[..4], &value[4..6], &value[6..8], &value[8..10], &value[10..]]
-        .into_iter()
-        .enumerate()
-    {
-        if at > 0 {
-            out.push('-');
-        }
-        crate::bytea::encode_hex(part, out);
+    let mut buffer = const_hex::Buffer::<16>::new();
+    let digits = buffer.format(value);
+    out.reserve(36);
+    for part in [0..8, 8..12, 12..16, 16..20] {
+        out.push_str(&digits[part]);
+        out.push('-');
     }
+    out.push_str(&digits[20..]);
 }

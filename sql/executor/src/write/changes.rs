@@ -713,8 +713,8 @@ pub(super) fn is_untouched(old: &Datum, new: &Datum) -> bool {
         (Datum::Uuid(a), Datum::Uuid(b)) => a == b,
         (Datum::Text(a), Datum::Text(b)) => a == b,
         (Datum::Bytea(a), Datum::Bytea(b)) => a == b,
+        (Datum::Jsonb(a), Datum::Jsonb(b)) => a.stored() == b.stored(),
         // Comparing contents takes long. A value without an assignment is still the same one in memory.
-        (Datum::Jsonb(a), Datum::Jsonb(b)) => Arc::ptr_eq(a, b),
         (Datum::Numeric(a), Datum::Numeric(b)) => Arc::ptr_eq(a, b),
         (Datum::Array(a), Datum::Array(b)) => Arc::ptr_eq(a, b),
         (Datum::Record(a), Datum::Record(b)) => Arc::ptr_eq(a, b),

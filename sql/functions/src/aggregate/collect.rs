@@ -75,7 +75,8 @@ pub fn weight(value: &Datum) -> usize {
     match value {
         Datum::Text(text) => size_of::<Datum>() + text.len(),
         Datum::Bytea(bytes) => size_of::<Datum>() + bytes.len(),
-        Datum::Array(_) | Datum::Record(_) | Datum::Jsonb(_) | Datum::Numeric(_) => {
+        Datum::Jsonb(document) => size_of::<Datum>() + document.stored().len(),
+        Datum::Array(_) | Datum::Record(_) | Datum::Numeric(_) => {
             tuple::put_value(&mut encoded, value);
 
             // In memory these values take about twice the bytes of their short form.

@@ -3,36 +3,51 @@
 use super::offload::Offloaded;
 use super::room::Buffer;
 use super::{gathering, start};
+use crate::declare::Args;
 use crate::errors::invalid_parameter;
-use crate::json::{duplicate_key, jsonb_at, key_at, null_object_key, write_json};
-use crate::native::{jsonb as jsonb_result, text as text_result};
+use crate::json::{
+    duplicate_key, json_at, jsonb_at, key_at, null_object_key, without_null_members,
+};
+use crate::native::text as text_result;
 use crate::{AggState, Aggregate, EvalContext};
+use std::borrow::Cow;
 use std::collections::HashSet;
 use std::sync::Arc;
+use types::jsonb::{Open, Writer};
 use types::oid::*;
 use types::{Datum, Jsonb, SqlResult, jsonb};
 
-/// Bytes that a value takes, roughly.
-fn weight(value: &Jsonb) -> usize {
-    let inner = match value {
-        Jsonb::String(text) => text.len(),
-        Jsonb::Array(elements) => elements.iter().map(weight).sum(),
-        Jsonb::Object(members) => members
-            .iter()
-            .map(|(key, value)| size_of::<Arc<str>>() + key.len() + weight(value))
-            .sum(),
-        _ => 0,
-    };
-    size_of::<Jsonb>() + inner
+/// A jsonb array or object that begins with the first row.
+#[derive(Default)]
+struct Container {
+    out: Writer,
+    open: Option<Open>,
+}
+
+impl Container {
+    fn begin(&mut self, begin: fn(&mut Writer) -> SqlResult<Open>) -> SqlResult<()> {
+        if self.open.is_none() {
+            self.open = Some(begin(&mut self.out)?);
+        }
+        Ok(())
+    }
+
+    /// The document so far, if there were rows. A window may add more.
+    fn document(&self) -> SqlResult<Option<Jsonb>> {
+        let Some(open) = self.open else { return Ok(None) };
+        let mut out = self.out.clone();
+        out.end(open)?;
+        out.finish().map(Some)
+    }
 }
 
 /// The key of the member that a row adds to an object.
-fn member_key(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Arc<str>> {
+fn member_key<'a>(args: &'a [Datum], context: &EvalContext<'_>) -> SqlResult<Cow<'a, str>> {
     // The aggregates have a message of their own for this.
     if matches!(args[0], Datum::Null) {
         return Err(invalid_parameter("field name must not be null"));
     }
-    key_at(args, 0, context)
+    key_at(Args::Row(args), 0, context)
 }
 
 /// The type of an argument and its settings are known at every row: the value is converted at once.
@@ -55,7 +70,7 @@ impl<const STRICT: bool> AggState for JsonArray<STRICT> {
             false if is_nested => ", \n ",
             false => ", ",
         });
-        write_json(&args[0], context.arg_type(0, &args[0]), context.settings, &mut self.0)?;
+        json_at(Args::Row(args), 0, context, &mut self.0)?;
         self.0.make_room()
     }
 
@@ -72,33 +87,24 @@ impl<const STRICT: bool> AggState for JsonArray<STRICT> {
 }
 
 #[derive(Default)]
-struct JsonbArray<const STRICT: bool> {
-    has_rows: bool,
-    elements: Vec<Jsonb>,
-    bytes: usize,
-}
+struct JsonbArray<const STRICT: bool>(Container);
 
 impl<const STRICT: bool> AggState for JsonbArray<STRICT> {
     fn update(&mut self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<()> {
-        self.has_rows = true;
+        self.0.begin(Writer::begin_array)?;
         if STRICT && matches!(args[0], Datum::Null) {
             return Ok(());
         }
-        let value = jsonb_at(args, 0, context)?;
-        self.bytes += weight(&value);
-        self.elements.push(value);
-        self.elements.make_room()
+        jsonb_at(Args::Row(args), 0, context, &mut self.0.out)?;
+        self.0.out.make_room()
     }
 
     fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
-        if !self.has_rows {
-            return Ok(Datum::Null);
-        }
-        jsonb_result(Jsonb::Array(self.elements.clone()))
+        Ok(self.0.document()?.map_or(Datum::Null, Datum::Jsonb))
     }
 
     fn memory(&self) -> usize {
-        self.bytes
+        self.0.out.memory()
     }
 }
 
@@ -118,7 +124,7 @@ impl<const STRICT: bool, const UNIQUE: bool> AggState for JsonObject<STRICT, UNI
         let key = member_key(args, context)?;
         if UNIQUE {
             self.key_bytes += 2 * size_of::<Arc<str>>() + key.len();
-            if !self.keys.insert(key.clone()) {
+            if !self.keys.insert((*key).into()) {
                 return Err(duplicate_key(Some(&key)));
             }
         }
@@ -135,7 +141,7 @@ impl<const STRICT: bool, const UNIQUE: bool> AggState for JsonObject<STRICT, UNI
         }
         jsonb::escape(&key, &mut self.text);
         self.text.push_str(" : ");
-        write_json(&args[1], context.arg_type(1, &args[1]), context.settings, &mut self.text)?;
+        json_at(Args::Row(args), 1, context, &mut self.text)?;
         self.text.make_room()
     }
 
@@ -153,43 +159,36 @@ impl<const STRICT: bool, const UNIQUE: bool> AggState for JsonObject<STRICT, UNI
 
 #[derive(Default)]
 struct JsonbObject<const STRICT: bool, const UNIQUE: bool> {
-    has_rows: bool,
-    members: Vec<(Arc<str>, Jsonb)>,
-    bytes: usize,
+    object: Container,
+    /// With those whose keys are repeated.
+    members: usize,
 }
 
 impl<const STRICT: bool, const UNIQUE: bool> AggState for JsonbObject<STRICT, UNIQUE> {
     fn update(&mut self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<()> {
         // The key becomes a text, whatever its type is.
         let key = member_key(args, context)?;
-        self.has_rows = true;
+        self.object.begin(Writer::begin_object)?;
         if STRICT && !UNIQUE && matches!(args[1], Datum::Null) {
             return Ok(());
         }
-        let value = jsonb_at(args, 1, context)?;
-        self.bytes += size_of::<Arc<str>>() + key.len() + weight(&value);
-        self.members.push((key, value));
-        self.members.make_room()
+        self.members += 1;
+        self.object.out.key(&key)?;
+        jsonb_at(Args::Row(args), 1, context, &mut self.object.out)?;
+        self.object.out.make_room()
     }
 
     fn finish(&self, _: &EvalContext<'_>) -> SqlResult<Datum> {
-        if !self.has_rows {
-            return Ok(Datum::Null);
+        let Some(object) = self.object.document()? else { return Ok(Datum::Null) };
+        if UNIQUE && object.root().count() < self.members {
+            return Err(duplicate_key(None));
         }
-
-        let mut object = Jsonb::object(self.members.clone());
-        if let Jsonb::Object(members) = &mut object {
-            if UNIQUE && members.len() < self.members.len() {
-                return Err(duplicate_key(None));
-            }
-            // As in PostgreSQL, the null of JSON goes too.
-            members.retain(|(_, value)| !(STRICT && matches!(value, Jsonb::Null)));
-        }
-        jsonb_result(object)
+        // As in PostgreSQL, the null of JSON goes too.
+        if STRICT { without_null_members(object.root()) } else { Ok(Datum::Jsonb(object)) }
     }
 
     fn memory(&self) -> usize {
-        self.bytes
+        self.object.out.memory()
     }
 }
 

@@ -3,6 +3,7 @@
 use crate::NoEnv;
 use crate::long_work::offload_change;
 use types::SqlResult;
+use types::jsonb::Writer;
 use types::size_limits::{HUGE_BYTES, LARGE_BYTES};
 
 /// What an aggregate collects its input in.
@@ -10,7 +11,7 @@ pub(super) trait Buffer: Default + Send + 'static {
     /// Bytes in use, and bytes allocated.
     fn sizes(&self) -> (usize, usize);
     /// Makes room for as much again.
-    fn double(&mut self);
+    fn double(&mut self) -> SqlResult<()>;
 
     /// Grows on another thread, if the buffer is large and the next value might not fit.
     #[inline]
@@ -21,8 +22,7 @@ pub(super) trait Buffer: Default + Send + 'static {
         }
         offload_change(&NoEnv, self, |buffer| {
             types::memory::need(2 * buffer.sizes().0)?;
-            buffer.double();
-            Ok(())
+            buffer.double()
         })
     }
 }
@@ -32,8 +32,9 @@ impl Buffer for String {
         (self.len(), self.capacity())
     }
 
-    fn double(&mut self) {
+    fn double(&mut self) -> SqlResult<()> {
         self.reserve(self.len());
+        Ok(())
     }
 }
 
@@ -42,7 +43,18 @@ impl<T: Send + 'static> Buffer for Vec<T> {
         (self.len() * size_of::<T>(), self.capacity() * size_of::<T>())
     }
 
-    fn double(&mut self) {
+    fn double(&mut self) -> SqlResult<()> {
         self.reserve(self.len());
+        Ok(())
+    }
+}
+
+impl Buffer for Writer {
+    fn sizes(&self) -> (usize, usize) {
+        Writer::sizes(self)
+    }
+
+    fn double(&mut self) -> SqlResult<()> {
+        self.reserve(Writer::sizes(self).0)
     }
 }

@@ -1,17 +1,13 @@
 //! Arrays out of texts, and texts out of arrays.
 
 use super::{Args, Context, result};
-use crate::native::{array_of, optional_text, text_of};
+use crate::native::{optional_text, text_of};
 use crate::set_rows::{no_rows, one_column};
-use crate::text::joined;
-use crate::{Function, SetRows};
+use crate::text::join;
+use crate::{Call, Function, SetRows, Value};
 use types::array::check_size;
 use types::oid::*;
 use types::{Array, Datum, SqlResult, SqlType};
-
-fn shown(value: &Datum, element: SqlType, context: Context<'_, '_>) -> String {
-    types::text::to_string(value, element, context.settings)
-}
 
 /// The text that stands for a NULL element, if the call has one.
 fn text_for_null(args: Args<'_>) -> SqlResult<Option<&str>> {
@@ -19,22 +15,21 @@ fn text_for_null(args: Args<'_>) -> SqlResult<Option<&str>> {
 }
 
 /// `array_to_string(array, separator [, null text])`.
-fn array_to_string(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+fn array_to_string(call: Call<'_>) -> SqlResult<Value<'_>> {
     // Not declared strict, because the third argument may be NULL.
-    if matches!(args[0], Datum::Null) || matches!(args[1], Datum::Null) {
-        return Ok(Datum::Null);
+    let args = call.args;
+    if args.is_null(0) || args.is_null(1) {
+        return Ok(Value::NULL);
     }
 
-    let array = array_of(&args[0])?;
-    let element = SqlType::new(array.element_oid);
-    let null_text = text_for_null(args)?;
-
+    let array = args.array(0)?;
+    let null_text = (args.len() > 2 && !args.is_null(2)).then(|| args.text(2)).transpose()?;
     let parts = array.values.iter().filter_map(|value| match value {
         // NULLs are left out, unless a text stands for them.
-        Datum::Null => null_text.map(str::to_owned),
-        value => Some(shown(value, element, context)),
+        Datum::Null => null_text.map(|text| (Value::Text(text), SqlType::TEXT)),
+        value => Some((Value::of(value), SqlType::new(array.element_oid))),
     });
-    joined(parts, text_of(&args[1])?)
+    join(call, parts, args.text(1)?)
 }
 
 /// The pieces of a text; a NULL delimiter cuts characters.
@@ -91,8 +86,8 @@ fn string_to_table(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
 }
 
 pub(crate) const FUNCTIONS: &[Function] = &[
-    Function::new("array_to_string", &[ANYARRAY, TEXT], TEXT, array_to_string).stable(),
-    Function::new("array_to_string", &[ANYARRAY, TEXT, TEXT], TEXT, array_to_string)
+    Function::borrowing("array_to_string", &[ANYARRAY, TEXT], TEXT, array_to_string).stable(),
+    Function::borrowing("array_to_string", &[ANYARRAY, TEXT, TEXT], TEXT, array_to_string)
         .null_aware()
         .stable(),
     Function::new("string_to_array", &[TEXT, TEXT], TEXT_ARRAY, string_to_array).null_aware(),

@@ -37,7 +37,9 @@ fn local_time(_: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
 fn time_of_day(_: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
     const PATTERN: &str = "Dy Mon DD HH24:MI:SS.US YYYY TZ";
     let now = context.env.clock_timestamp();
-    text_result(datetime::template::to_char_timestamptz(now, PATTERN, context.settings)?)
+    let mut out = String::new();
+    datetime::template::to_char_timestamptz(now, PATTERN, context.settings, &mut out)?;
+    text_result(out)
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[

@@ -4,7 +4,7 @@ use super::make::zone_of;
 use super::zoned_time::zoned_of;
 use super::{interval_of, micros_of, midnight_of};
 use crate::native::{mismatch, numeric, text_of};
-use crate::{EvalContext, Function};
+use crate::{Call, Code, EvalContext, Function, Value};
 use types::datetime::PartOf;
 use types::oid::*;
 use types::{Datum, Settings, SqlResult, datetime};
@@ -21,9 +21,9 @@ fn whole_of(datum: &Datum) -> SqlResult<PartOf> {
     })
 }
 
-fn extract(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
-    let part = datetime::extract(text_of(&args[0])?, whole_of(&args[1])?, context.settings)?;
-    part.map_or(Ok(Datum::Null), numeric)
+fn extract(Call { args, context, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let part = datetime::extract(args.text(0)?, whole_of(&args.datum(1))?, context.settings)?;
+    Ok(part.map_or(Value::NULL, Value::from))
 }
 
 fn date_part(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -39,7 +39,7 @@ fn negative_quarter(args: &[Datum]) -> SqlResult<Option<i32>> {
 }
 
 fn newer_extract(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
-    match (extract(args, context)?, negative_quarter(args)?) {
+    match (Code::Borrowing(extract).call(args, context)?, negative_quarter(args)?) {
         (part @ Datum::Null, _) | (part, None) => Ok(part),
         (_, Some(quarter)) => numeric(types::Numeric::from(i64::from(quarter))),
     }
@@ -113,12 +113,12 @@ fn bin(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    Function::new("extract", &[TEXT, DATE], NUMERIC, extract),
-    Function::new("extract", &[TEXT, TIME], NUMERIC, extract),
-    Function::new("extract", &[TEXT, TIMETZ], NUMERIC, extract),
-    Function::new("extract", &[TEXT, TIMESTAMP], NUMERIC, extract),
-    Function::new("extract", &[TEXT, TIMESTAMPTZ], NUMERIC, extract).stable(),
-    Function::new("extract", &[TEXT, INTERVAL], NUMERIC, extract),
+    Function::borrowing("extract", &[TEXT, DATE], NUMERIC, extract),
+    Function::borrowing("extract", &[TEXT, TIME], NUMERIC, extract),
+    Function::borrowing("extract", &[TEXT, TIMETZ], NUMERIC, extract),
+    Function::borrowing("extract", &[TEXT, TIMESTAMP], NUMERIC, extract),
+    Function::borrowing("extract", &[TEXT, TIMESTAMPTZ], NUMERIC, extract).stable(),
+    Function::borrowing("extract", &[TEXT, INTERVAL], NUMERIC, extract),
     Function::new("date_part", &[TEXT, DATE], FLOAT8, date_part_of_date),
     Function::new("date_part", &[TEXT, TIME], FLOAT8, date_part),
     Function::new("date_part", &[TEXT, TIMETZ], FLOAT8, date_part),

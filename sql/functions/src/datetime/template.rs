@@ -2,21 +2,24 @@
 
 use super::{interval_of, micros_of};
 use crate::native::{text as text_result, text_of};
-use crate::{EvalContext, Function};
+use crate::{Call, EvalContext, Function, Value};
 use types::datetime::{is_infinite, template};
 use types::oid::*;
 use types::{Datum, SqlResult};
 
-fn timestamp_to_char(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
-    let (value, pattern) = (micros_of(&args[0])?, text_of(&args[1])?);
+fn timestamp_to_char(Call { args, context, out }: Call<'_>) -> SqlResult<Value<'_>> {
+    let (moment, pattern) = (args.datum(0), args.text(1)?);
+    let value = micros_of(&moment)?;
     if pattern.is_empty() || is_infinite(value) {
         // PostgreSQL shows no infinite moment by a template.
-        return Ok(Datum::Null);
+        return Ok(Value::NULL);
     }
-    text_result(match &args[0] {
-        Datum::Timestamp(local) => template::to_char_timestamp(*local, pattern, context.settings)?,
-        _ => template::to_char_timestamptz(value, pattern, context.settings)?,
-    })
+
+    match *moment {
+        Datum::Timestamp(_) => template::to_char_timestamp(value, pattern, context.settings, out)?,
+        _ => template::to_char_timestamptz(value, pattern, context.settings, out)?,
+    }
+    Ok(Value::Text(out))
 }
 
 fn interval_to_char(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -37,8 +40,8 @@ fn to_timestamp(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    Function::new("to_char", &[TIMESTAMP, TEXT], TEXT, timestamp_to_char).stable(),
-    Function::new("to_char", &[TIMESTAMPTZ, TEXT], TEXT, timestamp_to_char).stable(),
+    Function::borrowing("to_char", &[TIMESTAMP, TEXT], TEXT, timestamp_to_char).stable(),
+    Function::borrowing("to_char", &[TIMESTAMPTZ, TEXT], TEXT, timestamp_to_char).stable(),
     Function::new("to_char", &[INTERVAL, TEXT], TEXT, interval_to_char).stable(),
     Function::new("to_date", &[TEXT, TEXT], DATE, to_date).stable(),
     Function::new("to_timestamp", &[TEXT, TEXT], TIMESTAMPTZ, to_timestamp).stable(),

@@ -1,6 +1,6 @@
 //! How functions are declared.
 
-use super::{Body, Eval, SetEval, SetRows, Volatility};
+use super::{Body, Borrowing, Code, Eval, SetEval, SetRows, Volatility};
 use crate::EvalContext;
 use crate::postgres::Proc;
 use crate::set_rows::no_rows;
@@ -43,9 +43,20 @@ impl Function {
             // Most functions are like this. The methods below change it.
             strict: true,
             volatility: Volatility::Immutable,
-            body: Body::Scalar(eval),
+            body: Body::Scalar(Code::Datums(eval)),
             proc: None,
         }
+    }
+
+    /// The same for code that borrows its arguments.
+    pub(crate) const fn borrowing(
+        name: &'static str,
+        args: &'static [Oid],
+        returns: Oid,
+        eval: Borrowing,
+    ) -> Function {
+        let (body, volatility) = (Body::Scalar(Code::Borrowing(eval)), Volatility::Immutable);
+        Function { body, volatility, ..Function::session(name, args, returns) }
     }
 
     /// A strict, immutable set-returning function.
@@ -150,6 +161,14 @@ impl Function {
         SqlError::not_supported(format!("function {shown} is not implemented yet"))
     }
 
+    /// Its code, if that is here and returns a single value.
+    pub fn code(&self) -> Option<Code> {
+        match self.body {
+            Body::Scalar(code) => Some(code),
+            _ => None,
+        }
+    }
+
     /// Evaluates a scalar function, strictness included.
     pub fn eval(&self, args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
         if self.strict && args.iter().any(|arg| matches!(arg, Datum::Null)) {
@@ -158,7 +177,7 @@ impl Function {
         }
 
         match self.body {
-            Body::Scalar(eval) => eval(args, context),
+            Body::Scalar(code) => code.call(args, context),
             // `VARIADIC NULL` has no elements. A template needs none.
             Body::Elements(function)
                 if matches!(args, [.., Datum::Null]) && function.name == "format" =>
@@ -187,8 +206,8 @@ impl Function {
         match self.body {
             Body::Set(eval) => eval(args, context),
             // In FROM, a scalar function gives one row.
-            Body::Scalar(eval) => {
-                Ok(Box::new(std::iter::once(eval(args, context).map(|value| vec![value]))))
+            Body::Scalar(code) => {
+                Ok(Box::new(std::iter::once(code.call(args, context).map(|value| vec![value]))))
             }
             Body::Elements(function) => {
                 let (args, types) = spread(args, context);

@@ -1,11 +1,14 @@
 //! How functions, operators and aggregates are declared.
 
 mod aggregate;
+mod call;
 mod function;
 mod operator;
 
 pub use crate::aggregate::{AggStates, Begin};
 pub use aggregate::{AggState, Aggregate};
+pub(crate) use call::Args;
+pub use call::{Borrowing, Call, Calls, Code, Value};
 pub use function::Function;
 pub use operator::Operator;
 
@@ -36,7 +39,7 @@ pub enum Volatility {
 #[derive(Clone, Copy)]
 pub enum Body {
     /// Here; one value.
-    Scalar(Eval),
+    Scalar(Code),
     /// Here; rows.
     Set(SetEval),
     /// In the session or the executor, which must wait for something (sequences, sleeping) or

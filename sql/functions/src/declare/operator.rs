@@ -1,6 +1,6 @@
 //! How operators are declared.
 
-use super::{Eval, Volatility};
+use super::{Borrowing, Code, Eval, Volatility};
 use crate::EvalContext;
 use types::{Datum, Oid, SqlError, SqlResult, oid};
 
@@ -15,7 +15,7 @@ pub struct Operator {
     pub strict: bool,
     pub volatility: Volatility,
     /// Its code; `None` while it has none.
-    pub eval: Option<Eval>,
+    pub eval: Option<Code>,
     /// Its OID in `pg_operator`, or 0.
     pub oid: Oid,
 }
@@ -29,6 +29,27 @@ impl Operator {
         returns: Oid,
         eval: Eval,
     ) -> Operator {
+        Operator::with_code(symbol, left, right, returns, Code::Datums(eval))
+    }
+
+    /// The same for code that borrows its arguments.
+    pub(crate) const fn borrowing(
+        symbol: &'static str,
+        left: Oid,
+        right: Oid,
+        returns: Oid,
+        eval: Borrowing,
+    ) -> Operator {
+        Operator::with_code(symbol, left, right, returns, Code::Borrowing(eval))
+    }
+
+    const fn with_code(
+        symbol: &'static str,
+        left: Oid,
+        right: Oid,
+        returns: Oid,
+        code: Code,
+    ) -> Operator {
         Operator {
             symbol,
             left,
@@ -37,7 +58,7 @@ impl Operator {
             // Most operators are like this. The methods below change it.
             strict: true,
             volatility: Volatility::Immutable,
-            eval: Some(eval),
+            eval: Some(code),
             oid: 0,
         }
     }
@@ -71,7 +92,7 @@ impl Operator {
             return Ok(Datum::Null);
         }
         match self.eval {
-            Some(eval) => eval(args, context),
+            Some(code) => code.call(args, context),
             None => Err(self.missing()),
         }
     }

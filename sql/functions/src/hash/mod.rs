@@ -47,7 +47,7 @@ pub fn hash_value(type_oid: Oid, value: &Datum, seed: u64) -> SqlResult<u64> {
         }
         Datum::Text(text) => hash_bytes(text.as_bytes(), seed),
         Datum::Bytea(value) => hash_stored(type_oid, value, seed),
-        Datum::Jsonb(value) => hash_jsonb(value, seed),
+        Datum::Jsonb(value) => hash_jsonb(value.root(), seed),
         Datum::Range(range) => hash_range(range, seed)?,
         Datum::Array(array) => hash_array(type_oid, array, seed)?,
         Datum::Record(record) => {

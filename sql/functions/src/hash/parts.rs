@@ -2,7 +2,8 @@
 
 use super::bytes::{hash_bytes, hash_word};
 use super::{hash_numeric, hash_value};
-use ::types::{Datum, Jsonb, Range, SqlResult};
+use ::types::jsonb::{Node, View};
+use ::types::{Datum, Range, SqlResult};
 
 /// Turns both halves one bit to the left: the lower one is the plain hash.
 fn rotate(hash: u64) -> u64 {
@@ -52,33 +53,29 @@ pub(super) fn hash_ranges(ranges: &[Datum], seed: u64) -> SqlResult<u64> {
     hash_list(1, ranges.iter().map(|range| hash_value(0, range, seed)))
 }
 
-pub(super) fn hash_jsonb(value: &Jsonb, seed: u64) -> u64 {
-    let mut hash = 0;
-    match value {
-        // PostgreSQL looks into a document only if there is something in it.
-        Jsonb::Array(values) if values.is_empty() => return seed,
-        Jsonb::Object(members) if members.is_empty() => return seed,
-        Jsonb::Array(_) | Jsonb::Object(_) => add_jsonb(value, seed, &mut hash),
-        // A single value counts as an array of one.
-        scalar => {
-            hash ^= ARRAY;
-            add_jsonb(scalar, seed, &mut hash);
-        }
+pub(super) fn hash_jsonb(value: Node<'_>, seed: u64) -> u64 {
+    // PostgreSQL looks into a document only if there is something in it.
+    if value.is_container() && value.count() == 0 {
+        return seed;
     }
+
+    // A single value counts as an array of one.
+    let mut hash = if value.is_container() { 0 } else { ARRAY };
+    add_jsonb(value, seed, &mut hash);
     hash
 }
 
 const ARRAY: u64 = 0x4000_0000 << 32 | 0x4000_0000;
 const OBJECT: u64 = 0x2000_0000 << 32 | 0x2000_0000;
 
-fn add_jsonb(value: &Jsonb, seed: u64, hash: &mut u64) {
-    let found = match value {
-        Jsonb::Array(values) => {
+fn add_jsonb(value: Node<'_>, seed: u64, hash: &mut u64) {
+    let found = match value.view() {
+        View::Array(values) => {
             // First the flag that PostgreSQL has for the kind of container, then the parts.
             *hash ^= ARRAY;
-            return values.iter().for_each(|value| add_jsonb(value, seed, hash));
+            return values.for_each(|value| add_jsonb(value, seed, hash));
         }
-        Jsonb::Object(members) => {
+        View::Object(members) => {
             *hash ^= OBJECT;
             for (key, value) in members {
                 // The hash so far is rotated, so that the order of the members counts.
@@ -87,18 +84,18 @@ fn add_jsonb(value: &Jsonb, seed: u64, hash: &mut u64) {
             }
             return;
         }
-        Jsonb::Null => seed.wrapping_add(1),
+        View::Null => seed.wrapping_add(1),
         // With a seed PostgreSQL hashes a boolean; without one it uses fixed numbers.
-        Jsonb::Bool(value) if seed != 0 => hash_word(u32::from(*value), seed),
-        Jsonb::Bool(value) => {
-            if *value {
+        View::Bool(value) if seed != 0 => hash_word(u32::from(value), seed),
+        View::Bool(value) => {
+            if value {
                 2
             } else {
                 4
             }
         }
-        Jsonb::Number(value) => hash_numeric(value, seed),
-        Jsonb::String(text) => hash_bytes(text.as_bytes(), seed),
+        View::Number(value) => hash_numeric(&value, seed),
+        View::String(text) => hash_bytes(text.as_bytes(), seed),
     };
 
     *hash = rotate(*hash) ^ found;

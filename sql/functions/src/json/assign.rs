@@ -4,8 +4,9 @@ use super::not_an_integer;
 use crate::errors::{invalid_parameter, null_not_allowed};
 use crate::native::{integer_of, jsonb as jsonb_result, jsonb_of, texts};
 use crate::{EvalContext, Function};
+use types::jsonb::{Node, Writer};
 use types::oid::{INT8, JSONB, TEXT_ARRAY};
-use types::{Datum, Jsonb, SqlError, SqlResult, sqlstate};
+use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// The document, a path, which steps of it are positions (a bit each), and the value. Objects and
 /// arrays that are missing on the way are made, and NULLs fill an array up to the position.
@@ -21,25 +22,28 @@ fn assign(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
         // Each bit says whether the step was written as a number.
         path.push((step, positions >> at.min(63) & 1 == 1));
     }
-    jsonb_result(with_part(Some(jsonb_of(&args[0])?), &path, 1, jsonb_of(&args[3])?)?)
+    jsonb_result(|out| with_part(Some(jsonb_of(&args[0])?), &path, 1, jsonb_of(&args[3])?, out))
 }
 
 /// `depth`: the number of the path's first step, as errors count it.
 fn with_part(
-    before: Option<&Jsonb>,
+    before: Option<Node<'_>>,
     path: &[(&str, bool)],
     depth: usize,
-    new: &Jsonb,
-) -> SqlResult<Jsonb> {
-    let Some(((step, is_position), rest)) = path.split_first() else { return Ok(new.clone()) };
+    new: Node<'_>,
+    out: &mut Writer,
+) -> SqlResult<()> {
+    let Some(((step, is_position), rest)) = path.split_first() else { return out.node(new) };
 
-    match before {
-        // A part that does not exist becomes an array or an object, as its step asks for.
-        None if *is_position => with_element(&[], step, rest, depth, new),
-        None => with_member(&[], step, rest, depth, new),
-        Some(Jsonb::Array(values)) => with_element(values, step, rest, depth, new),
-        Some(Jsonb::Object(pairs)) => with_member(pairs, step, rest, depth, new),
-        Some(_) => Err(step_into_scalar()),
+    // A part that does not exist becomes an array or an object, as its step asks for.
+    let before =
+        before.unwrap_or(if *is_position { Node::EMPTY_ARRAY } else { Node::EMPTY_OBJECT });
+    match before.is_container() {
+        _ if before.is_array() => {
+            out.array(|out| with_element(before, step, rest, depth, new, out))
+        }
+        true => out.object(|out| with_member(before, step, rest, depth, new, out)),
+        false => Err(step_into_scalar()),
     }
 }
 
@@ -49,53 +53,45 @@ fn step_into_scalar() -> SqlError {
 }
 
 fn with_member(
-    pairs: &[(std::sync::Arc<str>, Jsonb)],
+    object: Node<'_>,
     name: &str,
     rest: &[(&str, bool)],
     depth: usize,
-    new: &Jsonb,
-) -> SqlResult<Jsonb> {
-    let mut pairs = pairs.to_vec();
-
-    // An assignment may add a member: `a['new'] = '1'`.
-    let at = pairs.iter().position(|pair| *pair.0 == *name);
-    let value = with_part(at.map(|at| &pairs[at].1), rest, depth + 1, new)?;
-    match at {
-        Some(at) => pairs[at].1 = value,
-        None => pairs.push((name.into(), value)),
-    }
-    Ok(Jsonb::object(pairs))
+    new: Node<'_>,
+    out: &mut Writer,
+) -> SqlResult<()> {
+    // Of equal keys the last one counts, so this replaces the member if it exists.
+    out.members(object.members())?;
+    out.key(name)?;
+    with_part(object.get(name), rest, depth + 1, new, out)
 }
 
 fn with_element(
-    values: &[Jsonb],
+    array: Node<'_>,
     step: &str,
     rest: &[(&str, bool)],
     depth: usize,
-    new: &Jsonb,
-) -> SqlResult<Jsonb> {
+    new: Node<'_>,
+    out: &mut Writer,
+) -> SqlResult<()> {
     let place = step.trim().parse::<i32>().map_err(|_| not_an_integer(depth, step))?;
     let place = i64::from(place);
 
     // Negative places count from the end.
-    let at = if place < 0 { place + values.len() as i64 } else { place };
+    let at = if place < 0 { place + array.count() as i64 } else { place };
     let Ok(at) = usize::try_from(at) else {
         let message = format!("path element at position {depth} is out of range: {place}");
         return Err(invalid_parameter(message));
     };
     // A position far behind the end would fill the memory with NULLs.
-    if at > values.len() + 10_000_000 {
+    if at > array.count() + 10_000_000 {
         let message = "total size of jsonb array elements exceeds the maximum";
         return Err(SqlError::new(sqlstate::PROGRAM_LIMIT_EXCEEDED, message));
     }
 
-    let value = with_part(values.get(at), rest, depth + 1, new)?;
-    let mut values = values.to_vec();
-
     // The places between the old end and the new value become null.
-    if at >= values.len() {
-        values.resize(at + 1, Jsonb::Null);
-    }
-    values[at] = value;
-    Ok(Jsonb::Array(values))
+    let mut values = array.elements();
+    (0..at).try_for_each(|_| out.node(values.next().unwrap_or(Node::NULL)))?;
+    with_part(values.next(), rest, depth + 1, new, out)?;
+    out.elements(values)
 }

@@ -1,16 +1,17 @@
 //! Making documents out of SQL values.
 
-use super::convert::{is_text, to_jsonb_value};
+use super::convert::{is_text, write_jsonb};
 use super::jsonb_text;
 use super::write::write_json;
+use crate::declare::Args;
 use crate::errors::{invalid_parameter, null_not_allowed};
-use crate::native::{array_of, jsonb as jsonb_result, text as text_result};
-use crate::{EvalContext, Function};
-use std::sync::Arc;
+use crate::native::jsonb as jsonb_result;
+use crate::{Call, EvalContext, Function, Value};
+use std::borrow::Cow;
+use types::jsonb::{self, Writer};
 use types::oid::*;
-use types::{Datum, Jsonb, Settings, SqlError, SqlResult, SqlType, jsonb, sqlstate};
+use types::{Datum, Jsonb, SqlError, SqlResult, SqlType, sqlstate};
 
-type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
 
 /// Whether texts of a type are documents: `json`, and domains over it.
@@ -18,48 +19,67 @@ pub(super) fn is_json(ty: SqlType) -> bool {
     types::base_oid(ty.oid) == JSON
 }
 
-/// An argument of any type as a jsonb value.
-pub(crate) fn jsonb_at(args: Args<'_>, at: usize, context: Context<'_, '_>) -> SqlResult<Jsonb> {
-    to_jsonb_value(&args[at], context.arg_type(at, &args[at]), context.settings)
+/// Appends an argument of any type as a jsonb value.
+pub(crate) fn jsonb_at(
+    args: Args<'_>,
+    at: usize,
+    context: Context<'_, '_>,
+    out: &mut Writer,
+) -> SqlResult<()> {
+    write_jsonb(&args.value(at), args.type_of(at, context), context.settings, out)
+}
+
+/// The same as json text.
+pub(crate) fn json_at(
+    args: Args<'_>,
+    at: usize,
+    context: Context<'_, '_>,
+    out: &mut String,
+) -> SqlResult<()> {
+    write_json(&args.value(at), args.type_of(at, context), context.settings, out)
 }
 
 /// An argument as the key of an object.
-pub(crate) fn key_at(args: Args<'_>, at: usize, context: Context<'_, '_>) -> SqlResult<Arc<str>> {
-    key_text(&args[at], context.arg_type(at, &args[at]), context.settings, at)
-}
+pub(crate) fn key_at<'a>(
+    args: Args<'a>,
+    at: usize,
+    context: Context<'_, '_>,
+) -> SqlResult<Cow<'a, str>> {
+    let (value, ty) = (args.value(at), args.type_of(at, context));
+    let datum = match &value {
+        Value::Text(_) if is_json(ty) => return Err(bad_key()),
+        Value::Text(_) | Value::Numeric(_) => return Ok(value.to_text(ty, context.settings)),
+        Value::Datum(datum) => &**datum,
+    };
 
-fn to_jsonb(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    jsonb_result(jsonb_at(args, 0, context)?)
-}
-
-pub(super) fn to_json(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let mut out = String::new();
-    write_json(&args[0], context.arg_type(0, &args[0]), context.settings, &mut out)?;
-    text_result(out)
-}
-
-fn array_to_json(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    array_of(&args[0])?;
-    to_json(args, context)
-}
-
-/// The text of an object's key.
-fn key_text(value: &Datum, ty: SqlType, settings: &Settings, at: usize) -> SqlResult<Arc<str>> {
-    match value {
+    match datum {
         Datum::Null => Err(invalid_parameter(format!("argument {}: key must not be null", at + 1))),
         Datum::Jsonb(_) | Datum::Record(_) => Err(bad_key()),
         Datum::Array(_) if !is_text(ty) => Err(bad_key()),
-        Datum::Text(_) if is_json(ty) => Err(bad_key()),
-        Datum::Float4(_) | Datum::Float8(_) => {
-            // As SQL shows it: as a number of a document, 1e+20 would have all its digits.
-            Ok(types::text::to_string(value, ty, settings).into())
+        // As SQL shows it: as a number of a document, 1e+20 would have all its digits.
+        Datum::Float4(_) | Datum::Float8(_) | Datum::Int4(_) | Datum::Int8(_) => {
+            Ok(value.to_text(ty, context.settings))
         }
         // As in a document: dates in ISO 8601, and booleans written out.
-        other => Ok(match &to_jsonb_value(other, ty, settings)? {
-            Jsonb::String(text) => text.clone(),
-            scalar => jsonb_text(scalar).into(),
-        }),
+        _ => {
+            let key = Jsonb::build(|out| jsonb_at(args, at, context, out))?;
+            Ok(key.root().as_str().map_or_else(|| jsonb_text(key.root()), str::to_owned).into())
+        }
     }
+}
+
+fn to_jsonb(Call { args, context, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    jsonb_result(|out| jsonb_at(args, 0, context, out)).map(Value::from)
+}
+
+pub(super) fn to_json(Call { args, context, out }: Call<'_>) -> SqlResult<Value<'_>> {
+    json_at(args, 0, context, out)?;
+    Ok(Value::Text(out))
+}
+
+fn array_to_json(call: Call<'_>) -> SqlResult<Value<'_>> {
+    call.args.array(0)?;
+    to_json(call)
 }
 
 fn bad_key() -> SqlError {
@@ -75,30 +95,46 @@ fn even(args: Args<'_>, function: &str) -> SqlResult<()> {
     )))
 }
 
-fn jsonb_build_object(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+fn jsonb_build_object(Call { args, context, .. }: Call<'_>) -> SqlResult<Value<'_>> {
     even(args, "jsonb_build_object")?;
-    let member = |at| Ok((key_at(args, at, context)?, jsonb_at(args, at + 1, context)?));
-    let members = (0..args.len()).step_by(2).map(member);
-    jsonb_result(Jsonb::object(members.collect::<SqlResult<_>>()?))
+    let keys = (0..args.len()).step_by(2);
+    Ok(Datum::Jsonb(jsonb_of_pairs(args, keys, context)?).into())
 }
 
-pub(super) fn jsonb_build_array(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let values = (0..args.len()).map(|at| jsonb_at(args, at, context));
-    jsonb_result(Jsonb::Array(values.collect::<SqlResult<_>>()?))
+/// An object of the keys at these places, and the arguments behind them.
+pub(super) fn jsonb_of_pairs(
+    args: Args<'_>,
+    mut keys: impl Iterator<Item = usize>,
+    context: Context<'_, '_>,
+) -> SqlResult<Jsonb> {
+    Jsonb::build(|out| {
+        out.object(|out| {
+            keys.try_for_each(|at| {
+                out.key(&key_at(args, at, context)?)?;
+                jsonb_at(args, at + 1, context, out)
+            })
+        })
+    })
+}
+
+pub(super) fn jsonb_build_array(Call { args, context, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let write =
+        |out: &mut Writer| (0..args.len()).try_for_each(|at| jsonb_at(args, at, context, out));
+    jsonb_result(|out| out.array(write)).map(Value::from)
 }
 
 /// json keeps the order and the duplicates of its keys.
-pub(super) fn json_build_object(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+pub(super) fn json_build_object(Call { args, context, out }: Call<'_>) -> SqlResult<Value<'_>> {
     even(args, "json_build_object")?;
-    let mut out = String::from("{");
+    out.push('{');
     for pair in 0..args.len() / 2 {
         let (k, v) = (2 * pair, 2 * pair + 1);
         if pair > 0 {
             out.push_str(", ");
         }
 
-        // `jsonb_build_object` has another message, which is in `key_text`.
-        if matches!(args[k], Datum::Null) {
+        // `jsonb_build_object` has another message, which is in `key_at`.
+        if args.is_null(k) {
             return Err(if context.settings.version.is_18() {
                 null_object_key()
             } else {
@@ -107,14 +143,14 @@ pub(super) fn json_build_object(args: Args<'_>, context: Context<'_, '_>) -> Sql
         }
 
         let key = key_at(args, k, context)?;
-        jsonb::escape(&key, &mut out);
+        jsonb::escape(&key, out);
         // PostgreSQL puts a space on both sides of this colon.
         out.push_str(" : ");
-        write_json(&args[v], context.arg_type(v, &args[v]), context.settings, &mut out)?;
+        json_at(args, v, context, out)?;
     }
 
     out.push('}');
-    text_result(out)
+    Ok(Value::Text(out))
 }
 
 /// Only functions of `json` name the key.
@@ -137,40 +173,40 @@ fn null_key(at: usize) -> SqlError {
         .with_hint("Object keys should be text.")
 }
 
-pub(super) fn json_build_array(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let mut out = String::from("[");
-    for (at, arg) in args.iter().enumerate() {
+pub(super) fn json_build_array(Call { args, context, out }: Call<'_>) -> SqlResult<Value<'_>> {
+    out.push('[');
+    for at in 0..args.len() {
         if at > 0 {
             out.push_str(", ");
         }
-        write_json(arg, context.arg_type(at, arg), context.settings, &mut out)?;
+        json_at(args, at, context, out)?;
     }
     out.push(']');
-    text_result(out)
+    Ok(Value::Text(out))
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    Function::new("to_json", &[ANYELEMENT], JSON, to_json).stable(),
-    Function::new("to_jsonb", &[ANYELEMENT], JSONB, to_jsonb).stable(),
-    Function::new("array_to_json", &[ANYARRAY], JSON, array_to_json).stable(),
-    Function::new("row_to_json", &[RECORD], JSON, to_json).stable(),
-    Function::new("json_build_object", &[], JSON, json_build_object).stable(),
-    Function::new("json_build_object", &[ANY], JSON, json_build_object)
+    Function::borrowing("to_json", &[ANYELEMENT], JSON, to_json).stable(),
+    Function::borrowing("to_jsonb", &[ANYELEMENT], JSONB, to_jsonb).stable(),
+    Function::borrowing("array_to_json", &[ANYARRAY], JSON, array_to_json).stable(),
+    Function::borrowing("row_to_json", &[RECORD], JSON, to_json).stable(),
+    Function::borrowing("json_build_object", &[], JSON, json_build_object).stable(),
+    Function::borrowing("json_build_object", &[ANY], JSON, json_build_object)
         .variadic()
         .null_aware()
         .stable(),
-    Function::new("json_build_array", &[], JSON, json_build_array).stable(),
-    Function::new("json_build_array", &[ANY], JSON, json_build_array)
+    Function::borrowing("json_build_array", &[], JSON, json_build_array).stable(),
+    Function::borrowing("json_build_array", &[ANY], JSON, json_build_array)
         .variadic()
         .null_aware()
         .stable(),
-    Function::new("jsonb_build_object", &[], JSONB, jsonb_build_object).stable(),
-    Function::new("jsonb_build_object", &[ANY], JSONB, jsonb_build_object)
+    Function::borrowing("jsonb_build_object", &[], JSONB, jsonb_build_object).stable(),
+    Function::borrowing("jsonb_build_object", &[ANY], JSONB, jsonb_build_object)
         .variadic()
         .null_aware()
         .stable(),
-    Function::new("jsonb_build_array", &[], JSONB, jsonb_build_array).stable(),
-    Function::new("jsonb_build_array", &[ANY], JSONB, jsonb_build_array)
+    Function::borrowing("jsonb_build_array", &[], JSONB, jsonb_build_array).stable(),
+    Function::borrowing("jsonb_build_array", &[ANY], JSONB, jsonb_build_array)
         .variadic()
         .null_aware()
         .stable(),

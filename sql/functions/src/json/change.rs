@@ -1,12 +1,13 @@
 //! `||`, `-`, `#-`, `jsonb_set` and what else changes documents.
 
 use super::delete::check_names;
-use super::{is_container, not_an_integer};
+use super::not_an_integer;
 use crate::errors::{invalid_parameter, null_not_allowed};
 use crate::native::{Native, jsonb as jsonb_result, jsonb_of, texts};
 use crate::{EvalContext, Function, Operator};
+use types::jsonb::{Node, Writer};
 use types::oid::*;
-use types::{Datum, Jsonb, SqlError, SqlResult};
+use types::{Datum, SqlError, SqlResult};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
@@ -14,18 +15,18 @@ type Context<'a, 'b> = &'a EvalContext<'b>;
 /// Objects merge, everything else joins as arrays.
 fn concat(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let (a, b) = (jsonb_of(&args[0])?, jsonb_of(&args[1])?);
-    jsonb_result(match (a, b) {
-        (Jsonb::Object(a), Jsonb::Object(b)) => Jsonb::object(a.iter().chain(b).cloned().collect()),
-        (a, b) => Jsonb::Array([as_elements(a), as_elements(b)].concat()),
+    jsonb_result(|out| {
+        if a.is_object() && b.is_object() {
+            return out.object(|out| [a, b].iter().try_for_each(|own| out.members(own.members())));
+        }
+        out.array(|out| {
+            // A value that is no array counts as an array of one.
+            [a, b].into_iter().try_for_each(|own| match own.is_array() {
+                true => out.elements(own.elements()),
+                false => out.node(own),
+            })
+        })
     })
-}
-
-fn as_elements(value: &Jsonb) -> &[Jsonb] {
-    match value {
-        Jsonb::Array(values) => values,
-        // A value that is no array counts as an array of one.
-        other => std::slice::from_ref(other),
-    }
 }
 
 /// The index of a place that may count from the end.
@@ -39,109 +40,88 @@ pub(super) fn place_in(place: i64, length: usize) -> Option<usize> {
 enum Change<'a> {
     Delete,
     /// Replaces; creates when the flag says so.
-    Set(&'a Jsonb, bool),
+    Set(Node<'a>, bool),
     /// Inserts into an array, behind the place when the flag says so; creates in an object.
-    Insert(&'a Jsonb, bool),
+    Insert(Node<'a>, bool),
 }
 
-fn change_at(
-    value: &Jsonb,
-    path: &[Option<&str>],
+/// A change, and the way to its place.
+#[derive(Clone, Copy)]
+struct Route<'a> {
+    path: &'a [Option<&'a str>],
+    /// The steps that were taken.
     depth: usize,
-    change: Change<'_>,
-) -> SqlResult<Jsonb> {
-    let Some(name) = path[depth] else {
-        return Err(null_not_allowed(format!("path element at position {} is null", depth + 1)));
-    };
-    let last = depth + 1 == path.len();
-    match value {
-        Jsonb::Object(pairs) => change_member(value, pairs, name, path, depth, last, change),
-        Jsonb::Array(values) => change_element(values, name, path, depth, last, change),
-        // A scalar has no parts: the path leads nowhere, and nothing changes.
-        other => Ok(other.clone()),
-    }
+    change: Change<'a>,
 }
 
-type Pairs = [(std::sync::Arc<str>, Jsonb)];
+impl Route<'_> {
+    /// Appends a value with the change made in it.
+    fn write(self, value: Node<'_>, out: &mut Writer) -> SqlResult<()> {
+        let Some(name) = self.path[self.depth] else {
+            let position = self.depth + 1;
+            return Err(null_not_allowed(format!("path element at position {position} is null")));
+        };
 
-fn change_member(
-    value: &Jsonb,
-    pairs: &Pairs,
-    name: &str,
-    path: &[Option<&str>],
-    depth: usize,
-    last: bool,
-    change: Change<'_>,
-) -> SqlResult<Jsonb> {
-    let exists = value.get(name).is_some();
-
-    // Only the last step of a path changes something. The others lead to its place.
-    if !last {
-        let changed = pairs.iter().map(|(key, inner)| {
-            let inner = if **key == *name {
-                change_at(inner, path, depth + 1, change)?
-            } else {
-                inner.clone()
-            };
-            Ok((key.clone(), inner))
-        });
-        return Ok(Jsonb::Object(changed.collect::<SqlResult<_>>()?));
+        let next = Route { depth: self.depth + 1, ..self };
+        match value.is_container() {
+            _ if value.is_object() => out.object(|out| next.write_members(value, name, out)),
+            true => out.array(|out| next.write_elements(value, name, out)),
+            // A scalar has no parts: the path leads nowhere, and nothing changes.
+            false => out.node(value),
+        }
     }
 
-    let mut pairs = pairs.to_vec();
-    match change {
-        Change::Delete => pairs.retain(|pair| *pair.0 != *name),
-        Change::Insert(..) if exists => {
-            return Err(invalid_parameter("cannot replace existing key")
-                .with_hint("Try using the function jsonb_set to replace key value."));
-        }
-        Change::Set(_, false) if !exists => {}
-        // Of equal keys the last one counts, so this replaces the member if it exists.
-        Change::Set(new, _) | Change::Insert(new, _) => pairs.push((name.into(), new.clone())),
+    /// Only the last step of a path changes something. The others lead to its place.
+    fn has_arrived(self) -> bool {
+        self.depth == self.path.len()
     }
 
-    // The keys must be sorted again, and each may stand there only once.
-    Ok(Jsonb::object(pairs))
-}
-
-fn change_element(
-    values: &[Jsonb],
-    name: &str,
-    path: &[Option<&str>],
-    depth: usize,
-    last: bool,
-    change: Change<'_>,
-) -> SqlResult<Jsonb> {
-    let place: i64 = name.trim().parse().map_err(|_| not_an_integer(depth + 1, name))?;
-
-    let at = place_in(place, values.len());
-    let mut values = values.to_vec();
-    if !last {
-        // Without this element the path leads nowhere.
-        if let Some(at) = at {
-            values[at] = change_at(&values[at], path, depth + 1, change)?;
+    fn write_members(self, object: Node<'_>, name: &str, out: &mut Writer) -> SqlResult<()> {
+        let mut exists = false;
+        for (key, value) in object.members() {
+            exists |= key == name;
+            match self.change {
+                _ if key != name => out.key(key).and_then(|()| out.node(value))?,
+                _ if !self.has_arrived() => out.key(key).and_then(|()| self.write(value, out))?,
+                Change::Delete => {}
+                Change::Set(new, _) => out.key(key).and_then(|()| out.node(new))?,
+                Change::Insert(..) => {
+                    return Err(invalid_parameter("cannot replace existing key")
+                        .with_hint("Try using the function jsonb_set to replace key value."));
+                }
+            }
         }
-        return Ok(Jsonb::Array(values));
+
+        match self.change {
+            Change::Set(new, true) | Change::Insert(new, _) if self.has_arrived() && !exists => {
+                out.key(name).and_then(|()| out.node(new))
+            }
+            _ => Ok(()),
+        }
     }
 
-    change_at_end(&mut values, place, at, change);
-    Ok(Jsonb::Array(values))
-}
+    fn write_elements(self, array: Node<'_>, name: &str, out: &mut Writer) -> SqlResult<()> {
+        let place: i64 = name.trim().parse().map_err(|_| not_an_integer(self.depth, name))?;
+        let found = place_in(place, array.count());
 
-/// Changes the array in which a path ends. `at` is the index of the place, if the array has it.
-fn change_at_end(values: &mut Vec<Jsonb>, place: i64, at: Option<usize>, change: Change<'_>) {
-    // A place beyond the array means its nearest end.
-    let beyond = if place < 0 { 0 } else { values.len() };
-    match (change, at) {
-        (Change::Delete, Some(at)) => drop(values.remove(at)),
-        (Change::Delete, None) | (Change::Set(_, false), None) => {}
-        (Change::Set(new, _), Some(at)) => values[at] = new.clone(),
-        (Change::Set(new, true), None) => values.insert(beyond, new.clone()),
-        // The new element goes in front of this one, or behind it if the caller says so.
-        (Change::Insert(new, after), Some(at)) => {
-            values.insert(at + usize::from(after), new.clone());
+        // A place beyond the array means its nearest end.
+        let at = found.unwrap_or(if place < 0 { 0 } else { array.count() });
+        let mut rest = array.elements();
+        rest.by_ref().take(at).try_for_each(|value| out.node(value))?;
+
+        match (self.change, found.and_then(|_| rest.next())) {
+            (_, Some(old)) if !self.has_arrived() => self.write(old, out)?,
+            // Without this element the path leads nowhere.
+            (_, None) if !self.has_arrived() => {}
+            (Change::Delete, _) | (Change::Set(_, false), None) => {}
+            (Change::Set(new, _), _) | (Change::Insert(new, _), None) => out.node(new)?,
+            // The new element goes in front of this one, or behind it if the caller says so.
+            (Change::Insert(new, after), Some(old)) => {
+                let both = if after { [old, new] } else { [new, old] };
+                both.into_iter().try_for_each(|value| out.node(value))?;
+            }
         }
-        (Change::Insert(new, _), None) => values.insert(beyond, new.clone()),
+        out.elements(rest)
     }
 }
 
@@ -153,7 +133,7 @@ fn apply(
 ) -> SqlResult<Datum> {
     check_names(path)?;
     let value = jsonb_of(document)?;
-    if !is_container(value) {
+    if !value.is_container() {
         return Err(invalid_parameter(scalar_message));
     }
 
@@ -162,19 +142,10 @@ fn apply(
 
     // An empty path names no place. An empty document has no place to change, so the path is not
     // followed.
-    if path.is_empty() || is_empty(value) && only_changes {
+    if path.is_empty() || value.count() == 0 && only_changes {
         return Ok(document.clone());
     }
-    jsonb_result(change_at(value, &path, 0, change)?)
-}
-
-/// Whether a value is `[]` or `{}`.
-fn is_empty(value: &Jsonb) -> bool {
-    match value {
-        Jsonb::Array(values) => values.is_empty(),
-        Jsonb::Object(pairs) => pairs.is_empty(),
-        _ => false,
-    }
+    jsonb_result(|out| Route { path: &path, depth: 0, change }.write(value, out))
 }
 
 fn delete_path(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -210,7 +181,7 @@ fn set_lax(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
             let mut args = args[..args.len().min(4)].to_vec();
 
             // The NULL of SQL becomes the null of JSON.
-            args[2] = Datum::Jsonb(Jsonb::Null.into());
+            args[2] = Datum::Jsonb(Node::NULL.into());
             set(&args, context)
         }
         // The member that would get the NULL is removed.

@@ -1,51 +1,79 @@
 //! SQL values as jsonb.
 
 use super::build::is_json;
+use crate::Value;
 use crate::extension::hstore_as_json;
+use std::borrow::Cow;
 use types::extension::spatial;
+use types::jsonb::Writer;
 use types::{
-    Array, ArrayDimension, Datum, Jsonb, Numeric, Settings, SqlResult, SqlType, jsonb, numeric, oid,
+    ArrayDimension, DateStyle, Datum, Numeric, Settings, SqlResult, SqlType, jsonb, numeric, oid,
 };
 
-/// A value as jsonb, as `to_jsonb` makes it.
-pub(crate) fn to_jsonb_value(value: &Datum, ty: SqlType, settings: &Settings) -> SqlResult<Jsonb> {
-    Ok(match value {
-        Datum::Null => Jsonb::Null,
-        Datum::Bool(value) => Jsonb::Bool(*value),
-        Datum::Int8(_) | Datum::Array(_) if is_text(ty) => {
-            Jsonb::String(types::text::to_string(value, ty, settings).into())
-        }
-        Datum::Int2(value) => Jsonb::Number(Numeric::from(i64::from(*value))),
-        Datum::Int4(value) => Jsonb::Number(Numeric::from(*value)),
-        Datum::Int8(value) => Jsonb::Number(Numeric::from(*value)),
-        // NaN and infinity become strings below.
-        Datum::Numeric(value) if value.is_finite() => Jsonb::Number((**value).clone()),
+/// Appends a value, as `to_jsonb` makes it.
+pub(super) fn write_jsonb(
+    value: &Value<'_>,
+    ty: SqlType,
+    settings: &Settings,
+    out: &mut Writer,
+) -> SqlResult<()> {
+    let datum = match value {
+        Value::Text(text) if is_json(ty) => return jsonb::parse_into(text, out),
+        // NaN and infinity become strings.
+        Value::Numeric(number) if number.is_finite() => return out.number(number),
+        Value::Text(_) | Value::Numeric(_) => return out.string(&value.to_text(ty, settings)),
+        Value::Datum(datum) => &**datum,
+    };
+
+    match datum {
+        Datum::Null => out.null(),
+        Datum::Bool(value) => out.bool(*value),
+        Datum::Int2(value) => out.number(&Numeric::from(i64::from(*value))),
+        Datum::Int4(value) => out.number(&Numeric::from(*value)),
+        Datum::Int8(value) if !is_text(ty) => out.number(&Numeric::from(*value)),
         Datum::Float4(_) | Datum::Float8(_) => {
             // Through its text, so that the number has the same digits as in SQL.
-            let text = types::text::to_string(value, ty, settings);
+            let text = value.to_text(ty, settings);
             match numeric::parse(&text) {
-                Ok(number) if number.is_finite() => Jsonb::Number(number),
+                Ok(number) if number.is_finite() => out.number(&number),
                 // JSON has no NaN and no infinity.
-                _ => Jsonb::String(text.into()),
+                _ => out.string(&text),
             }
         }
-        Datum::Jsonb(value) => (**value).clone(),
-        Datum::Text(text) if is_json(ty) => jsonb::parse(text)?,
-        Datum::Bytea(_) if is_hstore(ty) => jsonb::parse(&hstore_as_json(value, false)?)?,
-        Datum::Bytea(shape) if is_geometry(ty) => jsonb::parse(&spatial::code()?.json(shape)?)?,
-        Datum::Array(array) => array_to_jsonb(array, settings)?,
-        Datum::Record(record) => Jsonb::object(
-            record
-                .fields()
-                .map(|(field, value)| {
-                    Ok((field.name.clone(), to_jsonb_value(value, field.ty, settings)?))
-                })
-                .collect::<SqlResult<Vec<_>>>()?,
-        ),
-        Datum::Date(_) | Datum::Timestamp(_) | Datum::Timestamptz(_) => {
-            Jsonb::String(iso_text(value, ty, settings).into())
+        Datum::Jsonb(value) => out.node(value.root()),
+        Datum::Bytea(_) if is_hstore(ty) => jsonb::parse_into(&hstore_as_json(datum, false)?, out),
+        Datum::Bytea(shape) if is_geometry(ty) => {
+            jsonb::parse_into(&spatial::code()?.json(shape)?, out)
         }
-        other => Jsonb::String(types::text::to_string(other, ty, settings).into()),
+        Datum::Array(array) if !is_text(ty) => {
+            write_level(&array.dimensions, &array.values, array.element_oid, settings, out)
+        }
+        Datum::Record(record) => out.object(|out| {
+            record.fields().try_for_each(|(field, value)| {
+                out.key(&field.name)?;
+                write_jsonb(&Value::of(value), field.ty, settings, out)
+            })
+        }),
+        _ => out.string(&string_of(datum, ty, settings)),
+    }
+}
+
+/// The elements of an array, or of one of its rows.
+fn write_level(
+    dimensions: &[ArrayDimension],
+    values: &[Datum],
+    element: types::Oid,
+    settings: &Settings,
+    out: &mut Writer,
+) -> SqlResult<()> {
+    out.array(|out| match dimensions {
+        [outer, inner @ ..] if !inner.is_empty() => {
+            let mut rows = values.chunks((values.len() / outer.length.max(1) as usize).max(1));
+            rows.try_for_each(|row| write_level(inner, row, element, settings, out))
+        }
+        _ => values
+            .iter()
+            .try_for_each(|own| write_jsonb(&Value::of(own), SqlType::new(element), settings, out)),
     })
 }
 
@@ -70,16 +98,22 @@ pub(super) fn is_text(ty: SqlType) -> bool {
         || types::range_of(ty).is_some()
 }
 
-/// Moments are written in ISO 8601 whatever the session's style.
-fn iso_text(value: &Datum, ty: SqlType, settings: &Settings) -> String {
-    let iso = Settings { date_style: types::DateStyle::Iso, ..settings.clone() };
-    let text = types::text::to_string(value, ty, &iso);
+/// The text of a value that is a string in JSON. Moments are written in ISO 8601 whatever the session's style.
+pub(super) fn string_of(value: &Datum, ty: SqlType, settings: &Settings) -> String {
+    let is_moment = matches!(value, Datum::Date(_) | Datum::Timestamp(_) | Datum::Timestamptz(_));
+    let settings = match is_moment && settings.date_style != DateStyle::Iso {
+        true => Cow::Owned(Settings { date_style: DateStyle::Iso, ..settings.clone() }),
+        false => Cow::Borrowed(settings),
+    };
+    let mut text = String::with_capacity(40);
+    types::text::format(value, ty, &settings, &mut text);
 
     // A date has no time of day that would need a `T`.
-    if matches!(value, Datum::Date(_)) {
-        return text;
+    if let Datum::Timestamp(_) | Datum::Timestamptz(_) = value
+        && let Some(at) = text.find(' ')
+    {
+        text.replace_range(at..=at, "T");
     }
-    let text = text.replacen(' ', "T", 1);
     if matches!(value, Datum::Timestamptz(_)) { with_minutes(text) } else { text }
 }
 
@@ -91,26 +125,4 @@ pub(super) fn with_minutes(mut text: String) -> String {
         text.insert_str(end, ":00");
     }
     text
-}
-
-fn array_to_jsonb(array: &Array, settings: &Settings) -> SqlResult<Jsonb> {
-    let mut values = array.values.iter();
-    let element = SqlType::new(array.element_oid);
-    if array.dimensions.is_empty() {
-        return Ok(Jsonb::Array(Vec::new()));
-    }
-    level(&array.dimensions, &mut values, element, settings)
-}
-
-fn level(
-    dimensions: &[ArrayDimension],
-    values: &mut std::slice::Iter<'_, Datum>,
-    element: SqlType,
-    settings: &Settings,
-) -> SqlResult<Jsonb> {
-    let Some((dimension, inner)) = dimensions.split_first() else {
-        return values.next().map_or(Ok(Jsonb::Null), |v| to_jsonb_value(v, element, settings));
-    };
-    let items = (0..dimension.length).map(|_| level(inner, values, element, settings));
-    Ok(Jsonb::Array(items.collect::<SqlResult<_>>()?))
 }

@@ -1,30 +1,36 @@
 //! Documents as rows: `jsonb_each`, `jsonb_array_elements`, `jsonb_object_keys`, ...
 
-use super::access::value_text;
+use super::access::{piece_text, value_text};
 use super::cannot_call;
 use crate::errors::invalid_parameter;
 use crate::native::text_of;
 use crate::{EvalContext, Function, SetRows};
-use std::sync::Arc;
-use types::jsonb::raw;
+use std::borrow::Cow;
+use types::jsonb::{Elements, Members, Node, View, raw};
 use types::oid::*;
-use types::{Datum, Jsonb, SqlResult, jsonb};
+use types::{Datum, SqlResult};
 
 fn rows(rows: Vec<Vec<Datum>>) -> SqlResult<SetRows> {
     Ok(Box::new(rows.into_iter().map(Ok)))
 }
 
-fn document(value: &Jsonb) -> Datum {
-    Datum::Jsonb(Arc::new(value.clone()))
+fn document(value: Node<'_>) -> Datum {
+    Datum::Jsonb(value.into())
+}
+
+fn text(value: Node<'_>) -> SqlResult<Datum> {
+    value_text(value, &mut String::new()).into_datum()
+}
+
+fn text_in(piece: &str) -> SqlResult<Datum> {
+    piece_text(piece, &mut String::new())?.into_datum()
 }
 
 /// The members of a jsonb object.
-fn members<'a>(datum: &'a Datum, function: &str) -> SqlResult<&'a [(Arc<str>, Jsonb)]> {
-    match crate::native::jsonb_of(datum)? {
-        Jsonb::Object(pairs) => Ok(pairs),
-        Jsonb::Array(_) if function == "jsonb_object_keys" => {
-            Err(cannot_call(function, "an array"))
-        }
+fn members<'a>(datum: &'a Datum, function: &str) -> SqlResult<Members<'a>> {
+    match crate::native::jsonb_of(datum)?.view() {
+        View::Object(pairs) => Ok(pairs),
+        View::Array(_) if function == "jsonb_object_keys" => Err(cannot_call(function, "an array")),
         _ if function == "jsonb_object_keys" => Err(cannot_call(function, "a scalar")),
         _ => Err(cannot_call(function, "a non-object")),
     }
@@ -32,48 +38,38 @@ fn members<'a>(datum: &'a Datum, function: &str) -> SqlResult<&'a [(Arc<str>, Js
 
 fn each(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
     let pairs = members(&args[0], "jsonb_each")?;
-    rows(pairs.iter().map(|(key, value)| vec![Datum::Text(key.clone()), document(value)]).collect())
+    rows(pairs.map(|(key, value)| vec![Datum::Text(key.into()), document(value)]).collect())
 }
 
 fn each_text(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
     let pairs = members(&args[0], "jsonb_each_text")?;
-    let members =
-        pairs.iter().map(|(key, value)| vec![Datum::Text(key.clone()), value_text(value)]);
-    rows(members.collect())
+    let members = pairs.map(|(key, value)| Ok(vec![Datum::Text(key.into()), text(value)?]));
+    rows(members.collect::<SqlResult<_>>()?)
 }
 
 fn object_keys(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
     let pairs = members(&args[0], "jsonb_object_keys")?;
-    rows(pairs.iter().map(|(key, _)| vec![Datum::Text(key.clone())]).collect())
+    rows(pairs.map(|(key, _)| vec![Datum::Text(key.into())]).collect())
 }
 
 /// The elements of a jsonb array.
-fn elements_of(datum: &Datum) -> SqlResult<&[Jsonb]> {
-    match crate::native::jsonb_of(datum)? {
-        Jsonb::Array(values) => Ok(values),
-        Jsonb::Object(_) => Err(invalid_parameter("cannot extract elements from an object")),
+fn elements_of(datum: &Datum) -> SqlResult<Elements<'_>> {
+    match crate::native::jsonb_of(datum)?.view() {
+        View::Array(values) => Ok(values),
+        View::Object(_) => Err(invalid_parameter("cannot extract elements from an object")),
         _ => Err(invalid_parameter("cannot extract elements from a scalar")),
     }
 }
 
 fn elements(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
-    rows(elements_of(&args[0])?.iter().map(|value| vec![document(value)]).collect())
+    rows(elements_of(&args[0])?.map(|value| vec![document(value)]).collect())
 }
 
 fn elements_text(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
-    rows(elements_of(&args[0])?.iter().map(|value| vec![value_text(value)]).collect())
+    rows(elements_of(&args[0])?.map(|value| Ok(vec![text(value)?])).collect::<SqlResult<_>>()?)
 }
 
-/// Text of a piece of json: strings without quotes, null as NULL.
-fn piece_text(piece: &str) -> SqlResult<Datum> {
-    match piece {
-        "null" => Ok(Datum::Null),
-        string if string.starts_with('"') => Ok(value_text(&jsonb::parse(string)?)),
-        other => Ok(Datum::Text(other.into())),
-    }
-}
-
-fn json_members<'a>(datum: &'a Datum, function: &str) -> SqlResult<Vec<(String, &'a str)>> {
+fn json_members<'a>(datum: &'a Datum, function: &str) -> SqlResult<Vec<(Cow<'a, str>, &'a str)>> {
     let text = text_of(datum)?;
     if is_object(text) {
         // A `json` text may have the same key twice, and then both are returned.
@@ -101,7 +97,7 @@ fn json_each(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
 
 fn json_each_text(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
     let pairs = json_members(&args[0], "json_each_text")?.into_iter();
-    let rows_of = pairs.map(|(key, piece)| Ok(vec![Datum::Text(key.into()), piece_text(piece)?]));
+    let rows_of = pairs.map(|(key, piece)| Ok(vec![Datum::Text(key.into()), text_in(piece)?]));
     rows(rows_of.collect::<SqlResult<_>>()?)
 }
 
@@ -125,7 +121,7 @@ fn json_elements(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
 
 fn json_elements_text(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<SetRows> {
     let pieces = json_pieces(&args[0], "json_array_elements_text")?.into_iter();
-    rows(pieces.map(|piece| Ok(vec![piece_text(piece)?])).collect::<SqlResult<_>>()?)
+    rows(pieces.map(|piece| Ok(vec![text_in(piece)?])).collect::<SqlResult<_>>()?)
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[

@@ -2,7 +2,7 @@
 
 use super::write::write_json;
 use crate::native::{Native, mismatch, text as text_result};
-use crate::{EvalContext, Function};
+use crate::{EvalContext, Function, Value};
 use std::sync::Arc;
 use types::oid::*;
 use types::{Array, Datum, SqlResult, SqlType, jsonb};
@@ -17,7 +17,7 @@ fn in_lines(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
             jsonb::escape(name, &mut part);
             part.push(':');
         }
-        write_json(value, ty, context.settings, &mut part)?;
+        write_json(&Value::of(value), ty, context.settings, &mut part)?;
         parts.push(part);
         Ok(())
     };

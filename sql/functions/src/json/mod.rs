@@ -21,8 +21,8 @@ use super::errors::invalid_parameter;
 use super::{Function, Operator};
 
 pub use assign::JSONB_ASSIGN;
-pub(super) use build::{duplicate_key, jsonb_at, key_at, null_object_key};
-pub(super) use write::write_json;
+pub(super) use build::{duplicate_key, json_at, jsonb_at, key_at, null_object_key};
+pub(super) use delete::without_null_members;
 
 pub(super) const FUNCTIONS: &[&[Function]] = &[
     access::FUNCTIONS,
@@ -46,25 +46,14 @@ pub(super) const OPERATORS: &[&[Operator]] = &[
     query::OPERATORS,
 ];
 
-use types::{Datum, Jsonb, SqlError, SqlResult, jsonb, sqlstate};
-
-/// A json or jsonb argument as a value.
-fn json_of(datum: &Datum) -> SqlResult<std::borrow::Cow<'_, Jsonb>> {
-    match datum {
-        Datum::Text(text) => Ok(std::borrow::Cow::Owned(jsonb::parse(text)?)),
-        other => Ok(std::borrow::Cow::Borrowed(super::native::jsonb_of(other)?)),
-    }
-}
+use types::jsonb::{self, Node};
+use types::{SqlError, sqlstate};
 
 /// A value as `jsonb` shows it.
-pub(super) fn jsonb_text(value: &Jsonb) -> String {
+pub(super) fn jsonb_text(value: Node<'_>) -> String {
     let mut out = String::new();
     jsonb::format(value, &mut out);
     out
-}
-
-fn is_container(value: &Jsonb) -> bool {
-    matches!(value, Jsonb::Array(_) | Jsonb::Object(_))
 }
 
 /// A function does not take this kind of document.

@@ -3,16 +3,15 @@
 use crate::errors::{null_not_allowed, subscript_problem, wrong_dimensions};
 use crate::native::{array_of, jsonb as jsonb_result, text as text_result};
 use crate::{EvalContext, Function};
-use std::sync::Arc;
 use types::oid::*;
-use types::{Datum, Jsonb, SqlError, SqlResult, jsonb};
+use types::{Datum, SqlError, SqlResult, jsonb};
 
 type Args<'a> = &'a [Datum];
 
 type Context<'a, 'b> = &'a EvalContext<'b>;
 
 /// `jsonb_object(text[])`, keys and values alternating, or `jsonb_object(text[], text[])`.
-fn object_pairs(args: Args<'_>) -> SqlResult<Vec<(Arc<str>, Jsonb)>> {
+fn object_pairs(args: Args<'_>) -> SqlResult<Vec<(&str, Option<&str>)>> {
     check_dimensions(args)?;
 
     let first = &array_of(&args[0])?.values;
@@ -33,11 +32,11 @@ fn object_pairs(args: Args<'_>) -> SqlResult<Vec<(Arc<str>, Jsonb)>> {
     keys.into_iter().zip(values).map(|(key, value)| member(key, value)).collect()
 }
 
-fn member(key: &Datum, value: &Datum) -> SqlResult<(Arc<str>, Jsonb)> {
+fn member<'a>(key: &'a Datum, value: &'a Datum) -> SqlResult<(&'a str, Option<&'a str>)> {
     match (key, value) {
-        (Datum::Text(key), Datum::Text(value)) => Ok((key.clone(), Jsonb::String(value.clone()))),
+        (Datum::Text(key), Datum::Text(value)) => Ok((key, Some(value))),
         // Only a value may be NULL.
-        (Datum::Text(key), _) => Ok((key.clone(), Jsonb::Null)),
+        (Datum::Text(key), _) => Ok((key, None)),
         _ => Err(null_not_allowed("null value not allowed for object key")),
     }
 }
@@ -63,7 +62,18 @@ fn check_dimensions(args: Args<'_>) -> SqlResult<()> {
 }
 
 fn jsonb_object(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    jsonb_result(Jsonb::object(object_pairs(args)?))
+    let pairs = object_pairs(args)?;
+    jsonb_result(|out| {
+        out.object(|out| {
+            pairs.into_iter().try_for_each(|(key, value)| {
+                out.key(key)?;
+                match value {
+                    Some(text) => out.string(text),
+                    None => out.null(),
+                }
+            })
+        })
+    })
 }
 
 fn json_object(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -76,7 +86,10 @@ fn json_object(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
         // PostgreSQL puts a space on both sides of this colon.
         out.push_str(" : ");
-        jsonb::format(value, &mut out);
+        match value {
+            Some(text) => jsonb::escape(text, &mut out),
+            None => out.push_str("null"),
+        }
     }
     out.push('}');
     text_result(out)

@@ -2,41 +2,43 @@
 
 use super::path::{Goal, Item, can_be_silent, find, parsed, with_newer_forms};
 use crate::errors::invalid_parameter;
-use crate::native::{Native, jsonb as jsonb_result, jsonb_of, text_of};
+use crate::native::{Native, jsonb_of, text_of};
 use crate::set_rows::one_column;
 use crate::{EvalContext, Function, Operator, SetRows};
-use std::sync::Arc;
+use types::jsonb::{Node, View};
 use types::oid::*;
-use types::{Datum, Jsonb, Oid, Settings, SqlError, SqlResult, sqlstate};
+use types::{Datum, Oid, Settings, SqlError, SqlResult, sqlstate};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
 
 /// What was found, and the error that ended the search if the caller wants to be spared it.
-struct PathResult {
-    items: Vec<Jsonb>,
+struct PathResult<'a> {
+    items: Vec<Item<'a>>,
     error: Option<SqlError>,
 }
 
 /// Arguments: document, path, variables, silent. `session` lets the path use the session's zone.
-fn search(
+/// `take` gets what was found.
+fn search<T>(
     args: Args<'_>,
     goal: Goal,
     is_silent: bool,
     session: Option<&Settings>,
-) -> SqlResult<PathResult> {
+    take: impl FnOnce(PathResult<'_>) -> SqlResult<T>,
+) -> SqlResult<T> {
     let path = parsed(text_of(&args[1])?)?;
     // An operator has no place for variables.
     let is_operator = is_silent && args.len() == 2;
-    let none = if is_operator { Jsonb::Null } else { Jsonb::Object(Vec::new()) };
-    let variables = args.get(2).map_or(Ok(&none), jsonb_of)?;
+    let none = if is_operator { Node::NULL } else { Node::EMPTY_OBJECT };
+    let variables = args.get(2).map_or(Ok(none), jsonb_of)?;
 
-    if !is_operator && !matches!(variables, Jsonb::Object(_)) {
+    if !is_operator && !variables.is_object() {
         return Err(variables_not_an_object());
     }
 
     let is_silent = is_silent || asks_for_silence(args)?;
-    let mut items = Vec::new();
+    let mut items = Vec::with_capacity(8);
     let error = match find(&path, jsonb_of(&args[0])?, (variables, None), session, goal, &mut items)
     {
         Ok(()) => None,
@@ -44,8 +46,7 @@ fn search(
         Err(error) if can_be_silent(&error) && is_silent => Some(error),
         Err(error) => return Err(error),
     };
-    let items = items.into_iter().map(Item::into_json).collect::<SqlResult<_>>()?;
-    Ok(PathResult { items, error })
+    take(PathResult { items, error })
 }
 
 fn variables_not_an_object() -> SqlError {
@@ -58,20 +59,23 @@ fn asks_for_silence(args: Args<'_>) -> SqlResult<bool> {
     args.get(3).map_or(Ok(false), bool::get)
 }
 
-fn exists_in(found: &PathResult) -> Datum {
-    match &found.error {
-        Some(_) => Datum::Null,
-        None => Datum::Bool(!found.items.is_empty()),
-    }
+fn exists_in(found: PathResult<'_>) -> SqlResult<Datum> {
+    Ok(found.error.map_or(Datum::Bool(!found.items.is_empty()), |_| Datum::Null))
 }
 
 fn matches_in(args: Args<'_>, is_silent: bool, session: Option<&Settings>) -> SqlResult<Datum> {
-    let found = search(args, Goal::Values, is_silent, session)?;
+    let truth = search(args, Goal::Values, is_silent, session, |found| {
+        let [item] = &found.items[..] else { return Ok(None) };
+        Ok(match item.json() {
+            Some(View::Bool(value)) => Some(Datum::Bool(value)),
+            Some(View::Null) => Some(Datum::Null),
+            _ => None,
+        })
+    })?;
     let is_silent = is_silent || asks_for_silence(args)?;
 
-    match found.items.as_slice() {
-        [Jsonb::Bool(value)] => Ok(Datum::Bool(*value)),
-        [Jsonb::Null] => Ok(Datum::Null),
+    match truth {
+        Some(truth) => Ok(truth),
         // The operator `@@` gives NULL where the function reports an error.
         _ if is_silent => Ok(Datum::Null),
         _ => Err(SqlError::new(
@@ -82,7 +86,7 @@ fn matches_in(args: Args<'_>, is_silent: bool, session: Option<&Settings>) -> Sq
 }
 
 fn exists_operator(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(exists_in(&search(args, Goal::Existence, true, None)?))
+    search(args, Goal::Existence, true, None, exists_in)
 }
 
 fn match_operator(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -98,7 +102,7 @@ impl<const IS_USED: bool> Zone<IS_USED> {
     }
 
     fn exists(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-        Ok(exists_in(&search(args, Goal::Existence, false, Self::session(context))?))
+        search(args, Goal::Existence, false, Self::session(context), exists_in)
     }
 
     fn matches(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
@@ -106,18 +110,28 @@ impl<const IS_USED: bool> Zone<IS_USED> {
     }
 
     fn query(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRows> {
-        let items = search(args, Goal::Values, false, Self::session(context))?.items;
-        one_column(items.into_iter().map(|item| Datum::Jsonb(Arc::new(item))))
+        let values: Vec<Datum> =
+            search(args, Goal::Values, false, Self::session(context), |found| {
+                found.items.into_iter().map(document).collect()
+            })?;
+        one_column(values.into_iter())
     }
 
     fn query_array(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-        jsonb_result(Jsonb::Array(search(args, Goal::Values, false, Self::session(context))?.items))
+        search(args, Goal::Values, false, Self::session(context), |found| {
+            Item::array(&found.items).map(Datum::Jsonb)
+        })
     }
 
     fn query_first(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-        let items = search(args, Goal::Values, false, Self::session(context))?.items;
-        items.into_iter().next().map_or(Ok(Datum::Null), jsonb_result)
+        search(args, Goal::Values, false, Self::session(context), |found| {
+            found.items.into_iter().next().map_or(Ok(Datum::Null), document)
+        })
     }
+}
+
+fn document(item: Item<'_>) -> SqlResult<Datum> {
+    item.into_json().map(Datum::Jsonb)
 }
 
 type Plain = Zone<false>;

@@ -4,24 +4,19 @@
 //! A record gives the types, and what fields get that the document does not have. For the first kind
 //! the binder hands it in as the last argument; for the second it is the first argument.
 
-use super::typed::{name_key, value_of};
-use super::{cannot_call, jsonb_text};
+use super::access::Part;
+use super::cannot_call;
+use super::typed::{name_key, value_of, value_of_node};
+use crate::declare::Args;
 use crate::errors::invalid_parameter;
-use crate::native::{mismatch, record_of_nulls, text_of};
+use crate::native::{mismatch, record_of_nulls};
 use crate::set_rows::no_rows;
 use crate::{EvalContext, Function, SetRows};
+use std::borrow::Cow;
 use std::sync::Arc;
 use types::jsonb::raw;
 use types::oid::*;
 use types::{Datum, Field, Record, Settings, SqlError, SqlResult, SqlType, sqlstate};
-
-/// The document as text, whose pieces keep their look.
-fn document(datum: &Datum) -> SqlResult<String> {
-    match datum {
-        Datum::Jsonb(value) => Ok(jsonb_text(value)),
-        other => Ok(text_of(other)?.trim().to_owned()),
-    }
-}
 
 /// The row type that the caller has written behind the call; `function` is for the message.
 fn base<'a>(args: &'a [Datum], function: &str) -> SqlResult<&'a Arc<Record>> {
@@ -40,37 +35,59 @@ fn no_row_type(function: &str) -> SqlError {
     )
 }
 
-/// `json` or `jsonb`: how the names of a document's functions begin.
-fn kind_of(document: &Datum, context: &EvalContext<'_>, at: usize) -> &'static str {
-    if context.arg_type(at, document).oid == JSONB { "jsonb" } else { "json" }
+/// The name of a function for the type of its document. `name` is that for `jsonb`.
+fn named(
+    name: &'static str,
+    document: &Datum,
+    context: &EvalContext<'_>,
+    at: usize,
+) -> Cow<'static, str> {
+    if context.arg_type(at, document).oid == JSONB {
+        name.into()
+    } else {
+        name.replacen('b', "", 1).into()
+    }
 }
 
 fn to_record(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
-    let base = base(args, &format!("{}_to_record", kind_of(&args[0], context, 0)))?;
-    let document = document(&args[0])?;
-    check_object(&document)?;
-    let row = populate(base, &document, context.settings);
+    let base = base(args, &named("jsonb_to_record", &args[0], context, 0))?;
+    let document = Part::of(Args::Row(args), 0)?;
+    check_object(document)?;
+    let row = populate(base, document, context.settings);
     Ok(Box::new(std::iter::once(row)))
 }
 
 fn to_recordset(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
-    let name = format!("{}_to_recordset", kind_of(&args[0], context, 0));
+    let name = named("jsonb_to_recordset", &args[0], context, 0);
     let base = base(args, &name)?;
-    let document = document(&args[0])?;
-    let row = |piece: &str| populate(base, piece, context.settings);
-    let pieces = objects(&document, &name)?;
+    let document = Part::of(Args::Row(args), 0)?;
+    let row = |piece: Part<'_>| populate(base, piece, context.settings);
+    let pieces = objects(document, &name)?;
     let rows: Vec<_> = pieces.into_iter().map(row).collect();
     Ok(Box::new(rows.into_iter()))
 }
 
 /// The fields of a record from the members of an object.
-pub(super) fn populate(base: &Record, object: &str, settings: &Settings) -> SqlResult<Vec<Datum>> {
-    let members = raw::members(object)?;
+pub(super) fn populate(
+    base: &Record,
+    object: Part<'_>,
+    settings: &Settings,
+) -> SqlResult<Vec<Datum>> {
+    let members = if let Part::Text(text) = object { raw::members(text)? } else { Vec::new() };
     let value = |(field, default): (&Field, &Datum)| {
-        // Of several members with one name the last one counts.
-        match members.iter().rev().find(|(key, _)| **key == *field.name) {
-            Some((_, piece)) => value_of(piece, field.ty, default, settings)
-                .map_err(|error| name_key(error, &field.name)),
+        let found = match object {
+            Part::Node(object) => {
+                object.get(&field.name).map(|node| value_of_node(node, field.ty, default, settings))
+            }
+            // Of several members with one name the last one counts.
+            Part::Text(_) => {
+                let member = members.iter().rev().find(|(key, _)| **key == *field.name);
+                member.map(|(_, piece)| value_of(piece, field.ty, default, settings))
+            }
+        };
+
+        match found {
+            Some(value) => value.map_err(|error| name_key(error, &field.name)),
             None => allowed(default.clone(), field.ty, settings),
         }
     };
@@ -79,16 +96,16 @@ pub(super) fn populate(base: &Record, object: &str, settings: &Settings) -> SqlR
 
 /// `json_populate_record(row, document)`.
 fn populate_record(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
-    let name = format!("{}_populate_record", kind_of(&args[1], context, 1));
+    let name = named("jsonb_populate_record", &args[1], context, 1);
     check_row_type(args, context, &name)?;
     if matches!(args[1], Datum::Null) {
         // Without a document the row stays as it is.
         return Ok(args[0].clone());
     }
     let base = row_of(args, context, &name)?;
-    let document = document(&args[1])?;
-    check_object(&document)?;
-    let values = populate(&base, &document, context.settings)?;
+    let document = Part::of(Args::Row(args), 1)?;
+    check_object(document)?;
+    let values = populate(&base, document, context.settings)?;
     record(&base, values, context.arg_type(0, &args[0]), context.settings)
 }
 
@@ -103,21 +120,21 @@ fn is_valid_record(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum
 
 /// `json_populate_recordset(row, documents)`.
 fn populate_recordset(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<SetRows> {
-    let name = format!("{}_populate_recordset", kind_of(&args[1], context, 1));
+    let name = named("jsonb_populate_recordset", &args[1], context, 1);
     check_row_type(args, context, &name)?;
     if matches!(args[1], Datum::Null) {
         // Without documents there are no rows.
         return no_rows();
     }
     let base = row_of(args, context, &name)?;
-    let document = document(&args[1])?;
+    let document = Part::of(Args::Row(args), 1)?;
 
     let ty = context.arg_type(0, &args[0]);
-    let row = |piece: &str| {
+    let row = |piece: Part<'_>| {
         let values = populate(&base, piece, context.settings)?;
         Ok(vec![record(&base, values, ty, context.settings)?])
     };
-    let rows: Vec<_> = objects(&document, &name)?.into_iter().map(row).collect();
+    let rows: Vec<_> = objects(document, &name)?.into_iter().map(row).collect();
     Ok(Box::new(rows.into_iter()))
 }
 
@@ -162,26 +179,26 @@ pub(super) fn allowed(value: Datum, ty: SqlType, settings: &Settings) -> SqlResu
     Ok(value)
 }
 
-pub(super) fn check_object(document: &str) -> SqlResult<()> {
-    if document.starts_with('{') {
+pub(super) fn check_object(document: Part<'_>) -> SqlResult<()> {
+    if document.is_object() {
         return Ok(());
     }
-    let found = if document.starts_with('[') { "an array" } else { "a scalar" };
+    let found = if document.is_array() { "an array" } else { "a scalar" };
     Err(cannot_call("populate_composite", found))
 }
 
 /// The elements of an array of objects.
-fn objects<'a>(document: &'a str, function: &str) -> SqlResult<Vec<&'a str>> {
-    if !document.starts_with('[') {
-        let kind = match (function.starts_with("jsonb"), document.starts_with('{')) {
+fn objects<'a>(document: Part<'a>, function: &str) -> SqlResult<Vec<Part<'a>>> {
+    if !document.is_array() {
+        let kind = match (function.starts_with("jsonb"), document.is_object()) {
             (true, _) => "a non-array",
             (false, true) => "an object",
             (false, false) => "a scalar",
         };
         return Err(cannot_call(function, kind));
     }
-    let pieces = raw::elements(document)?;
-    if pieces.iter().any(|piece| !piece.starts_with('{')) {
+    let pieces = document.elements()?;
+    if pieces.iter().any(|piece| !piece.is_object()) {
         return Err(invalid_parameter(format!(
             "argument of {function} must be an array of objects"
         )));

@@ -1,12 +1,15 @@
 //! Pieces of a document as values of SQL types.
 
+use super::access::{Part, piece_text};
+use super::jsonb_text;
 use super::record::{allowed, check_object, populate, record};
+use crate::Value;
 use crate::native::{array_of, plain_array};
 use std::sync::Arc;
-use types::jsonb::raw;
+use types::jsonb::{Node, raw};
 use types::oid::*;
 use types::{
-    Array, ArrayDimension, Datum, Record, RowType, Settings, SqlError, SqlResult, SqlType, jsonb,
+    Array, ArrayDimension, Datum, Record, RowType, Settings, SqlError, SqlResult, SqlType,
     sqlstate, text,
 };
 
@@ -61,13 +64,31 @@ pub(super) fn value_of(
     }
 }
 
+/// The same for a part of a `jsonb` document.
+pub(super) fn value_of_node(
+    node: Node<'_>,
+    ty: SqlType,
+    before: &Datum,
+    settings: &Settings,
+) -> SqlResult<Datum> {
+    match (node.as_str(), ty.oid) {
+        (_, JSONB) if !node.is_null() => Ok(Datum::Jsonb(node.into())),
+        (Some(string), _) if !matches!(types::base_oid(ty.oid), JSON | JSONB) => {
+            text::parse(ty, string, settings)
+        }
+        _ => value_of(&jsonb_text(node), ty, before, settings),
+    }
+}
+
 /// The text of a piece that is a string.
 fn string_in(piece: &str) -> SqlResult<Option<Arc<str>>> {
     if !piece.starts_with('"') {
         return Ok(None);
     }
-    let types::Jsonb::String(string) = &jsonb::parse(piece)? else { return Ok(None) };
-    Ok(Some(string.clone()))
+    match piece_text(piece, &mut String::new())? {
+        Value::Text(string) => Ok(Some(string.into())),
+        _ => Ok(None),
+    }
 }
 
 fn row_of(
@@ -77,7 +98,7 @@ fn row_of(
     before: &Datum,
     settings: &Settings,
 ) -> SqlResult<Datum> {
-    check_object(piece)?;
+    check_object(Part::Text(piece))?;
 
     // A field that the object does not name keeps the value that it had.
     let values = match before {
@@ -85,7 +106,7 @@ fn row_of(
         _ => vec![Datum::Null; row_type.fields.len()],
     };
     let base = Record { row_type: row_type.clone(), values };
-    record(&base, populate(&base, piece, settings)?, ty, settings)
+    record(&base, populate(&base, Part::Text(piece), settings)?, ty, settings)
 }
 
 /// An array of arrays is one of more dimensions: the first element tells.

@@ -1,26 +1,46 @@
 //! SQL values as json text.
 
 use super::build::is_json;
-use super::convert::{is_geometry, is_hstore, is_text, to_jsonb_value};
+use super::convert::{is_geometry, is_hstore, is_text, string_of};
+use crate::Value;
 use crate::extension::hstore_as_json;
 use crate::text::check_room;
 use types::extension::spatial;
 use types::{ArrayDimension, Datum, Record, Settings, SqlResult, SqlType, jsonb};
 
 /// Appends a value as json text, as `to_json` makes it: no blanks are added, json stays as it is.
-pub(crate) fn write_json(
-    value: &Datum,
+pub(super) fn write_json(
+    value: &Value<'_>,
     ty: SqlType,
     settings: &Settings,
     out: &mut String,
 ) -> SqlResult<()> {
     // Equal values may take little memory, and yet their text may be too long.
     check_room(out, 0)?;
-    match value {
+    let datum = match value {
+        Value::Datum(datum) => &**datum,
         // A `json` value is a text already. Its blanks and the order of its keys stay.
-        Datum::Text(text) if is_json(ty) => out.push_str(text),
-        Datum::Jsonb(value) => jsonb::format(value, out),
-        Datum::Bytea(_) if is_hstore(ty) => out.push_str(&hstore_as_json(value, false)?),
+        Value::Text(text) if is_json(ty) => {
+            out.push_str(text);
+            return Ok(());
+        }
+        Value::Text(_) => {
+            jsonb::escape(&value.to_text(ty, settings), out);
+            return Ok(());
+        }
+        Value::Numeric(_) => {
+            write_number(value, ty, settings, out);
+            return Ok(());
+        }
+    };
+
+    match datum {
+        Datum::Null => out.push_str("null"),
+        Datum::Bool(truth) => out.push_str(if *truth { "true" } else { "false" }),
+        Datum::Int2(_) | Datum::Int4(_) => value.format(ty, settings, out),
+        Datum::Int8(_) if !is_text(ty) => value.format(ty, settings, out),
+        Datum::Jsonb(value) => jsonb::format(value.root(), out),
+        Datum::Bytea(_) if is_hstore(ty) => out.push_str(&hstore_as_json(datum, false)?),
         Datum::Bytea(shape) if is_geometry(ty) => out.push_str(&spatial::code()?.json(shape)?),
         Datum::Array(array) if !is_text(ty) => {
             let element = SqlType::new(array.element_oid);
@@ -39,10 +59,8 @@ pub(crate) fn write_json(
             );
         }
         Datum::Record(record) => write_record(record, settings, out)?,
-        Datum::Float4(_) | Datum::Float8(_) | Datum::Numeric(_) => {
-            write_number(&types::text::to_string(value, ty, settings), out);
-        }
-        other => jsonb::format(&to_jsonb_value(other, ty, settings)?, out),
+        Datum::Float4(_) | Datum::Float8(_) => write_number(value, ty, settings, out),
+        other => jsonb::escape(&string_of(other, ty, settings), out),
     }
     Ok(())
 }
@@ -58,18 +76,20 @@ fn write_record(record: &Record, settings: &Settings, out: &mut String) -> SqlRe
 
         // Unlike `jsonb`, `json` gets no blanks here.
         out.push(':');
-        write_json(value, field.ty, settings, out)?;
+        write_json(&Value::of(value), field.ty, settings, out)?;
     }
     out.push('}');
     Ok(())
 }
 
-fn write_number(text: &str, out: &mut String) {
+fn write_number(value: &Value<'_>, ty: SqlType, settings: &Settings, out: &mut String) {
+    let start = out.len();
+    value.format(ty, settings, out);
+
     // Only numbers that JSON can write stay numbers; they keep their own notation.
-    if text.ends_with(|c: char| c.is_ascii_digit()) {
-        out.push_str(text);
-    } else {
-        jsonb::escape(text, out);
+    if !out.ends_with(|c: char| c.is_ascii_digit()) {
+        out.insert(start, '"');
+        out.push('"');
     }
 }
 
@@ -82,7 +102,9 @@ fn write_level(
 ) -> SqlResult<()> {
     // Behind the last dimension come the elements.
     let Some((dimension, inner)) = dimensions.split_first() else {
-        return values.next().map_or(Ok(()), |value| write_json(value, element, settings, out));
+        return values
+            .next()
+            .map_or(Ok(()), |own| write_json(&Value::of(own), element, settings, out));
     };
     out.push('[');
 

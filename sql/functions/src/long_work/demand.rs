@@ -2,6 +2,7 @@
 //!
 //! Functions whose result may be far larger than their arguments, such as `repeat`, ask for more themselves.
 
+use super::effort::is_regex;
 use types::memory::{Reservation, estimated_size, reserve};
 use types::{Datum, SqlResult};
 
@@ -30,12 +31,10 @@ fn joint_demand(name: &str, args: &[Datum]) -> usize {
 
 /// The bytes that a function takes for one of its arguments.
 fn demand(name: &str, at: usize, value: &Datum) -> usize {
-    let is_regex = matches!(name, "~" | "~*" | "!~" | "!~*" | "substring" | "similar_to_escape")
-        || name.starts_with("regexp_");
     let reads_json = matches!(name, "->" | "->>" | "#>" | "#>>") || name.starts_with("json_");
 
     match value {
-        Datum::Text(pattern) if is_regex && at == 1 => pattern.len() * PATTERN_BYTES,
+        Datum::Text(pattern) if is_regex(name) && at == 1 => pattern.len() * PATTERN_BYTES,
         Datum::Text(json) if reads_json => {
             let elements = json.bytes().filter(|byte| *byte == b',').count();
             elements * JSON_ELEMENT_BYTES + json.len() * 3

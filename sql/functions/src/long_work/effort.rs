@@ -1,12 +1,17 @@
 //! How long a call may take, judged by its arguments before it is made.
 
 use super::size::size;
+use crate::vector::Vector;
+use std::sync::Arc;
 use types::Datum;
 use types::extension::spatial;
 use types::size_limits::LARGE_BYTES;
 
 /// Pairs of bytes that a function compares in the time that another takes for one byte.
 const PAIRS_PER_BYTE: usize = 8;
+
+/// Bytes of a document for each of its values, at a guess.
+const DOCUMENT_VALUE_BYTES: usize = 16;
 
 /// A batch asks only after every few calls whether it should end. That is too seldom from here on.
 const MEDIUM_BYTES: usize = LARGE_BYTES / 16;
@@ -43,6 +48,46 @@ pub fn effort(name: &str, args: &[Datum]) -> Effort {
     }
 }
 
+/// True if the effort is small for each row of a batch, so that no row has to be judged by itself.
+pub fn is_small_throughout(name: &str, columns: &[Arc<Vector>]) -> bool {
+    // The effort grows with each argument, except that a short pattern or a small shape may be the hardest.
+    let has_patterns = is_regex(name)
+        && columns.get(1).is_some_and(|own| matches!(**own, Vector::Text(_) | Vector::Any(_)));
+    if has_patterns || name.starts_with(spatial::PREFIX) {
+        return false;
+    }
+
+    let has_sizes = |column: &Arc<Vector>| match &**column {
+        Vector::Text(_) | Vector::Any(_) => true,
+        Vector::Const(value, _) => size(value) > 0,
+        _ => false,
+    };
+    !columns.iter().any(has_sizes) || {
+        let args: Vec<Datum> = columns.iter().map(|column| largest(column)).collect();
+        effort(name, &args) == Effort::Small
+    }
+}
+
+/// The largest value of a column, or NULL if its values have no size.
+fn largest(column: &Vector) -> Datum {
+    let found = match column {
+        Vector::Text(texts) => {
+            let longest = (0..texts.len()).filter_map(|at| texts.get(at)).max_by_key(|t| t.len());
+            longest.map(|text| Datum::Text(text.into()))
+        }
+        Vector::Any(values) => values.iter().max_by_key(|value| size(value)).cloned(),
+        Vector::Const(value, _) => Some(value.clone()),
+        _ => None,
+    };
+    found.unwrap_or(Datum::Null)
+}
+
+/// True if a text in the second place is a regular expression.
+pub(super) fn is_regex(name: &str) -> bool {
+    matches!(name, "~" | "~*" | "!~" | "!~*" | "substring" | "similar_to_escape")
+        || name.starts_with("regexp_")
+}
+
 /// For functions that compare each part of one argument with each part of the other: the number of
 /// these pairs. Otherwise 0.
 fn pairs(name: &str, args: &[Datum]) -> usize {
@@ -52,8 +97,10 @@ fn pairs(name: &str, args: &[Datum]) -> usize {
             steps_per_byte(first, pattern)
         }
         (_, Datum::Text(pattern)) if name.starts_with("regexp_") => steps_per_byte(first, pattern),
+        ("@>" | "<@" | "jsonb_contains" | "jsonb_contained", Datum::Jsonb(_)) => {
+            size(second) / DOCUMENT_VALUE_BYTES
+        }
         ("@>" | "<@" | "&&" | "?|" | "?&" | "-", _) => size(second),
-        ("jsonb_contains" | "jsonb_contained", _) => size(second),
         ("translate" | "btrim" | "ltrim" | "rtrim", _) => size(second),
         // These compare each part of the text, from every start to every end.
         (

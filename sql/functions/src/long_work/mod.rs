@@ -9,10 +9,11 @@ mod effort;
 mod size;
 
 pub use demand::reserve_call;
-pub use effort::{Effort, effort};
+pub use effort::{Effort, effort, is_small_throughout};
 pub use size::{is_huge, is_large};
 
-use crate::{FunctionEnv, waiter_interrupted};
+use crate::declare::Args;
+use crate::{Call, FunctionEnv, Value, waiter_interrupted};
 use std::cell::Cell;
 use std::sync::mpsc;
 use types::memory::{estimated_size, reserve};
@@ -92,6 +93,27 @@ pub(crate) fn make_result(
         let _reserved = reserved;
         make()
     })
+}
+
+/// The same for a text that `write` makes of the arguments.
+pub(crate) fn make_text<'a>(
+    Call { args, context, out }: Call<'a>,
+    bytes: usize,
+    write: fn(Args<'_>, &mut String) -> SqlResult<()>,
+) -> SqlResult<Value<'a>> {
+    if bytes < HUGE_BYTES {
+        out.reserve(bytes);
+        write(args, out)?;
+        return Ok(Value::Text(out));
+    }
+
+    let args = args.to_datums();
+    let make = move || {
+        let mut out = String::with_capacity(bytes);
+        write(Args::Row(&args), &mut out)?;
+        crate::native::text(out)
+    };
+    make_result(context.env, bytes, make).map(Value::from)
 }
 
 /// Converts a value to another type. A large one is converted on another thread.

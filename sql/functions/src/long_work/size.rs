@@ -1,19 +1,16 @@
 //! How much work a value is for a function, in bytes of a text that is as much work.
 //!
-//! It is asked for every argument of every call, so arrays and documents are only estimated.
+//! It is asked for every argument of every call, so arrays are only estimated.
 
+use types::Datum;
 use types::size_limits::{HUGE_BYTES, HUGE_ELEMENTS, LARGE_BYTES};
-use types::{Datum, Jsonb};
 
-/// An element of an array or a document counts as this many bytes, plus those of its text. It takes
+/// An element of an array counts as this many bytes, plus those of its text. It takes
 /// more memory, but no function searches patterns in it.
 const ELEMENT_BYTES: usize = 2;
 
 /// The size of a longer list is estimated from its first, its middle and its last element.
 const SHORT_LIST: usize = 8;
-
-/// Deeper levels of a document are estimated from their first elements.
-const DEPTH_MAX: usize = 4;
 
 /// True if a function may take long for this value.
 #[inline]
@@ -37,9 +34,9 @@ pub(super) fn size(value: &Datum) -> usize {
         Datum::Bytea(bytes) => bytes.len(),
         // Division and output take time that grows with the square of the digits.
         Datum::Numeric(number) => number.big_words().pow(2) / 8,
-        Datum::Array(array) => list_size(&array.values, size),
+        Datum::Array(array) => list_size(&array.values),
         Datum::Record(record) => fields_size(&record.values),
-        Datum::Jsonb(document) => document_size(document, DEPTH_MAX),
+        Datum::Jsonb(document) => document.stored().len(),
         _ => 0,
     }
 }
@@ -48,36 +45,9 @@ fn fields_size(fields: &[Datum]) -> usize {
     fields.iter().map(size).fold(0, usize::saturating_add)
 }
 
-fn document_size(document: &Jsonb, depth: usize) -> usize {
-    let below = |part: &Jsonb| match depth {
-        0 => deep_size(part),
-        _ => document_size(part, depth - 1),
-    };
-    match document {
-        Jsonb::String(text) => text.len(),
-        Jsonb::Array(elements) => list_size(elements, below),
-        Jsonb::Object(members) => list_size(members, |(_, value)| below(value)),
-        _ => 0,
-    }
-}
-
-/// A document that has doubled itself many times has short lists on all levels.
-fn deep_size(mut part: &Jsonb) -> usize {
-    let mut count = 1usize;
-    loop {
-        let (len, first) = match part {
-            Jsonb::Array(elements) => (elements.len(), elements.first()),
-            Jsonb::Object(members) => (members.len(), members.first().map(|(_, value)| value)),
-            _ => (0, None),
-        };
-        let Some(first) = first else { return count.saturating_mul(ELEMENT_BYTES) };
-        (count, part) = (count.saturating_mul(len), first);
-    }
-}
-
-fn list_size<T>(list: &[T], size: impl Fn(&T) -> usize) -> usize {
+fn list_size(list: &[Datum]) -> usize {
     let contents = match list.len() {
-        0..=SHORT_LIST => list.iter().map(size).fold(0, usize::saturating_add),
+        0..=SHORT_LIST => fields_size(list),
         count => {
             let samples = [0, count / 2, count - 1].map(|at| size(&list[at]));
             (samples.into_iter().fold(0, usize::saturating_add) / 3).saturating_mul(count)

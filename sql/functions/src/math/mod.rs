@@ -9,8 +9,8 @@ pub(super) mod trigonometry;
 
 use super::arithmetic::{check_overflow, check_underflow, rem2, rem4, rem8};
 use super::errors::invalid_parameter;
-use super::native::{Native, int4_of, integer_of, numeric, numeric_of};
-use super::{EvalContext, Function, Operator, numeric_ops};
+use super::native::{Native, integer_of, numeric, numeric_of};
+use super::{Call, EvalContext, Function, Operator, Value, numeric_ops};
 use divisor::{gcd, gcd_numeric, lcm, lcm_numeric};
 use power::{exp_float, ln_float, log10_float, power_float, sqrt_float};
 use types::oid::{FLOAT4, FLOAT8, INT2, INT4, INT8, NUMERIC};
@@ -36,24 +36,24 @@ fn abs(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     })
 }
 
-fn ceil(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    numeric(math::ceil(numeric_of(&args[0])?)?)
+fn ceil(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    math::ceil(&*args.numeric(0)?).map(Value::from)
 }
 
-fn floor(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    numeric(math::floor(numeric_of(&args[0])?)?)
+fn floor(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    math::floor(&*args.numeric(0)?).map(Value::from)
 }
 
 /// `round(numeric [, places])`.
-fn round(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let places = args.get(1).map_or(Ok(0), int4_of)?;
-    numeric(math::round(numeric_of(&args[0])?, places)?)
+fn round(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let places = if args.len() > 1 { args.int4(1)? } else { 0 };
+    math::round(&*args.numeric(0)?, places).map(Value::from)
 }
 
 /// `trunc(numeric [, places])`.
-fn trunc(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let places = args.get(1).map_or(Ok(0), int4_of)?;
-    numeric(math::trunc(numeric_of(&args[0])?, places)?)
+fn trunc(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let places = if args.len() > 1 { args.int4(1)? } else { 0 };
+    math::trunc(&*args.numeric(0)?, places).map(Value::from)
 }
 
 fn increment(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -85,8 +85,8 @@ fn log(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     numeric(math::log(numeric_of(&args[0])?, numeric_of(&args[1])?)?)
 }
 
-fn div_trunc(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    numeric(math::div_trunc(numeric_of(&args[0])?, numeric_of(&args[1])?)?)
+fn div_trunc(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    math::div_trunc(&*args.numeric(0)?, &*args.numeric(1)?).map(Value::from)
 }
 
 fn scale(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -184,17 +184,17 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("abs", &[FLOAT4], FLOAT4, abs),
     Function::new("abs", F, FLOAT8, abs),
     Function::new("abs", N, NUMERIC, abs),
-    Function::new("ceil", N, NUMERIC, ceil),
+    Function::borrowing("ceil", N, NUMERIC, ceil),
     Function::new("ceil", F, FLOAT8, ceil_float),
-    Function::new("ceiling", N, NUMERIC, ceil),
+    Function::borrowing("ceiling", N, NUMERIC, ceil),
     Function::new("ceiling", F, FLOAT8, ceil_float),
-    Function::new("floor", N, NUMERIC, floor),
+    Function::borrowing("floor", N, NUMERIC, floor),
     Function::new("floor", F, FLOAT8, floor_float),
-    Function::new("round", N, NUMERIC, round),
-    Function::new("round", NI, NUMERIC, round),
+    Function::borrowing("round", N, NUMERIC, round),
+    Function::borrowing("round", NI, NUMERIC, round),
     Function::new("round", F, FLOAT8, round_float),
-    Function::new("trunc", N, NUMERIC, trunc),
-    Function::new("trunc", NI, NUMERIC, trunc),
+    Function::borrowing("trunc", N, NUMERIC, trunc),
+    Function::borrowing("trunc", NI, NUMERIC, trunc),
     Function::new("trunc", F, FLOAT8, trunc_float),
     Function::new("numeric_inc", N, NUMERIC, increment),
     Function::new("sign", N, NUMERIC, sign),
@@ -219,8 +219,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("mod", &[INT2, INT2], INT2, rem2),
     Function::new("mod", &[INT4, INT4], INT4, rem4),
     Function::new("mod", &[INT8, INT8], INT8, rem8),
-    Function::new("mod", NN, NUMERIC, numeric_ops::rem),
-    Function::new("div", NN, NUMERIC, div_trunc),
+    Function::borrowing("mod", NN, NUMERIC, numeric_ops::rem),
+    Function::borrowing("div", NN, NUMERIC, div_trunc),
     Function::new("scale", N, INT4, scale),
     Function::new("min_scale", N, INT4, min_scale),
     Function::new("trim_scale", N, NUMERIC, trim_scale),

@@ -1,38 +1,36 @@
 //! Concatenation, quoting, numbers as text, encodings.
 
 use super::{check_room, too_long};
+use crate::casts::{push_as_text, trimmed};
 use crate::errors::invalid_parameter;
 use crate::native::{Native, bytes_of, integer_of, text as text_result, text_of};
-use crate::{EvalContext, Function, Operator};
+use crate::{Call, EvalContext, Function, Operator, Value};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use grammar::keywords::Quoting;
 use types::oid::*;
 use types::text::BYTES_MAX;
-use types::{Datum, SqlError, SqlResult, SqlType, bytea, compare};
+use types::{Datum, SqlError, SqlResult, SqlType, bytea};
 
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
 
-/// The text of an argument of any type, by its output function.
-pub(crate) fn shown(args: Args<'_>, at: usize, context: Context<'_, '_>) -> String {
-    let ty = context.arg_type(at, &args[at]);
-    types::text::to_string(&args[at], ty, context.settings)
-}
-
-fn concat_operator(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (a, b) = (text_of(&args[0])?, text_of(&args[1])?);
+fn concat_operator(Call { args, out, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let (a, b) = (args.text(0)?, args.text(1)?);
     check_room(a, b.len())?;
-    let mut out = String::with_capacity(a.len() + b.len());
+    out.reserve(a.len() + b.len());
     out.push_str(a);
     out.push_str(b);
-    text_result(out)
+    Ok(Value::Text(out))
 }
 
 /// `text || anything` and the reverse: by the cast to text, which writes booleans out.
-fn concat_any(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    concat_operator(&[cast_to_text(args, 0, context)?, cast_to_text(args, 1, context)?], context)
+fn concat_any(mut call: Call<'_>) -> SqlResult<Value<'_>> {
+    push_as_text(&mut call, 0)?;
+    push_as_text(&mut call, 1)?;
+    check_room(call.out, 0)?;
+    Ok(Value::Text(call.out))
 }
 
 fn cast_to_text(args: Args<'_>, at: usize, context: Context<'_, '_>) -> SqlResult<Datum> {
@@ -48,37 +46,42 @@ fn concat_bytea(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Bytes::from([&a[..], &b[..]].concat()).put())
 }
 
-/// `concat(...)`: NULLs are left out.
-fn concat(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    joined(present_places(args, 0).map(|at| shown(args, at, context)), "")
+/// `concat(...)`.
+fn concat(call: Call<'_>) -> SqlResult<Value<'_>> {
+    join_arguments(call, 0, "")
 }
 
 /// `concat_ws(separator, ...)`.
-fn concat_ws(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    if matches!(args[0], Datum::Null) {
-        return Ok(Datum::Null);
+fn concat_ws(call: Call<'_>) -> SqlResult<Value<'_>> {
+    if call.args.is_null(0) {
+        return Ok(Value::NULL);
     }
+    let separator = call.args.text(0)?;
+    join_arguments(call, 1, separator)
+}
 
+/// Joins the arguments from a place on.
+fn join_arguments<'a>(call: Call<'a>, from: usize, separator: &str) -> SqlResult<Value<'a>> {
     // A NULL leaves no separator behind: `concat_ws(',', 'a', NULL, 'b')` is `a,b`.
-    let parts = present_places(args, 1).map(|at| shown(args, at, context));
-    joined(parts, text_of(&args[0])?)
+    let Call { args, context, .. } = call;
+    let present = (from..args.len()).filter(|at| !args.is_null(*at));
+    join(call, present.map(|at| (args.value(at), args.type_of(at, context))), separator)
 }
 
-/// The places of the arguments that are not NULL, from a place on.
-fn present_places(args: Args<'_>, from: usize) -> impl Iterator<Item = usize> {
-    (from..args.len()).filter(|&at| !matches!(args[at], Datum::Null))
-}
-
-/// Texts with a separator between them.
-pub(crate) fn joined(parts: impl Iterator<Item = String>, separator: &str) -> SqlResult<Datum> {
-    let mut out = String::new();
-    for (at, part) in parts.enumerate() {
+/// The texts of values with a separator between them.
+pub(crate) fn join<'a>(
+    Call { context, out, .. }: Call<'a>,
+    parts: impl Iterator<Item = (Value<'a>, SqlType)>,
+    separator: &str,
+) -> SqlResult<Value<'a>> {
+    for (at, (part, ty)) in parts.enumerate() {
         let separator = if at > 0 { separator } else { "" };
-        check_room(&out, separator.len() + part.len())?;
+        let known = if let Value::Text(text) = part { text.len() } else { 0 };
+        check_room(out, separator.len() + known)?;
         out.push_str(separator);
-        out.push_str(&part);
+        part.format(ty, context.settings, out);
     }
-    text_result(out)
+    Ok(Value::Text(out))
 }
 
 fn to_hex(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -130,19 +133,19 @@ fn quote_nullable(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> 
     quote_literal(args, context)
 }
 
-fn encode(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let bytes = bytes_of(&args[0])?;
-    let mut out = String::new();
+fn encode(Call { args, out, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let bytes = args.bytes(0)?;
 
     // PostgreSQL takes the names in any case: `'HEX'`.
-    match text_of(&args[1])?.to_ascii_lowercase().as_str() {
-        "hex" => bytea::encode_hex(bytes, &mut out),
-        "escape" => bytes.iter().for_each(|byte| push_escaped(*byte, &mut out)),
-        "base64" => base64_encode(bytes, &mut out),
-        _ => return Err(unknown_encoding(text_of(&args[1])?)),
+    let name = args.text(1)?;
+    match ["hex", "escape", "base64"].into_iter().find(|own| own.eq_ignore_ascii_case(name)) {
+        Some("hex") => bytea::encode_hex(bytes, out),
+        Some("escape") => bytes.iter().for_each(|byte| push_escaped(*byte, out)),
+        Some(_) => base64_encode(bytes, out),
+        None => return Err(unknown_encoding(name)),
     }
 
-    text_result(out)
+    Ok(Value::Text(out))
 }
 
 /// Appends a byte in the encoding `escape`.
@@ -173,8 +176,10 @@ fn unknown_encoding(name: &str) -> SqlError {
 /// RFC 2045: a new line after every 76 characters, as in PostgreSQL also behind the last of them.
 fn base64_encode(bytes: &[u8], out: &mut String) {
     const LINE_BYTES: usize = 57;
+    let mut digits = [0; LINE_BYTES / 3 * 4];
     for line in bytes.chunks(LINE_BYTES) {
-        STANDARD.encode_string(line, out);
+        let length = STANDARD.encode_slice(line, &mut digits).expect("a line has room");
+        out.push_str(&String::from_utf8_lossy(&digits[..length]));
         if line.len() == LINE_BYTES {
             out.push('\n');
         }
@@ -226,17 +231,15 @@ fn base64_digit(c: char) -> SqlResult<u32> {
     })
 }
 
-/// `text(char(n))` and the like drop the padding.
-fn trimmed(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    text_result(compare::trim_pad(text_of(&args[0])?))
-}
-
 const T: &[Oid] = &[TEXT];
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    Function::new("concat", &[ANY], TEXT, concat).variadic().null_aware().stable(),
-    Function::new("concat_ws", &[TEXT, ANY], TEXT, concat_ws).variadic().null_aware().stable(),
-    Function::new("textcat", &[TEXT, TEXT], TEXT, concat_operator),
+    Function::borrowing("concat", &[ANY], TEXT, concat).variadic().null_aware().stable(),
+    Function::borrowing("concat_ws", &[TEXT, ANY], TEXT, concat_ws)
+        .variadic()
+        .null_aware()
+        .stable(),
+    Function::borrowing("textcat", &[TEXT, TEXT], TEXT, concat_operator),
     Function::new("to_bin", &[INT4], TEXT, to_bin),
     Function::new("to_bin", &[INT8], TEXT, to_bin),
     Function::new("to_oct", &[INT4], TEXT, to_oct),
@@ -256,14 +259,14 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("quote_literal", &[ANYELEMENT], TEXT, quote_literal).stable(),
     Function::new("quote_nullable", T, TEXT, quote_nullable).null_aware(),
     Function::new("quote_nullable", &[ANYELEMENT], TEXT, quote_nullable).null_aware().stable(),
-    Function::new("encode", &[BYTEA, TEXT], TEXT, encode),
+    Function::borrowing("encode", &[BYTEA, TEXT], TEXT, encode),
     Function::new("decode", &[TEXT, TEXT], BYTEA, decode),
-    Function::new("text", &[BPCHAR], TEXT, trimmed),
+    Function::borrowing("text", &[BPCHAR], TEXT, trimmed),
 ];
 
 pub(super) const OPERATORS: &[Operator] = &[
-    Operator::new("||", TEXT, TEXT, TEXT, concat_operator),
-    Operator::new("||", TEXT, ANYNONARRAY, TEXT, concat_any).stable(),
-    Operator::new("||", ANYNONARRAY, TEXT, TEXT, concat_any).stable(),
+    Operator::borrowing("||", TEXT, TEXT, TEXT, concat_operator),
+    Operator::borrowing("||", TEXT, ANYNONARRAY, TEXT, concat_any).stable(),
+    Operator::borrowing("||", ANYNONARRAY, TEXT, TEXT, concat_any).stable(),
     Operator::new("||", BYTEA, BYTEA, BYTEA, concat_bytea),
 ];

@@ -1,18 +1,30 @@
 //! Small and capital letters.
 
-use super::{Args, Context};
-use crate::Function;
-use crate::native::{text as text_result, text_of};
+use crate::{Call, Function, Value};
+use types::SqlResult;
 use types::oid::*;
-use types::{Datum, SqlResult};
 
 /// Small letters, character by character, as C's towlower: a final sigma is no special case.
 pub(crate) fn lower_case(text: &str) -> String {
-    if text.is_ascii() { text.to_ascii_lowercase() } else { text.chars().map(small).collect() }
+    let mut out = String::new();
+    push_lower_case(text, false, &mut out);
+    out
+}
+
+/// Appends the same. With `only_ascii` other letters stay as they are.
+pub(super) fn push_lower_case(text: &str, only_ascii: bool, out: &mut String) {
+    let start = out.len();
+    if only_ascii || text.is_ascii() {
+        out.push_str(text);
+        out[start..].make_ascii_lowercase();
+    } else {
+        out.extend(text.chars().map(small));
+    }
 }
 
 fn small(c: char) -> char {
     match c {
+        '\0'..='\x7f' => c.to_ascii_lowercase(),
         'İ' => 'i',
         _ => single(c, c.to_lowercase()),
     }
@@ -21,6 +33,7 @@ fn small(c: char) -> char {
 fn capital(c: char) -> char {
     let moved = |by: u32| char::from_u32(c as u32 + by).unwrap_or(c);
     match c {
+        '\0'..='\x7f' => c.to_ascii_uppercase(),
         // Greek letters with a small iota below. The capitals of Unicode have a large one beside them.
         '\u{1f80}'..='\u{1f87}' | '\u{1f90}'..='\u{1f97}' | '\u{1fa0}'..='\u{1fa7}' => moved(8),
         '\u{1fb3}' | '\u{1fc3}' | '\u{1ff3}' => moved(9),
@@ -28,13 +41,20 @@ fn capital(c: char) -> char {
     }
 }
 
-fn lower(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    text_result(lower_case(text_of(&args[0])?))
+fn lower(Call { args, out, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    push_lower_case(args.text(0)?, false, out);
+    Ok(Value::Text(out))
 }
 
-fn upper(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let text = text_of(&args[0])?;
-    text_result(text.chars().map(capital).collect::<String>())
+fn upper(Call { args, out, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let text = args.text(0)?;
+    if text.is_ascii() {
+        out.push_str(text);
+        out.make_ascii_uppercase();
+    } else {
+        out.extend(text.chars().map(capital));
+    }
+    Ok(Value::Text(out))
 }
 
 /// The mapping when it is one character, else the character itself (`ß` stays).
@@ -45,24 +65,23 @@ fn single(c: char, mut mapped: impl Iterator<Item = char>) -> char {
     }
 }
 
-fn initcap(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
+fn initcap(Call { args, out, .. }: Call<'_>) -> SqlResult<Value<'_>> {
     let mut in_word = false;
-    let mut out = String::new();
-    for c in text_of(&args[0])?.chars() {
+    for c in args.text(0)?.chars() {
         out.push(if in_word { small(c) } else { capital(c) });
 
         // A digit is part of a word, so in `2nd` the letters stay small.
         in_word = c.is_alphanumeric();
     }
-    text_result(out)
+    Ok(Value::Text(out))
 }
 
 const T: &[Oid] = &[TEXT];
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    Function::new("lower", T, TEXT, lower),
+    Function::borrowing("lower", T, TEXT, lower),
     // Only ICU folds otherwise.
-    Function::new("casefold", T, TEXT, lower),
-    Function::new("upper", T, TEXT, upper),
-    Function::new("initcap", T, TEXT, initcap),
+    Function::borrowing("casefold", T, TEXT, lower),
+    Function::borrowing("upper", T, TEXT, upper),
+    Function::borrowing("initcap", T, TEXT, initcap),
 ];

@@ -1,10 +1,10 @@
 //! Functions that change text: parts, replacing, repeating, single bytes.
 
 use super::{Args, Context, check_room, too_long};
-use crate::Function;
 use crate::errors::{invalid_parameter, negative_length, subscript_problem};
-use crate::long_work::make_result;
-use crate::native::{Native, bytes_of, int4_of, text as text_result, text_of};
+use crate::long_work::make_text;
+use crate::native::{Native, bytes_of, int4_of};
+use crate::{Call, Function, Value};
 use bytes::Bytes;
 use types::oid::*;
 use types::text::BYTES_MAX;
@@ -17,8 +17,8 @@ fn slice(text: &str, from: i32, count: Option<i32>) -> SqlResult<&str> {
 
     // Places in front of the text count too: `substring('abc', -1, 3)` is `a`.
     let (start, end) = (start.max(0) as usize, end.max(0) as usize);
-    let first = byte_position(text, start);
-    Ok(&text[first..byte_position(text, end).max(first)])
+    let rest = &text[byte_position(text, start)..];
+    Ok(&rest[..byte_position(rest, end.saturating_sub(start))])
 }
 
 /// The place behind a part of this length. Without a length the part goes to the end.
@@ -31,17 +31,17 @@ fn end_of_part(start: i64, count: Option<i32>) -> SqlResult<i64> {
 }
 
 /// Where a character begins, counted from 0. The end of the text if it has no such character.
-fn byte_position(text: &str, character: usize) -> usize {
-    // In ASCII text each character is one byte.
-    if text.is_ascii() {
+pub(super) fn byte_position(text: &str, character: usize) -> usize {
+    // No character is shorter than a byte, and in ASCII text none is longer.
+    if character >= text.len() || text.as_bytes()[..character].is_ascii() {
         return character.min(text.len());
     }
     text.char_indices().nth(character).map_or(text.len(), |(at, _)| at)
 }
 
-fn substring(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let count = args.get(2).map(int4_of).transpose()?;
-    text_result(slice(text_of(&args[0])?, int4_of(&args[1])?, count)?)
+fn substring(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let count = (args.len() > 2).then(|| args.int4(2)).transpose()?;
+    Ok(Value::Text(slice(args.text(0)?, args.int4(1)?, count)?))
 }
 
 fn substring_bytea(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -60,17 +60,17 @@ fn substring_bytea(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 /// `left(text, n)`; a negative n leaves out so many at the end.
-fn left(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (text, count) = (text_of(&args[0])?, int4_of(&args[1])?);
-    let kept = signed_count(text, count);
-    text_result(text.chars().take(kept).collect::<String>())
+fn left(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let (text, count) = (args.text(0)?, args.int4(1)?);
+    let kept = usize::try_from(count).unwrap_or_else(|_| signed_count(text, count));
+    Ok(Value::Text(&text[..byte_position(text, kept)]))
 }
 
 /// `right(text, n)`; a negative n leaves out so many at the start.
-fn right(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (text, count) = (text_of(&args[0])?, int4_of(&args[1])?);
+fn right(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let (text, count) = (args.text(0)?, args.int4(1)?);
     let skipped = text.chars().count() - signed_count(text, count);
-    text_result(text.chars().skip(skipped).collect::<String>())
+    Ok(Value::Text(&text[byte_position(text, skipped)..]))
 }
 
 fn signed_count(text: &str, count: i32) -> usize {
@@ -82,10 +82,10 @@ fn signed_count(text: &str, count: i32) -> usize {
     }
 }
 
-fn replace(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (text, from, to) = (text_of(&args[0])?, text_of(&args[1])?, text_of(&args[2])?);
+fn replace(Call { args, out, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let (text, from, to) = (args.text(0)?, args.text(1)?, args.text(2)?);
     if from.is_empty() {
-        return Ok(args[0].clone());
+        return Ok(Value::Text(text));
     }
 
     // A short text may become a very long one. This is known before it is made.
@@ -93,13 +93,31 @@ fn replace(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
         let more = text.matches(from).count().saturating_mul(to.len() - from.len());
         check_room(text, more)?;
     }
-    text_result(text.replace(from, to))
+
+    let mut copied = 0;
+    for_each_match(text, from, |at| {
+        out.push_str(&text[copied..at]);
+        out.push_str(to);
+        copied = at + from.len();
+        true
+    });
+    out.push_str(&text[copied..]);
+    Ok(Value::Text(out))
+}
+
+/// Visits the places at which a text has another that is not empty, from the left, until `visit` returns false.
+fn for_each_match(text: &str, wanted: &str, mut visit: impl FnMut(usize) -> bool) {
+    // A search for several bytes has to prepare itself, which takes longer than to read a short text.
+    match *wanted.as_bytes() {
+        [byte] => text.bytes().enumerate().all(|(at, own)| own != byte || visit(at)),
+        _ => text.match_indices(wanted).all(|(at, _)| visit(at)),
+    };
 }
 
 /// `translate(text, from, to)`: character by character; what has no counterpart goes.
-fn translate(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (from, to) = (text_of(&args[1])?, text_of(&args[2])?);
-    let mapped = text_of(&args[0])?.chars().filter_map(|c| {
+fn translate(Call { args, out, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let (from, to) = (args.text(1)?, args.text(2)?);
+    let mapped = args.text(0)?.chars().filter_map(|c| {
         // Of equal characters in `from` the first one counts.
         match from.chars().position(|candidate| candidate == c) {
             // Without a counterpart the character is removed.
@@ -107,58 +125,73 @@ fn translate(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
             None => Some(c),
         }
     });
-    text_result(mapped.collect::<String>())
+    out.extend(mapped);
+    Ok(Value::Text(out))
 }
 
 /// `split_part(text, delimiter, n)`; negative n counts from the end.
-fn split_part(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (text, delimiter, n) = (text_of(&args[0])?, text_of(&args[1])?, int4_of(&args[2])?);
+fn split_part(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let (text, delimiter, n) = (args.text(0)?, args.text(1)?, args.int4(2)?);
     if n == 0 {
         return Err(invalid_parameter("field position must not be zero"));
     }
 
     // An empty delimiter does not cut, so the whole text is the only part.
     if delimiter.is_empty() {
-        return text_result(if n == 1 || n == -1 { text } else { "" });
+        return Ok(Value::Text(if n == 1 || n == -1 { text } else { "" }));
     }
 
-    let part = if n > 0 {
-        text.split(delimiter).nth(n as usize - 1)
-    } else {
-        // Places from the end are known only when all parts are.
-        text.split(delimiter)
-            .collect::<Vec<_>>()
-            .into_iter()
-            .rev()
-            .nth(n.unsigned_abs() as usize - 1)
-    };
-    text_result(part.unwrap_or(""))
+    // Places from the end are known only when all parts are.
+    let mut ahead = i64::from(n) - 1;
+    if n < 0 {
+        ahead += 2 + text.matches(delimiter).count() as i64;
+    }
+
+    let (mut start, mut end) = (0, text.len());
+    for_each_match(text, delimiter, |at| {
+        if ahead == 0 {
+            end = at;
+            return false;
+        }
+        (start, ahead) = (at + delimiter.len(), ahead - 1);
+        true
+    });
+    Ok(Value::Text(if ahead == 0 { &text[start..end] } else { "" }))
 }
 
-fn reverse(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    text_result(text_of(&args[0])?.chars().rev().collect::<String>())
+fn reverse(Call { args, out, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    out.extend(args.text(0)?.chars().rev());
+    Ok(Value::Text(out))
 }
 
 fn reverse_bytes(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Bytea(bytes_of(&args[0])?.iter().rev().copied().collect()))
 }
 
-fn repeat(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    let (text, count) = (args[0].clone(), int4_of(&args[1])?.max(0) as usize);
-    let bytes = text_of(&text)?.len().saturating_mul(count);
+fn repeat(call: Call<'_>) -> SqlResult<Value<'_>> {
+    let bytes = call.args.text(0)?.len().saturating_mul(call.args.int4(1)?.max(0) as usize);
     if bytes > BYTES_MAX {
         return Err(too_long());
     }
-    make_result(context.env, bytes, move || text_result(text_of(&text)?.repeat(count)))
+
+    make_text(call, bytes, |args, out| {
+        let text = args.text(0)?;
+        let bytes = text.len() * args.int4(1)?.max(0) as usize;
+        out.push_str(if bytes > 0 { text } else { "" });
+        while out.len() < bytes {
+            out.extend_from_within(..out.len().min(bytes - out.len()));
+        }
+        Ok(())
+    })
 }
 
 /// `overlay(text placing other from start [for count])`.
-fn overlay(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    let (text, other, start) = (text_of(&args[0])?, text_of(&args[1])?, int4_of(&args[2])?);
-    let count = match args.get(3) {
-        Some(count) => int4_of(count)?,
+fn overlay(Call { args, out, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let (text, other, start) = (args.text(0)?, args.text(1)?, args.int4(2)?);
+    let count = match args.len() {
+        4 => args.int4(3)?,
         // As much is replaced as is put in.
-        None => other.chars().count() as i32,
+        _ => other.chars().count() as i32,
     };
 
     // PostgreSQL has the message of a negative length for such a place too.
@@ -168,7 +201,8 @@ fn overlay(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 
     let after = start.checked_add(count).ok_or_else(|| SqlError::out_of_range("integer"))?;
     let head = slice(text, 1, Some(start - 1))?;
-    text_result(format!("{head}{other}{}", slice(text, after, None)?))
+    out.extend([head, other, slice(text, after, None)?]);
+    Ok(Value::Text(out))
 }
 
 fn get_byte(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -196,24 +230,24 @@ fn index_range(at: i32, bytes: &Bytes) -> SqlError {
 const T: &[Oid] = &[TEXT];
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    Function::new("substring", &[TEXT, INT4], TEXT, substring),
-    Function::new("substring", &[TEXT, INT4, INT4], TEXT, substring),
+    Function::borrowing("substring", &[TEXT, INT4], TEXT, substring),
+    Function::borrowing("substring", &[TEXT, INT4, INT4], TEXT, substring),
     Function::new("substring", &[BYTEA, INT4], BYTEA, substring_bytea),
     Function::new("substring", &[BYTEA, INT4, INT4], BYTEA, substring_bytea),
-    Function::new("substr", &[TEXT, INT4], TEXT, substring),
-    Function::new("substr", &[TEXT, INT4, INT4], TEXT, substring),
+    Function::borrowing("substr", &[TEXT, INT4], TEXT, substring),
+    Function::borrowing("substr", &[TEXT, INT4, INT4], TEXT, substring),
     Function::new("substr", &[BYTEA, INT4], BYTEA, substring_bytea),
     Function::new("substr", &[BYTEA, INT4, INT4], BYTEA, substring_bytea),
-    Function::new("left", &[TEXT, INT4], TEXT, left),
-    Function::new("right", &[TEXT, INT4], TEXT, right),
-    Function::new("replace", &[TEXT, TEXT, TEXT], TEXT, replace),
-    Function::new("translate", &[TEXT, TEXT, TEXT], TEXT, translate),
-    Function::new("split_part", &[TEXT, TEXT, INT4], TEXT, split_part),
-    Function::new("reverse", T, TEXT, reverse),
+    Function::borrowing("left", &[TEXT, INT4], TEXT, left),
+    Function::borrowing("right", &[TEXT, INT4], TEXT, right),
+    Function::borrowing("replace", &[TEXT, TEXT, TEXT], TEXT, replace),
+    Function::borrowing("translate", &[TEXT, TEXT, TEXT], TEXT, translate),
+    Function::borrowing("split_part", &[TEXT, TEXT, INT4], TEXT, split_part),
+    Function::borrowing("reverse", T, TEXT, reverse),
     Function::new("reverse", &[BYTEA], BYTEA, reverse_bytes),
-    Function::new("repeat", &[TEXT, INT4], TEXT, repeat),
-    Function::new("overlay", &[TEXT, TEXT, INT4], TEXT, overlay),
-    Function::new("overlay", &[TEXT, TEXT, INT4, INT4], TEXT, overlay),
+    Function::borrowing("repeat", &[TEXT, INT4], TEXT, repeat),
+    Function::borrowing("overlay", &[TEXT, TEXT, INT4], TEXT, overlay),
+    Function::borrowing("overlay", &[TEXT, TEXT, INT4, INT4], TEXT, overlay),
     Function::new("get_byte", &[BYTEA, INT4], INT4, get_byte),
     Function::new("set_byte", &[BYTEA, INT4, INT4], BYTEA, set_byte),
 ];

@@ -1,12 +1,13 @@
 //! `format`.
 
-use super::build::{quote_literal_text, shown};
+use super::build::quote_literal_text;
 use super::check_room;
+use crate::declare::Args;
 use crate::errors::{invalid_parameter, null_not_allowed};
-use crate::native::{text as text_result, text_of};
-use crate::{EvalContext, Function};
+use crate::{Call, EvalContext, Function, Value};
+use std::borrow::Cow;
 use types::oid::*;
-use types::{Datum, SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult, sqlstate};
 
 /// One `%` specification.
 #[derive(Default)]
@@ -39,16 +40,14 @@ fn too_few_arguments() -> SqlError {
 }
 
 /// `format(text, ...)`.
-fn format(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
-    if matches!(args[0], Datum::Null) {
-        return Ok(Datum::Null);
+fn format(Call { args, context, out }: Call<'_>) -> SqlResult<Value<'_>> {
+    if args.is_null(0) {
+        return Ok(Value::NULL);
     }
-
-    let mut out = String::new();
 
     // The first argument is the template itself.
     let mut next = 1;
-    let mut rest = text_of(&args[0])?;
+    let mut rest = args.text(0)?;
     while let Some(at) = rest.find('%') {
         out.push_str(&rest[..at]);
         rest = &rest[at + 1..];
@@ -76,11 +75,11 @@ fn format(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
             return Err(too_few_arguments());
         }
         let piece = convert(kind, args, at, context)?;
-        pad(&piece, width, specification.left, &mut out)?;
+        pad(&piece, width, specification.left, out)?;
     }
 
     out.push_str(rest);
-    text_result(out)
+    Ok(Value::Text(out))
 }
 
 /// `[n$][-][width]`.
@@ -161,7 +160,7 @@ fn take_place(position: Option<usize>, next: &mut usize) -> usize {
 
 fn width_of(
     specification: &Specification,
-    args: &[Datum],
+    args: Args<'_>,
     next: &mut usize,
     context: &EvalContext<'_>,
 ) -> SqlResult<i64> {
@@ -172,23 +171,33 @@ fn width_of(
         Width::Argument(position) => take_place(position, next),
     };
 
-    match args.get(at) {
-        None => Err(too_few_arguments()),
-        // A NULL stands for no width.
-        Some(Datum::Null) => Ok(0),
-        Some(_) => {
-            let text = shown(args, at, context);
-            text.trim().parse().map_err(|_| SqlError::invalid_text("integer", &text))
-        }
+    if at >= args.len() {
+        return Err(too_few_arguments());
     }
+    // A NULL stands for no width.
+    if args.is_null(at) {
+        return Ok(0);
+    }
+    let text = shown(args, at, context);
+    text.trim().parse().map_err(|_| SqlError::invalid_text("integer", &text))
 }
 
-fn convert(kind: char, args: &[Datum], at: usize, context: &EvalContext<'_>) -> SqlResult<String> {
-    if matches!(args[at], Datum::Null) {
+/// The text of an argument of any type, by its output function.
+fn shown<'a>(args: Args<'a>, at: usize, context: &EvalContext<'_>) -> Cow<'a, str> {
+    args.value(at).to_text(args.type_of(at, context), context.settings)
+}
+
+fn convert<'a>(
+    kind: char,
+    args: Args<'a>,
+    at: usize,
+    context: &EvalContext<'_>,
+) -> SqlResult<Cow<'a, str>> {
+    if args.is_null(at) {
         return match kind {
-            's' => Ok(String::new()),
+            's' => Ok("".into()),
             // Without quotes, because `'NULL'` would be a text.
-            'L' => Ok("NULL".to_owned()),
+            'L' => Ok("NULL".into()),
             _ => Err(null_not_allowed("null values cannot be formatted as an SQL identifier")),
         };
     }
@@ -197,8 +206,8 @@ fn convert(kind: char, args: &[Datum], at: usize, context: &EvalContext<'_>) -> 
     Ok(match kind {
         // `%s` takes the text as it is.
         's' => text,
-        'I' => grammar::keywords::Quoting::of(context.settings).name(&text),
-        _ => quote_literal_text(&text),
+        'I' => grammar::keywords::Quoting::of(context.settings).name(&text).into(),
+        _ => quote_literal_text(&text).into(),
     })
 }
 
@@ -219,6 +228,6 @@ fn pad(piece: &str, width: i64, left: bool, out: &mut String) -> SqlResult<()> {
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    Function::new("format", &[TEXT], TEXT, format).null_aware().stable(),
-    Function::new("format", &[TEXT, ANY], TEXT, format).variadic().null_aware().stable(),
+    Function::borrowing("format", &[TEXT], TEXT, format).null_aware().stable(),
+    Function::borrowing("format", &[TEXT, ANY], TEXT, format).variadic().null_aware().stable(),
 ];

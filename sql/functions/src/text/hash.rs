@@ -1,20 +1,22 @@
 //! `md5`, the `sha` family and checksums.
 
-use crate::native::{Native, bytes_of, text as text_result, text_of};
-use crate::{EvalContext, Function};
+use crate::native::{Native, bytes_of};
+use crate::{Call, EvalContext, Function, Value};
 use bytes::Bytes;
 use md5::Md5;
 use sha1::Sha1;
 use sha2::{Digest, Sha224, Sha256, Sha384, Sha512};
 use types::oid::*;
-use types::{Datum, SqlResult};
+use types::{Datum, SqlResult, bytea};
 
-fn md5_text(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    text_result(const_hex::encode(md5(text_of(&args[0])?.as_bytes())))
+fn md5_text(Call { args, out, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    bytea::encode_hex(&md5(args.text(0)?.as_bytes()), out);
+    Ok(Value::Text(out))
 }
 
-fn md5_bytea(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    text_result(const_hex::encode(md5(bytes_of(&args[0])?)))
+fn md5_bytea(Call { args, out, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    bytea::encode_hex(&md5(args.bytes(0)?), out);
+    Ok(Value::Text(out))
 }
 
 fn sha224_bytea(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -63,8 +65,8 @@ pub(crate) fn sha1(message: &[u8]) -> [u8; 20] {
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("crc32", &[BYTEA], INT8, crc::<0xedb8_8320>),
     Function::new("crc32c", &[BYTEA], INT8, crc::<0x82f6_3b78>),
-    Function::new("md5", &[TEXT], TEXT, md5_text),
-    Function::new("md5", &[BYTEA], TEXT, md5_bytea),
+    Function::borrowing("md5", &[TEXT], TEXT, md5_text),
+    Function::borrowing("md5", &[BYTEA], TEXT, md5_bytea),
     Function::new("sha224", &[BYTEA], BYTEA, sha224_bytea),
     Function::new("sha256", &[BYTEA], BYTEA, sha256_bytea),
     Function::new("sha384", &[BYTEA], BYTEA, sha384_bytea),

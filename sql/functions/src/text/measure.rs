@@ -1,26 +1,26 @@
 //! Lengths, positions, codes.
 
 use crate::errors::invalid_parameter;
-use crate::native::{bytes_of, int4_of, text as text_result, text_of};
-use crate::{EvalContext, Function};
+use crate::native::{bytes_of, int4_of, text as text_result};
+use crate::{Call, EvalContext, Function, Value};
 use types::oid::*;
 use types::{Datum, SqlError, SqlResult, compare, sqlstate};
 
-fn char_length(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    Ok(Datum::Int4(text_of(&args[0])?.chars().count() as i32))
+fn char_length(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    Ok(Value::from(args.text(0)?.chars().count() as i32))
 }
 
 /// `char(n)`: padding does not count.
-fn bpchar_length(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    Ok(Datum::Int4(compare::trim_pad(text_of(&args[0])?).chars().count() as i32))
+fn bpchar_length(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    Ok(Value::from(compare::trim_pad(args.text(0)?).chars().count() as i32))
 }
 
-fn octet_length(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    Ok(Datum::Int4(text_of(&args[0])?.len() as i32))
+fn octet_length(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    Ok(Value::from(args.text(0)?.len() as i32))
 }
 
-fn bit_length(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    Ok(Datum::Int4(text_of(&args[0])?.len() as i32 * 8))
+fn bit_length(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    Ok(Value::from(args.text(0)?.len() as i32 * 8))
 }
 
 fn bytea_length(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -32,10 +32,10 @@ fn bytea_bit_length(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
 }
 
 /// Character position of the first occurrence, from 1; 0 when there is none.
-fn strpos(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    let (text, wanted) = (text_of(&args[0])?, text_of(&args[1])?);
+fn strpos(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    let (text, wanted) = (args.text(0)?, args.text(1)?);
     let position = text.find(wanted).map_or(0, |at| text[..at].chars().count() + 1);
-    Ok(Datum::Int4(position as i32))
+    Ok(Value::from(position as i32))
 }
 
 fn bytea_position(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -48,8 +48,8 @@ fn bytea_position(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
 }
 
 /// The code point of the first character.
-fn ascii(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    Ok(Datum::Int4(text_of(&args[0])?.chars().next().map_or(0, |c| c as i32)))
+fn ascii(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    Ok(Value::from(args.text(0)?.chars().next().map_or(0, |c| c as i32)))
 }
 
 fn chr(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -73,30 +73,30 @@ fn chr(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
     text_result(c.to_string())
 }
 
-fn starts_with(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(text_of(&args[0])?.starts_with(text_of(&args[1])?)))
+fn starts_with(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    Ok(Value::from(args.text(0)?.starts_with(args.text(1)?)))
 }
 
 const T: &[Oid] = &[TEXT];
 const TT: &[Oid] = &[TEXT, TEXT];
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    Function::new("length", T, INT4, char_length),
-    Function::new("length", &[BPCHAR], INT4, bpchar_length),
+    Function::borrowing("length", T, INT4, char_length),
+    Function::borrowing("length", &[BPCHAR], INT4, bpchar_length),
     Function::new("length", &[BYTEA], INT4, bytea_length),
-    Function::new("char_length", T, INT4, char_length),
-    Function::new("char_length", &[BPCHAR], INT4, bpchar_length),
-    Function::new("character_length", T, INT4, char_length),
-    Function::new("character_length", &[BPCHAR], INT4, bpchar_length),
-    Function::new("octet_length", T, INT4, octet_length),
-    Function::new("octet_length", &[BPCHAR], INT4, octet_length),
+    Function::borrowing("char_length", T, INT4, char_length),
+    Function::borrowing("char_length", &[BPCHAR], INT4, bpchar_length),
+    Function::borrowing("character_length", T, INT4, char_length),
+    Function::borrowing("character_length", &[BPCHAR], INT4, bpchar_length),
+    Function::borrowing("octet_length", T, INT4, octet_length),
+    Function::borrowing("octet_length", &[BPCHAR], INT4, octet_length),
     Function::new("octet_length", &[BYTEA], INT4, bytea_length),
-    Function::new("bit_length", T, INT4, bit_length),
+    Function::borrowing("bit_length", T, INT4, bit_length),
     Function::new("bit_length", &[BYTEA], INT4, bytea_bit_length),
-    Function::new("strpos", TT, INT4, strpos),
-    Function::new("position", TT, INT4, strpos),
+    Function::borrowing("strpos", TT, INT4, strpos),
+    Function::borrowing("position", TT, INT4, strpos),
     Function::new("position", &[BYTEA, BYTEA], INT4, bytea_position),
-    Function::new("ascii", T, INT4, ascii),
+    Function::borrowing("ascii", T, INT4, ascii),
     Function::new("chr", &[INT4], TEXT, chr),
-    Function::new("starts_with", TT, BOOL, starts_with),
+    Function::borrowing("starts_with", TT, BOOL, starts_with),
 ];

@@ -43,12 +43,11 @@ use types::{Datum, SqlError, SqlResult, sqlstate};
 type Args<'a> = &'a [Datum];
 type Context<'a, 'b> = &'a EvalContext<'b>;
 
-pub(super) use build::joined;
+pub(super) use build::join;
 pub use build::quote_identifier;
 pub(super) use case::lower_case;
 pub use charset::Charset;
 pub use hash::md5;
-pub use pattern::like_matches;
 pub(super) use regexp::like_regex;
 pub use regexp::{regex_first_group, regex_matches};
 

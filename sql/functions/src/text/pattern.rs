@@ -1,16 +1,16 @@
 //! `LIKE` and `ILIKE`.
 
-use super::case::lower_case;
+use super::case::push_lower_case;
 use super::long_escape;
 use crate::collation::knows_only_ascii;
 use crate::long_work::Steps;
 use crate::native::{bytes_of, text as text_result, text_of};
-use crate::{EvalContext, Function, Operator};
+use crate::{Call, EvalContext, Function, Operator, Value};
 use types::oid::*;
 use types::{Datum, SqlError, SqlResult, sqlstate};
 
 /// Whether a text matches a pattern whose escape character is the backslash.
-pub fn like_matches(text: &[u8], pattern: &[u8]) -> SqlResult<bool> {
+fn like_matches(text: &[u8], pattern: &[u8]) -> SqlResult<bool> {
     let (mut t, mut p) = (0, 0);
     // Where to go on when what follows the last `%` fails: one character further into the text.
     let mut retry: Option<(usize, usize)> = None;
@@ -81,28 +81,18 @@ pub(super) fn dangling_escape() -> SqlError {
     )
 }
 
-fn like(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    let (text, pattern) = (text_of(&args[0])?, text_of(&args[1])?);
-    Ok(Datum::Bool(like_matches(text.as_bytes(), pattern.as_bytes())?))
+fn like<const IS_WANTED: bool>(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
+    Ok((like_matches(args.text(0)?.as_bytes(), args.text(1)?.as_bytes())? == IS_WANTED).into())
 }
 
-fn not_like(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    let (text, pattern) = (text_of(&args[0])?, text_of(&args[1])?);
-    Ok(Datum::Bool(!like_matches(text.as_bytes(), pattern.as_bytes())?))
-}
+fn ilike<const IS_WANTED: bool>(Call { args, context, out }: Call<'_>) -> SqlResult<Value<'_>> {
+    let only_ascii = knows_only_ascii(context);
+    push_lower_case(args.text(0)?, only_ascii, out);
+    let length = out.len();
+    push_lower_case(args.text(1)?, only_ascii, out);
 
-fn ilike_matches(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<bool> {
-    let lower_case = if knows_only_ascii(context) { str::to_ascii_lowercase } else { lower_case };
-    let (text, pattern) = (lower_case(text_of(&args[0])?), lower_case(text_of(&args[1])?));
-    like_matches(text.as_bytes(), pattern.as_bytes())
-}
-
-fn ilike(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(ilike_matches(args, context)?))
-}
-
-fn not_ilike(args: &[Datum], context: &EvalContext<'_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(!ilike_matches(args, context)?))
+    let (text, pattern) = out.as_bytes().split_at(length);
+    Ok((like_matches(text, pattern)? == IS_WANTED).into())
 }
 
 fn bytea_like(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
@@ -161,25 +151,25 @@ fn with_backslash(pattern: &[u8], escape: &[u8], one_character: bool) -> SqlResu
 const TT: &[Oid] = &[TEXT, TEXT];
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    Function::new("like", TT, BOOL, like),
-    Function::new("notlike", TT, BOOL, not_like),
+    Function::borrowing("like", TT, BOOL, like::<true>),
+    Function::borrowing("notlike", TT, BOOL, like::<false>),
     Function::new("like_escape", TT, TEXT, like_escape),
     Function::new("like_escape", &[BYTEA, BYTEA], BYTEA, bytea_like_escape),
 ];
 
 pub(super) const OPERATORS: &[Operator] = &[
-    Operator::test("~~", TEXT, TEXT, like),
-    Operator::test("~~", BPCHAR, TEXT, like),
-    Operator::test("~~", NAME, TEXT, like),
+    Operator::borrowing("~~", TEXT, TEXT, BOOL, like::<true>),
+    Operator::borrowing("~~", BPCHAR, TEXT, BOOL, like::<true>),
+    Operator::borrowing("~~", NAME, TEXT, BOOL, like::<true>),
     Operator::test("~~", BYTEA, BYTEA, bytea_like),
-    Operator::test("!~~", TEXT, TEXT, not_like),
-    Operator::test("!~~", BPCHAR, TEXT, not_like),
-    Operator::test("!~~", NAME, TEXT, not_like),
+    Operator::borrowing("!~~", TEXT, TEXT, BOOL, like::<false>),
+    Operator::borrowing("!~~", BPCHAR, TEXT, BOOL, like::<false>),
+    Operator::borrowing("!~~", NAME, TEXT, BOOL, like::<false>),
     Operator::test("!~~", BYTEA, BYTEA, bytea_not_like),
-    Operator::test("~~*", TEXT, TEXT, ilike),
-    Operator::test("~~*", BPCHAR, TEXT, ilike),
-    Operator::test("~~*", NAME, TEXT, ilike),
-    Operator::test("!~~*", TEXT, TEXT, not_ilike),
-    Operator::test("!~~*", BPCHAR, TEXT, not_ilike),
-    Operator::test("!~~*", NAME, TEXT, not_ilike),
+    Operator::borrowing("~~*", TEXT, TEXT, BOOL, ilike::<true>),
+    Operator::borrowing("~~*", BPCHAR, TEXT, BOOL, ilike::<true>),
+    Operator::borrowing("~~*", NAME, TEXT, BOOL, ilike::<true>),
+    Operator::borrowing("!~~*", TEXT, TEXT, BOOL, ilike::<false>),
+    Operator::borrowing("!~~*", BPCHAR, TEXT, BOOL, ilike::<false>),
+    Operator::borrowing("!~~*", NAME, TEXT, BOOL, ilike::<false>),
 ];

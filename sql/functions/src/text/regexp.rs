@@ -7,7 +7,7 @@ use super::{Args, Context};
 use crate::errors::invalid_parameter;
 use crate::native::{int4_of, plain_array, text_of};
 use crate::set_rows::one_column;
-use crate::{Function, Operator, SetRows};
+use crate::{Call, Function, Operator, SetRows, Value};
 use types::oid::*;
 use types::{Datum, SqlError, SqlResult};
 
@@ -29,11 +29,6 @@ pub(crate) fn like_regex(text: &str, pattern: &str, flags: &str) -> SqlResult<bo
     has_match(pattern, flags, text)
 }
 
-fn is_match(args: Args<'_>, context: Context<'_, '_>, case_insensitive: bool) -> SqlResult<bool> {
-    let flags = Flags { case_insensitive, ..Flags::of_call(context) };
-    has_match(text_of(&args[1])?, flags, text_of(&args[0])?)
-}
-
 /// `None` without a match; else the text of the first group, if that has taken part.
 pub fn regex_first_group(text: &str, pattern: &str) -> SqlResult<Option<Option<String>>> {
     let found = compile(pattern, Flags::default(), text)?.find(text, 0)?;
@@ -45,20 +40,9 @@ pub fn regex_matches(text: &str, pattern: &str) -> SqlResult<bool> {
     has_match(pattern, Flags::default(), text)
 }
 
-fn matches(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(is_match(args, context, false)?))
-}
-
-fn not_matches(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(!is_match(args, context, false)?))
-}
-
-fn matches_any_case(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(is_match(args, context, true)?))
-}
-
-fn not_matches_any_case(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Bool(!is_match(args, context, true)?))
+fn matches<const IS_WANTED: bool, const ANY_CASE: bool>(call: Call<'_>) -> SqlResult<Value<'_>> {
+    let flags = Flags { case_insensitive: ANY_CASE, ..Flags::of_call(call.context) };
+    Ok((has_match(call.args.text(1)?, flags, call.args.text(0)?)? == IS_WANTED).into())
 }
 
 pub(super) fn flags_at(args: Args<'_>, context: Context<'_, '_>, at: usize) -> SqlResult<Flags> {
@@ -181,16 +165,16 @@ pub(super) const FUNCTIONS: &[Function] = &[
 ];
 
 pub(super) const OPERATORS: &[Operator] = &[
-    Operator::test("~", TEXT, TEXT, matches),
-    Operator::test("~", BPCHAR, TEXT, matches),
-    Operator::test("~", NAME, TEXT, matches),
-    Operator::test("!~", TEXT, TEXT, not_matches),
-    Operator::test("!~", BPCHAR, TEXT, not_matches),
-    Operator::test("!~", NAME, TEXT, not_matches),
-    Operator::test("~*", TEXT, TEXT, matches_any_case),
-    Operator::test("~*", BPCHAR, TEXT, matches_any_case),
-    Operator::test("~*", NAME, TEXT, matches_any_case),
-    Operator::test("!~*", TEXT, TEXT, not_matches_any_case),
-    Operator::test("!~*", BPCHAR, TEXT, not_matches_any_case),
-    Operator::test("!~*", NAME, TEXT, not_matches_any_case),
+    Operator::borrowing("~", TEXT, TEXT, BOOL, matches::<true, false>),
+    Operator::borrowing("~", BPCHAR, TEXT, BOOL, matches::<true, false>),
+    Operator::borrowing("~", NAME, TEXT, BOOL, matches::<true, false>),
+    Operator::borrowing("!~", TEXT, TEXT, BOOL, matches::<false, false>),
+    Operator::borrowing("!~", BPCHAR, TEXT, BOOL, matches::<false, false>),
+    Operator::borrowing("!~", NAME, TEXT, BOOL, matches::<false, false>),
+    Operator::borrowing("~*", TEXT, TEXT, BOOL, matches::<true, true>),
+    Operator::borrowing("~*", BPCHAR, TEXT, BOOL, matches::<true, true>),
+    Operator::borrowing("~*", NAME, TEXT, BOOL, matches::<true, true>),
+    Operator::borrowing("!~*", TEXT, TEXT, BOOL, matches::<false, true>),
+    Operator::borrowing("!~*", BPCHAR, TEXT, BOOL, matches::<false, true>),
+    Operator::borrowing("!~*", NAME, TEXT, BOOL, matches::<false, true>),
 ];

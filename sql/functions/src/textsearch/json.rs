@@ -6,9 +6,9 @@ use crate::Function;
 use crate::errors::invalid_parameter;
 use crate::json::jsonb_text;
 use crate::native::{jsonb_of, text_of};
-use types::jsonb::{self, raw};
+use types::jsonb::{self, Node, View, raw};
 use types::oid::*;
-use types::{Datum, Jsonb, SqlResult};
+use types::{Datum, SqlResult};
 
 /// What of a document counts.
 #[derive(Clone, Copy, Default)]
@@ -23,23 +23,23 @@ const STRINGS: Filter = Filter { keys: false, strings: true, numbers: false, boo
 
 impl Filter {
     /// Reads `["string", "numeric"]` or `"all"`.
-    fn read(filter: &Jsonb) -> SqlResult<Filter> {
+    fn read(filter: Node<'_>) -> SqlResult<Filter> {
         let hint =
             "Possible values are: \"string\", \"numeric\", \"boolean\", \"key\", and \"all\".";
-        let flags = match filter {
-            Jsonb::Array(flags) => flags.as_slice(),
-            Jsonb::Object(_) => {
+        let flags = match filter.view() {
+            View::Array(flags) => flags.collect(),
+            View::Object(_) => {
                 return Err(invalid_parameter(
                     "wrong flag type, only arrays and scalars are allowed",
                 ));
             }
             // A single flag counts as a list of one.
-            scalar => std::slice::from_ref(scalar),
+            _ => vec![filter],
         };
 
         let mut out = Filter::default();
         for flag in flags {
-            let Jsonb::String(name) = flag else {
+            let Some(name) = flag.as_str() else {
                 return Err(invalid_parameter("flag array element is not a string").with_hint(hint));
             };
 
@@ -64,16 +64,16 @@ impl Filter {
 }
 
 /// Collects the texts of a value, in its order.
-fn collect(value: &Jsonb, filter: Filter, out: &mut Vec<String>) {
-    match value {
+fn collect(value: Node<'_>, filter: Filter, out: &mut Vec<String>) {
+    match value.view() {
         // null has no text.
-        Jsonb::Null => {}
-        Jsonb::Bool(value) if filter.booleans => out.push(value.to_string()),
-        Jsonb::String(text) if filter.strings => out.push(text.to_string()),
-        Jsonb::Number(_) if filter.numbers => out.push(jsonb_text(value)),
-        Jsonb::Array(values) => values.iter().for_each(|value| collect(value, filter, out)),
+        View::Null => {}
+        View::Bool(value) if filter.booleans => out.push(value.to_string()),
+        View::String(text) if filter.strings => out.push(text.to_string()),
+        View::Number(_) if filter.numbers => out.push(jsonb_text(value)),
+        View::Array(values) => values.for_each(|value| collect(value, filter, out)),
         // The members have the order of `jsonb`. `collect_raw` keeps that of the text.
-        Jsonb::Object(members) => {
+        View::Object(members) => {
             for (key, value) in members {
                 if filter.keys {
                     out.push(key.to_string());
@@ -103,7 +103,7 @@ fn collect_raw(piece: &str, filter: Filter, out: &mut Vec<String>) -> SqlResult<
             }
         }
         // Only strings have quotes and escapes that must go.
-        Some(b'"') => collect(&jsonb::parse(piece)?, filter, out),
+        Some(b'"') => collect(jsonb::parse(piece)?.root(), filter, out),
         Some(b't' | b'f') if filter.booleans => out.push(piece.to_owned()),
         Some(b'n' | b't' | b'f') | None => {}
         Some(_) if filter.numbers => out.push(piece.to_owned()),
@@ -121,7 +121,7 @@ fn document(args: Args<'_>, context: Context<'_, '_>, is_filtered: bool) -> SqlR
 
     let mut texts = Vec::new();
     match &args[0] {
-        Datum::Jsonb(value) => collect(value, filter, &mut texts),
+        Datum::Jsonb(value) => collect(value.root(), filter, &mut texts),
         other => collect_raw(text_of(other)?.trim(), filter, &mut texts)?,
     }
 

@@ -31,7 +31,8 @@ impl Decimals {
     }
 
     /// Appends a numeric if it fits.
-    pub(super) fn push_numeric(&mut self, value: &Numeric) -> bool {
+    #[inline]
+    pub(crate) fn push_numeric(&mut self, value: &Numeric) -> bool {
         let Some((coefficient, scale)) = value.small_parts() else { return false };
         match (i64::try_from(coefficient), u8::try_from(scale)) {
             (Ok(coefficient), Ok(scale)) => self.push(coefficient, scale),
@@ -39,9 +40,13 @@ impl Decimals {
         }
     }
 
+    #[inline]
+    pub(crate) fn numeric(&self, at: usize) -> Option<Numeric> {
+        self.values.get(at).map(|value| Numeric::from_parts(value.into(), self.scale.into()))
+    }
+
     pub(super) fn get(&self, at: usize) -> Datum {
-        let numeric = |value| Numeric::from_parts(i128::from(value), u16::from(self.scale));
-        self.values.get(at).map_or(Datum::Null, |value| Datum::Numeric(Arc::new(numeric(value))))
+        self.numeric(at).map_or(Datum::Null, |value| Datum::Numeric(Arc::new(value)))
     }
 
     pub(super) fn gather(&self, rows: &[u32]) -> Decimals {

@@ -231,7 +231,7 @@ pub fn datum_memory(value: &Datum) -> usize {
         Datum::Text(s) => s.len(),
         Datum::Bytea(b) => b.len(),
         Datum::Numeric(_) => 48,
-        Datum::Jsonb(_) => 256,
+        Datum::Jsonb(document) => document.stored().len() + 16,
         Datum::Array(a) => a.values.iter().map(datum_memory).sum::<usize>() + 48,
         Datum::Record(r) => r.values.iter().map(datum_memory).sum::<usize>() + 48,
         _ => 0,

@@ -3,7 +3,7 @@
 use functions::{EvalContext, NoEnv};
 use std::sync::Arc;
 use types::oid::*;
-use types::{Array, Datum, Jsonb, Settings, SqlResult, jsonb, textsearch};
+use types::{Array, Datum, Settings, SqlResult, jsonb, textsearch};
 
 fn call(name: &str, declared: &[Oid], args: &[Datum]) -> SqlResult<Datum> {
     let function = functions::all_functions().find(|f| f.name == name && f.args == declared);
@@ -52,7 +52,7 @@ fn patterns_of_very_many_groups_are_refused() {
 #[test]
 fn documents_that_could_not_be_read_again_are_refused() {
     let nested = |inner: Datum| call("jsonb_build_array", &[ANY], &[inner]);
-    let first = Datum::Jsonb(Arc::new(Jsonb::Null));
+    let first = Datum::Jsonb(jsonb::Node::NULL.into());
     let deepest = (0..jsonb::DEPTH_MAX).try_fold(first, |inner, _| nested(inner)).unwrap();
     assert_eq!(nested(deepest).unwrap_err().code.0, "54001");
 }

@@ -1,12 +1,13 @@
 //! Evaluation over a batch: column by column where that gives the same as row by row.
 
-use super::invoke::invoke;
+use super::invoke::{call_each, invoke_batch};
 use super::row::{convert, eval_row, eval_scalar, is_null, is_true};
 use super::{BatchRow, Env, kernel, members};
 use crate::batch::{Batch, null_column};
 use crate::expr::{Callee, Expr, ExprKind};
 use crate::volatility::has_volatile;
 use functions::vector::{Typed, Vector};
+use functions::{cast_code, is_small_throughout};
 use std::sync::Arc;
 use types::{Datum, SqlResult, SqlType, oid};
 
@@ -65,17 +66,7 @@ fn computed_once(expr: &Expr, rows: usize, env: &Env<'_>) -> SqlResult<Arc<Vecto
 fn by_column(expr: &Expr, batch: &Batch, env: &Env<'_>) -> SqlResult<Option<Vector>> {
     Ok(Some(match &expr.kind {
         ExprKind::Call(callee, args) => called(callee, args, expr.ty, batch, env)?,
-        ExprKind::Cast { arg, explicit } => {
-            let column = eval_batch(arg, batch, env)?;
-
-            // Few pairs of types have a loop of their own. The others convert one value at a time.
-            if let Some(out) = kernel::cast(&column, arg.ty, expr.ty) {
-                return Ok(Some(out));
-            }
-            each(expr.ty, batch, env, |row| {
-                convert(column.get(row), arg.ty, expr.ty, *explicit, env)
-            })?
-        }
+        ExprKind::Cast { arg, explicit } => converted(arg, expr.ty, *explicit, batch, env)?,
         ExprKind::And(parts) => Vector::Bool(decide(parts, false, batch, env)?),
         ExprKind::Or(parts) => Vector::Bool(decide(parts, true, batch, env)?),
         ExprKind::Not(arg) => match eval_batch(arg, batch, env)?.as_ref() {
@@ -136,14 +127,27 @@ fn called(
         return Ok(out);
     }
 
-    // All others are called row by row. Their operands are computed already.
     let types: Vec<SqlType> = args.iter().map(|arg| arg.ty).collect();
-    let mut values = Vec::with_capacity(args.len());
-    each(ty, batch, env, |row| {
-        values.clear();
-        values.extend(columns.iter().map(|column| column.get(row)));
-        invoke(callee, &values, &types, ty, env)
-    })
+    invoke_batch(callee, &columns, &types, (ty, batch.rows), env)
+}
+
+/// Casts a value for every row.
+fn converted(
+    arg: &Expr,
+    ty: SqlType,
+    explicit: bool,
+    batch: &Batch,
+    env: &Env<'_>,
+) -> SqlResult<Vector> {
+    let columns = [eval_batch(arg, batch, env)?];
+    if let Some(out) = kernel::cast(&columns[0], ty) {
+        return Ok(out);
+    }
+
+    match cast_code(arg.ty, ty).filter(|_| is_small_throughout("", &columns)) {
+        Some(code) => call_each(code, true, &columns, &[arg.ty], (ty, batch.rows), env),
+        None => each(ty, batch, env, |row| convert(columns[0].get(row), arg.ty, ty, explicit, env)),
+    }
 }
 
 /// One value a row.

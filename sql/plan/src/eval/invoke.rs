@@ -5,9 +5,10 @@
 
 use super::Env;
 use crate::expr::Callee;
+use functions::vector::Vector;
 use functions::{
-    Effort, EvalContext, Function, FunctionEnv, NoEnv, SetRows, Volatility, effort,
-    may_run_user_code, offload, reserve_call,
+    Calls, Code, Effort, EvalContext, Function, FunctionEnv, NoEnv, SetRows, Volatility, effort,
+    is_small_throughout, may_run_user_code, offload, reserve_call,
 };
 use std::sync::Arc;
 use types::{Datum, SqlResult, SqlType};
@@ -33,9 +34,59 @@ pub(super) fn invoke(
     };
 
     if let (Some(largest), Ok(value)) = (env.largest, &result) {
-        largest.note(value);
+        largest.note_datum(value);
     }
     result
+}
+
+/// Calls a function or operator that is not volatile for each row of its arguments.
+pub(super) fn invoke_batch(
+    callee: &Callee,
+    columns: &[Arc<Vector>],
+    types: &[SqlType],
+    (ty, rows): (SqlType, usize),
+    env: &Env<'_>,
+) -> SqlResult<Vector> {
+    let code = match callee {
+        Callee::Function(function) => function.code(),
+        Callee::Operator(operator) => operator.eval,
+    };
+    if let Some(code) = code.filter(|_| is_small_throughout(callee.name(), columns)) {
+        return call_each(code, callee.is_strict(), columns, types, (ty, rows), env);
+    }
+
+    // Some of the calls may take long, so each is judged by itself.
+    let (mut out, mut values) = (Vector::for_type(ty.oid, rows), Vec::with_capacity(types.len()));
+    for row in 0..rows {
+        env.go_on(row)?;
+        values.clear();
+        values.extend(columns.iter().map(|column| column.get(row)));
+        out.push(invoke(callee, &values, types, ty, env)?);
+    }
+    Ok(out)
+}
+
+/// The loop over a batch, for all code whose calls are short.
+pub(super) fn call_each(
+    code: Code,
+    is_strict: bool,
+    columns: &[Arc<Vector>],
+    types: &[SqlType],
+    (ty, rows): (SqlType, usize),
+    env: &Env<'_>,
+) -> SqlResult<Vector> {
+    let mut calls = Calls::new(code, is_strict, columns, env.context().typed(types, ty));
+    let mut out = Vector::for_type(ty.oid, rows);
+
+    for row in 0..rows {
+        env.go_on(row)?;
+        let value = calls.call(row)?;
+        if let Some(largest) = env.largest {
+            largest.note(&value);
+        }
+        out.push_value(value)?;
+    }
+    Ok(out)
 }
 
 /// Starts a function that returns a set. Most of them make all their rows now.

@@ -1,5 +1,6 @@
 //! The size of the largest value that calls have returned. Operators choose their batches by it.
 
+use functions::Value;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use types::Datum;
 
@@ -21,13 +22,28 @@ impl Largest {
 
     /// Takes note of the result of a call.
     #[inline]
-    pub(super) fn note(&self, value: &Datum) {
-        let bytes = match value {
+    pub(super) fn note(&self, value: &Value<'_>) {
+        match value {
+            Value::Text(text) => self.note_bytes(text.len()),
+            Value::Datum(value) => self.note_datum(value),
+            Value::Numeric(_) => {}
+        }
+    }
+
+    /// The same for a datum.
+    #[inline]
+    pub(super) fn note_datum(&self, value: &Datum) {
+        self.note_bytes(match value {
             Datum::Text(text) => text.len(),
             Datum::Bytea(bytes) => bytes.len(),
+            Datum::Jsonb(document) => document.stored().len(),
             Datum::Array(_) => types::memory::estimated_size(value),
             _ => 0,
-        };
+        });
+    }
+
+    #[inline]
+    fn note_bytes(&self, bytes: usize) {
         if bytes >= NOTED_BYTES_MIN {
             self.0.fetch_max(bytes, Ordering::Relaxed);
         }

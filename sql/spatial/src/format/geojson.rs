@@ -5,7 +5,8 @@ use crate::errors::{failed, too_deep};
 use crate::model::{Body, Coord, DEPTH_MAX, Frame, Kind, Shape};
 use crate::systems;
 use std::fmt::Write;
-use types::{Jsonb, SqlError, SqlResult, jsonb, numeric};
+use types::jsonb::{self, Elements, Node, View};
+use types::{SqlError, SqlResult, numeric};
 
 /// The options of `ST_AsGeoJSON`.
 const WITH_BOX: i32 = 1;
@@ -17,18 +18,17 @@ fn malformed(what: &str) -> SqlError {
     failed(format!("invalid GeoJSON: {what}"))
 }
 
-fn member<'a>(object: &'a Jsonb, name: &str) -> Option<&'a Jsonb> {
-    let Jsonb::Object(members) = object else { return None };
-    members.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
+fn member<'a>(object: Node<'a>, name: &str) -> Option<Node<'a>> {
+    object.members().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
 }
 
-fn text<'a>(object: &'a Jsonb, name: &str) -> Option<&'a str> {
-    if let Jsonb::String(text) = member(object, name)? { Some(text) } else { None }
+fn text<'a>(object: Node<'a>, name: &str) -> Option<&'a str> {
+    member(object, name)?.as_str()
 }
 
-fn elements(value: Option<&Jsonb>) -> SqlResult<&[Jsonb]> {
-    match value {
-        Some(Jsonb::Array(elements)) => Ok(elements),
+fn elements(value: Option<Node<'_>>) -> SqlResult<Elements<'_>> {
+    match value.map(Node::view) {
+        Some(View::Array(elements)) => Ok(elements),
         _ => Err(malformed("an array is missing")),
     }
 }
@@ -39,32 +39,34 @@ struct Reader {
 }
 
 impl Reader {
-    fn coord(&mut self, position: &Jsonb) -> SqlResult<Option<Coord>> {
-        let number = |value: &Jsonb| match value {
-            Jsonb::Number(number) => numeric::to_f64(number).ok_or_else(super::wkb::not_finite),
-            Jsonb::Null => Ok(0.0),
-            Jsonb::String(text) => {
+    fn coord(&mut self, position: Node<'_>) -> SqlResult<Option<Coord>> {
+        let number = |value: Node<'_>| match value.view() {
+            View::Number(number) => numeric::to_f64(&number).ok_or_else(super::wkb::not_finite),
+            View::Null => Ok(0.0),
+            View::String(text) => {
                 text.trim().parse().map_err(|_| malformed("a coordinate is not a number"))
             }
             _ => Err(malformed("a coordinate is not a number")),
         };
-        Ok(Some(match elements(Some(position))? {
-            [] => return Ok(None),
-            [_] => return Err(malformed("a position has too few numbers")),
-            [x, y] => Coord::new(number(x)?, number(y)?),
-            [x, y, z, ..] => {
+
+        let mut values = elements(Some(position))?;
+        Ok(Some(match (values.next(), values.next(), values.next()) {
+            (None, ..) => return Ok(None),
+            (_, None, _) => return Err(malformed("a position has too few numbers")),
+            (Some(x), Some(y), None) => Coord::new(number(x)?, number(y)?),
+            (Some(x), Some(y), Some(z)) => {
                 self.has_z = true;
                 Coord { z: number(z)?, ..Coord::new(number(x)?, number(y)?) }
             }
         }))
     }
 
-    fn path(&mut self, positions: &Jsonb) -> SqlResult<Vec<Coord>> {
-        elements(Some(positions))?.iter().filter_map(|own| self.coord(own).transpose()).collect()
+    fn path(&mut self, positions: Node<'_>) -> SqlResult<Vec<Coord>> {
+        elements(Some(positions))?.filter_map(|own| self.coord(own).transpose()).collect()
     }
 
-    fn body(&mut self, kind: Kind, value: &Jsonb) -> SqlResult<Body> {
-        let parts = elements(Some(value))?.iter();
+    fn body(&mut self, kind: Kind, value: Node<'_>) -> SqlResult<Body> {
+        let parts = elements(Some(value))?;
         Ok(match (kind, kind.member()) {
             (_, Some(own)) => {
                 Body::Many(kind, parts.map(|part| self.body(own, part)).collect::<SqlResult<_>>()?)
@@ -78,16 +80,16 @@ impl Reader {
         })
     }
 
-    fn object(&mut self, object: &Jsonb, depth: usize) -> SqlResult<Body> {
+    fn object(&mut self, object: Node<'_>, depth: usize) -> SqlResult<Body> {
         match text(object, "type").and_then(Kind::named) {
             None => Err(malformed("the type is not one of a geometry")),
             Some(_) if depth > DEPTH_MAX => Err(too_deep()),
             Some(Kind::Collection) => {
-                let members = elements(member(object, "geometries"))?.iter();
+                let members = elements(member(object, "geometries"))?;
                 let members = members.map(|own| self.object(own, depth + 1));
                 Ok(Body::Many(Kind::Collection, members.collect::<SqlResult<_>>()?))
             }
-            Some(kind) => self.body(kind, member(object, "coordinates").unwrap_or(&Jsonb::Null)),
+            Some(kind) => self.body(kind, member(object, "coordinates").unwrap_or(Node::NULL)),
         }
     }
 }
@@ -99,9 +101,10 @@ pub(crate) fn read(source: &str, srid: i32) -> SqlResult<Shape> {
         _ => error,
     })?;
     let mut reader = Reader::default();
-    let body = reader.object(&object, 0)?;
+    let body = reader.object(object.root(), 0)?;
 
-    let name = member(&object, "crs").and_then(|crs| text(member(crs, "properties")?, "name"));
+    let name =
+        member(object.root(), "crs").and_then(|crs| text(member(crs, "properties")?, "name"));
     let srid = name.map_or(srid, |name| systems::named(name).unwrap_or(0));
     Ok(Frame { srid, has_z: reader.has_z, has_m: false }.with(body))
 }

@@ -11,7 +11,8 @@ use crate::planar::edit;
 use crate::rect::Rect;
 use bytes::Bytes;
 use functions::{AggState, EvalContext, start_aggregate as start};
-use types::{Datum, Jsonb, Record, SqlResult, numeric};
+use types::jsonb::{Node, View};
+use types::{Datum, Record, SqlResult, numeric};
 
 const COLLECT: u8 = 0;
 const MAKE_LINE: u8 = 1;
@@ -133,7 +134,7 @@ impl Tile {
         let mut text = String::new();
         let attribute = match value {
             Datum::Null => return,
-            Datum::Jsonb(own) => return self.tag_members(own),
+            Datum::Jsonb(own) => return self.tag_members(own.root()),
             Datum::Bool(own) => Attribute::Bool(*own),
             Datum::Float4(own) => Attribute::Float(*own),
             Datum::Float8(own) => Attribute::Double(*own),
@@ -148,13 +149,12 @@ impl Tile {
         self.layer.tag(name, &attribute);
     }
 
-    fn tag_members(&mut self, object: &Jsonb) {
-        let Jsonb::Object(members) = object else { return };
-        for (name, value) in members {
-            let attribute = match value {
-                Jsonb::String(own) => Attribute::Text(own),
-                Jsonb::Bool(own) => Attribute::Bool(*own),
-                Jsonb::Number(own) => match numeric::to_f64(own).unwrap_or(f64::NAN) {
+    fn tag_members(&mut self, object: Node<'_>) {
+        for (name, value) in object.members() {
+            let attribute = match value.view() {
+                View::String(own) => Attribute::Text(own),
+                View::Bool(own) => Attribute::Bool(own),
+                View::Number(own) => match numeric::to_f64(&own).unwrap_or(f64::NAN) {
                     own if own.fract() == 0.0 && own.abs() < 9e15 => Attribute::Integer(own as i64),
                     own => Attribute::Double(own),
                 },

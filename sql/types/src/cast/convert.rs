@@ -86,8 +86,8 @@ fn convert(
         (Datum::Float4(v), _) if is_number(to.oid) => return from_float4(*v, to.oid),
         (Datum::Float8(v), _) if is_number(to.oid) => return from_float8(*v, to.oid),
         (Datum::Numeric(v), _) if is_number(to.oid) => return from_numeric(v, to.oid),
-        (Datum::Jsonb(v), oid::BOOL) => return from_jsonb(v, to.oid),
-        (Datum::Jsonb(v), _) if is_number(to.oid) => return from_jsonb(v, to.oid),
+        (Datum::Jsonb(v), oid::BOOL) => return from_jsonb(v.root(), to.oid),
+        (Datum::Jsonb(v), _) if is_number(to.oid) => return from_jsonb(v.root(), to.oid),
         // The same 32 bits: a large OID becomes a negative number.
         (Datum::Oid(v), oid::INT4) => Datum::Int4(*v as i32),
         (Datum::Oid(v), oid::INT8) => Datum::Int8(i64::from(*v)),

@@ -1,6 +1,6 @@
 //! Casts between numbers.
 
-use crate::jsonb::Jsonb;
+use crate::jsonb::{Node, View};
 use crate::{Datum, Numeric, SqlError, SqlResult, numeric, oid, sqlstate};
 use std::sync::Arc;
 
@@ -119,22 +119,22 @@ fn jsonb_target(type_oid: u32) -> &'static str {
     }
 }
 
-pub(super) fn from_jsonb(value: &Jsonb, to: u32) -> SqlResult<Datum> {
-    match value {
-        Jsonb::Null => Ok(Datum::Null),
-        Jsonb::Bool(v) if to == oid::BOOL => Ok(Datum::Bool(*v)),
-        Jsonb::Number(v) if to == oid::NUMERIC => Ok(Datum::Numeric(Arc::new(v.clone()))),
+pub(super) fn from_jsonb(value: Node<'_>, to: u32) -> SqlResult<Datum> {
+    match value.view() {
+        View::Null => Ok(Datum::Null),
+        View::Bool(v) if to == oid::BOOL => Ok(Datum::Bool(v)),
+        View::Number(v) if to == oid::NUMERIC => Ok(Datum::Numeric(Arc::new(v))),
         // Other numbers go through `numeric`, which rounds them and reports those out of range.
-        Jsonb::Number(v) if to != oid::BOOL => from_numeric(v, to),
+        View::Number(v) if to != oid::BOOL => from_numeric(&v, to),
         // Also a string of digits: only JSON numbers become SQL numbers.
         other => {
             let found = match other {
-                Jsonb::Null => "null",
-                Jsonb::String(_) => "string",
-                Jsonb::Number(_) => "numeric",
-                Jsonb::Bool(_) => "boolean",
-                Jsonb::Array(_) => "array",
-                Jsonb::Object(_) => "object",
+                View::Null => "null",
+                View::String(_) => "string",
+                View::Number(_) => "numeric",
+                View::Bool(_) => "boolean",
+                View::Array(_) => "array",
+                View::Object(_) => "object",
             };
             Err(SqlError::new(
                 sqlstate::INVALID_PARAMETER_VALUE,

@@ -52,8 +52,12 @@ pub(crate) fn to_utc(local: i64, zone: &TimeZone) -> Option<i64> {
 
 /// Converts UTC to a local time. Both are microseconds since 2000-01-01.
 pub(crate) fn to_local(utc: i64, zone: &TimeZone) -> Option<i64> {
-    let seconds = utc.div_euclid(1_000_000) + EPOCH_SECONDS;
-    utc.checked_add(i64::from(zone.seconds_east_at(seconds)) * 1_000_000)
+    utc.checked_add(i64::from(seconds_east_at(utc, zone)) * 1_000_000)
+}
+
+/// The offset that a zone has at a moment.
+pub(crate) fn seconds_east_at(utc: i64, zone: &TimeZone) -> i32 {
+    zone.seconds_east_at(utc.div_euclid(1_000_000) + EPOCH_SECONDS)
 }
 
 /// The offset and the abbreviation that a zone has at a moment.

@@ -2,7 +2,8 @@
 
 use super::jsonpath::{self, DocumentClass};
 use super::{Class, Search};
-use crate::{Datum, Jsonb, Oid, SqlType, numeric, oid};
+use crate::jsonb::{Node, View};
+use crate::{Datum, Oid, SqlType, numeric, oid};
 
 /// First bytes of keys.
 mod tag {
@@ -31,7 +32,7 @@ impl Class for Documents {
 
     fn keys(&self, value: &Datum, _ty: SqlType, out: &mut Vec<Vec<u8>>) {
         if let Datum::Jsonb(document) = value {
-            put_keys(document, false, out);
+            put_keys(document.root(), false, out);
         }
     }
 
@@ -40,7 +41,7 @@ impl Class for Documents {
             ("@>", [Datum::Jsonb(wanted)]) => {
                 // The row is checked later: here all keys and scalars must only be there.
                 let mut keys = Vec::new();
-                put_keys(wanted, false, &mut keys);
+                put_keys(wanted.root(), false, &mut keys);
                 Search::all(keys.into_iter().map(Search::Key))
             }
             ("?", [Datum::Text(name)]) => Search::Key(tagged(tag::NAME, name.as_bytes())),
@@ -63,38 +64,36 @@ impl DocumentClass for Documents {
         Search::Key(tagged(tag::NAME, name.as_bytes()))
     }
 
-    fn scalar(&self, _trail: Option<&[&str]>, value: &Jsonb) -> Search {
+    fn scalar(&self, _trail: Option<&[&str]>, value: Node<'_>) -> Search {
         // The path does not say whether the text is in an array.
         Search::any([scalar_key(value, true), scalar_key(value, false)].map(Search::Key))
     }
 }
 
-fn put_keys(document: &Jsonb, is_member: bool, out: &mut Vec<Vec<u8>>) {
-    match document {
-        Jsonb::Array(values) => values.iter().for_each(|value| put_keys(value, false, out)),
-        Jsonb::Object(pairs) => {
-            for (name, value) in pairs {
-                out.push(tagged(tag::NAME, name.as_bytes()));
-                put_keys(value, true, out);
-            }
-        }
-        scalar => out.push(scalar_key(scalar, is_member)),
+fn put_keys(document: Node<'_>, is_member: bool, out: &mut Vec<Vec<u8>>) {
+    if !document.is_container() {
+        return out.push(scalar_key(document, is_member));
+    }
+    document.elements().for_each(|value| put_keys(value, false, out));
+    for (name, value) in document.members() {
+        out.push(tagged(tag::NAME, name.as_bytes()));
+        put_keys(value, true, out);
     }
 }
 
-fn scalar_key(value: &Jsonb, is_member: bool) -> Vec<u8> {
-    match value {
-        Jsonb::String(text) if is_member => tagged(tag::TEXT, text.as_bytes()),
+fn scalar_key(value: Node<'_>, is_member: bool) -> Vec<u8> {
+    match value.view() {
+        View::String(text) if is_member => tagged(tag::TEXT, text.as_bytes()),
         // The operator `?` finds names of members and elements of arrays, so both have the same keys.
-        Jsonb::String(text) => tagged(tag::NAME, text.as_bytes()),
-        Jsonb::Bool(false) => vec![tag::FALSE],
-        Jsonb::Bool(true) => vec![tag::TRUE],
-        Jsonb::Number(number) => {
+        View::String(text) => tagged(tag::NAME, text.as_bytes()),
+        View::Bool(false) => vec![tag::FALSE],
+        View::Bool(true) => vec![tag::TRUE],
+        View::Number(number) => {
             let mut out = vec![tag::NUMBER];
-            numeric::put_key(number, &mut out);
+            numeric::put_key(&number, &mut out);
             out
         }
-        Jsonb::Null | Jsonb::Array(_) | Jsonb::Object(_) => vec![tag::NULL],
+        View::Null | View::Array(_) | View::Object(_) => vec![tag::NULL],
     }
 }
 

@@ -3,7 +3,8 @@
 
 use super::jsonpath::{self, DocumentClass};
 use super::{Class, HASH_START, Search, hash};
-use crate::{Datum, Jsonb, Oid, SqlType, jsonb, oid};
+use crate::jsonb::Node;
+use crate::{Datum, Oid, SqlType, jsonb, oid};
 
 /// Stands behind a name. It is no part of UTF-8.
 const NAME_END: u8 = 0xff;
@@ -21,7 +22,7 @@ impl Class for Paths {
 
     fn keys(&self, value: &Datum, _ty: SqlType, out: &mut Vec<Vec<u8>>) {
         if let Datum::Jsonb(document) = value {
-            put_keys(document, HASH_START, out);
+            put_keys(document.root(), HASH_START, out);
         }
     }
 
@@ -29,7 +30,7 @@ impl Class for Paths {
         match operands {
             [Datum::Jsonb(wanted)] => {
                 let mut keys = Vec::new();
-                put_keys(wanted, HASH_START, &mut keys);
+                put_keys(wanted.root(), HASH_START, &mut keys);
                 Search::all(keys.into_iter().map(Search::Key))
             }
             [Datum::Text(path)] => jsonpath::search(operator, path, self),
@@ -43,7 +44,7 @@ impl DocumentClass for Paths {
         Search::Everything
     }
 
-    fn scalar(&self, trail: Option<&[&str]>, value: &Jsonb) -> Search {
+    fn scalar(&self, trail: Option<&[&str]>, value: Node<'_>) -> Search {
         let Some(trail) = trail else { return Search::Everything };
         Search::Key(scalar_key(
             value,
@@ -53,21 +54,19 @@ impl DocumentClass for Paths {
 }
 
 /// Arrays are no part of the way, because a document contains another one wherever elements stand.
-fn put_keys(document: &Jsonb, way: u64, out: &mut Vec<Vec<u8>>) {
-    match document {
-        Jsonb::Array(values) => values.iter().for_each(|value| put_keys(value, way, out)),
-        Jsonb::Object(pairs) => {
-            pairs.iter().for_each(|(name, value)| put_keys(value, below(way, name), out));
-        }
-        scalar => out.push(scalar_key(scalar, way)),
+fn put_keys(document: Node<'_>, way: u64, out: &mut Vec<Vec<u8>>) {
+    if !document.is_container() {
+        return out.push(scalar_key(document, way));
     }
+    document.elements().for_each(|value| put_keys(value, way, out));
+    document.members().for_each(|(name, value)| put_keys(value, below(way, name), out));
 }
 
 fn below(way: u64, name: &str) -> u64 {
     hash(hash(way, name.as_bytes()), &[NAME_END])
 }
 
-fn scalar_key(value: &Jsonb, way: u64) -> Vec<u8> {
+fn scalar_key(value: Node<'_>, way: u64) -> Vec<u8> {
     let mut bytes = Vec::new();
     jsonb::put_key(value, false, &mut bytes);
     hash(way, &bytes).to_be_bytes().to_vec()

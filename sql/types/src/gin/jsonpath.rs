@@ -1,7 +1,7 @@
 //! What a document must have for a `jsonpath` to find something in it.
 
 use super::Search;
-use crate::Jsonb;
+use crate::jsonb::Node;
 use crate::jsonpath::{Comparison, Path, Predicate, Step, parse};
 
 /// How an operator class knows documents.
@@ -10,7 +10,7 @@ pub(super) trait DocumentClass {
     fn member(&self, name: &str) -> Search;
 
     /// Documents with this scalar. `trail`: the names that lead to it, if they are known.
-    fn scalar(&self, trail: Option<&[&str]>, value: &Jsonb) -> Search;
+    fn scalar(&self, trail: Option<&[&str]>, value: Node<'_>) -> Search;
 }
 
 /// The documents for which `@?` or `@@` may be true.
@@ -98,8 +98,12 @@ fn holds<'a>(predicate: &'a Predicate, current: &Trail<'a>, class: &dyn Document
             let (left_found, left_trail) = follow(left, current, class);
             let (right_found, right_trail) = follow(right, current, class);
             let value = match (comparison, left, right) {
-                (Comparison::Equal, Path::Value(value), _) => equal(value, &right_trail, class),
-                (Comparison::Equal, _, Path::Value(value)) => equal(value, &left_trail, class),
+                (Comparison::Equal, Path::Value(value), _) => {
+                    equal(value.root(), &right_trail, class)
+                }
+                (Comparison::Equal, _, Path::Value(value)) => {
+                    equal(value.root(), &left_trail, class)
+                }
                 // Only `==` with a constant names a value to look for.
                 _ => Search::Everything,
             };
@@ -108,8 +112,8 @@ fn holds<'a>(predicate: &'a Predicate, current: &Trail<'a>, class: &dyn Document
     }
 }
 
-fn equal(value: &Jsonb, trail: &Trail<'_>, class: &dyn DocumentClass) -> Search {
-    match trail.is_stored && !matches!(value, Jsonb::Array(_) | Jsonb::Object(_)) {
+fn equal(value: Node<'_>, trail: &Trail<'_>, class: &dyn DocumentClass) -> Search {
+    match trail.is_stored && !value.is_container() {
         true => class.scalar(trail.names.as_deref(), value),
         false => Search::Everything,
     }

@@ -1,44 +1,37 @@
 //! Where PostgreSQL's binary form has the parts of a document. `.keyvalue()` shows it as an id.
 
-use super::Jsonb;
+use super::{Node, View};
 use crate::{Numeric, numeric};
 
 /// Bytes of the header of a container, and of what it says about each key and value.
 const HEADER: usize = 4;
 
-impl Jsonb {
+impl Node<'_> {
     /// The byte position of an array or object within the document that has it.
-    pub fn position_of(&self, part: &Jsonb) -> Option<usize> {
+    pub fn position_of(self, part: Node<'_>) -> Option<usize> {
         find(self, part, &mut 0)
     }
 }
 
 /// Moves `at` behind a value, unless the part is found in it.
-fn find(value: &Jsonb, part: &Jsonb, at: &mut usize) -> Option<usize> {
+fn find(value: Node<'_>, part: Node<'_>, at: &mut usize) -> Option<usize> {
     // Numbers and containers start at a multiple of four bytes, strings do not.
-    match value {
-        Jsonb::Null | Jsonb::Bool(_) => {}
-        Jsonb::String(text) => *at += text.len(),
-        Jsonb::Number(number) => *at = at.next_multiple_of(4) + length_of(number),
-        Jsonb::Array(elements) => {
+    match value.view() {
+        View::Null | View::Bool(_) => {}
+        View::String(text) => *at += text.len(),
+        View::Number(number) => *at = at.next_multiple_of(4) + length_of(&number),
+        View::Array(_) | View::Object(_) => {
             let start = at.next_multiple_of(4);
             // The same place in memory, not an equal value: a document may have several equal
             // parts.
-            if std::ptr::eq(value, part) {
+            if std::ptr::eq(value.bytes, part.bytes) {
                 return Some(start);
             }
-            *at = start + HEADER * (1 + elements.len());
-            return elements.iter().find_map(|element| find(element, part, at));
-        }
-        Jsonb::Object(members) => {
-            let start = at.next_multiple_of(4);
-            if std::ptr::eq(value, part) {
-                return Some(start);
-            }
-            *at = start + HEADER * (1 + 2 * members.len());
+
             // All keys stand in front of the values.
-            *at += members.iter().map(|(key, _)| key.len()).sum::<usize>();
-            return members.iter().find_map(|(_, member)| find(member, part, at));
+            let keys: usize = value.members().map(|(key, _)| HEADER + key.len()).sum();
+            *at = start + HEADER * (1 + value.count()) + keys;
+            return value.values().find_map(|child| find(child, part, at));
         }
     }
 

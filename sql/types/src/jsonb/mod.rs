@@ -2,107 +2,103 @@
 //! then by bytes. Numbers are exact decimals that keep their scale.
 //!
 //! For example, `{"bb": 1.0, "a": 2, "a": 3}` becomes `{"a": 3, "bb": 1.0}`.
+//!
+//! A document has one form, the bytes that a row stores (`stored.rs`). A [`Node`] reads them in place, and a
+//! [`Writer`] appends them, so no tree is ever built.
 
+mod directory;
 mod layout;
 mod lexer;
 mod limits;
+mod node;
 mod ordered;
 mod parser;
 pub mod raw;
+mod stored;
 mod write;
+mod writer;
 
-pub use limits::check_limits;
+pub use node::{Elements, Members, Node, View};
 pub use ordered::{cmp, hash};
 pub(crate) use ordered::{put_key, put_key_by, read_key};
-pub use parser::{check, parse};
-
+pub use parser::{check, parse, parse_into};
 pub use write::{escape, format, pretty};
+pub use writer::{Open, Writer};
 
-use crate::Numeric;
+use crate::{Numeric, SqlResult};
+use directory::{Directory, INDEXED_BYTES_MIN};
+use primitives::codec::CodecError;
 use std::sync::Arc;
 
 /// The deepest nesting that is accepted.
 pub const DEPTH_MAX: u32 = 1000;
 
-/// A JSON value. Create objects with [`Jsonb::object`], which sorts the keys.
-#[derive(Clone, Debug)]
-pub enum Jsonb {
-    Null,
-    Bool(bool),
-    Number(Numeric),
-    String(Arc<str>),
-    Array(Vec<Jsonb>),
-    /// The members, sorted by [`key_order`]. Each key occurs once.
-    Object(Vec<(Arc<str>, Jsonb)>),
-}
-
-impl Drop for Jsonb {
-    #[inline]
-    fn drop(&mut self) {
-        match self {
-            Jsonb::Array(elements) => crate::freeing::free_if_many(elements),
-            Jsonb::Object(members) => crate::freeing::free_if_many(members),
-            _ => {}
-        }
-    }
-}
-
-/// The order of the keys in an object: shorter keys first, then by bytes.
-pub fn key_order(a: &str, b: &str) -> std::cmp::Ordering {
-    a.len().cmp(&b.len()).then_with(|| a.as_bytes().cmp(b.as_bytes()))
+/// A document. Its bytes are well formed: they were checked, or made here.
+#[derive(Clone)]
+pub struct Jsonb {
+    bytes: Arc<[u8]>,
+    /// Only long documents have one.
+    directory: Option<Arc<Directory>>,
 }
 
 impl Jsonb {
-    /// Creates an object from pairs in any order. If a key occurs more than once, the last value
-    /// counts.
-    pub fn object(pairs: Vec<(Arc<str>, Jsonb)>) -> Jsonb {
-        let mut pairs = pairs;
-        // Stable: of equal keys the later stays behind.
-        pairs.sort_by(|a, b| key_order(&a.0, &b.0));
-
-        let mut unique: Vec<(Arc<str>, Jsonb)> = Vec::with_capacity(pairs.len());
-        for pair in pairs {
-            match unique.last_mut() {
-                Some(last) if last.0 == pair.0 => *last = pair,
-                _ => unique.push(pair),
-            }
-        }
-
-        Jsonb::Object(unique)
+    /// The document that `write` appends as one value. Fails if it is too deep or too large.
+    pub fn build(write: impl FnOnce(&mut Writer) -> SqlResult<()>) -> SqlResult<Jsonb> {
+        let mut writer = Writer::with_capacity(128);
+        write(&mut writer)?;
+        writer.finish()
     }
 
-    /// The value of a member. `None` if this is no object.
-    pub fn get(&self, key: &str) -> Option<&Jsonb> {
-        match self {
-            Jsonb::Object(pairs) => {
-                // The pairs are sorted, and each name is there once.
-                let at = pairs.binary_search_by(|pair| key_order(&pair.0, key)).ok()?;
-                Some(&pairs[at].1)
-            }
-            _ => None,
-        }
+    /// A number, which must be finite.
+    pub fn number(value: &Numeric) -> Jsonb {
+        let mut bytes = Vec::with_capacity(24);
+        stored::put_number(&mut bytes, value);
+        Jsonb { bytes: bytes.into(), directory: None }
     }
 
-    /// The element of an array. Negative positions count from the end.
-    pub fn element(&self, place: i64) -> Option<&Jsonb> {
-        match self {
-            Jsonb::Array(values) => {
-                let at = if place < 0 { place + values.len() as i64 } else { place };
-                usize::try_from(at).ok().and_then(|at| values.get(at))
-            }
-            _ => None,
-        }
+    pub fn string(text: &str) -> Jsonb {
+        let mut bytes = Vec::with_capacity(text.len() + 6);
+        stored::put_string(&mut bytes, text);
+        Jsonb { bytes: bytes.into(), directory: None }
     }
 
-    /// The name that `jsonb_typeof` returns.
-    pub fn type_name(&self) -> &'static str {
-        match self {
-            Jsonb::Null => "null",
-            Jsonb::Bool(_) => "boolean",
-            Jsonb::Number(_) => "number",
-            Jsonb::String(_) => "string",
-            Jsonb::Array(_) => "array",
-            Jsonb::Object(_) => "object",
+    /// Checks and copies the bytes of a row.
+    pub(crate) fn from_stored(bytes: &[u8]) -> Result<Jsonb, CodecError> {
+        let directory = directory::survey(bytes)?.directory;
+        Ok(Jsonb { bytes: bytes.into(), directory })
+    }
+
+    /// The bytes that a row stores.
+    #[inline]
+    pub fn stored(&self) -> &[u8] {
+        &self.bytes
+    }
+
+    /// The outermost value.
+    #[inline]
+    pub fn root(&self) -> Node<'_> {
+        Node { bytes: &self.bytes, indexed: self.directory.is_some().then_some(self) }
+    }
+}
+
+/// Copies a part of a document.
+impl From<Node<'_>> for Jsonb {
+    fn from(node: Node<'_>) -> Jsonb {
+        match node.indexed {
+            Some(whole) if whole.bytes.len() == node.bytes.len() => whole.clone(),
+            _ if node.bytes.len() < INDEXED_BYTES_MIN || !node.is_container() => {
+                Jsonb { bytes: node.bytes.into(), directory: None }
+            }
+            _ => Jsonb::from_stored(node.bytes).expect("a part of a document is well formed"),
         }
     }
 }
+
+impl std::fmt::Debug for Jsonb {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.root().fmt(f)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -5,8 +5,9 @@
 //! array that is not nested is lower than all other values. PostgreSQL's indexes on disk depend on
 //! it.
 
-use super::{DEPTH_MAX, Jsonb};
+use super::{DEPTH_MAX, Jsonb, Node, View, stored};
 use crate::numeric;
+use crate::tuple::{put_sized, put_varint};
 use primitives::codec::{CodecError, KeyReader, put_bytes};
 use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
@@ -21,55 +22,56 @@ const ARRAY: u8 = 0x07;
 const OBJECT: u8 = 0x08;
 
 /// Compares two values.
-pub fn cmp(a: &Jsonb, b: &Jsonb) -> Ordering {
-    let quirk = |value: &Jsonb| u8::from(!matches!(value, Jsonb::Array(list) if list.is_empty()));
-    quirk(a).cmp(&quirk(b)).then_with(|| cmp_nested(a, b))
+pub fn cmp(a: Node<'_>, b: Node<'_>) -> Ordering {
+    is_empty_array(b).cmp(&is_empty_array(a)).then_with(|| cmp_nested(a, b))
 }
 
-fn cmp_nested(a: &Jsonb, b: &Jsonb) -> Ordering {
-    match (a, b) {
-        (Jsonb::String(a), Jsonb::String(b)) => a.as_bytes().cmp(b.as_bytes()),
-        (Jsonb::Number(a), Jsonb::Number(b)) => a.cmp(b),
-        (Jsonb::Bool(a), Jsonb::Bool(b)) => a.cmp(b),
-        // The number of elements decides first: `[9]` is lower than `[1, 2]`.
-        (Jsonb::Array(a), Jsonb::Array(b)) => a
-            .len()
-            .cmp(&b.len())
-            .then_with(|| first_difference(a.iter().zip(b).map(|(a, b)| cmp_nested(a, b)))),
-        (Jsonb::Object(a), Jsonb::Object(b)) => a.len().cmp(&b.len()).then_with(|| {
-            first_difference(a.iter().zip(b).map(|((a_key, a), (b_key, b))| {
-                a_key.as_bytes().cmp(b_key.as_bytes()).then_with(|| cmp_nested(a, b))
-            }))
+fn is_empty_array(value: Node<'_>) -> bool {
+    value.is_array() && value.count() == 0
+}
+
+fn cmp_nested(a: Node<'_>, b: Node<'_>) -> Ordering {
+    // The number of elements decides first: `[9]` is lower than `[1, 2]`.
+    let by_count = || a.count().cmp(&b.count());
+    class(a).cmp(&class(b)).then_with(|| match class(a) {
+        STRING => a.contents().cmp(b.contents()),
+        NUMBER => a.as_number().cmp(&b.as_number()),
+        ARRAY => by_count().then_with(|| {
+            first_difference(a.elements().zip(b.elements()).map(|(a, b)| cmp_nested(a, b)))
         }),
-        (a, b) => class(a).cmp(&class(b)),
-    }
+        OBJECT => by_count().then_with(|| {
+            let pairs = a.members().zip(b.members());
+            first_difference(pairs.map(|(a, b)| a.0.cmp(b.0).then_with(|| cmp_nested(a.1, b.1))))
+        }),
+        _ => Ordering::Equal,
+    })
 }
 
 fn first_difference(mut orders: impl Iterator<Item = Ordering>) -> Ordering {
     orders.find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
 }
 
-fn class(value: &Jsonb) -> u8 {
-    match value {
-        Jsonb::Null => NULL,
-        Jsonb::String(_) => STRING,
-        Jsonb::Number(_) => NUMBER,
-        Jsonb::Bool(false) => FALSE,
-        Jsonb::Bool(true) => TRUE,
-        Jsonb::Array(_) => ARRAY,
-        Jsonb::Object(_) => OBJECT,
+fn class(value: Node<'_>) -> u8 {
+    match value.tag() {
+        stored::NULL => NULL,
+        stored::STRING => STRING,
+        stored::NUMBER => NUMBER,
+        stored::FALSE => FALSE,
+        stored::TRUE => TRUE,
+        stored::ARRAY => ARRAY,
+        _ => OBJECT,
     }
 }
 
 /// Adds a value to a hash.
-pub fn hash<H: Hasher>(value: &Jsonb, state: &mut H) {
+pub fn hash<H: Hasher>(value: Node<'_>, state: &mut H) {
     state.write_u8(class(value));
-    match value {
-        Jsonb::Null | Jsonb::Bool(_) => {}
-        Jsonb::Number(value) => value.hash(state),
-        Jsonb::String(value) => value.hash(state),
-        Jsonb::Array(values) => values.iter().for_each(|value| hash(value, state)),
-        Jsonb::Object(pairs) => pairs.iter().for_each(|(key, value)| {
+    match value.view() {
+        View::Null | View::Bool(_) => {}
+        View::Number(value) => value.hash(state),
+        View::String(value) => value.hash(state),
+        View::Array(values) => values.for_each(|value| hash(value, state)),
+        View::Object(pairs) => pairs.for_each(|(key, value)| {
             key.hash(state);
             hash(value, state);
         }),
@@ -77,33 +79,33 @@ pub fn hash<H: Hasher>(value: &Jsonb, state: &mut H) {
 }
 
 /// Appends the key form.
-pub(crate) fn put_key(value: &Jsonb, top: bool, out: &mut Vec<u8>) {
+pub(crate) fn put_key(value: Node<'_>, top: bool, out: &mut Vec<u8>) {
     put_key_by(value, top, &|text, out| put_bytes(out, text.as_bytes()), out);
 }
 
 /// The same with another key for texts.
 pub(crate) fn put_key_by(
-    value: &Jsonb,
+    value: Node<'_>,
     top: bool,
     put_text: &impl Fn(&str, &mut Vec<u8>),
     out: &mut Vec<u8>,
 ) {
     // This array alone is lower than all other values.
-    if top && matches!(value, Jsonb::Array(list) if list.is_empty()) {
+    if top && is_empty_array(value) {
         return out.push(EMPTY_TOP_ARRAY);
     }
 
     out.push(class(value));
-    match value {
-        Jsonb::Null | Jsonb::Bool(_) => {}
-        Jsonb::Number(value) => numeric::put_key(value, out),
-        Jsonb::String(value) => put_text(value, out),
-        Jsonb::Array(values) => {
+    match value.view() {
+        View::Null | View::Bool(_) => {}
+        View::Number(value) => numeric::put_key(&value, out),
+        View::String(value) => put_text(value, out),
+        View::Array(values) => {
             // The number of members decides the order before the members do.
             out.extend_from_slice(&(values.len() as u32).to_be_bytes());
-            values.iter().for_each(|value| put_key_by(value, false, put_text, out));
+            values.for_each(|value| put_key_by(value, false, put_text, out));
         }
-        Jsonb::Object(pairs) => {
+        View::Object(pairs) => {
             out.extend_from_slice(&(pairs.len() as u32).to_be_bytes());
             for (key, value) in pairs {
                 put_text(key, out);
@@ -114,39 +116,44 @@ pub(crate) fn put_key_by(
 }
 
 /// Reads a value that [`put_key`] has written.
-pub(crate) fn read_key(reader: &mut KeyReader<'_>, depth: u32) -> Result<Jsonb, CodecError> {
+pub(crate) fn read_key(reader: &mut KeyReader<'_>) -> Result<Jsonb, CodecError> {
+    let mut bytes = Vec::new();
+    put_stored(reader, 0, &mut bytes)?;
+    Jsonb::from_stored(&bytes)
+}
+
+/// Appends the stored form of the next value of a key.
+fn put_stored(reader: &mut KeyReader<'_>, depth: u32, out: &mut Vec<u8>) -> Result<(), CodecError> {
     // Damaged bytes must not exhaust the stack.
     if depth > DEPTH_MAX {
         return Err(CodecError("jsonb key: nested too deep"));
     }
 
-    let text = |reader: &mut KeyReader<'_>| {
-        String::from_utf8(reader.bytes()?).map_err(|_| CodecError("jsonb key: not UTF-8"))
-    };
-
-    Ok(match reader.byte()? {
-        EMPTY_TOP_ARRAY => Jsonb::Array(Vec::new()),
-        NULL => Jsonb::Null,
-        STRING => Jsonb::String(text(reader)?.into()),
-        NUMBER => Jsonb::Number(numeric::read_key(reader)?),
-        FALSE => Jsonb::Bool(false),
-        TRUE => Jsonb::Bool(true),
-        ARRAY => {
+    match reader.byte()? {
+        EMPTY_TOP_ARRAY => out.extend_from_slice(Node::EMPTY_ARRAY.bytes),
+        NULL => out.push(stored::NULL),
+        STRING => {
+            out.push(stored::STRING);
+            put_sized(out, &reader.bytes()?);
+        }
+        NUMBER => stored::put_number(out, &numeric::read_key(reader)?),
+        FALSE => out.push(stored::FALSE),
+        TRUE => out.push(stored::TRUE),
+        class @ (ARRAY | OBJECT) => {
             // A false count does no harm: the members end with the bytes.
             let count = u32::from_be_bytes(reader.array()?);
-            let values = (0..count).map(|_| read_key(reader, depth + 1));
-            Jsonb::Array(values.collect::<Result<_, _>>()?)
-        }
-        OBJECT => {
-            let count = u32::from_be_bytes(reader.array()?);
+            out.push(if class == ARRAY { stored::ARRAY } else { stored::OBJECT });
+            put_varint(out, count.into());
 
             // The pairs were written in their order, so they need no sorting.
-            let pairs = (0..count).map(|_| {
-                let key = text(reader)?;
-                Ok((key.into(), read_key(reader, depth + 1)?))
-            });
-            Jsonb::Object(pairs.collect::<Result<_, CodecError>>()?)
+            for _ in 0..count {
+                if class == OBJECT {
+                    put_sized(out, &reader.bytes()?);
+                }
+                put_stored(reader, depth + 1, out)?;
+            }
         }
         _ => return Err(CodecError("jsonb key class")),
-    })
+    }
+    Ok(())
 }

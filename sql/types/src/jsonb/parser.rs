@@ -1,16 +1,25 @@
 //! The grammar of JSON. It builds a [`Jsonb`], or only checks the text.
 
 use super::lexer::{Lexer, Token};
-use super::{Jsonb, limits};
-use crate::{SqlResult, numeric};
+use super::{Jsonb, Writer, limits};
+use crate::memory::SMALL_BYTES;
+use crate::{Numeric, SqlResult, numeric};
+use std::borrow::Cow;
 
 /// Reads JSON text.
 pub fn parse(input: &str) -> SqlResult<Jsonb> {
+    // Sorting the keys takes room for a second copy. A long text asks the budget as it grows.
+    let mut out = Writer::with_capacity((2 * input.len() + 32).min(SMALL_BYTES));
+    parse_into(input, &mut out)?;
+    out.finish()
+}
+
+/// Reads JSON text as the next value of a document.
+pub fn parse_into(input: &str, out: &mut Writer) -> SqlResult<()> {
     let mut lexer = Lexer::new(input, true);
     lexer.advance()?;
-    let value = value(&mut lexer, 0)?;
-    end(&lexer)?;
-    Ok(value)
+    value(&mut lexer, 0, out)?;
+    end(&lexer)
 }
 
 /// Checks JSON text without building a value. Escapes need not be valid characters.
@@ -25,43 +34,39 @@ fn end(lexer: &Lexer<'_>) -> SqlResult<()> {
     if lexer.token() == Token::End { Ok(()) } else { Err(lexer.expected("end of input")) }
 }
 
-fn value(lexer: &mut Lexer<'_>, depth: u32) -> SqlResult<Jsonb> {
-    // Each value takes more memory than its text, so they are counted before they are there.
+fn value(lexer: &mut Lexer<'_>, depth: u32, out: &mut Writer) -> SqlResult<()> {
     lexer.values += 1;
     limits::check_value(depth, lexer.values)?;
 
-    let scalar = match lexer.token() {
-        Token::OpenBrace => return object(lexer, depth),
-        Token::OpenBracket => return array(lexer, depth),
-        Token::String => Jsonb::String(lexer.text.as_str().into()),
-        Token::Number => Jsonb::Number(numeric::parse(lexer.raw())?),
-        Token::True => Jsonb::Bool(true),
-        Token::False => Jsonb::Bool(false),
-        Token::Null => Jsonb::Null,
+    match lexer.token() {
+        Token::OpenBrace => return object(lexer, depth, out),
+        Token::OpenBracket => {
+            return out.array(|out| elements(lexer, |lexer| value(lexer, depth + 1, out)));
+        }
+        Token::String => out.string(lexer.text())?,
+        Token::Number => out.number(&number(lexer.raw())?)?,
+        Token::True => out.bool(true)?,
+        Token::False => out.bool(false)?,
+        Token::Null => out.null()?,
         _ => return Err(lexer.expected("JSON value")),
-    };
+    }
 
     // Objects and arrays have moved to the next token themselves.
-    lexer.advance()?;
-    Ok(scalar)
+    lexer.advance()
 }
 
-fn array(lexer: &mut Lexer<'_>, depth: u32) -> SqlResult<Jsonb> {
-    let mut values = Vec::new();
-    elements(lexer, |lexer| {
-        values.push(value(lexer, depth + 1)?);
-        Ok(())
-    })?;
-    Ok(Jsonb::Array(values))
+fn object(lexer: &mut Lexer<'_>, depth: u32, out: &mut Writer) -> SqlResult<()> {
+    out.object(|out| {
+        members(lexer, |lexer, key| {
+            out.key(&key)?;
+            value(lexer, depth + 1, out)
+        })
+    })
 }
 
-fn object(lexer: &mut Lexer<'_>, depth: u32) -> SqlResult<Jsonb> {
-    let mut pairs = Vec::new();
-    members(lexer, |lexer, key| {
-        pairs.push((key.into(), value(lexer, depth + 1)?));
-        Ok(())
-    })?;
-    Ok(Jsonb::object(pairs))
+/// Most numbers are integers.
+fn number(text: &str) -> SqlResult<Numeric> {
+    text.parse::<i64>().map(Numeric::from).or_else(|_| numeric::parse(text))
 }
 
 pub(super) fn check_value(lexer: &mut Lexer<'_>, depth: u32) -> SqlResult<()> {
@@ -99,7 +104,7 @@ pub(super) fn elements<'a>(
 /// `{` string `:` value `,` ... `}`
 pub(super) fn members<'a>(
     lexer: &mut Lexer<'a>,
-    mut member: impl FnMut(&mut Lexer<'a>, String) -> SqlResult<()>,
+    mut member: impl FnMut(&mut Lexer<'a>, Cow<'a, str>) -> SqlResult<()>,
 ) -> SqlResult<()> {
     lexer.advance()?;
 
@@ -116,7 +121,7 @@ pub(super) fn members<'a>(
         }
 
         // The next token overwrites the text.
-        let key = std::mem::take(&mut lexer.text);
+        let key = lexer.take_text();
         lexer.advance()?;
 
         if lexer.token() != Token::Colon {

@@ -3,6 +3,7 @@
 use super::lexer::{Lexer, Token};
 use super::parser::{check_value, elements as each_element, members as each_member};
 use crate::SqlResult;
+use std::borrow::Cow;
 use std::collections::HashSet;
 
 /// True if the text is an array.
@@ -30,26 +31,32 @@ pub fn elements(text: &str) -> SqlResult<Vec<&str>> {
 }
 
 /// The members of an object, in the order of the text. Other values have none.
-pub fn members(text: &str) -> SqlResult<Vec<(String, &str)>> {
+pub fn members(text: &str) -> SqlResult<Vec<(Cow<'_, str>, &str)>> {
+    let mut pieces = Vec::new();
+    visit_members(text, |key, piece| pieces.push((key, piece)))?;
+    Ok(pieces)
+}
+
+fn visit_members<'a>(text: &'a str, mut visit: impl FnMut(Cow<'a, str>, &'a str)) -> SqlResult<()> {
     let mut lexer = Lexer::new(text, true);
     lexer.advance()?;
-
-    let mut pieces = Vec::new();
-    if lexer.token() == Token::OpenBrace {
-        each_member(&mut lexer, |lexer, key| {
-            let start = lexer.start();
-            check_value(lexer, 1)?;
-            pieces.push((key, text[start..lexer.previous_end()].trim_end()));
-            Ok(())
-        })?;
+    if lexer.token() != Token::OpenBrace {
+        return Ok(());
     }
-    Ok(pieces)
+
+    each_member(&mut lexer, |lexer, key| {
+        let start = lexer.start();
+        check_value(lexer, 1)?;
+        visit(key, &text[start..lexer.previous_end()]);
+        Ok(())
+    })
 }
 
 /// The last member with this name.
 pub fn member<'a>(text: &'a str, name: &str) -> SqlResult<Option<&'a str>> {
-    let found = members(text)?.into_iter().rev().find(|(key, _)| key == name);
-    Ok(found.map(|(_, piece)| piece))
+    let mut found = None;
+    visit_members(text, |key, piece| found = (key == name).then_some(piece).or(found))?;
+    Ok(found)
 }
 
 /// The element at a position. Negative positions count from the end.
@@ -126,7 +133,7 @@ fn strip_value(lexer: &mut Lexer<'_>, in_arrays: bool, out: &mut String) -> SqlR
         }
         // PostgreSQL writes strings anew: `\u0041` becomes `A`.
         Token::String => {
-            super::escape(&lexer.text, out);
+            super::escape(lexer.text(), out);
             lexer.advance()
         }
         // Numbers keep their digits: `1.50` stays as it is.

@@ -1,55 +1,75 @@
 //! Text output of `jsonb`.
 
-use super::Jsonb;
+use super::stored::{
+    ARRAY, FALSE, NULL, NUMBER, OBJECT, STRING, TRUE, as_number, as_text, split_count, split_sized,
+};
+use super::{Node, View};
 use crate::numeric;
 
 /// Appends the text form: `{"a": 1, "b": [1, 2]}`.
-pub fn format(value: &Jsonb, out: &mut String) {
-    match value {
-        // PostgreSQL puts a space behind the commas and colons of `jsonb`.
-        Jsonb::Array(values) => {
-            out.push('[');
-            for (at, value) in values.iter().enumerate() {
-                if at > 0 {
-                    out.push_str(", ");
-                }
-                format(value, out);
-            }
-            out.push(']');
-        }
-        Jsonb::Object(pairs) => {
-            out.push('{');
+pub fn format(value: Node<'_>, out: &mut String) {
+    out.reserve(value.bytes.len() + value.bytes.len() / 2);
+    format_next(value.bytes, out);
+}
 
-            // The pairs are kept in the order in which PostgreSQL shows them: short keys first.
-            for (at, (key, value)) in pairs.iter().enumerate() {
+/// Appends the value at the start of `bytes`, and returns what follows it. Nodes would read a container once more for
+/// each level above it, to find its end.
+fn format_next<'a>(bytes: &'a [u8], out: &mut String) -> &'a [u8] {
+    let (tag, mut rest) = (bytes[0], &bytes[1..]);
+    match tag {
+        NULL => out.push_str("null"),
+        FALSE => out.push_str("false"),
+        TRUE => out.push_str("true"),
+        NUMBER => {
+            let number;
+            (number, rest) = split_sized(rest);
+            numeric::format(&as_number(number), out);
+        }
+        STRING => rest = format_text(rest, out),
+        _ => {
+            let count;
+            (count, rest) = split_count(rest);
+            out.push(if tag == ARRAY { '[' } else { '{' });
+
+            // PostgreSQL puts a space behind the commas and colons of `jsonb`.
+            for at in 0..count {
                 if at > 0 {
                     out.push_str(", ");
                 }
-                escape(key, out);
-                out.push_str(": ");
-                format(value, out);
+                if tag == OBJECT {
+                    rest = format_text(rest, out);
+                    out.push_str(": ");
+                }
+                rest = format_next(rest, out);
             }
-            out.push('}');
+            out.push(if tag == ARRAY { ']' } else { '}' });
         }
-        scalar => format_scalar(scalar, out),
     }
+    rest
+}
+
+/// The same for a key or a string.
+fn format_text<'a>(bytes: &'a [u8], out: &mut String) -> &'a [u8] {
+    let (text, rest) = split_sized(bytes);
+    escape(as_text(text), out);
+    rest
 }
 
 /// Appends the form of `jsonb_pretty`: each level is indented by four spaces.
-pub fn pretty(value: &Jsonb, out: &mut String) {
+pub fn pretty(value: Node<'_>, out: &mut String) {
     pretty_level(value, 0, out);
 }
 
-fn pretty_level(value: &Jsonb, depth: usize, out: &mut String) {
+fn pretty_level(value: Node<'_>, depth: usize, out: &mut String) {
     let new_line = |depth: usize, out: &mut String| {
         out.push('\n');
         out.extend(std::iter::repeat_n(' ', depth * 4));
     };
 
-    match value {
-        Jsonb::Array(values) => {
+    match value.view() {
+        View::Array(values) => {
             out.push('[');
-            for (at, value) in values.iter().enumerate() {
+            for (at, value) in values.enumerate() {
                 if at > 0 {
                     out.push(',');
                 }
@@ -60,9 +80,9 @@ fn pretty_level(value: &Jsonb, depth: usize, out: &mut String) {
             new_line(depth, out);
             out.push(']');
         }
-        Jsonb::Object(pairs) => {
+        View::Object(pairs) => {
             out.push('{');
-            for (at, (key, value)) in pairs.iter().enumerate() {
+            for (at, (key, value)) in pairs.enumerate() {
                 if at > 0 {
                     out.push(',');
                 }
@@ -74,40 +94,43 @@ fn pretty_level(value: &Jsonb, depth: usize, out: &mut String) {
             new_line(depth, out);
             out.push('}');
         }
-        scalar => format_scalar(scalar, out),
-    }
-}
-
-fn format_scalar(value: &Jsonb, out: &mut String) {
-    match value {
-        Jsonb::Null => out.push_str("null"),
-        Jsonb::Bool(true) => out.push_str("true"),
-        Jsonb::Bool(false) => out.push_str("false"),
-        Jsonb::Number(value) => numeric::format(value, out),
-        Jsonb::String(value) => escape(value, out),
-        Jsonb::Array(_) | Jsonb::Object(_) => format(value, out),
+        _ => format(value, out),
     }
 }
 
 /// Appends a JSON string literal.
 pub fn escape(text: &str, out: &mut String) {
     out.push('"');
-    for c in text.chars() {
-        match c {
-            '"' => out.push_str("\\\""),
-            '\\' => out.push_str("\\\\"),
-            '\n' => out.push_str("\\n"),
-            '\r' => out.push_str("\\r"),
-            '\t' => out.push_str("\\t"),
-            '\x08' => out.push_str("\\b"),
-            '\x0c' => out.push_str("\\f"),
-            // JSON allows no control character within a string.
-            control if control < ' ' => {
-                out.push_str(&format!("\\u{:04x}", u32::from(control)));
-            }
-            // Letters beyond ASCII need no escape, and PostgreSQL writes none.
-            plain => out.push(plain),
+    let mut rest = text;
+    // Letters beyond ASCII need no escape, and PostgreSQL writes none.
+    while let Some(at) = rest.bytes().position(is_special) {
+        out.push_str(&rest[..at]);
+        match rest.as_bytes()[at] {
+            b'"' => out.push_str("\\\""),
+            b'\\' => out.push_str("\\\\"),
+            b'\n' => out.push_str("\\n"),
+            b'\r' => out.push_str("\\r"),
+            b'\t' => out.push_str("\\t"),
+            b'\x08' => out.push_str("\\b"),
+            b'\x0c' => out.push_str("\\f"),
+            control => out.push_str(&format!("\\u{control:04x}")),
         }
+        rest = &rest[at + 1..];
     }
+    out.push_str(rest);
     out.push('"');
+}
+
+/// True for the bytes that cannot stand for themselves in a string of JSON.
+#[inline]
+pub(super) fn is_special(byte: u8) -> bool {
+    const SPECIAL: [bool; 256] = {
+        let (mut table, mut byte) = ([false; 256], 0);
+        while byte < 256 {
+            table[byte] = matches!(byte as u8, ..b' ' | b'"' | b'\\');
+            byte += 1;
+        }
+        table
+    };
+    SPECIAL[usize::from(byte)]
 }

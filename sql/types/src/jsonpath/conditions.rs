@@ -82,7 +82,7 @@ impl Parser<'_> {
             // PostgreSQL allows no path here, only a text or a variable.
             let place = self.at;
             let start = match self.next() {
-                Token::String(text) => Path::Value(Jsonb::String(text.into())),
+                Token::String(text) => Path::Value(Jsonb::string(&text)),
                 Token::Variable(name) => Path::Variable(name.into()),
                 _ => return Err(self.unexpected_at(place)),
             };

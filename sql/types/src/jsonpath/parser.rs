@@ -204,9 +204,9 @@ impl Parser<'_> {
         }
         match self.signed()? {
             // The sign of a number belongs to it.
-            Either::Path(Path::Value(Jsonb::Number(ref number))) => {
-                let number = if is_minus { numeric::neg(number) } else { number.clone() };
-                Ok(Either::Path(Path::Value(Jsonb::Number(number))))
+            Either::Path(Path::Value(ref value)) if let Some(number) = value.root().as_number() => {
+                let number = if is_minus { numeric::neg(&number) } else { number };
+                Ok(Either::Path(Path::Value(Jsonb::number(&number))))
             }
             Either::Path(value) => {
                 Ok(Either::Path(Path::Sign { is_minus, value: Box::new(value) }))

@@ -1,7 +1,7 @@
 //! The text of a `jsonpath`: keys in quotes, parentheses where PostgreSQL puts them.
 
 use super::{Arithmetic, JsonPath, Path, Predicate, Step};
-use crate::{Jsonb, jsonb};
+use crate::jsonb;
 use std::fmt::{self, Display, Formatter};
 
 /// How tightly operators bind; what binds no tighter than its surroundings gets parentheses.
@@ -73,18 +73,19 @@ fn path(item: &Path, brackets: bool, f: &mut Formatter<'_>) -> fmt::Result {
         Path::Variable(name) => write!(f, "${}", quoted(name)),
         Path::Value(value) => {
             let mut out = String::new();
-            jsonb::format(value, &mut out);
+            jsonb::format(value.root(), &mut out);
             f.write_str(&out)
         }
         Path::Step(inner, next) => {
             // A number in front of a step would swallow its point, and a condition takes steps only in parentheses.
-            match **inner {
-                Path::Value(Jsonb::Number(_)) | Path::Predicate(_) => {
-                    f.write_str("(")?;
-                    path(inner, false, f)?;
-                    f.write_str(")")?;
-                }
-                _ => path(inner, true, f)?,
+            let is_number =
+                matches!(&**inner, Path::Value(own) if own.root().as_number().is_some());
+            if is_number || matches!(**inner, Path::Predicate(_)) {
+                f.write_str("(")?;
+                path(inner, false, f)?;
+                f.write_str(")")?;
+            } else {
+                path(inner, true, f)?;
             }
             step(next, f)
         }

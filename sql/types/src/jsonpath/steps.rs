@@ -4,6 +4,7 @@ use super::lexer::{Token, near};
 use super::parser::{Either, Parser};
 use super::{Conversion, Method, Path, Predicate, Step};
 use crate::digits::{are_digits, split_radix};
+use crate::jsonb::Node;
 use crate::{Jsonb, Numeric, SqlError, SqlResult, numeric, sqlstate};
 
 impl Parser<'_> {
@@ -56,11 +57,11 @@ impl Parser<'_> {
                 return Ok(Either::Path(Path::Last));
             }
             // Unlike `last`, these three must be in lower case.
-            Token::Word(word) if word == "null" => Jsonb::Null,
-            Token::Word(word) if word == "true" => Jsonb::Bool(true),
-            Token::Word(word) if word == "false" => Jsonb::Bool(false),
-            Token::String(text) => Jsonb::String(text.into()),
-            Token::Number(text) => Jsonb::Number(numeric::parse(&text)?),
+            Token::Word(word) if word == "null" => Jsonb::from(Node::NULL),
+            Token::Word(word) if word == "true" => Node::of_bool(true).into(),
+            Token::Word(word) if word == "false" => Node::of_bool(false).into(),
+            Token::String(text) => Jsonb::string(&text),
+            Token::Number(text) => Jsonb::number(&numeric::parse(&text)?),
             _ => return Err(self.unexpected_at(place)),
         };
 

@@ -82,7 +82,7 @@ fn read_value(ty: SqlType, reader: &mut KeyReader<'_>, depth: u32) -> Result<Dat
         // The key has only the length, not the months and days that made it.
         oid::INTERVAL => Datum::Interval(Interval::from_span(read_i128(reader)?)),
         oid::UUID => Datum::Uuid(reader.array()?),
-        oid::JSONB => Datum::Jsonb(Arc::new(jsonb::read_key(reader, 0)?)),
+        oid::JSONB => Datum::Jsonb(jsonb::read_key(reader)?),
         oid::OID | oid::XID | oid::CID | oid::REGCONFIG | oid::REGDICTIONARY => {
             Datum::Oid(u32::from_be_bytes(reader.array()?))
         }

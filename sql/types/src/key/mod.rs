@@ -112,7 +112,7 @@ fn put_value(value: &Datum, type_oid: Oid, out: &mut Vec<u8>) {
         // By its length: one month equals 30 days.
         Datum::Interval(value) => put_i128(out, value.span_micros()),
         Datum::Uuid(value) => out.extend_from_slice(value),
-        Datum::Jsonb(value) => jsonb::put_key(value, true, out),
+        Datum::Jsonb(value) => jsonb::put_key(value.root(), true, out),
         Datum::Oid(value) => out.extend_from_slice(&value.to_be_bytes()),
         Datum::Char(value) => out.push(*value),
         // A vector that was cast from an array keeps its bounds, but they do not count.
@@ -149,7 +149,7 @@ fn put_collated(value: &Datum, rules: Rules, out: &mut Vec<u8>) {
     match value {
         Datum::Text(text) => rules.put_key(text, out),
         Datum::Jsonb(value) => {
-            jsonb::put_key_by(value, true, &|text, out| rules.put_key(text, out), out)
+            jsonb::put_key_by(value.root(), true, &|text, out| rules.put_key(text, out), out)
         }
         Datum::Array(array) => {
             let element = crate::base_oid(array.element_oid);

@@ -116,10 +116,13 @@ impl Coefficient {
 
     /// Returns the quotient, rounded toward zero, and the remainder.
     pub(super) fn div_rem(&self, divisor: &Self) -> (Self, Self) {
-        if let (Small(a), Small(b)) = (self, divisor)
-            && let (Some(quotient), Some(remainder)) = (a.checked_div(*b), a.checked_rem(*b))
-        {
-            return (Small(quotient), Small(remainder));
+        if let (Small(a), Small(b)) = (self, divisor) {
+            // The processor divides 64 bits itself.
+            let narrow = i64::try_from(*a).ok().zip(i64::try_from(*b).ok());
+            let quotient = narrow.and_then(|(a, b)| a.checked_div(b)).map(i128::from);
+            if let Some(quotient) = quotient.or_else(|| a.checked_div(*b)) {
+                return (Small(quotient), Small(a.wrapping_sub(quotient.wrapping_mul(*b))));
+            }
         }
 
         // Divided by -1, the lowest small number is a big one.
@@ -155,7 +158,10 @@ impl Coefficient {
     /// The number of decimal digits. Zero has one.
     pub(super) fn digits(&self) -> u32 {
         match self {
-            Small(value) => value.unsigned_abs().checked_ilog10().unwrap_or(0) + 1,
+            Small(value) => match u64::try_from(value.unsigned_abs()) {
+                Ok(narrow) => narrow.checked_ilog10().unwrap_or(0) + 1,
+                Err(_) => value.unsigned_abs().ilog10() + 1,
+            },
             Big(value) => big_digits(value),
         }
     }
@@ -166,6 +172,16 @@ impl Coefficient {
             Small(value) => value.unsigned_abs().to_string(),
             Big(value) => value.magnitude().to_string(),
         }
+    }
+
+    /// Appends them.
+    pub(super) fn push_digits(&self, out: &mut String) {
+        if let Small(value) = self
+            && let Ok(narrow) = i64::try_from(value.unsigned_abs())
+        {
+            return crate::int::format(narrow, out);
+        }
+        out.push_str(&self.to_digits());
     }
 
     /// Removes up to `limit` trailing zeros. Returns how many were removed.

@@ -68,7 +68,7 @@ fn build_integer(negative: bool, digits: &str, radix: u32) -> SqlResult<Numeric>
 
 fn special(text: &str) -> Option<Numeric> {
     // The shortest of these words is `nan`, the longest `+infinity`.
-    if text.len() < 3 || text.len() > 9 {
+    if text.len() < 3 || text.len() > 9 || text.ends_with(|c: char| c.is_ascii_digit()) {
         return None;
     }
     match text.to_ascii_lowercase().as_str() {
@@ -133,7 +133,7 @@ fn read_digits(whole: &str, fraction: &str) -> Coefficient {
 }
 
 /// Appends the text form.
-pub(crate) fn format(value: &Numeric, out: &mut String) {
+pub fn format(value: &Numeric, out: &mut String) {
     let decimal = match value {
         Numeric::NaN => return out.push_str("NaN"),
         Numeric::Infinity => return out.push_str("Infinity"),
@@ -145,21 +145,19 @@ pub(crate) fn format(value: &Numeric, out: &mut String) {
         out.push('-');
     }
 
-    let digits = decimal.coefficient.to_digits();
-    let scale = usize::from(decimal.scale);
+    let (start, scale) = (out.len(), usize::from(decimal.scale));
+    decimal.coefficient.push_digits(out);
+
     // The coefficient has no point. The last `scale` digits stand behind it.
-    if scale == 0 {
-        out.push_str(&digits);
-    } else if digits.len() > scale {
-        let point = digits.len() - scale;
-        out.push_str(&digits[..point]);
-        out.push('.');
-        out.push_str(&digits[point..]);
-    } else {
+    if scale > 0 {
         // The coefficient of 0.05 is 5, so its zeros are written here.
-        out.push_str("0.");
-        out.extend(std::iter::repeat_n('0', scale - digits.len()));
-        out.push_str(&digits);
+        let zeros = (scale + 1).saturating_sub(out.len() - start);
+        match zeros {
+            0 => {}
+            1 => out.insert(start, '0'),
+            _ => out.insert_str(start, &"0".repeat(zeros)),
+        }
+        out.insert(out.len() - scale, '.');
     }
 }
 

@@ -20,8 +20,8 @@ pub use arith::{add, div, div_trunc, mul, neg, rem, sub};
 pub use convert::{from_f32, from_f64, to_f64, to_i16, to_i32, to_i64};
 pub use decimal_math::{exp, factorial, sqrt, sqrt_at_scale};
 pub use divisor::{gcd, lcm};
-pub use io::parse;
-pub(crate) use io::{decode, encode, format};
+pub(crate) use io::{decode, encode};
+pub use io::{format, parse};
 pub use logarithm::{ln, log, log10};
 pub(crate) use ordered::{put_key, read_key};
 pub use power::power;
@@ -154,8 +154,9 @@ impl Numeric {
 impl Decimal {
     fn checked(coefficient: Coefficient, scale: i32) -> SqlResult<Numeric> {
         debug_assert!(scale >= 0);
-        let whole_digits = coefficient.digits() as i64 - i64::from(scale);
-        if whole_digits > WHOLE_DIGITS_MAX || scale > SCALE_MAX {
+        let is_too_long = matches!(coefficient, Coefficient::Big(_))
+            && coefficient.digits() as i64 - i64::from(scale) > WHOLE_DIGITS_MAX;
+        if is_too_long || scale > SCALE_MAX {
             return Err(overflow());
         }
         Ok(Numeric::Finite(Decimal { coefficient, scale: scale as u16 }))

@@ -100,25 +100,24 @@ pub(crate) fn read_key(reader: &mut KeyReader<'_>) -> Result<Numeric, CodecError
 const _: () = assert!(super::WHOLE_DIGITS_MAX < (EXPONENT_BIAS as i64));
 
 impl Decimal {
-    /// Scale and mantissa for stored rows. The mantissa has as few bytes as possible.
-    pub(crate) fn tuple_parts(&self) -> (u16, Vec<u8>) {
-        let bytes = match &self.coefficient {
-            super::Coefficient::Small(value) => trim_sign_bytes(&value.to_le_bytes()).to_vec(),
-            super::Coefficient::Big(value) => value.to_signed_bytes_le(),
-        };
-        (self.scale, bytes)
+    /// Appends the mantissa for stored rows, in as few bytes as possible.
+    pub(crate) fn put_mantissa(&self, out: &mut Vec<u8>) {
+        match &self.coefficient {
+            super::Coefficient::Small(value) => {
+                out.extend_from_slice(trim_sign_bytes(&value.to_le_bytes()));
+            }
+            super::Coefficient::Big(value) => out.extend_from_slice(&value.to_signed_bytes_le()),
+        }
     }
 
-    /// Reads the parts that [`Decimal::tuple_parts`] has returned.
+    /// Reads a mantissa that [`Decimal::put_mantissa`] has written.
+    #[inline]
     pub(crate) fn from_tuple(scale: u16, bytes: &[u8]) -> Decimal {
         if bytes.len() <= 16 {
             // High bytes that only repeat the sign are not stored.
-            let fill = if bytes.last().is_some_and(|top| top & 0x80 != 0) { 0xff } else { 0 };
-
-            let mut wide = [fill; 16];
-            wide[..bytes.len()].copy_from_slice(bytes);
-            let coefficient = super::Coefficient::Small(i128::from_le_bytes(wide));
-            return Decimal { coefficient, scale };
+            let sign = -i128::from(bytes.last().is_some_and(|top| top & 0x80 != 0));
+            let value = bytes.iter().rfold(sign, |value, byte| value << 8 | i128::from(*byte));
+            return Decimal { coefficient: super::Coefficient::Small(value), scale };
         }
 
         let value = num_bigint::BigInt::from_signed_bytes_le(bytes);

@@ -15,7 +15,6 @@
 
 mod column;
 mod digest;
-mod document;
 mod encode;
 mod fields;
 mod nested;
@@ -32,10 +31,12 @@ pub use encode::{Encoder, encode};
 pub use fields::assemble;
 pub use nested::{put_row_type, take_row_type};
 pub use payload::{DEPTH_MAX, is_readable, put_value, take_value};
+pub(crate) use payload::{put_numeric, read_numeric};
 pub use raw::RawValue;
 pub use read::{Columns, fields, read_into};
 pub use renumber::renumber;
 pub use retag::retag;
+pub(crate) use varint::{put_framed, replace_by_varint};
 pub use varint::{put_sized, put_varint, take_sized, take_varint, unzigzag, zigzag};
 
 /// Forms of rows: how wide the places are at which variable payloads end.

@@ -31,9 +31,11 @@ pub(super) fn take_datum_array(rest: &mut &[u8], depth: u32) -> Result<Array, Co
         })
         .collect::<Result<Vec<_>, CodecError>>()?;
 
-    let values = (0..take_count(rest)?)
-        .map(|_| take_nested(rest, depth + 1))
-        .collect::<Result<Vec<_>, _>>()?;
+    let count = take_count(rest)?;
+    let mut values = Vec::with_capacity(count);
+    for _ in 0..count {
+        values.push(take_nested(rest, depth + 1)?);
+    }
     Ok(Array { element_oid, dimensions, values })
 }
 

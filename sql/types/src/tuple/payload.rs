@@ -1,13 +1,12 @@
 //! Values as tag and payload.
 
-use super::document::{put_jsonb, take_jsonb};
 use super::nested::{
     put_array, put_composite, put_range, put_record, take_composite, take_datum_array, take_range,
     take_record,
 };
 use super::varint::{put_framed, put_varint, take, take_array, take_sized, take_varint};
 use crate::registry::composite_of;
-use crate::{Datum, Interval, Numeric};
+use crate::{Datum, Interval, Jsonb, Numeric};
 use bytes::Bytes;
 use primitives::codec::CodecError;
 use std::sync::Arc;
@@ -192,7 +191,7 @@ pub(super) fn put_payload(out: &mut Vec<u8>, value: &Datum) {
         Datum::Uuid(value) => out.extend_from_slice(value),
         Datum::Text(value) => out.extend_from_slice(value.as_bytes()),
         Datum::Bytea(value) => out.extend_from_slice(value),
-        Datum::Jsonb(value) => put_jsonb(out, value),
+        Datum::Jsonb(value) => out.extend_from_slice(value.stored()),
         Datum::Array(value) => put_array(out, value),
         Datum::Range(range) => put_range(out, range),
         // The fields of a declared type are stored by their numbers, because the type may change
@@ -241,7 +240,7 @@ pub(super) fn read_payload(tag: u8, payload: &[u8], depth: u32) -> Result<Datum,
         }
         BYTEA => return Ok(Datum::Bytea(Bytes::copy_from_slice(payload))),
         NUMERIC => return Ok(Datum::Numeric(Arc::new(read_numeric(payload)?))),
-        JSONB => Datum::Jsonb(Arc::new(take_jsonb(rest, 0)?)),
+        JSONB => return Ok(Datum::Jsonb(Jsonb::from_stored(payload)?)),
         ARRAY => Datum::Array(Arc::new(take_datum_array(rest, depth)?)),
         RANGE => Datum::Range(Arc::new(take_range(rest, depth)?)),
         COMPOSITE => Datum::Record(Arc::new(take_composite(rest, depth)?)),
@@ -254,21 +253,21 @@ pub(super) fn read_payload(tag: u8, payload: &[u8], depth: u32) -> Result<Datum,
     if rest.is_empty() { Ok(value) } else { Err(CodecError("row value: its length")) }
 }
 
-pub(super) fn put_numeric(out: &mut Vec<u8>, value: &Numeric) {
+pub(crate) fn put_numeric(out: &mut Vec<u8>, value: &Numeric) {
     match value {
         Numeric::NaN => out.push(1),
         Numeric::Infinity => out.push(2),
         Numeric::NegInfinity => out.push(3),
         Numeric::Finite(decimal) => {
-            let (scale, bytes) = decimal.tuple_parts();
             out.push(0);
-            put_varint(out, u64::from(scale));
-            out.extend_from_slice(&bytes);
+            put_varint(out, value.scale() as u64);
+            decimal.put_mantissa(out);
         }
     }
 }
 
-pub(super) fn read_numeric(mut payload: &[u8]) -> Result<Numeric, CodecError> {
+#[inline]
+pub(crate) fn read_numeric(mut payload: &[u8]) -> Result<Numeric, CodecError> {
     Ok(match take(&mut payload, 1)?[0] {
         0 => {
             let scale = take_varint(&mut payload)?;

@@ -4,10 +4,30 @@ use primitives::codec::CodecError;
 pub use primitives::varint::{put_varint, take_varint, unzigzag, zigzag};
 
 /// Writes what the closure appends with its length in front.
-pub(super) fn put_framed(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
-    let mut inside = Vec::new();
-    write(&mut inside);
-    put_sized(out, &inside);
+pub(crate) fn put_framed(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
+    // Most lengths take one byte.
+    let at = out.len();
+    out.push(0);
+    write(out);
+    let length = out.len() - at - 1;
+    replace_by_varint(out, at, length as u64);
+}
+
+/// Puts an integer in the place of one byte. What follows moves if the integer takes more.
+#[inline]
+pub(crate) fn replace_by_varint(out: &mut Vec<u8>, at: usize, value: u64) {
+    if value < 0x80 {
+        out[at] = value as u8;
+        return;
+    }
+
+    let end = out.len();
+    put_varint(out, value);
+    let (length, mut bytes) = (out.len() - end, [0; 10]);
+    bytes[..length].copy_from_slice(&out[end..]);
+    out.copy_within(at + 1..end, at + length);
+    out[at..at + length].copy_from_slice(&bytes[..length]);
+    out.truncate(end + length - 1);
 }
 
 /// Length, then the bytes.

@@ -3,6 +3,7 @@
 use primitives::codec::KeyReader;
 use proptest::prelude::*;
 use std::sync::Arc;
+use types::jsonb::{Node, Writer};
 use types::oid::*;
 use types::tuple::{self, Columns};
 use types::{
@@ -25,16 +26,25 @@ fn numerics() -> impl Strategy<Value = Numeric> {
 
 fn documents() -> impl Strategy<Value = Jsonb> {
     let leaf = prop_oneof![
-        Just(Jsonb::Null),
-        any::<bool>().prop_map(Jsonb::Bool),
-        numerics().prop_filter("json has no NaN", Numeric::is_finite).prop_map(Jsonb::Number),
-        "[a-c\\x00é]{0,4}".prop_map(|s| Jsonb::String(s.into())),
+        Just(Jsonb::from(Node::NULL)),
+        any::<bool>().prop_map(|truth| Jsonb::from(Node::of_bool(truth))),
+        numerics()
+            .prop_filter("json has no NaN", Numeric::is_finite)
+            .prop_map(|n| Jsonb::number(&n)),
+        "[a-c\\x00é]{0,4}".prop_map(|s| Jsonb::string(&s)),
     ];
     leaf.prop_recursive(3, 24, 4, |inner| {
         prop_oneof![
-            prop::collection::vec(inner.clone(), 0..4).prop_map(Jsonb::Array),
+            prop::collection::vec(inner.clone(), 0..4).prop_map(|values| {
+                let write =
+                    |out: &mut Writer| values.iter().try_for_each(|own| out.node(own.root()));
+                Jsonb::build(|out| out.array(write)).unwrap()
+            }),
             prop::collection::vec(("[a-c]{0,3}", inner), 0..4).prop_map(|pairs| {
-                Jsonb::object(pairs.into_iter().map(|(k, v)| (k.into(), v)).collect())
+                let write = |out: &mut Writer| {
+                    pairs.iter().try_for_each(|(key, own)| out.key(key).and(out.node(own.root())))
+                };
+                Jsonb::build(|out| out.object(write)).unwrap()
             }),
         ]
     })
@@ -102,7 +112,7 @@ fn pairs() -> impl Strategy<Value = (SqlType, Datum, Datum)> {
                 .boxed()
         ),
         of(UUID, any::<[u8; 16]>().prop_map(Datum::Uuid)),
-        of(JSONB, documents().prop_map(|d| Datum::Jsonb(Arc::new(d))).boxed()),
+        of(JSONB, documents().prop_map(Datum::Jsonb).boxed()),
         of(OID, any::<u32>().prop_map(Datum::Oid)),
         of(CHAR, any::<u8>().prop_map(Datum::Char)),
         of(INT4_ARRAY, of_array(INT4, (-3i32..3).prop_map(Datum::Int4))),

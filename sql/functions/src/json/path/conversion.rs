@@ -4,6 +4,7 @@ use super::method::misfit;
 use super::{Item, Search, moment, problem};
 use types::datetime::template::Moment;
 use types::datetime::{self, ZonedTime, round_time, round_timestamp};
+use types::jsonb::{Node, View};
 use types::jsonpath::Conversion;
 use types::sqlstate::{
     INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION as NO_MOMENT,
@@ -21,12 +22,12 @@ impl<'a> Search<'a> {
         modifiers: &[Numeric],
     ) -> SqlResult<Item<'a>> {
         Ok(Item::Made(match method {
-            Conversion::String => Jsonb::String(string(item)?.into()),
-            Conversion::Boolean => Jsonb::Bool(boolean(item)?),
-            Conversion::Integer => Jsonb::Number(integer(item, method, SqlType::INT4)?),
-            Conversion::Bigint => Jsonb::Number(integer(item, method, SqlType::INT8)?),
+            Conversion::String => Jsonb::string(&string(item)?),
+            Conversion::Boolean => Node::of_bool(boolean(item)?).into(),
+            Conversion::Integer => Jsonb::number(&integer(item, method, SqlType::INT4)?),
+            Conversion::Bigint => Jsonb::number(&integer(item, method, SqlType::INT8)?),
             Conversion::Number | Conversion::Decimal => {
-                Jsonb::Number(decimal(item, method, modifiers)?)
+                Jsonb::number(&decimal(item, method, modifiers)?)
             }
             _ => return self.moment(item, method, modifiers.first()).map(Item::Moment),
         }))
@@ -38,7 +39,7 @@ impl<'a> Search<'a> {
         method: Conversion,
         precision: Option<&Numeric>,
     ) -> SqlResult<Moment> {
-        let Some(Jsonb::String(text)) = item.json() else {
+        let Some(View::String(text)) = item.json() else {
             return Err(misfit(NO_MOMENT, method.name(), "a string"));
         };
         let digits = precision
@@ -114,18 +115,18 @@ impl<'a> Search<'a> {
 fn string(item: &Item<'_>) -> SqlResult<String> {
     match (item, item.json()) {
         (Item::Moment(value), _) => Ok(moment::text(*value)),
-        (_, Some(Jsonb::String(text))) => Ok(text.to_string()),
-        (_, Some(Jsonb::Number(number))) => Ok(number.to_string()),
-        (_, Some(Jsonb::Bool(truth))) => Ok(truth.to_string()),
+        (_, Some(View::String(text))) => Ok(text.to_string()),
+        (_, Some(View::Number(number))) => Ok(number.to_string()),
+        (_, Some(View::Bool(truth))) => Ok(truth.to_string()),
         _ => Err(misfit(NO_NUMBER, "string", "a boolean, string, numeric, or datetime value")),
     }
 }
 
 fn boolean(item: &Item<'_>) -> SqlResult<bool> {
     let found = match item.json() {
-        Some(Jsonb::Bool(truth)) => Some(*truth),
-        Some(Jsonb::Number(number)) => number.to_string().parse::<i32>().ok().map(|own| own != 0),
-        Some(Jsonb::String(text)) => {
+        Some(View::Bool(truth)) => Some(truth),
+        Some(View::Number(number)) => number.to_string().parse::<i32>().ok().map(|own| own != 0),
+        Some(View::String(text)) => {
             let read = parsed(text, SqlType::BOOL).filter(|_| text.trim().len() == text.len());
             read.map(|truth| matches!(truth, Datum::Bool(true)))
         }
@@ -137,8 +138,8 @@ fn boolean(item: &Item<'_>) -> SqlResult<bool> {
 /// A number is rounded, but a text must be an integer.
 fn integer(item: &Item<'_>, method: Conversion, ty: SqlType) -> SqlResult<Numeric> {
     let found = match item.json() {
-        Some(Jsonb::Number(number)) => parsed(&numeric::round(number, 0)?.to_string(), ty),
-        Some(Jsonb::String(text)) => parsed(text, ty),
+        Some(View::Number(number)) => parsed(&numeric::round(&number, 0)?.to_string(), ty),
+        Some(View::String(text)) => parsed(text, ty),
         _ => return Err(misfit(NO_NUMBER, method.name(), "a string or numeric value")),
     };
     crate::native::integer_of(&found.ok_or_else(|| invalid(item, method, method.name()))?)
@@ -147,8 +148,8 @@ fn integer(item: &Item<'_>, method: Conversion, ty: SqlType) -> SqlResult<Numeri
 
 fn decimal(item: &Item<'_>, method: Conversion, modifiers: &[Numeric]) -> SqlResult<Numeric> {
     let number = match item.json() {
-        Some(Jsonb::Number(number)) => number.clone(),
-        Some(Jsonb::String(text)) => {
+        Some(View::Number(number)) => number,
+        Some(View::String(text)) => {
             numeric::parse(text).map_err(|_| invalid(item, method, "numeric"))?
         }
         _ => return Err(misfit(NO_NUMBER, method.name(), "a string or numeric value")),

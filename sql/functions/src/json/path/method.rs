@@ -2,6 +2,7 @@
 
 use super::{Item, Search, moment, problem};
 use types::datetime::template::Moment;
+use types::jsonb::View;
 use types::jsonpath::Method;
 use types::{Jsonb, Numeric, SqlError, SqlResult, SqlState, numeric, sqlstate};
 
@@ -17,19 +18,19 @@ impl<'a> Search<'a> {
         let misfit = |code, wanted: &str| Err(misfit(code, method.name(), wanted));
 
         match (method, item.json()) {
-            (Method::Type, _) => Ok(Jsonb::String(item.type_name().into())),
-            (Method::Size, Some(Jsonb::Array(elements))) => {
-                Ok(Jsonb::Number(Numeric::from(elements.len() as i64)))
+            (Method::Type, _) => Ok(Jsonb::string(item.type_name())),
+            (Method::Size, Some(View::Array(elements))) => {
+                Ok(Jsonb::number(&Numeric::from(elements.len() as i64)))
             }
             // In a lax path a value that is no array counts as an array of one.
-            (Method::Size, _) if !self.is_strict => Ok(Jsonb::Number(Numeric::from(1i64))),
+            (Method::Size, _) if !self.is_strict => Ok(Jsonb::number(&Numeric::from(1i64))),
             (Method::Size, _) => misfit(sqlstate::SQL_JSON_ARRAY_NOT_FOUND, "an array"),
-            (Method::Abs, Some(Jsonb::Number(number))) => Ok(Jsonb::Number(number.abs())),
-            (Method::Floor, Some(Jsonb::Number(number))) => {
-                Ok(Jsonb::Number(numeric::floor(number)?))
+            (Method::Abs, Some(View::Number(number))) => Ok(Jsonb::number(&number.abs())),
+            (Method::Floor, Some(View::Number(number))) => {
+                Ok(Jsonb::number(&numeric::floor(&number)?))
             }
-            (Method::Ceiling, Some(Jsonb::Number(number))) => {
-                Ok(Jsonb::Number(numeric::ceil(number)?))
+            (Method::Ceiling, Some(View::Number(number))) => {
+                Ok(Jsonb::number(&numeric::ceil(&number)?))
             }
             (Method::Double, _) => double(item.json()),
             (Method::KeyValue, _) => misfit(sqlstate::SQL_JSON_OBJECT_NOT_FOUND, "an object"),
@@ -40,7 +41,7 @@ impl<'a> Search<'a> {
     }
 
     pub(super) fn date_time(&self, item: &Item<'a>, template: Option<&str>) -> SqlResult<Moment> {
-        let Some(Jsonb::String(text)) = item.json() else {
+        let Some(View::String(text)) = item.json() else {
             let code = sqlstate::INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION;
             return Err(misfit(code, "datetime", "a string"));
         };
@@ -49,7 +50,7 @@ impl<'a> Search<'a> {
 
     /// `.keyvalue()`: the members as objects. All members of one object have the same id.
     pub(super) fn key_values(&self, item: &Item<'a>, out: &mut Vec<Item<'a>>) -> SqlResult<()> {
-        let Some(Jsonb::Object(members)) = item.json() else {
+        let Some(View::Object(members)) = item.json() else {
             return Err(misfit(sqlstate::SQL_JSON_OBJECT_NOT_FOUND, "keyvalue", "an object"));
         };
         let id = self.id(item);
@@ -57,11 +58,13 @@ impl<'a> Search<'a> {
         // With the key as a value, a path can filter by it: `$.keyvalue() ? (@.key == "a")`.
         for (key, value) in members {
             types::memory::check()?;
-            out.push(Item::Made(Jsonb::object(vec![
-                ("id".into(), Jsonb::Number(Numeric::from(id))),
-                ("key".into(), Jsonb::String(key.clone())),
-                ("value".into(), value.clone()),
-            ])));
+            out.push(Item::Made(Jsonb::build(|out| {
+                out.object(|out| {
+                    out.key("id").and_then(|()| out.number(&id.into()))?;
+                    out.key("key").and_then(|()| out.string(key))?;
+                    out.key("value").and_then(|()| out.node(value))
+                })
+            })?));
         }
         Ok(())
     }
@@ -71,7 +74,7 @@ impl<'a> Search<'a> {
         // An object of the document is known by its place, so it has the same id each time.
         if let Item::Part(part) = item {
             for (number, document) in [self.document, self.variables].into_iter().enumerate() {
-                if let Some(position) = document.position_of(part) {
+                if let Some(position) = document.position_of(*part) {
                     return number as i64 * IDS_PER_DOCUMENT + position as i64;
                 }
             }
@@ -92,18 +95,18 @@ fn no_double(kind: &str) -> SqlError {
     )
 }
 
-fn double(value: Option<&Jsonb>) -> SqlResult<Jsonb> {
+fn double(value: Option<View<'_>>) -> SqlResult<Jsonb> {
     match value {
-        Some(Jsonb::Number(number)) => {
+        Some(View::Number(number)) => {
             // The number keeps its digits. Only its range is checked.
-            let is_in_range = numeric::to_f64(number).is_some_and(f64::is_finite);
-            if is_in_range { Ok(Jsonb::Number(number.clone())) } else { Err(no_double("numeric")) }
+            let is_in_range = numeric::to_f64(&number).is_some_and(f64::is_finite);
+            if is_in_range { Ok(Jsonb::number(&number)) } else { Err(no_double("numeric")) }
         }
-        Some(Jsonb::String(text)) => {
+        Some(View::String(text)) => {
             // `NaN` and `Infinity` are doubles, but no numbers of JSON.
             let number = text.trim().parse::<f64>().ok().filter(|number| number.is_finite());
             let number = number.ok_or_else(|| no_double("string"))?;
-            Ok(Jsonb::Number(numeric::from_f64(number)?))
+            Ok(Jsonb::number(&numeric::from_f64(number)?))
         }
         _ => {
             let wanted = "a string or numeric value";

@@ -2,6 +2,8 @@
 //!
 //! A lax path takes an array apart where a step wants something else, and passes over what does not
 //! fit; a strict one fails. Errors inside a condition make it unknown.
+//!
+//! A search has one list of items, which it uses as a stack: the operands of a step or condition lie behind the results so far.
 
 mod condition;
 mod conversion;
@@ -12,14 +14,14 @@ mod step;
 
 use crate::long_work::Steps;
 pub(super) use item::Item;
+use item::{replace_each, with_room};
 pub(super) use moment::with_newer_forms;
 use std::cell::Cell;
 use std::sync::Arc;
 use types::datetime::template::Moment;
+use types::jsonb::Node;
 use types::jsonpath::{Arithmetic, JsonPath, Path, Step};
-use types::{
-    Jsonb, Numeric, ParseCache, Settings, SqlError, SqlResult, SqlState, numeric, sqlstate,
-};
+use types::{Numeric, ParseCache, Settings, SqlError, SqlResult, SqlState, numeric, sqlstate};
 
 /// What the caller of a search needs.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -43,8 +45,8 @@ pub(super) type Moments = [(Arc<str>, Moment)];
 /// can be compared. `moments`: only the functions of SQL/JSON have them. Those also read abbreviations of zones.
 pub(super) fn find<'a>(
     path: &'a JsonPath,
-    document: &'a Jsonb,
-    (variables, moments): (&'a Jsonb, Option<&'a Moments>),
+    document: Node<'a>,
+    (variables, moments): (Node<'a>, Option<&'a Moments>),
     session: Option<&'a Settings>,
     goal: Goal,
     out: &mut Vec<Item<'a>>,
@@ -76,8 +78,8 @@ pub(super) fn can_be_silent(error: &SqlError) -> bool {
 }
 
 struct Search<'a> {
-    document: &'a Jsonb,
-    variables: &'a Jsonb,
+    document: Node<'a>,
+    variables: Node<'a>,
     moments: Option<&'a Moments>,
     session: Option<&'a Settings>,
     is_strict: bool,
@@ -106,11 +108,12 @@ impl<'a> Search<'a> {
         place: Place<'_, 'a>,
         out: &mut Vec<Item<'a>>,
     ) -> SqlResult<()> {
-        out.push(match path {
+        let start = out.len();
+        let item = match path {
             Path::Root => Item::Part(self.document),
             Path::Current => place.current.clone(),
-            Path::Last => Item::Made(Jsonb::Number(Numeric::from(place.last))),
-            Path::Value(value) => Item::Part(value),
+            Path::Last => Item::of_number(&place.last.into()),
+            Path::Value(value) => Item::Part(value.root()),
             Path::Variable(name) => {
                 match self.moments.into_iter().flatten().find(|(own, _)| own == name) {
                     Some((_, moment)) => Item::Moment(*moment),
@@ -118,30 +121,30 @@ impl<'a> Search<'a> {
                 }
             }
             Path::Step(inner, step) => {
-                let mut items = Vec::new();
                 // Values that were found before an error still take the step, because the caller
                 // may ignore the error.
-                let found = self.items(inner, place, &mut items);
+                let found = self.items(inner, place, out);
                 let is_lenient = !self.is_strict || looks_deep(inner);
-                for item in &items {
+                replace_each(out, start, |item, out| {
                     let before = out.len();
                     self.step(item, step, is_lenient, out)?;
-                    self.steps.add(1 + out.len() - before)?;
-                }
+                    self.steps.add(1 + out.len() - before)
+                })?;
                 return found;
             }
             Path::Sign { is_minus, value } => {
                 return self.signed(*is_minus, value, place, out);
             }
             Path::Arithmetic(operator, a, b) => {
-                Item::Made(Jsonb::Number(self.calculated(*operator, (a, b), place)?))
+                Item::of_number(&self.calculated(*operator, (a, b), place, out)?)
             }
             Path::Predicate(predicate) => {
                 // A condition that is unknown is null as a value.
-                Item::Made(self.test(predicate, place)?.map_or(Jsonb::Null, Jsonb::Bool))
+                Item::Part(self.test(predicate, place, out)?.map_or(Node::NULL, Node::of_bool))
             }
-        });
+        };
 
+        out.push(item);
         Ok(())
     }
 
@@ -156,21 +159,24 @@ impl<'a> Search<'a> {
         if let Path::Sign { value, .. } = path
             && !self.is_strict
         {
-            out.extend(
-                self.unwrapped(value, place)?.into_iter().find(|item| item.number().is_some()),
-            );
+            let number = with_room(out, |stack, start| {
+                self.unwrapped(value, place, stack)?;
+                SqlResult::Ok(stack[start..].iter().find(|item| item.number().is_some()).cloned())
+            })?;
+            out.extend(number);
             return Ok(());
         }
 
+        let start = out.len();
         match self.items(path, place, out) {
-            Err(error) if can_be_silent(&error) && !self.is_strict && !out.is_empty() => Ok(()),
+            Err(error) if can_be_silent(&error) && !self.is_strict && out.len() > start => Ok(()),
             result => result,
         }
     }
 
-    fn variable(&self, name: &str) -> SqlResult<&'a Jsonb> {
+    fn variable(&self, name: &str) -> SqlResult<Node<'a>> {
         // Operators bring no variables at all. There each of them is null.
-        if matches!(self.variables, Jsonb::Null) {
+        if self.variables.is_null() {
             return Ok(self.variables);
         }
         self.variables.get(name).ok_or_else(|| unknown_variable(name))
@@ -185,17 +191,19 @@ impl<'a> Search<'a> {
         out: &mut Vec<Item<'a>>,
     ) -> SqlResult<()> {
         // `-$[*]` changes every element.
-        for item in self.unwrapped(value, place)? {
+        let start = out.len();
+        self.unwrapped(value, place, out)?;
+        replace_each(out, start, |item, out| {
             let Some(number) = item.number() else {
                 let sign = if is_minus { '-' } else { '+' };
                 let message =
                     format!("operand of unary jsonpath operator {sign} is not a numeric value");
                 return Err(problem(sqlstate::SQL_JSON_NUMBER_NOT_FOUND, message));
             };
-            let number = if is_minus { numeric::neg(number) } else { number.clone() };
-            out.push(Item::Made(Jsonb::Number(number)));
-        }
-        Ok(())
+            let number = if is_minus { numeric::neg(&number) } else { number };
+            out.push(Item::of_number(&number));
+            Ok(())
+        })
     }
 
     fn calculated(
@@ -203,10 +211,17 @@ impl<'a> Search<'a> {
         operator: Arithmetic,
         (a, b): (&'a Path, &'a Path),
         place: Place<'_, 'a>,
+        stack: &mut Vec<Item<'a>>,
     ) -> SqlResult<Numeric> {
-        // Errors in either of them come before that of an operand that is no number.
-        let (a, b) = (self.unwrapped(a, place)?, self.unwrapped(b, place)?);
-        let (a, b) = (number(&a, operator, "left")?, number(&b, operator, "right")?);
+        let (a, b) = with_room(stack, |stack, start| {
+            // Errors in either of them come before that of an operand that is no number.
+            self.unwrapped(a, place, stack)?;
+            let middle = stack.len();
+            self.unwrapped(b, place, stack)?;
+            let left = number(&stack[start..middle], operator, "left")?;
+            SqlResult::Ok((left, number(&stack[middle..], operator, "right")?))
+        })?;
+
         match operator {
             Arithmetic::Add => numeric::add(&a, &b),
             Arithmetic::Subtract => numeric::sub(&a, &b),
@@ -216,19 +231,27 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// The items, arrays taken apart if the path is lax.
-    fn unwrapped(&self, path: &'a Path, place: Place<'_, 'a>) -> SqlResult<Vec<Item<'a>>> {
-        let mut items = Vec::new();
-        self.items(path, place, &mut items)?;
-        if self.is_strict {
-            // A strict path takes an array as one value.
-            return Ok(items);
-        }
+    /// Appends the items, arrays taken apart if the path is lax. After an error it has appended none.
+    fn unwrapped(
+        &self,
+        path: &'a Path,
+        place: Place<'_, 'a>,
+        out: &mut Vec<Item<'a>>,
+    ) -> SqlResult<()> {
+        let start = out.len();
+        self.items(path, place, out).inspect_err(|_| out.truncate(start))?;
 
-        Ok(items
-            .into_iter()
-            .flat_map(|item| item.elements().unwrap_or_else(|| vec![item]))
-            .collect())
+        // A strict path takes an array as one value.
+        if self.is_strict || !out[start..].iter().any(Item::is_array) {
+            return Ok(());
+        }
+        replace_each(out, start, |item, out| {
+            match item.is_array() {
+                true => item.children(out),
+                false => out.push(item.clone()),
+            }
+            Ok(())
+        })
     }
 }
 
@@ -238,11 +261,11 @@ fn unknown_variable(name: &str) -> SqlError {
 
 /// The one number that an operand is, arrays taken apart.
 fn number(items: &[Item<'_>], operator: Arithmetic, side: &str) -> SqlResult<Numeric> {
-    single_number(items).cloned().ok_or_else(|| not_one_number(operator, side))
+    single_number(items).ok_or_else(|| not_one_number(operator, side))
 }
 
 /// The number, if a path has found a number and nothing else.
-fn single_number<'i>(items: &'i [Item<'_>]) -> Option<&'i Numeric> {
+fn single_number(items: &[Item<'_>]) -> Option<Numeric> {
     let [item] = items else { return None };
     item.number()
 }

@@ -1,9 +1,9 @@
 //! Steps of a path: members, elements, depths and filters.
 
-use super::{Item, Place, Search, problem, single_number};
-use crate::json::is_container;
+use super::{Item, Place, Search, problem, replace_each, single_number, with_room};
+use types::jsonb::Node;
 use types::jsonpath::{Method, Path, Step};
-use types::{Jsonb, SqlError, SqlResult, SqlState, numeric, sqlstate};
+use types::{SqlError, SqlResult, SqlState, numeric, sqlstate};
 
 impl<'a> Search<'a> {
     pub(super) fn step(
@@ -19,13 +19,14 @@ impl<'a> Search<'a> {
             Step::Method(method) => matches!(method, Method::Size | Method::Type),
             _ => false,
         };
-        match item.elements() {
-            // A lax path does the step for each element.
-            Some(elements) if !self.is_strict && !takes_arrays => {
-                elements.iter().try_for_each(|item| self.plain_step(item, step, is_lenient, out))
-            }
-            _ => self.plain_step(item, step, is_lenient, out),
+        if self.is_strict || takes_arrays || !item.is_array() {
+            return self.plain_step(item, step, is_lenient, out);
         }
+
+        // A lax path does the step for each element.
+        let start = out.len();
+        item.children(out);
+        replace_each(out, start, |item, out| self.plain_step(item, step, is_lenient, out))
     }
 
     fn plain_step(
@@ -35,30 +36,28 @@ impl<'a> Search<'a> {
         is_lenient: bool,
         out: &mut Vec<Item<'a>>,
     ) -> SqlResult<()> {
-        match (step, item.json()) {
-            (Step::Key(_) | Step::AnyKey, _) => return member(item, step, is_lenient, out),
-            (Step::AnyElement, Some(Jsonb::Array(_))) => out.extend(item.pick(children)),
+        match step {
+            Step::Key(_) | Step::AnyKey => return member(item, step, is_lenient, out),
+            Step::AnyElement if item.is_array() => item.children(out),
             // In a lax path a value that is no array counts as an array of one.
-            (Step::AnyElement, _) if !self.is_strict => out.push(item.clone()),
-            (Step::AnyElement, _) => {
+            Step::AnyElement if !self.is_strict => out.push(item.clone()),
+            Step::AnyElement => {
                 let message = "jsonpath wildcard array accessor can only be applied to an array";
                 return misfit(is_lenient, sqlstate::SQL_JSON_ARRAY_NOT_FOUND, message);
             }
-            (Step::Elements(places), _) => return self.elements(item, places, is_lenient, out),
-            (Step::Deep { from, to }, _) => with_descendants(item, *from, *to, out),
-            (Step::Filter(predicate), _) => {
+            Step::Elements(places) => return self.elements(item, places, is_lenient, out),
+            Step::Deep { from, to } => with_descendants(item, *from, *to, out),
+            Step::Filter(predicate) => {
                 // A condition that is unknown lets nothing through.
-                if self.test(predicate, Place { current: item, last: 0 })? == Some(true) {
+                if self.test(predicate, Place { current: item, last: 0 }, out)? == Some(true) {
                     out.push(item.clone());
                 }
             }
             // The only method that gives several values.
-            (Step::Method(Method::KeyValue), _) => self.key_values(item, out)?,
-            (Step::Method(method), _) => out.push(Item::Made(self.method(*method, item)?)),
-            (Step::Convert(method, modifiers), _) => {
-                out.push(self.converted(item, *method, modifiers)?)
-            }
-            (Step::DateTime(template), _) => {
+            Step::Method(Method::KeyValue) => self.key_values(item, out)?,
+            Step::Method(method) => out.push(Item::Made(self.method(*method, item)?)),
+            Step::Convert(method, modifiers) => out.push(self.converted(item, *method, modifiers)?),
+            Step::DateTime(template) => {
                 out.push(Item::Moment(self.date_time(item, template.as_deref())?));
             }
         }
@@ -73,46 +72,47 @@ impl<'a> Search<'a> {
         is_lenient: bool,
         out: &mut Vec<Item<'a>>,
     ) -> SqlResult<()> {
-        let elements = match item.elements() {
-            Some(elements) => elements,
-            // Again an array of one.
-            None if !self.is_strict => vec![item.clone()],
-            None => {
-                let message = "jsonpath array accessor can only be applied to an array";
-                return misfit(is_lenient, sqlstate::SQL_JSON_ARRAY_NOT_FOUND, message);
-            }
-        };
+        // In a lax path a value that is no array is again an array of one.
+        let array = item.node().filter(|value| value.is_array());
+        if array.is_none() && self.is_strict {
+            let message = "jsonpath array accessor can only be applied to an array";
+            return misfit(is_lenient, sqlstate::SQL_JSON_ARRAY_NOT_FOUND, message);
+        }
 
-        let last = elements.len() as i64 - 1;
+        let last = array.map_or(1, Node::count) as i64 - 1;
         for (from, to) in places {
-            let from = self.subscript(from, last)?;
+            let from = self.subscript(from, last, out)?;
 
             // `[2]` means `[2 to 2]`.
-            let to = to.as_ref().map_or(Ok(from), |to| self.subscript(to, last))?;
+            let to = to.as_ref().map_or(Ok(from), |to| self.subscript(to, last, out))?;
             if !is_lenient && (from < 0 || from > to || to > last) {
                 return Err(invalid_subscript("out of bounds"));
             }
 
             // A lax path ignores places outside of the array.
             let (from, to) = (from.max(0), to.min(last));
-            if from <= to {
-                out.extend(elements[from as usize..=to as usize].iter().cloned());
+            let count = (to + 1 - from).max(0) as usize;
+            match array {
+                Some(_) => item.pick(out, |array, take| {
+                    array.elements_from(from as usize).take(count).for_each(take);
+                }),
+                None => out.extend((count > 0).then(|| item.clone())),
             }
         }
 
         Ok(())
     }
 
-    fn subscript(&self, path: &'a Path, last: i64) -> SqlResult<i64> {
-        let mut found = Vec::new();
-
+    fn subscript(&self, path: &'a Path, last: i64, stack: &mut Vec<Item<'a>>) -> SqlResult<i64> {
         // A subscript may be an expression: `$[last - 1]`.
-        self.items(path, Place { current: &Item::Part(self.document), last }, &mut found)?;
-        let number =
-            single_number(&found).ok_or_else(|| invalid_subscript("not a single numeric value"))?;
+        let number = with_room(stack, |stack, start| {
+            self.items(path, Place { current: &Item::Part(self.document), last }, stack)?;
+            let number = single_number(&stack[start..]);
+            number.ok_or_else(|| invalid_subscript("not a single numeric value"))
+        })?;
 
         // PostgreSQL ignores the fraction of a subscript.
-        let whole = numeric::trunc(number, 0).and_then(|number| numeric::to_i32(&number));
+        let whole = numeric::trunc(&number, 0).and_then(|number| numeric::to_i32(&number));
         whole.map(i64::from).map_err(|_| invalid_subscript("out of integer range"))
     }
 }
@@ -128,21 +128,21 @@ fn member<'a>(
     is_lenient: bool,
     out: &mut Vec<Item<'a>>,
 ) -> SqlResult<()> {
-    match (step, item.json()) {
-        (Step::Key(key), Some(Jsonb::Object(_))) => {
-            let found = item.pick(|value| value.get(key).into_iter().collect());
-            if found.is_empty() {
-                let message = format!("JSON object does not contain key \"{key}\"");
-                return misfit(is_lenient, sqlstate::SQL_JSON_MEMBER_NOT_FOUND, &message);
-            }
+    match (step, item.node().is_some_and(Node::is_object)) {
+        (Step::Key(key), true) => {
+            let before = out.len();
+            item.pick(out, |object, take| object.get(key).into_iter().for_each(take));
 
-            out.extend(found);
+            if out.len() == before && !is_lenient {
+                let message = format!("JSON object does not contain key \"{key}\"");
+                return Err(problem(sqlstate::SQL_JSON_MEMBER_NOT_FOUND, message));
+            }
         }
         (Step::Key(_), _) => {
             let message = "jsonpath member accessor can only be applied to an object";
             return misfit(is_lenient, sqlstate::SQL_JSON_MEMBER_NOT_FOUND, message);
         }
-        (Step::AnyKey, Some(Jsonb::Object(_))) => out.extend(item.pick(children)),
+        (Step::AnyKey, true) => item.children(out),
         _ => {
             let message = "jsonpath wildcard member accessor can only be applied to an object";
             return misfit(is_lenient, sqlstate::SQL_JSON_OBJECT_NOT_FOUND, message);
@@ -154,15 +154,6 @@ fn member<'a>(
 /// Where a strict path fails, a lax one finds nothing.
 fn misfit(is_lenient: bool, code: SqlState, message: &str) -> SqlResult<()> {
     if is_lenient { Ok(()) } else { Err(problem(code, message)) }
-}
-
-/// The values of an array or object.
-pub(super) fn children(value: &Jsonb) -> Vec<&Jsonb> {
-    match value {
-        Jsonb::Array(elements) => elements.iter().collect(),
-        Jsonb::Object(members) => members.iter().map(|(_, value)| value).collect(),
-        _ => Vec::new(),
-    }
 }
 
 /// `.**`: an item and what is below it.
@@ -177,34 +168,30 @@ fn with_descendants<'a>(
         out.push(item.clone());
     }
     if to != Some(0) {
-        out.extend(item.pick(|value| {
-            let mut found = Vec::new();
-            deep(value, 1, from, to, &mut found);
-            found
-        }));
+        item.pick(out, |value, take| deep(value, 1, from, to, take));
     }
 }
 
 /// Values between two depths below an item; `None` is the deepest.
 fn deep<'v>(
-    item: &'v Jsonb,
+    item: Node<'v>,
     level: u32,
     from: Option<u32>,
     to: Option<u32>,
-    out: &mut Vec<&'v Jsonb>,
+    take: &mut dyn FnMut(Node<'v>),
 ) {
-    for value in children(item) {
-        let is_leaf = !is_container(value);
+    for value in item.values() {
+        let is_leaf = !value.is_container();
         let is_wanted = match from {
             Some(from) => level >= from,
             // `.**{last}` wants only values that have no others below them.
             None => is_leaf && to.is_none(),
         };
         if is_wanted {
-            out.push(value);
+            take(value);
         }
         if !is_leaf && to.is_none_or(|to| level < to) {
-            deep(value, level + 1, from, to, out);
+            deep(value, level + 1, from, to, take);
         }
     }
 }

@@ -1,11 +1,12 @@
 //! From what a path finds to the type of a RETURNING clause. These are not the casts of SQL: values go through their text.
 
+use crate::json::access::Part;
 use crate::json::jsonb_text;
 use crate::json::path::Item;
 use crate::json::record::{allowed, check_object};
 use crate::json::typed::{expected_array, value_of};
-use crate::native::jsonb as jsonb_result;
 use types::datetime::template::Moment;
+use types::jsonb::{Node, View};
 use types::{Datum, Jsonb, Settings, SqlResult, SqlType, oid, text};
 
 /// The result of JSON_QUERY.
@@ -16,20 +17,20 @@ pub(super) fn document(
     settings: &Settings,
 ) -> SqlResult<Datum> {
     let base = types::base_oid(ty.oid);
-    let written = match &value {
-        Jsonb::String(string) if omit_quotes => return text::parse(ty, string, settings),
-        _ if base == oid::JSONB => return allowed(jsonb_result(value)?, ty, settings),
-        other => jsonb_text(other),
+    let written = match value.root().as_str() {
+        Some(string) if omit_quotes => return text::parse(ty, string, settings),
+        _ if base == oid::JSONB => return allowed(Datum::Jsonb(value), ty, settings),
+        _ => jsonb_text(value.root()),
     };
 
     let is_array = types::element_of(base).is_some();
-    match &value {
+    match value.root().view() {
         _ if omit_quotes || !(is_array || types::is_row_type(base)) => {
             return text::parse(ty, &written, settings);
         }
-        Jsonb::Array(_) if is_array => {}
+        View::Array(_) if is_array => {}
         _ if is_array => return Err(expected_array()),
-        _ => check_object(&written)?,
+        _ => check_object(Part::Node(value.root()))?,
     }
     value_of(&written, ty, &Datum::Null, settings)
 }
@@ -43,13 +44,13 @@ pub(super) fn scalar(item: Item<'_>, ty: SqlType, settings: &Settings) -> SqlRes
 
     // Other types read what SQL prints for the value.
     let (value, from) = match (&item, item.json()) {
-        (_, Some(Jsonb::Null)) => return types::null_of(ty, settings),
-        (_, Some(Jsonb::String(string))) if ty.oid == oid::TEXT => {
-            return Ok(Datum::Text(string.clone()));
+        (_, Some(View::Null)) => return types::null_of(ty, settings),
+        (_, Some(View::String(string))) if ty.oid == oid::TEXT => {
+            return Ok(Datum::Text(string.into()));
         }
-        (_, Some(Jsonb::Bool(truth))) if is_plain => (Datum::Bool(*truth), SqlType::BOOL),
+        (_, Some(View::Bool(truth))) if is_plain => (Datum::Bool(truth), SqlType::BOOL),
         (Item::Moment(moment), _) if is_plain => datetime(*moment),
-        _ => return document(item.into_json()?, !is_json, ty, settings),
+        _ => return document(item.clone().into_json()?, !is_json, ty, settings),
     };
     text::parse(ty, &text::to_string(&value, from, settings), settings)
 }
@@ -71,6 +72,6 @@ pub(super) fn truth(value: bool, ty: SqlType, settings: &Settings) -> SqlResult<
     match types::base_oid(ty.oid) {
         oid::BOOL => allowed(Datum::Bool(value), ty, settings),
         oid::INT4 => allowed(Datum::Int4(value.into()), ty, settings),
-        _ => document(Jsonb::Bool(value), false, ty, settings),
+        _ => document(Node::of_bool(value).into(), false, ty, settings),
     }
 }

@@ -1,17 +1,18 @@
 //! IS JSON, JSON_OBJECT, JSON_ARRAY and `JSON(… WITH UNIQUE KEYS)`.
 
 use super::{Args, Context, malformed};
-use crate::Eval;
 use crate::json::build::{
-    duplicate_key, json_build_array, json_build_object, jsonb_at, jsonb_build_array, key_at,
+    duplicate_key, json_build_array, json_build_object, jsonb_build_array, jsonb_of_pairs, key_at,
     null_object_key,
 };
 use crate::json::path::can_be_silent;
-use crate::native::{jsonb as jsonb_result, text_of};
+use crate::json::without_null_members;
+use crate::native::text_of;
+use crate::{Borrowing, Code, declare};
 use grammar::ast::JsonItemType;
 use std::collections::HashSet;
-use types::jsonb::{self, raw};
-use types::{Datum, Jsonb, SqlResult, oid};
+use types::jsonb::{self, View, raw};
+use types::{Datum, SqlResult, oid};
 
 /// The value, the [`JsonItemType`], and whether keys must be unique.
 pub(super) fn is_json(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -19,9 +20,9 @@ pub(super) fn is_json(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
         return Err(malformed());
     };
     let found = match value {
-        Datum::Jsonb(value) => Some(match **value {
-            Jsonb::Array(_) => JsonItemType::Array,
-            Jsonb::Object(_) => JsonItemType::Object,
+        Datum::Jsonb(value) => Some(match value.root().view() {
+            View::Array(_) => JsonItemType::Array,
+            View::Object(_) => JsonItemType::Object,
             _ => JsonItemType::Scalar,
         }),
         text => item_type(text_of(text)?, *unique_keys)?,
@@ -54,7 +55,7 @@ pub(super) fn unique(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
 /// The elements, then ABSENT ON NULL.
 pub(super) fn array(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let [elements @ .., Datum::Bool(absent_on_null)] = args else { return Err(malformed()) };
-    let build: Eval =
+    let build: Borrowing =
         if context.return_type.oid == oid::JSONB { jsonb_build_array } else { json_build_array };
     let kept =
         (0..elements.len()).filter(|at| !(*absent_on_null && matches!(args[*at], Datum::Null)));
@@ -75,7 +76,9 @@ pub(super) fn object(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datu
         if matches!(args[at], Datum::Null) && !is_jsonb && (*unique_keys || !is_absent) {
             return Err(null_object_key());
         }
-        if *unique_keys && let Some(key) = keys.replace(key_at(args, at, context)?) {
+        if *unique_keys
+            && let Some(key) = keys.replace(key_at(declare::Args::Row(args), at, context)?)
+        {
             return Err(duplicate_key((!is_jsonb).then_some(&*key)));
         }
         if !is_absent || (is_jsonb && matches!(args[at], Datum::Null)) {
@@ -100,23 +103,19 @@ fn jsonb_object(
     args: Args<'_>,
     context: Context<'_, '_>,
 ) -> SqlResult<Datum> {
-    let member = |at: &usize| Ok((key_at(args, *at, context)?, jsonb_at(args, at + 1, context)?));
-    let mut object = Jsonb::object(keys.iter().map(member).collect::<SqlResult<_>>()?);
+    let object = jsonb_of_pairs(declare::Args::Row(args), keys.iter().copied(), context)?;
     // As in PostgreSQL, the null of JSON goes too.
-    if let (Jsonb::Object(members), true) = (&mut object, absent_on_null) {
-        members.retain(|(_, value)| !matches!(value, Jsonb::Null));
-    }
-    jsonb_result(object)
+    if absent_on_null { without_null_members(object.root()) } else { Ok(Datum::Jsonb(object)) }
 }
 
 /// Calls a function with the arguments at these places.
 fn call_with(
-    function: Eval,
+    function: Borrowing,
     places: impl Iterator<Item = usize>,
     args: Args<'_>,
     context: Context<'_, '_>,
 ) -> SqlResult<Datum> {
     let (args, types): (Vec<_>, Vec<_>) =
         places.map(|at| (args[at].clone(), context.arg_type(at, &args[at]))).unzip();
-    function(&args, &context.typed(&types, context.return_type))
+    Code::Borrowing(function).call(&args, &context.typed(&types, context.return_type))
 }

@@ -21,7 +21,8 @@ const HIDDEN: &[Oid] = &[INTERNAL];
 
 pub const IS_JSON: Function = Function::new("json.is", HIDDEN, BOOL, construct::is_json);
 pub const UNIQUE: Function = Function::new("json.unique", HIDDEN, JSON, construct::unique);
-pub const SCALAR: Function = Function::new("json.scalar", HIDDEN, JSON, super::build::to_json);
+pub const SCALAR: Function =
+    Function::borrowing("json.scalar", HIDDEN, JSON, super::build::to_json);
 pub const OBJECT: Function =
     Function::new("json.object", HIDDEN, ANY, construct::object).null_aware();
 pub const ARRAY: Function = Function::new("json.array", HIDDEN, ANY, construct::array).null_aware();

@@ -1,16 +1,18 @@
 //! JSON_EXISTS, JSON_VALUE and JSON_QUERY, which also compute the columns of JSON_TABLE.
 
 use super::{Args, Context, coerce, malformed};
+use crate::declare;
 use crate::input::soft_error;
+use crate::json::build::jsonb_of_pairs;
 use crate::json::path::{Goal, Item, can_be_silent, find, parsed};
 use crate::json::record::allowed;
-use crate::json::{is_container, jsonb_at};
 use crate::native::optional_text;
 use grammar::ast::{JsonBehaviorKind as Behavior, JsonQueryKind as Kind, JsonWrapper};
 use std::ops::Range;
 use std::sync::Arc;
 use types::datetime::ZonedTime;
 use types::datetime::template::Moment;
+use types::jsonb::Node;
 use types::jsonpath::JsonPath;
 use types::{
     Datum, Jsonb, Record, RowType, Settings, SqlError, SqlResult, SqlState, SqlType, oid, sqlstate,
@@ -75,8 +77,8 @@ impl Options {
         let behavior = self.behaviors[clause];
         let document = |value| coerce::document(value, self.omit_quotes, ty, settings);
         let value = match (behavior, default) {
-            (Behavior::EmptyArray, _) => document(Jsonb::Array(Vec::new())),
-            (Behavior::EmptyObject, _) => document(Jsonb::Object(Vec::new())),
+            (Behavior::EmptyArray, _) => document(Node::EMPTY_ARRAY.into()),
+            (Behavior::EmptyObject, _) => document(Node::EMPTY_OBJECT.into()),
             (Behavior::True, _) | (_, Datum::Bool(true)) => coerce::truth(true, ty, settings),
             (Behavior::False, _) | (_, Datum::Bool(false)) => coerce::truth(false, ty, settings),
             (_, Datum::Jsonb(value)) if types::base_oid(ty.oid) != oid::JSONB => {
@@ -116,16 +118,17 @@ impl Variables {
             };
             match moment_of(value, context.arg_type(at + 1, value)) {
                 Some(moment) => moments.push((name.clone(), moment)),
-                None => members.push((name.clone(), jsonb_at(args, at + 1, context)?)),
+                None => members.push(at),
             }
         }
-        Ok(Variables { object: Jsonb::object(members), moments })
+        let object = jsonb_of_pairs(declare::Args::Row(args), members.into_iter(), context)?;
+        Ok(Variables { object, moments })
     }
 
     pub(super) fn find<'a>(
         &'a self,
         path: &'a JsonPath,
-        document: &'a Jsonb,
+        document: Node<'a>,
         goal: Goal,
         settings: &'a Settings,
     ) -> SqlResult<Vec<Item<'a>>> {
@@ -133,7 +136,7 @@ impl Variables {
         find(
             path,
             document,
-            (&self.object, Some(&self.moments[..])),
+            (self.object.root(), Some(&self.moments[..])),
             Some(settings),
             goal,
             &mut items,
@@ -185,7 +188,7 @@ impl<'a> PathQuery<'a> {
 
     pub(super) fn evaluate(
         &self,
-        document: Option<&Jsonb>,
+        document: Option<Node<'_>>,
         variables: &Variables,
     ) -> SqlResult<Datum> {
         let goal = if self.options.kind == Kind::Exists { Goal::Existence } else { Goal::Values };
@@ -218,7 +221,7 @@ impl<'a> PathQuery<'a> {
         let value = match (options.kind, options.wrapper, has_several) {
             (Kind::Exists, ..) => return coerce::truth(!items.is_empty(), ty, settings),
             (Kind::Value, _, true) => return Err(self.must_return(several, "scalar item")),
-            (Kind::Value, ..) if items[0].json().is_some_and(is_container) => {
+            (Kind::Value, ..) if items[0].node().is_some_and(Node::is_container) => {
                 return Err(self.must_return(sqlstate::SQL_JSON_SCALAR_REQUIRED, "scalar item"));
             }
             (Kind::Value, ..) => return coerce::scalar(items.remove(0), ty, settings),
@@ -231,7 +234,7 @@ impl<'a> PathQuery<'a> {
             (_, JsonWrapper::Without | JsonWrapper::Conditional, false) => {
                 items.remove(0).into_json()?
             }
-            _ => Jsonb::Array(items.into_iter().map(Item::into_json).collect::<SqlResult<_>>()?),
+            _ => Item::array(&items)?,
         };
         coerce::document(value, options.omit_quotes, ty, settings)
     }
@@ -277,7 +280,7 @@ impl<'a> PathQuery<'a> {
 pub(super) fn query(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let query = PathQuery::read(args, 1, context)?;
     let variables = Variables::read(args, 1 + PathQuery::ARGS..args.len(), context)?;
-    let document = if let Datum::Jsonb(document) = &args[0] { Some(&**document) } else { None };
+    let document = if let Datum::Jsonb(document) = &args[0] { Some(document.root()) } else { None };
     query.evaluate(document, &variables)
 }
 

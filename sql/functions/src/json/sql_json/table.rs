@@ -5,10 +5,10 @@ use super::{Args, Context, malformed};
 use crate::SetRows;
 use crate::json::path::{Goal, Item, can_be_silent, parsed};
 use crate::long_work::Steps;
-use std::borrow::Cow;
 use std::sync::Arc;
+use types::jsonb::Node;
 use types::jsonpath::JsonPath;
-use types::{Datum, Jsonb, Settings, SqlResult};
+use types::{Datum, Settings, SqlResult};
 
 /// A path whose items make rows.
 struct RowPath<'a> {
@@ -61,24 +61,23 @@ struct Scan<'a> {
 }
 
 impl Scan<'_> {
-    fn add_path(&mut self, path: &RowPath<'_>, document: &Jsonb) -> SqlResult<()> {
+    fn add_path(&mut self, path: &RowPath<'_>, document: Node<'_>) -> SqlResult<()> {
         let items = match self.variables.find(&path.path, document, Goal::Values, self.settings) {
             Err(error) if can_be_silent(&error) && !self.error_on_error => return Ok(()),
             items => items?,
         };
 
         for (number, item) in (1..).zip(items) {
-            let item = match item {
-                Item::Part(part) => Cow::Borrowed(part),
-                other => Cow::Owned(other.into_json()?),
-            };
-            self.add_item(path, number, &item)?;
+            match item {
+                Item::Part(part) => self.add_item(path, number, part)?,
+                other => self.add_item(path, number, other.into_json()?.root())?,
+            }
         }
         self.row[path.first..][..path.columns.len()].fill(Datum::Null);
         Ok(())
     }
 
-    fn add_item(&mut self, path: &RowPath<'_>, number: i32, item: &Jsonb) -> SqlResult<()> {
+    fn add_item(&mut self, path: &RowPath<'_>, number: i32, item: Node<'_>) -> SqlResult<()> {
         self.steps.add(self.row.len())?;
         types::memory::check()?;
         for (value, column) in self.row[path.first..].iter_mut().zip(&path.columns) {
@@ -113,6 +112,6 @@ pub(super) fn table(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<SetRo
         row: vec![Datum::Null; width],
         rows: Vec::new(),
     };
-    scan.add_path(&root, document)?;
+    scan.add_path(&root, document.root())?;
     Ok(Box::new(scan.rows.into_iter().map(Ok)))
 }

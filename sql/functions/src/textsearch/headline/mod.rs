@@ -9,12 +9,11 @@ use super::{Args, Context, configured, query_of};
 use crate::Function;
 use crate::native::text_of;
 use options::Options;
-use std::sync::Arc;
 use text::Text;
-use types::jsonb::{self, raw};
+use types::jsonb::{self, Node, View, Writer, raw};
 use types::oid::*;
 use types::textsearch::TsQuery;
-use types::{Datum, Jsonb, SqlResult};
+use types::{Datum, SqlResult};
 
 /// Marks one text.
 struct Marker {
@@ -37,17 +36,19 @@ impl Marker {
     }
 
     /// The same for all texts in a document of type jsonb.
-    fn mark_jsonb(&self, value: &Jsonb) -> Jsonb {
-        match value {
-            Jsonb::String(text) => Jsonb::String(self.mark(text).into()),
-            Jsonb::Array(values) => {
-                Jsonb::Array(values.iter().map(|value| self.mark_jsonb(value)).collect())
+    fn mark_jsonb(&self, value: Node<'_>, out: &mut Writer) -> SqlResult<()> {
+        match value.view() {
+            View::String(text) => out.string(&self.mark(text)),
+            View::Array(mut values) => {
+                out.array(|out| values.try_for_each(|value| self.mark_jsonb(value, out)))
             }
-            Jsonb::Object(members) => {
-                let mark = |(key, value): &(Arc<str>, Jsonb)| (key.clone(), self.mark_jsonb(value));
-                Jsonb::Object(members.iter().map(mark).collect())
-            }
-            other => other.clone(),
+            View::Object(mut members) => out.object(|out| {
+                members.try_for_each(|(key, value)| {
+                    out.key(key)?;
+                    self.mark_jsonb(value, out)
+                })
+            }),
+            _ => out.node(value),
         }
     }
 
@@ -63,7 +64,7 @@ impl Marker {
                     }
 
                     // Keys are not marked.
-                    jsonb::format(&Jsonb::String(key.into()), out);
+                    jsonb::escape(&key, out);
                     out.push(':');
                     self.mark_json(value, out)?;
                 }
@@ -80,7 +81,10 @@ impl Marker {
                 out.push(']');
             }
             // Only strings are marked. All else keeps its text.
-            Some(b'"') => jsonb::format(&self.mark_jsonb(&jsonb::parse(piece)?), out),
+            Some(b'"') => {
+                let string = jsonb::parse(piece)?;
+                jsonb::escape(&self.mark(string.root().as_str().unwrap_or_default()), out);
+            }
             _ => out.push_str(piece),
         }
 
@@ -97,7 +101,7 @@ fn headline(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let marker = Marker { configuration, query: query_of(&args[1])?, options };
 
     match &args[0] {
-        Datum::Jsonb(value) => Ok(Datum::Jsonb(marker.mark_jsonb(value).into())),
+        Datum::Jsonb(value) => crate::native::jsonb(|out| marker.mark_jsonb(value.root(), out)),
         document if is_json => {
             let mut out = String::new();
             marker.mark_json(text_of(document)?.trim(), &mut out)?;

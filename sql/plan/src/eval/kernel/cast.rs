@@ -1,11 +1,10 @@
-//! Casts that make a wider number of an integer, or a text of a `char(n)`.
+//! Casts that make a wider number of an integer.
 
-use functions::vector::{Decimals, Strings, Typed, Vector};
-use types::compare::trim_pad;
+use functions::vector::{Decimals, Typed, Vector};
 use types::{SqlType, oid};
 
 /// Converts a column; `None` when there is no loop for the types.
-pub(in crate::eval) fn cast(column: &Vector, from: SqlType, to: SqlType) -> Option<Vector> {
+pub(in crate::eval) fn cast(column: &Vector, to: SqlType) -> Option<Vector> {
     // `numeric(5, 2)` rounds and checks the range of its values, which these loops do not.
     let is_plain = to.typmod < 0;
     Some(match (column, to.oid) {
@@ -16,12 +15,6 @@ pub(in crate::eval) fn cast(column: &Vector, from: SqlType, to: SqlType) -> Opti
         }
         (Vector::Int8(v), oid::NUMERIC) if is_plain => {
             Vector::Decimal(Decimals { values: v.clone(), scale: 0 })
-        }
-        // The blanks that fill it up do not become part of the text.
-        (Vector::Text(v), oid::TEXT) if from.oid == oid::BPCHAR => {
-            let mut out = Strings::with_capacity(v.len());
-            (0..v.len()).for_each(|row| out.push(v.get(row).map(trim_pad)));
-            Vector::Text(out)
         }
         _ => return None,
     })

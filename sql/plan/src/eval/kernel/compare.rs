@@ -1,10 +1,9 @@
 //! Comparisons.
 
 use super::operand::Operand;
-use functions::like_matches;
 use functions::vector::{Strings, Typed, Vector};
 use std::cmp::Ordering;
-use types::{Datum, SqlResult};
+use types::Datum;
 
 /// Compares plain values; `None` when the symbol is no comparison's.
 pub(super) fn plain<T: Copy + Default>(
@@ -78,27 +77,6 @@ pub(super) fn texts(
         out.push(a.get(row).zip(b.get(row)).map(order).map(test));
     }
     Some(out)
-}
-
-/// LIKE and NOT LIKE.
-pub(super) fn like(
-    wanted: bool,
-    a: &Vector,
-    b: &Vector,
-    rows: usize,
-) -> SqlResult<Option<Typed<bool>>> {
-    let (Some(text), Some(pattern)) = (Texts::new(a), Texts::new(b)) else { return Ok(None) };
-    let mut out = Typed::with_capacity(rows);
-    for row in 0..rows {
-        // A NULL on either side gives NULL, for NOT LIKE as well.
-        out.push(match text.get(row).zip(pattern.get(row)) {
-            Some((text, pattern)) => {
-                Some(like_matches(text.as_bytes(), pattern.as_bytes())? == wanted)
-            }
-            None => None,
-        });
-    }
-    Ok(Some(out))
 }
 
 /// One side of a comparison of texts.

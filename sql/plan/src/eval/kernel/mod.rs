@@ -21,10 +21,6 @@ pub(super) fn binary(
     rows: usize,
 ) -> SqlResult<Option<Vector>> {
     match (op.left, op.right) {
-        // `~~` is LIKE.
-        (oid::TEXT | oid::BPCHAR, oid::TEXT) if matches!(op.symbol, "~~" | "!~~") => {
-            Ok(compare::like(op.symbol == "~~", a, b, rows)?.map(Vector::Bool))
-        }
         _ if op.returns == oid::BOOL => Ok(comparison(op, a, b, rows).map(Vector::Bool)),
         (oid::INT4 | oid::INT8, oid::INT4 | oid::INT8) => {
             let (Some(a), Some(b)) = (ints(a), ints(b)) else { return Ok(None) };

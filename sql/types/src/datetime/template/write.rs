@@ -38,16 +38,31 @@ impl Moment {
     }
 }
 
-/// A timestamp by a template.
-pub fn to_char_timestamp(local: i64, template: &str, settings: &Settings) -> SqlResult<String> {
-    fill(&Moment::of_local(local, None), template, settings.lc_time)
+/// Appends a timestamp by a template.
+pub fn to_char_timestamp(
+    local: i64,
+    template: &str,
+    settings: &Settings,
+    out: &mut String,
+) -> SqlResult<()> {
+    fill(&Moment::of_local(local, None), template, settings.lc_time, out)
 }
 
-/// A timestamp with time zone by a template, in the session's zone.
-pub fn to_char_timestamptz(utc: i64, template: &str, settings: &Settings) -> SqlResult<String> {
+/// Appends a timestamp with time zone by a template, in the session's zone.
+pub fn to_char_timestamptz(
+    utc: i64,
+    template: &str,
+    settings: &Settings,
+    out: &mut String,
+) -> SqlResult<()> {
     let (seconds_east, abbreviation) = zone::offset_at(utc, &settings.time_zone);
     let local = utc.saturating_add(i64::from(seconds_east) * 1_000_000);
-    fill(&Moment::of_local(local, Some((seconds_east, abbreviation))), template, settings.lc_time)
+    fill(
+        &Moment::of_local(local, Some((seconds_east, abbreviation))),
+        template,
+        settings.lc_time,
+        out,
+    )
 }
 
 /// An interval by a template.
@@ -64,29 +79,32 @@ pub fn to_char_interval(span: Interval, template: &str) -> SqlResult<String> {
         zone: None,
         interval: true,
     };
-    fill(&moment, template, FormatLocale::default())
+    let mut out = String::new();
+    fill(&moment, template, FormatLocale::default(), &mut out)?;
+    Ok(out)
 }
 
-pub(super) fn fill(moment: &Moment, template: &str, locale: FormatLocale) -> SqlResult<String> {
-    let mut out = String::new();
+fn fill(moment: &Moment, template: &str, locale: FormatLocale, out: &mut String) -> SqlResult<()> {
+    out.reserve(template.len() + 8);
     for token in tokens_of(template).iter() {
         match *token {
             Token::Literal(c) | Token::Separator(c) => out.push(c),
             Token::Fixed => {}
             Token::Field { field, case, fill, is_translated, ordinal, .. } => {
+                let start = out.len();
                 let name = (is_translated && !moment.interval)
-                    .then(|| translated(moment, field, case, locale));
-                let text = name.flatten().map_or_else(|| render(moment, field, case, fill), Ok)?;
-                out.push_str(&text);
+                    .then(|| translated(moment, field, case, locale).map(Piece::Text));
+                name.flatten().map_or_else(|| render(moment, field, case, fill), Ok)?.write(out);
 
                 // `DDth` gives `01st`, `02nd` and so on.
                 if let Some(ordinal_case) = ordinal {
-                    out.push_str(&ordinal_suffix(&text, ordinal_case));
+                    let suffix = ordinal_suffix(&out[start..], ordinal_case);
+                    out.push_str(&suffix);
                 }
             }
         }
     }
-    Ok(out)
+    Ok(())
 }
 
 /// The ending of an ordinal number: st, nd, rd or th.
@@ -113,14 +131,37 @@ fn no_calendar() -> SqlError {
     .with_hint("Intervals are not tied to specific calendar dates.")
 }
 
-/// A number with at least `width` digits, unless the template turns padding off.
-pub(super) fn number(value: i64, width: usize, fill: bool) -> String {
-    if fill {
-        return value.to_string();
+/// What a field shows. Most are numbers, which need no text of their own.
+pub(super) enum Piece {
+    /// With at least so many digits.
+    Number(i64, usize),
+    Text(String),
+}
+
+impl Piece {
+    fn write(self, out: &mut String) {
+        match self {
+            Piece::Text(text) => out.push_str(&text),
+            Piece::Number(value, width) => {
+                // The sign does not count as a digit.
+                out.push_str(if value < 0 { "-" } else { "" });
+                let digits = value.unsigned_abs().checked_ilog10().unwrap_or(0) as usize + 1;
+                (digits..width).for_each(|_| out.push('0'));
+                crate::int::format(value.abs(), out);
+            }
+        }
     }
-    // The sign does not count as a digit.
-    let width = if value < 0 { width + 1 } else { width };
-    format!("{value:0width$}")
+}
+
+impl From<String> for Piece {
+    fn from(text: String) -> Piece {
+        Piece::Text(text)
+    }
+}
+
+/// A number with at least `width` digits, unless the template turns padding off.
+pub(super) fn number(value: i64, width: usize, fill: bool) -> Piece {
+    Piece::Number(value, if fill { 0 } else { width })
 }
 
 pub(super) fn in_case(text: &str, case: Case) -> String {
@@ -132,12 +173,12 @@ pub(super) fn in_case(text: &str, case: Case) -> String {
 }
 
 /// A name, padded with spaces to the length of the longest one.
-pub(super) fn name(text: &str, case: Case, width: usize, fill: bool) -> String {
+pub(super) fn name(text: &str, case: Case, width: usize, fill: bool) -> Piece {
     let text = in_case(text, case);
-    if fill { text } else { format!("{text:width$}") }
+    Piece::Text(if fill { text } else { format!("{text:width$}") })
 }
 
-fn render(moment: &Moment, field: Field, case: Case, fill: bool) -> SqlResult<String> {
+fn render(moment: &Moment, field: Field, case: Case, fill: bool) -> SqlResult<Piece> {
     Ok(match field {
         Field::Hour24 => number(moment.hour, 2, fill),
         Field::Hour12 => {
@@ -153,7 +194,9 @@ fn render(moment: &Moment, field: Field, case: Case, fill: bool) -> SqlResult<St
             let value = moment.micros / 10i64.pow(6 - digits);
             number(value, digits as usize, false)
         }
-        Field::SecondOfDay => (moment.hour * 3600 + moment.minute * 60 + moment.second).to_string(),
+        Field::SecondOfDay => {
+            (moment.hour * 3600 + moment.minute * 60 + moment.second).to_string().into()
+        }
         Field::Meridian { points } => {
             // An interval may have more than 24 hours, or fewer than none.
             let late = moment.hour % 24 >= 12;
@@ -163,30 +206,30 @@ fn render(moment: &Moment, field: Field, case: Case, fill: bool) -> SqlResult<St
                 (false, true) => "A.M.",
                 (false, false) => "AM",
             };
-            in_case(word, case)
+            in_case(word, case).into()
         }
         // An interval has no date, so few of the other fields have a meaning for it.
         _ if moment.interval => return render_interval(moment, field, case, fill),
         Field::ZoneName | Field::ZoneHour | Field::ZoneMinute | Field::ZoneOffset => {
-            render_zone(moment, field, case, fill)?
+            render_zone(moment, field, case, fill)?.into()
         }
         _ => render_date(moment, field, case, fill),
     })
 }
 
-fn render_interval(moment: &Moment, field: Field, case: Case, fill: bool) -> SqlResult<String> {
+fn render_interval(moment: &Moment, field: Field, case: Case, fill: bool) -> SqlResult<Piece> {
     let date = moment.date;
     // The day that the parts would name as a date; month and day may be zero there.
     let calendar_day = loose_julian(date) - EPOCH_JULIAN;
     Ok(match field {
-        Field::YearComma => format!("{},{:03}", date.year / 1000, date.year % 1000),
+        Field::YearComma => format!("{},{:03}", date.year / 1000, date.year % 1000).into(),
         Field::Year(digits) => year(date.year, digits, fill),
         Field::Month => number(i64::from(date.month), 2, fill),
-        Field::Day if fill => date.day.to_string(),
-        Field::Day => format!("{:02}", date.day),
+        Field::Day if fill => date.day.to_string().into(),
+        Field::Day => format!("{:02}", date.day).into(),
         Field::DayOfYear => number(moment.days, 3, fill),
         Field::Week => number((moment.days - 1) / 7 + 1, 2, fill),
-        Field::WeekOfMonth => ((date.day - 1) / 7 + 1).to_string(),
+        Field::WeekOfMonth => ((date.day - 1) / 7 + 1).to_string().into(),
         Field::IsoWeek => number(iso_week(calendar_day).1, 2, fill),
         Field::IsoDayOfYear => {
             let (year, _) = iso_week(calendar_day);
@@ -194,11 +237,11 @@ fn render_interval(moment: &Moment, field: Field, case: Case, fill: bool) -> Sql
         }
         Field::IsoYear(digits) => year(iso_week(calendar_day).0, digits, fill),
         // An interval without months has no quarter.
-        Field::Quarter if date.month == 0 => String::new(),
+        Field::Quarter if date.month == 0 => String::new().into(),
         Field::Quarter => number(i64::from((date.month - 1) / 3 + 1), 1, fill),
         Field::Century => number(date.year / 100, 2, fill),
-        Field::Julian => (calendar_day + EPOCH_JULIAN).to_string(),
-        Field::MonthRoman if date.month == 0 && date.year == 0 => String::new(),
+        Field::Julian => (calendar_day + EPOCH_JULIAN).to_string().into(),
+        Field::MonthRoman if date.month == 0 && date.year == 0 => String::new().into(),
         Field::MonthRoman => name(ROMAN[roman_month(date)], case, 4, fill),
         _ => return Err(no_calendar()),
     })
@@ -245,9 +288,9 @@ fn render_zone(moment: &Moment, field: Field, case: Case, fill: bool) -> SqlResu
         Field::ZoneMinute => format!("{minutes:02}"),
         // `OF` shows minutes only where there are some: `+05:30`.
         _ => {
-            let hours = number(i64::from(hours), 2, fill);
+            let width = if fill { 0 } else { 2 };
             let minutes = if minutes == 0 { String::new() } else { format!(":{minutes:02}") };
-            format!("{sign}{hours}{minutes}")
+            format!("{sign}{hours:0width$}{minutes}")
         }
     })
 }

@@ -1,7 +1,7 @@
 //! The fields of dates for `to_char`.
 
 use super::tokens::{Case, Field};
-use super::write::{Moment, in_case, name, number};
+use super::write::{Moment, Piece, in_case, name, number};
 use crate::datetime::calendar::{
     EPOCH_JULIAN, MONTHS, WEEKDAYS, day_of_week, day_of_year, iso_week, iso_week_start,
 };
@@ -15,15 +15,15 @@ fn shown_year(year: i64) -> i64 {
     if year > 0 { year } else { 1 - year }
 }
 
-pub(super) fn year(year: i64, digits: u32, fill: bool) -> String {
+pub(super) fn year(year: i64, digits: u32, fill: bool) -> Piece {
     match digits {
         4 => number(year, 4, fill),
-        _ if fill => (year % 10i64.pow(digits)).to_string(),
-        _ => format!("{:0width$}", year % 10i64.pow(digits), width = digits as usize),
+        _ if fill => (year % 10i64.pow(digits)).to_string().into(),
+        _ => format!("{:0width$}", year % 10i64.pow(digits), width = digits as usize).into(),
     }
 }
 
-pub(super) fn render_date(moment: &Moment, field: Field, case: Case, fill: bool) -> String {
+pub(super) fn render_date(moment: &Moment, field: Field, case: Case, fill: bool) -> Piece {
     let date = moment.date;
     let days = moment.days;
     let month = (date.month - 1) as usize;
@@ -31,17 +31,17 @@ pub(super) fn render_date(moment: &Moment, field: Field, case: Case, fill: bool)
     match field {
         Field::YearComma => {
             let shown = shown_year(date.year);
-            format!("{},{:03}", shown / 1000, shown % 1000)
+            format!("{},{:03}", shown / 1000, shown % 1000).into()
         }
         Field::Year(digits) => year(shown_year(date.year), digits, fill),
         Field::IsoYear(digits) => year(shown_year(iso_week(days).0), digits, fill),
-        Field::Era { points } => in_case(era(date.year, points), case),
+        Field::Era { points } => in_case(era(date.year, points), case).into(),
         Field::MonthName => name(MONTHS[month], case, 9, fill),
-        Field::MonthShort => in_case(&MONTHS[month][..3], case),
+        Field::MonthShort => in_case(&MONTHS[month][..3], case).into(),
         Field::Month => number(i64::from(date.month), 2, fill),
         Field::MonthRoman => name(ROMAN[month], case, 4, fill),
         Field::DayName => name(WEEKDAYS[weekday as usize], case, 9, fill),
-        Field::DayShort => in_case(&WEEKDAYS[weekday as usize][..3], case),
+        Field::DayShort => in_case(&WEEKDAYS[weekday as usize][..3], case).into(),
         Field::DayOfYear => number(day_of_year(date), 3, fill),
         Field::IsoDayOfYear => {
             let (year, _) = iso_week(days);
@@ -49,17 +49,17 @@ pub(super) fn render_date(moment: &Moment, field: Field, case: Case, fill: bool)
         }
         Field::Day => number(i64::from(date.day), 2, fill),
         // Sunday is 1 here, and 7 in `ID`.
-        Field::DayOfWeek => (weekday + 1).to_string(),
-        Field::IsoDayOfWeek => ((weekday + 6) % 7 + 1).to_string(),
+        Field::DayOfWeek => (weekday + 1).to_string().into(),
+        Field::IsoDayOfWeek => ((weekday + 6) % 7 + 1).to_string().into(),
         // Week 1 begins on January 1, on any weekday.
         Field::Week => number((day_of_year(date) - 1) / 7 + 1, 2, fill),
         Field::IsoWeek => number(iso_week(days).1, 2, fill),
-        Field::WeekOfMonth => ((date.day - 1) / 7 + 1).to_string(),
+        Field::WeekOfMonth => ((date.day - 1) / 7 + 1).to_string().into(),
         Field::Century => number(century(date.year), 2, fill),
-        Field::Julian => (days + EPOCH_JULIAN).to_string(),
-        Field::Quarter => (month / 3 + 1).to_string(),
+        Field::Julian => (days + EPOCH_JULIAN).to_string().into(),
+        Field::Quarter => (month / 3 + 1).to_string().into(),
         // Clock and zone were rendered before.
-        _ => String::new(),
+        _ => String::new().into(),
     }
 }
 

@@ -29,9 +29,14 @@ pub fn format_timestamptz(value: i64, settings: &Settings, out: &mut String) {
     if let Some(name) = infinity_name(value) {
         return out.push_str(name);
     }
-    // The most common case needs no look at the zone's rules.
-    if settings.date_style == DateStyle::Iso && settings.time_zone == TimeZone::UTC {
-        return write_moment(value, Some((0, String::new())), settings, out);
+    // This style shows no abbreviation, which would have to be copied.
+    if settings.date_style == DateStyle::Iso {
+        let seconds_east = match settings.time_zone == TimeZone::UTC {
+            true => 0,
+            false => zone::seconds_east_at(value, &settings.time_zone),
+        };
+        let local = value.saturating_add(i64::from(seconds_east) * 1_000_000);
+        return write_moment(local, Some((seconds_east, String::new())), settings, out);
     }
 
     let (seconds_east, abbreviation) = zone::offset_at(value, &settings.time_zone);

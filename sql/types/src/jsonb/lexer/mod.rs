@@ -3,6 +3,7 @@
 mod string;
 
 use crate::{SqlError, SqlResult, sqlstate};
+use std::borrow::Cow;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Token {
@@ -32,8 +33,10 @@ pub(super) struct Lexer<'a> {
     /// True if escapes are decoded, and therefore must be valid characters: `jsonb` needs that,
     /// `json` does not.
     decode: bool,
-    /// The decoded text of a string token.
-    pub(super) text: String,
+    /// The text of a string token that has no escapes.
+    plain: Option<&'a str>,
+    /// The decoded text of any other.
+    text: String,
     /// The values that were read so far.
     pub(super) values: usize,
 }
@@ -49,6 +52,7 @@ impl<'a> Lexer<'a> {
             line_start: 0,
             token: Token::End,
             decode,
+            plain: None,
             text: String::new(),
             values: 0,
         }
@@ -71,6 +75,16 @@ impl<'a> Lexer<'a> {
     /// The text of the current token, as it is in the input.
     pub(super) fn raw(&self) -> &'a str {
         &self.input[self.start..self.end]
+    }
+
+    /// The decoded text of a string token.
+    pub(super) fn text(&self) -> &str {
+        self.plain.unwrap_or(&self.text)
+    }
+
+    /// The same, to be kept beyond the next token.
+    pub(super) fn take_text(&mut self) -> Cow<'a, str> {
+        self.plain.map_or_else(|| Cow::Owned(std::mem::take(&mut self.text)), Cow::Borrowed)
     }
 
     fn byte(&self, at: usize) -> Option<u8> {

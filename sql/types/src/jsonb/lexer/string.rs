@@ -1,12 +1,27 @@
 //! Strings of JSON, with their escape sequences.
 
 use super::{Lexer, Token};
+use crate::jsonb::write::is_special;
 use crate::{SqlError, SqlResult, sqlstate};
 
 impl<'a> Lexer<'a> {
     pub(super) fn string(&mut self) -> SqlResult<()> {
-        self.text.clear();
         self.token = Token::String;
+
+        // Most strings have no escapes, and are a part of the input.
+        let rest = &self.input[self.start + 1..];
+        let length = rest.bytes().position(is_special).unwrap_or(rest.len());
+        if rest.as_bytes().get(length) == Some(&b'"') {
+            self.plain = Some(&rest[..length]);
+            self.end = self.start + length + 2;
+            return Ok(());
+        }
+        self.escaped_string()
+    }
+
+    fn escaped_string(&mut self) -> SqlResult<()> {
+        self.plain = None;
+        self.text.clear();
 
         let mut at = self.start + 1;
         // The start of the text that is not copied yet. Text between escapes is copied in one
