@@ -5,13 +5,15 @@ use super::errors;
 use super::value::{self, Form};
 use base::BoxFuture;
 use bytes::Bytes;
+use functions::Value;
+use functions::vector::Vector;
 use futures::FutureExt;
 use plan::Batch;
 use sql::{Backpressure, Charset, CopyFormat, CopyInput, Field, Format, Returned, RowSink};
 use std::borrow::Cow;
 use std::sync::Arc;
 use types::memory::OutOfMemory;
-use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
+use types::{Datum, Numeric, Settings, SqlError, SqlResult, sqlstate};
 use wire::{Column, FrontendEvent, RowWriter, WireError};
 
 /// The messages of a COPY are joined up to this size, since a piece may cost a round trip for its sequence values.
@@ -70,9 +72,13 @@ impl RowSink for Client {
     }
 
     fn row_of(&mut self, batch: &Batch, row: usize) -> SqlResult<()> {
-        self.data_row(batch.columns.len(), |at| {
-            let column = &batch.columns[at];
-            column.text(row).map_or_else(|| Cell::Value(Cow::Owned(column.get(row))), Cell::Text)
+        self.data_row(batch.columns.len(), |at| match &*batch.columns[at] {
+            Vector::Text(texts) if let Some(text) = texts.get(row) => Cell::Text(text),
+            column @ Vector::Decimal(_) if let Value::Numeric(number) = column.value(row) => {
+                Cell::Number(number.into_owned())
+            }
+            Vector::Any(values) => Cell::Value(Cow::Borrowed(&values[row])),
+            column => Cell::Value(Cow::Owned(column.get(row))),
         })
     }
 
@@ -174,6 +180,8 @@ impl RowSink for Client {
 enum Cell<'a> {
     /// A text, which looks the same in both formats.
     Text(&'a str),
+    /// One of at most 19 digits.
+    Number(Numeric),
     Value(Cow<'a, Datum>),
 }
 
@@ -199,6 +207,16 @@ impl Client {
             let form = Form { ty: field.ty, format, charset };
             match cell(at) {
                 Cell::Text(text) => put(&value::converted(text, charset)?, &mut writer)?,
+                Cell::Number(number) if format == Format::Text => {
+                    self.text.clear();
+                    types::numeric::format(&number, &mut self.text);
+                    put(self.text.as_bytes(), &mut writer)?;
+                }
+                Cell::Number(number) => {
+                    let (value, buffers) =
+                        (Datum::Numeric(number.into()), (&mut self.text, &mut self.binary));
+                    put(&value::encode(&value, form, &shape.settings, buffers)?, &mut writer)?;
+                }
                 Cell::Value(value) if matches!(*value, Datum::Null) => writer.null(),
                 Cell::Value(value) if functions::is_large(&value) => {
                     value::put_large(value.into_owned(), form, &shape.settings, &mut writer)?;

@@ -13,6 +13,7 @@ use crate::resolve::statement_context::StatementContext;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use catalog::{Relation, Table};
+use functions::vector::Vector;
 use functions::{NoEnv, is_large, offload};
 use grammar::ast::{CopySource, Ident, ObjectName, Statement};
 use std::sync::Arc;
@@ -59,16 +60,18 @@ pub(super) async fn copy_out(
         .map_or(0, |(table, _)| *table);
     let mut run = Arc::new(planned).start(Arc::new([]), shared.settings())?;
     let mut count = 0;
-    while let Some(rows) = query::next_rows(shared, tx, &mut run).await? {
+    while let Some(batch) = query::next_columns(shared, tx, &mut run).await? {
         if let Some(changed) = shared.changed_settings(&writer.settings) {
             writer.settings = changed;
         }
         let before = sink.mark();
-        for row in &rows {
-            if row.iter().any(is_large) {
-                writer = write_offloaded(writer, row.clone())?;
-            } else {
-                writer.row(row)?;
+        let has_large_value = batch.columns.iter().any(|column| column.has_large_value());
+        for row in 0..batch.rows {
+            match has_large_value.then(|| batch.row(row)) {
+                Some(values) if values.iter().any(is_large) => {
+                    writer = write_offloaded(writer, values)?
+                }
+                _ => writer.row(&batch.columns, row)?,
             }
             writer.flush(sink)?;
             count += 1;
@@ -78,7 +81,7 @@ pub(super) async fn copy_out(
         shared.advance(
             LongCommand::CopyTo,
             table,
-            rows.len() as u64,
+            batch.rows as u64,
             sink.mark().saturating_sub(before) as u64,
         );
     }
@@ -95,7 +98,9 @@ fn write_offloaded(mut writer: Writer, row: Vec<Datum>) -> SqlResult<Writer> {
     offload(&NoEnv, move || {
         // The text of a value, the line, and the output.
         let _reserved = (reserve_output(&row)?, reserve_output(&row)?);
-        writer.row(&row)?;
+        let columns: Vec<_> =
+            row.into_iter().map(|value| Arc::new(Vector::Const(value, 1))).collect();
+        writer.row(&columns, 0)?;
         Ok(writer)
     })
 }
@@ -224,15 +229,15 @@ impl Writer {
         }
     }
 
-    fn row(&mut self, row: &[Datum]) -> SqlResult<()> {
+    fn row(&mut self, columns: &[Arc<Vector>], row: usize) -> SqlResult<()> {
         if self.options.form == CopyForm::Binary {
-            return self.binary_row(row);
+            return self.binary_row(columns, row);
         }
 
         let fields = self.fields.clone();
-        for (at, (value, field)) in row.iter().zip(fields.iter()).enumerate() {
+        for (at, (column, field)) in columns.iter().zip(fields.iter()).enumerate() {
             self.delimit(at);
-            if matches!(value, Datum::Null) {
+            if column.is_null(row) {
                 self.line.extend_from_slice(self.options.null.as_bytes());
                 continue;
             }
@@ -240,7 +245,7 @@ impl Writer {
             // All values are written into the same memory.
             let mut text = std::mem::take(&mut self.text);
             text.clear();
-            types::text::format(value, field.ty, &self.settings, &mut text);
+            column.value(row).format(field.ty, &self.settings, &mut text);
             self.put_text(&text, self.options.forces_quotes(&field.name));
             self.text = text;
         }
@@ -269,6 +274,15 @@ impl Writer {
 
 impl Writer {
     fn put_escaped(&mut self, text: &str) {
+        // Most texts need no backslash. Without an early end, this loop takes many bytes at a time.
+        let delimiter = self.options.delimiter;
+        if !text
+            .bytes()
+            .fold(false, |any, own| any | (own < b' ') | (own == b'\\') | (own == delimiter))
+        {
+            return self.line.extend_from_slice(text.as_bytes());
+        }
+
         for &byte in text.as_bytes() {
             let escaped = match byte {
                 8 => b'b',
@@ -317,10 +331,10 @@ impl Writer {
         text == self.options.null || is_end || text.bytes().any(is_special)
     }
 
-    fn binary_row(&mut self, row: &[Datum]) -> SqlResult<()> {
-        self.line.extend_from_slice(&(row.len() as i16).to_be_bytes());
-        for (value, field) in row.iter().zip(self.fields.iter()) {
-            if matches!(value, Datum::Null) {
+    fn binary_row(&mut self, columns: &[Arc<Vector>], row: usize) -> SqlResult<()> {
+        self.line.extend_from_slice(&(columns.len() as i16).to_be_bytes());
+        for (column, field) in columns.iter().zip(self.fields.iter()) {
+            if column.is_null(row) {
                 self.line.extend_from_slice(&(-1i32).to_be_bytes());
                 continue;
             }
@@ -328,7 +342,7 @@ impl Writer {
 
             // The length is known once the value is written.
             self.line.extend_from_slice(&[0; 4]);
-            types::binary::encode(value, field.ty, &mut self.line);
+            types::binary::encode(&column.get(row), field.ty, &mut self.line);
             if let Some(charset) = self.options.binary_charset {
                 let written = self.line.split_off(at + 4);
                 self.line.extend_from_slice(&charset.encode_binary(field.ty.oid, &written)?);

@@ -200,6 +200,20 @@ pub(crate) async fn next_rows(
     Ok(rows)
 }
 
+/// The same as a batch.
+pub(crate) async fn next_columns(
+    shared: &Arc<SessionState>,
+    transaction: &mut Transaction,
+    run: &mut Run,
+) -> SqlResult<Option<Batch>> {
+    let batch = next_unchecked(shared, transaction, run).await?;
+    match &batch {
+        Some(batch) => run.rows_sent += batch.rows as u64,
+        None => check_written_keys(transaction, run).await?,
+    }
+    Ok(batch)
+}
+
 /// At the end of a run: fails if it has inserted a duplicate.
 pub(super) async fn check_written_keys(
     transaction: &mut Transaction,
