@@ -20,6 +20,7 @@ enum Source {
 }
 
 /// A WITH query under way.
+#[derive(Default)]
 pub struct CteRows {
     rows: Store,
     /// What gives further rows; `None` once all are there.
@@ -32,14 +33,10 @@ impl CteRows {
         CteRows { rows: Store::default(), source: Some((node.clone(), build(node))) }
     }
 
-    /// Rows that are there already.
-    pub fn all(rows: Store) -> CteRows {
-        CteRows { rows, source: None }
-    }
-
-    /// Gives back the memory of the rows.
-    pub fn clear(&mut self, state: &mut State) {
-        self.rows.clear(state);
+    /// Holds these rows from now on, and gives back those that it had.
+    pub fn exchange(&mut self, rows: &mut Store) {
+        std::mem::swap(&mut self.rows, rows);
+        self.source = None;
     }
 }
 

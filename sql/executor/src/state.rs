@@ -36,9 +36,9 @@ const LARGE_FROM: usize = 4 << 20;
 /// An operator that holds less than the least `work_mem` never asks what the session allows.
 const SMALL_MAX: usize = 64 << 10;
 
-/// A look for a cancel request reads the clock, which costs as much as an operator's step over one row. So the first
-/// steps of a run do without, as long as each has few rows.
-const UNCHECKED_CALLS: u32 = 16;
+/// A look for a cancel request reads the clock, which costs as much as an operator's step over one row. So the steps
+/// after a look, and the first ones of a run, do without, as long as each has few rows.
+pub(crate) const UNCHECKED_CALLS: u32 = 16;
 const UNCHECKED_ROWS_MAX: u64 = 16;
 
 /// A larger buffer for stored rows is not kept.

@@ -50,7 +50,7 @@ use crate::deep::Deep;
 use crate::errors::{ExecResult, wrong_node};
 use crate::reuse::{Frame, FrameFuture};
 use crate::spill::Store;
-use crate::state::Cx;
+use crate::state::{Cx, UNCHECKED_CALLS};
 use crate::write::{DeleteOp, InheritedWriteOp, InsertOp, MergeOp, UpdateOp};
 use plan::batch::Batch;
 use plan::expr::Expr;
@@ -335,6 +335,7 @@ impl Operator for CountingOp {
         // Most calls need neither a pause nor statistics, and should not cost an allocation.
         let is_time_slice_over = cx.state.host.is_time_slice_over();
         if cx.state.stats.is_none() && !is_time_slice_over {
+            cx.state.unchecked_calls = UNCHECKED_CALLS;
             return self.pull(node, cx);
         }
 

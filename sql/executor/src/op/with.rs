@@ -57,6 +57,11 @@ pub(super) struct CteScanOp {
 }
 
 impl Step for CteScanOp {
+    fn reset(&mut self) -> bool {
+        self.at = 0;
+        true
+    }
+
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::CteScan { cte, columns, group, .. } = &node.op else { return mismatch() };
         if let (Some(group), 0) = (group, self.at) {
@@ -136,17 +141,17 @@ impl Step for RecursiveOp {
             }
 
             // The step reads only the rows of the last round.
-            if let Some(mut former) = cx.state.ctes.remove(cte) {
-                former.clear(cx.state);
-            }
+            let has_rows = self.round.len() > 0;
+            cx.state.ctes.entry(*cte).or_default().exchange(&mut self.round);
+            self.round.recycle(cx.state);
 
             // A round without rows ends the recursion.
-            let round = std::mem::take(&mut self.round);
-            if round.len() == 0 {
+            if !has_rows {
                 return Ok(None);
             }
-            cx.state.ctes.insert(*cte, CteRows::all(round));
-            (self.source, self.is_first) = (build(step), false);
+            if std::mem::take(&mut self.is_first) || !self.source.reset() {
+                self.source = build(step);
+            }
         }
     }
 }

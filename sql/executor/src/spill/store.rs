@@ -83,6 +83,14 @@ impl Store {
         }
     }
 
+    /// Empties it for further rows, which reuse its memory.
+    pub(crate) fn recycle(&mut self, state: &mut State) {
+        state.release(std::mem::take(&mut self.bytes));
+        self.held.drain(..).for_each(|batch| state.pool.recycle(batch));
+        self.blocks.clear();
+        self.file = None;
+    }
+
     /// Gives back the memory.
     pub(crate) fn clear(&mut self, state: &mut State) {
         state.release(self.bytes);
