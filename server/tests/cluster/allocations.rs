@@ -254,3 +254,53 @@ async fn builds_and_checks_of_many_rows_allocate_little() {
     }
     assert_eq!(excess, []);
 }
+
+/// A query over a number of rows or rounds, and the most allocations for each.
+const CODE: [(&str, u64); 6] = [
+    ("SELECT spin($1)", 0),
+    ("SELECT sum(clamp(g)) FROM generate_series(1, $1) g", 0),
+    ("SELECT count(*) FROM generate_series(1, $1) g WHERE outer_call(g) > 0", 0),
+    ("SELECT total(g) FROM generate_series(1, $1) g", 3),
+    ("SELECT count(*) FROM counted($1)", 2),
+    (
+        "WITH RECURSIVE t(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM t WHERE n < $1) SELECT max(n) FROM t",
+        6,
+    ),
+];
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn code_that_only_computes_allocates_nothing_for_a_call_or_round() {
+    const ROUNDS: u64 = 20_000;
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.nodes[0].spawn_with(&[("MALLOC_CONF", "tcache:false")]);
+    let client = cluster.client(0).await;
+    let setup = "
+        CREATE FUNCTION clamp(n int) RETURNS int LANGUAGE plpgsql AS $$
+          BEGIN IF n % 3 = 0 THEN RETURN 0; END IF; RETURN least(n, 100); END $$;
+        CREATE FUNCTION outer_call(n int) RETURNS int LANGUAGE plpgsql STABLE AS $$
+          DECLARE s int := 0; BEGIN FOR i IN 1..3 LOOP s := s + clamp(n + i); END LOOP; RETURN s; END $$;
+        CREATE FUNCTION spin(n int) RETURNS bigint LANGUAGE plpgsql AS $$
+          DECLARE s bigint := 0; BEGIN WHILE n > 0 LOOP n := n - 1; s := s + clamp(n); END LOOP; RETURN s; END $$;
+        CREATE FUNCTION counted(n int) RETURNS SETOF int LANGUAGE plpgsql AS $$
+          BEGIN FOR i IN 1..n LOOP RETURN NEXT i; END LOOP; END $$;
+        CREATE FUNCTION add(s int, n int) RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN s + clamp(n); END';
+        CREATE AGGREGATE total(int) (SFUNC = add, STYPE = int, INITCOND = 0)";
+    client.batch_execute(setup).await.expect("sets up");
+
+    // The rows of a set-returning function cost the same in each query, and are not what is counted here.
+    let each = async |query: &str| {
+        let (sql, before) = (query.replace("$1", &ROUNDS.to_string()), counter(&cluster));
+        client.batch_execute(&sql).await.expect(query);
+        (counter(&cluster) - before) as f64 / ROUNDS as f64
+    };
+    let series = each("SELECT sum(g) FROM generate_series(1, $1) g").await;
+
+    let mut excess = Vec::new();
+    for (query, most) in CODE {
+        let of_rows = if query.contains("generate_series") { series } else { 0.0 };
+        let count = (each(query).await - of_rows).round() as u64;
+        println!("{count}: {query}");
+        excess.extend((count > most).then_some((query, count)));
+    }
+    assert_eq!(excess, []);
+}

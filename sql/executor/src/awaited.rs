@@ -4,8 +4,12 @@
 //! not known yet, it fails and leaves a question; [`Cx::evaluate`] finds the answer and evaluates
 //! again. So a subquery runs only where evaluation gets to it: not behind a CASE that takes another
 //! branch, and not for a table without rows.
+//!
+//! That costs more than most functions of users do. So once one is called for many rows, [`Cx::evaluate_row`] begins with a
+//! trial, in which the evaluator calls such functions itself ([`Env::calls`]).
 
 use crate::errors::ExecResult;
+use crate::host::SessionCalls;
 use crate::op::Prefetcher;
 use crate::state::Cx;
 use functions::vector::Vector;
@@ -19,6 +23,19 @@ use types::SqlResult;
 
 /// Up to so many rows, a condition is evaluated without a column of its results.
 const FEW_ROWS: usize = 7;
+
+/// Rows between two looks whether others should run first, where each row has calls.
+const LOOK_EVERY: usize = 64;
+
+/// What the trials of a run call.
+#[derive(Default)]
+pub(crate) enum Calls {
+    /// No function was called for more than one row yet.
+    #[default]
+    Unasked,
+    Plain(Box<dyn SessionCalls>),
+    None,
+}
 
 /// Whether an expression has a subquery or a call into the session.
 pub(crate) fn waits(expr: &Expr) -> bool {
@@ -84,6 +101,7 @@ impl Cx<'_> {
 
             // An answer may run a subquery, whose expressions come back to this function.
             let answer = Box::pin(self.answer(&question)).await?;
+            self.note_answer(question.at);
             let is_volatile =
                 self.state.plan.awaited.get(question.at).is_none_or(Awaited::is_volatile);
 
@@ -93,6 +111,54 @@ impl Cx<'_> {
             }
             self.state.answers.keep(question, is_volatile, answer)?;
         }
+    }
+
+    /// The same for one of many rows, if nothing relies on the answers being kept.
+    pub(crate) async fn evaluate_row<T: Send>(
+        &mut self,
+        mut step: impl FnMut(&Env<'_>) -> SqlResult<T> + Send,
+    ) -> ExecResult<T> {
+        match self.trial(&mut step) {
+            Some(value) => Ok(value),
+            None => self.evaluate(step).await,
+        }
+    }
+
+    #[inline]
+    fn trial<T>(&mut self, step: impl FnOnce(&Env<'_>) -> SqlResult<T>) -> Option<T> {
+        let Calls::Plain(calls) = &self.state.calls else { return None };
+        if !calls.is_current(self.txn) {
+            self.state.calls = Calls::Unasked;
+            return None;
+        }
+        let value = step(&Env { calls: Some(&**calls), ..self.state.env() });
+        value.inspect_err(|_| drop(self.state.answers.take_question())).ok()
+    }
+
+    /// Trials begin with the second call of a user's function in one place.
+    fn note_answer(&mut self, at: usize) {
+        let state = &mut *self.state;
+        if !matches!(state.plan.awaited.get(at), Some(Awaited::Call(own)) if own.code.is_some()) {
+            return;
+        }
+        state.answers.note_call(at);
+        if matches!(state.calls, Calls::Unasked) && state.answers.is_called_often(at) {
+            let calls = state.host.plain_calls(&state.plan, self.txn);
+            state.calls = calls.map_or(Calls::None, Calls::Plain);
+        }
+    }
+
+    /// A row of a batch is next, whose expressions may wait or call.
+    async fn reach_row(
+        &mut self,
+        row: usize,
+        batch: &Batch,
+        ahead: &mut Prefetcher,
+    ) -> ExecResult<()> {
+        if row % LOOK_EVERY == LOOK_EVERY - 1 {
+            self.state.pause().await?;
+        }
+        ahead.reach(row, batch, self).await
     }
 
     /// Evaluates expressions for every row of a batch.
@@ -137,10 +203,10 @@ impl Cx<'_> {
         let mut ahead =
             Prefetcher::new(by_row.iter().map(|(at, _)| &exprs[*at]), batch, &self.state.plan);
         for row in 0..if by_row.is_empty() { 0 } else { batch.rows } {
-            ahead.reach(row, batch, self).await?;
+            self.reach_row(row, batch, &mut ahead).await?;
             for (at, values) in &mut by_row {
                 let here = BatchRow { batch, row };
-                values.push(self.evaluate(|env| eval_row(&exprs[*at], &here, env)).await?);
+                values.push(self.evaluate_row(|env| eval_row(&exprs[*at], &here, env)).await?);
                 if may_set
                     && let Some(changed) = self.state.host.changed_settings(&self.state.settings)
                 {
@@ -194,9 +260,9 @@ impl Cx<'_> {
                 let mut kept = Vec::new();
                 let mut ahead = Prefetcher::new([part], &batch, &self.state.plan);
                 for row in 0..batch.rows {
-                    ahead.reach(row, &batch, self).await?;
+                    self.reach_row(row, &batch, &mut ahead).await?;
                     let here = BatchRow { batch: &batch, row };
-                    if self.evaluate(|env| eval_condition(part, &here, env)).await? {
+                    if self.evaluate_row(|env| eval_condition(part, &here, env)).await? {
                         kept.push(row as u32);
                     }
                 }

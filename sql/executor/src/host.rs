@@ -150,6 +150,12 @@ pub type NewerHost = Option<Arc<dyn Surroundings>>;
 /// What the session keeps of a set-returning function between its rows.
 pub type PausedCall = Box<dyn Any + Send>;
 
+/// Users' functions as the session would run them at one moment.
+pub trait SessionCalls: plan::eval::PlainCalls + Send {
+    /// False once the session's settings, role or own definitions have changed.
+    fn is_current(&self, txn: &mut dyn TxnOwner) -> bool;
+}
+
 /// The session as the executor sees it.
 pub trait Host: Send + Sync {
     /// Calls a function of the session ([`HostFunction`]) for its value: sequences, settings, cluster
@@ -160,6 +166,10 @@ pub trait Host: Send + Sync {
         args: Vec<Datum>,
         txn: &'a mut dyn TxnOwner,
     ) -> BoxFuture<'a, ExecResult<Datum>>;
+    /// What calls the functions of a plan without waiting; `None` if none of them can be called so.
+    fn plain_calls(&self, _plan: &Plan, _txn: &mut dyn TxnOwner) -> Option<Box<dyn SessionCalls>> {
+        None
+    }
     /// Calls one for its rows.
     fn call_rows<'a>(
         &'a self,

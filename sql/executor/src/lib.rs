@@ -49,7 +49,7 @@ pub use op::{Operator, ScanDirection, build, key_set, parallel};
 pub use owner::{InsertObserver, TxnOwner};
 pub use reuse::{Frame, FrameFuture};
 pub use row_expr::RowExpr;
-pub use simple::{is_calculated, is_simple, simple_row, simple_value};
+pub use simple::{calculated_value, is_calculated, is_simple, simple_row, simple_value};
 pub use sort::buffer::SortBuffer;
 pub use state::{Cx, NodeStats, RuleResult, SortUse, State};
 pub use write::{

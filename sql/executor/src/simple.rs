@@ -53,12 +53,16 @@ pub fn simple_value(
     settings: &Settings,
     functions: &dyn FunctionEnv,
 ) -> SqlResult<Datum> {
-    let env = Env { params, functions, ..Env::bare(settings) };
+    calculated_value(plan, &Env { params, functions, ..Env::bare(settings) })
+}
+
+/// The same for a plan that [`is_calculated`], with [`Env::calls`] for its calls.
+pub fn calculated_value(plan: &Plan, env: &Env<'_>) -> SqlResult<Datum> {
     match &plan.root.op {
         Op::Project { input, exprs } if exprs.len() == 1 => {
-            eval::eval_row(&exprs[0], &row(input, &env)?[..], &env)
+            eval::eval_row(&exprs[0], &row(input, env)?[..], env)
         }
-        _ => Ok(row(&plan.root, &env)?.into_iter().next().unwrap_or(Datum::Null)),
+        _ => Ok(row(&plan.root, env)?.into_iter().next().unwrap_or(Datum::Null)),
     }
 }
 

@@ -52,6 +52,7 @@ pub struct State {
     pub outer: Vec<Datum>,
     /// What expressions have waited for.
     pub answers: Answers,
+    pub(crate) calls: crate::awaited::Calls,
     pub host: Arc<dyn Surroundings>,
     pub settings: Settings,
     /// Rows written.
@@ -175,6 +176,7 @@ impl State {
             params,
             outer: vec![Datum::Null; plan.outer_count],
             answers: Answers::new(plan.awaited.len()),
+            calls: Default::default(),
             host: context.host,
             settings: context.settings,
             affected: 0,
@@ -256,6 +258,7 @@ impl State {
             searched: Some(&self.searched),
             largest: Some(&self.largest),
             case_operand: None,
+            calls: None,
         }
     }
 

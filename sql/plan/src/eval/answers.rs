@@ -49,6 +49,8 @@ struct AnswerCache {
     /// matter to the test alone.
     rows: FxHashMap<Vec<u8>, Arc<SubqueryRows>>,
     rows_bytes: usize,
+    /// How often the session has run the code of a user for it, up to two.
+    calls: u8,
 }
 
 /// A value that an evaluation could not do without.
@@ -96,6 +98,19 @@ impl Answers {
     /// True if an answer is known that needs no arguments.
     pub fn has(&self, at: usize) -> bool {
         self.known.get(at).is_some_and(|known| known.here.is_some())
+    }
+
+    /// The session has run the code of a user for an answer.
+    pub fn note_call(&mut self, at: usize) {
+        if let Some(known) = self.known.get_mut(at) {
+            known.calls = (known.calls + 1).min(2);
+        }
+    }
+
+    /// False while one answer may serve all rows, which is cheaper than any call. Code keeps no answers.
+    #[inline]
+    pub fn is_called_often(&self, at: usize) -> bool {
+        self.known.get(at).is_none_or(|known| known.calls > 1 && known.here.is_none())
     }
 
     /// An evaluation begins, with what its earlier attempts have computed.

@@ -28,6 +28,9 @@ pub(super) fn invoke(
     };
     let run = || call(code, callee, values, types, ty, env);
     let result = if callee.volatility() == Volatility::Volatile {
+        if env.calls.is_some() {
+            return Err(super::given_up());
+        }
         env.answers.call_once(run)
     } else {
         run()

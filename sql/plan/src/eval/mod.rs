@@ -25,7 +25,7 @@ pub use subquery_rows::SubqueryRows;
 
 use answers::NO_ANSWERS;
 use functions::{EvalContext, FunctionEnv};
-use types::{Datum, Settings, SqlResult};
+use types::{Datum, Settings, SqlError, SqlResult};
 
 /// Rounds of a loop between two looks whether the statement should end.
 const LOOK_EVERY: usize = 16;
@@ -49,6 +49,9 @@ pub struct Env<'a> {
     pub largest: Option<&'a Largest>,
     /// Of the innermost CASE that has a volatile one.
     pub case_operand: Option<&'a Datum>,
+    /// Set for a *trial*: an evaluation that calls users' functions by itself, and is made anew in the usual way if it fails.
+    /// **A trial has no effect**, because it fails at a volatile function.
+    pub calls: Option<&'a dyn PlainCalls>,
 }
 
 impl<'a> Env<'a> {
@@ -65,6 +68,7 @@ impl<'a> Env<'a> {
             searched: None,
             largest: None,
             case_operand: None,
+            calls: None,
         }
     }
 
@@ -86,6 +90,18 @@ impl<'a> Env<'a> {
     pub fn context(&self) -> EvalContext<'a> {
         EvalContext::new(self.settings, self.functions)
     }
+}
+
+/// Calls users' functions as far as they only compute.
+pub trait PlainCalls: Sync {
+    /// The value of the call with this place among the awaited; `None` if the session has to make it. It may take the arguments.
+    fn call(&self, at: usize, args: &mut [Datum]) -> Option<Datum>;
+}
+
+/// Ends a trial. Nobody sees this error.
+#[cold]
+fn given_up() -> SqlError {
+    SqlError::new(types::sqlstate::INTERNAL_ERROR, String::new())
 }
 
 /// A row that slots are read from.

@@ -39,8 +39,7 @@ pub fn eval_row<R: Row + ?Sized>(expr: &Expr, row: &R, env: &Env<'_>) -> Result<
         ExprKind::Slot(at) => Ok(row.slot(*at)),
         ExprKind::Param(at) => parameter(*at, env),
         ExprKind::Outer(at) => outer_value(*at, env),
-        // An unknown answer ends this evaluation. `Cx::evaluate` finds it and begins again.
-        ExprKind::Awaited { at, args, .. } => env.answers.get(*at, values(args, row, env)?),
+        ExprKind::Awaited { at, args, .. } => awaited(*at, args, row, env),
         ExprKind::Call(callee, args) => call(callee, args, expr.ty, row, env),
         ExprKind::Cast { arg, explicit } => {
             let value = eval_row(arg, row, env)?;
@@ -72,6 +71,20 @@ pub fn eval_row<R: Row + ?Sized>(expr: &Expr, row: &R, env: &Env<'_>) -> Result<
             Err(SqlError::internal("an expression was not lowered"))
         }
     }
+}
+
+#[inline(never)]
+fn awaited<R: Row + ?Sized>(at: usize, args: &[Expr], row: &R, env: &Env<'_>) -> Result<Datum> {
+    let Some(calls) = env.calls.filter(|_| env.answers.is_called_often(at)) else {
+        // An unknown answer ends this evaluation. `Cx::evaluate` finds it and begins again.
+        return env.answers.get(at, values(args, row, env)?);
+    };
+
+    let mut values = SmallVec::<Datum, 4>::new();
+    for arg in args {
+        values.push(eval_row(arg, row, env)?);
+    }
+    calls.call(at, &mut values).ok_or_else(super::given_up)
 }
 
 #[inline]

@@ -12,7 +12,7 @@ use crate::state::{acting_owner, errors};
 use crate::transaction::{Transaction, action_order, exclusion, referential, shared_snapshot};
 use base::{BoxFuture, Key, NodeId, RangeId, Span};
 use catalog::{Index, Oid, Table, Timing};
-use executor::host::{ConstraintStatement, NewerHost, PausedCall, RoutedPartition};
+use executor::host::{ConstraintStatement, NewerHost, PausedCall, RoutedPartition, SessionCalls};
 use executor::parallel::Parallelism;
 use executor::spill::ResourceLimits;
 use executor::spill::ResultRows;
@@ -85,6 +85,10 @@ impl Host for StatementContext {
                 Ok(functions::call(self, function, args).await?)
             }),
         }
+    }
+
+    fn plain_calls(&self, plan: &Plan, txn: &mut dyn TxnOwner) -> Option<Box<dyn SessionCalls>> {
+        language::plain_calls(self, plan, txn)
     }
 
     fn call_rows<'a>(

@@ -5,12 +5,15 @@
 //! answers are records of the result, the state and the number of rows in that. NULL asks it for the whole frame.
 
 use super::Call;
-use super::statement::{Cached, run_statement};
+use super::statement::{Cached, Calculation, run_statement};
 use crate::common::values::{first_value, has_null};
 use functions::Volatility;
 use plan::{HostFunction, States};
 use std::sync::Arc;
 use types::{Datum, Oid, Record, RowType, SqlError, SqlResult, SqlType, sqlstate};
+
+/// Rows between two looks whether others should run first.
+const LOOK_EVERY: i64 = 64;
 
 /// A state, and how many rows it has taken in.
 struct State {
@@ -48,9 +51,15 @@ pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
             return Ok(vec![vec![Datum::Null]]);
         }
     }
+    let mut stepper =
+        Stepper { statements: &statements, states, calculation: None, args: Vec::new() };
     for row in rows_of(args.first(), states) {
-        state.value = next_state(&mut call, &statements, states, &mut state, row).await?;
+        state.value = stepper.next_state(&mut call, &mut state, row).await?;
         state.rows += 1;
+        if state.rows % LOOK_EVERY == 0 {
+            shared.interrupted().map_or(Ok(()), Err)?;
+            base::yield_if_due(|| shared.is_time_slice_over()).await;
+        }
     }
 
     // Without a final function, the last state is the result.
@@ -73,27 +82,48 @@ pub(super) async fn run(call: Call<'_>) -> SqlResult<Vec<Vec<Datum>>> {
     Ok(vec![vec![result]])
 }
 
-/// Takes the value out of a state, and answers the one that follows it.
-async fn next_state(
-    call: &mut Call<'_>,
-    statements: &Cached,
-    states: &States,
-    state: &mut State,
-    row: &[Datum],
-) -> SqlResult<Datum> {
-    // A strict function is not called for NULL. Without a first state the first row is it.
-    if states.is_step_strict && matches!(state.value, Datum::Null) {
-        return Ok(row.first().filter(|_| state.rows == 0).cloned().unwrap_or(Datum::Null));
-    }
+/// Takes rows into a state.
+struct Stepper<'a> {
+    statements: &'a Cached,
+    states: &'a States,
+    /// Set after the first step; the inner one if that only computes.
+    calculation: Option<Option<Calculation>>,
+    args: Vec<Datum>,
+}
 
-    let before = std::mem::replace(&mut state.value, Datum::Null);
-    call.args = [before].into_iter().chain(row.iter().cloned()).collect();
-    let next = first_value(run_statement(call, statements, 0).await?.1);
-    if states.has_inverse && matches!(next, Datum::Null) {
-        let message = "moving-aggregate transition function must not return null";
-        return Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message));
+impl Stepper<'_> {
+    /// Takes the value out of a state, and answers the one that follows it.
+    async fn next_state(
+        &mut self,
+        call: &mut Call<'_>,
+        state: &mut State,
+        row: &[Datum],
+    ) -> SqlResult<Datum> {
+        // A strict function is not called for NULL. Without a first state the first row is it.
+        if self.states.is_step_strict && matches!(state.value, Datum::Null) {
+            return Ok(row.first().filter(|_| state.rows == 0).cloned().unwrap_or(Datum::Null));
+        }
+
+        self.args.clear();
+        self.args.push(std::mem::replace(&mut state.value, Datum::Null));
+        self.args.extend_from_slice(row);
+        let calculation = self.calculation.as_ref().and_then(Option::as_ref);
+        let next = match calculation.and_then(|own| own.value(&self.args, call.transaction)) {
+            Some(next) => next,
+            None => {
+                call.args = self.args.drain(..).collect();
+                let next = first_value(run_statement(call, self.statements, 0).await?.1);
+                self.calculation.get_or_insert_with(|| Calculation::of(call, self.statements, 0));
+                next
+            }
+        };
+
+        if self.states.has_inverse && matches!(next, Datum::Null) {
+            let message = "moving-aggregate transition function must not return null";
+            return Err(SqlError::new(sqlstate::NULL_VALUE_NOT_ALLOWED, message));
+        }
+        Ok(next)
     }
-    Ok(next)
 }
 
 fn earlier_state(answer: Option<&Datum>) -> Option<State> {

@@ -2,7 +2,7 @@
 //!
 //! **Programs are kept for one view of the catalog**, which also stands for a role and a search path.
 
-use super::plpgsql::SessionProgram;
+use super::plpgsql::{Resolved, SessionProgram};
 use super::statement::Cached;
 use crate::resolve::statement_context::{StatementContext, statement_view};
 use crate::state::session_state::SessionState;
@@ -47,13 +47,29 @@ pub(super) struct Code {
     pub(super) bodies: FxHashMap<(Oid, Oid, u64), Arc<Cached>>,
     /// By function, and the table of a trigger. A call takes its program out, so each has its own.
     pub(super) programs: FxHashMap<(Oid, Oid), Box<SessionProgram>>,
+    /// By the same, for each list of types. These stay during a call.
+    pub(super) resolved: FxHashMap<(Oid, Oid), Vec<Arc<Resolved>>>,
     /// Of all code and plans that were added since it was last emptied.
     bytes: usize,
 }
 
 /// The memory budget can empty it at any time.
 #[derive(Default)]
-struct SharedCode(Mutex<Code>);
+pub(super) struct SharedCode(Mutex<Code>);
+
+impl SharedCode {
+    /// Nobody may ask the memory budget under this lock.
+    pub(super) fn lock(&self) -> MutexGuard<'_, Code> {
+        self.0.lock()
+    }
+}
+
+impl Code {
+    fn clear_programs(&mut self) {
+        self.programs.clear();
+        self.resolved.clear();
+    }
+}
 
 impl Reclaim for SharedCode {
     fn reclaim(&self) {
@@ -79,9 +95,9 @@ impl Cache {
                 let are_few = code.bodies.len() <= FUNCTIONS_MAX;
                 code.bodies.retain(|_, body| are_few && body.may_last());
             }
-            if !self.is_view_plain || code.programs.len() > FUNCTIONS_MAX {
+            if !self.is_view_plain || code.resolved.len() > FUNCTIONS_MAX {
                 self.view = None;
-                code.programs.clear();
+                code.clear_programs();
             }
         }
 
@@ -89,9 +105,12 @@ impl Cache {
         self.is_view_inherited = true;
     }
 
-    /// Nobody may ask the memory budget under this lock.
+    pub(super) fn shared_code(&mut self) -> &Arc<SharedCode> {
+        self.code.get_or_insert_with(|| reclaimable(Arc::default()))
+    }
+
     pub(super) fn code(&mut self) -> MutexGuard<'_, Code> {
-        self.code.get_or_insert_with(|| reclaimable(Arc::default())).0.lock()
+        self.shared_code().lock()
     }
 
     /// Code or a plan of this size is about to be added.
@@ -126,7 +145,8 @@ pub(crate) fn current_view(
     borrow_view(shared, transaction).clone()
 }
 
-pub(super) fn borrow_view<'t>(
+/// The same without the tables of a running trigger, as the functions that it calls see it.
+pub(super) fn function_view<'t>(
     shared: &Arc<SessionState>,
     transaction: &'t mut Transaction,
 ) -> &'t Arc<StatementContext> {
@@ -151,18 +171,27 @@ pub(super) fn borrow_view<'t>(
         view.transition = None;
         transaction.functions.trigger_view = None;
         transaction.functions.is_view_plain = is_plain(transaction);
-        transaction.functions.code().programs.clear();
+        transaction.functions.code().clear_programs();
         (key, Arc::new(view))
     });
-    let (_, view) = transaction.functions.view.insert(entry);
-    let Some(tables) = &transaction.transition else { return view };
+    &transaction.functions.view.insert(entry).1
+}
+
+pub(super) fn borrow_view<'t>(
+    shared: &Arc<SessionState>,
+    transaction: &'t mut Transaction,
+) -> &'t Arc<StatementContext> {
+    let Some(tables) = transaction.transition.clone() else {
+        return function_view(shared, transaction);
+    };
+    let view = function_view(shared, transaction).clone();
 
     // Each run of a trigger has its own tables under the same names.
     let known = &mut transaction.functions.trigger_view;
-    known.take_if(|own| !own.transition.as_ref().is_some_and(|own| Arc::ptr_eq(own, tables)));
+    known.take_if(|own| !own.transition.as_ref().is_some_and(|own| Arc::ptr_eq(own, &tables)));
     known.get_or_insert_with(|| {
         let mut own = view.without_notes();
-        own.transition = Some(tables.clone());
+        own.transition = Some(tables);
         Arc::new(own)
     })
 }

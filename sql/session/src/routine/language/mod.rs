@@ -30,7 +30,7 @@ pub(crate) use cursors::NestedReader;
 use enter::Entry;
 pub use plpgsql::built_in::trigger as built_in_trigger;
 pub use plpgsql::type_of_column;
-pub(crate) use plpgsql::{CodeStack, Programs, finish_loop_queries, run_block};
+pub(crate) use plpgsql::{CodeStack, Programs, finish_loop_queries, plain_calls, run_block};
 pub use script::{ScriptRun, run_script};
 pub use sql::{needs_of_body, read_body, uses_of_body};
 pub use trigger::{SUPPRESS_REDUNDANT_UPDATES, fire};
@@ -137,16 +137,21 @@ pub(crate) async fn call(
     txn: &mut dyn TxnOwner,
 ) -> Result<Datum, ExecError> {
     // A function that returns no row answers NULL.
-    let Some(mut row) = run(view, function, args, txn).await?.first.into_iter().next() else {
-        return Ok(Datum::Null);
-    };
+    let row = run(view, function, args, txn).await?.first.into_iter().next();
+    Ok(row.map_or(Datum::Null, |row| value_of_row(function, row)))
+}
+
+/// The value of a call whose language has answered with this row.
+fn value_of_row(function: &HostFunction, mut row: Vec<Datum>) -> Datum {
+    // One column may hold the whole row.
+    if matches!(row.as_slice(), [Datum::Record(_)]) {
+        return row.swap_remove(0);
+    }
     match function.row_type() {
-        // One column that holds the whole row.
-        _ if matches!(row.as_slice(), [Datum::Record(_)]) => Ok(row.swap_remove(0)),
         Some(row_type) if row.len() == row_type.fields.len() => {
-            Ok(Datum::Record(Arc::new(Record { row_type: Arc::new(row_type), values: row })))
+            Datum::Record(Arc::new(Record { row_type: Arc::new(row_type), values: row }))
         }
-        _ => Ok(row.into_iter().next().unwrap_or(Datum::Null)),
+        _ => row.into_iter().next().unwrap_or(Datum::Null),
     }
 }
 

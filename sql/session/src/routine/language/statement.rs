@@ -1,10 +1,10 @@
 //! Statements that functions run, in the transaction of the statement that calls them.
 
-use super::Call;
 use super::cache::current_view;
 use super::cursors::{NestedReader, is_about_cursor};
 use super::prepared::is_about_prepared;
 use super::retry::{NestedRun, with_current_plan};
+use super::{Call, plain_calls};
 use crate::audit::Origin;
 use crate::execute::reading::Reading;
 use crate::prepare::classify::{Class, classify};
@@ -12,13 +12,17 @@ use crate::prepare::planning::{CachedPlan, PlannedStatement, plan_in_function};
 use crate::prepare::prepared::SYNTAX_BYTES;
 use crate::prepare::text::parse_body;
 use crate::state::inputs::Inputs;
+use crate::transaction::Transaction;
 use crate::utility::{Code, Command, Language};
 use binder::{Parameters, TextIndex};
+use executor::host::SessionCalls;
 use executor::spill::ResultRows;
+use executor::{calculated_value, is_calculated};
 use grammar::ast::Statement;
 use grammar::{ParsedStatement, function_body};
 use parking_lot::Mutex;
 use plan::HostFunction;
+use plan::eval::Env;
 use plan::expr::{Expr, ExprKind};
 use rustc_hash::FxBuildHasher;
 use std::hash::BuildHasher;
@@ -117,6 +121,34 @@ impl Cached {
 
     pub(super) fn len(&self) -> usize {
         self.statements.len()
+    }
+}
+
+/// A statement of a body that only computes a value, for a caller that needs it very often.
+pub(super) struct Calculation {
+    planned: Arc<CachedPlan>,
+    calls: Box<dyn SessionCalls>,
+    settings: Settings,
+}
+
+impl Calculation {
+    /// `None` for any other statement. It has just run, which has checked its privileges.
+    pub(super) fn of(call: &mut Call<'_>, cached: &Cached, at: usize) -> Option<Calculation> {
+        let view = current_view(call.shared, call.transaction);
+        let planned = Arc::new(cached.statements[at].1.lock().as_ref()?.for_view(&view)?);
+        if view.is_audited || planned.plan.fails.is_some() || !is_calculated(&planned.plan) {
+            return None;
+        }
+        let calls = plain_calls(&view, &planned.plan, call.transaction)?;
+        let settings = Settings { names: Some(types::Names(view)), ..call.shared.settings() };
+        Some(Calculation { planned, calls, settings })
+    }
+
+    /// A trial, which has no effect; `None` if the statement has to run.
+    pub(super) fn value(&self, params: &[Datum], transaction: &mut Transaction) -> Option<Datum> {
+        let (functions, calls) = (&*self.planned.view, &*self.calls);
+        let env = Env { params, functions, calls: Some(calls), ..Env::bare(&self.settings) };
+        calls.is_current(transaction).then(|| calculated_value(&self.planned.plan, &env).ok())?
     }
 }
 

@@ -73,6 +73,7 @@ pub struct Guc {
     /// What the client was told of parameters that have changed.
     reported: BTreeMap<&'static str, String>,
     path_version: u64,
+    version: u64,
     /// The options that the client's socket has unless the session sets others.
     pub(crate) system_tcp: TcpSettings,
     /// `in_hot_standby`, which no rollback changes.
@@ -114,6 +115,7 @@ impl Guc {
             to_report: Vec::new(),
             reported: BTreeMap::new(),
             path_version: 0,
+            version: 0,
             system_tcp: TcpSettings::default(),
             is_standby: false,
             left_out: Vec::new(),
@@ -131,6 +133,11 @@ impl Guc {
     /// The version of PostgreSQL that the session answers as.
     pub fn postgres_version(&self) -> PostgresVersion {
         self.derived.types.version
+    }
+
+    /// Grows with every change of [`Guc::derived`].
+    pub(crate) fn version(&self) -> u64 {
+        self.version
     }
 
     /// Grows with every change of the version, of the search path, of quoting, of the planner's settings and of the role that the session acts as.
@@ -295,6 +302,7 @@ impl Guc {
 
     /// Marks the start of a transaction or statement in what `now()` reads.
     pub(crate) fn set_times(&mut self, transaction: i64, statement: i64) {
+        self.version += 1;
         self.derived.types.transaction_timestamp = transaction;
         self.derived.types.statement_timestamp = statement;
     }

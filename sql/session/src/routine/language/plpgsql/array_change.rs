@@ -5,8 +5,8 @@
 //! array and the change cannot fail: other variables and the handlers of exceptions see no difference. All
 //! other cases, errors among them, are left to the functions of the expression.
 
-use super::Interpreter;
 use super::context::in_prepared;
+use super::machine::Machine;
 use super::program::{Prepared, VariableUse};
 use crate::common::values::needs_no_cast;
 use crate::prepare::planning::CachedPlan;
@@ -158,29 +158,37 @@ impl Call {
 
 // The change itself.
 
-impl Interpreter<'_> {
+impl Machine<'_, '_> {
     /// Goes on with the value that a plan has given for an assignment. Answers what is still to be assigned:
     /// `None` if the target was changed in place.
+    #[inline(always)]
     pub(super) fn change_array(
         &mut self,
         prepared: &Prepared,
         value: Datum,
     ) -> SqlResult<Option<Datum>> {
         // A query without rows gives NULL in place of the operands.
-        let (Some(change), Datum::Record(operands)) = (&prepared.array_change, &value) else {
-            return Ok(Some(value));
-        };
+        match (&prepared.array_change, value) {
+            (Some(change), Datum::Record(operands)) => {
+                self.change(change, &operands.values).map_err(|error| in_prepared(error, prepared))
+            }
+            (_, value) => Ok(Some(value)),
+        }
+    }
+
+    fn change(&mut self, change: &ArrayChange, operands: &[Datum]) -> SqlResult<Option<Datum>> {
+        let settings = self.caller.settings;
         if let Some(array) = self.frame.unshared_array(&change.target)
-            && change.apply(array, &operands.values, &self.settings).is_some()
+            && change.apply(array, operands, settings).is_some()
         {
             return Ok(None);
         }
 
         let old = self.frame.parameter(&change.target).unwrap_or(Datum::Null);
-        let params: Vec<Datum> = [old].into_iter().chain(operands.values.iter().cloned()).collect();
-        let view = super::current_view(self.shared, self.transaction);
-        let env = Env { params: &params, functions: &*view, ..Env::bare(&self.settings) };
-        eval_scalar(&change.whole, &env).map(Some).map_err(|error| in_prepared(error, prepared))
+        let params: Vec<Datum> = [old].into_iter().chain(operands.iter().cloned()).collect();
+        let env =
+            Env { params: &params, functions: self.caller.functions(), ..Env::bare(settings) };
+        eval_scalar(&change.whole, &env).map(Some)
     }
 }
 

@@ -1,41 +1,36 @@
 //! Errors of assignments whose value was there, but does not fit.
 
-use super::Interpreter;
 use super::context::{added, placed_in};
+use super::program::Prepared;
 use super::run::kind_of;
 use grammar::ast::{Expr, SelectItem, SetExpr, Statement, Value};
 use grammar::plpgsql::{Sql, SqlKind};
 use types::{SqlError, sqlstate};
 
-impl Interpreter<'_> {
-    /// PostgreSQL looks for the field, and converts constants to the type of the variable, while it plans the
-    /// assignment: its text is a line of CONTEXT then. A literal has a place of its own.
-    pub(super) fn in_assignment(&self, error: SqlError, value: &Sql) -> SqlError {
-        let is_input = matches!(
-            error.code,
-            sqlstate::INVALID_TEXT_REPRESENTATION
-                | sqlstate::INVALID_DATETIME_FORMAT
-                | sqlstate::DATETIME_FIELD_OVERFLOW
-        );
-        if let Some(place) = literal_place(value).filter(|_| is_input) {
-            return placed_in(error, &value.text, place);
+/// PostgreSQL looks for the field, and converts constants to the type of the variable, while it plans the
+/// assignment: its text is a line of CONTEXT then. A literal has a place of its own.
+#[cold]
+pub(super) fn in_assignment(error: SqlError, value: &Sql, prepared: &Prepared) -> SqlError {
+    let is_input = matches!(
+        error.code,
+        sqlstate::INVALID_TEXT_REPRESENTATION
+            | sqlstate::INVALID_DATETIME_FORMAT
+            | sqlstate::DATETIME_FIELD_OVERFLOW
+    );
+    if let Some(place) = literal_place(value).filter(|_| is_input) {
+        return placed_in(error, &value.text, place);
+    }
+
+    // Such a value was calculated while it was planned.
+    let is_constant = prepared.context.is_some();
+    let is_planned = match error.code {
+        sqlstate::UNDEFINED_COLUMN | sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE => true,
+        sqlstate::STRING_DATA_RIGHT_TRUNCATION | sqlstate::NUMERIC_VALUE_OUT_OF_RANGE => {
+            is_constant
         }
-
-        let is_planned = match error.code {
-            sqlstate::UNDEFINED_COLUMN | sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE => true,
-            sqlstate::STRING_DATA_RIGHT_TRUNCATION | sqlstate::NUMERIC_VALUE_OUT_OF_RANGE => {
-                self.is_constant(value)
-            }
-            _ => is_input && self.is_constant(value),
-        };
-        if is_planned { added(error, &kind_of(value)) } else { error }
-    }
-
-    /// Whether a value was calculated while it was planned.
-    fn is_constant(&self, value: &Sql) -> bool {
-        let prepared = self.program.plans[value.number].read().clone();
-        prepared.is_some_and(|prepared| prepared.context.is_some())
-    }
+        _ => is_input && is_constant,
+    };
+    if is_planned { added(error, &kind_of(value)) } else { error }
 }
 
 /// Where the value begins in `x := 'a'`; `None` if it is more than a literal.

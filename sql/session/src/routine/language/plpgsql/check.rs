@@ -108,7 +108,7 @@ fn tell_shadowing(
     severity: Option<Severity>,
 ) -> Result<(), Misread> {
     let Some(severity) = severity else { return Ok(()) };
-    for (name, place) in &program.code.shadowing {
+    for (name, place) in &program.shadowing {
         let message = format!("variable \"{name}\" shadows a previously defined variable");
         let error = SqlError::new(sqlstate::DUPLICATE_ALIAS, message);
         let misread = Misread { error: error.with_position(*place), line: 1 };

@@ -149,7 +149,7 @@ impl CodeStack {
 impl Interpreter<'_> {
     /// An error with the place in the code where it left it.
     pub(super) fn told(&self, error: SqlError) -> SqlError {
-        added(error, &shown(&self.program, self.line, self.doing))
+        added(error, &shown(self.program, self.line, self.doing))
     }
 
     /// Calls and notices from here on tell that this SQL runs.

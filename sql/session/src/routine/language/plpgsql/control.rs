@@ -1,240 +1,180 @@
-//! Blocks, branches, and the statements that need a few lines.
+//! Runs the instructions of a call: those that only compute on a [`Machine`], and the others one by one.
 
 use super::Interpreter;
-use super::returns::Returned;
-use super::statement_name::name_of;
+use super::instruction::{Op, Use};
+use super::machine::{Machine, Stop};
+use super::plain_call::Caller;
+use super::session_program::{Resolved, Scope};
 use crate::execute::read_ahead::before_effect;
+use crate::routine::language::cache::borrow_view;
 use crate::routine::language::retry::with_current_plan;
 use executor::{Frame, FrameFuture};
-use grammar::plpgsql::{Action, Block, Place, Sql, Step};
-use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
+use grammar::plpgsql::{Action, Place, Sql};
+use std::ops::Range;
+use types::{Datum, SqlError, SqlResult, SqlType};
 
-/// Where the code goes on.
-#[derive(Debug)]
-pub(super) enum Flow {
-    Next,
-    /// EXIT and CONTINUE, with the label that is meant.
-    Exit(Option<String>),
-    Continue(Option<String>),
-    /// RETURN with its value.
-    Return(Returned),
-}
+/// Rounds between two looks whether others should run first.
+pub(super) const LOOK_EVERY: u32 = 64;
 
-impl Flow {
-    /// How a loop with this label ends after a round; `None` if it goes on.
-    pub(super) fn after_round(self, label: Option<&str>) -> Option<Flow> {
-        match self {
-            Flow::Next | Flow::Continue(None) => None,
-            Flow::Exit(None) => Some(Flow::Next),
-            Flow::Continue(Some(wanted)) if Some(wanted.as_str()) == label => None,
-            Flow::Exit(Some(wanted)) if Some(wanted.as_str()) == label => Some(Flow::Next),
-            other => Some(other),
-        }
-    }
-}
-
-impl Interpreter<'_> {
-    pub(super) async fn block(&mut self, block: &Block) -> SqlResult<Flow> {
-        self.declare(&block.declared).await?;
-        let flow = match &block.handlers {
-            None => self.steps(&block.body).await?,
-            Some(handlers) => self.guarded(block, handlers).await?,
-        };
-
-        // EXIT with the label of this block ends the block, and nothing around it.
-        match flow {
-            Flow::Exit(Some(label)) if block.label.as_ref() == Some(&label) => Ok(Flow::Next),
-            flow => Ok(flow),
-        }
-    }
-
-    /// Gives the variables of a block their first values.
-    async fn declare(&mut self, declared: &[usize]) -> SqlResult<()> {
-        let program = self.program.clone();
-        let (line, doing) = (self.line, self.doing);
-        for number in declared {
-            let variable = &program.code.variables[*number];
-            self.line = variable.line;
-            self.doing = "during statement block local variable initialization";
-
-            // In a loop the block begins again, without the values of the last round.
-            let slot = &mut self.frame.slots[*number];
-            (slot.value, slot.ty, slot.held) = (Datum::Null, variable.ty, None);
-            let (value, from) = match (&variable.value, &variable.cursor) {
-                (Some(sql), _) => self.value(sql).await?,
-                // Until PostgreSQL 15 a bound cursor is called as its variable. Later OPEN chooses a name.
-                (None, Some(_)) if self.settings.version.is_18() => continue,
-                (None, Some(_)) => (Datum::Text(variable.name.as_str().into()), SqlType::TEXT),
-                (None, None) if types::domain_of(variable.ty.oid).is_none() => continue,
-                // The domain may refuse NULL, which the assignment finds out.
-                (None, None) => (Datum::Null, SqlType::UNKNOWN),
-            };
-            self.cast_and_assign(&Place::Variable(*number), value, from).await?;
+impl<'a> Interpreter<'a> {
+    /// Runs instructions from the first one on, until the next is not among them. Answers that one.
+    pub(super) async fn run(&mut self, within: &Range<usize>) -> SqlResult<usize> {
+        let mut at = within.start;
+        let stop = self.compute(&mut at, within)?;
+        if stop == Stop::Left {
+            return Ok(at);
         }
 
-        // Later errors are at the place of the block again, not at that of a declaration.
-        (self.line, self.doing) = (line, doing);
-        Ok(())
-    }
-
-    pub(super) async fn steps(&mut self, steps: &[Step]) -> SqlResult<Flow> {
-        if steps.is_empty() {
-            return Ok(Flow::Next);
-        }
         let mut frame = self.transaction.functions.take_frame();
-        let flow = self.steps_in(&mut frame, steps).await;
+        let next = self.run_on(&mut frame, (at, stop), within).await;
         self.transaction.functions.keep_frame(frame);
-        flow
+        next
     }
 
-    fn steps_in<'s>(
+    fn run_on<'s>(
         &'s mut self,
         frame: &'s mut Frame,
-        steps: &'s [Step],
-    ) -> FrameFuture<'s, SqlResult<Flow>> {
+        (mut at, mut stop): (usize, Stop),
+        within: &'s Range<usize>,
+    ) -> FrameFuture<'s, SqlResult<usize>> {
         frame.hold_with(move || async move {
-            for step in steps {
-                // The context of errors tells where the code is.
-                self.line = step.line;
-                self.doing = name_of(&step.action);
-                match self.step(&step.action).await? {
-                    Flow::Next => {}
-                    flow => return Ok(flow),
+            loop {
+                match stop {
+                    Stop::Left => return Ok(at),
+                    Stop::Pauses => self.pause().await?,
+                    Stop::Waits => at = self.wait_for(at).await?,
                 }
+                stop = self.compute(&mut at, within)?;
             }
-            Ok(Flow::Next)
         })
     }
 
-    async fn step(&mut self, action: &Action) -> SqlResult<Flow> {
-        match action {
-            Action::Assign { place, steps, value } => {
-                if let Some((new, from)) = self.calculate(value).transpose()? {
-                    self.cast_and_assign(place, new, from)
-                        .await
-                        .map_err(|error| self.in_assignment(error, value))?;
-                    self.collate_assigned(place, value);
-                    return Ok(Flow::Next);
-                }
+    /// Runs instructions as far as they only compute.
+    fn compute(&mut self, at: &mut usize, within: &Range<usize>) -> SqlResult<Stop> {
+        if !within.contains(at) {
+            return Ok(Stop::Left);
+        }
+        let instructions = &self.program.instructions.list;
+        let stop = match instructions[*at].op {
+            Op::Guarded(_) | Op::Rows(_) | Op::Statement(_) => Ok(Stop::Waits),
+            _ => self.current_machine().run(at, within),
+        };
 
-                let (prepared, (new, from)) = with_current_plan!(self, {
-                    let (prepared, params, planned) = match steps.as_slice() {
-                        [] => self.prepared_for(value, Some(place))?,
-                        // `a[1] := x` sets a part of the variable.
-                        steps => self.prepared_part(place, steps, value)?,
-                    };
-                    let new = self.value_of(&prepared, params, &planned, &value.text).await;
-                    (planned, new.map(|new| (prepared, new)))
-                })?;
-                if let Some(new) = self.change_array(&prepared, new)? {
-                    self.cast_and_assign(place, new, from)
-                        .await
-                        .map_err(|error| self.in_assignment(error, value))?;
-                    self.collate_assigned(place, value);
+        // The context of errors tells where the code is.
+        if within.contains(at) {
+            (self.line, self.doing) = (instructions[*at].line, instructions[*at].doing);
+        }
+        stop
+    }
+
+    /// A machine whose formulas hold for the session as it is now. Only what waits can change that.
+    pub(super) fn current_machine(&mut self) -> Machine<'_, 'a> {
+        let view = borrow_view(self.shared, self.transaction);
+        if !self.own.resolved.scope.holds(view) {
+            let view = view.clone();
+            let scope = Scope::new(&mut self.transaction.functions, view);
+            self.own.resolved = Resolved::apart(self.program.clone(), scope);
+        }
+        self.machine()
+    }
+
+    pub(super) fn machine(&mut self) -> Machine<'_, 'a> {
+        let resolved = &*self.own.resolved;
+        let caller = Caller {
+            scope: &resolved.scope,
+            settings: &self.settings,
+            fuel: &self.fuel,
+            depth: 0,
+            // A run settles an optimistic snapshot ahead of effects.
+            allows_effects: !self.transaction.txn.is_optimistic(),
+        };
+        Machine { resolved, frame: &mut self.frame, caller, returns: self.wanted.ty }
+    }
+
+    /// Between two rounds: ends with the statement, and lets others run.
+    pub(super) async fn pause(&mut self) -> SqlResult<()> {
+        *self.fuel.get_mut() = LOOK_EVERY;
+        self.check_interrupted()?;
+        base::yield_if_due(|| self.shared.is_time_slice_over()).await;
+        Ok(())
+    }
+
+    /// Runs an instruction at which the machine has stopped, and answers the next one.
+    async fn wait_for(&mut self, at: usize) -> SqlResult<usize> {
+        match &self.program.instructions.list[at].op {
+            Op::Compute(sql, usage) => return self.run_expression(at, sql, usage).await,
+            Op::NextElement { depth, target, .. } => self.put_element(*depth, target).await?,
+            Op::Guarded(block) => return self.guarded(block).await,
+            // The futures of queries are large, so they do not lie inside of that of every statement.
+            Op::Rows(rows) => return Box::pin(self.rounds(rows)).await,
+            Op::Statement(action) => self.step(action).await?,
+            _ => return Err(SqlError::internal("an instruction that only computes has stopped")),
+        }
+        Ok(at + 1)
+    }
+
+    /// An expression that has no plan yet, needs a run of it, or whose value a user's cast converts.
+    async fn run_expression(&mut self, at: usize, sql: &Sql, usage: &Use) -> SqlResult<usize> {
+        let (prepared, (value, from)) = with_current_plan!(self, {
+            let (prepared, params, planned) = match usage {
+                Use::Assign { place, steps } if !steps.is_empty() => {
+                    self.prepared_part(place, steps, sql)?
                 }
-            }
-            Action::If { arms, otherwise } => {
-                for (condition, body) in arms {
-                    if self.is_true(condition).await? {
-                        return self.steps(body).await;
-                    }
-                }
-                return self.steps(otherwise).await;
-            }
-            Action::Loop { label, rounds, body } => {
-                return self.rounds(label.as_deref(), rounds, body).await;
-            }
-            Action::Leave { is_continue, label, when } => {
-                // `EXIT WHEN a > 3` leaves the loop only then.
-                let leaves = match when {
-                    Some(condition) => self.is_true(condition).await?,
-                    None => true,
-                };
-                return Ok(match (leaves, is_continue) {
-                    (false, _) => Flow::Next,
-                    (true, true) => Flow::Continue(label.clone()),
-                    (true, false) => Flow::Exit(label.clone()),
-                });
-            }
-            Action::Return(value) => return self.returned(value.as_ref()).await.map(Flow::Return),
-            Action::ReturnNext(value) => self.next_row(value.as_ref()).await?,
-            Action::Run { sql, into } => self.statement(sql, into.as_ref()).await?,
+                _ => self.prepared_for(sql, usage.changed())?,
+            };
+            let value = self.value_of(&prepared, params, &planned, &sql.text).await;
+            (planned, value.map(|value| (prepared, value)))
+        })?;
+        let Some(value) = self.current_machine().change_array(&prepared, value)? else {
+            return Ok(at + 1);
+        };
+
+        let to = usage.wanted(&self.frame, self.wanted.ty).unwrap_or(from);
+        let value = self.cast_by_user((value, from), to).await;
+        let value = value.map_err(|error| match usage {
+            Use::Assign { .. } => super::assigning::in_assignment(error, sql, &prepared),
+            _ => error,
+        })?;
+        self.machine().take(at, (sql, &prepared), usage, value)
+    }
+
+    async fn step(&mut self, action: &Action) -> SqlResult<()> {
+        match action {
+            Action::ReturnNext(value) => self.next_row(value.as_ref()).await,
+            Action::Run { sql, into } => self.statement(sql, into.as_ref()).await,
             Action::Perform(sql) => {
                 // The rows themselves are not needed, but FOUND tells whether there were any.
                 self.may_spill = true;
                 let answer = self.run_sql(sql, usize::MAX).await;
                 self.may_spill = false;
                 self.note_count(answer.map(|own| own.rows.len() + own.later.count())? as u64);
+                Ok(())
             }
             // The rest is rarer, and its futures are large.
-            other => return Box::pin(self.further(other)).await,
+            other => Box::pin(self.further(other)).await,
         }
-        Ok(Flow::Next)
     }
 
-    async fn further(&mut self, action: &Action) -> SqlResult<Flow> {
-        if !matches!(
-            action,
-            Action::Block(_)
-                | Action::Case { .. }
-                | Action::ReturnQuery(_)
-                | Action::Execute { .. }
-        ) {
+    async fn further(&mut self, action: &Action) -> SqlResult<()> {
+        if !matches!(action, Action::ReturnQuery(_) | Action::Execute { .. }) {
             before_effect(self.shared, self.transaction).await?;
         }
 
         match action {
-            Action::Block(block) => return self.block(block).await,
-            Action::Case { operand, arms, otherwise } => {
-                return self.case(operand.as_ref(), arms, otherwise.as_deref()).await;
-            }
-            Action::ReturnQuery(query) => self.returned_rows(query).await?,
-            Action::Raise(raise) => self.raise(raise).await?,
-            Action::Assert { condition, message } => {
-                self.assert(condition, message.as_ref()).await?;
-            }
-            Action::Call(sql) => self.call(sql).await?,
-            Action::Diagnostics { is_stacked, items } => self.diagnostics(*is_stacked, items)?,
-            Action::Execute { text, into, using } => {
-                self.execute(text, into.as_ref(), using).await?;
-            }
-            Action::Open { cursor, opened, scroll } => {
-                self.open(*cursor, opened, *scroll).await?;
-            }
+            Action::ReturnQuery(query) => self.returned_rows(query).await,
+            Action::Raise(raise) => self.raise(raise).await,
+            Action::Assert { condition, message } => self.assert(condition, message.as_ref()).await,
+            Action::Call(sql) => self.call(sql).await,
+            Action::Diagnostics { is_stacked, items } => self.diagnostics(*is_stacked, items),
+            Action::Execute { text, into, using } => self.execute(text, into.as_ref(), using).await,
+            Action::Open { cursor, opened, scroll } => self.open(*cursor, opened, *scroll).await,
             Action::Fetch { cursor, direction, into } => {
-                self.fetch(*cursor, direction, into.as_ref()).await?;
+                self.fetch(*cursor, direction, into.as_ref()).await
             }
-            Action::Close { cursor } => self.close(*cursor)?,
-            Action::Commit { chain } => self.end_transaction(true, *chain).await?,
-            Action::Rollback { chain } => self.end_transaction(false, *chain).await?,
-            _ => return Err(SqlError::internal("a statement without a meaning")),
-        }
-
-        Ok(Flow::Next)
-    }
-
-    async fn case(
-        &mut self,
-        operand: Option<&(Sql, usize)>,
-        arms: &[(Sql, Vec<Step>)],
-        otherwise: Option<&[Step]>,
-    ) -> SqlResult<Flow> {
-        if let Some((sql, variable)) = operand {
-            // The conditions of the arms compare with this variable.
-            let (value, ty) = self.value(sql).await?;
-            let slot = &mut self.frame.slots[*variable];
-            (slot.value, slot.ty) = (value, ty);
-        }
-
-        for (condition, body) in arms {
-            if self.is_true(condition).await? {
-                return self.steps(body).await;
-            }
-        }
-        match otherwise {
-            Some(body) => self.steps(body).await,
-            None => Err(SqlError::new(sqlstate::CASE_NOT_FOUND, "case not found")
-                .with_hint("CASE statement is missing ELSE part.")),
+            Action::Close { cursor } => self.close(*cursor),
+            Action::Commit { chain } => self.end_transaction(true, *chain).await,
+            Action::Rollback { chain } => self.end_transaction(false, *chain).await,
+            _ => Err(SqlError::internal("a statement without a meaning")),
         }
     }
 
@@ -245,13 +185,13 @@ impl Interpreter<'_> {
         value: Datum,
         from: SqlType,
     ) -> SqlResult<()> {
-        let to = self.type_of(place).unwrap_or(from);
+        let to = self.frame.type_of(place).unwrap_or(from);
         let (value, from) = self.cast_by_user((value, from), to).await?;
         self.assign(place, value, from)
     }
 
     /// Gives a variable, or a field of one, a new value.
     pub(super) fn assign(&mut self, place: &Place, value: Datum, from: SqlType) -> SqlResult<()> {
-        self.frame.assign(&self.program.code, place, value, from, &self.settings)
+        self.frame.assign(place, value, from, &self.settings)
     }
 }

@@ -1,6 +1,5 @@
 //! Cursors: OPEN, FETCH, MOVE, CLOSE, and loops over them.
 
-use super::control::Flow;
 use super::rows::{Consumer, Rows};
 use super::{Interpreter, null_not_allowed};
 use crate::common::sink::Field;
@@ -13,7 +12,8 @@ use crate::routine::language::columns;
 use crate::state::listed_cursors::ListedCursor;
 use executor::spill::CursorRows;
 use grammar::ParsedStatement;
-use grammar::plpgsql::{Direction, Opened, Place, Query, Sql, Step, Target};
+use grammar::plpgsql::{Direction, Opened, Place, Query, Sql, Target};
+use std::ops::Range;
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
 
@@ -34,7 +34,7 @@ impl Interpreter<'_> {
         let (parsed, rows, scroll) = self.opened_rows(cursor, opened, scroll).await?;
 
         // A constant variable cannot take the name that the cursor gets here.
-        let variable = &self.program.code.variables[cursor];
+        let variable = &self.program.variables[cursor];
         if name.is_none() && variable.is_constant {
             let message = format!("variable \"{}\" is declared CONSTANT", variable.name);
             return Err(SqlError::new(sqlstate::ERROR_IN_ASSIGNMENT, message));
@@ -65,7 +65,7 @@ impl Interpreter<'_> {
         opened: &Opened,
         scroll: Option<bool>,
     ) -> SqlResult<(ParsedStatement, Rows, Option<bool>)> {
-        let program = self.program.clone();
+        let program = self.program;
         Ok(match opened {
             Opened::Query(Query::Static(sql)) => {
                 ((*sql.parsed).clone(), self.start_cursor(sql, Consumer::Cursor).await?, scroll)
@@ -169,7 +169,7 @@ impl Interpreter<'_> {
     /// The cursor that a variable names, taken out of the session.
     fn take_cursor(&self, cursor: usize) -> SqlResult<(String, Portal)> {
         let Datum::Text(name) = self.frame.value(cursor) else {
-            let name = &self.program.code.variables[cursor].name;
+            let name = &self.program.variables[cursor].name;
             return Err(null_not_allowed(format!("cursor variable \"{name}\" is null")));
         };
         let portal = self.shared.portals.take(name).ok_or_else(|| missing(name))?;
@@ -228,14 +228,13 @@ impl Interpreter<'_> {
     /// A loop over the query of a cursor, which is open meanwhile.
     pub(super) async fn each_of_cursor(
         &mut self,
-        label: Option<&str>,
         record: usize,
         cursor: usize,
         arguments: Option<&Sql>,
-        body: &[Step],
-    ) -> SqlResult<Flow> {
+        body: &Range<usize>,
+    ) -> SqlResult<usize> {
         let before = self.frame.value(cursor).clone();
-        let program = self.program.clone();
+        let program = self.program;
         let declared = program.cursor(cursor)?;
 
         if let Datum::Text(name) = &before {
@@ -256,12 +255,12 @@ impl Interpreter<'_> {
         if let (Some(current), Datum::Text(name)) = (&rows.current, self.frame.value(cursor)) {
             self.shared.current_rows.lock().add(name, current);
         }
-        let flow = self.each(label, &Target::Row(record), rows, body).await?;
+        let next = self.each(&Target::Row(record), rows, body).await?;
 
         // The next loop gives the cursor a new name.
         if is_unnamed {
-            self.frame.slots[cursor].value = before;
+            self.frame.values[cursor] = before;
         }
-        Ok(flow)
+        Ok(next)
     }
 }

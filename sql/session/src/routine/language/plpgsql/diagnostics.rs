@@ -8,11 +8,7 @@ impl Interpreter<'_> {
     /// Keeps how many rows a statement has read or written, and whether there were any.
     pub(super) fn note_count(&mut self, count: u64) {
         self.row_count = count;
-        self.note_found(count > 0);
-    }
-
-    pub(super) fn note_found(&mut self, found: bool) {
-        self.frame.slots[0].value = Datum::Bool(found);
+        self.frame.set_found(count > 0);
     }
 
     /// GET DIAGNOSTICS.

@@ -1,25 +1,26 @@
 //! Blocks with EXCEPTION: an error undoes what the block has done, and a handler goes on.
 
-use super::control::Flow;
+use super::instruction::Guarded;
 use super::{Interpreter, settings_of};
 use crate::execute::read_ahead::before_effect;
 use crate::state::cancel::catchable;
 use crate::state::errors;
 use crate::transaction::Savepoint;
-use grammar::plpgsql::{Block, Condition, Handlers, Step};
+use grammar::plpgsql::Condition;
+use std::ops::Range;
 use std::sync::atomic::Ordering;
 use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
 
 impl Interpreter<'_> {
-    /// A block whose errors are handled: what it has done is undone first.
-    pub(super) async fn guarded(&mut self, block: &Block, handlers: &Handlers) -> SqlResult<Flow> {
+    /// A block whose errors are handled: what it has done is undone first. Answers the next instruction.
+    pub(super) async fn guarded(&mut self, block: &Guarded) -> SqlResult<usize> {
         self.settle_domains().await?;
 
-        let catches_cancel = handlers
-            .list
+        let catches_cancel = block
+            .handlers
             .iter()
-            .flat_map(|handler| &handler.conditions)
+            .flat_map(|(conditions, _)| conditions)
             .any(Condition::fits_cancel);
         if catches_cancel {
             self.shared.require_gateway()?;
@@ -31,7 +32,7 @@ impl Interpreter<'_> {
         self.transaction.guards += 1;
         let mut result = match catches_cancel {
             true => Box::pin(self.catchable_steps(&block.body)).await,
-            false => self.steps(&block.body).await,
+            false => self.run(&block.body).await,
         };
         if result.is_ok() {
             result = self.settle_domains().await.and(result);
@@ -39,18 +40,18 @@ impl Interpreter<'_> {
         self.transaction.guards -= 1;
 
         let error = match result {
-            Ok(flow) => {
+            Ok(next) => {
                 self.transaction.txn.release(savepoint.id);
-                return Ok(flow);
+                return Ok(next);
             }
             Err(error) => error,
         };
 
         // Of several handlers for the error, the first one runs.
-        let handler = handlers
-            .list
+        let handler = block
+            .handlers
             .iter()
-            .find(|handler| handler.conditions.iter().any(|condition| condition.fits(&error)));
+            .find(|(conditions, _)| conditions.iter().any(|condition| condition.fits(&error)));
 
         if catches_cancel && error.code == sqlstate::QUERY_CANCELED && !error.is_raised {
             self.shared.cancel.caught(&**self.shared.engine.clock());
@@ -58,7 +59,7 @@ impl Interpreter<'_> {
 
         // Errors that end or repeat the client's whole statement are not for handlers.
         let handler = handler.filter(|_| !self.restarts(&error) && !self.is_ended());
-        let Some(handler) = handler else {
+        let Some((_, handler)) = handler else {
             // The changes stay until what is around the block undoes them.
             self.transaction.txn.release(savepoint.id);
             return Err(error);
@@ -75,23 +76,23 @@ impl Interpreter<'_> {
 
         // What the handler knows of the error.
         let error = self.handled_error(error);
-        self.frame.set_text(handlers.sqlstate, error.code.0);
-        self.frame.set_text(handlers.sqlerrm, &error.message);
+        self.frame.set_text(block.sqlstate, error.code.0);
+        self.frame.set_text(block.sqlerrm, &error.message);
 
         // GET STACKED DIAGNOSTICS and a plain RAISE are about this error.
         self.handled.push(error);
-        let result = self.steps(&handler.body).await;
+        let result = self.run(handler).await;
         self.handled.pop();
         result
     }
 
     /// A cancel request drops the steps where they wait, so what they have begun is ended here.
-    async fn catchable_steps(&mut self, steps: &[Step]) -> SqlResult<Flow> {
+    async fn catchable_steps(&mut self, steps: &Range<usize>) -> SqlResult<usize> {
         let shared = self.shared;
         let (calls, guards) = (self.transaction.calls.mark(), self.transaction.guards);
         let (handled, triggers) =
             (self.handled.len(), shared.trigger_depth.load(Ordering::Relaxed));
-        let result = catchable(shared, self.steps(steps)).await;
+        let result = catchable(shared, self.run(steps)).await;
 
         self.transaction.calls.return_to(calls);
         self.transaction.guards = guards;

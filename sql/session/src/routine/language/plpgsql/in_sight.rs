@@ -2,9 +2,10 @@
 
 use super::frame::{Frame, no_field, not_assigned};
 use super::program::VariableUse;
+use crate::routine::language::columns::Collations;
 use crate::state::inputs::VariableValues;
 use binder::{Variable, Variables};
-use grammar::plpgsql::{Code, Conflict, Names, Place, is_row};
+use grammar::plpgsql::{Conflict, Names, Place, is_row};
 use parking_lot::Mutex;
 use types::{Datum, SqlResult, oid};
 
@@ -13,21 +14,19 @@ const PLACE: &str = "\u{1}";
 
 /// The variables in sight of a piece of SQL, as the binder asks for them. Remembers those it names.
 pub(super) struct VariableScope<'a> {
-    pub code: &'a Code,
     pub names: &'a Names,
-    pub frame: &'a Frame,
+    pub frame: &'a Frame<'a>,
     pub on_conflict: Conflict,
     pub(super) used: Mutex<Vec<VariableUse>>,
 }
 
 impl<'a> VariableScope<'a> {
     pub(super) fn new(
-        code: &'a Code,
         names: &'a Names,
-        frame: &'a Frame,
+        frame: &'a Frame<'a>,
         on_conflict: Conflict,
     ) -> VariableScope<'a> {
-        VariableScope { code, names, frame, on_conflict, used: Mutex::default() }
+        VariableScope { names, frame, on_conflict, used: Mutex::default() }
     }
 
     /// Names by which the binder finds a place, whatever else has the variable's name.
@@ -60,12 +59,12 @@ impl Variables for VariableScope<'_> {
         let placed = names.first().and_then(|name| name.strip_prefix(PLACE)?.parse().ok());
         let found = placed.map(|number| (number, 1)).or_else(|| self.names.find(names));
         let Some((variable, taken)) = found else { return Ok(None) };
-        let ty = self.frame.slots[variable].ty;
+        let ty = self.frame.ty(variable);
         if !is_row(ty) {
             let row_type = None;
             let used = VariableUse { variable, field: None, ty, row_type };
             let parameter = self.number(used);
-            let collation = self.code.variables[variable].collation;
+            let collation = self.frame.variables[variable].collation;
             return Ok(Some(Variable {
                 parameter,
                 ty,
@@ -77,12 +76,13 @@ impl Variables for VariableScope<'_> {
             }));
         }
 
-        let name = &self.code.variables[variable].name;
+        let name = &self.frame.variables[variable].name;
         let row_type = self.frame.row_type(variable);
+        let collations = self.frame.shape(variable).map(|shape| &shape.collations);
         let Some(field) = names.get(taken) else {
             // A record that was not assigned yet is NULL.
             let kept = row_type.clone().filter(|_| ty.oid == oid::RECORD);
-            let ty = self.frame.slots[variable].seen_type();
+            let ty = self.frame.seen_type(variable);
             let used = VariableUse { variable, field: None, ty, row_type: kept };
             let parameter = self.number(used);
             return Ok(Some(Variable {
@@ -91,21 +91,23 @@ impl Variables for VariableScope<'_> {
                 row_type,
                 names: taken,
                 collation: 0,
-                field_collations: self.frame.slots[variable].collations.to_vec(),
+                field_collations: collations.map(Collations::to_vec).unwrap_or_default(),
                 field_of: None,
             }));
         };
 
         // The plan gets this field alone, not the whole row.
         let row_type = row_type.ok_or_else(|| not_assigned(name))?;
-        let (slot, at) = (&self.frame.slots[variable], row_type.position(field));
-        let ty = at.map(|at| row_type.fields[at].ty).or_else(|| Some(slot.system_column(field)?.0));
+        let at = row_type.position(field);
+        let ty = at
+            .map(|at| row_type.fields[at].ty)
+            .or_else(|| Some(self.frame.system_column(variable, field)?.0));
         let ty = ty.ok_or_else(|| no_field(name, field))?;
         let used = VariableUse { variable, field: Some(field.clone()), ty, row_type: None };
         let parameter = self.number(used);
 
-        let collation = at.map_or(0, |at| slot.collations.of(at));
-        let field_of = at.map(|at| (slot.seen_type().oid, at));
+        let collation = at.zip(collations).map_or(0, |(at, all)| all.of(at));
+        let field_of = at.map(|at| (self.frame.seen_type(variable).oid, at));
         Ok(Some(Variable {
             parameter,
             ty,

@@ -74,7 +74,7 @@ impl Interpreter<'_> {
         // A statement that fails leaves the array as it was.
         self.check_count(&answer, into, &Source::Code(sql))?;
         let operands = first_value(std::mem::take(&mut answer.rows));
-        match self.change_array(&prepared, operands)? {
+        match self.current_machine().change_array(&prepared, operands)? {
             Some(new) => {
                 self.put(&into.target, &answer.columns.unwrap_or_default(), Some(vec![new])).await
             }
@@ -152,7 +152,7 @@ impl Interpreter<'_> {
                 Target::Places(places) => Some(places.len()),
                 // A record takes any number of columns.
                 Target::Row(variable) => {
-                    let ty = types::base_oid(self.frame.slots[*variable].ty.oid);
+                    let ty = types::base_oid(self.frame.ty(*variable).oid);
                     types::fields_of(ty).map(|row_type| row_type.fields.len())
                 }
             };
@@ -163,8 +163,7 @@ impl Interpreter<'_> {
 
         let values = row.as_deref_mut().unwrap_or_default();
         let cast = self.cast_row_by_user(target, columns, values).await?;
-        let (code, columns) = (&self.program.code, cast.as_ref().unwrap_or(columns));
-        self.frame.assign_row(code, target, columns, row, &self.settings)
+        self.frame.assign_row(target, cast.as_ref().unwrap_or(columns), row, &self.settings)
     }
 
     /// An error ends the statement; the rest goes to the client.
@@ -179,7 +178,7 @@ impl Interpreter<'_> {
 
     /// Whether errors of INTO STRICT tell the parameters.
     pub(super) fn prints_parameters(&self) -> bool {
-        let said = self.program.code.prints_strict_params;
+        let said = self.program.prints_strict_params;
         let name = "plpgsql.print_strict_params";
         said.unwrap_or_else(|| self.shared.guc.lock().get(name) == Some("on"))
     }
@@ -195,7 +194,7 @@ impl Interpreter<'_> {
 
     /// The name of the field that SQL has used, or else that of the variable.
     fn name_of<'s>(&'s self, used: &'s VariableUse) -> &'s str {
-        used.field.as_ref().unwrap_or(&self.program.code.variables[used.variable].name)
+        used.field.as_ref().unwrap_or(&self.program.variables[used.variable].name)
     }
 
     /// `parameters: a = '1', b = NULL`

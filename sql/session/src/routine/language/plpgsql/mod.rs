@@ -1,8 +1,9 @@
 //! PL/pgSQL: functions, procedures, triggers and DO.
 //!
-//! [`program`] holds code with the plans of its SQL, shared by all sessions. A call is an [`Interpreter`]:
-//! it walks through the statements of the code with a [`frame`] of variables. Variables are parameters of
-//! the SQL that names them. All of it runs in the transaction of the calling statement, on its node.
+//! [`program`] holds code as [`instruction`]s, with the plans of its SQL, shared by all sessions. Variables lie in a
+//! [`frame`], and are parameters of the SQL that names them. A [`machine`] runs the instructions that only compute. A call is
+//! an [`Interpreter`], which runs the others in the transaction of the calling statement, on its node. Where there are no
+//! others, a [`plain_call`] needs the machine alone.
 
 mod array_change;
 mod assigning;
@@ -17,12 +18,16 @@ mod diagnostics;
 mod dynamic;
 mod elements;
 mod ends;
+mod formula;
 mod frame;
 mod handlers;
 mod in_sight;
+mod instruction;
 mod into;
 mod loop_query;
 mod loops;
+mod machine;
+mod plain_call;
 mod program;
 mod raise;
 mod returns;
@@ -40,8 +45,9 @@ pub use compile::type_of_column;
 pub(crate) use context::CodeStack;
 pub(super) use context::{added, place_in};
 pub(crate) use loop_query::finish_loop_queries;
+pub(crate) use plain_call::plain_calls;
 pub(crate) use program::Programs;
-pub(super) use session_program::SessionProgram;
+pub(super) use session_program::{Resolved, SessionProgram};
 pub(crate) use trigger::{run_event, run_trigger};
 
 use super::Call;
@@ -50,24 +56,27 @@ use crate::access::built_in as privileges;
 use crate::state::offload::Trees;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
-use control::Flow;
 use executor::spill::ResultRows;
 use frame::Frame;
 use program::Program;
-use returns::Returned;
+use returns::ResultType;
 use run::StatementResult;
+use session_program::Scope;
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
+use std::sync::atomic::AtomicU32;
+use types::{Settings, SqlError, SqlResult, oid, sqlstate};
 
 /// A call while it runs.
 pub(super) struct Interpreter<'a> {
     shared: &'a Arc<SessionState>,
     transaction: &'a mut Transaction,
-    program: Arc<Program>,
+    program: &'a Arc<Program>,
     own: &'a mut SessionProgram,
-    frame: Frame,
+    frame: Frame<'a>,
+    /// How many rounds may run before the next look whether others should.
+    fuel: AtomicU32,
     /// What the function returns.
-    wanted: ResultType,
+    wanted: ResultType<'a>,
     /// Rows that RETURN NEXT and RETURN QUERY have given.
     rows: ResultRows,
     /// The statement that runs may leave rows in a file.
@@ -90,12 +99,6 @@ pub(super) struct Interpreter<'a> {
     settings: Settings,
 }
 
-/// The type of the result, and for rows that of each column.
-struct ResultType {
-    ty: SqlType,
-    columns: Vec<(String, SqlType)>,
-}
-
 /// Runs a function.
 pub(super) async fn run(call: Call<'_>) -> SqlResult<ResultRows> {
     let view = current_view(call.shared, call.transaction);
@@ -113,21 +116,21 @@ pub(super) async fn run(call: Call<'_>) -> SqlResult<ResultRows> {
         SessionProgram::take(&mut call.transaction.functions, &view, call.function, &function, 0)?;
 
     // Calls share the program, and each has variables of its own.
-    let mut interpreter = Interpreter::new(call.shared, call.transaction, &mut own);
+    let (program, wanted) = (own.resolved.program.clone(), ResultType::of(call.function));
+    let mut interpreter =
+        Interpreter::new(call.shared, call.transaction, (&program, &mut own), wanted);
 
     // Only a volatile function sees what other transactions commit while it runs.
     interpreter.is_fresh = call.function.takes_snapshots();
-    interpreter.wanted =
-        ResultType { ty: call.function.returns, columns: call.function.columns.clone() };
 
     for (&variable, value) in interpreter.program.inputs.iter().zip(call.args.iter()) {
-        interpreter.frame.slots[variable].value = value.clone();
+        interpreter.frame.values[variable] = value.clone();
     }
-    let returned = interpreter.body().await?;
+    let has_returned = interpreter.body().await?;
     let rows = match call.function.returns_set {
         // RETURN NEXT and RETURN QUERY have gathered these rows.
         true => Ok(std::mem::take(&mut interpreter.rows)),
-        false => interpreter.result(returned, call.function).map(ResultRows::from),
+        false => interpreter.result(has_returned).map(|result| vec![result.into_row()].into()),
     };
     drop(interpreter);
     own.give_back(&mut call.transaction.functions);
@@ -153,11 +156,16 @@ pub(crate) async fn run_block(
     let program = compile::block(&view, code)
         .map_err(|error| context::transposed(error, code, sql, "inline_code_block"))?;
     let program = Trees::new(shared, code.len(), Arc::new(program));
-    let mut own = SessionProgram::new(Arc::clone(&program));
+    let scope = Scope::new(&mut transaction.functions, view);
+    let mut own = SessionProgram::new(Resolved::apart(Arc::clone(&program), scope));
 
     // As a function, it does not see the transition tables of a trigger that runs it.
     let outer = transaction.transition.take();
-    let done = Interpreter::new(shared, transaction, &mut own).body().await.map(|_| ());
+    let wanted = ResultType::only(oid::VOID);
+    let done = Interpreter::new(shared, transaction, (&program, &mut own), wanted)
+        .body()
+        .await
+        .map(|_| ());
     transaction.transition = outer;
     done
 }
@@ -173,18 +181,13 @@ fn null_not_allowed(message: impl Into<String>) -> SqlError {
 }
 
 impl<'a> Interpreter<'a> {
-    pub(super) fn new(
+    #[inline(always)]
+    fn new(
         shared: &'a Arc<SessionState>,
         transaction: &'a mut Transaction,
-        own: &'a mut SessionProgram,
+        (program, own): (&'a Arc<Program>, &'a mut SessionProgram),
+        wanted: ResultType<'a>,
     ) -> Interpreter<'a> {
-        let program = own.program.clone();
-        let mut frame = Frame::new(&program.code);
-
-        // FOUND is the first variable of every function.
-        frame.slots[0].value = Datum::Bool(false);
-
-        let wanted = ResultType { ty: SqlType::new(oid::VOID), columns: Vec::new() };
         let settings = settings_of(shared, transaction);
         let outer_guards = transaction.guards;
         let is_atomic = !transaction.can_end || outer_guards > 0;
@@ -194,7 +197,8 @@ impl<'a> Interpreter<'a> {
             transaction,
             program,
             own,
-            frame,
+            frame: Frame::new(&program.variables),
+            fuel: AtomicU32::new(control::LOOK_EVERY),
             wanted,
             rows: ResultRows::default(),
             may_spill: false,
@@ -210,18 +214,13 @@ impl<'a> Interpreter<'a> {
         }
     }
 
-    /// Runs the code from its first statement to its end; the value of RETURN, if it came to one.
-    async fn body(&mut self) -> SqlResult<Option<Returned>> {
-        let program = self.program.clone();
-
+    /// Runs the code from its first statement to its end. True if it came to a RETURN, whose value the frame has.
+    async fn body(&mut self) -> SqlResult<bool> {
         // CONTEXT lists the calls that are running.
-        self.transaction.calls.enter(program.clone());
-        let result = self.block(&program.code.body).await;
-        let result = result.map_err(|error| self.told(error));
+        self.transaction.calls.enter(self.program.clone());
+        let next = self.run(&(0..self.program.instructions.list.len())).await;
+        let next = next.map_err(|error| self.told(error));
         self.transaction.calls.leave();
-        result.map(|flow| match flow {
-            Flow::Return(returned) => Some(returned),
-            _ => None,
-        })
+        Ok(next? == instruction::RETURNED)
     }
 }

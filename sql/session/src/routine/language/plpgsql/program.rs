@@ -2,6 +2,7 @@
 
 use super::array_change::ArrayChange;
 use super::compile;
+use super::instruction::Instructions;
 use crate::prepare::planning::PlannedStatement;
 use crate::resolve::plan_dependencies::PlanDependencies;
 use crate::resolve::statement_context::StatementContext;
@@ -9,7 +10,7 @@ use crate::routine::language::columns::Columns;
 use base::cache::{Cache, SharedCache};
 use base::memory::Meter;
 use catalog::{Function, Oid};
-use grammar::plpgsql::{Code, Cursor, Misread};
+use grammar::plpgsql::{Code, Conflict, Cursor, Misread, Variable};
 use parking_lot::RwLock;
 use plan::HostFunction;
 use std::hash::{Hash, Hasher};
@@ -24,7 +25,13 @@ const BUDGET_SHARE: usize = 16;
 
 /// Code that can run.
 pub(crate) struct Program {
-    pub code: Code,
+    /// All variables, parameters first.
+    pub(super) variables: Vec<Variable>,
+    pub(super) instructions: Instructions,
+    /// These three are as in [`Code`].
+    pub(super) on_conflict: Option<Conflict>,
+    pub(super) prints_strict_params: Option<bool>,
+    pub(super) shadowing: Vec<(String, u32)>,
     /// The function's signature, for CONTEXT; `None` for DO.
     pub name: Option<String>,
     /// Where each input of a call goes.
@@ -102,6 +109,9 @@ impl Program {
         function: Option<Arc<Function>>,
         view: &StatementContext,
     ) -> Program {
+        let Code { mut variables, body, on_conflict, prints_strict_params, shadowing, sql_count } =
+            code;
+        let instructions = Instructions::of(body, &mut variables);
         let body = function.as_ref().map(|function| function.body.to_ascii_lowercase());
 
         Program {
@@ -109,8 +119,12 @@ impl Program {
                 .as_deref()
                 .is_some_and(plan::physical::names_system_columns),
             may_name_trigger: body.is_some_and(|body| body.contains("tg_") || body.contains("u&")),
-            plans: (0..code.sql_count).map(|_| RwLock::new(None)).collect(),
-            code,
+            plans: (0..sql_count).map(|_| RwLock::new(None)).collect(),
+            variables,
+            instructions,
+            on_conflict,
+            prints_strict_params,
+            shadowing,
             name,
             inputs: Vec::new(),
             outputs: Vec::new(),
@@ -128,7 +142,7 @@ impl Program {
 
     /// What the declaration of a cursor variable says.
     pub(super) fn cursor(&self, variable: usize) -> SqlResult<&Cursor> {
-        let cursor = self.code.variables[variable].cursor.as_ref();
+        let cursor = self.variables[variable].cursor.as_ref();
         cursor.ok_or_else(|| SqlError::internal("a cursor without a query"))
     }
 

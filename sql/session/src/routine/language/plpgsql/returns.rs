@@ -2,35 +2,67 @@
 
 use super::Interpreter;
 use super::context::added;
-use super::frame::converted;
+use super::frame::{Frame, converted};
+use super::program::Program;
 use super::run::{StatementResult, statement_line};
-use crate::routine::language::{columns, is_procedure};
+use crate::routine::language::{columns, is_procedure, value_of_row};
 use grammar::plpgsql::{Query, Sql, is_row};
 use plan::HostFunction;
 use std::sync::Arc;
-use types::{Datum, Record, SqlError, SqlResult, SqlType, oid, sqlstate};
+use types::{Datum, Oid, Record, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// A value with its type, as RETURN gives it.
 pub(super) type Returned = (Datum, SqlType);
 
-impl Interpreter<'_> {
-    /// The value of RETURN.
-    pub(super) async fn returned(&mut self, value: Option<&Sql>) -> SqlResult<Returned> {
-        let Some(sql) = value else { return Ok((Datum::Null, SqlType::UNKNOWN)) };
-        let value = self.value(sql).await?;
-        let (value, from) = self.cast_by_user(value, self.wanted.ty).await?;
-        let wants_row = is_row(self.wanted.ty) && !matches!(value, Datum::Null);
-        if wants_row && !is_row(from) {
-            return Err(not_composite());
-        }
-        Ok((value, from))
+/// The type of the result, and for rows that of each column.
+pub(super) struct ResultType<'a> {
+    pub ty: SqlType,
+    columns: &'a [(String, SqlType)],
+    is_procedure: bool,
+}
+
+impl<'a> ResultType<'a> {
+    pub(super) fn of(function: &'a HostFunction) -> ResultType<'a> {
+        let is_procedure = is_procedure(function);
+        ResultType { ty: function.returns, columns: &function.columns, is_procedure }
     }
 
+    /// That of code which no expression calls.
+    pub(super) fn only(ty: Oid) -> ResultType<'a> {
+        ResultType { ty: SqlType::new(ty), columns: &[], is_procedure: false }
+    }
+}
+
+/// What a function without SETOF gives.
+pub(super) enum CallResult {
+    Value(Datum),
+    Outputs(Vec<Datum>),
+}
+
+impl CallResult {
+    pub(super) fn into_row(self) -> Vec<Datum> {
+        match self {
+            CallResult::Value(value) => vec![value],
+            CallResult::Outputs(values) => values,
+        }
+    }
+
+    /// As an expression sees it.
+    #[inline]
+    pub(super) fn into_value(self, function: &HostFunction) -> Datum {
+        match self {
+            CallResult::Value(value) if function.columns.is_empty() => value,
+            other => value_of_row(function, other.into_row()),
+        }
+    }
+}
+
+impl Interpreter<'_> {
     /// RETURN NEXT.
     pub(super) async fn next_row(&mut self, value: Option<&Sql>) -> SqlResult<()> {
         // Without an expression the row is made of the OUT parameters.
         let Some(sql) = value else {
-            let (outputs, width) = (self.outputs(), self.wanted.columns.len());
+            let (outputs, width) = (outputs(self.program, &self.frame), self.wanted.columns.len());
 
             // The columns of a function with a single one are the fields of that.
             let row = match outputs.as_slice() {
@@ -51,7 +83,7 @@ impl Interpreter<'_> {
             Datum::Null => vec![Datum::Null; self.wanted.columns.len()],
             Datum::Record(record) => {
                 let what = "wrong record type supplied in RETURN NEXT";
-                check(&columns::of_row(&record.row_type), &self.wanted.columns, what)?;
+                check(&columns::of_row(&record.row_type), self.wanted.columns, what)?;
                 record.values.clone()
             }
             _ => return Err(not_composite()),
@@ -110,7 +142,7 @@ impl Interpreter<'_> {
 
         // A function without columns returns values: rows of a single column.
         let single = [(String::new(), self.wanted.ty)];
-        let wanted = match self.wanted.columns.as_slice() {
+        let wanted = match self.wanted.columns {
             [] => &single[..],
             columns => columns,
         };
@@ -129,31 +161,13 @@ impl Interpreter<'_> {
         }
     }
 
-    /// The row that the caller gets once the code of a function without SETOF has ended.
-    pub(super) fn result(
-        &mut self,
-        returned: Option<Returned>,
-        function: &HostFunction,
-    ) -> SqlResult<Vec<Vec<Datum>>> {
-        // With OUT parameters, RETURN has no value.
-        if !self.program.outputs.is_empty() {
-            return Ok(vec![self.outputs()]);
-        }
-        if is_procedure(function) {
-            return Ok(vec![vec![Datum::Null]]);
-        }
-
-        // PostgreSQL shows the result of a void function as an empty text.
-        if self.wanted.ty.oid == oid::VOID {
-            return Ok(vec![vec![Datum::Text("".into())]]);
-        }
-        let Some((value, from)) = returned else {
-            return Err(self.no_return("function"));
-        };
-
+    /// What the caller gets once the code of a function without SETOF has ended.
+    pub(super) fn result(&mut self, has_returned: bool) -> SqlResult<CallResult> {
+        let result =
+            result_of(self.program, &mut self.frame, has_returned, &self.wanted, &self.settings);
+        let Some(result) = result else { return Err(self.no_return("function")) };
         (self.line, self.doing) = (0, "while casting return value to function's return type");
-        let value = self.final_value(value, from).map_err(|error| self.told(error))?;
-        Ok(vec![vec![value]])
+        result.map_err(|error| self.told(error))
     }
 
     /// The error for code that has ended without RETURN. `kind`: what the message calls the code.
@@ -165,38 +179,65 @@ impl Interpreter<'_> {
         (self.line, self.doing) = (0, "");
         self.told(SqlError::new(code, message))
     }
-
-    fn final_value(&self, value: Datum, from: SqlType) -> SqlResult<Datum> {
-        let Datum::Record(record) = &value else {
-            return converted(value, from, self.wanted.ty, &self.settings);
-        };
-
-        // A domain over a composite type has conditions for the whole row.
-        if !is_row(self.wanted.ty) || types::domain_of(self.wanted.ty.oid).is_some() {
-            return converted(value, from, self.wanted.ty, &self.settings);
-        }
-
-        // A row of the declared type has the right fields.
-        if self.wanted.columns.is_empty()
-            || from.oid == self.wanted.ty.oid && from.oid != oid::RECORD
-        {
-            return Ok(value);
-        }
-
-        let what = "returned record type does not match expected record type";
-        check(&columns::of_row(&record.row_type), &self.wanted.columns, what)?;
-        let row_type = columns::row_type(&self.wanted.columns);
-        let record = Record { row_type: Arc::new(row_type), values: record.values.clone() };
-        Ok(Datum::Record(Arc::new(record)))
-    }
-
-    /// The values of the parameters that the code writes to.
-    fn outputs(&self) -> Vec<Datum> {
-        self.program.outputs.iter().map(|variable| self.frame.value(*variable).clone()).collect()
-    }
 }
 
-fn not_composite() -> SqlError {
+/// The result of code that has ended; `None` if it needed a RETURN, and has not come to one.
+#[inline]
+pub(super) fn result_of(
+    program: &Program,
+    frame: &mut Frame<'_>,
+    has_returned: bool,
+    wanted: &ResultType<'_>,
+    settings: &Settings,
+) -> Option<SqlResult<CallResult>> {
+    // With OUT parameters, RETURN has no value.
+    let value = if !program.outputs.is_empty() {
+        return Some(Ok(CallResult::Outputs(outputs(program, frame))));
+    } else if wanted.is_procedure {
+        Ok(Datum::Null)
+    } else if wanted.ty.oid == oid::VOID {
+        // PostgreSQL shows the result of a void function as an empty text.
+        Ok(Datum::Text("".into()))
+    } else if has_returned {
+        match std::mem::replace(&mut frame.returned.0, Datum::Null) {
+            Datum::Record(record) => final_row(record, frame.returned.1, wanted, settings),
+            value => converted(value, frame.returned.1, wanted.ty, settings),
+        }
+    } else {
+        return None;
+    };
+    Some(value.map(CallResult::Value))
+}
+
+fn final_row(
+    record: Arc<Record>,
+    from: SqlType,
+    wanted: &ResultType<'_>,
+    settings: &Settings,
+) -> SqlResult<Datum> {
+    // A domain over a composite type has conditions for the whole row.
+    if !is_row(wanted.ty) || types::domain_of(wanted.ty.oid).is_some() {
+        return converted(Datum::Record(record), from, wanted.ty, settings);
+    }
+
+    // A row of the declared type has the right fields.
+    if wanted.columns.is_empty() || from.oid == wanted.ty.oid && from.oid != oid::RECORD {
+        return Ok(Datum::Record(record));
+    }
+
+    let what = "returned record type does not match expected record type";
+    check(&columns::of_row(&record.row_type), wanted.columns, what)?;
+    let row_type = columns::row_type(wanted.columns);
+    let record = Record { row_type: Arc::new(row_type), values: record.values.clone() };
+    Ok(Datum::Record(Arc::new(record)))
+}
+
+/// The values of the parameters that the code writes to.
+fn outputs(program: &Program, frame: &Frame<'_>) -> Vec<Datum> {
+    program.outputs.iter().map(|variable| frame.value(*variable).clone()).collect()
+}
+
+pub(super) fn not_composite() -> SqlError {
     let message = "cannot return non-composite value from function returning composite type";
     SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
 }

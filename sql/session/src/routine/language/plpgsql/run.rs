@@ -174,8 +174,7 @@ impl Interpreter<'_> {
         }
 
         let on_conflict = self.on_conflict();
-        let variables = names
-            .map(|names| VariableScope::new(&self.program.code, names, &self.frame, on_conflict));
+        let variables = names.map(|names| VariableScope::new(names, &self.frame, on_conflict));
         let inputs = match &variables {
             Some(variables) => Inputs::Variables(variables),
             None => Inputs::Parameters(types, params),

@@ -1,7 +1,7 @@
 //! Trigger functions: what they know, and the row that they return.
 
 use super::frame::{Frame, converted};
-use super::returns::{other_type, other_width};
+use super::returns::{ResultType, other_type, other_width};
 use super::{Interpreter, SessionProgram, current_view};
 use crate::resolve::statement_context::StatementContext;
 use crate::routine::row_functions::{is_in_new_table, xid};
@@ -10,12 +10,16 @@ use crate::transaction::Transaction;
 use catalog::{Function, Trigger, TriggerTiming};
 use executor::{ExecError, Firing, TriggerEvent};
 use plan::{CatalogView, HostFunction};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use types::{Array, Datum, Record, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Places of the variables: `found` comes first.
 const NEW: usize = 1;
 const OLD: usize = 2;
+
+/// The types of each trigger's call.
+static TRIGGER_CALL: LazyLock<HostFunction> =
+    LazyLock::new(|| HostFunction::new("", "", &[], SqlType::new(oid::TRIGGER)));
 
 /// Runs a trigger.
 pub(crate) async fn run_trigger(
@@ -25,17 +29,19 @@ pub(crate) async fn run_trigger(
     firing: &Firing<'_>,
 ) -> SqlResult<Option<Arc<Record>>> {
     let view = current_view(shared, transaction);
-    let called = HostFunction::new("", &function.name, &[], SqlType::new(oid::TRIGGER));
     let mut own = SessionProgram::take(
         &mut transaction.functions,
         &view,
-        &called,
+        &TRIGGER_CALL,
         function,
         firing.relation,
     )?;
 
-    let row =
-        returned_row(&mut Interpreter::new(shared, transaction, &mut own), firing, &view).await;
+    // The code returns a row of the table, or NULL.
+    let (program, wanted) = (own.resolved.program.clone(), ResultType::only(oid::RECORD));
+    let mut interpreter = Interpreter::new(shared, transaction, (&program, &mut own), wanted);
+    let row = returned_row(&mut interpreter, firing, &view).await;
+    drop(interpreter);
     own.give_back(&mut transaction.functions);
     row
 }
@@ -45,21 +51,20 @@ async fn returned_row(
     firing: &Firing<'_>,
     view: &StatementContext,
 ) -> SqlResult<Option<Arc<Record>>> {
-    // The code returns a row of the table, or NULL.
-    interpreter.wanted.ty = SqlType::RECORD;
     set_rows(&mut interpreter.frame, firing, view);
     if interpreter.program.may_name_system_columns {
         Box::pin(set_system_columns(interpreter, firing, view)).await?;
     }
     if interpreter.program.may_name_trigger {
         // Behind OLD stand TG_NAME and the others.
-        let told = interpreter.frame.slots[OLD + 1..].iter_mut().zip(variables(firing));
-        told.for_each(|(slot, value)| slot.value = value);
+        let told = interpreter.frame.values[OLD + 1..].iter_mut().zip(variables(firing));
+        told.for_each(|(variable, value)| *variable = value);
     }
 
-    let Some((value, _)) = interpreter.body().await? else {
+    if !interpreter.body().await? {
         return Err(interpreter.no_return("trigger procedure"));
-    };
+    }
+    let value = std::mem::replace(&mut interpreter.frame.returned.0, Datum::Null);
 
     // The result of other triggers means nothing.
     let decides = firing.trigger.is_for_rows && firing.trigger.timing != TriggerTiming::After;
@@ -104,16 +109,17 @@ fn new_row(firing: &Firing<'_>, view: &StatementContext) -> Option<Arc<Record>> 
 }
 
 /// Gives NEW and OLD their values.
-fn set_rows(frame: &mut Frame, firing: &Firing<'_>, view: &StatementContext) {
+fn set_rows(frame: &mut Frame<'_>, firing: &Firing<'_>, view: &StatementContext) {
     let row = |row: Option<Arc<Record>>| row.map_or(Datum::Null, Datum::Record);
-    frame.slots[NEW].value = row(new_row(firing, view));
-    frame.slots[OLD].value = row(firing.old.clone());
+    frame.values[NEW] = row(new_row(firing, view));
+    frame.values[OLD] = row(firing.old.clone());
     let ty = type_of_rows(view, firing);
 
     // NEW and OLD have the columns of the table even when there is no row.
-    for slot in &mut frame.slots[NEW..=OLD] {
-        slot.row_type.clone_from(&firing.row_type);
-        slot.held = ty;
+    for variable in [NEW, OLD] {
+        let shape = frame.shape_mut(variable);
+        shape.row_type.clone_from(&firing.row_type);
+        shape.held = ty;
     }
 }
 
@@ -146,8 +152,8 @@ async fn set_system_columns(
             *new = [table, system.new_ctid.clone(), own, Datum::Oid(0)];
         }
     }
-    let slots = &mut interpreter.frame.slots;
-    (slots[OLD].system, slots[NEW].system) = (Some(old), Some(new));
+    interpreter.frame.shape_mut(OLD).system = Some(old);
+    interpreter.frame.shape_mut(NEW).system = Some(new);
     Ok(())
 }
 
@@ -162,12 +168,12 @@ pub(crate) async fn run_event(
     let view = current_view(shared, transaction);
     let called = HostFunction::new("", &function.name, &[], SqlType::new(oid::EVENT_TRIGGER));
     let mut own = SessionProgram::take(&mut transaction.functions, &view, &called, function, 0)?;
-    let mut interpreter = Interpreter::new(shared, transaction, &mut own);
+    let (program, wanted) = (own.resolved.program.clone(), ResultType::only(oid::VOID));
+    let mut interpreter = Interpreter::new(shared, transaction, (&program, &mut own), wanted);
 
     // Behind FOUND stand TG_EVENT and TG_TAG.
-    for (slot, value) in interpreter.frame.slots[1..].iter_mut().zip([event, tag]) {
-        slot.value = Datum::Text(value.into());
-    }
+    interpreter.frame.set_text(1, event);
+    interpreter.frame.set_text(2, tag);
     interpreter.body().await.map(|_| ())
 }
 

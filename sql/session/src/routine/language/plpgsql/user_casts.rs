@@ -2,15 +2,33 @@
 
 use super::Interpreter;
 use super::returns::Returned;
+use crate::resolve::statement_context::StatementContext;
 use crate::routine::functions::host_function;
 use crate::routine::language::cache::{borrow_view, current_view};
 use crate::routine::language::columns::Columns;
 use crate::state::errors;
 use catalog::{CastApplies, Function};
 use executor::{ExecError, Host};
-use grammar::plpgsql::{Place, Target};
+use grammar::plpgsql::Target;
 use std::sync::Arc;
 use types::{Datum, SqlResult, SqlType};
+
+/// The code of a user's cast that assignments apply.
+pub(super) fn cast_function(
+    view: &StatementContext,
+    from: SqlType,
+    to: SqlType,
+) -> Option<&Arc<Function>> {
+    if from.oid == to.oid {
+        return None;
+    }
+
+    let [source, target] = [from, to].map(|ty| types::plain_type(ty).oid);
+    let cast = view.catalog.cast(view.shared.database, source, target)?;
+    let function = view.catalog.function(cast.function)?;
+    let is_code = matches!(function.language.as_str(), "sql" | "plpgsql");
+    (is_code && cast.applies != CastApplies::WhenWritten).then_some(function)
+}
 
 impl Interpreter<'_> {
     /// A value as the user's cast to a type makes it; itself if there is no such cast.
@@ -44,24 +62,12 @@ impl Interpreter<'_> {
         Ok(changed)
     }
 
-    /// `None` for a field that does not exist.
-    pub(super) fn type_of(&self, place: &Place) -> Option<SqlType> {
-        match place {
-            Place::Variable(variable) => Some(self.frame.slots[*variable].ty),
-            Place::Field(variable, name) => {
-                let row_type = self.frame.row_type(*variable)?;
-                Some(row_type.fields[row_type.position(name)?].ty)
-            }
-        }
-    }
-
     /// The type that a column gets; `None` if it keeps its own, or is left out.
     fn type_in(&self, target: &Target, at: usize) -> Option<SqlType> {
         match target {
-            Target::Places(places) => self.type_of(places.get(at)?),
+            Target::Places(places) => self.frame.type_of(places.get(at)?),
             Target::Row(variable) => {
-                let row_type =
-                    types::fields_of(types::base_oid(self.frame.slots[*variable].ty.oid))?;
+                let row_type = types::fields_of(types::base_oid(self.frame.ty(*variable).oid))?;
                 Some(row_type.fields.get(at)?.ty)
             }
         }
@@ -71,13 +77,7 @@ impl Interpreter<'_> {
         if from.oid == to.oid {
             return None;
         }
-
-        let catalog = &borrow_view(self.shared, self.transaction).catalog;
-        let [source, target] = [from, to].map(|ty| types::plain_type(ty).oid);
-        let cast = catalog.cast(self.shared.database, source, target)?;
-        let function = catalog.function(cast.function)?;
-        let is_code = matches!(function.language.as_str(), "sql" | "plpgsql");
-        (is_code && cast.applies != CastApplies::WhenWritten).then(|| function.clone())
+        cast_function(borrow_view(self.shared, self.transaction), from, to).cloned()
     }
 
     async fn call_cast(

@@ -34,29 +34,11 @@ impl Interpreter<'_> {
         })
     }
 
-    /// The value of an expression that has a valid plan and needs no run, as most in a loop do.
-    pub(super) fn calculate(&mut self, sql: &Sql) -> Option<SqlResult<(Datum, SqlType)>> {
-        let (prepared, planned) = self.own.plans[sql.number].as_ref()?;
-        let Some([field]) = planned.fields.as_deref() else { return None };
-        let is_ready = self.is_simple(prepared, planned)
-            && prepared.array_change.is_none()
-            && is_valid(planned, borrow_view(self.shared, self.transaction))
-            && self.frame.parameters(&prepared.variables, &mut self.own.params);
-        if !is_ready {
-            return None;
-        }
-
-        let value = simple_value(&planned.plan, &self.own.params, &self.settings, &*planned.view);
-        self.own.params.clear();
-        Some(value.map(|value| (value, field.ty)).map_err(|error| in_prepared(error, prepared)))
-    }
-
-    /// After the value of an expression was assigned: a record keeps the collations of its fields.
-    pub(super) fn collate_assigned(&mut self, place: &grammar::plpgsql::Place, sql: &Sql) {
-        let planned = self.own.plans[sql.number].as_ref().map(|(_, planned)| planned);
-        if let Some([value]) = planned.and_then(|own| own.fields.as_deref()) {
-            self.frame.collate_record(place, value);
-        }
+    /// The value of an expression that has a formula.
+    fn calculate(&mut self, sql: &Sql) -> Option<SqlResult<(Datum, SqlType)>> {
+        let mut machine = self.current_machine();
+        let formula = machine.resolved.formula(sql)?;
+        Some(machine.compute(formula)?.map(|value| (value, formula.ty)))
     }
 
     /// True if an expression needs no run of its plan. A run settles an optimistic snapshot ahead of effects.
@@ -129,7 +111,7 @@ impl Interpreter<'_> {
         self.prepared_for(sql, None)
     }
 
-    /// The same for SQL whose value may be for a place: it has to go through [`Interpreter::change_array`].
+    /// The same for SQL whose value may be for a place: it has to go through `Machine::change_array`.
     pub(super) fn prepared_for(&mut self, sql: &Sql, place: Option<&Place>) -> SqlResult<Runnable> {
         self.prepared_by(sql, place, |interpreter, view| {
             let in_sight = interpreter.in_sight(sql);
@@ -156,6 +138,7 @@ impl Interpreter<'_> {
             && is_valid(&planned, borrow_view(self.shared, self.transaction))
             && let Some(params) = self.parameters(&prepared)
         {
+            self.own.resolved.note_plan(sql, &prepared, &planned);
             return Ok((prepared, params, planned));
         }
 
@@ -166,6 +149,7 @@ impl Interpreter<'_> {
             planned.check()?;
         }
         self.transaction.functions.make_room(planned.bytes);
+        self.own.resolved.note_plan(sql, &prepared, &planned);
         self.own.plans[sql.number] = Some((prepared.clone(), planned.clone()));
         Ok((prepared, params, planned))
     }
@@ -177,7 +161,7 @@ impl Interpreter<'_> {
         place: Option<&Place>,
         plan: impl FnOnce(&Self, &Arc<StatementContext>) -> SqlResult<(CachedPlan, Vec<VariableUse>)>,
     ) -> SqlResult<Runnable> {
-        let program = self.program.clone();
+        let program = self.program;
         let view = current_view(self.shared, self.transaction);
         let known = program.plans[sql.number].read().clone();
 
@@ -219,7 +203,7 @@ impl Interpreter<'_> {
 
         // Other sessions that run this code find the plan, too.
         let fresh = Arc::new(fresh);
-        self.shared.engine.programs().set_plan(&program, sql.number, fresh.clone());
+        self.shared.engine.programs().set_plan(program, sql.number, fresh.clone());
         Ok((fresh, params, Arc::new(planned)))
     }
 
@@ -230,12 +214,12 @@ impl Interpreter<'_> {
 
     /// The variables that a piece of SQL sees.
     pub(super) fn in_sight<'s>(&'s self, sql: &'s Sql) -> VariableScope<'s> {
-        VariableScope::new(&self.program.code, &sql.names, &self.frame, self.on_conflict())
+        VariableScope::new(&sql.names, &self.frame, self.on_conflict())
     }
 
     /// What counts where a name is a variable and a column.
     pub(super) fn on_conflict(&self) -> Conflict {
-        let said = self.program.code.on_conflict;
+        let said = self.program.on_conflict;
         said.unwrap_or_else(|| match self.shared.guc.lock().get("plpgsql.variable_conflict") {
             Some("use_variable") => Conflict::Variable,
             Some("use_column") => Conflict::Column,
