@@ -36,6 +36,12 @@ impl Version {
     pub const GIVING_WAY: Version = Version(10);
     /// A held ACCESS SHARE lock no longer needs a second number, which makes the DDL of release 0.3.1 wait for it.
     pub const EIGHT_LOCK_MODES: Version = Version(10);
+    /// The key of a shape in a new index has the width and the height of its box.
+    pub const SIZED_SHAPE_KEYS: Version = Version(10);
+    /// Rows may hold a narrower integer than the type of their column.
+    pub const WIDENED_INTEGERS: Version = Version(10);
+    /// A fragment may take the length of a large value from its reference.
+    pub const DEFERRED_LENGTHS: Version = Version(10);
 
     /// The version of the previous release, which is the lowest at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(9);

@@ -24,7 +24,7 @@ pub(crate) async fn wait_for_version(cluster: &Cluster, version: u8) {
     }
 }
 
-async fn cluster_of_the_previous_release(count: usize) -> Cluster {
+pub(crate) async fn cluster_of_the_previous_release(count: usize) -> Cluster {
     let mut cluster = Cluster::plan(&vec![None; count]);
     (0..count)
         .for_each(|i| cluster.restart_with(i, &[("SHARDDB_VERSION_MAX", &FLOOR.to_string())]));
