@@ -1,4 +1,4 @@
--- | ALTER COLUMN … TYPE between `integer` and `oid` | changes only the catalog | writes the rows anew, as both do for `integer` to `bigint`: a stored value carries its kind and width, by which shards read it without the catalog. Wider limits, `varchar` to `text`, `timestamp` to `timestamptz` in UTC, and domains without constraints change only the catalog |
+-- | ALTER COLUMN … TYPE between `integer` and `oid` | changes only the catalog | writes the rows anew: a stored value carries its kind and width, by which shards read it without the catalog. Wider limits, wider integers outside the primary key, `varchar` to `text`, `timestamp` to `timestamptz` in UTC, and domains without constraints change only the catalog |
 -- Class: internal
 CREATE TABLE t (a int); INSERT INTO t VALUES (1);
 SELECT pg_relation_filenode('t') AS before \gset

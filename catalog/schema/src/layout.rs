@@ -308,7 +308,7 @@ pub struct RowReader {
     /// Column ids, ascending, with their place in the row.
     wanted: Vec<(ColumnId, usize)>,
     missing: Vec<Datum>,
-    /// The places and types of the columns that may be stored as the other kind of timestamp.
+    /// The places and types of the columns that may be stored as an earlier type.
     retagged: Vec<(usize, SqlType)>,
 }
 

@@ -500,7 +500,13 @@ impl Ddl<'_> {
         let changed = retyped.iter().filter(|own| !own.keeps_meaning);
         self.forget_statistics(new.oid, &changed.map(|own| own.id).collect::<Vec<_>>());
         self.restore_indexes(new.oid, &indexes).await?;
-        if is_rewritten {
+
+        // PostgreSQL rewrites a table for a wider integer too, and a unique index that was invalid is enforced from then on.
+        let is_widened = |own: &Retyped| {
+            own.conversion == Conversion::Retagged
+                && new.column(own.id).is_some_and(Column::is_widened_integer)
+        };
+        if is_rewritten || retyped.iter().any(is_widened) {
             self.rebuild_invalid_indexes(new.oid, true).await?;
         }
 

@@ -68,6 +68,11 @@ pub(crate) fn rebuild_restored<'a>(
             let old = ddl.copied_table(*oid)?;
             let mut new = (*old).clone();
             ddl.move_storage(&mut new).await?;
+
+            // The old rows are read by the new descriptor.
+            for (column, before) in new.columns.iter_mut().zip(&old.columns) {
+                column.is_retagged = before.is_retagged;
+            }
             ddl.replace_table(&old, new).await?;
             storages.insert(*oid, old.storage_id);
         }

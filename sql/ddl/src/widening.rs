@@ -1,10 +1,11 @@
 //! Changes of a column's type that leave the rows as they are stored.
 //!
-//! A stored value has a tag for its kind and width, which shards read without the catalog. So `int` to
-//! `bigint` is not among them. Only the tags of `timestamp` and `timestamptz` stand for each other.
+//! A stored value has a tag for its kind and width, which shards read without the catalog. Readers take the tags of `timestamp` and
+//! `timestamptz` for each other, and that of an integer for a wider one. Keys have no tags, so an integer in a key is written anew.
 
 use super::Ddl;
 use super::column_type::NewType;
+use base::Version;
 use catalog::{Column, Table};
 use grammar::ast::Expr;
 use sql::common::names::fold;
@@ -21,7 +22,7 @@ pub(super) enum Conversion {
     Widened,
     /// They stay, but may compare otherwise: `text` to `citext`.
     Relabelled,
-    /// They stay, and are read as the other kind of timestamp.
+    /// They stay, and are read as the other kind of timestamp, or as a wider integer.
     Retagged,
     /// They are computed and written anew.
     Rewritten,
@@ -38,10 +39,15 @@ impl Ddl<'_> {
         let (mut to, mut found, mut rest) = (new.ty, Conversion::Widened, new.using);
 
         // Readers retag by the column's type, and do not look into a domain.
-        let may_retag = is_timestamp(new.ty) && self.shared.settings().time_zone.is_utc();
-        if column.is_retagged && !is_timestamp(new.ty) {
-            return Conversion::Rewritten;
-        }
+        let may_retag = match new.ty.oid {
+            oid::TIMESTAMP | oid::TIMESTAMPTZ => self.shared.settings().time_zone.is_utc(),
+            oid::INT4 | oid::INT8 => {
+                !table.is_key_column(column.id)
+                    && self.shared.engine.client().active_version() >= Version::WIDENED_INTEGERS
+            }
+            _ if column.is_retagged => return Conversion::Rewritten,
+            _ => false,
+        };
 
         // ORMs write `USING a::varchar(200)`, which is as harmless as its casts are.
         while let Some(expr) = rest {
@@ -105,6 +111,7 @@ fn between(from: SqlType, to: SqlType) -> Conversion {
             Conversion::Widened
         }
         (oid::TEXT | oid::VARCHAR, oid::TEXT | oid::VARCHAR) if is_unlimited => Conversion::Widened,
+        (oid::INT2, oid::INT4) | (oid::INT2 | oid::INT4, oid::INT8) => Conversion::Retagged,
         (oid::TEXT | oid::VARCHAR, oid::BPCHAR | oid::CITEXT | oid::UNICODE_CITEXT)
         | (oid::CITEXT | oid::UNICODE_CITEXT | oid::XML, oid::TEXT | oid::VARCHAR)
         | (oid::BIT, oid::VARBIT)
@@ -160,8 +167,8 @@ fn resolution(typmod: i32) -> (usize, i32) {
 
 /// True if the same values may have other keys under another type.
 pub(super) fn has_other_keys(from: SqlType, to: SqlType) -> bool {
-    // Keys of these types leave out what comparisons ignore.
-    [from, to].iter().any(|ty| {
-        matches!(types::base_oid(ty.oid), oid::BPCHAR | oid::CITEXT | oid::UNICODE_CITEXT)
-    })
+    // Keys of these types leave out what comparisons ignore, and an integer's key has the width of its type.
+    let (from, to) = (types::base_oid(from.oid), types::base_oid(to.oid));
+    [from, to].iter().any(|ty| matches!(*ty, oid::BPCHAR | oid::CITEXT | oid::UNICODE_CITEXT))
+        || from != to && matches!(from, oid::INT2 | oid::INT4)
 }

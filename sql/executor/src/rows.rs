@@ -10,7 +10,8 @@ use plan::Batch;
 use plan::expr::Expr;
 use plan::physical::{Scan, ScanColumn};
 use schema::large_values::with_deferred_values;
-use types::{Datum, SqlResult, SqlType, tuple};
+use schema::{ColumnId, Table};
+use types::{Datum, SqlError, SqlResult, SqlType, tuple};
 
 /// Decodes rows of one table into slots.
 pub(crate) struct RowDecoder {
@@ -32,7 +33,18 @@ impl RowDecoder {
         RowDecoder { types, ..RowDecoder::for_ids(columns, with_key) }
     }
 
-    /// For columns given by id and default.
+    /// For some columns of a table.
+    pub(crate) fn of_table(table: &Table, ids: &[ColumnId]) -> SqlResult<RowDecoder> {
+        let (mut columns, mut types) = (Vec::new(), Vec::new());
+        for id in ids {
+            let column = table.column(*id).ok_or_else(|| SqlError::internal("unknown column"))?;
+            columns.push((*id, column.missing_value()?));
+            types.push(column.ty);
+        }
+        Ok(RowDecoder { types, ..RowDecoder::for_ids(columns, false) })
+    }
+
+    /// For columns of a key, given by id and default. Their values are as they were stored, without [`tuple::retag`].
     pub(crate) fn for_ids(
         columns: impl IntoIterator<Item = (u32, Datum)>,
         with_key: bool,

@@ -46,7 +46,8 @@ pub struct Column {
     pub is_partial: bool,
     /// A hidden column that only index entries hold. Who reads a row computes it. Since cluster version 8.
     pub is_unstored: bool,
-    /// Rows may hold a `timestamp` for a `timestamptz`, or the reverse. Since the same version.
+    /// Rows may hold a `timestamp` for a `timestamptz`, or the reverse. Since the same version. Since version 10 they may
+    /// also hold a narrower integer.
     pub is_retagged: bool,
     /// Text of COMMENT ON.
     pub comment: Option<String>,
@@ -147,6 +148,11 @@ impl Column {
     pub fn storage_letter(&self) -> u8 {
         let own = || types::type_by_oid(self.ty.oid).map_or(b'x', |info| info.storage as u8);
         if self.storage == 0 { own() } else { self.storage }
+    }
+
+    /// True if rows may hold a narrower integer than its type.
+    pub fn is_widened_integer(&self) -> bool {
+        self.is_retagged && matches!(self.ty.oid, types::oid::INT4 | types::oid::INT8)
     }
 
     /// Seen by `*` and by name.

@@ -47,22 +47,24 @@ pub struct Column<'s> {
     place: Place,
 }
 
+/// Behind the tag of a type come those of the narrower types that its column may have had.
 macro_rules! plain {
-    ($($(#[$doc:meta])* $name:ident: $type:ty = $tag:ident;)+) => {$(
+    ($($(#[$doc:meta])* $name:ident: $type:ty = $tag:ident $(| $narrow_tag:ident as $narrow:ty)*;)+) => {$(
         $(#[$doc])*
         pub fn $name<'r>(
             self,
             rows: impl Iterator<Item = &'r [u8]>,
             out: &mut Vec<$type>,
         ) -> Result<bool, CodecError> {
-            if !super::retag::reads_as(self.place.tag, tag::$tag) {
-                return Ok(false);
+            match self.place.tag {
+                own if super::retag::reads_as(own, tag::$tag) => {
+                    self.append(rows, out, <$type>::from_le_bytes)
+                }
+                $(tag::$narrow_tag => {
+                    self.append(rows, out, |bytes| <$narrow>::from_le_bytes(bytes).into())
+                })*
+                _ => Ok(false),
             }
-            out.reserve(rows.size_hint().0);
-            for row in rows {
-                out.push(<$type>::from_le_bytes(self.fixed(row)?));
-            }
-            Ok(true)
         }
     )+};
 }
@@ -76,17 +78,31 @@ impl Column<'_> {
 
     plain! {
         /// Appends the values of some rows if the column is an int4 in them; false if not.
-        int4s: i32 = INT4;
+        int4s: i32 = INT4 | INT2 as i16;
         /// The same for dates, as days.
         dates: i32 = DATE;
         /// The same for int8.
-        int8s: i64 = INT8;
+        int8s: i64 = INT8 | INT4 as i32 | INT2 as i16;
         /// The same for float8.
         float8s: f64 = FLOAT8;
         /// The same for timestamps, as microseconds.
         timestamps: i64 = TIMESTAMP;
         /// The same for timestamps with time zone.
         timestamptzs: i64 = TIMESTAMPTZ;
+    }
+
+    #[inline]
+    fn append<'r, T, const N: usize>(
+        self,
+        rows: impl Iterator<Item = &'r [u8]>,
+        out: &mut Vec<T>,
+        decode: impl Fn([u8; N]) -> T,
+    ) -> Result<bool, CodecError> {
+        out.reserve(rows.size_hint().0);
+        for row in rows {
+            out.push(decode(self.fixed(row)?));
+        }
+        Ok(true)
     }
 
     /// Appends the coefficients of numerics as long as they have this scale. Answers how many.
@@ -143,8 +159,9 @@ mod tests {
         let integers = shape.column(1).expect("column 1");
         let (mut narrow, mut wide) = (Vec::new(), Vec::new());
         assert_eq!(integers.int4s(rows(), &mut narrow), Ok(true));
-        assert_eq!(integers.int8s(rows(), &mut wide), Ok(false));
-        assert_eq!(narrow, [0, 1, 2, 3, 4]);
+        assert_eq!(integers.timestamps(rows(), &mut wide), Ok(false));
+        assert_eq!(integers.int8s(rows(), &mut wide), Ok(true));
+        assert_eq!((narrow, std::mem::take(&mut wide)), (vec![0, 1, 2, 3, 4], vec![0, 1, 2, 3, 4]));
 
         let decimals = shape.column(0).expect("column 3");
         assert_eq!(decimals.decimals(rows(), 3, &mut wide), Ok(0));

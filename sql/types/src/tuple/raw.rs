@@ -24,16 +24,17 @@ impl<'a> RawValue<'a> {
         self.fixed::<1>(tag::BOOL).map(|[byte]| byte != 0)
     }
 
-    /// An int4.
+    /// An int4, or an int2 that was stored before its column was widened.
     #[inline]
     pub fn as_int4(&self) -> Option<i32> {
-        self.fixed(tag::INT4).map(i32::from_le_bytes)
+        let narrower = || self.fixed(tag::INT2).map(i16::from_le_bytes).map(i32::from);
+        self.fixed(tag::INT4).map(i32::from_le_bytes).or_else(narrower)
     }
 
-    /// An int8.
+    /// An int8, or a narrower integer likewise.
     #[inline]
     pub fn as_int8(&self) -> Option<i64> {
-        self.fixed(tag::INT8).map(i64::from_le_bytes)
+        self.fixed(tag::INT8).map(i64::from_le_bytes).or_else(|| self.as_int4().map(i64::from))
     }
 
     /// A float8.

@@ -1,4 +1,5 @@
-//! A column may change between `timestamp` and `timestamptz` while its rows stay. So the reader's type counts, not the tag.
+//! A column may change between `timestamp` and `timestamptz`, or get a wider integer type, while its rows stay. So the
+//! reader's type counts, not the tag.
 
 use super::payload::tag::{TIMESTAMP, TIMESTAMPTZ};
 use crate::{Datum, SqlType, oid};
@@ -12,9 +13,12 @@ pub(super) fn reads_as(stored: u8, wanted: u8) -> bool {
 
 /// Makes a decoded value one of its column's type.
 pub fn retag(value: &mut Datum, ty: SqlType) {
-    match (&*value, ty.oid) {
-        (&Datum::Timestamp(micros), oid::TIMESTAMPTZ) => *value = Datum::Timestamptz(micros),
-        (&Datum::Timestamptz(micros), oid::TIMESTAMP) => *value = Datum::Timestamp(micros),
-        _ => {}
-    }
+    *value = match (&*value, ty.oid) {
+        (&Datum::Timestamp(micros), oid::TIMESTAMPTZ) => Datum::Timestamptz(micros),
+        (&Datum::Timestamptz(micros), oid::TIMESTAMP) => Datum::Timestamp(micros),
+        (&Datum::Int2(number), oid::INT4) => Datum::Int4(number.into()),
+        (&Datum::Int2(number), oid::INT8) => Datum::Int8(number.into()),
+        (&Datum::Int4(number), oid::INT8) => Datum::Int8(number.into()),
+        _ => return,
+    };
 }

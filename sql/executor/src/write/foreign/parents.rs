@@ -599,7 +599,7 @@ async fn first_in_table(
     }
 
     let ((table, columns), mut equal) = (own, Vec::new());
-    let mut decoder = RowDecoder::for_ids(missing_values(table, columns)?, false);
+    let mut decoder = RowDecoder::of_table(table, columns)?;
     let mut first: Option<(usize, Key)> = None;
     let mut rest = Some(schema::layout::row_span(table));
     while let Some(span) = rest.take() {
@@ -626,10 +626,4 @@ async fn first_in_table(
         rest = page.resume;
     }
     Ok(first)
-}
-
-/// Columns with what rows have that are older than the column.
-fn missing_values(table: &Table, columns: &[ColumnId]) -> SqlResult<Vec<(ColumnId, Datum)>> {
-    let missing = |id| table.column(id).map_or(Ok(Datum::Null), |column| column.missing_value());
-    columns.iter().map(|id| Ok((*id, missing(*id)?))).collect()
 }
