@@ -123,6 +123,7 @@ mod traces;
 mod tutorial;
 mod two_phase;
 mod unix_socket;
+mod untouched_rows;
 mod upgrade;
 mod vectors;
 mod version_18;

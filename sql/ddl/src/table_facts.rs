@@ -1,7 +1,6 @@
 //! Questions about the descriptor of one table that statements of several kinds ask.
 
-use catalog::{Check, Column, ColumnId, Oid, Relation, Table};
-use grammar::ast::{BinaryOperator, Expr, IsTest};
+use catalog::{Check, ColumnId, Oid, Relation, Table};
 use sql::resolve::stored::columns_in;
 
 /// True for any primary key, also for a deferrable one, by which rows are not stored.
@@ -11,34 +10,6 @@ pub(super) fn has_primary_key(table: &Table) -> bool {
 
 pub(super) fn is_in_primary_key(table: &Table, column: ColumnId) -> bool {
     table.indexes.iter().any(|index| index.is_primary && index.has_column(column))
-}
-
-/// True when NOT NULL or a valid check says that no row has NULL in a column.
-pub(super) fn has_no_nulls(table: &Table, column: &Column) -> bool {
-    let valid = table.checks.iter().filter(|check| !check.is_not_valid);
-    let mut conditions = valid.filter_map(|check| grammar::parse_expression(&check.expr).ok());
-    column.is_not_null || conditions.any(|condition| refuses_null(&condition, column.attnum))
-}
-
-/// True for `a IS NOT NULL`, alone or as a part of an AND.
-fn refuses_null(condition: &Expr, attnum: i16) -> bool {
-    let mut parts = vec![condition];
-    while let Some(part) = parts.pop() {
-        match part {
-            Expr::Nested(inner) => parts.push(inner),
-            Expr::BinaryOp { left, op: BinaryOperator::And, right } => {
-                parts.extend([&**left, right])
-            }
-            Expr::Is { expr: tested, test: IsTest::Null, negated: true }
-                if let Expr::Identifier(name) = &**tested
-                    && grammar::referenced_column(name) == Some(attnum) =>
-            {
-                return true;
-            }
-            _ => {}
-        }
-    }
-    false
 }
 
 /// True when the table has a foreign key to the other one.

@@ -8,7 +8,7 @@ use crate::owner::TxnOwner;
 use crate::state::{Cx, State};
 use plan::Plan;
 use plan::eval::eval_row;
-use plan::expr::{Expr, ExprKind};
+use plan::expr::{ColId, Expr};
 use plan::physical::{Op, PhysicalPlan, Scan};
 use std::sync::Arc;
 use types::{Datum, SqlError, SqlResult, SqlType};
@@ -44,19 +44,26 @@ impl RowExpr {
             .iter()
             .map(|slot| scan.columns.get(*slot).map(|own| (own.id, own.ty, own.missing.clone())));
         *columns = slots.collect::<Option<_>>()?;
-        let needs_session = |expr: &Expr| {
-            plan::is_known_before(expr) || matches!(expr.kind, ExprKind::Awaited { .. })
-        };
-        exprs
-            .first()
-            .filter(|expr| plan::pushable::is_pushable(expr) && !expr.any(&needs_session))
-            .cloned()
+        exprs.first().filter(|expr| plan::pushable::needs_only_row(expr)).cloned()
     }
 
     /// The expression, over the slots of its scan; `None` for a plain column.
     pub fn expr(&self) -> Option<&Expr> {
         let Op::Project { exprs, .. } = &self.plan.root.op else { return None };
         exprs.first()
+    }
+
+    /// A part of [`RowExpr::expr`] over the ids of the table's columns, so that it can be compared with others.
+    pub fn over_column_ids(&self, mut part: Expr) -> Option<Expr> {
+        let scan = scan(&self.plan.root)?;
+        let ids = scan.emit.iter().map(|slot| Some(ColId(scan.columns.get(*slot)?.id)));
+        let ids: Vec<ColId> = ids.collect::<Option<_>>()?;
+        part.rewrite(&mut |own| {
+            if let Some(slot) = own.as_slot() {
+                *own = Expr::column(ids[slot], own.ty);
+            }
+        });
+        Some(part)
     }
 
     /// The value for a row, a datum for each of the table's columns. Functions of users run in the transaction.

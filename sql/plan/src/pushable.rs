@@ -41,6 +41,13 @@ pub fn is_known_before(expr: &Expr) -> bool {
     !is_fixed(expr) && !expr.any(&|e| !may_be_known(e))
 }
 
+/// True for an expression that any node can evaluate, and whose value only the row decides.
+pub fn needs_only_row(expr: &Expr) -> bool {
+    let needs_session =
+        |part: &Expr| is_known_before(part) || matches!(part.kind, ExprKind::Awaited { .. });
+    is_pushable(expr) && !expr.any(&needs_session)
+}
+
 /// Whether a node gives the same result everywhere for the same arguments.
 fn is_fixed(expr: &Expr) -> bool {
     match &expr.kind {

@@ -4,6 +4,7 @@
 //! * `index_plan`: the index that stands for a constraint.
 //! * `redundant`: constraints that repeat the index of another one.
 //! * `check`: CHECK.
+//! * `proof`: what valid constraints rule out.
 //! * `foreign_key`: FOREIGN KEY.
 //! * `renewal`: the age of indexes and foreign keys.
 //! * `not_null`: NOT NULL.
@@ -22,6 +23,7 @@ mod foreign_key;
 mod index_plan;
 mod key;
 pub(crate) mod not_null;
+mod proof;
 mod redundant;
 mod renewal;
 mod revalidate;

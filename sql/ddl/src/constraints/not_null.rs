@@ -4,7 +4,7 @@ use crate::Ddl;
 use crate::alter::missing_column;
 use crate::columns::{constraint_exists, has_constraint, is_system_column};
 use crate::rewrite::contains_nulls;
-use crate::table_facts::{has_no_nulls, is_in_primary_key};
+use crate::table_facts::is_in_primary_key;
 use catalog::{Column, IndexColumn, NotNull, NotNullSyntax, Oid, Table, TableLock};
 use grammar::ast::{Ident, NotNullConstraint};
 use sql::common::names::fold;
@@ -245,7 +245,8 @@ impl Ddl<'_> {
         let old = self.lock_table(oid).await?;
         let mut table = (*old).clone();
         table.columns[position].set_not_null(Some(constraint));
-        if !has_no_nulls(&old, &old.columns[position]) {
+        let column = &old.columns[position];
+        if !column.is_not_null && !self.is_ruled_out(&old, &null_test(column)) {
             self.validate_not_null(&old, &table.columns[position]).await?;
         }
         self.replace_table(&old, table).await.map(|_| ())
@@ -261,12 +262,7 @@ impl Ddl<'_> {
             return Ok(());
         }
 
-        // IS NULL would also be true for a composite value whose fields are all NULL.
-        let (rows, name) = (self.view().display_name(table.oid), quote::identifier(&column.name));
-        let test = match types::fields_of(types::base_oid(column.ty.oid)) {
-            Some(_) => format!("pg_catalog.num_nulls({name}) > 0"),
-            None => format!("{name} IS NULL"),
-        };
+        let (rows, test) = (self.view().display_name(table.oid), null_test(column));
         let (sql, schema) =
             (format!("SELECT 1 FROM ONLY {rows} WHERE {test} LIMIT 1"), self.schema_name(table));
         self.expect_no_rows(&[table.oid], &sql, |_| contains_nulls(&schema, table, &column.name))
@@ -384,4 +380,14 @@ pub(crate) fn inheritance_differs(code: SqlState, table: &Table, column: &Column
             "cannot change NO INHERIT status of NOT NULL constraint \"{name}\" on relation \"{table}\""
         ),
     )
+}
+
+/// The condition for rows that have NULL in a column.
+fn null_test(column: &Column) -> String {
+    // IS NULL would also be true for a composite value whose fields are all NULL.
+    let name = quote::identifier(&column.name);
+    match types::fields_of(types::base_oid(column.ty.oid)) {
+        Some(_) => format!("pg_catalog.num_nulls({name}) > 0"),
+        None => format!("{name} IS NULL"),
+    }
 }

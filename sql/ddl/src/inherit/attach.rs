@@ -78,7 +78,7 @@ impl Ddl<'_> {
             .await
     }
 
-    /// Reads each leaf by its own name: a scan from above is pruned by the very bounds that are in question.
+    /// Reads each leaf whose constraints do not settle it, by its own name: a scan from above is pruned by the very bounds that are in question.
     pub(super) async fn expect_none_in_leaves(
         &mut self,
         table: &Arc<Table>,
@@ -91,6 +91,12 @@ impl Ddl<'_> {
             let view = self.view();
             if table.is_partitioned() {
                 left.extend(view.catalog.children(&table).cloned());
+                continue;
+            }
+
+            // A check may have been dropped while the fence waited.
+            let table = self.lock_table(table.oid).await?;
+            if self.is_ruled_out(&table, condition) {
                 continue;
             }
 

@@ -30,6 +30,13 @@ impl StatementContext {
         RowExpr::new(&planned.plan, self.execution_context(self.server_settings()))
     }
 
+    /// Plans an expression as a query of the server writes it, whatever the session's search path is.
+    pub fn server_expression(self: &Arc<Self>, table: &Table, text: &str) -> SqlResult<RowExpr> {
+        let sql = format!("SELECT {text} FROM ONLY {}", self.display_name(table.oid));
+        let planned = plan_server_query(self, ServerQuery::new(&sql, &[table.oid]))?;
+        RowExpr::new(&planned.plan, self.execution_context(self.server_settings()))
+    }
+
     /// Plans an expression that the catalog keeps.
     pub fn stored_expression(self: &Arc<Self>, table: &Table, stored: &str) -> SqlResult<RowExpr> {
         self.row_expression(table, &query_text(self, stored, table)?)
