@@ -71,6 +71,26 @@ async fn a_value_is_fetched_only_for_the_rows_that_use_it() {
         ("SELECT length(body) FROM (SELECT *, same(id) FROM t ORDER BY 4 DESC LIMIT 1) p", "9000"),
         ("INSERT INTO v SELECT body FROM t ORDER BY hits DESC LIMIT 1 RETURNING length(a)", "9000"),
         ("SELECT count(*) FROM t WHERE body IS NOT NULL", "200"),
+        (
+            "SELECT sum(length(body)) FROM (SELECT DISTINCT ON (id % 2) * FROM t ORDER BY id % 2, hits DESC) p",
+            "18000",
+        ),
+        (
+            "SELECT length(body) + n FROM (SELECT *, count(*) OVER () n FROM t ORDER BY id DESC LIMIT 1) p",
+            "9200",
+        ),
+        (
+            "SELECT length(body) FROM (SELECT *, rank() OVER (ORDER BY hits DESC) FROM t) p WHERE rank = 2",
+            "9000",
+        ),
+        ("SELECT sum(octet_length(body)) FROM t", "1800000"),
+        ("SELECT octet_length(body) FROM t WHERE id = 1", "9000"),
+        ("SELECT count(*) FROM t WHERE octet_length(body) > 8999", "200"),
+        ("SELECT max(octet_length(body)) FROM t JOIN u ON n = hits", "9000"),
+        (
+            "SELECT length(body) FROM (SELECT * FROM t ORDER BY octet_length(body), -id LIMIT 1) p",
+            "9000",
+        ),
         ("SELECT count(*) FROM t WHERE hits = 5 AND body LIKE '%a'", "1"),
     ] {
         assert_eq!(value(&client, sql).await, expected, "{sql}");

@@ -53,6 +53,10 @@ pub trait CatalogView: Send + Sync {
     fn has_large_object_comments(&self) -> bool {
         false
     }
+    /// What all nodes understand that may run a part of the plan.
+    fn cluster_version(&self) -> base::Version {
+        base::Version::LATEST
+    }
     /// Hears of a constant whose value depends on when it is read, such as `'today'::date`.
     fn note_time_constant(&self) {}
     /// Finds a type made at run time by name; without a schema the search path decides.

@@ -1,9 +1,7 @@
 //! The stand-in for a large value that has not been fetched: its reference, as a value.
 //!
 //! `UPDATE t SET hits = hits + 1` passes one for `t.document` to the writer, which keeps the reference. `SELECT document FROM t ORDER BY
-//! hits LIMIT 1` sorts them, and then fetches one. **Nothing else looks at a deferred value, and none is stored.**
-//!
-//! Such a value is a record whose only field has no name. No record of a user is like that. This is a sent form.
+//! hits LIMIT 1` sorts them, and then fetches one. **Only IS NULL and `octet_length` look at a deferred value, and none is stored.**
 
 use super::{Reference, references, replace};
 use crate::descriptor::ColumnId;
@@ -11,14 +9,8 @@ use base::chunks::Chunk;
 use base::codec::CodecError;
 use bytes::Bytes;
 use std::borrow::Cow;
-use std::sync::{Arc, LazyLock};
 use types::tuple::{self, RawValue};
-use types::{Datum, Field, Record, RowType, SqlResult, SqlType};
-
-static ROW_TYPE: LazyLock<Arc<RowType>> = LazyLock::new(|| {
-    let fields = [Field { name: "".into(), ty: SqlType::BYTEA }].into_iter().collect();
-    Arc::new(RowType { fields })
-});
+use types::{Datum, SqlResult};
 
 /// A large value that has not been fetched yet.
 #[derive(Clone, Copy, Debug)]
@@ -30,20 +22,12 @@ pub struct DeferredValue<'a> {
 impl<'a> DeferredValue<'a> {
     /// `None` for an ordinary value.
     pub fn of(value: &'a Datum) -> Option<DeferredValue<'a>> {
-        let Datum::Record(record) = value else { return None };
-        let ([field], [Datum::Bytea(bytes)]) = (&record.row_type.fields[..], &record.values[..])
-        else {
-            return None;
-        };
-        let (storage, payload) = bytes.split_first_chunk().filter(|_| field.name.is_empty())?;
-        let reference = Reference::decode(0, payload).ok()?;
-        Some(DeferredValue { storage: u32::from_be_bytes(*storage), reference })
+        let (storage, payload) = tuple::as_deferred(value)?;
+        Some(DeferredValue { storage, reference: Reference::decode(0, payload).ok()? })
     }
 
     fn to_datum(self) -> Datum {
-        let bytes = [&self.storage.to_be_bytes()[..], &self.reference.encode()].concat();
-        let (row_type, values) = (ROW_TYPE.clone(), vec![Datum::Bytea(bytes.into())]);
-        Datum::Record(Arc::new(Record { row_type, values }))
+        tuple::deferred(self.storage, &self.reference.encode())
     }
 
     /// The same for all references to one value.

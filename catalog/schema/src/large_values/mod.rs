@@ -46,8 +46,8 @@ pub struct Reference<'a> {
 impl<'a> Reference<'a> {
     fn decode(column: ColumnId, payload: &'a [u8]) -> Result<Reference<'a>, CodecError> {
         let decoded = || {
-            let (&[tag, length @ ..], address) = payload.split_first_chunk::<5>()?;
-            let (bytes, digest) = (u32::from_le_bytes(length) as usize, address.last_chunk()?);
+            let (tag, bytes, address) = tuple::split_reference(payload)?;
+            let digest = address.last_chunk()?;
             (bytes <= LARGE_VALUE_BYTES_MAX).then_some(Reference {
                 column,
                 bytes,

@@ -176,6 +176,12 @@ impl<'a> Args<'a> {
         }
     }
 
+    /// See [`types::tuple::deferred_length`].
+    #[inline]
+    pub(crate) fn deferred_length(self, at: usize) -> Option<usize> {
+        types::tuple::deferred_length(self.find(at).ok()?)
+    }
+
     /// An argument that the call may leave out.
     pub(crate) fn text_or(self, at: usize, default: &'a str) -> SqlResult<&'a str> {
         if at < self.len() { self.text(at) } else { Ok(default) }

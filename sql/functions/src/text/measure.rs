@@ -4,6 +4,7 @@ use crate::errors::invalid_parameter;
 use crate::native::{bytes_of, int4_of, text as text_result};
 use crate::{Call, EvalContext, Function, Value};
 use types::oid::*;
+use types::tuple::deferred_length;
 use types::{Datum, SqlError, SqlResult, compare, sqlstate};
 
 fn char_length(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
@@ -15,8 +16,10 @@ fn bpchar_length(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
     Ok(Value::from(compare::trim_pad(args.text(0)?).chars().count() as i32))
 }
 
+/// The planner lets a large value come as its reference, here and in [`bytea_length`].
 fn octet_length(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
-    Ok(Value::from(args.text(0)?.len() as i32))
+    let length = args.deferred_length(0).map_or_else(|| args.text(0).map(str::len), Ok)?;
+    Ok(Value::from(length as i32))
 }
 
 fn bit_length(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
@@ -24,7 +27,8 @@ fn bit_length(Call { args, .. }: Call<'_>) -> SqlResult<Value<'_>> {
 }
 
 fn bytea_length(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {
-    Ok(Datum::Int4(bytes_of(&args[0])?.len() as i32))
+    let own = || bytes_of(&args[0]).map(|bytes| bytes.len());
+    Ok(Datum::Int4(deferred_length(&args[0]).map_or_else(own, Ok)? as i32))
 }
 
 fn bytea_bit_length(args: &[Datum], _: &EvalContext<'_>) -> SqlResult<Datum> {

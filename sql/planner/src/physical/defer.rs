@@ -1,13 +1,16 @@
-//! Moves the fetching of large values above the sorts, limits, joins and locks that only pass them on.
+//! Moves the fetching of large values above the sorts, limits, windows, joins and locks that only pass them on.
 //!
-//! **No operator between a deferred column's scan and its fetch looks at it**, and none copies it.
+//! **No operator between a deferred column's scan and its fetch looks at its content**, and none copies it. Its reference tells
+//! whether it is NULL and how many bytes it has, so a value of which nothing else is asked is never fetched.
 
 use super::PhysicalPlanner;
-use plan::expr::{Expr, ExprKind};
-use plan::physical::{Awaited, Op, PhysicalPlan, Scan, SortSlot};
+use base::Version;
+use plan::expr::{Callee, Expr, ExprKind};
+use plan::physical::{Awaited, Op, PhysicalPlan, Scan, SortSlot, WindowNode};
 use plan::walk::deep;
 use schema::Table;
 use std::collections::BTreeMap;
+use types::oid;
 
 /// Where the values of a slot come from.
 struct Source<'p> {
@@ -25,6 +28,12 @@ impl PhysicalPlanner<'_> {
     fn has_large_values(&self, table: &Table, column: u32) -> bool {
         let statistics = self.planner.catalog.statistics(table);
         statistics.is_some_and(|all| all.column(column).is_some_and(|own| own.large > 0))
+    }
+
+    fn tracer(&self) -> Tracer {
+        Tracer {
+            knows_lengths: self.planner.catalog.cluster_version() >= Version::DEFERRED_LENGTHS,
+        }
     }
 
     /// A fetch lies below the write that it feeds, so it reads what a later page of its scan would.
@@ -49,7 +58,16 @@ impl PhysicalPlanner<'_> {
         match &mut node.op {
             Op::Scan(scan) => self.skip_tested(scan),
             Op::LookupJoin(join) => self.skip_tested(&mut join.right),
+            Op::Aggregate(own) if !own.merges => {
+                let calls = own.calls.iter().flat_map(|call| {
+                    let order = call.order.iter().map(|(key, ..)| key);
+                    call.args.iter().chain(&call.direct).chain(&call.filter).chain(order)
+                });
+                self.skip_unseen(&mut own.input, own.groups.iter().chain(calls).collect());
+            }
             Op::Project { input, exprs } => {
+                self.skip_unseen(input, exprs.iter().collect());
+
                 // The digest is that of the stored bytes.
                 let is_as_stored = |Source { scan, column, .. }: &Source<'_>| {
                     !scan.table.columns[scan.columns[*column].position].is_retagged
@@ -77,7 +95,9 @@ impl PhysicalPlanner<'_> {
     ) -> Vec<usize> {
         let mut deferred = Vec::new();
         for slot in slots {
-            for Source { scan, column, .. } in sources(node, slot).into_iter().filter(&pays) {
+            for Source { scan, column, .. } in
+                self.tracer().sources(node, slot).into_iter().filter(&pays)
+            {
                 if !scan.columns[column].is_deferred
                     && self.has_large_values(&scan.table, scan.columns[column].id)
                 {
@@ -100,7 +120,14 @@ impl PhysicalPlanner<'_> {
         }
     }
 
-    /// A value that is only tested for NULL is never fetched.
+    /// The input's values that none of these expressions looks at are never fetched.
+    fn skip_unseen(&self, input: &mut PhysicalPlan, exprs: Vec<&Expr>) {
+        let is_unseen = |slot: &usize| self.tracer().looks(exprs.iter().copied(), *slot) == 0;
+        let slots = (0..input.types.len()).filter(is_unseen);
+        self.defer(input, slots, |_| true);
+    }
+
+    /// Nor are those that a scan neither looks at nor hands on.
     fn skip_tested(&self, scan: &mut Scan) {
         if scan.lock.is_some() {
             return;
@@ -108,7 +135,7 @@ impl PhysicalPlanner<'_> {
         for at in 0..scan.columns.len() {
             let is_emitted = scan.partial.is_none() && scan.emit.contains(&at);
             scan.columns[at].is_deferred |= !is_emitted
-                && !looks_at(scan, at)
+                && !self.tracer().looks_at(scan, at)
                 && self.has_large_values(&scan.table, scan.columns[at].id);
         }
     }
@@ -130,98 +157,149 @@ fn only_in_versions(exprs: &[Expr]) -> Vec<usize> {
     arguments.into_keys().collect()
 }
 
-/// The scans whose column reaches an output slot unseen.
-fn sources(node: &mut PhysicalPlan, slot: usize) -> Vec<Source<'_>> {
-    let rows = node.rows;
-    let is_key = |keys: &[SortSlot], slot| keys.iter().any(|key| key.slot == slot);
-    let held = |source| Source { is_held: true, ..source };
+/// Follows slots down to their scans.
+#[derive(Clone, Copy)]
+struct Tracer {
+    /// All nodes can take a length from a reference.
+    knows_lengths: bool,
+}
 
-    deep(move || match &mut node.op {
-        Op::Scan(scan) => emitted(scan, slot, rows).into_iter().collect(),
-        Op::Filter { input, predicate } => match uses([&*predicate], slot) {
-            0 => sources(input, slot),
-            _ => Vec::new(),
-        },
-        Op::Project { input, exprs } => match exprs[slot].as_slot() {
-            Some(below) if uses(&*exprs, below) == 1 => sources(input, below),
-            _ => Vec::new(),
-        },
-        Op::Sort { input, keys, .. } => match is_key(keys, slot) {
-            false => sources(input, slot).into_iter().map(held).collect(),
-            true => Vec::new(),
-        },
-        Op::Limit { input, bounds, ties } => match ties {
-            Some(keys) if is_key(keys, slot) => Vec::new(),
-            _ if bounds.offset.is_some() => sources(input, slot).into_iter().map(held).collect(),
-            _ => sources(input, slot),
-        },
-        Op::Append { inputs, order, .. } => match is_key(order, slot) {
-            false => inputs.iter_mut().flat_map(|input| sources(input, slot)).collect(),
-            true => Vec::new(),
-        },
-        Op::Lock { input, emit, recheck, .. } => {
-            let own = emit[slot];
-            let is_copied = recheck.iter().flat_map(|all| &all.copies).any(|(_, it)| *it == own);
-            if is_copied || !is_once(emit, own) { Vec::new() } else { sources(input, own) }
-        }
+impl Tracer {
+    /// The scans whose column reaches an output slot unseen.
+    fn sources(self, node: &mut PhysicalPlan, slot: usize) -> Vec<Source<'_>> {
+        let rows = node.rows;
+        let is_key = |keys: &[SortSlot], slot| keys.iter().any(|key| key.slot == slot);
+        let held = |source| Source { is_held: true, ..source };
 
-        Op::HashJoin(join) => {
-            let both = join.emit[slot];
-            if uses(&join.residual, both) > 0 || !is_once(&join.emit, both) {
-                return Vec::new();
-            }
-            match both.checked_sub(join.left.types.len()) {
-                None if uses(&join.left_keys, both) == 0 => sources(&mut join.left, both),
-                Some(own) if uses(&join.right_keys, own) == 0 => sources(&mut join.right, own),
+        deep(move || match &mut node.op {
+            Op::Scan(scan) => self.emitted(scan, slot, rows).into_iter().collect(),
+            Op::Filter { input, predicate } => match self.looks([&*predicate], slot) {
+                0 => self.sources(input, slot),
                 _ => Vec::new(),
+            },
+            Op::Project { input, exprs } => match exprs[slot].as_slot() {
+                Some(below) if self.looks(&*exprs, below) == 1 => self.sources(input, below),
+                _ => Vec::new(),
+            },
+            Op::Sort { input, keys, .. } => match is_key(keys, slot) {
+                false => self.sources(input, slot).into_iter().map(held).collect(),
+                true => Vec::new(),
+            },
+            Op::Distinct { input, on, .. } if !on.contains(&slot) => self.sources(input, slot),
+            Op::Window { input, calls, presorted, .. }
+                if slot < input.types.len()
+                    && !is_key(presorted, slot)
+                    && self.looks(calls.iter().flat_map(exprs_of), slot) == 0 =>
+            {
+                self.sources(input, slot).into_iter().map(held).collect()
             }
-        }
-        Op::MergeJoin(join) => match slot.checked_sub(join.left.types.len()) {
-            _ if uses(&join.residual, slot) > 0 => Vec::new(),
-            None if !is_key(&join.left_keys, slot) => sources(&mut join.left, slot),
-            Some(own) if !is_key(&join.right_keys, own) => sources(&mut join.right, own),
+            Op::Limit { input, bounds, ties } => match ties {
+                Some(keys) if is_key(keys, slot) => Vec::new(),
+                _ if bounds.offset.is_some() => {
+                    self.sources(input, slot).into_iter().map(held).collect()
+                }
+                _ => self.sources(input, slot),
+            },
+            Op::Append { inputs, order, .. } => match is_key(order, slot) {
+                false => inputs.iter_mut().flat_map(|input| self.sources(input, slot)).collect(),
+                true => Vec::new(),
+            },
+            Op::Lock { input, emit, recheck, .. } => {
+                let own = emit[slot];
+                let is_copied =
+                    recheck.iter().flat_map(|all| &all.copies).any(|(_, it)| *it == own);
+                if is_copied || !is_once(emit, own) { Vec::new() } else { self.sources(input, own) }
+            }
+
+            Op::HashJoin(join) => {
+                let both = join.emit[slot];
+                if self.looks(&join.residual, both) > 0 || !is_once(&join.emit, both) {
+                    return Vec::new();
+                }
+                match both.checked_sub(join.left.types.len()) {
+                    None if self.looks(&join.left_keys, both) == 0 => {
+                        self.sources(&mut join.left, both)
+                    }
+                    Some(own) if self.looks(&join.right_keys, own) == 0 => {
+                        self.sources(&mut join.right, own)
+                    }
+                    _ => Vec::new(),
+                }
+            }
+            Op::MergeJoin(join) => match slot.checked_sub(join.left.types.len()) {
+                _ if self.looks(&join.residual, slot) > 0 => Vec::new(),
+                None if !is_key(&join.left_keys, slot) => self.sources(&mut join.left, slot),
+                Some(own) if !is_key(&join.right_keys, own) => self.sources(&mut join.right, own),
+                _ => Vec::new(),
+            },
+            Op::NestedLoop(join) => match slot.checked_sub(join.left.types.len()) {
+                _ if self.looks(&join.on, slot) > 0 => Vec::new(),
+                None if join.params.iter().all(|(_, own)| *own != slot) => {
+                    self.sources(&mut join.left, slot)
+                }
+                Some(own) => self.sources(&mut join.right, own),
+                None => Vec::new(),
+            },
+            Op::LookupJoin(join) => match slot.checked_sub(join.left.types.len()) {
+                _ if self.looks(&join.residual, slot) > 0 => Vec::new(),
+                None if !finds_by(&join.right, slot) => self.sources(&mut join.left, slot),
+                // It holds the partners of a whole batch.
+                Some(own) => {
+                    self.emitted(&mut join.right, own, rows).into_iter().map(held).collect()
+                }
+                None => Vec::new(),
+            },
             _ => Vec::new(),
-        },
-        Op::NestedLoop(join) => match slot.checked_sub(join.left.types.len()) {
-            _ if uses(&join.on, slot) > 0 => Vec::new(),
-            None if join.params.iter().all(|(_, own)| *own != slot) => {
-                sources(&mut join.left, slot)
+        })
+    }
+
+    fn emitted(self, scan: &mut Scan, slot: usize, rows: f64) -> Option<Source<'_>> {
+        // A locking scan gives versions that the snapshot lacks, and reads no more rows than are wanted.
+        let column =
+            *scan.emit.get(slot).filter(|_| scan.partial.is_none() && scan.lock.is_none())?;
+        let is_read = !scan.columns.get(column)?.is_deferred;
+        let is_unseen = is_read && is_once(&scan.emit, column) && !self.looks_at(scan, column);
+        is_unseen.then_some(Source { scan, column, rows, is_held: false })
+    }
+
+    /// True if a scan needs the content of a column itself.
+    fn looks_at(self, scan: &Scan, slot: usize) -> bool {
+        let top = scan.top.iter().flat_map(|top| &top.keys).map(|(key, ..)| key);
+        let aggregated = scan.partial.iter().flat_map(|partial| {
+            let args = partial.calls.iter().flat_map(|call| call.args.iter().chain(&call.filter));
+            partial.groups.iter().chain(args)
+        });
+        let exprs = scan.filter.iter().chain(&scan.local_filter).chain(&scan.condition);
+        let exprs = exprs.chain(top).chain(aggregated);
+        scan.search.is_some() || self.looks(exprs, slot) > 0
+    }
+
+    /// How often expressions need the content of a slot.
+    fn looks<'e>(self, exprs: impl IntoIterator<Item = &'e Expr>, slot: usize) -> usize {
+        let is_answered = |part: &Expr| match &part.kind {
+            ExprKind::IsNull(own, _) => own.as_slot() == Some(slot),
+            ExprKind::Call(callee, args) if self.knows_lengths && counts_bytes(callee) => {
+                args[0].as_slot() == Some(slot)
             }
-            Some(own) => sources(&mut join.right, own),
-            None => Vec::new(),
-        },
-        Op::LookupJoin(join) => match slot.checked_sub(join.left.types.len()) {
-            _ if uses(&join.residual, slot) > 0 => Vec::new(),
-            None if !finds_by(&join.right, slot) => sources(&mut join.left, slot),
-            // It holds the partners of a whole batch.
-            Some(own) => emitted(&mut join.right, own, rows).into_iter().map(held).collect(),
-            None => Vec::new(),
-        },
-        _ => Vec::new(),
-    })
+            _ => false,
+        };
+        exprs.into_iter().map(|expr| uses([expr], slot) - count([expr], &is_answered)).sum()
+    }
 }
 
-fn emitted(scan: &mut Scan, slot: usize, rows: f64) -> Option<Source<'_>> {
-    // A locking scan gives versions that the snapshot lacks, and reads no more rows than are wanted.
-    let column = *scan.emit.get(slot).filter(|_| scan.partial.is_none() && scan.lock.is_none())?;
-    let is_read = !scan.columns.get(column)?.is_deferred;
-    let is_unseen = is_read && is_once(&scan.emit, column) && !looks_at(scan, column);
-    is_unseen.then_some(Source { scan, column, rows, is_held: false })
+/// True for the functions that give the bytes of a text or a `bytea`.
+pub(super) fn counts_bytes(callee: &Callee) -> bool {
+    let Callee::Function(function) = callee else { return false };
+    matches!(
+        (function.name, function.args),
+        ("octet_length", [oid::TEXT | oid::BPCHAR | oid::BYTEA]) | ("length", [oid::BYTEA])
+    )
 }
 
-/// True if a scan needs the content of a column itself. A test for NULL does not.
-fn looks_at(scan: &Scan, slot: usize) -> bool {
-    let top = scan.top.iter().flat_map(|top| &top.keys).map(|(key, ..)| key);
-    let aggregated = scan.partial.iter().flat_map(|partial| {
-        let args = partial.calls.iter().flat_map(|call| call.args.iter().chain(&call.filter));
-        partial.groups.iter().chain(args)
-    });
-    let exprs = scan.filter.iter().chain(&scan.local_filter).chain(&scan.condition);
-    let exprs: Vec<&Expr> = exprs.chain(top).chain(aggregated).collect();
-
-    let is_test =
-        |part: &Expr| matches!(&part.kind, ExprKind::IsNull(own, _) if own.as_slot() == Some(slot));
-    scan.search.is_some() || uses(exprs.clone(), slot) > count(exprs, &is_test)
+fn exprs_of(call: &WindowNode) -> impl Iterator<Item = &Expr> {
+    let offsets = [&call.frame.start, &call.frame.end].into_iter().filter_map(|own| own.offset());
+    let keys = call.sort_keys().map(|(key, ..)| key);
+    call.args.iter().chain(&call.filter).chain(keys).chain(offsets)
 }
 
 /// True if the right side of a lookup join reads a slot of the left one.

@@ -1,6 +1,7 @@
 //! Expressions: columns become slots; subqueries and calls into the session become values that the
 //! execution waits for, each with a plan of its own.
 
+use super::defer::counts_bytes;
 use super::{PhysicalPlanner, place};
 use crate::optimize::constant_error;
 use functions::Volatility;
@@ -48,6 +49,14 @@ impl PhysicalPlanner<'_> {
             }
             if matches!(expr.kind, ExprKind::Subquery(_)) {
                 return self.subquery(expr, layout);
+            }
+
+            // A cast, such as from `varchar`, would need the value whose length its reference has.
+            if let ExprKind::Call(callee, args) = &mut expr.kind
+                && self.reads_large_values
+                && counts_bytes(callee)
+            {
+                args[0] = args[0].uncast().clone();
             }
 
             // Operands.

@@ -57,6 +57,10 @@ impl CatalogView for StatementContext {
         publication::logged_in(&self.catalog, table)
     }
 
+    fn cluster_version(&self) -> base::Version {
+        self.shared.engine.client().active_version()
+    }
+
     fn has_large_object_comments(&self) -> bool {
         self.note_object(self.shared.database);
         let database = self.catalog.database(self.shared.database);

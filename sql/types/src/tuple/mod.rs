@@ -14,6 +14,7 @@
 //! written as such. A column may hold a reference to a large value instead; the form says so, and decoding it fails.
 
 mod column;
+mod deferred;
 mod digest;
 mod encode;
 mod fields;
@@ -26,6 +27,7 @@ mod retag;
 mod varint;
 
 pub use column::{Column, Shape};
+pub use deferred::{as_deferred, deferred, deferred_length, split_reference};
 pub use digest::{digest, digest_if_longer};
 pub use encode::{Encoder, encode};
 pub use fields::assemble;
