@@ -119,6 +119,14 @@ async fn filters_joins_and_ranks_lose_no_rows() {
     }
     assert_exact(&client, "SELECT id, row_number() OVER (ORDER BY e <-> '[0,0]') FROM v LIMIT 3")
         .await;
+    for sql in [
+        "SELECT id FROM v ORDER BY e::vector <-> '[0,0]' LIMIT 3",
+        "WITH q AS (SELECT '[0,0]'::vector near) SELECT id FROM v, q ORDER BY e <-> near LIMIT 3",
+        "WITH q AS (SELECT ARRAY[x, 0]::vector near FROM (SELECT 0 x) s)
+         SELECT id FROM q, owners JOIN v USING (owner) ORDER BY e <-> near LIMIT 3",
+    ] {
+        assert_exact(&client, sql).await;
+    }
     assert_eq!(value(&client, &format!("SELECT count(*) OVER () FROM v {nearest}")).await, "2000");
 
     run(&client, "DROP INDEX near; CREATE INDEX near ON v USING ivfflat (e) WHERE id > 9").await;

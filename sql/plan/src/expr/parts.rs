@@ -118,7 +118,8 @@ pub fn keeps_bytes(from: SqlType, to: SqlType) -> bool {
         && match (types::base_oid(from.oid), to.oid) {
             (oid::TEXT | oid::VARCHAR | oid::NAME, oid::TEXT | oid::VARCHAR)
             | (oid::CIDR, oid::INET) => true,
-            (from, to) => from == to,
+            // The base of an extension's type is its code.
+            (base, to) => base == to || types::plain_type(from).oid == to,
         }
 }
 

@@ -25,6 +25,12 @@ pub(super) const UNKNOWN_CTE_ROWS: f64 = 100.0;
 /// The candidates that are expected of a search for nearest vectors.
 const NEAREST_ROWS: f64 = 30.0;
 
+/// The share of rows that a search operator of an extension finds, as in PostgreSQL.
+const UNKNOWN_MATCH: f64 = 0.01;
+
+/// The share of pairs that one joins, as in PostGIS.
+const UNKNOWN_PAIRS: f64 = 0.001;
+
 /// Expected number of rows.
 pub fn estimate(rel: &LogicalPlan) -> f64 {
     plan::walk::deep(|| match rel {
@@ -228,6 +234,7 @@ pub fn default_selectivity(predicate: &Expr) -> f64 {
         ExprKind::Not(arg) => 1.0 - default_selectivity(arg),
         ExprKind::Const(Datum::Bool(true)) => 1.0,
         ExprKind::Const(_) => 0.0,
+        _ if is_extension_match(predicate) => UNKNOWN_MATCH,
         // Most columns have few NULLs.
         ExprKind::IsNull(_, false) => 0.01,
         ExprKind::IsNull(_, true) => 0.99,
@@ -244,6 +251,21 @@ pub fn default_selectivity(predicate: &Expr) -> f64 {
             _ => 0.1,
         },
         _ => 0.33,
+    }
+}
+
+/// True for what operators such as `%` of `pg_trgm` and `<@` of `ltree` become when they are inlined.
+pub(super) fn is_extension_match(condition: &Expr) -> bool {
+    let calls = |expr: &Expr, extensions: &[&str]| match &expr.kind {
+        ExprKind::Call(Callee::Function(function), _) => {
+            function.name.split_once('.').is_some_and(|(own, _)| extensions.contains(&own))
+                || types::extension::spatial::is_searched(function.name)
+        }
+        _ => false,
+    };
+    match condition.as_binary() {
+        Some((op, similarity, _)) => op.symbol == ">=" && calls(similarity, &["pg_trgm"]),
+        None => calls(condition, &["hstore", "intarray", "ltree"]),
     }
 }
 
@@ -299,6 +321,9 @@ pub(crate) fn partners(left: &LogicalPlan, right: &LogicalPlan, on: &[Expr]) -> 
 ///
 /// `(a.n = 'x' AND b.n = 'y') OR (a.n = 'y' AND b.n = 'x')`: half of the pairs whose `n` are x and y.
 pub(super) fn other_selectivity(part: &Expr, inputs: &[BTreeSet<ColId>]) -> f64 {
+    if is_extension_match(part) {
+        return UNKNOWN_PAIRS;
+    }
     let known = inputs.iter().filter_map(|own| restriction(part, &|arm| arm.reads_only(own)));
     let known: f64 = known.map(|restriction| default_selectivity(&restriction)).product();
     (default_selectivity(part) / known.max(f64::MIN_POSITIVE)).min(1.0)

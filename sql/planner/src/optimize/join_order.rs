@@ -11,6 +11,7 @@
 
 use super::estimate::{equality_selectivity, estimate, other_selectivity};
 use crate::hints::{Aliases, aliases, corrected_rows, leading, options_of};
+use crate::physical::search::{ROWS_PER_SEARCH, is_searched_by};
 use plan::expr::{ColId, Expr};
 use plan::hints::{JoinTree, Methods, PlanOptions};
 use plan::logical::{JoinKind, LogicalPlan};
@@ -195,6 +196,14 @@ fn take_tree(
 //
 // From each of the smallest inputs on, the input is joined next that leaves the fewest rows; the best
 // of these orders is taken. Inputs without a condition to those before them wait to the end.
+//
+// A GiST or GIN index finds rows only as long as its table is joined with nothing else. So an order also pays for the
+// searches, or for the pairs that are compared in their place:
+//
+// ```text
+// stop, place, kind        a search in `place` for each stop
+// kind, place, stop        each stop is compared with each place
+// ```
 
 /// So many inputs are tried as the first one.
 const STARTS_MAX: usize = 12;
@@ -214,6 +223,8 @@ struct Edge {
     /// The fraction of combined rows that it lets pass.
     share: f64,
     is_equality: bool,
+    /// The ends whose rows an index with search keys finds by it.
+    searched: Vec<usize>,
 }
 
 /// The order in which inputs are joined under these conditions, by their numbers.
@@ -239,7 +250,8 @@ fn join_order(
             _ => None,
         };
         let share = equal.unwrap_or_else(|| other_selectivity(condition, &columns));
-        Edge { ends, share, is_equality: equal.is_some() }
+        let searched = ends.iter().copied().filter(|at| is_searched_by(&inputs[*at], condition));
+        Edge { searched: searched.collect(), ends, share, is_equality: equal.is_some() }
     };
 
     // A condition on one input connects nothing.
@@ -285,12 +297,35 @@ impl Graph<'_> {
             let next = results.min_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)));
             let Some((_, size, input)) = next else { break };
 
+            cost += self.search_cost(&is_joined, (&order, rows), input);
             is_joined[input] = true;
             order.push(input);
             rows = size.max(1.0);
             cost += rows;
         }
         (cost, order)
+    }
+
+    /// The work of joining an input to so many rows of others, if no equality does that and an index could.
+    fn search_cost(&self, is_joined: &[bool], (order, rows): (&[usize], f64), next: usize) -> f64 {
+        let edges = || self.edges_to(is_joined, next);
+        if edges().any(|edge| edge.is_equality) || edges().all(|edge| edge.searched.is_empty()) {
+            return 0.0;
+        }
+
+        // The first two inputs may still change places.
+        let is_searched = |input: usize| edges().any(|edge| edge.searched.contains(&input));
+        let forward = is_searched(next).then_some(rows);
+        let backward = matches!(order, [only] if is_searched(*only)).then_some(self.rows[next]);
+        let searches = forward.into_iter().chain(backward).map(|count| count * ROWS_PER_SEARCH);
+        searches.fold(rows * self.rows[next], f64::min)
+    }
+
+    /// The conditions that can be asked once an input is joined too.
+    fn edges_to(&self, is_joined: &[bool], input: usize) -> impl Iterator<Item = &Edge> {
+        self.edges.iter().filter(move |edge| {
+            edge.ends.contains(&input) && edge.ends.iter().all(|e| *e == input || is_joined[*e])
+        })
     }
 
     /// The size of a result as hints have it. If all are the same, the written order decides.
@@ -308,11 +343,8 @@ impl Graph<'_> {
     /// Whether a condition connects an input with those that are joined, and which fraction of the pairs
     /// passes all that can be asked then. Of several equalities the most selective one counts.
     fn connection(&self, is_joined: &[bool], input: usize) -> (bool, f64) {
-        let can_be_asked = |edge: &&Edge| {
-            edge.ends.contains(&input) && edge.ends.iter().all(|e| *e == input || is_joined[*e])
-        };
         let (mut is_connected, mut equal, mut others) = (false, 1.0f64, 1.0f64);
-        for edge in self.edges.iter().filter(can_be_asked) {
+        for edge in self.edges_to(is_joined, input) {
             is_connected = true;
             match edge.is_equality {
                 true => equal = equal.min(edge.share),

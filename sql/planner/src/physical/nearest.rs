@@ -8,13 +8,13 @@ use super::PhysicalPlanner;
 use super::restrictions::{column_of, is_known};
 use crate::optimize::{estimate, is_leakproof, orders_by_start, selectivity};
 use plan::expr::equal::same_expr;
-use plan::expr::parts::conjuncts_of;
+use plan::expr::parts::{conjuncts_of, nodes_of};
 use plan::expr::{Callee, ColId, Expr, ExprKind};
 use plan::hints::Methods;
 use plan::logical::{Get, JoinKind, LogicalPlan, SortKey, WindowCall, WindowFunction};
 use plan::physical::NEAREST;
 use plan::simplify::is_implied_by;
-use plan::volatility::is_pure;
+use plan::volatility::{has_effect, is_pure};
 use schema::descriptor::IndexMethod;
 use schema::search_keys::class;
 use types::extension::quantizer::Quantizer;
@@ -26,6 +26,9 @@ const SHARE_MIN: f64 = 0.05;
 
 /// What is assumed of conditions about which statistics say little.
 const SHARE_GUESSED: f64 = 0.5;
+
+/// A larger expression is not copied into a search: it could double with each level of subqueries.
+const FIXED_NODES_MAX: usize = 100;
 
 /// How many rows a search has to find.
 #[derive(Clone, Copy)]
@@ -137,6 +140,7 @@ impl PhysicalPlanner<'_> {
 
     /// Restricts the side that has the vectors, unless the join would make up rows for the missing ones.
     fn restrict_join(&self, rel: &mut LogicalPlan, key: &Expr, demand: Demand<'_>) -> bool {
+        let key = &spelled_out(key, &fixed_columns(rel));
         let (rows, read) = (estimate(rel), key.columns());
         let LogicalPlan::Join { kind, left, right, lateral, .. } = rel else { return false };
         let is_inner = *kind == JoinKind::Inner && !*lateral;
@@ -239,6 +243,35 @@ fn spelled_out(key: &Expr, exprs: &[(ColId, Expr)]) -> Expr {
         exprs.iter().find(|(id, _)| *id == column).map(|(_, expr)| expr)
     });
     key
+}
+
+/// The columns that have the same value in all rows, and what computes each without reading the plan: those of
+/// `(SELECT '[1,2]'::vector AS wanted)`, also behind joins.
+fn fixed_columns(rel: &LogicalPlan) -> Vec<(ColId, Expr)> {
+    let mut fixed = plan::walk::deep(|| match rel {
+        LogicalPlan::Values { columns, rows } if rows.len() == 1 => {
+            columns.iter().copied().zip(rows[0].iter().cloned()).collect()
+        }
+        LogicalPlan::Filter { input, .. } => fixed_columns(input),
+        LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs } => {
+            let (mut all, below) = (fixed_columns(input), input.column_set());
+            let own = exprs.iter().map(|(id, expr)| (*id, spelled_out(expr, &all)));
+            let own: Vec<_> = own.filter(|(_, expr)| is_known(expr, &below)).collect();
+            all.extend(own);
+            all
+        }
+
+        // An outer join adds NULLs, and a lateral one has other values for each left row.
+        LogicalPlan::Join { kind, left, right, lateral, .. } if kind.starts_from_left_rows() => {
+            let has_right = *kind == JoinKind::Inner && !*lateral;
+            [fixed_columns(left), if has_right { fixed_columns(right) } else { Vec::new() }]
+                .concat()
+        }
+        _ => Vec::new(),
+    });
+
+    fixed.retain(|(_, expr)| !has_effect(expr) && nodes_of(expr) <= FIXED_NODES_MAX);
+    fixed
 }
 
 /// What all calls rank the rows by, if the query sorts by that or by a rank. Then later rows change nothing for the first ones.

@@ -76,7 +76,7 @@ pub(super) fn candidate(
 }
 
 /// A search takes as long as the comparison with so many rows.
-pub(super) const ROWS_PER_SEARCH: f64 = 100.0;
+pub(crate) const ROWS_PER_SEARCH: f64 = 100.0;
 
 /// The right side of a join with the join's conditions on it, when an index finds its rows for each row
 /// of the left side. The alternative is to compare all pairs.
@@ -108,6 +108,12 @@ pub(super) fn searched_for_each(
         input: Box::new(LogicalPlan::Get(get)),
         predicate: Expr::and(parts),
     })
+}
+
+/// True if an index of this input of a join finds its rows by a condition, for each row of the other side.
+pub(crate) fn is_searched_by(rel: &LogicalPlan, condition: &Expr) -> bool {
+    let (LogicalPlan::Get(get), _) = rel.below_filter() else { return false };
+    Finder::new(get, &get.own_columns()).test(condition).is_some()
 }
 
 impl PhysicalPlanner<'_> {

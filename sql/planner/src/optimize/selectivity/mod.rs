@@ -14,7 +14,7 @@ pub(super) use extended::Object;
 pub(crate) use search::{has_frequent_keys, search_selectivity};
 pub(super) use variable::Variable;
 
-use super::estimate::default_selectivity;
+use super::estimate::{default_selectivity, is_extension_match};
 use crate::physical::{Restriction, Test};
 use plan::expr::equal::same_expr;
 use plan::expr::{Callee, Expr, ExprKind, turned};
@@ -25,9 +25,6 @@ use variable::UNKNOWN_BOUND;
 
 /// The share of rows between two bounds that are not known, or that contradict each other.
 const UNKNOWN_RANGE: f64 = 0.005;
-
-/// The share of rows that a search operator of an extension finds, as in PostgreSQL.
-const UNKNOWN_MATCH: f64 = 0.01;
 
 /// The share of a table's rows that all these conditions let pass.
 pub fn selectivity(get: &Get, parts: &[Expr]) -> f64 {
@@ -131,7 +128,7 @@ impl<'a> Estimator<'a> {
             ExprKind::Const(Datum::Bool(true)) => 1.0,
             ExprKind::Const(_) => 0.0,
             _ if let Some(share) = search::by_sample(self.get, part) => share,
-            _ if is_extension_match(part) => UNKNOWN_MATCH,
+            _ if is_extension_match(part) => default_selectivity(part),
             ExprKind::And(parts) => self.all(&parts.iter().collect::<Vec<_>>()),
             ExprKind::Or(parts) => self.any(&parts.iter().collect::<Vec<_>>()),
             ExprKind::Not(arg) => {
@@ -215,21 +212,6 @@ impl<'a> Estimator<'a> {
             }
             _ => None,
         }
-    }
-}
-
-/// True for what operators such as `%` of `pg_trgm` and `<@` of `ltree` become when they are inlined.
-fn is_extension_match(condition: &Expr) -> bool {
-    let calls = |expr: &Expr, extensions: &[&str]| match &expr.kind {
-        ExprKind::Call(Callee::Function(function), _) => {
-            function.name.split_once('.').is_some_and(|(own, _)| extensions.contains(&own))
-                || types::extension::spatial::is_searched(function.name)
-        }
-        _ => false,
-    };
-    match condition.as_binary() {
-        Some((op, similarity, _)) => op.symbol == ">=" && calls(similarity, &["pg_trgm"]),
-        None => calls(condition, &["hstore", "intarray", "ltree"]),
     }
 }
 
