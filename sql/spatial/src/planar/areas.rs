@@ -17,6 +17,9 @@ pub(crate) use i_overlay::core::overlay_rule::OverlayRule;
 /// `i_overlay` takes coordinates below 2^61.
 const GRID_BITS: i32 = 59;
 
+/// So many areas are united in one pass.
+pub(crate) const AT_ONCE_MAX: usize = 16;
+
 pub(crate) type Ring = Vec<Coord>;
 
 /// True if all vertices lie on one line.
@@ -102,6 +105,63 @@ pub(crate) fn overlay(
     // Rounding can flatten a sliver.
     let polygons = polygons.filter(|rings| rings.first().is_some_and(|shell| !is_flat(shell)));
     Ok(polygons.map(|rings| rings.into_iter().filter(|ring| !is_flat(ring)).collect()).collect())
+}
+
+/// The union of polygons.
+pub(crate) fn united(polygons: &[&[Ring]]) -> SqlResult<Vec<Vec<Ring>>> {
+    union_of(polygons.iter().map(|rings| oriented(rings)).collect())
+}
+
+/// The union of areas, each of which is what some rings enclose by [`FillRule::NonZero`].
+///
+/// Of many areas that overlap, nearly all crossings lie inside the result, and their number grows with the square. So
+/// neighbours are united first, and then the results, which have lost their inner edges.
+pub(crate) fn union_of(areas: Vec<Vec<Ring>>) -> SqlResult<Vec<Vec<Ring>>> {
+    let mut areas: Vec<_> = areas.into_iter().filter_map(with_rect).collect();
+    Ok(cascade(&mut areas)?.into_iter().map(|(_, rings)| rings).collect())
+}
+
+/// Rings, and the box around them.
+type Area = (Rect, Vec<Ring>);
+
+fn with_rect(rings: Vec<Ring>) -> Option<Area> {
+    Some((rings.iter().filter_map(|ring| Rect::around(ring)).reduce(Rect::joined)?, rings))
+}
+
+fn rect_of(areas: &[Area]) -> Option<Rect> {
+    areas.iter().map(|(rect, _)| *rect).reduce(Rect::joined)
+}
+
+/// Takes the rings out of the areas.
+fn cascade(areas: &mut [Area]) -> SqlResult<Vec<Area>> {
+    let Some(all) = rect_of(areas).filter(|_| areas.len() > AT_ONCE_MAX) else {
+        return at_once(areas);
+    };
+
+    // Halves along the longer side.
+    let is_wide = all.width() > all.height();
+    let place =
+        |(Rect { low, high }, _): &Area| if is_wide { low.x + high.x } else { low.y + high.y };
+    areas.sort_by(|a, b| place(a).total_cmp(&place(b)));
+    let (first, second) = areas.split_at_mut(areas.len() / 2);
+    let (first, second) = (cascade(first)?, cascade(second)?);
+
+    // A polygon that stays clear of the other half is done.
+    let (mut done, mut open) = (Vec::new(), Vec::new());
+    for (other, half) in [rect_of(&second), rect_of(&first)].into_iter().zip([first, second]) {
+        for own in half {
+            let may_meet = other.is_some_and(|other| other.meets(&own.0));
+            if may_meet { open.push(own) } else { done.push(own) }
+        }
+    }
+    done.extend(at_once(&mut open)?);
+    Ok(done)
+}
+
+fn at_once(areas: &mut [Area]) -> SqlResult<Vec<Area>> {
+    functions::waiter_interrupted().map_or(Ok(()), Err)?;
+    let rings: Vec<Ring> = areas.iter_mut().flat_map(|(_, rings)| std::mem::take(rings)).collect();
+    Ok(filled(&rings, FillRule::NonZero)?.into_iter().filter_map(with_rect).collect())
 }
 
 /// What the rings enclose by a rule.

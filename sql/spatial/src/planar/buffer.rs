@@ -205,6 +205,17 @@ pub(crate) fn buffer(body: &Body, distance: f64, style: Style) -> SqlResult<Body
         (body.count() as f64 * 2.0 + 2.0) * f64::from(style.quarter).max(8.0) / 4.0
             + 4.0 * f64::from(style.quarter) * body.leaves().len() as f64,
     )?;
+
+    // The buffer of many parts is the union of theirs.
+    if distance > 0.0 && body.leaves().len() > areas::AT_ONCE_MAX {
+        let mut parts = Vec::new();
+        for leaf in body.leaves() {
+            parts.push(areas::rings_of(&buffer(leaf, distance, style)?.polygons()));
+        }
+        let polygons = areas::union_of(parts)?.into_iter().map(Body::Polygon);
+        return Ok(Body::gathered(polygons.collect(), Kind::Polygon));
+    }
+
     let (mut outline, mut outlines) =
         (Outline { style, radius: distance.abs(), ring: Vec::new() }, Vec::new());
     let rings = areas::rings_of(&body.polygons());

@@ -30,9 +30,7 @@ impl Parts<'_> {
     /// `may_overlap`: its polygons are united first.
     fn of(body: &Body, may_overlap: bool) -> SqlResult<Parts<'_>> {
         let polygons = match body.polygons() {
-            own if may_overlap && own.len() > 1 => {
-                areas::filled(&areas::rings_of(&own), FillRule::NonZero)?
-            }
+            own if may_overlap && own.len() > 1 => areas::united(&own)?,
             own => own.into_iter().map(areas::oriented).collect(),
         };
         let (lines, mut edges) = (body.lines(), Edges::default());

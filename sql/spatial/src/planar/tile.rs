@@ -1,6 +1,6 @@
 //! The bounds of map tiles, and shapes in a tile's own coordinates.
 
-use super::areas::{self, FillRule};
+use super::areas;
 use super::{edit, overlay, simplify, validity};
 use crate::errors::failed;
 use crate::model::{Body, Coord, Kind, Shape};
@@ -46,7 +46,7 @@ fn valid_polygons(mut shape: Shape) -> SqlResult<Shape> {
         if validity::flaw(&shape.body)?.is_none() {
             break;
         }
-        let polygons = areas::filled(&areas::rings_of(&shape.body.polygons()), FillRule::NonZero)?;
+        let polygons = areas::united(&shape.body.polygons())?;
         shape.body =
             Body::Many(Kind::MultiPolygon, polygons.into_iter().map(Body::Polygon).collect());
         shape = on_grid(shape)?;
