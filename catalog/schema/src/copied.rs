@@ -3,7 +3,7 @@
 //! Rows stay in their partitions unless the key names objects, so an enum value must hash in the copy as in the original.
 
 use crate::descriptor::value::renumber;
-use crate::descriptor::{BoundKind, Descriptor, Oid, Table, Trigger, Type, TypeBody};
+use crate::descriptor::{BoundKind, Column, Descriptor, Oid, Table, Trigger, Type, TypeBody};
 use crate::object_columns::Parts;
 use crate::snapshot::CatalogSnapshot;
 use base::Version;
@@ -116,9 +116,20 @@ impl CatalogSnapshot {
 impl Descriptor {
     /// Fails for one from another cluster that the nodes of this version would misread.
     pub fn check_version(&self, active: Version) -> SqlResult<()> {
-        if active < Version::REVISED_TEXT_RULES
-            && matches!(self, Descriptor::Database(own) if own.has_revised_text_rules)
-        {
+        let is_misread = match self {
+            Descriptor::Database(own) => {
+                active < Version::REVISED_TEXT_RULES && own.has_revised_text_rules
+            }
+            Descriptor::Table(own) => {
+                active < Version::WIDENED_INTEGERS
+                    && own.columns.iter().any(Column::is_widened_integer)
+                    || active < Version::SIZED_SHAPE_KEYS
+                        && own.indexes.iter().any(|index| index.has_sized_keys)
+            }
+            _ => false,
+        };
+
+        if is_misread {
             return Err(SqlError::not_supported(format!(
                 "\"{}\" has options of a later release: run \"sharddb cluster upgrade\" before it is copied",
                 self.name()

@@ -36,6 +36,7 @@ fn fields_of_indexes() {
     assert_field(Index::default(), |own| own.has_unicode_trigrams = true, &[90, 1, 1]);
     assert_field(Index::default(), |own| own.is_marked_invalid = true, &[91, 1, 1]);
     assert_field(Index::default(), |own| own.is_marked_unready = true, &[92, 1, 1]);
+    assert_field(Index::default(), |own| own.has_sized_keys = true, &[93, 1, 1]);
     assert_field(Index::default(), |own| own.membership = 3, &[100, 1, 3]);
 
     fn options() -> ClassOptions {

@@ -33,7 +33,8 @@ pub fn class(
     } else {
         gin::class
     };
-    Ok((of(index.class(place), ty), ty))
+    let class = of(index.class(place), ty);
+    Ok((class.with_sized_keys().filter(|_| index.has_sized_keys).unwrap_or(class), ty))
 }
 
 /// Gives the keys of all entries of a row, each once.

@@ -75,6 +75,8 @@ pub struct Index {
     pub is_replica_identity: bool,
     /// Its trigrams have all letters, not only those of ASCII. Since cluster version 8.
     pub has_unicode_trigrams: bool,
+    /// The keys of its shapes have [their sizes](types::gin::shape::KeyForm::Sized). Since cluster version 10.
+    pub has_sized_keys: bool,
     /// An UPDATE of `pg_index` has cleared `indisvalid`, or `indisready`. The entries stay complete.
     pub is_marked_invalid: bool,
     pub is_marked_unready: bool,
@@ -112,6 +114,7 @@ record!(Index {
     90: has_unicode_trigrams,
     91: is_marked_invalid,
     92: is_marked_unready,
+    93: has_sized_keys,
     100: membership,
     101: class_options,
     102: exclusion_operators,

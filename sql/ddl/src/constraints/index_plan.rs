@@ -167,6 +167,14 @@ impl Ddl<'_> {
         };
         index.is_ordered_brin = is_brin && matches!(&index.columns[..], [key] if is_short(key));
         index.has_search_keys = !index.method.is_stored() && !index.is_ordered_brin;
+
+        let has_shapes = |place: usize| {
+            let class = catalog::search_keys::class(table, index, place);
+            class.is_ok_and(|(class, _)| class.with_sized_keys().is_some())
+        };
+        index.has_sized_keys = index.has_search_keys
+            && (0..index.columns.len()).any(has_shapes)
+            && self.shared.engine.client().active_version() >= base::Version::SIZED_SHAPE_KEYS;
     }
 
     /// A number that no other index of the table ever had, those of rolled back DDL included.

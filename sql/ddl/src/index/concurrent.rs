@@ -396,6 +396,7 @@ fn swap_entries(table: &mut Table, index: Oid, twin: Oid) -> SqlResult<()> {
     swap(&mut a.columns, &mut b.columns);
     swap(&mut a.membership, &mut b.membership);
     swap(&mut a.has_unicode_trigrams, &mut b.has_unicode_trigrams);
+    swap(&mut a.has_sized_keys, &mut b.has_sized_keys);
     swap(&mut a.has_search_keys, &mut b.has_search_keys);
     swap(&mut a.is_ordered_brin, &mut b.is_ordered_brin);
     swap(&mut a.quantizer, &mut b.quantizer);

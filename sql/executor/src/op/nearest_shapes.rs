@@ -38,6 +38,18 @@ enum Item {
     Root,
 }
 
+impl Item {
+    fn least_distance(&self, origin: &Origin) -> f64 {
+        match self {
+            Item::Entry(entry) => {
+                search_key(entry).map_or(0.0, |key| origin.least_distance_of_key(&key))
+            }
+            Item::Cell(cell) => origin.least_distance(*cell),
+            Item::Root => 0.0,
+        }
+    }
+}
+
 impl ShapeSearch {
     /// The keys of the candidates, sorted; `None` if these are more than `most`, or all.
     pub(super) async fn find(
@@ -54,7 +66,7 @@ impl ShapeSearch {
         }
 
         // The bits of numbers that are not negative are in their order.
-        let queued = |cell, item| Reverse((self.origin.least_distance(cell).to_bits(), item));
+        let queued = |item: Item| Reverse((item.least_distance(&self.origin).to_bits(), item));
         let (mut queue, mut found) = (BinaryHeap::from([Reverse((0u64, Item::Root))]), Vec::new());
         let (mut full, mut unread) = (u32::MAX, 0);
         while let Some(Reverse((distance, item))) = queue.pop() {
@@ -81,9 +93,7 @@ impl ShapeSearch {
                         let ends =
                             Cell::of_key(&first).zip(Cell::of_key(&last)).ok_or_else(damaged)?;
                         queue.extend(
-                            Cell::between(ends.0, ends.1)
-                                .into_iter()
-                                .map(|own| queued(own, Item::Cell(own))),
+                            Cell::between(ends.0, ends.1).into_iter().map(Item::Cell).map(queued),
                         );
                         unread += 1;
                         continue;
@@ -93,40 +103,36 @@ impl ShapeSearch {
             };
             let items = open(span, most, &mut full, cx).await?;
             let Some(items) = items.filter(|_| queue.len() <= CANDIDATES_MAX) else { break };
-            queue.extend(items.into_iter().map(|(cell, item)| queued(cell, item)));
+            queue.extend(items.into_iter().map(queued));
             cx.state.pause().await?;
         }
         Ok(None)
     }
 }
 
-/// The entries of a cell, or smaller cells; `None` if more than `most` entries have the same key.
+/// The entries of a cell, or smaller cells; `None` if more than `most` entries have the same corner.
 /// `full` learns the size of a cell that has about [`CELL_ENTRIES`], by [`bits_apart`].
 async fn open(
     span: Span,
     most: usize,
     full: &mut u32,
     cx: &mut Cx<'_>,
-) -> ExecResult<Option<Vec<(Cell, Item)>>> {
+) -> ExecResult<Option<Vec<Item>>> {
     let mut entries = first_keys(&span, false, CELL_ENTRIES + 1, cx).await?;
     if entries.len() > CELL_ENTRIES {
-        let key = |at: usize| search_key(&entries[at * CELL_ENTRIES / 2]).unwrap_or_default();
-        *full = bits_apart(&key(0), &key(1)).min(bits_apart(&key(1), &key(2)));
+        let corner = |at: usize| cell_of(&entries[at * CELL_ENTRIES / 2]).map(Cell::keys);
+        let ([low, _], [middle, _], [high, _]) = (corner(0)?, corner(1)?, corner(2)?);
+        *full = bits_apart(&low, &middle).min(bits_apart(&middle, &high));
 
         let last = first_keys(&span, true, 1, cx).await?.pop().ok_or_else(damaged)?;
         let (first, last) = (cell_of(&entries[0])?, cell_of(&last)?);
         if first != last {
-            let cells = Cell::between(first, last).into_iter();
-            return Ok(Some(cells.map(|cell| (cell, Item::Cell(cell))).collect()));
+            return Ok(Some(Cell::between(first, last).into_iter().map(Item::Cell).collect()));
         }
         entries = first_keys(&span, false, most + 1, cx).await?;
     }
 
-    if entries.len() > most {
-        return Ok(None);
-    }
-    let items = entries.into_iter().map(|entry| Ok((cell_of(&entry)?, Item::Entry(entry))));
-    Ok(Some(items.collect::<SqlResult<_>>()?))
+    Ok((entries.len() <= most).then(|| entries.into_iter().map(Item::Entry).collect()))
 }
 
 async fn first_keys(

@@ -222,7 +222,10 @@ impl Resolver<'_> {
             let search = class.search_typed(test.operator, &operands, ty, operand);
             return Ok(self.entries(index, test.place, &search));
         };
-        Ok(match self.entries(index, test.place, &window.search()) {
+        let search = window.search(|level| {
+            self.levels.is_none_or(|own| own.may_have(index.id, test.place, level..=level))
+        });
+        Ok(match self.entries(index, test.place, &search) {
             Rows::Behind(spans) | Rows::Pruned(spans) => Rows::Windowed(spans, window),
             rows => rows,
         })

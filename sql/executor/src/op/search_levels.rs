@@ -1,4 +1,4 @@
-//! Which levels of a GiST index have entries ([`types::gin::Class::has_levels`]). Mostly they are one or two of 17, so a
+//! Which levels of a GiST index have entries ([`types::gin::Class::has_levels`]). Mostly they are a few of 17 or 33, so a
 //! statement that searches for each row of a join finds them once, and leaves out the spans of the others.
 
 use crate::errors::ExecResult;
@@ -7,6 +7,7 @@ use plan::physical::{NEAREST, SearchFor};
 use schema::descriptor::{Index, Table};
 use schema::search_keys::{class, range_span, search_key};
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use txn::{Shortcut, TxnScan};
 use types::SqlError;
@@ -61,11 +62,15 @@ impl OccupiedLevels {
 
     /// True if a part of a search lies in levels without entries.
     pub(super) fn exclude(&self, index: u16, place: usize, search: &Search) -> bool {
-        let (Some(levels), Search::Range(from, to)) = (self.0.get(&(index, place)), search) else {
-            return false;
-        };
+        let Search::Range(from, to) = search else { return false };
         let last = to.as_ref().and_then(|to| to.first()).unwrap_or(&u8::MAX);
-        !levels.iter().any(|level| Some(level) >= from.first() && level <= last)
+        !self.may_have(index, place, *from.first().unwrap_or(&0)..=*last)
+    }
+
+    /// False if these levels are known to have no entries.
+    pub(super) fn may_have(&self, index: u16, place: usize, levels: RangeInclusive<u8>) -> bool {
+        let occupied = self.0.get(&(index, place));
+        occupied.is_none_or(|own| own.iter().any(|level| levels.contains(level)))
     }
 }
 

@@ -6,7 +6,7 @@ use crate::model::{Coord, Kind};
 use crate::prepared::{self, Operand, Prepared};
 use crate::sphere::Spheroid;
 use crate::sphere::bounds::Cap;
-use types::gin::shape::{Extent, LeastDistance, Window, key_of, planar_distance};
+use types::gin::shape::{Extent, KeyForm, LeastDistance, Window, key_of, planar_distance};
 use types::gin::{Class, Search};
 use types::{Datum, Oid, SqlType, oid};
 
@@ -85,7 +85,7 @@ fn pieces(area: Extent, most: f64) -> impl Iterator<Item = Extent> {
     })
 }
 
-pub(super) struct Boxes;
+pub(super) struct Boxes(pub(super) KeyForm);
 
 impl Class for Boxes {
     fn finds(&self, operator: &str, column: Oid, operand: Oid) -> bool {
@@ -100,13 +100,17 @@ impl Class for Boxes {
         true
     }
 
+    fn with_sized_keys(&self) -> Option<&'static dyn Class> {
+        Some(&Boxes(KeyForm::Sized))
+    }
+
     fn keys(&self, value: &Datum, ty: SqlType, out: &mut Vec<Vec<u8>>) {
         let shape = if let Datum::Bytea(value) = value { wkb::read(value).ok() } else { None };
         let extent = shape.map(Prepared::new).and_then(|own| match is_geography(ty.oid) {
             true => Cap::of(&own).map(|cap| cap.key()),
             false => own.rect.map(|rect| rect.extent()),
         });
-        out.push(key_of(extent.unwrap_or(NOWHERE)));
+        out.push(key_of(extent.unwrap_or(NOWHERE), self.0));
     }
 
     fn search(&self, _: &str, _: &[Datum], _: SqlType) -> Search {
@@ -130,7 +134,7 @@ impl Class for Boxes {
         let has_only_points = typmod::decode(ty.typmod).0 == Some(Kind::Point);
         let most = if has_only_points { 64.0 } else { 8.0 };
         let areas = areas.unwrap_or(vec![NOWHERE]).into_iter().flat_map(|own| pieces(own, most));
-        Some(Window::new(areas, has_only_points))
+        Some(Window::new(areas, self.0, has_only_points))
     }
 }
 
@@ -152,18 +156,17 @@ mod tests {
 
     #[test]
     fn keys_stay_as_they_are_stored() {
-        for (text, code, expected) in [
-            ("POINT(13.5 -52.25)", oid::GEOMETRY, "059555555555439F400000000000000000"),
-            ("POINT(13.5 -52.25)", oid::GEOGRAPHY, "059555555555439F400000000000000000"),
-            (
-                "LINESTRING(-500 6700000,500 6700001)",
-                oid::GEOMETRY,
-                "0C6AFAFABFB55280000000000000000000",
-            ),
+        let (point, line) = ("POINT(13.5 -52.25)", "LINESTRING(-500 6700000,500 6700001)");
+        for (text, code, form, expected) in [
+            (point, oid::GEOMETRY, KeyForm::Corner, "059555555555439F400000000000000000"),
+            (point, oid::GEOGRAPHY, KeyForm::Corner, "059555555555439F400000000000000000"),
+            (line, oid::GEOMETRY, KeyForm::Corner, "0C6AFAFABFB55280000000000000000000"),
+            (point, oid::GEOMETRY, KeyForm::Sized, "2A9555555555439F400000000000000000"),
+            (line, oid::GEOMETRY, KeyForm::Sized, "386AFAFABFB552800000000000000000007D000020"),
         ] {
             let value = Datum::Bytea(wkb::stored(&format::parse(text).unwrap()).unwrap());
             let (mut keys, mut shown) = (Vec::new(), String::new());
-            Boxes.keys(&value, SqlType::new(code), &mut keys);
+            Boxes(form).keys(&value, SqlType::new(code), &mut keys);
             format::hex(&keys.concat(), &mut shown);
             assert_eq!(shown, expected, "{text}");
         }

@@ -46,6 +46,11 @@ pub trait Class: Sync {
         false
     }
 
+    /// For a class of shapes: the same class with keys of [`shape::KeyForm::Sized`].
+    fn with_sized_keys(&self) -> Option<&'static dyn Class> {
+        None
+    }
+
     /// Appends the keys of a value that is not NULL, in any order and maybe twice.
     fn keys(&self, value: &Datum, ty: SqlType, out: &mut Vec<Vec<u8>>);
 
@@ -73,7 +78,7 @@ pub trait Class: Sync {
         operand: SqlType,
     ) -> Search {
         match self.window(operator, operands, ty, operand) {
-            Some(window) => window.search(),
+            Some(window) => window.search(|_| true),
             None => self.search(operator, operands, ty),
         }
     }
@@ -112,7 +117,7 @@ pub fn tree_class(own: Oid, column: SqlType) -> &'static dyn Class {
         {
             &interval::Intervals
         }
-        _ if shape::is_shape(ty) => &shape::Shapes,
+        _ if shape::is_shape(ty) => &shape::Shapes(shape::KeyForm::Corner),
         _ if spatial::is_shape(ty) => spatial::installed().map_or(&Opaque, |own| own.class()),
         oid::LTREE => &path::Paths,
         oid::TSQUERY | oid::CUBE => &Opaque,

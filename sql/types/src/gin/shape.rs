@@ -2,17 +2,66 @@
 //!
 //! The key of a shape is the order of magnitude of its bounding box, and then the box's low corner along a Z-order curve.
 //! A search covers its own box with a few cells of that curve, for each magnitude.
+//!
+//! ```text
+//! key    level | corner (u128) | width (u16) | height (u16)
+//! ```
+//!
+//! A box that meets a point may have its corner anywhere within the level's reach of it, so most keys in those cells belong to
+//! neighbours. Width and height tell them apart before a row is read. They are shares of the reach, rounded up; a point has none.
 
-use super::interval::{LEVEL_MAX, level_of, reach};
+use super::interval;
 use super::{Class, Search};
 use crate::extension::spatial;
 use crate::geometry::{Circle, Point, Polygon, Rectangle, Shape};
 use crate::{Datum, Oid, SqlType, oid};
 
-pub(super) struct Shapes;
+pub(super) struct Shapes(pub(super) KeyForm);
 
-/// Smaller boxes are not told apart by their size.
-const LEVEL_MIN: u8 = 7;
+/// What the keys of an index hold. Both are stored forms, and a key's level tells which one it has.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum KeyForm {
+    /// Level and corner. Each level reaches 16 times as far as the one before.
+    Corner,
+    /// Also width and height, and levels that are 4 times apart. Since cluster version 10.
+    Sized,
+}
+
+/// The first level of [`KeyForm::Sized`].
+const SIZED_LEVELS: u8 = 32;
+/// Bits of size between one of these levels and the next.
+const SIZED_STEP: u32 = 2;
+
+/// Bytes of level and corner.
+const CORNER_BYTES: usize = 17;
+
+impl KeyForm {
+    /// The lowest level whose boxes may be so large.
+    fn level_of(self, size: u64) -> u8 {
+        match self {
+            KeyForm::Corner => interval::level_of(size),
+            KeyForm::Sized => {
+                SIZED_LEVELS + (u64::BITS - size.leading_zeros()).div_ceil(SIZED_STEP) as u8
+            }
+        }
+    }
+}
+
+/// The largest width or height of a level.
+fn reach(level: u8) -> u64 {
+    match level.checked_sub(SIZED_LEVELS) {
+        Some(steps) => !u64::MAX.unbounded_shl(u32::from(steps) * SIZED_STEP),
+        None => interval::reach(level),
+    }
+}
+
+/// The low bits of width and height that the keys of a level leave out.
+fn dropped_bits(level: u8) -> u32 {
+    reach(level).count_ones().saturating_sub(u16::BITS)
+}
+
+/// Smaller boxes are not told apart by their level.
+const SIZE_MIN: u64 = (1 << 28) - 1;
 
 /// PostgreSQL's operators take numbers for equal that differ by 1e-6.
 const TOLERANCE: f64 = 1e-5;
@@ -26,8 +75,8 @@ type Bounds = [(u64, u64); 2];
 /// The same as coordinates. None is NaN.
 pub type Extent = [(f64, f64); 2];
 
-/// The level of the smallest boxes of PostGIS, whose numbers are [`even_number`]s.
-const EVEN_LEVEL_MIN: u8 = 5;
+/// [`SIZE_MIN`] for the boxes of PostGIS, whose numbers are [`even_number`]s.
+const EVEN_SIZE_MIN: u64 = (1 << 20) - 1;
 
 /// Metres of any map projection lie below this.
 const EVEN_END: f64 = (1u64 << 25) as f64;
@@ -57,12 +106,34 @@ fn bounds_of(extent: Extent) -> Bounds {
 }
 
 /// The key of a shape of PostGIS with this bounding box.
-pub fn key_of(extent: Extent) -> Vec<u8> {
-    key_of_bounds(bounds_of(extent), EVEN_LEVEL_MIN)
+pub fn key_of(extent: Extent, form: KeyForm) -> Vec<u8> {
+    key_of_bounds(bounds_of(extent), EVEN_SIZE_MIN, form)
 }
 
-fn key_of_bounds([x, y]: Bounds, least: u8) -> Vec<u8> {
-    key(level_of((x.1 - x.0).max(y.1 - y.0)).max(least), x.0, y.0)
+fn key_of_bounds([x, y]: Bounds, size_min: u64, form: KeyForm) -> Vec<u8> {
+    let (width, height) = (x.1 - x.0, y.1 - y.0);
+    let level = form.level_of(width.max(height).max(size_min));
+    let mut key = key(level, x.0, y.0);
+    if form == KeyForm::Sized && (width, height) != (0, 0) {
+        for size in [width, height] {
+            key.extend(((size >> dropped_bits(level)) as u16).to_be_bytes());
+        }
+    }
+    key
+}
+
+/// Bounds that hold the box of the shape with this key.
+fn bounds_in(key: &[u8]) -> Option<Bounds> {
+    let cell = Cell::of_key(key)?;
+    let size = |share: [u8; 2]| {
+        let dropped = dropped_bits(cell.level);
+        u64::from(u16::from_be_bytes(share)) << dropped | !(u64::MAX << dropped)
+    };
+    Some(cell.bounds(match key[CORNER_BYTES..] {
+        [a, b, c, d] => [size([a, b]), size([c, d])],
+        [] if cell.level >= SIZED_LEVELS => [0; 2],
+        _ => [reach(cell.level); 2],
+    }))
 }
 
 /// A number that does not fall when the coordinate rises. Near zero its steps are even, unlike those of floats.
@@ -176,15 +247,20 @@ impl Class for Shapes {
         true
     }
 
+    fn with_sized_keys(&self) -> Option<&'static dyn Class> {
+        Some(&Shapes(KeyForm::Sized))
+    }
+
     fn keys(&self, value: &Datum, ty: SqlType, out: &mut Vec<Vec<u8>>) {
-        out.push(key_of_bounds(bounds(value, crate::base_oid(ty.oid), 0.0), LEVEL_MIN));
+        out.push(key_of_bounds(bounds(value, crate::base_oid(ty.oid), 0.0), SIZE_MIN, self.0));
     }
 
     fn window(&self, _: &str, operands: &[Datum], ty: SqlType, operand: SqlType) -> Option<Window> {
         let areas = vec![bounds(&operands[0], crate::base_oid(operand.oid), TOLERANCE)];
         Some(Window {
             areas,
-            least: LEVEL_MIN,
+            form: self.0,
+            size_min: SIZE_MIN,
             has_only_points: crate::base_oid(ty.oid) == oid::POINT,
         })
     }
@@ -198,19 +274,20 @@ impl Class for Shapes {
 /// Areas, one of which the box of each wanted shape meets.
 pub struct Window {
     areas: Vec<Bounds>,
-    /// The lowest level.
-    least: u8,
+    form: KeyForm,
+    size_min: u64,
     has_only_points: bool,
 }
 
 impl Window {
     /// For shapes of PostGIS. `has_only_points`: the column has no other shapes.
-    pub fn new(areas: impl IntoIterator<Item = Extent>, has_only_points: bool) -> Window {
-        Window {
-            areas: areas.into_iter().map(bounds_of).collect(),
-            least: EVEN_LEVEL_MIN,
-            has_only_points,
-        }
+    pub fn new(
+        areas: impl IntoIterator<Item = Extent>,
+        form: KeyForm,
+        has_only_points: bool,
+    ) -> Window {
+        let areas = areas.into_iter().map(bounds_of).collect();
+        Window { areas, form, size_min: EVEN_SIZE_MIN, has_only_points }
     }
 
     /// The low corner of a box that meets an area lies in it, or at most the box's size before it.
@@ -219,23 +296,22 @@ impl Window {
         self.areas.iter().map(move |area| area.map(|(low, high)| (low.saturating_sub(size), high)))
     }
 
-    /// The cells that cover the areas.
-    pub fn search(&self) -> Search {
-        let (end, most) = if self.has_only_points { (self.least + 1, 9) } else { (LEVEL_MAX, 4) };
-        let found = (self.least..end).flat_map(|level| {
+    /// The cells that cover the areas, in the levels that may have entries.
+    pub fn search(&self, is_occupied: impl Fn(u8) -> bool) -> Search {
+        let [least, top] = [self.size_min, u64::MAX].map(|size| self.form.level_of(size));
+        let (end, most) = if self.has_only_points { (least + 1, 9) } else { (top, 4) };
+        let found = (least..end).filter(|level| is_occupied(*level)).flat_map(|level| {
             self.corners(level).flat_map(move |corners| cells(level, corners, most))
         });
-        Search::Some(1, found.chain([Search::Range(vec![LEVEL_MAX], None)]).collect())
+        let unbounded = is_occupied(top).then(|| Search::Range(vec![top], None));
+        Search::Some(1, found.chain(unbounded).collect())
     }
 
     /// False for a key that lies in a cell of the search, but beside the areas. Its row need not be read.
     pub fn admits(&self, key: &[u8]) -> bool {
-        let Some(cell) = Cell::of_key(key).filter(|cell| cell.level < LEVEL_MAX) else {
-            return true;
-        };
-        let (x, y) = (contract(cell.first >> 1), contract(cell.first));
-        self.corners(cell.level)
-            .any(|[xs, ys]| (xs.0..=xs.1).contains(&x) && (ys.0..=ys.1).contains(&y))
+        let Some(own) = bounds_in(key) else { return true };
+        let meets = |area: &Bounds, at: usize| own[at].0 <= area[at].1 && area[at].0 <= own[at].1;
+        self.areas.iter().any(|area| meets(area, 0) && meets(area, 1))
     }
 }
 
@@ -252,8 +328,15 @@ impl Cell {
     /// The cell of a single key.
     pub fn of_key(key: &[u8]) -> Option<Cell> {
         let (level, place) = key.split_first()?;
-        let place = u128::from_be_bytes(place.try_into().ok()?);
+        let place = u128::from_be_bytes(*place.first_chunk()?);
         Some(Cell { level: *level, first: place, last: place })
+    }
+
+    /// What its boxes lie within, if none is wider or higher than this.
+    fn bounds(self, [width, height]: [u64; 2]) -> Bounds {
+        [(1, width), (0, height)].map(|(shift, size)| {
+            (contract(self.first >> shift), contract(self.last >> shift).saturating_add(size))
+        })
     }
 
     /// Its first and its last key.
@@ -261,7 +344,7 @@ impl Cell {
         [self.first, self.last].map(|place| [&[self.level][..], &place.to_be_bytes()].concat())
     }
 
-    /// Up to 16 cells with all keys from one to a higher one. None has both.
+    /// A few cells with all keys from one to a higher one. None has both.
     pub fn between(low: Cell, high: Cell) -> Vec<Cell> {
         if low.level != high.level {
             let whole = |level| Cell { level, first: 0, last: u128::MAX };
@@ -315,13 +398,19 @@ impl Origin {
 
     /// No shape with a key in the cell is nearer than this. Never negative, and never NaN.
     pub fn least_distance(&self, cell: Cell) -> f64 {
-        let ends = |shift: u32| {
-            let along = |place: u128| contract(place >> shift);
-            // One step more for what `number` has rounded.
-            let high = along(cell.last).saturating_add(reach(cell.level)).saturating_add(1);
-            ((self.coordinate)(along(cell.first).saturating_sub(1)), (self.coordinate)(high))
-        };
-        let distance = (self.least)([ends(1), ends(0)]);
+        self.distance_to(cell.bounds([reach(cell.level); 2]))
+    }
+
+    /// The same for the shape with this key.
+    pub fn least_distance_of_key(&self, key: &[u8]) -> f64 {
+        bounds_in(key).map_or(0.0, |own| self.distance_to(own))
+    }
+
+    fn distance_to(&self, bounds: Bounds) -> f64 {
+        // One step more for what `number` has rounded.
+        let distance = (self.least)(bounds.map(|(low, high)| {
+            ((self.coordinate)(low.saturating_sub(1)), (self.coordinate)(high.saturating_add(1)))
+        }));
         if distance > 0.0 { distance } else { 0.0 }
     }
 }
@@ -335,6 +424,21 @@ mod tests {
         for bit in 0..64u32 {
             assert_eq!(dilate(1 << bit), 1 << (2 * bit));
             assert_eq!((contract(1 << (2 * bit)), contract(2 << (2 * bit))), (1 << bit, 0));
+        }
+    }
+
+    #[test]
+    fn a_sized_key_holds_its_box_and_little_more() {
+        for size in (0..64).flat_map(|bit| [(1u64 << bit) - 1, 1 << bit]).chain([u64::MAX]) {
+            let low = (u64::MAX - size) / 3;
+            let own = [(low, low + size), (low / 2, low / 2 + size / 5)];
+            let key = key_of_bounds(own, EVEN_SIZE_MIN, KeyForm::Sized);
+
+            for (held, own) in bounds_in(&key).unwrap().into_iter().zip(own) {
+                assert_eq!(held.0, own.0);
+                assert!(held.1 >= own.1 && held.1 - own.1 <= (size >> 14).max(15), "{size}");
+                assert!(held.1 - held.0 <= reach(key[0]));
+            }
         }
     }
 }
