@@ -1,4 +1,4 @@
-//! A shape with the search structures that calls have needed. The last few large ones are kept,
+//! A shape with the search structures that calls have needed. The last large ones are kept,
 //! because a query tests one of them against many rows.
 
 use crate::format::wkb;
@@ -6,19 +6,26 @@ use crate::model::Shape;
 use crate::planar::edges::Edges;
 use crate::rect::Rect;
 use crate::sphere::arcs::Arcs;
+use crate::sphere::bounds::Cuboid;
 use bytes::Bytes;
+use rustc_hash::{FxBuildHasher, FxHashMap};
+use std::hash::BuildHasher;
 use std::ops::Deref;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use types::SqlResult;
 
 /// Smaller values are read anew for each call.
 const KEPT_FROM: usize = 1024;
-const KEPT_MAX: usize = 8;
+/// On the sphere each vertex takes trigonometry, so only points are.
+const KEPT_ON_SPHERE_FROM: usize = 42;
+/// A join may test each of all countries or districts in turn.
+const KEPT_MAX: usize = 512;
 /// Of the stored values. With their structures they take about twelve times as much.
 const KEPT_BYTES_MAX: usize = 6 << 20;
+/// To prepare a polygon costs about as much as so many passes over its bytes.
+const PASSES_MAX: u32 = 128;
 
-/// The most recently used one comes first.
-static KEPT: Mutex<Vec<(Bytes, Arc<Prepared>)>> = Mutex::new(Vec::new());
+static KEPT: Mutex<Kept> = Mutex::new(Kept::EMPTY);
 
 pub(crate) struct Prepared {
     pub(crate) shape: Shape,
@@ -26,11 +33,13 @@ pub(crate) struct Prepared {
     pub(crate) rect: Option<Rect>,
     edges: OnceLock<Edges>,
     arcs: OnceLock<SqlResult<Arcs>>,
+    cuboid: OnceLock<SqlResult<Option<Cuboid>>>,
 }
 
 impl Prepared {
     pub(crate) fn new(shape: Shape) -> Prepared {
-        Prepared { rect: shape.body.rect(), shape, edges: OnceLock::new(), arcs: OnceLock::new() }
+        let (edges, arcs, cuboid) = Default::default();
+        Prepared { rect: shape.body.rect(), shape, edges, arcs, cuboid }
     }
 
     pub(crate) fn edges(&self) -> &Edges {
@@ -39,6 +48,11 @@ impl Prepared {
 
     pub(crate) fn arcs(&self) -> SqlResult<&Arcs> {
         self.arcs.get_or_init(|| Arcs::of(&self.shape.body)).as_ref().map_err(Clone::clone)
+    }
+
+    /// `None` if it is empty.
+    pub(crate) fn cuboid(&self) -> SqlResult<Option<Cuboid>> {
+        self.cuboid.get_or_init(|| Cuboid::of(self)).clone()
     }
 }
 
@@ -58,28 +72,111 @@ impl Deref for Operand {
     }
 }
 
-fn kept() -> MutexGuard<'static, Vec<(Bytes, Arc<Prepared>)>> {
+/// The values that were used last, by their [`fingerprint`]s.
+struct Kept {
+    entries: FxHashMap<u64, Entry>,
+    /// Of all values.
+    bytes: usize,
+    /// Counts the uses of all entries.
+    clock: u64,
+}
+
+struct Entry {
+    value: Bytes,
+    last_use: u64,
+    /// How often a point was tested against its bytes.
+    passes: u32,
+    prepared: Option<Arc<Prepared>>,
+}
+
+impl Entry {
+    fn count_pass(&mut self) -> (u32, Option<Arc<Prepared>>) {
+        self.passes = self.passes.saturating_add(1);
+        (self.passes, self.prepared.clone())
+    }
+}
+
+/// A hash of some bytes from all over a value.
+fn fingerprint(value: &[u8]) -> u64 {
+    let samples = [1, 2, 3, 4].map(|part| value[..value.len() * part / 4].last_chunk::<16>());
+    FxBuildHasher.hash_one((value.len(), samples))
+}
+
+impl Kept {
+    const EMPTY: Kept = Kept { entries: FxHashMap::with_hasher(FxBuildHasher), bytes: 0, clock: 0 };
+
+    fn find(&mut self, value: &Bytes) -> Option<&mut Entry> {
+        // An entry holds its bytes, so no other value can have their address.
+        let entry = self.entries.get_mut(&fingerprint(value))?;
+        if !std::ptr::eq(&*entry.value, &**value) {
+            if entry.value != *value {
+                return None;
+            }
+            entry.value = value.clone();
+        }
+
+        self.clock += 1;
+        entry.last_use = self.clock;
+        Some(entry)
+    }
+
+    /// Returns the entries that have made room, to be freed after the lock is released.
+    fn insert(&mut self, value: &Bytes, prepared: Option<Arc<Prepared>>) -> Vec<Entry> {
+        self.clock += 1;
+        let entry = Entry { value: value.clone(), last_use: self.clock, passes: 0, prepared };
+        let mut evicted = Vec::from_iter(self.entries.insert(fingerprint(value), entry));
+        self.bytes += value.len();
+        self.bytes -= evicted.first().map_or(0, |own| own.value.len());
+        if self.entries.len() <= KEPT_MAX && self.bytes <= KEPT_BYTES_MAX {
+            return evicted;
+        }
+
+        // An eighth more goes, so that few insertions have to sort.
+        let mut ages: Vec<_> = self.entries.iter().map(|(key, own)| (own.last_use, *key)).collect();
+        ages.sort_unstable();
+        for (_, key) in &ages[..ages.len() - 1] {
+            if self.entries.len() <= KEPT_MAX / 8 * 7 && self.bytes <= KEPT_BYTES_MAX / 8 * 7 {
+                break;
+            }
+            evicted.extend(self.entries.remove(key).inspect(|own| self.bytes -= own.value.len()));
+        }
+        evicted
+    }
+}
+
+fn kept() -> MutexGuard<'static, Kept> {
     KEPT.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+fn may_keep(value: &Bytes) -> bool {
+    (KEPT_FROM..=KEPT_BYTES_MAX).contains(&value.len())
+}
+
+fn keep(value: &Bytes, prepared: Option<Arc<Prepared>>) {
+    let evicted = kept().insert(value, prepared);
+    drop(evicted);
+}
+
 fn find(value: &Bytes) -> Option<Arc<Prepared>> {
-    let mut kept = kept();
-    // An entry holds its bytes, so no other value can have their address.
-    let is_same =
-        |own: &Bytes| own.len() == value.len() && (own.as_ptr() == value.as_ptr() || own == value);
-    let at = kept.iter().position(|(own, _)| is_same(own))?;
-    kept[..=at].rotate_right(1);
-    kept[0].0 = value.clone();
-    Some(kept[0].1.clone())
+    kept().find(value)?.prepared.clone()
 }
 
 /// True for a value that a call can use without reading it.
 pub(crate) fn is_ready(value: &Bytes) -> bool {
-    value.len() >= KEPT_FROM && find(value).is_some()
+    may_keep(value) && find(value).is_some()
 }
 
 pub(crate) fn prepare(value: &Bytes) -> SqlResult<Operand> {
-    if !(KEPT_FROM..=KEPT_BYTES_MAX).contains(&value.len()) {
+    prepare_from(value, KEPT_FROM)
+}
+
+/// For calls that need its arcs.
+pub(crate) fn prepare_on_sphere(value: &Bytes) -> SqlResult<Operand> {
+    prepare_from(value, KEPT_ON_SPHERE_FROM)
+}
+
+fn prepare_from(value: &Bytes, kept_from: usize) -> SqlResult<Operand> {
+    if !(kept_from..=KEPT_BYTES_MAX).contains(&value.len()) {
         return Ok(Operand::Own(Prepared::new(wkb::read(value)?)));
     }
     if let Some(found) = find(value) {
@@ -87,17 +184,56 @@ pub(crate) fn prepare(value: &Bytes) -> SqlResult<Operand> {
     }
 
     let prepared = Arc::new(Prepared::new(wkb::read(value)?));
-    let mut kept = kept();
-    kept.insert(0, (value.clone(), prepared.clone()));
-    let mut bytes = 0;
-    let fitting = kept.iter().take(KEPT_MAX).take_while(|(own, _)| {
-        bytes += own.len();
-        bytes <= KEPT_BYTES_MAX
-    });
-
-    // They are freed after the lock is released.
-    let fitting = fitting.count();
-    let evicted = kept.split_off(fitting);
-    drop((kept, evicted));
+    keep(value, Some(prepared.clone()));
     Ok(Operand::Kept(prepared))
+}
+
+/// Counts the test of a point. `None` as long as a [pass over the bytes](crate::planar::stored) is the cheaper way.
+pub(crate) fn if_frequent(value: &Bytes) -> Option<Operand> {
+    if !may_keep(value) {
+        return None;
+    }
+    let Some((passes, prepared)) = kept().find(value).map(Entry::count_pass) else {
+        keep(value, None);
+        return None;
+    };
+    match prepared {
+        Some(prepared) => Some(Operand::Kept(prepared)),
+        None => (passes > PASSES_MAX).then(|| prepare(value).ok()).flatten(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::{Body, Coord, Frame};
+
+    fn polygon(number: u32, vertices: u32) -> Bytes {
+        let vertex = |at: u32| Coord::new(f64::from(at % vertices), f64::from(number));
+        let body = Body::Polygon(vec![(0..=vertices).map(vertex).collect()]);
+        wkb::stored(&Frame::plane(0).with(body)).unwrap()
+    }
+
+    #[test]
+    fn polygons_that_take_turns_are_prepared_once_they_are_frequent() {
+        let polygons: Vec<Bytes> = (0..50).map(|number| polygon(number, 100)).collect();
+        let prepared = || polygons.iter().filter_map(if_frequent).count();
+        assert_eq!((0..=PASSES_MAX).map(|_| prepared()).sum::<usize>(), 0);
+        assert_eq!(prepared(), polygons.len());
+        assert!(polygons.iter().all(is_ready));
+    }
+
+    #[test]
+    fn the_values_that_were_used_last_stay_within_the_bounds() {
+        for vertices in [100, 10_000] {
+            let (mut kept, first) = (Kept::EMPTY, polygon(0, vertices));
+            kept.insert(&first, None);
+            for number in 1..600 {
+                kept.insert(&polygon(number, vertices), None);
+                assert!(kept.find(&first).is_some());
+                assert!(kept.entries.len() <= KEPT_MAX && kept.bytes <= KEPT_BYTES_MAX);
+            }
+            assert_eq!(kept.bytes, kept.entries.len() * first.len());
+        }
+    }
 }

@@ -131,6 +131,42 @@ pub(crate) fn read(bytes: &[u8]) -> SqlResult<Shape> {
     Ok(frame.with(reader.body(kind, frame, 0)?))
 }
 
+/// The vertices of a ring, as they are stored.
+#[derive(Clone, Copy)]
+pub(crate) struct StoredRing<'a> {
+    ordinates: &'a [[u8; 8]],
+    dimensions: usize,
+}
+
+impl StoredRing<'_> {
+    /// Without Z and M.
+    pub(crate) fn vertices(self) -> impl DoubleEndedIterator<Item = Coord> {
+        let vertices = self.ordinates.chunks_exact(self.dimensions);
+        vertices.map(|own| Coord::new(f64::from_le_bytes(own[0]), f64::from_le_bytes(own[1])))
+    }
+}
+
+/// The rings of a stored polygon or multipolygon, each with its number in its polygon, without a copy of a vertex. `None` for any
+/// other value.
+pub(crate) fn each_ring(bytes: &[u8], mut visit: impl FnMut(usize, StoredRing<'_>)) -> Option<()> {
+    let mut reader = Reader::new(bytes);
+    let (kind, frame) = reader.header().ok()?;
+    let (is_multi, dimensions) = (kind == Kind::MultiPolygon, frame.dimensions());
+
+    for _ in 0..if is_multi { reader.count(9).ok()? } else { 1 } {
+        let (kind, own) = if is_multi { reader.header().ok()? } else { (kind, frame) };
+        if kind != Kind::Polygon || own.dimensions() != dimensions || !reader.is_little {
+            return None;
+        }
+        for number in 0..reader.count(4).ok()? {
+            let count = reader.count(8 * dimensions).ok()?;
+            let (ordinates, _) = reader.rest.split_off(..count * 8 * dimensions)?.as_chunks();
+            visit(number, StoredRing { ordinates, dimensions });
+        }
+    }
+    Some(())
+}
+
 /// Refuses lines of one vertex and rings that are short or open.
 pub(crate) fn checked(shape: Shape) -> SqlResult<Shape> {
     let rings = || shape.body.polygons().into_iter().flatten();

@@ -70,6 +70,12 @@ impl Edge {
         self.rect().meets(&Rect::at(at)) && side(self.a, self.b, at) == 0
     }
 
+    /// True if a ray from a point that it does not hold crosses it towards larger X. Of a vertex on the ray, the edge above counts.
+    pub(crate) fn is_right_of(&self, at: Coord) -> bool {
+        (self.a.y > at.y) != (self.b.y > at.y)
+            && (side(self.a, self.b, at) > 0) == (self.b.y > at.y)
+    }
+
     pub(crate) fn meets(&self, other: &Edge) -> bool {
         let parts = |own: &Edge, other: &Edge| {
             side(own.a, own.b, other.a) * side(own.a, own.b, other.b) <= 0
@@ -269,9 +275,7 @@ impl Edges {
             let edge = &self.list[own];
             if edge.holds(at) {
                 bordering.extend(edge.area);
-            } else if (edge.a.y > at.y) != (edge.b.y > at.y)
-                && (side(edge.a, edge.b, at) > 0) == (edge.b.y > at.y)
-            {
+            } else if edge.is_right_of(at) {
                 crossed.extend(edge.area);
             }
             false

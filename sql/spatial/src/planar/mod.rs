@@ -14,5 +14,6 @@ pub(crate) mod overlay;
 pub(crate) mod relate;
 pub(crate) mod repair;
 pub(crate) mod simplify;
+pub(crate) mod stored;
 pub(crate) mod tile;
 pub(crate) mod validity;

@@ -55,6 +55,13 @@ pub(crate) enum OnBoundary {
     Nothing,
 }
 
+impl OnBoundary {
+    /// Whether a polygon encloses a point that lies there.
+    pub(crate) fn admits(self, location: Location) -> bool {
+        location == Location::Inside || location == Location::Border && self == OnBoundary::All
+    }
+}
+
 /// `ST_Covers`, `ST_Contains` and `ST_ContainsProperly`.
 pub(crate) fn encloses(outer: &Prepared, inner: &Prepared, allowed: OnBoundary) -> SqlResult<bool> {
     if !outer.rect.zip(inner.rect).is_some_and(|(outer, inner)| outer.covers(&inner)) {
@@ -65,9 +72,7 @@ pub(crate) fn encloses(outer: &Prepared, inner: &Prepared, allowed: OnBoundary) 
     if matches!(outer.shape.body.kind(), Kind::Polygon | Kind::MultiPolygon) {
         let edges = outer.edges();
         if let Body::Point(Some(at)) = inner.shape.body {
-            let location = edges.locate(at);
-            return Ok(location == Location::Inside
-                || location == Location::Border && allowed == OnBoundary::All);
+            return Ok(allowed.admits(edges.locate(at)));
         }
         if find(&inner.edges().starts, |at| edges.locate(at) == Location::Outside)?.is_some() {
             return Ok(false);

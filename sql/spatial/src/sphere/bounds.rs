@@ -13,6 +13,7 @@ use types::gin::shape::{Extent, LeastDistance};
 const ROUNDING: f64 = 1e-6;
 
 /// The low and the high corner.
+#[derive(Clone, Copy)]
 pub(crate) struct Cuboid([Vector; 2]);
 
 impl Cuboid {
@@ -70,7 +71,7 @@ impl Cap {
         }
 
         // The call that tests such a shape reports its error.
-        let Ok(cuboid) = Cuboid::of(own) else { return Some(everything) };
+        let Ok(cuboid) = own.cuboid() else { return Some(everything) };
         let cuboid = cuboid?;
         let sine = (cuboid.0[1] - cuboid.0[0]).length() / (cuboid.0[1] + cuboid.0[0]).length();
         Some(if sine < 0.99 {

@@ -2,7 +2,9 @@
 
 use crate::errors::failed;
 use crate::format::wkb;
-use crate::model::{Body, Coord, Frame, Shape};
+use crate::model::{Body, Coord, Frame, Kind, Shape};
+use crate::planar::edges::Location;
+use crate::planar::stored;
 use crate::prepared::{self, Operand};
 use crate::rect::Rect;
 use bytes::Bytes;
@@ -63,9 +65,34 @@ impl Arguments<'_> {
 
     /// The first two, which must have one coordinate system.
     pub(super) fn pair(&self) -> SqlResult<(Operand, Operand)> {
-        let (a, b) = (prepared::prepare(self.bytes(0)?)?, prepared::prepare(self.bytes(1)?)?);
+        self.pair_by(prepared::prepare)
+    }
+
+    pub(super) fn pair_by(
+        &self,
+        prepare: fn(&Bytes) -> SqlResult<Operand>,
+    ) -> SqlResult<(Operand, Operand)> {
+        let (a, b) = (prepare(self.bytes(0)?)?, prepare(self.bytes(1)?)?);
         a.shape.frame.shared(b.shape.frame)?;
         Ok((a, b))
+    }
+
+    /// Where one of the first two lies in the other, whose place is given. `None` unless they are a point and a polygon or
+    /// multipolygon of one coordinate system.
+    pub(super) fn point_in_polygon(&self, polygon: usize) -> Option<Location> {
+        let (polygon, point) = (self.bytes(polygon).ok()?, self.bytes(1 - polygon).ok()?);
+        let ((kind, frame), (other, own)) = (wkb::header(polygon).ok()?, wkb::header(point).ok()?);
+        let is_pair = matches!((kind, other), (Kind::Polygon | Kind::MultiPolygon, Kind::Point));
+        if !is_pair || frame.srid != own.srid {
+            return None;
+        }
+
+        let Body::Point(Some(at)) = wkb::read(point).ok()?.body else { return None };
+        match prepared::if_frequent(polygon) {
+            Some(own) if own.rect?.meets(&Rect::at(at)) => Some(own.edges().locate(at)),
+            Some(_) => Some(Location::Outside),
+            None => stored::locate(polygon, at),
+        }
     }
 
     /// `None` for an empty point.

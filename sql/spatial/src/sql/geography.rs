@@ -3,13 +3,12 @@
 use super::arguments::Arguments;
 use super::editors::positive;
 use super::overlays::buffered;
-use super::predicates::both;
 use super::registry::{Declaration, declare};
 use crate::format::{self, boxes, wkb};
 use crate::model::{Body, Coord, Shape};
 use crate::planar::measure::{length, perimeter};
 use crate::planar::overlay::{self, Operation};
-use crate::sphere::bounds::Cuboid;
+use crate::prepared::{Prepared, prepare_on_sphere};
 use crate::sphere::plane::in_plane;
 use crate::sphere::{self, Spheroid, measure};
 use types::SqlResult;
@@ -27,7 +26,7 @@ pub(super) const FUNCTIONS: &[Declaration] = declare! {
     "st_setsrid(geog geography, srid integer) geography" => |a| geography(a, a.shape(0)?.with_srid(a.int(1)))?;
 
     "geography_overlaps(geography, geography) boolean" => |a| {
-        let cuboid = |at| Cuboid::of(&*crate::prepared::prepare(a.bytes(at)?)?);
+        let cuboid = |at| prepare_on_sphere(a.bytes(at)?)?.cuboid();
         cuboid(0)?.zip(cuboid(1)?).is_some_and(|(own, other)| own.meets(&other))
     };
     "st_intersects(geog1 geography, geog2 geography) boolean" => |a| is_within(a, TOUCHING, false)?;
@@ -71,6 +70,11 @@ pub(super) const FUNCTIONS: &[Declaration] = declare! {
         in_plane(a.all_shapes()?, &|own| overlay::overlay(&own[0], &own[1], Operation::Intersection))?
     };
 };
+
+fn both<T>(a: &Arguments<'_>, test: &dyn Fn(&Prepared, &Prepared) -> SqlResult<T>) -> SqlResult<T> {
+    let (own, other) = a.pair_by(prepare_on_sphere)?;
+    test(&own, &other)
+}
 
 fn geography(a: &Arguments<'_>, shape: Shape) -> SqlResult<Shape> {
     let (shape, is_coerced) = sphere::geography(shape)?;

@@ -22,7 +22,7 @@ use crate::{prepared, sphere};
 use bytes::Bytes;
 use types::extension::spatial::{PREFIX, Spatial};
 use types::gin::Class;
-use types::gin::shape::LeastDistance;
+use types::gin::shape::{KeyForm, LeastDistance};
 use types::{Datum, Oid, SqlResult, oid};
 
 pub(crate) struct Postgis;
@@ -80,7 +80,7 @@ impl Spatial for Postgis {
     }
 
     fn class(&self) -> &'static dyn Class {
-        &index::Boxes
+        &index::Boxes(KeyForm::Corner)
     }
 
     fn origin(&self, code: Oid, value: &[u8]) -> LeastDistance {
@@ -114,6 +114,7 @@ impl Spatial for Postgis {
             {
                 0
             }
+            [a, b] if predicates::has_pass(function) && (is_point(a) || is_point(b)) => total / 2,
             _ if overlays::has(name) || name.starts_with("st_isvalid") => total * 32,
             _ => total * 4,
         }

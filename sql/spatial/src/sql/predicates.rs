@@ -12,13 +12,13 @@ use crate::rect::Rect;
 use types::SqlResult;
 
 pub(super) const FUNCTIONS: &[Declaration] = declare! {
-    "st_intersects|_st_intersects(geom1 geometry, geom2 geometry) boolean" => |a| both(a, &relate::intersects)?;
-    "st_disjoint(geom1 geometry, geom2 geometry) boolean" => |a| !both(a, &relate::intersects)?;
-    "st_contains|_st_contains(geom1 geometry, geom2 geometry) boolean" => |a| both(a, &|a, b| relate::encloses(a, b, OnBoundary::Part))?;
-    "st_within|_st_within(geom1 geometry, geom2 geometry) boolean" => |a| both(a, &|a, b| relate::encloses(b, a, OnBoundary::Part))?;
-    "st_covers|_st_covers(geom1 geometry, geom2 geometry) boolean" => |a| both(a, &|a, b| relate::encloses(a, b, OnBoundary::All))?;
-    "st_coveredby(geom1 geometry, geom2 geometry) boolean" => |a| both(a, &|a, b| relate::encloses(b, a, OnBoundary::All))?;
-    "st_containsproperly(geom1 geometry, geom2 geometry) boolean" => |a| both(a, &|a, b| relate::encloses(a, b, OnBoundary::Nothing))?;
+    "st_intersects|_st_intersects(geom1 geometry, geom2 geometry) boolean" => |a| intersects(a)?;
+    "st_disjoint(geom1 geometry, geom2 geometry) boolean" => |a| !intersects(a)?;
+    "st_contains|_st_contains(geom1 geometry, geom2 geometry) boolean" => |a| encloses(a, 0, OnBoundary::Part)?;
+    "st_within|_st_within(geom1 geometry, geom2 geometry) boolean" => |a| encloses(a, 1, OnBoundary::Part)?;
+    "st_covers|_st_covers(geom1 geometry, geom2 geometry) boolean" => |a| encloses(a, 0, OnBoundary::All)?;
+    "st_coveredby(geom1 geometry, geom2 geometry) boolean" => |a| encloses(a, 1, OnBoundary::All)?;
+    "st_containsproperly(geom1 geometry, geom2 geometry) boolean" => |a| encloses(a, 0, OnBoundary::Nothing)?;
     "st_touches(geom1 geometry, geom2 geometry) boolean" => |a| both(a, &relate::touches)?;
     "st_crosses(geom1 geometry, geom2 geometry) boolean" => |a| both(a, &relate::crosses)?;
     "st_overlaps(geom1 geometry, geom2 geometry) boolean" => |a| both(a, &relate::overlaps)?;
@@ -76,6 +76,36 @@ pub(super) fn both<T>(
 ) -> SqlResult<T> {
     let (own, other) = a.pair()?;
     test(&own, &other)
+}
+
+/// True for a function that tests a point by one pass over the other shape.
+pub(super) fn has_pass(native: &str) -> bool {
+    native.ends_with(".gg")
+        && matches!(
+            super::short_name(native),
+            "st_intersects"
+                | "st_disjoint"
+                | "st_contains"
+                | "st_within"
+                | "st_covers"
+                | "st_coveredby"
+                | "st_containsproperly"
+        )
+}
+
+fn intersects(a: &Arguments<'_>) -> SqlResult<bool> {
+    match a.point_in_polygon(0).or_else(|| a.point_in_polygon(1)) {
+        Some(location) => Ok(OnBoundary::All.admits(location)),
+        None => both(a, &relate::intersects),
+    }
+}
+
+/// `outer`: the place of the argument that has to enclose the other one.
+fn encloses(a: &Arguments<'_>, outer: usize, allowed: OnBoundary) -> SqlResult<bool> {
+    if let Some(location) = a.point_in_polygon(outer) {
+        return Ok(allowed.admits(location));
+    }
+    both(a, &|a, b| relate::encloses([a, b][outer], [b, a][outer], allowed))
 }
 
 fn tolerance(a: &Arguments<'_>) -> SqlResult<f64> {
