@@ -80,7 +80,7 @@ impl RowExpr {
         };
         let expr = exprs.first().ok_or_else(lost)?;
         let mut cx = Cx { txn, state: &mut self.state };
-        cx.evaluate(|env| eval_row(expr, &slots[..], env)).await
+        cx.evaluate_row(|env| eval_row(expr, &slots[..], env)).await
     }
 }
 

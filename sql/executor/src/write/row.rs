@@ -22,12 +22,10 @@ pub(super) async fn complete(
     if cx.state.plan.awaited.is_empty() {
         return Ok(completed(target, row, &cx.state.env())?);
     }
-    cx.evaluate(|env| {
-        completed(target, row, env)?;
-        // What comes behind does not wait, so it finds these answers.
-        predicates(target, row, env)
-    })
-    .await
+    cx.evaluate_row(|env| completed(target, row, env)).await?;
+
+    // What comes behind does not wait, so it finds these answers.
+    cx.evaluate(|env| predicates(target, row, env)).await
 }
 
 /// The same for the successor of a row.
@@ -40,7 +38,7 @@ pub(super) async fn complete_changed(
     if cx.state.plan.awaited.is_empty() {
         complete_from(target, Some(old), new, &cx.state.env())?;
     } else {
-        cx.evaluate(|env| complete_from(target, Some(old), new, env)).await?;
+        cx.evaluate_row(|env| complete_from(target, Some(old), new, env)).await?;
     }
     Ok(())
 }

@@ -250,7 +250,7 @@ impl Work<'_> {
             plan.old.iter().map(|slot| slot.map_or(Datum::Null, |slot| found[slot].clone())),
         );
         new.clone_from(old);
-        cx.evaluate(|env| {
+        cx.evaluate_row(|env| {
             for (position, expr) in &plan.assignments {
                 new[*position] = eval_row(expr, &found[..], env)?;
             }
