@@ -16,7 +16,7 @@ use types::{SqlError, SqlResult, SqlType, oid, sqlstate};
 pub(super) const FOUND: &str = "found";
 
 /// What a trigger function knows besides OLD and NEW, in this order behind them.
-const TRIGGER_VARIABLES: &[(&str, SqlType)] = &[
+pub(super) const TRIGGER_VARIABLES: [(&str, SqlType); 10] = [
     ("tg_name", SqlType::new(oid::NAME)),
     ("tg_when", SqlType::TEXT),
     ("tg_level", SqlType::TEXT),

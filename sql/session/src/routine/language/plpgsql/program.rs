@@ -40,9 +40,9 @@ pub(crate) struct Program {
     pub outputs: Vec<usize>,
     /// Plans by the numbers of the pieces of SQL.
     pub plans: Vec<RwLock<Option<Arc<Prepared>>>>,
-    /// False if it is certain that the code names none of `TG_OP` and its kin.
-    pub may_name_trigger: bool,
-    /// The same for system columns.
+    /// For `TG_OP` and each of its kin, false if it is certain that the code does not name it.
+    pub may_name_trigger: [bool; compile::TRIGGER_VARIABLES.len()],
+    /// The same for all system columns.
     pub may_name_system_columns: bool,
     /// What it was made from.
     pub(super) function: Option<Arc<Function>>,
@@ -118,7 +118,9 @@ impl Program {
             may_name_system_columns: body
                 .as_deref()
                 .is_some_and(plan::physical::names_system_columns),
-            may_name_trigger: body.is_some_and(|body| body.contains("tg_") || body.contains("u&")),
+            may_name_trigger: compile::TRIGGER_VARIABLES.map(|(name, _)| {
+                body.as_ref().is_some_and(|body| body.contains(name) || body.contains("u&"))
+            }),
             plans: (0..sql_count).map(|_| RwLock::new(None)).collect(),
             variables,
             instructions,

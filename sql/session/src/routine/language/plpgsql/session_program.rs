@@ -11,7 +11,7 @@ use catalog::{Function, Oid};
 use grammar::plpgsql::{Sql, SqlKind};
 use plan::HostFunction;
 use std::sync::{Arc, OnceLock, Weak};
-use types::{Datum, SqlResult};
+use types::{Datum, RowType, SqlResult, SqlType};
 
 pub(crate) struct SessionProgram {
     pub(super) resolved: Arc<Resolved>,
@@ -19,6 +19,8 @@ pub(crate) struct SessionProgram {
     pub(super) plans: Vec<Option<(Arc<Prepared>, Arc<CachedPlan>)>>,
     /// Room for the parameters of one of them.
     pub(super) params: Vec<Datum>,
+    /// Of a trigger: the fields of its last rows, and the type that these have in its view.
+    pub(super) type_of_rows: Option<(Option<Arc<RowType>>, Option<SqlType>)>,
 }
 
 /// What all calls of a program in one scope share, also those that call each other.
@@ -126,7 +128,7 @@ impl Resolved {
 impl SessionProgram {
     pub(super) fn new(resolved: Arc<Resolved>) -> Box<SessionProgram> {
         let plans = vec![None; resolved.formulas.len()];
-        Box::new(SessionProgram { resolved, plans, params: Vec::new() })
+        Box::new(SessionProgram { resolved, plans, params: Vec::new(), type_of_rows: None })
     }
 
     /// The program of a function for one call. `view` is that of the cache. `table`: that of a trigger.

@@ -1,6 +1,7 @@
 //! Trigger functions: what they know, and the row that they return.
 
-use super::frame::{Frame, converted};
+use super::compile::TRIGGER_VARIABLES;
+use super::frame::converted;
 use super::returns::{ResultType, other_type, other_width};
 use super::{Interpreter, SessionProgram, current_view};
 use crate::resolve::statement_context::StatementContext;
@@ -51,14 +52,15 @@ async fn returned_row(
     firing: &Firing<'_>,
     view: &StatementContext,
 ) -> SqlResult<Option<Arc<Record>>> {
-    set_rows(&mut interpreter.frame, firing, view);
+    set_rows(interpreter, firing, view);
     if interpreter.program.may_name_system_columns {
         Box::pin(set_system_columns(interpreter, firing, view)).await?;
     }
-    if interpreter.program.may_name_trigger {
-        // Behind OLD stand TG_NAME and the others.
-        let told = interpreter.frame.values[OLD + 1..].iter_mut().zip(variables(firing));
-        told.for_each(|(variable, value)| *variable = value);
+
+    // Behind OLD stand TG_NAME and the others.
+    for (at, _) in interpreter.program.may_name_trigger.iter().enumerate().filter(|(_, may)| **may)
+    {
+        interpreter.frame.values[OLD + 1 + at] = variable(TRIGGER_VARIABLES[at].0, firing);
     }
 
     if !interpreter.body().await? {
@@ -109,11 +111,17 @@ fn new_row(firing: &Firing<'_>, view: &StatementContext) -> Option<Arc<Record>> 
 }
 
 /// Gives NEW and OLD their values.
-fn set_rows(frame: &mut Frame<'_>, firing: &Firing<'_>, view: &StatementContext) {
+fn set_rows(interpreter: &mut Interpreter<'_>, firing: &Firing<'_>, view: &StatementContext) {
+    // All rows of a plan have the same fields, and the type of a wide table takes long to find.
+    let fields = firing.row_type.as_ref().map(Arc::as_ptr);
+    let known = &mut interpreter.own.type_of_rows;
+    known.take_if(|(own, _)| own.as_ref().map(Arc::as_ptr) != fields);
+    let ty = known.get_or_insert_with(|| (firing.row_type.clone(), type_of_rows(view, firing))).1;
+
+    let frame = &mut interpreter.frame;
     let row = |row: Option<Arc<Record>>| row.map_or(Datum::Null, Datum::Record);
     frame.values[NEW] = row(new_row(firing, view));
     frame.values[OLD] = row(firing.old.clone());
-    let ty = type_of_rows(view, firing);
 
     // NEW and OLD have the columns of the table even when there is no row.
     for variable in [NEW, OLD] {
@@ -177,36 +185,32 @@ pub(crate) async fn run_event(
     interpreter.body().await.map(|_| ())
 }
 
-/// The values of the variables that begin with `tg_`.
-fn variables(firing: &Firing<'_>) -> [Datum; 10] {
-    let text = |text: &str| Datum::Text(text.into());
+/// The value of one of [`TRIGGER_VARIABLES`].
+fn variable(name: &str, firing: &Firing<'_>) -> Datum {
     let trigger = firing.trigger;
-
-    let when = match trigger.timing {
-        TriggerTiming::Before => "BEFORE",
-        TriggerTiming::After => "AFTER",
-        TriggerTiming::InsteadOf => "INSTEAD OF",
-    };
-    let event = match firing.event {
-        TriggerEvent::Insert => "INSERT",
-        TriggerEvent::Update => "UPDATE",
-        TriggerEvent::Delete => "DELETE",
-        TriggerEvent::Truncate => "TRUNCATE",
-    };
-
-    [
-        text(&trigger.name),
-        text(when),
-        text(if trigger.is_for_rows { "ROW" } else { "STATEMENT" }),
-        text(event),
-        Datum::Oid(firing.relation),
+    let text = match name {
+        "tg_relid" => return Datum::Oid(firing.relation),
+        "tg_nargs" => return Datum::Int4(trigger.arguments.len() as i32),
+        "tg_argv" => return arguments_of(trigger),
+        "tg_name" => &trigger.name,
+        "tg_when" => match trigger.timing {
+            TriggerTiming::Before => "BEFORE",
+            TriggerTiming::After => "AFTER",
+            TriggerTiming::InsteadOf => "INSTEAD OF",
+        },
+        "tg_level" if trigger.is_for_rows => "ROW",
+        "tg_level" => "STATEMENT",
+        "tg_op" => match firing.event {
+            TriggerEvent::Insert => "INSERT",
+            TriggerEvent::Update => "UPDATE",
+            TriggerEvent::Delete => "DELETE",
+            TriggerEvent::Truncate => "TRUNCATE",
+        },
+        "tg_table_schema" => firing.schema,
         // `tg_relname` is the old name of `tg_table_name`.
-        text(firing.name),
-        text(firing.name),
-        text(firing.schema),
-        Datum::Int4(trigger.arguments.len() as i32),
-        arguments_of(trigger),
-    ]
+        _ => firing.name,
+    };
+    Datum::Text(text.into())
 }
 
 /// The value of TG_ARGV.
