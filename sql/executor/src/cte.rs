@@ -33,6 +33,12 @@ impl CteRows {
         CteRows { rows: Store::default(), source: Some((node.clone(), build(node))) }
     }
 
+    /// The batch at a place, or that there is none; `None` if it has to be made or read first.
+    pub fn held(&self, at: usize) -> Option<Option<&Batch>> {
+        let is_behind = at >= self.rows.len() && self.source.is_none();
+        if is_behind { Some(None) } else { self.rows.held(at).map(Some) }
+    }
+
     /// Holds these rows from now on, and gives back those that it had.
     pub fn exchange(&mut self, rows: &mut Store) {
         std::mem::swap(&mut self.rows, rows);

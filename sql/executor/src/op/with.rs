@@ -5,8 +5,8 @@ use super::{Operator, Step, build, mismatch};
 use crate::cte::CteRows;
 use crate::errors::ExecResult;
 use crate::spill::Store;
-use crate::state::Cx;
-use plan::batch::Batch;
+use crate::state::{Cx, State};
+use plan::batch::{BATCH_ROWS, Batch, BatchBuilder};
 use plan::eval::group_table::GroupTable;
 use plan::physical::{Op, PhysicalPlan};
 use types::Datum;
@@ -68,7 +68,18 @@ impl Step for CteScanOp {
             self.at = Box::pin(seek_group(*cte, *group, cx)).await?;
         }
 
-        let mut batch = cx.cte_batch(*cte, self.at).await?;
+        // Each round of a recursion comes here twice, for rows that are in memory.
+        let known = cx.state.ctes.get(cte).and_then(|rows| rows.held(self.at));
+        if let Some(held) = known.filter(|_| group.is_none()) {
+            self.at += 1;
+            return Ok(held.map(|all| {
+                let mut out = Batch::new(cx.state.pool.list(), all.rows);
+                out.columns.extend(columns.iter().map(|slot| all.columns[*slot].clone()));
+                out
+            }));
+        }
+
+        let mut batch = Box::pin(cx.cte_batch(*cte, self.at)).await?;
         self.at += 1;
         if let (Some(group), Some(all)) = (group, &batch) {
             let (from, to) = (rows_before(all, *group), rows_before(all, group + 1));
@@ -105,7 +116,8 @@ fn rows_before(batch: &Batch, group: i32) -> usize {
 
 /// WITH RECURSIVE: the step runs over the last round's rows until there are none.
 ///
-/// Each row is given as soon as it is there: a round may never end, and its reader may want a few rows of it.
+/// Each row is given as soon as it is there: a round may never end, and its reader may want a few rows of it. Only where
+/// nothing suggests that are the rows of many small rounds gathered, so that the operators above do not run for each.
 pub(super) struct RecursiveOp {
     /// What gives the rows of this round: the base, and then the step, started anew for each round.
     source: Box<dyn Operator>,
@@ -113,17 +125,85 @@ pub(super) struct RecursiveOp {
     /// The rows of this round so far, which the next one reads.
     round: Store,
     seen: GroupTable,
+    /// How many small batches it has had. It gathers no more than these, so a reader that stops has lost at most half.
+    small_batches: usize,
+    /// Set once there were enough small batches to ask.
+    may_gather: Option<bool>,
+    /// What has followed the gathered rows: a large batch, the end, or an error that the reader may never get to.
+    behind: Option<ExecResult<Option<Batch>>>,
 }
 
-impl RecursiveOp {
-    pub(super) fn new(base: Box<dyn Operator>) -> RecursiveOp {
-        let (round, seen) = (Store::default(), GroupTable::default());
-        RecursiveOp { source: base, is_first: true, round, seen }
-    }
+/// A batch is small up to so many rows and bytes.
+const SMALL_ROWS: usize = 8;
+const SMALL_BYTES: usize = 8 << 10;
+
+/// So many small batches are given as they are.
+const UNGATHERED: usize = 64;
+
+fn is_small(batch: &Batch) -> bool {
+    batch.rows <= SMALL_ROWS && batch.memory() <= SMALL_BYTES
+}
+
+/// True if rounds have no effects, and the reader is likely to take all rows.
+fn may_gather(state: &State) -> bool {
+    let (plan, mut nodes) = (&state.plan, state.plan.root.descendants());
+    plan.is_read_only
+        && plan.pace.is_empty()
+        && plan.awaited.is_empty()
+        && !state.is_read_lazily
+        && !nodes.any(|node| matches!(node.op, Op::Limit { .. }))
 }
 
 impl Step for RecursiveOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
+        if let Some(behind) = self.behind.take() {
+            return behind;
+        }
+
+        let (mut gathered, most) =
+            (None::<BatchBuilder>, self.small_batches.min(BATCH_ROWS / SMALL_ROWS));
+        for _ in 0..most.max(1) {
+            let batch = match self.next_rows(node, cx).await {
+                Ok(Some(batch)) if is_small(&batch) => batch,
+                other if gathered.is_none() => return other,
+                other => {
+                    self.behind = Some(other);
+                    break;
+                }
+            };
+
+            self.small_batches += 1;
+            if self.small_batches <= UNGATHERED
+                || !*self.may_gather.get_or_insert_with(|| may_gather(cx.state))
+            {
+                return Ok(Some(batch));
+            }
+            let rows = gathered.get_or_insert_with(|| BatchBuilder::new(&node.types));
+            (0..batch.rows).for_each(|row| rows.push(batch.values(row)));
+            cx.state.pool.recycle(batch);
+        }
+        Ok(gathered.map(|mut rows| rows.finish()))
+    }
+}
+
+impl RecursiveOp {
+    pub(super) fn new(base: Box<dyn Operator>) -> RecursiveOp {
+        RecursiveOp {
+            source: base,
+            is_first: true,
+            round: Store::default(),
+            seen: GroupTable::default(),
+            small_batches: 0,
+            may_gather: None,
+            behind: None,
+        }
+    }
+
+    async fn next_rows(
+        &mut self,
+        node: &PhysicalPlan,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Option<Batch>> {
         let Op::Recursive { cte, base, step, distinct } = &node.op else { return mismatch() };
 
         loop {
@@ -134,7 +214,9 @@ impl Step for RecursiveOp {
                     false => batch,
                 };
                 if batch.rows > 0 {
-                    self.round.push(batch.clone(), cx.state).await?;
+                    let mut kept = Batch::new(cx.state.pool.list(), batch.rows);
+                    kept.columns.extend_from_slice(&batch.columns);
+                    self.round.push(kept, cx.state).await?;
                     return Ok(Some(batch));
                 }
                 continue;

@@ -15,7 +15,7 @@ pub struct Store {
     held: Vec<Batch>,
     bytes: usize,
     /// The others.
-    file: Option<RowFile>,
+    file: Option<Box<RowFile>>,
     blocks: Vec<Block>,
     is_of_write: bool,
 }
@@ -43,11 +43,12 @@ impl Store {
 
             // What is in memory stays there. Only further rows go to the file.
             state.charge(self.bytes)?;
-            self.file = Some(RowFile::create(state.limits()).await?);
+            self.file = Some(Box::new(Box::pin(RowFile::create(state.limits())).await?));
         }
 
+        // The futures of files are large, and most stores never need one.
         if let Some(file) = &mut self.file {
-            self.blocks.extend(file.put_all(&batch).await?);
+            self.blocks.extend(Box::pin(file.put_all(&batch)).await?);
         }
         Ok(())
     }
@@ -78,7 +79,7 @@ impl Store {
 
         // The first rows are in memory, and all later ones in the file.
         match (&self.file, self.blocks.get(at - self.held.len())) {
-            (Some(file), Some(block)) => Ok(Some(file.get(*block).await?)),
+            (Some(file), Some(block)) => Ok(Some(Box::pin(file.get(*block)).await?)),
             _ => Ok(None),
         }
     }
