@@ -26,6 +26,9 @@ const RECORD_BYTES_MAX: usize = 8 << 10;
 /// What a record takes in the hash table, which is half empty at times, and in the list of its segment.
 const SLOT_BYTES: usize = 96;
 
+/// The hashes of the records that a write has changed.
+pub(super) type PendingRows = smallvec::SmallVec<u64, 32>;
+
 pub(crate) struct RowCache {
     shards: Box<[PaddedShard]>,
 }
@@ -90,12 +93,15 @@ impl RowCache {
     /// The shard of a row's version or intent, and the hash there.
     fn shard(&self, keyspace: Keyspace, row: &[u8]) -> (MutexGuard<'_, Shard>, u64) {
         let hash = FxBuildHasher.hash_one(row) ^ keyspace as u64;
-        (self.shards[(hash >> 8) as usize % SHARDS].0.lock(), hash)
+        (self.shard_of(hash), hash)
     }
 
-    /// Rule 1. True if [`RowCache::end`] has to follow.
-    pub(super) fn begin(&self, batch: &WriteBatch, write: Tick) -> bool {
-        let mut has_pending = false;
+    fn shard_of(&self, hash: u64) -> MutexGuard<'_, Shard> {
+        self.shards[(hash >> 8) as usize % SHARDS].0.lock()
+    }
+
+    /// Rule 1. Adds the records that wait for [`RowCache::end`] to `pending`.
+    pub(super) fn begin(&self, batch: &WriteBatch, write: Tick, pending: &mut PendingRows) {
         for (keyspace, op) in batch.iter() {
             let (entry, value) = match (keyspace, op) {
                 (Keyspace::Locks, BatchOp::Put([INTENT, row @ ..], _))
@@ -113,17 +119,17 @@ impl RowCache {
 
             if let Some((row, suffix)) = entry.split_last_chunk::<TIMESTAMP_LEN>() {
                 let (mut shard, hash) = self.shard(keyspace, row);
-                has_pending |= shard.overwrite(hash, row, suffix, value, write);
+                if shard.overwrite(hash, row, suffix, value, write) {
+                    pending.push(hash);
+                }
             }
         }
-        has_pending
     }
 
     /// Puts the versions of a write to use from its end on. `None`: it has failed.
-    pub(super) fn end(&self, batch: &WriteBatch, write: Tick, ended: Option<Tick>) {
-        for (keyspace, op) in batch.iter() {
-            let (Keyspace::Data, BatchOp::Put(entry, _)) = (keyspace, op) else { continue };
-            let (mut shard, hash) = self.shard(keyspace, crate::mvcc::row_in(entry));
+    pub(super) fn end(&self, pending: PendingRows, write: Tick, ended: Option<Tick>) {
+        for hash in pending {
+            let mut shard = self.shard_of(hash);
             let own = shard
                 .slots
                 .get_mut(&hash)

@@ -2,6 +2,7 @@
 
 use super::changes::Effect;
 use super::partition::{self, Content, PARTITIONS, State};
+use super::rows::PendingRows;
 use super::{Caches, Tick, hot_spans};
 use crate::{BatchOp, Keyspace, WriteBatch, dead_spans, mvcc};
 use base::Span;
@@ -25,15 +26,15 @@ pub(crate) struct Writing<'a> {
     pub(super) begun: Tick,
     /// A bit for each partition in whose log it is open.
     partitions: u64,
-    /// Its batch, if cached rows wait for its end.
-    pending: Option<&'a WriteBatch>,
+    /// The cached rows that wait for its end.
+    pending: PendingRows,
 }
 
 const _: () = assert!(PARTITIONS <= u64::BITS as usize);
 
 impl Caches {
     /// Announces a batch before it reaches the store. `None` if it concerns no cache.
-    pub(crate) fn begin<'a>(&'a self, batch: &'a WriteBatch) -> Option<Writing<'a>> {
+    pub(crate) fn begin(&self, batch: &WriteBatch) -> Option<Writing<'_>> {
         let mut keyspaces =
             [Keyspace::Data, Keyspace::Locks].into_iter().filter(|own| batch.has(*own)).peekable();
         keyspaces.peek()?;
@@ -46,15 +47,21 @@ impl Caches {
             // After the log: a reader that has not found the write there has added its row by now.
             let has_rows = numbers(writing.partitions)
                 .any(|number| self.partitions[number].may_hold(Content::Rows));
-            writing.pending = (has_rows && self.rows.begin(batch, writing.begun)).then_some(batch);
+            if has_rows {
+                self.rows.begin(batch, writing.begun, &mut writing.pending);
+            }
         });
         Some(writing)
     }
 
     /// The same for a write of any versions in some spans.
     pub(crate) fn begin_spans(&self, spans: &[Span]) -> Writing<'_> {
-        let mut writing =
-            Writing { caches: self, begun: self.tick(), partitions: 0, pending: None };
+        let mut writing = Writing {
+            caches: self,
+            begun: self.tick(),
+            partitions: 0,
+            pending: PendingRows::new(),
+        };
         spans.iter().for_each(|span| {
             writing.announce_span(Keyspace::Data, &span.start, &span.end, Effect::Ingestion)
         });
@@ -70,9 +77,7 @@ impl Writing<'_> {
 
     fn end(&mut self, is_written: bool) -> Tick {
         let (caches, ended) = (self.caches, self.caches.tick());
-        if let Some(batch) = self.pending.take() {
-            caches.rows.end(batch, self.begun, is_written.then_some(ended));
-        }
+        caches.rows.end(std::mem::take(&mut self.pending), self.begun, is_written.then_some(ended));
         for number in numbers(std::mem::take(&mut self.partitions)) {
             let state = &mut *caches.partitions[number].state.lock();
             state.changes.end(self.begun, ended);
