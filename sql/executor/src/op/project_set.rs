@@ -89,9 +89,9 @@ impl ProjectSetOp {
 impl Step for ProjectSetOp {
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
         let Op::ProjectSet { input, calls } = &node.op else { return mismatch() };
-        let mut out = BatchBuilder::new(&node.types);
+        let mut out = BatchBuilder::new(&node.types[node.types.len() - calls.len()..]);
         let is_single = cx.state.is_paced(node.id) || cx.state.plan.row_by_row;
-        let mut bytes = 0;
+        let (mut bytes, mut values, mut owners) = (0, Vec::new(), Vec::new());
         while out.rows() < if is_single { 1 } else { BATCH_ROWS } && bytes < COLUMN_BYTES {
             if self.row == self.batch.rows {
                 // What has gathered is given out before anything is waited for.
@@ -103,39 +103,42 @@ impl Step for ProjectSetOp {
                 continue;
             }
 
-            match self.next_values(calls, node, cx).await? {
-                Some(values) => {
-                    let added = &values[self.batch.columns.len()..];
-                    bytes += added.iter().map(functions::weight).sum::<usize>();
-                    out.push(values);
-                }
-                None => {
-                    self.sets.clear();
-                    self.row += 1;
-                }
+            values.clear();
+            if self.next_values(calls, node, &mut values, cx).await? {
+                bytes += values.iter().map(functions::weight).sum::<usize>();
+                out.push(values.drain(..));
+                owners.push(self.row as u32);
+            } else {
+                self.sets.clear();
+                self.row += 1;
             }
         }
-        Ok(Some(out.finish()))
+
+        // The columns of the input are repeated for the rows of its sets.
+        let mut columns = self.batch.gather(&owners).columns;
+        columns.extend(out.finish().columns);
+        Ok(Some(Batch::new(columns, owners.len())))
     }
 }
 
 impl ProjectSetOp {
-    /// The row with the next values of its sets; `None` once all have ended.
+    /// Appends the next values of the row's sets. False once all have ended.
     async fn next_values(
         &mut self,
         calls: &[(FunctionSource, Vec<Expr>)],
         node: &PhysicalPlan,
+        values: &mut Vec<Datum>,
         cx: &mut Cx<'_>,
-    ) -> ExecResult<Option<Vec<Datum>>> {
+    ) -> ExecResult<bool> {
         let here = BatchRow { batch: &self.batch, row: self.row };
-        let (mut values, mut at, mut any) = (self.batch.row(self.row), 0, false);
+        let (mut at, mut any) = (0, false);
         for (function, args) in calls {
             if let (FunctionSource::Scalar, [value]) = (function, args.as_slice()) {
                 values.push(cx.evaluate(|env| eval_row(value, &here, env)).await?);
                 continue;
             }
             if at == self.sets.len() {
-                let ty = node.types[values.len()];
+                let ty = node.types[self.batch.columns.len() + values.len()];
                 let is_lazy = cx.state.is_paced(node.id);
                 self.sets.push(SetOfRow::start(function, args, &here, ty, is_lazy, cx).await?);
             }
@@ -158,7 +161,7 @@ impl ProjectSetOp {
                 }));
             at += 1;
         }
-        Ok(any.then_some(values))
+        Ok(any)
     }
 }
 
