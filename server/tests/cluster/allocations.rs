@@ -125,7 +125,7 @@ async fn no_feature_of_a_table_is_a_cliff_for_copy() {
 }
 
 /// A query over a table, and how many allocations a row may cost. A stored document or array is copied out of its row.
-const QUERIES: [(&str, u64); 14] = [
+const QUERIES: [(&str, u64); 15] = [
     ("max(upper(split_part(note, ' ', 2)) || lpad(id::text, 10, '0')) FROM t", 0),
     (
         "max(replace(token::text, '-', '')), max(md5(note)), max(concat_ws('-', id, price)) FROM t",
@@ -134,6 +134,7 @@ const QUERIES: [(&str, u64); 14] = [
     ("count(*) FROM t WHERE note ILIKE '%A_B%' OR note || id LIKE '%7'", 0),
     ("max(to_char(at, 'YYYY-MM-DD HH24')), max(at::text), sum(id::text::bigint) FROM t", 0),
     ("sum((price * 1.19)::numeric(10, 2)), sum(round(price, 1)) FROM t", 0),
+    ("max(upper(note)) FILTER (WHERE note LIKE '%a%'), sum(price) FILTER (WHERE id > 5) FROM t", 0),
     ("sum(round(price / 7, 2)) FROM t", 1),
     ("max(doc ->> 'plan'), sum((doc ->> 'seats')::int), max(doc #>> '{address,city}') FROM t", 1),
     ("count(*) FROM t WHERE doc @> '{\"address\": {\"zip\": 7}}' OR doc ? 'other'", 1),

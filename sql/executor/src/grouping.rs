@@ -2,13 +2,75 @@
 
 use functions::vector::Vector;
 use functions::{AggState, AggStates, EvalContext};
+use plan::batch::{Batch, slots_of};
 use plan::eval::values::has_null;
+use plan::eval::{Env, eval_batch, eval_columns, is_true};
+use plan::expr::Expr;
 use std::ops::Range;
 use std::sync::Arc;
 use types::{Datum, SqlResult};
 
 /// Rows that a group must have in a batch, on average, before it pays to bring them together.
 const ROWS_MIN: usize = 4;
+
+/// The arguments of an aggregate for the rows of a batch that pass its FILTER.
+#[derive(Default)]
+pub(crate) struct Arguments {
+    pub(crate) columns: Vec<Arc<Vector>>,
+    /// These rows, unless all pass.
+    passed: Option<Vec<u32>>,
+}
+
+impl Arguments {
+    pub(crate) fn new(
+        args: &[Expr],
+        filter: Option<&Expr>,
+        batch: &Batch,
+        env: &Env<'_>,
+    ) -> SqlResult<Arguments> {
+        let truths = filter.map(|filter| eval_batch(filter, batch, env)).transpose()?;
+        let passed = truths.map(|truths| {
+            Vec::from_iter((0..batch.rows as u32).filter(|row| is_true(&truths.get(*row as usize))))
+        });
+        let Some(rows) = passed.filter(|rows| rows.len() < batch.rows) else {
+            return Ok(Arguments { columns: eval_columns(args, batch, env)?, passed: None });
+        };
+
+        // They may fail for the other rows.
+        let slots = args.iter().flat_map(slots_of).collect();
+        let columns = eval_columns(args, &batch.gather_some(&slots, &rows), env)?;
+        Ok(Arguments { columns, passed: Some(rows) })
+    }
+
+    /// For each place in the columns, its row in a batch of so many.
+    pub(crate) fn rows(&self, all: usize) -> impl Iterator<Item = usize> {
+        let count = self.passed.as_ref().map_or(all, Vec::len);
+        (0..count).map(|at| self.passed.as_ref().map_or(at, |rows| rows[at] as usize))
+    }
+
+    /// Gives them to the states of a strict aggregate. `runs` and `groups` are those of the whole batch, and
+    /// no groups stand for one. `places` is the scratch of [`Runs::new`].
+    pub(crate) fn update(
+        &self,
+        states: &mut dyn AggStates,
+        (runs, groups, places): (Option<&Runs>, &[usize], &mut [u32]),
+        bytes: &mut usize,
+        context: &EvalContext<'_>,
+    ) -> SqlResult<()> {
+        match self.passed.as_deref() {
+            None => update(states, &self.columns, runs, groups, bytes, context),
+            Some([]) => Ok(()),
+            Some(rows) if groups.is_empty() => {
+                update(states, &self.columns, Some(&Runs::whole(rows.len())), &[], bytes, context)
+            }
+            Some(rows) => {
+                let groups: Vec<usize> = rows.iter().map(|row| groups[*row as usize]).collect();
+                let runs = Runs::new(&groups, places);
+                update(states, &self.columns, runs.as_ref(), &groups, bytes, context)
+            }
+        }
+    }
+}
 
 /// The rows of a batch in an order in which those of one group stand together.
 #[derive(Debug, PartialEq, Eq)]
@@ -66,7 +128,7 @@ impl Runs {
 
 /// Takes the rows of a batch into the states of a strict aggregate: many rows at once where they stand
 /// together. `groups` names the group of each row and counts where there are no runs. `bytes` follows what the states hold.
-pub(crate) fn update(
+fn update(
     states: &mut dyn AggStates,
     args: &[Arc<Vector>],
     runs: Option<&Runs>,

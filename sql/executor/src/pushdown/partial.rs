@@ -2,13 +2,13 @@
 
 use super::fragment::PartialCall;
 use super::wire::encode_batch;
-use crate::grouping::{self, Runs};
+use crate::grouping::{self, Arguments, Runs};
 use bytes::BytesMut;
 use functions::vector::Vector;
 use functions::{AggStates, EvalContext};
 use plan::Batch;
 use plan::eval::group_table::GroupTable;
-use plan::eval::{BatchRow, Env, eval_batch, eval_row, hash_key, is_true};
+use plan::eval::{Env, eval_batch, hash_key};
 use plan::expr::Expr;
 use std::sync::Arc;
 use types::{Datum, SqlResult, SqlType};
@@ -83,43 +83,32 @@ impl PartialState {
         };
 
         let mut values = Vec::new();
-        for (call, args) in args.iter().enumerate() {
-            let is_plain = self.calls[call].filter.is_none() && self.calls[call].function.strict;
-            if is_plain {
-                let context = EvalContext::new(env.settings, env.functions)
-                    .typed(&self.types[call], self.calls[call].ty);
-                let states = &mut *self.states[call];
-                grouping::update(
-                    states,
-                    args,
-                    runs.as_ref(),
-                    &groups,
-                    &mut self.gathered,
-                    &context,
-                )?;
+        for (at, (call, args)) in self.calls.iter().zip(&args).enumerate() {
+            let context =
+                EvalContext::new(env.settings, env.functions).typed(&self.types[at], call.ty);
+            let states = &mut *self.states[at];
+            if call.function.strict {
+                let rows = (runs.as_ref(), &groups[..], &mut self.runs[..]);
+                args.update(states, rows, &mut self.gathered, &context)?;
                 continue;
             }
 
-            for row in 0..batch.rows {
-                let group = groups.get(row).copied().unwrap_or(0);
-                self.update(group, call, args, (batch, row), &mut values, env)?;
+            for (place, row) in args.rows(batch.rows).enumerate() {
+                values.clear();
+                values.extend(args.columns.iter().map(|column| column.get(place)));
+                let state = states.get(groups.get(row).copied().unwrap_or(0));
+                grouping::measured(state, &mut self.gathered, |state| {
+                    state.update(&values, &context)
+                })?;
             }
         }
         Ok(())
     }
 
-    /// The arguments of each call for all rows.
-    fn arguments(&self, batch: &Batch, env: &Env<'_>) -> SqlResult<Vec<Vec<Arc<Vector>>>> {
-        let mut args = Vec::with_capacity(self.calls.len());
-        for call in &self.calls {
-            // With FILTER arguments are evaluated only for the rows that pass.
-            let columns: SqlResult<Vec<_>> = match call.filter {
-                Some(_) => Ok(Vec::new()),
-                None => call.args.iter().map(|a| eval_batch(a, batch, env)).collect(),
-            };
-            args.push(columns?);
-        }
-        Ok(args)
+    /// The arguments of each call.
+    fn arguments(&self, batch: &Batch, env: &Env<'_>) -> SqlResult<Vec<Arguments>> {
+        let of = |call: &PartialCall| Arguments::new(&call.args, call.filter.as_ref(), batch, env);
+        self.calls.iter().map(of).collect()
     }
 
     /// The group of each row; new ones are added. Empty when there is only one at all.
@@ -150,42 +139,6 @@ impl PartialState {
 
         self.grow(self.count);
         Ok(groups)
-    }
-
-    /// One row into one call's state of a group. `values` is scratch.
-    fn update(
-        &mut self,
-        group: usize,
-        call: usize,
-        args: &[Arc<Vector>],
-        (batch, row): (&Batch, usize),
-        values: &mut Vec<Datum>,
-        env: &Env<'_>,
-    ) -> SqlResult<()> {
-        let plan = &self.calls[call];
-        values.clear();
-        match &plan.filter {
-            None => values.extend(args.iter().map(|column| column.get(row))),
-            Some(filter) => {
-                let here = BatchRow { batch, row };
-                if !is_true(&eval_row(filter, &here, env)?) {
-                    return Ok(());
-                }
-                for arg in &plan.args {
-                    values.push(eval_row(arg, &here, env)?);
-                }
-            }
-        }
-
-        // A strict aggregate leaves out rows with a NULL.
-        if plan.function.strict && values.iter().any(|v| matches!(v, Datum::Null)) {
-            return Ok(());
-        }
-        let context =
-            EvalContext::new(env.settings, env.functions).typed(&self.types[call], plan.ty);
-        grouping::measured(self.states[call].get(group), &mut self.gathered, |state| {
-            state.update(values, &context)
-        })
     }
 
     /// The groups and encoded states.

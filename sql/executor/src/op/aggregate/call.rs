@@ -13,7 +13,7 @@ use plan::eval::blocks::{BLOCK_ITEMS, KeyList};
 use plan::eval::chains::Chains;
 use plan::eval::group_table::GroupTable;
 use plan::eval::values::has_null;
-use plan::eval::{BatchRow, Env, eval_condition, eval_row, hash_key};
+use plan::eval::{BatchRow, Env, eval_row, hash_key};
 use plan::physical::{AggregateNode, AggregateSlot, SortSlot};
 use std::sync::Arc;
 use types::size_limits::LARGE_BYTES;
@@ -71,19 +71,20 @@ impl Call {
         slot.distinct || !slot.order.is_empty() || self.deferred.is_some()
     }
 
-    /// One row into the state of its group; answers how many bytes were put aside.
+    /// One row into the state of its group; answers how many bytes were put aside. Its arguments are at `place`.
     pub(super) fn update(
         &mut self,
         slot: &AggregateSlot,
         group: usize,
-        args: &[Arc<Vector>],
+        (args, place): (&[Arc<Vector>], usize),
         here: &BatchRow<'_>,
         env: &Env<'_>,
     ) -> SqlResult<usize> {
         let (mut values, mut key) = std::mem::take(&mut self.buffers);
-        let aside = match passes(slot, args, here, env, &mut values)? {
-            true => self.take_row(slot, group, (&mut values, &mut key), here, env)?,
-            false => 0,
+        values.extend(args.iter().map(|column| column.get(place)));
+        let aside = match slot.function.strict && has_null(&values) {
+            true => 0,
+            false => self.take_row(slot, group, (&mut values, &mut key), here, env)?,
         };
 
         // Nobody counts this memory, so that of a large key does not stay.
@@ -195,28 +196,6 @@ fn with_direct(mut values: Vec<Datum>, direct: Option<&Vec<Datum>>) -> Vec<Datum
     values
 }
 
-/// Appends the arguments for a row. False if the aggregate leaves the row out.
-fn passes(
-    slot: &AggregateSlot,
-    args: &[Arc<Vector>],
-    here: &BatchRow<'_>,
-    env: &Env<'_>,
-    values: &mut Vec<Datum>,
-) -> SqlResult<bool> {
-    // The arguments are evaluated only for rows that pass the filter: they may fail for the
-    // others.
-    match &slot.filter {
-        Some(filter) if !eval_condition(filter, here, env)? => return Ok(false),
-        Some(_) => {
-            for arg in &slot.args {
-                values.push(eval_row(arg, here, env)?);
-            }
-        }
-        None => values.extend(args.iter().map(|column| column.get(here.row))),
-    }
-    Ok(!(slot.function.strict && has_null(values)))
-}
-
 /// Appends the key by which DISTINCT compares the arguments of a row.
 fn put_distinct_key(slot: &AggregateSlot, values: &[Datum], key: &mut Vec<u8>) -> SqlResult<()> {
     values.iter().zip(&slot.args).try_for_each(|(value, arg)| hash_key::put(value, arg.ty, key))
@@ -246,7 +225,7 @@ fn put_order_key(
 
 /// True when the rows of a call may be taken many at once.
 pub(super) fn is_plain(call: &AggregateSlot) -> bool {
-    call.filter.is_none() && !call.distinct && call.order.is_empty() && call.function.strict
+    !call.distinct && call.order.is_empty() && call.function.strict
 }
 
 /// True when a call has to see its rows in order. DISTINCT alone sorts them too, which shows in results

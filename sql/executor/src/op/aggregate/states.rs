@@ -2,13 +2,13 @@
 
 use super::call::{Call, is_plain};
 use crate::errors::ExecResult;
-use crate::grouping::{self, Runs};
+use crate::grouping::{self, Arguments, Runs};
 use crate::state::Cx;
 use functions::vector::Vector;
 use plan::batch::Batch;
 use plan::eval::group_table::GroupTable;
-use plan::eval::{self, BatchRow, Env, eval_columns, hash_key};
-use plan::physical::AggregateNode;
+use plan::eval::{self, BatchRow, Env, hash_key};
+use plan::physical::{AggregateNode, AggregateSlot};
 use std::ops::Range;
 use std::sync::Arc;
 use types::{Datum, SqlResult, SqlType};
@@ -63,14 +63,12 @@ impl GroupingSet {
     }
 }
 
-/// The evaluated arguments of each call over a batch.
-type Arguments = Vec<Vec<Arc<Vector>>>;
-
 /// The grouping expressions and arguments over a batch. They are the same for all grouping sets.
 pub(super) struct Evaluated<'a> {
     batch: &'a Batch,
     columns: &'a [Arc<Vector>],
-    args: Arguments,
+    /// Those of each call.
+    args: Vec<Arguments>,
 }
 
 impl<'a> Evaluated<'a> {
@@ -199,22 +197,16 @@ impl Table {
             let call = &mut self.calls[at];
             if is_plain(slot) && !call.puts_aside(slot) {
                 let context = env.context().typed(&call.types, slot.ty);
-                let states = &mut *call.states;
-                grouping::update(
-                    states,
-                    &args[at],
-                    runs.as_ref(),
-                    &groups,
-                    &mut call.gathered,
-                    &context,
-                )?;
+                let rows = (runs.as_ref(), &groups[..], &mut self.runs[..]);
+                args[at].update(&mut *call.states, rows, &mut call.gathered, &context)?;
                 continue;
             }
 
-            // FILTER, DISTINCT and ORDER BY decide about each row on its own.
-            for (row, group) in groups.iter().enumerate() {
+            // DISTINCT and ORDER BY decide about each row on its own.
+            for (place, row) in args[at].rows(batch.rows).enumerate() {
                 let here = BatchRow { batch, row };
-                self.aside += call.update(slot, *group, &args[at], &here, env)?;
+                self.aside +=
+                    call.update(slot, groups[row], (&args[at].columns, place), &here, env)?;
             }
         }
 
@@ -352,13 +344,12 @@ impl Table {
     }
 }
 
-/// Evaluates the arguments of all calls. With FILTER they are evaluated only for the rows that pass.
-fn arguments(plan: &AggregateNode, batch: &Batch, env: &Env<'_>) -> SqlResult<Arguments> {
-    let mut columns = Vec::with_capacity(plan.calls.len());
-    for call in &plan.calls {
-        // When states of shards are merged, the shards have evaluated the arguments.
-        let is_needed = call.filter.is_none() && !plan.merges;
-        columns.push(if is_needed { eval_columns(&call.args, batch, env)? } else { Vec::new() });
-    }
-    Ok(columns)
+/// Evaluates the arguments of all calls.
+fn arguments(plan: &AggregateNode, batch: &Batch, env: &Env<'_>) -> SqlResult<Vec<Arguments>> {
+    // When states of shards are merged, the shards have evaluated the arguments.
+    let of = |call: &AggregateSlot| match plan.merges {
+        true => Ok(Arguments::default()),
+        false => Arguments::new(&call.args, call.filter.as_ref(), batch, env),
+    };
+    plan.calls.iter().map(of).collect()
 }
