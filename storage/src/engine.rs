@@ -177,7 +177,7 @@ impl Engine {
     }
 
     /// Makes the files' entries visible and durable, all or none. Older snapshots may see them too. It fails where
-    /// the store still remembers deleted entries: then they have to be written as batches.
+    /// the store has deletions that are not flushed: then they have to be written as batches.
     pub fn ingest(&self, files: SortedFiles) -> StorageResult<()> {
         let SortedFiles { spans, entries, .. } = files;
         let (_gate, _writing) = (self.gate.read(), self.caches.begin_spans(&spans));

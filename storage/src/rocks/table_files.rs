@@ -1,7 +1,7 @@
 //! Table files that are written beside the store, and then moved into it.
 //!
-//! **RocksDB refuses them where it has any entry, even a deleted one.** They are not in the log, so after a crash the replay
-//! of an earlier batch would overwrite them.
+//! **RocksDB refuses them where a write buffer has any entry, even a deletion.** They are not in the log, so after a crash the
+//! replay of that batch would overwrite them. What is flushed is never replayed.
 
 use super::errors::write_error;
 use crate::{StorageError, StorageResult};
@@ -56,7 +56,8 @@ impl TableFiles {
 
         let mut options = IngestExternalFileOptions::default();
         options.set_move_files(true);
-        options.set_allow_global_seqno(false);
+        // Without a sequence number they would be refused during any compaction whose keys lie on both sides of theirs.
+        options.set_allow_global_seqno(true);
         options.set_snapshot_consistency(false);
         // All writes of the store would wait for the flush.
         options.set_allow_blocking_flush(false);

@@ -357,3 +357,26 @@ fn a_spool_replaces_its_spans_through_a_crash_at_each_step() {
     spool(&engine).remove();
     assert!(Spool::list(&engine).unwrap().is_empty());
 }
+
+#[test]
+fn files_over_flushed_deletions_are_ingested_and_survive_a_kill() {
+    let directory = tempfile::tempdir().unwrap();
+    let engine = reopen(&directory).unwrap();
+    let ingest = || {
+        let span = Span::new(vec![5].into(), vec![6].into());
+        let mut files = engine.sorted_files(&span.into())?.expect("the span is empty");
+        (0..100).try_for_each(|n| files.put(&[5, n], b"ingested"))?;
+        engine.ingest(files)
+    };
+
+    let mut batch = WriteBatch::new();
+    batch.delete_range(Keyspace::Data, &[5], &[6]);
+    engine.write(batch, Durability::Synced).unwrap();
+    assert!(ingest().is_err());
+    Spool::new(&engine, RangeId(7), 1).prepare_store().unwrap();
+    ingest().unwrap();
+
+    let left = killed(&directory);
+    let read = reopen(&left).unwrap().get(Keyspace::Data, &[5, 7]).unwrap();
+    assert!(read.is_some_and(|read| read == "ingested"));
+}

@@ -30,7 +30,7 @@ impl Applier {
         })
     }
 
-    /// `None` if nothing was done. The store refuses files over deleted entries.
+    /// `None` if nothing was done. The store refuses files over deletions that are not flushed.
     fn ingest(&mut self, range: RangeId, versions: &LoadedVersions) -> Option<()> {
         let Service::Range(observer) = &self.states.get(&range)?.service else { return None };
         let files =
