@@ -34,6 +34,9 @@ const SEARCHES: &[&str] = &[
     "SELECT id FROM (VALUES (3, 4)) q (x, y), $ JOIN kind ON kind = id % 4 ORDER BY land <-> ST_Point(x + 0.1, y, 4326) LIMIT 3",
     // The index is out of reach once its table is joined with `kind`.
     "SELECT p.id FROM kind JOIN $ p ON kind = p.id % 4 JOIN stop s ON ST_DWithin(p.at, s.at, 1) ORDER BY 1",
+    // It is within reach behind a view, and in each part of a union.
+    "SELECT n FROM kind JOIN (SELECT id AS n, at AS spot FROM $) p ON kind = n % 4 JOIN stop ON ST_DWithin(spot, at, 1) ORDER BY 1",
+    "SELECT id FROM stop s LEFT JOIN (SELECT id, at FROM $ UNION ALL SELECT -id, at FROM $) p ON ST_DWithin(p.at, s.at, 0.5) ORDER BY 1",
 ];
 
 #[tokio::test]

@@ -250,7 +250,10 @@ fn join_order(
             _ => None,
         };
         let share = equal.unwrap_or_else(|| other_selectivity(condition, &columns));
-        let searched = ends.iter().copied().filter(|at| is_searched_by(&inputs[*at], condition));
+        let searched = ends
+            .iter()
+            .copied()
+            .filter(|at| equal.is_none() && is_searched_by(&inputs[*at], condition));
         Edge { searched: searched.collect(), ends, share, is_equality: equal.is_some() }
     };
 

@@ -41,7 +41,7 @@ pub(crate) use implied_constants::implied_constants;
 pub(crate) use join_order::orders_by_start;
 pub(crate) use leakproof::may_go_first;
 pub use leakproof::{is_leakproof, leaks};
-pub(crate) use restrict::restrict;
+pub(crate) use restrict::{over_copied_columns, restrict};
 pub(crate) use run_condition::run_condition;
 pub(crate) use selectivity::{has_frequent_keys, search_selectivity};
 pub use selectivity::{is_skewed, restriction_selectivity, selectivity};

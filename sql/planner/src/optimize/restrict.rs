@@ -72,7 +72,7 @@ fn add_below(rel: &mut LogicalPlan, condition: &Expr) -> Option<()> {
         }
         LogicalPlan::Sort { input, .. } => add(input, condition.clone()),
         LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs } => {
-            add(input, spelled_out(condition, exprs)?);
+            add(input, over_copied_columns(condition, exprs)?);
         }
         LogicalPlan::Aggregate(aggregation)
             if aggregation.sets.is_none() && !splits_groups(condition, aggregation) =>
@@ -81,7 +81,7 @@ fn add_below(rel: &mut LogicalPlan, condition: &Expr) -> Option<()> {
             columns.iter().all(|column| groups.iter().any(|(id, _)| id == column)).then_some(())?;
             add(
                 &mut aggregation.input,
-                spelled_out(condition, groups).filter(|_| !groups.is_empty())?,
+                over_copied_columns(condition, groups).filter(|_| !groups.is_empty())?,
             );
         }
         LogicalPlan::ProjectSet { input, calls }
@@ -132,7 +132,7 @@ fn add_below(rel: &mut LogicalPlan, condition: &Expr) -> Option<()> {
 }
 
 /// A condition over what computes its columns; `None` unless these are mere copies or casts.
-fn spelled_out(condition: &Expr, computed: &[(ColId, Expr)]) -> Option<Expr> {
+pub(crate) fn over_copied_columns(condition: &Expr, computed: &[(ColId, Expr)]) -> Option<Expr> {
     let made = |column: ColId| computed.iter().find(|(id, _)| *id == column).map(|(_, expr)| expr);
     let is_copy = |expr: &Expr| cannot_fail(expr) && expr.typed_columns().len() == 1;
     condition.columns().into_iter().filter_map(made).all(is_copy).then(|| {

@@ -4,16 +4,20 @@ use super::access_path::AccessPath;
 use super::keys::ROWS_PER_POINT;
 use super::restrictions::{column_of, is_known};
 use super::{PhysicalPlanner, bitmap};
-use crate::optimize::{search_selectivity, selectivity, table_rows};
+use crate::optimize::{
+    over_copied_columns, push_filters, search_selectivity, selectivity, table_rows,
+};
 use plan::bounds::{is_time, key_compatible};
 use plan::expr::parts::conjuncts_of;
 use plan::expr::{Callee, ColId, Expr, ExprKind, turned};
 use plan::hints::Methods;
 use plan::logical::{Get, LogicalPlan};
 use plan::physical::{IndexSearch, NEAREST, SearchFor, SearchTest};
+use plan::walk::deep;
 use schema::descriptor::{Index, IndexMethod};
 use schema::search_keys::class;
 use std::collections::BTreeSet;
+use std::slice::from_ref;
 use types::extension::spatial;
 use types::gin::trigram::MEASURES;
 use types::gin::{self, Search};
@@ -85,35 +89,83 @@ pub(super) fn searched_for_each(
     right: &LogicalPlan,
     on: &[Expr],
 ) -> Option<LogicalPlan> {
-    let (LogicalPlan::Get(get), filter) = right.below_filter() else { return None };
-    let mut parts = conjuncts_of(filter);
+    let mut is_searched = false;
+    for (rel, on) in tables_behind(right, on)? {
+        let (LogicalPlan::Get(get), filter) = rel.below_filter() else { return None };
+        if get.lock.is_some() {
+            return None;
+        }
 
-    // A small table is compared as fast.
-    if get.lock.is_some()
-        || !get.allows(Methods::BITMAP_SCAN)
-        || table_rows(get.rows()) < ROWS_PER_SEARCH
-    {
-        return None;
+        // A small table is compared as fast.
+        if table_rows(get.rows()) < ROWS_PER_SEARCH {
+            continue;
+        }
+        let mut get = Some(get.clone()).filter(|own| own.allows(Methods::BITMAP_SCAN))?;
+        let parts = [conjuncts_of(filter), on.clone()].concat();
+        lower.keep_usable(&mut get, &parts);
+
+        // Only the join's own conditions count: the others find the same rows for each left row.
+        let whole = AccessPath::whole_table(&get);
+        find(&get, &on, &get.own_columns(), &whole).or_else(|| bitmap::find(&get, &on, &whole))?;
+        if std::ptr::eq(rel, right) {
+            let input = Box::new(LogicalPlan::Get(get));
+            return Some(LogicalPlan::Filter { input, predicate: Expr::and(parts) });
+        }
+        is_searched = true;
     }
 
-    let own = get.own_columns();
-    parts.extend(on.iter().cloned());
-    let mut get = get.clone();
-    lower.keep_usable(&mut get, &parts);
+    let (moved, others): (Vec<Expr>, Vec<Expr>) = on.iter().cloned().partition(may_move);
+    (is_searched && !super::nearest::has_open_search(right))
+        .then(|| push_filters(right.clone(), moved).filter(Expr::and(others)))
+}
 
-    // Only the join's own conditions count: the others find the same rows for each left row.
-    let whole = AccessPath::whole_table(&get);
-    find(&get, on, &own, &whole).or_else(|| bitmap::find(&get, on, &whole))?;
-    Some(LogicalPlan::Filter {
-        input: Box::new(LogicalPlan::Get(get)),
-        predicate: Expr::and(parts),
+/// True if indexes of this input of a join find its rows by a condition, for each row of the other side.
+pub(crate) fn is_searched_by(rel: &LogicalPlan, condition: &Expr) -> bool {
+    tables_behind(rel, from_ref(condition)).into_iter().flatten().any(|(rel, on)| {
+        let (LogicalPlan::Get(get), _) = rel.below_filter() else { return false };
+        let own = get.own_columns();
+        on.iter().any(|part| Finder::new(get, &own).test(part).is_some())
     })
 }
 
-/// True if an index of this input of a join finds its rows by a condition, for each row of the other side.
-pub(crate) fn is_searched_by(rel: &LogicalPlan, condition: &Expr) -> bool {
-    let (LogicalPlan::Get(get), _) = rel.below_filter() else { return false };
-    Finder::new(get, &get.own_columns()).test(condition).is_some()
+fn may_move(condition: &Expr) -> bool {
+    !condition.waits() && !condition.has_volatile()
+}
+
+/// The tables of which a plan only shows the rows, as a view or a partitioned table does, each with its filter. With each come
+/// the conditions that can be asked of its own columns.
+fn tables_behind<'p>(
+    rel: &'p LogicalPlan,
+    on: &[Expr],
+) -> Option<Vec<(&'p LogicalPlan, Vec<Expr>)>> {
+    let below = |input: &'p LogicalPlan, exprs: &[(ColId, Expr)]| {
+        let movable = on.iter().filter(|part| may_move(part));
+        let on: Vec<Expr> = movable.filter_map(|part| over_copied_columns(part, exprs)).collect();
+        deep(|| tables_behind(input, &on))
+    };
+
+    match rel {
+        _ if matches!(rel.below_filter().0, LogicalPlan::Get(_)) => Some(vec![(rel, on.to_vec())]),
+        LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs }
+            if exprs.iter().all(|(_, expr)| may_move(expr)) =>
+        {
+            below(input, exprs)
+        }
+        LogicalPlan::SetOp(op) if op.is_union_all() => {
+            let types: Vec<_> = on.iter().flat_map(Expr::typed_columns).collect();
+            let copies = |columns: &[ColId]| -> Vec<(ColId, Expr)> {
+                let place = |id: ColId| op.columns.iter().position(|own| *own == id);
+                let copy = |(id, ty): &(ColId, SqlType)| {
+                    Some((*id, Expr::column(columns[place(*id)?], *ty)))
+                };
+                types.iter().filter_map(copy).collect()
+            };
+            let mut tables = below(&op.left, &copies(&op.left_columns))?;
+            tables.extend(below(&op.right, &copies(&op.right_columns))?);
+            Some(tables)
+        }
+        _ => None,
+    }
 }
 
 impl PhysicalPlanner<'_> {
