@@ -8,8 +8,8 @@ use crate::rect::Rect;
 use crate::sphere::arcs::Arcs;
 use crate::sphere::bounds::Cuboid;
 use bytes::Bytes;
-use rustc_hash::{FxBuildHasher, FxHashMap};
-use std::hash::BuildHasher;
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHasher};
+use std::hash::Hasher;
 use std::ops::Deref;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use types::SqlResult;
@@ -98,8 +98,13 @@ impl Entry {
 
 /// A hash of some bytes from all over a value.
 fn fingerprint(value: &[u8]) -> u64 {
-    let samples = [1, 2, 3, 4].map(|part| value[..value.len() * part / 4].last_chunk::<16>());
-    FxBuildHasher.hash_one((value.len(), samples))
+    let mut hasher = FxHasher::default();
+    hasher.write_usize(value.len());
+    for part in 1..=4 {
+        let sample = value[..value.len() * part / 4].last_chunk();
+        hasher.write_u128(sample.map_or(0, |own| u128::from_le_bytes(*own)));
+    }
+    hasher.finish()
 }
 
 impl Kept {

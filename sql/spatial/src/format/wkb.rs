@@ -30,6 +30,7 @@ impl Reader<'_> {
         Reader { rest: bytes, is_little: true }
     }
 
+    #[inline]
     fn take<const N: usize>(&mut self) -> SqlResult<[u8; N]> {
         let (head, rest) = self.rest.split_first_chunk::<N>().ok_or_else(cut_short)?;
         self.rest = rest;
@@ -129,6 +130,14 @@ pub(crate) fn read(bytes: &[u8]) -> SqlResult<Shape> {
     let mut reader = Reader::new(bytes);
     let (kind, frame) = reader.header()?;
     Ok(frame.with(reader.body(kind, frame, 0)?))
+}
+
+/// The SRID and the place of a point. `None` for any other value, and for an empty point.
+pub(crate) fn point(bytes: &[u8]) -> Option<(i32, Coord)> {
+    let mut reader = Reader::new(bytes);
+    let (Kind::Point, frame) = reader.header().ok()? else { return None };
+    let at = reader.coord(frame).ok()?;
+    (at.x.is_finite() && at.y.is_finite()).then_some((frame.srid, at))
 }
 
 /// The vertices of a ring, as they are stored.

@@ -81,13 +81,11 @@ impl Arguments<'_> {
     /// multipolygon of one coordinate system.
     pub(super) fn point_in_polygon(&self, polygon: usize) -> Option<Location> {
         let (polygon, point) = (self.bytes(polygon).ok()?, self.bytes(1 - polygon).ok()?);
-        let ((kind, frame), (other, own)) = (wkb::header(polygon).ok()?, wkb::header(point).ok()?);
-        let is_pair = matches!((kind, other), (Kind::Polygon | Kind::MultiPolygon, Kind::Point));
-        if !is_pair || frame.srid != own.srid {
+        let ((srid, at), (kind, frame)) = (wkb::point(point)?, wkb::header(polygon).ok()?);
+        if !matches!(kind, Kind::Polygon | Kind::MultiPolygon) || frame.srid != srid {
             return None;
         }
 
-        let Body::Point(Some(at)) = wkb::read(point).ok()?.body else { return None };
         match prepared::if_frequent(polygon) {
             Some(own) if own.rect?.meets(&Rect::at(at)) => Some(own.edges().locate(at)),
             Some(_) => Some(Location::Outside),

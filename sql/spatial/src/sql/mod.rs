@@ -107,14 +107,17 @@ impl Spatial for Postgis {
         }
         let is_point = |arg: &Datum| matches!(arg, Datum::Bytea(own) if own.len() <= 41);
         let is_ready = |arg: &Datum| matches!(arg, Datum::Bytea(own) if prepared::is_ready(own));
+        let is_pass = args.iter().any(is_point) && predicates::has_pass(function, name);
         match args {
+            // It is short, whether the shape is prepared or not.
+            _ if is_pass && total < types::size_limits::LARGE_BYTES / 4 => 0,
             [a, b, ..]
                 if index::is_searched(function)
                     && (is_point(a) && is_ready(b) || is_point(b) && is_ready(a)) =>
             {
                 0
             }
-            [a, b] if predicates::has_pass(function) && (is_point(a) || is_point(b)) => total / 2,
+            _ if is_pass => total / 4,
             _ if overlays::has(name) || name.starts_with("st_isvalid") => total * 32,
             _ => total * 4,
         }

@@ -78,11 +78,11 @@ pub(super) fn both<T>(
     test(&own, &other)
 }
 
-/// True for a function that tests a point by one pass over the other shape.
-pub(super) fn has_pass(native: &str) -> bool {
+/// True for a function that tests a point by one pass over the other shape. `name` is its name in SQL.
+pub(super) fn has_pass(native: &str, name: &str) -> bool {
     native.ends_with(".gg")
         && matches!(
-            super::short_name(native),
+            name,
             "st_intersects"
                 | "st_disjoint"
                 | "st_contains"
