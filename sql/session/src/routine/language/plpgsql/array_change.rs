@@ -159,21 +159,22 @@ impl Call {
 // The change itself.
 
 impl Machine<'_, '_> {
-    /// Goes on with the value that a plan has given for an assignment. Answers what is still to be assigned:
-    /// `None` if the target was changed in place.
-    #[inline(always)]
+    /// Goes on with the value that a plan has given for an assignment. True if the target was changed in place. Otherwise
+    /// `value` is what is still to be assigned.
     pub(super) fn change_array(
         &mut self,
         prepared: &Prepared,
-        value: Datum,
-    ) -> SqlResult<Option<Datum>> {
+        value: &mut Datum,
+    ) -> SqlResult<bool> {
         // A query without rows gives NULL in place of the operands.
-        match (&prepared.array_change, value) {
-            (Some(change), Datum::Record(operands)) => {
-                self.change(change, &operands.values).map_err(|error| in_prepared(error, prepared))
-            }
-            (_, value) => Ok(Some(value)),
-        }
+        let (Some(change), Datum::Record(operands)) = (&prepared.array_change, &*value) else {
+            return Ok(false);
+        };
+        let whole =
+            self.change(change, &operands.values).map_err(|error| in_prepared(error, prepared))?;
+        let Some(whole) = whole else { return Ok(true) };
+        *value = whole;
+        Ok(false)
     }
 
     fn change(&mut self, change: &ArrayChange, operands: &[Datum]) -> SqlResult<Option<Datum>> {

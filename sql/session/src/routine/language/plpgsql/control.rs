@@ -115,7 +115,7 @@ impl<'a> Interpreter<'a> {
 
     /// An expression that has no plan yet, needs a run of it, or whose value a user's cast converts.
     async fn run_expression(&mut self, at: usize, sql: &Sql, usage: &Use) -> SqlResult<usize> {
-        let (prepared, (value, from)) = with_current_plan!(self, {
+        let (prepared, (mut value, from)) = with_current_plan!(self, {
             let (prepared, params, planned) = match usage {
                 Use::Assign { place, steps } if !steps.is_empty() => {
                     self.prepared_part(place, steps, sql)?
@@ -125,17 +125,17 @@ impl<'a> Interpreter<'a> {
             let value = self.value_of(&prepared, params, &planned, &sql.text).await;
             (planned, value.map(|value| (prepared, value)))
         })?;
-        let Some(value) = self.current_machine().change_array(&prepared, value)? else {
+        if self.current_machine().change_array(&prepared, &mut value)? {
             return Ok(at + 1);
-        };
+        }
 
         let to = usage.wanted(&self.frame, self.wanted.ty).unwrap_or(from);
         let value = self.cast_by_user((value, from), to).await;
-        let value = value.map_err(|error| match usage {
+        let (mut value, from) = value.map_err(|error| match usage {
             Use::Assign { .. } => super::assigning::in_assignment(error, sql, &prepared),
             _ => error,
         })?;
-        self.machine().take(at, (sql, &prepared), usage, value)
+        self.machine().take(at, (sql, &prepared), usage, (&mut value, from))
     }
 
     async fn step(&mut self, action: &Action) -> SqlResult<()> {

@@ -3,6 +3,7 @@
 use super::frame::Frame;
 use super::plain_call::{CallSite, Caller};
 use super::program::{Prepared, Program, VariableUse};
+use super::word::Word;
 use crate::prepare::planning::CachedPlan;
 use plan::eval::{self, Env, PlainCalls, eval_row};
 use plan::expr::{Expr, ExprKind};
@@ -20,6 +21,8 @@ pub(super) struct Formula {
     /// The rows from which `value` is computed, each from the one before. Inlined functions have them.
     below: Vec<Vec<Expr>>,
     value: Expr,
+    /// The same, if it is simple enough.
+    pub word: Option<Word>,
     /// What may have another type at each run. These values are put behind those of the variables.
     fetched: Vec<VariableUse>,
     calls: Vec<CallSite>,
@@ -80,50 +83,51 @@ impl Formula {
         below.reverse();
         let [value] = <[Expr; 1]>::try_from(below.pop()?).ok()?;
 
+        let word = Word::of(&value).filter(|_| below.is_empty());
         let (prepared, has_no_cast_to) = (prepared.clone(), AtomicU32::new(0));
-        Some(Formula { prepared, ty: field.ty, has_no_cast_to, below, value, fetched, calls })
+        Some(Formula { prepared, ty: field.ty, has_no_cast_to, below, value, word, fetched, calls })
     }
 
-    /// `None` if the plan has to run after all. Nothing has happened then.
-    #[inline]
-    pub(super) fn compute(
-        &self,
-        frame: &mut Frame<'_>,
-        caller: &Caller<'_>,
-    ) -> Option<SqlResult<Datum>> {
-        if self.fetched.is_empty() {
-            return self.evaluate(&frame.values, caller);
-        }
-
+    /// Adds the values that [`Formula::release`] takes away again. False, without any, if one has another type now.
+    #[inline(always)]
+    pub(super) fn fetch(&self, frame: &mut Frame<'_>) -> bool {
         for used in &self.fetched {
-            let Some(value) = frame.parameter(used) else { break };
+            let Some(value) = frame.parameter(used) else {
+                self.release(frame);
+                return false;
+            };
             frame.values.push(value);
         }
-        let are_all = frame.values.len() == frame.variables.len() + self.fetched.len();
-        let value = if are_all { self.evaluate(&frame.values, caller) } else { None };
-        frame.values.truncate(frame.variables.len());
-        value
+        true
     }
 
-    #[inline]
-    fn evaluate(&self, params: &[Datum], caller: &Caller<'_>) -> Option<SqlResult<Datum>> {
-        // A call may find that it has to wait, so nothing before it may have an effect.
-        let is_trial = !caller.allows_effects || !self.calls.is_empty();
+    #[inline(always)]
+    pub(super) fn release(&self, frame: &mut Frame<'_>) {
+        if !self.fetched.is_empty() {
+            frame.values.truncate(frame.variables.len());
+        }
+    }
+
+    /// True if an error only means that the plan has to run after all. A call may find that it has to wait, so nothing before
+    /// it may have an effect.
+    #[inline(always)]
+    pub(super) fn is_trial(&self, caller: &Caller<'_>) -> bool {
+        !caller.allows_effects || !self.calls.is_empty()
+    }
+
+    pub(super) fn evaluate(&self, params: &[Datum], caller: &Caller<'_>) -> SqlResult<Datum> {
         let calls = caller.at(&self.calls);
         let env = Env {
             params,
             functions: caller.functions(),
-            calls: is_trial.then_some(&calls as &dyn PlainCalls),
+            calls: self.is_trial(caller).then_some(&calls as &dyn PlainCalls),
             ..Env::bare(caller.settings)
         };
+        if self.below.is_empty() {
+            return eval::eval_scalar(&self.value, &env);
+        }
 
-        let value = match self.below.as_slice() {
-            [] => eval::eval_scalar(&self.value, &env),
-            below => below
-                .iter()
-                .try_fold(Vec::new(), |row, exprs| eval::values(exprs, &row[..], &env))
-                .and_then(|row| eval_row(&self.value, &row[..], &env)),
-        };
-        (!is_trial || value.is_ok()).then_some(value)
+        let below = |row: Vec<Datum>, exprs: &Vec<Expr>| eval::values(exprs, &row[..], &env);
+        eval_row(&self.value, &self.below.iter().try_fold(Vec::new(), below)?[..], &env)
     }
 }

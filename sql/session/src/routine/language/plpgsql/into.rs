@@ -73,13 +73,11 @@ impl Interpreter<'_> {
 
         // A statement that fails leaves the array as it was.
         self.check_count(&answer, into, &Source::Code(sql))?;
-        let operands = first_value(std::mem::take(&mut answer.rows));
-        match self.current_machine().change_array(&prepared, operands)? {
-            Some(new) => {
-                self.put(&into.target, &answer.columns.unwrap_or_default(), Some(vec![new])).await
-            }
-            None => Ok(()),
+        let mut value = first_value(std::mem::take(&mut answer.rows));
+        if self.current_machine().change_array(&prepared, &mut value)? {
+            return Ok(());
         }
+        self.put(&into.target, &answer.columns.unwrap_or_default(), Some(vec![value])).await
     }
 
     /// Stores the first row where INTO says.

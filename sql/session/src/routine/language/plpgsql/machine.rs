@@ -12,13 +12,14 @@ use super::instruction::{Bound, Op, RETURNED, Use};
 use super::null_not_allowed;
 use super::plain_call::Caller;
 use super::program::Prepared;
-use super::returns::{Returned, not_composite};
+use super::returns::not_composite;
 use super::session_program::Resolved;
 use super::user_casts::cast_function;
+use super::word::store;
 use grammar::plpgsql::{Place, Sql, is_row};
 use std::ops::Range;
 use std::sync::atomic::Ordering::Relaxed;
-use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
+use types::{Datum, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 /// Why a [`Machine`] has stopped.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -57,19 +58,7 @@ impl Machine<'_, '_> {
     #[inline(always)]
     fn step(&mut self, at: usize, op: &Op) -> SqlResult<Option<usize>> {
         Ok(Some(match op {
-            Op::Compute(sql, usage) => {
-                let Some(formula) = self.resolved.formula(sql) else { return Ok(None) };
-                let to = usage.wanted(self.frame, self.returns);
-                if to.is_some_and(|to| to.oid != formula.ty.oid && self.has_user_cast(formula, to))
-                {
-                    return Ok(None);
-                }
-                let Some(value) = self.compute(formula) else { return Ok(None) };
-                let Some(value) = self.change_array(&formula.prepared, value?)? else {
-                    return Ok(Some(at + 1));
-                };
-                self.take(at, (sql, &formula.prepared), usage, (value, formula.ty))?
-            }
+            Op::Compute(sql, usage) => return self.compute_and_take(at, sql, usage),
             Op::Jump(to) => *to,
             Op::Declare(variable) => {
                 self.frame.declare(*variable, self.caller.settings)?;
@@ -97,7 +86,7 @@ impl Machine<'_, '_> {
                     return Ok(Some(at + 1));
                 };
                 *number = next;
-                self.frame.values[*variable] = Datum::Int4(next);
+                store(next.into(), oid::INT4, &mut self.frame.values[*variable]);
                 *body
             }
             Op::NextElement { depth, target, end } => {
@@ -119,11 +108,84 @@ impl Machine<'_, '_> {
         }))
     }
 
-    /// `None` if the expression needs a run of its plan.
     #[inline(always)]
+    fn compute_and_take(&mut self, at: usize, sql: &Sql, usage: &Use) -> SqlResult<Option<usize>> {
+        let Some(formula) = self.resolved.formula(sql) else { return Ok(None) };
+        let (from, to) = (formula.ty, usage.wanted(self.frame, self.returns));
+        let is_same = to.is_some_and(|to| to.oid == from.oid);
+        if !is_same && to.is_some_and(|to| self.has_user_cast(formula, to)) {
+            return Ok(None);
+        }
+        if !formula.fetch(self.frame) {
+            return Ok(None);
+        }
+
+        // A word that needs no cast goes to its place without becoming a datum first.
+        let word = formula.word.as_ref().filter(|_| is_same);
+        let word = word.and_then(|word| word.value(&self.frame.values));
+        let next = match (word, usage) {
+            (Some(word), Use::JumpUnless(to)) => {
+                if word == 0 {
+                    *to
+                } else {
+                    at + 1
+                }
+            }
+            (
+                Some(word),
+                Use::Assign { place: Place::Variable(to), .. }
+                | Use::Initialize(Place::Variable(to)),
+            ) => {
+                store(word, from.oid, &mut self.frame.values[*to]);
+                at + 1
+            }
+            (Some(word), Use::Return) => {
+                store(word, from.oid, &mut self.frame.returned.0);
+                self.frame.returned.1 = from;
+                RETURNED
+            }
+            _ => return self.evaluate_and_take(at, (sql, formula), usage),
+        };
+        formula.release(self.frame);
+        Ok(Some(next))
+    }
+
+    /// The value stays where the evaluator has put it for as long as possible: reading a datum whole just after its parts were
+    /// written stalls the processor.
+    #[inline(never)]
+    fn evaluate_and_take(
+        &mut self,
+        at: usize,
+        (sql, formula): (&Sql, &Formula),
+        usage: &Use,
+    ) -> SqlResult<Option<usize>> {
+        let mut result = formula.evaluate(&self.frame.values, &self.caller);
+        formula.release(self.frame);
+        let Ok(value) = &mut result else {
+            return self.failed(formula, result).transpose().map(|_| None);
+        };
+
+        if formula.prepared.array_change.is_some() && self.change_array(&formula.prepared, value)? {
+            return Ok(Some(at + 1));
+        }
+        self.take(at, (sql, &formula.prepared), usage, (value, formula.ty)).map(Some)
+    }
+
+    /// `None` if the expression needs a run of its plan.
     pub(super) fn compute(&mut self, formula: &Formula) -> Option<SqlResult<Datum>> {
-        let value = formula.compute(self.frame, &self.caller)?;
-        Some(value.map_err(|error| in_prepared(error, &formula.prepared)))
+        if !formula.fetch(self.frame) {
+            return None;
+        }
+        let result = formula.evaluate(&self.frame.values, &self.caller);
+        formula.release(self.frame);
+        if result.is_ok() { Some(result) } else { self.failed(formula, result) }
+    }
+
+    /// The error of a formula with its context; `None` for that of a trial.
+    #[cold]
+    fn failed(&self, formula: &Formula, result: SqlResult<Datum>) -> Option<SqlResult<Datum>> {
+        let told = || result.map_err(|error| in_prepared(error, &formula.prepared));
+        (!formula.is_trial(&self.caller)).then(told)
     }
 
     fn has_user_cast(&self, formula: &Formula, to: SqlType) -> bool {
@@ -144,9 +206,13 @@ impl Machine<'_, '_> {
         at: usize,
         (sql, prepared): (&Sql, &Prepared),
         usage: &Use,
-        (value, from): Returned,
+        (value, from): (&mut Datum, SqlType),
     ) -> SqlResult<usize> {
-        let settings = self.caller.settings;
+        if let (Use::JumpUnless(to), Datum::Bool(holds), oid::BOOL) = (usage, &*value, from.oid) {
+            return Ok(if *holds { at + 1 } else { *to });
+        }
+
+        let (value, settings) = (std::mem::replace(value, Datum::Null), self.caller.settings);
         match usage {
             Use::Assign { place, .. } => {
                 let assigned = self.frame.assign(place, value, from, settings);

@@ -39,6 +39,7 @@ mod statement_name;
 mod trigger;
 mod user_casts;
 mod value;
+mod word;
 
 pub(super) use check::{check, read_code};
 pub use compile::type_of_column;
