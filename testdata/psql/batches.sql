@@ -65,6 +65,16 @@ INSERT INTO shift SELECT g, daterange(date '2024-01-01' + g, date '2024-01-02' +
 INSERT INTO shift VALUES (20, '[2024-01-15,2024-01-16)');
 COMMIT;
 SELECT count(*) FROM shift;
+-- A late constraint.
+CREATE TABLE stay (room int, during int4range, is_void bool);
+INSERT INTO stay SELECT g % 7, int4range(g, g + 7), false FROM generate_series(1, 500) g;
+INSERT INTO stay VALUES (NULL, '[1,9)', false), (NULL, '[1,9)', false), (1, 'empty', false), (1, NULL, false), (2, '[-9,-5)', true), (2, '(,-5)', false);
+\set VERBOSITY terse
+ALTER TABLE stay ADD EXCLUDE USING gist (room WITH =, during WITH &&);
+ALTER TABLE stay ADD EXCLUDE USING gist (during WITH &&) WHERE (room < 2);
+\set VERBOSITY default
+ALTER TABLE stay ADD EXCLUDE USING gist (room WITH =, during WITH &&) WHERE (NOT is_void);
+ALTER TABLE stay ADD EXCLUDE USING gist (during WITH &&) WHERE (room = 1);
 -- A late primary key: rows with large values, partial and expression indexes, and faults far apart.
 CREATE TABLE late (id int, n int, w text, tags int[]);
 INSERT INTO late SELECT g * 7919 % 30011, nullif(g % 100, 0), CASE WHEN g % 5000 = 0 THEN (SELECT string_agg(md5((g + i)::text), '') FROM generate_series(1, 2000) i) ELSE 'w' || g END, ARRAY[g % 7, g % 11] FROM generate_series(1, 30000) g;

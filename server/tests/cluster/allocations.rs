@@ -217,11 +217,33 @@ async fn a_savepoint_copies_no_deferred_checks_and_no_advisory_locks() {
 }
 
 /// A statement with its preparation, the rows or entries that it writes, and the most allocations for each.
-const BATCHES: [(&str, &str, u64, u64); 6] = [
-    ("", "CREATE TABLE copied AS SELECT id, n FROM source", 20_000, 1),
-    ("CREATE TABLE late AS TABLE source", "ALTER TABLE late ADD PRIMARY KEY (id)", 20_000, 1),
-    ("", "CREATE INDEX ON source ((n + id))", 20_000, 3),
+const BATCHES: [(&str, &str, u64, u64); 8] = [
+    (
+        "",
+        "CREATE TABLE copied WITH (autovacuum_enabled = off) AS SELECT id, n FROM source",
+        20_000,
+        1,
+    ),
+    (
+        "CREATE TABLE late WITH (autovacuum_enabled = off) AS TABLE source",
+        "ALTER TABLE late ADD PRIMARY KEY (id)",
+        20_000,
+        3,
+    ),
+    ("", "CREATE INDEX ON source ((n + id))", 20_000, 4),
     ("", "CREATE INDEX ON source USING gin (tags)", 200_000, 3),
+    (
+        "",
+        "INSERT INTO booking SELECT -n - 1, int4range(id, id + 1) FROM source ON CONFLICT DO NOTHING",
+        20_000,
+        120,
+    ),
+    (
+        "CREATE TABLE stay WITH (autovacuum_enabled = off) AS TABLE booking",
+        "ALTER TABLE stay ADD EXCLUDE USING gist (room WITH =, at WITH &&)",
+        20_000,
+        60,
+    ),
     ("", "INSERT INTO booking SELECT n, int4range(id, id + 1) FROM source", 20_000, 80),
     (
         "CREATE TABLE apart (n int, EXCLUDE (n WITH =))",

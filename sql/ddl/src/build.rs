@@ -121,11 +121,20 @@ impl Ddl<'_> {
         sql: &str,
         violation: impl FnOnce(&[Datum]) -> SqlError,
     ) -> SqlResult<()> {
+        self.first_latest_row(tables, sql).await?.map_or(Ok(()), |row| Err(violation(&row)))
+    }
+
+    /// The row for which [`Ddl::expect_no_rows`] fails.
+    pub(super) async fn first_latest_row(
+        &mut self,
+        tables: &[Oid],
+        sql: &str,
+    ) -> SqlResult<Option<Vec<Datum>>> {
         let view = self.view();
 
         // The constraints of a foreign table are promises about another server.
         if tables.iter().filter_map(|oid| view.catalog.table(*oid)).any(|own| own.is_foreign()) {
-            return Ok(());
+            return Ok(None);
         }
 
         // Rows that others have committed since the snapshot can break the constraint as well.
@@ -134,10 +143,7 @@ impl Ddl<'_> {
             Ok(internal::first_row(self.shared, &mut latest, &view, ServerQuery::new(sql, tables))
                 .await)
         };
-        match row.await.map_err(|e| self.kv(e))?? {
-            Some(row) => Err(violation(&row)),
-            None => Ok(()),
-        }
+        row.await.map_err(|e| self.kv(e))?
     }
 
     /// The error for a key that occurs twice.

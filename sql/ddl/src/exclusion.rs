@@ -10,7 +10,7 @@ use catalog::{ColumnId, Index, IndexMethod, Table};
 use grammar::ast::{Deferral, ExcludeConstraint, Expr, IndexElement};
 use plan::UserOperator;
 use sql::common::names::fold;
-use sql::execute::violations::conflicting_rows;
+use sql::execute::violations::{conflicting_rows, overlapping_neighbours};
 use sql::resolve::operator_class::named_method;
 use sql::transaction::exclusion;
 use std::collections::BTreeSet;
@@ -197,15 +197,26 @@ impl Ddl<'_> {
 
         // The query computes the keys and the predicate, which is a part of building the index.
         let before = self.lend_to(table.owner);
+        let checked = self.find_conflict(table, index).await;
+        self.take_back(&before);
+        checked
+    }
+
+    async fn find_conflict(&mut self, table: &Table, index: &Index) -> SqlResult<()> {
+        // One sort mostly shows that there is none, and spares a search for each row.
+        if let Some(sql) = overlapping_neighbours(&self.view(), table, index)
+            && self.first_latest_row(&[table.oid], &(sql + " LIMIT 1")).await?.is_none()
+        {
+            return Ok(());
+        }
+
         let sql = conflicting_rows(&self.view(), table, index) + " LIMIT 1";
         let shows_keys = self.view().shows_keys(table, index);
         let violation = |row: &[Datum]| match shows_keys {
             true => rows_in_conflict(table, index, row),
             false => rows_in_conflict(table, index, row).with_detail("Key conflicts exist."),
         };
-        let checked = self.expect_no_rows(&[table.oid], &sql, violation).await;
-        self.take_back(&before);
-        checked
+        self.expect_no_rows(&[table.oid], &sql, violation).await
     }
 }
 

@@ -179,6 +179,40 @@ pub fn conflicting_rows(view: &StatementContext, table: &Table, index: &Index) -
     )
 }
 
+/// A query that has a row if [`conflicting_rows`] has one, at the cost of a sort; `None` unless ranges must not overlap.
+/// If any two ranges of a sorted list overlap, two neighbours do.
+pub fn overlapping_neighbours(
+    view: &StatementContext,
+    table: &Table,
+    index: &Index,
+) -> Option<String> {
+    let (rows, names) = indexed_rows(view, table, index);
+    let (mut equal, mut range) = (Vec::new(), None);
+    for (at, (key, name)) in index.columns.iter().zip(&names).enumerate() {
+        let ty = types::base_oid(table.column(key.column)?.ty.oid);
+        let is_range = types::subtype_of(ty).is_some() && types::range_of(ty).is_none();
+        let is_sortable = ty == types::oid::UUID
+            || types::type_by_oid(ty).is_some_and(|info| "BDENST".contains(info.category));
+
+        // Any other operator is assumed to hold, and one of users may mean anything.
+        match (index.exclusion.get(at)?.as_str(), index.exclusion_operators.get(at)) {
+            ("=", Some(0)) if is_sortable => equal.push(name.as_str()),
+            ("&&", Some(0)) if is_range => range = Some(name),
+            _ => {}
+        }
+    }
+
+    let range = range?;
+    let groups = if equal.is_empty() {
+        String::new()
+    } else {
+        format!("PARTITION BY {} ", equal.join(", "))
+    };
+    Some(format!(
+        "SELECT 1 FROM (SELECT {range} AS own, pg_catalog.lag({range}) OVER ({groups}ORDER BY {range}) AS previous FROM {rows} a) b WHERE own && previous"
+    ))
+}
+
 /// A subquery for the rows that belong to an index, and the names that it gives to the parts of their keys.
 fn indexed_rows(view: &StatementContext, table: &Table, index: &Index) -> (String, Vec<String>) {
     let elements = elements(table, index);
