@@ -6,6 +6,7 @@
 //! other cases, errors among them, are left to the functions of the expression.
 
 use super::context::in_prepared;
+use super::formula::Formula;
 use super::machine::Machine;
 use super::program::{Prepared, VariableUse};
 use crate::common::values::needs_no_cast;
@@ -14,6 +15,7 @@ use grammar::plpgsql::Place;
 use plan::eval::{Env, eval_scalar};
 use plan::expr::{Callee, Expr, ExprKind};
 use plan::physical::Op;
+use smallvec::SmallVec;
 use std::iter::repeat_n;
 use std::sync::Arc;
 use types::array::{check_bound, check_size};
@@ -177,6 +179,18 @@ impl Machine<'_, '_> {
         Ok(false)
     }
 
+    /// The same with the operands that a formula computes. Answers what is still to be assigned.
+    pub(super) fn change_by_formula(
+        &mut self,
+        formula: &Formula,
+        change: &ArrayChange,
+    ) -> SqlResult<Option<Datum>> {
+        let mut operands = SmallVec::new();
+        formula.add_operands(&self.frame.values, &self.caller, &mut operands)?;
+        formula.release(self.frame);
+        self.change(change, &operands)
+    }
+
     fn change(&mut self, change: &ArrayChange, operands: &[Datum]) -> SqlResult<Option<Datum>> {
         let settings = self.caller.settings;
         if let Some(array) = self.frame.unshared_array(&change.target)
@@ -222,7 +236,7 @@ impl ArrayChange {
                 array.values.insert(0, value);
             }
             (calls, _) => {
-                let (mut added, mut rows) = (Vec::new(), 0usize);
+                let (mut added, mut rows) = (SmallVec::<Datum, 4>::new(), 0usize);
                 for (call, operand) in calls.iter().zip(operands) {
                     let (values, more) = addition(array, *call, operand)?;
                     values
@@ -231,7 +245,7 @@ impl ArrayChange {
                     rows += more;
                 }
                 array.dimensions[0] = longer(array, rows, added.len())?;
-                array.values.append(&mut added);
+                array.values.extend(added);
             }
         }
         Some(())

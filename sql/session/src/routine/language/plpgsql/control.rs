@@ -88,12 +88,15 @@ impl<'a> Interpreter<'a> {
             // A run settles an optimistic snapshot ahead of effects.
             allows_effects: !self.transaction.txn.is_optimistic(),
         };
-        Machine { resolved, frame: &mut self.frame, caller, returns: self.wanted.ty }
+        Machine { resolved, frame: &mut self.frame, caller, wanted: &self.wanted }
     }
 
     /// Between two rounds: ends with the statement, and lets others run.
     pub(super) async fn pause(&mut self) -> SqlResult<()> {
         *self.fuel.get_mut() = LOOK_EVERY;
+        if !self.frame.next_rows.is_empty() {
+            self.add_rows(Vec::new()).await?;
+        }
         self.check_interrupted()?;
         base::yield_if_due(|| self.shared.is_time_slice_over()).await;
         Ok(())
@@ -140,7 +143,6 @@ impl<'a> Interpreter<'a> {
 
     async fn step(&mut self, action: &Action) -> SqlResult<()> {
         match action {
-            Action::ReturnNext(value) => self.next_row(value.as_ref()).await,
             Action::Run { sql, into } => self.statement(sql, into.as_ref()).await,
             Action::Perform(sql) => {
                 // The rows themselves are not needed, but FOUND tells whether there were any.

@@ -3,11 +3,12 @@
 use super::frame::Frame;
 use super::plain_call::{CallSite, Caller};
 use super::program::{Prepared, Program, VariableUse};
-use super::word::Word;
+use super::word::{Word, store};
 use crate::prepare::planning::CachedPlan;
 use plan::eval::{self, Env, PlainCalls, eval_row};
 use plan::expr::{Expr, ExprKind};
 use plan::physical::{Awaited, Op};
+use smallvec::SmallVec;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 use types::{Datum, SqlResult, SqlType, oid};
@@ -23,6 +24,8 @@ pub(super) struct Formula {
     value: Expr,
     /// The same, if it is simple enough.
     pub word: Option<Word>,
+    /// For a change of an array, `value` is a row of operands. These are their words.
+    operands: Vec<Option<Word>>,
     /// What may have another type at each run. These values are put behind those of the variables.
     fetched: Vec<VariableUse>,
     calls: Vec<CallSite>,
@@ -84,8 +87,25 @@ impl Formula {
         let [value] = <[Expr; 1]>::try_from(below.pop()?).ok()?;
 
         let word = Word::of(&value).filter(|_| below.is_empty());
+        let operands = match &value.kind {
+            _ if prepared.array_change.is_none() => Vec::new(),
+            ExprKind::Row(_, operands) if below.is_empty() => {
+                operands.iter().map(Word::of).collect()
+            }
+            _ => return None,
+        };
         let (prepared, has_no_cast_to) = (prepared.clone(), AtomicU32::new(0));
-        Some(Formula { prepared, ty: field.ty, has_no_cast_to, below, value, word, fetched, calls })
+        Some(Formula {
+            prepared,
+            ty: field.ty,
+            has_no_cast_to,
+            below,
+            value,
+            word,
+            operands,
+            fetched,
+            calls,
+        })
     }
 
     /// Adds the values that [`Formula::release`] takes away again. False, without any, if one has another type now.
@@ -117,17 +137,43 @@ impl Formula {
 
     pub(super) fn evaluate(&self, params: &[Datum], caller: &Caller<'_>) -> SqlResult<Datum> {
         let calls = caller.at(&self.calls);
-        let env = Env {
-            params,
-            functions: caller.functions(),
-            calls: self.is_trial(caller).then_some(&calls as &dyn PlainCalls),
-            ..Env::bare(caller.settings)
-        };
+        let env = self.env(params, caller, &calls);
         if self.below.is_empty() {
             return eval::eval_scalar(&self.value, &env);
         }
 
         let below = |row: Vec<Datum>, exprs: &Vec<Expr>| eval::values(exprs, &row[..], &env);
         eval_row(&self.value, &self.below.iter().try_fold(Vec::new(), below)?[..], &env)
+    }
+
+    /// Computes the operands of a change of an array, without making a row of them.
+    pub(super) fn add_operands(
+        &self,
+        params: &[Datum],
+        caller: &Caller<'_>,
+        out: &mut SmallVec<Datum, 4>,
+    ) -> SqlResult<()> {
+        let ExprKind::Row(_, operands) = &self.value.kind else { return Ok(()) };
+        let calls = caller.at(&self.calls);
+        out.resize_with(operands.len(), || Datum::Null);
+
+        for ((operand, word), value) in operands.iter().zip(&self.operands).zip(out.iter_mut()) {
+            match word.as_ref().and_then(|word| word.value(params)) {
+                Some(word) => store(word, operand.ty.oid, value),
+                None => *value = eval::eval_scalar(operand, &self.env(params, caller, &calls))?,
+            }
+        }
+        Ok(())
+    }
+
+    #[inline(always)]
+    fn env<'a>(
+        &self,
+        params: &'a [Datum],
+        caller: &Caller<'a>,
+        calls: &'a dyn PlainCalls,
+    ) -> Env<'a> {
+        let calls = self.is_trial(caller).then_some(calls);
+        Env { params, functions: caller.functions(), calls, ..Env::bare(caller.settings) }
     }
 }

@@ -10,6 +10,7 @@ use crate::routine::language::columns::{Collations, Columns};
 use functions::{NoEnv, cast_value};
 use grammar::plpgsql::{Place, Target, Variable, is_row};
 use smallvec::SmallVec;
+use std::collections::VecDeque;
 use std::sync::Arc;
 use types::cast::CastContext;
 use types::{Array, Datum, RowType, Settings, SqlError, SqlResult, SqlType, cast, oid, sqlstate};
@@ -53,21 +54,33 @@ pub(super) struct Frame<'a> {
     loops: SmallVec<LoopState, 2>,
     /// The value of RETURN.
     pub returned: Returned,
+    /// The rows of RETURN NEXT since the last pause.
+    pub next_rows: VecDeque<Vec<Datum>>,
 }
 
 impl<'a> Frame<'a> {
-    #[inline(always)]
     pub(super) fn new(variables: &'a [Variable]) -> Frame<'a> {
-        let mut frame = Frame {
+        let mut frame = Frame::unfilled(variables);
+        frame.fill();
+        frame
+    }
+
+    /// Needs [`Frame::fill`]. In two steps it is made where it stays, and not copied.
+    #[inline(always)]
+    pub(super) fn unfilled(variables: &'a [Variable]) -> Frame<'a> {
+        Frame {
             variables,
             values: SmallVec::new(),
             shapes: SmallVec::new(),
             loops: SmallVec::new(),
             returned: (Datum::Null, SqlType::UNKNOWN),
-        };
-        frame.values.resize_with(variables.len(), || Datum::Null);
-        frame.set_found(false);
-        frame
+            next_rows: VecDeque::new(),
+        }
+    }
+
+    pub(super) fn fill(&mut self) {
+        self.values.resize_with(self.variables.len(), || Datum::Null);
+        self.set_found(false);
     }
 
     pub(super) fn value(&self, variable: usize) -> &Datum {

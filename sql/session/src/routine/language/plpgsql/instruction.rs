@@ -66,6 +66,8 @@ pub(super) enum Op {
     SetFound,
     /// RETURN without a value.
     Return,
+    /// RETURN NEXT without a value.
+    ReturnNext,
     CaseNotFound,
     Guarded(Box<Guarded>),
     /// A loop over a query or a cursor. A round ends where its body does, and the loop with the instruction behind that.
@@ -95,6 +97,7 @@ pub(super) enum Use {
         slice: u32,
     },
     Return,
+    ReturnNext,
 }
 
 #[derive(Clone, Copy)]
@@ -197,6 +200,7 @@ impl Lowering<'_> {
     }
 
     fn action(&mut self, action: Action) {
+        // What encloses other statements adds its own instructions.
         let op = match action {
             Action::Block(block) => return self.block(block),
             Action::If { arms, otherwise } => return self.branches(arms, Some(otherwise)),
@@ -216,6 +220,8 @@ impl Lowering<'_> {
             }
             Action::Return(Some(value)) => Op::Compute(value, Use::Return),
             Action::Return(None) => Op::Return,
+            Action::ReturnNext(Some(value)) => Op::Compute(value, Use::ReturnNext),
+            Action::ReturnNext(None) => Op::ReturnNext,
             other => Op::Statement(Box::new(other)),
         };
         self.add(op);

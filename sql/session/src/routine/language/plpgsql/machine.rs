@@ -12,7 +12,7 @@ use super::instruction::{Bound, Op, RETURNED, Use};
 use super::null_not_allowed;
 use super::plain_call::Caller;
 use super::program::Prepared;
-use super::returns::not_composite;
+use super::returns::{ResultType, not_composite};
 use super::session_program::Resolved;
 use super::user_casts::cast_function;
 use super::word::store;
@@ -36,7 +36,7 @@ pub(super) struct Machine<'m, 'f> {
     pub frame: &'m mut Frame<'f>,
     pub caller: Caller<'m>,
     /// What the function returns.
-    pub returns: SqlType,
+    pub wanted: &'m ResultType<'m>,
 }
 
 impl Machine<'_, '_> {
@@ -100,6 +100,10 @@ impl Machine<'_, '_> {
                 self.frame.returned = (Datum::Null, SqlType::UNKNOWN);
                 RETURNED
             }
+            Op::ReturnNext => {
+                self.return_outputs();
+                at + 1
+            }
             Op::CaseNotFound => {
                 return Err(SqlError::new(sqlstate::CASE_NOT_FOUND, "case not found")
                     .with_hint("CASE statement is missing ELSE part."));
@@ -111,7 +115,7 @@ impl Machine<'_, '_> {
     #[inline(always)]
     fn compute_and_take(&mut self, at: usize, sql: &Sql, usage: &Use) -> SqlResult<Option<usize>> {
         let Some(formula) = self.resolved.formula(sql) else { return Ok(None) };
-        let (from, to) = (formula.ty, usage.wanted(self.frame, self.returns));
+        let (from, to) = (formula.ty, usage.wanted(self.frame, self.wanted.ty));
         let is_same = to.is_some_and(|to| to.oid == from.oid);
         if !is_same && to.is_some_and(|to| self.has_user_cast(formula, to)) {
             return Ok(None);
@@ -159,15 +163,18 @@ impl Machine<'_, '_> {
         (sql, formula): (&Sql, &Formula),
         usage: &Use,
     ) -> SqlResult<Option<usize>> {
-        let mut result = formula.evaluate(&self.frame.values, &self.caller);
+        let mut result = match &formula.prepared.array_change {
+            None => formula.evaluate(&self.frame.values, &self.caller),
+            Some(change) => match self.change_by_formula(formula, change).transpose() {
+                Some(whole) => whole,
+                None => return Ok(Some(at + 1)),
+            },
+        };
         formula.release(self.frame);
+
         let Ok(value) = &mut result else {
             return self.failed(formula, result).transpose().map(|_| None);
         };
-
-        if formula.prepared.array_change.is_some() && self.change_array(&formula.prepared, value)? {
-            return Ok(Some(at + 1));
-        }
         self.take(at, (sql, &formula.prepared), usage, (value, formula.ty)).map(Some)
     }
 
@@ -239,12 +246,13 @@ impl Machine<'_, '_> {
                 self.frame.begin_loop(*depth, LoopState::Elements(elements));
             }
             Use::Return => {
-                if is_row(self.returns) && !matches!(value, Datum::Null) && !is_row(from) {
+                if is_row(self.wanted.ty) && !matches!(value, Datum::Null) && !is_row(from) {
                     return Err(not_composite());
                 }
                 self.frame.returned = (value, from);
                 return Ok(RETURNED);
             }
+            Use::ReturnNext => self.return_next(value, from)?,
         }
         Ok(at + 1)
     }
@@ -275,7 +283,7 @@ impl Use {
             Use::Assign { place, .. } | Use::Initialize(place) => frame.type_of(place),
             Use::JumpUnless(_) => Some(SqlType::BOOL),
             Use::Bound { .. } => Some(SqlType::INT4),
-            Use::Return => Some(returns),
+            Use::Return | Use::ReturnNext => Some(returns),
             Use::Operand(_) | Use::Elements { .. } => None,
         }
     }

@@ -130,7 +130,10 @@ pub(super) async fn run(call: Call<'_>) -> SqlResult<ResultRows> {
     let has_returned = interpreter.body().await?;
     let rows = match call.function.returns_set {
         // RETURN NEXT and RETURN QUERY have gathered these rows.
-        true => Ok(std::mem::take(&mut interpreter.rows)),
+        true => {
+            interpreter.add_rows(Vec::new()).await?;
+            Ok(std::mem::take(&mut interpreter.rows))
+        }
         false => interpreter.result(has_returned).map(|result| vec![result.into_row()].into()),
     };
     drop(interpreter);

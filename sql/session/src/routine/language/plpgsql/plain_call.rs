@@ -137,19 +137,20 @@ impl CallSite {
         let resolved = self.callee.get()?.upgrade()?;
         let program = &*resolved.program;
 
-        let mut frame = Frame::new(&program.variables);
+        let mut frame = Frame::unfilled(&program.variables);
+        frame.fill();
         for (variable, value) in program.inputs.iter().zip(args) {
             std::mem::swap(&mut frame.values[*variable], value);
         }
+        let wanted = ResultType::of(function);
         let caller = Caller { depth: caller.depth + 1, ..*caller };
         let mut machine =
-            Machine { resolved: &resolved, frame: &mut frame, caller, returns: function.returns };
+            Machine { resolved: &resolved, frame: &mut frame, caller, wanted: &wanted };
         let mut at = 0;
         if machine.run(&mut at, &(0..program.instructions.list.len())).ok()? != Stop::Left {
             return None;
         }
 
-        let wanted = ResultType::of(function);
         let result = result_of(program, &mut frame, at == RETURNED, &wanted, caller.settings);
         Some(result?.ok()?.into_value(function))
     }

@@ -3,10 +3,11 @@
 use super::Interpreter;
 use super::context::added;
 use super::frame::{Frame, converted};
+use super::machine::Machine;
 use super::program::Program;
 use super::run::{StatementResult, statement_line};
 use crate::routine::language::{columns, is_procedure, value_of_row};
-use grammar::plpgsql::{Query, Sql, is_row};
+use grammar::plpgsql::{Query, is_row};
 use plan::HostFunction;
 use std::sync::Arc;
 use types::{Datum, Oid, Record, Settings, SqlError, SqlResult, SqlType, oid, sqlstate};
@@ -57,47 +58,48 @@ impl CallResult {
     }
 }
 
-impl Interpreter<'_> {
-    /// RETURN NEXT.
-    pub(super) async fn next_row(&mut self, value: Option<&Sql>) -> SqlResult<()> {
-        // Without an expression the row is made of the OUT parameters.
-        let Some(sql) = value else {
-            let (outputs, width) = (outputs(self.program, &self.frame), self.wanted.columns.len());
+impl Machine<'_, '_> {
+    /// RETURN NEXT without an expression: the row is made of the OUT parameters.
+    pub(super) fn return_outputs(&mut self) {
+        let (outputs, width) =
+            (outputs(&self.resolved.program, self.frame), self.wanted.columns.len());
 
-            // The columns of a function with a single one are the fields of that.
-            let row = match outputs.as_slice() {
-                [Datum::Record(record)] if width > 0 => record.values.clone(),
-                [Datum::Null] if width > 0 => vec![Datum::Null; width],
-                _ => outputs,
-            };
-            return self.add_rows([row]).await;
-        };
+        // The columns of a function with a single one are the fields of that.
+        self.frame.next_rows.push_back(match outputs.as_slice() {
+            [Datum::Record(record)] if width > 0 => record.values.clone(),
+            [Datum::Null] if width > 0 => vec![Datum::Null; width],
+            _ => outputs,
+        });
+    }
 
-        let value = self.value(sql).await?;
-        let (value, from) = self.cast_by_user(value, self.wanted.ty).await?;
-        let row = match value {
-            value if self.wanted.columns.is_empty() => {
-                vec![converted(value, from, self.wanted.ty, &self.settings)?]
+    /// RETURN NEXT with a value.
+    pub(super) fn return_next(&mut self, value: Datum, from: SqlType) -> SqlResult<()> {
+        let wanted = self.wanted;
+        self.frame.next_rows.push_back(match value {
+            value if wanted.columns.is_empty() => {
+                vec![converted(value, from, wanted.ty, self.caller.settings)?]
             }
             // NULL as a row has NULL in every column.
-            Datum::Null => vec![Datum::Null; self.wanted.columns.len()],
+            Datum::Null => vec![Datum::Null; wanted.columns.len()],
             Datum::Record(record) => {
-                let what = "wrong record type supplied in RETURN NEXT";
-                check(&columns::of_row(&record.row_type), self.wanted.columns, what)?;
+                let fields = record.row_type.fields.iter().map(|field| field.ty);
+                check(fields, wanted.columns, "wrong record type supplied in RETURN NEXT")?;
                 record.values.clone()
             }
             _ => return Err(not_composite()),
-        };
-
-        self.add_rows([row]).await
+        });
+        Ok(())
     }
+}
 
-    async fn add_rows(
-        &mut self,
-        rows: impl IntoIterator<Item = Vec<Datum>, IntoIter: Send>,
-    ) -> SqlResult<()> {
-        let shared = self.shared;
-        self.rows.extend(rows, || shared.limits()).await
+impl Interpreter<'_> {
+    /// Adds the rows of RETURN NEXT so far to the result, and then these.
+    pub(super) async fn add_rows(&mut self, rows: Vec<Vec<Datum>>) -> SqlResult<()> {
+        // One by one, because a handler may catch a cancel that comes between two of them.
+        let (shared, waiting) = (self.shared, &mut self.frame.next_rows);
+        self.rows
+            .extend(std::iter::from_fn(|| waiting.pop_front()).chain(rows), || shared.limits())
+            .await
     }
 
     /// RETURN QUERY. If a handler catches its error, the rows before that stay in the result, as in PostgreSQL.
@@ -147,7 +149,8 @@ impl Interpreter<'_> {
             columns => columns,
         };
         let what = "structure of query does not match function result type";
-        check(&columns, wanted, what).map_err(|error| added(error, &statement_line(shown)))?;
+        check(columns.iter().map(|(_, ty)| *ty), wanted, what)
+            .map_err(|error| added(error, &statement_line(shown)))?;
 
         let count = rows.len() + later.count();
         loop {
@@ -226,7 +229,7 @@ fn final_row(
     }
 
     let what = "returned record type does not match expected record type";
-    check(&columns::of_row(&record.row_type), wanted.columns, what)?;
+    check(record.row_type.fields.iter().map(|field| field.ty), wanted.columns, what)?;
     let row_type = columns::row_type(wanted.columns);
     let record = Record { row_type: Arc::new(row_type), values: record.values.clone() };
     Ok(Datum::Record(Arc::new(record)))
@@ -244,7 +247,7 @@ pub(super) fn not_composite() -> SqlError {
 
 /// The columns that there are against those of the function.
 fn check(
-    found: &[(String, SqlType)],
+    found: impl ExactSizeIterator<Item = SqlType>,
     wanted: &[(String, SqlType)],
     message: &str,
 ) -> SqlResult<()> {
@@ -254,12 +257,12 @@ fn check(
         return Err(mismatch(other_width(found.len(), wanted.len())));
     }
 
-    for (at, ((_, found), (_, wanted))) in (1..).zip(found.iter().zip(wanted)) {
+    for (at, (found, (_, wanted))) in (1..).zip(found.zip(wanted)) {
         // A column `numeric` takes a `numeric(10, 2)`, but not the other way round.
         let is_same = found.oid == wanted.oid
             && (wanted.typmod < 0 || found.typmod == wanted.typmod || found.oid == oid::RECORD);
         if !is_same {
-            return Err(mismatch(other_type(*found, *wanted, at)));
+            return Err(mismatch(other_type(found, *wanted, at)));
         }
     }
     Ok(())
