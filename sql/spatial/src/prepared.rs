@@ -2,8 +2,9 @@
 //! because a query tests one of them against many rows.
 
 use crate::format::wkb;
-use crate::model::Shape;
-use crate::planar::edges::Edges;
+use crate::model::{Coord, Shape};
+use crate::planar::edges::{Edges, Location};
+use crate::planar::stored;
 use crate::rect::Rect;
 use crate::sphere::arcs::Arcs;
 use crate::sphere::bounds::Cuboid;
@@ -83,17 +84,12 @@ struct Kept {
 
 struct Entry {
     value: Bytes,
+    /// `None` if it is empty.
+    rect: Option<Rect>,
     last_use: u64,
-    /// How often a point was tested against its bytes.
+    /// How many points within its box were tested.
     passes: u32,
     prepared: Option<Arc<Prepared>>,
-}
-
-impl Entry {
-    fn count_pass(&mut self) -> (u32, Option<Arc<Prepared>>) {
-        self.passes = self.passes.saturating_add(1);
-        (self.passes, self.prepared.clone())
-    }
 }
 
 /// A hash of some bytes from all over a value.
@@ -126,9 +122,14 @@ impl Kept {
     }
 
     /// Returns the entries that have made room, to be freed after the lock is released.
-    fn insert(&mut self, value: &Bytes, prepared: Option<Arc<Prepared>>) -> Vec<Entry> {
+    fn insert(
+        &mut self,
+        value: &Bytes,
+        rect: Option<Rect>,
+        prepared: Option<Arc<Prepared>>,
+    ) -> Vec<Entry> {
         self.clock += 1;
-        let entry = Entry { value: value.clone(), last_use: self.clock, passes: 0, prepared };
+        let entry = Entry { value: value.clone(), rect, last_use: self.clock, passes: 0, prepared };
         let mut evicted = Vec::from_iter(self.entries.insert(fingerprint(value), entry));
         self.bytes += value.len();
         self.bytes -= evicted.first().map_or(0, |own| own.value.len());
@@ -157,8 +158,8 @@ fn may_keep(value: &Bytes) -> bool {
     (KEPT_FROM..=KEPT_BYTES_MAX).contains(&value.len())
 }
 
-fn keep(value: &Bytes, prepared: Option<Arc<Prepared>>) {
-    let evicted = kept().insert(value, prepared);
+fn keep(value: &Bytes, rect: Option<Rect>, prepared: Option<Arc<Prepared>>) {
+    let evicted = kept().insert(value, rect, prepared);
     drop(evicted);
 }
 
@@ -189,29 +190,37 @@ fn prepare_from(value: &Bytes, kept_from: usize) -> SqlResult<Operand> {
     }
 
     let prepared = Arc::new(Prepared::new(wkb::read(value)?));
-    keep(value, Some(prepared.clone()));
+    keep(value, prepared.rect, Some(prepared.clone()));
     Ok(Operand::Kept(prepared))
 }
 
-/// Counts the test of a point. `None` as long as a [pass over the bytes](crate::planar::stored) is the cheaper way.
-pub(crate) fn if_frequent(value: &Bytes) -> Option<Operand> {
+/// Where a point lies in a polygon or multipolygon: by its box, by a pass over its bytes, or by its edges once it has had many
+/// passes. `None` where [`stored::locate`] gives that.
+pub(crate) fn locate(value: &Bytes, at: Coord) -> Option<Location> {
     if !may_keep(value) {
-        return None;
+        return stored::locate(value, at);
     }
-    let Some((passes, prepared)) = kept().find(value).map(Entry::count_pass) else {
-        keep(value, None);
-        return None;
-    };
-    match prepared {
-        Some(prepared) => Some(Operand::Kept(prepared)),
-        None => (passes > PASSES_MAX).then(|| prepare(value).ok()).flatten(),
+
+    let known = kept().find(value).map(|own| {
+        let is_near = own.rect.is_some_and(|rect| rect.meets(&Rect::at(at)));
+        own.passes = own.passes.saturating_add(is_near.into());
+        is_near.then_some(own.prepared.is_some() || own.passes > PASSES_MAX)
+    });
+    match known {
+        Some(None) => Some(Location::Outside),
+        Some(Some(true)) => Some(prepare(value).ok()?.edges().locate(at)),
+        Some(Some(false)) => stored::locate(value, at),
+        None => {
+            keep(value, Some(stored::rect(value)?), None);
+            stored::locate(value, at)
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Body, Coord, Frame};
+    use crate::model::{Body, Frame};
 
     fn polygon(number: u32, vertices: u32) -> Bytes {
         let vertex = |at: u32| Coord::new(f64::from(at % vertices), f64::from(number));
@@ -222,9 +231,17 @@ mod tests {
     #[test]
     fn polygons_that_take_turns_are_prepared_once_they_are_frequent() {
         let polygons: Vec<Bytes> = (0..50).map(|number| polygon(number, 100)).collect();
-        let prepared = || polygons.iter().filter_map(if_frequent).count();
-        assert_eq!((0..=PASSES_MAX).map(|_| prepared()).sum::<usize>(), 0);
-        assert_eq!(prepared(), polygons.len());
+        let test_all = || {
+            // Each polygon has one of these points in its box.
+            for at in (0..50).map(|number| Coord::new(1.0, f64::from(number))) {
+                let found = polygons.iter().filter(|own| locate(own, at) == Some(Location::Border));
+                assert_eq!(found.count(), 1);
+            }
+        };
+
+        (0..PASSES_MAX).for_each(|_| test_all());
+        assert!(!polygons.iter().any(is_ready));
+        (0..2).for_each(|_| test_all());
         assert!(polygons.iter().all(is_ready));
     }
 
@@ -232,9 +249,9 @@ mod tests {
     fn the_values_that_were_used_last_stay_within_the_bounds() {
         for vertices in [100, 10_000] {
             let (mut kept, first) = (Kept::EMPTY, polygon(0, vertices));
-            kept.insert(&first, None);
+            kept.insert(&first, None, None);
             for number in 1..600 {
-                kept.insert(&polygon(number, vertices), None);
+                kept.insert(&polygon(number, vertices), None, None);
                 assert!(kept.find(&first).is_some());
                 assert!(kept.entries.len() <= KEPT_MAX && kept.bytes <= KEPT_BYTES_MAX);
             }

@@ -6,6 +6,7 @@
 use super::edges::{Edge, Location};
 use crate::format::wkb::{self, StoredRing};
 use crate::model::Coord;
+use crate::rect::Rect;
 
 /// `None` if the value is no polygon or multipolygon, or if the point lies in a hole outside its shell.
 pub(crate) fn locate(value: &[u8], at: Coord) -> Option<Location> {
@@ -34,6 +35,20 @@ pub(crate) fn locate(value: &[u8], at: Coord) -> Option<Location> {
     })?;
     add(polygon);
     is_valid.then_some(found)
+}
+
+/// The box of the shells, in X and Y. `None` if there are none.
+pub(crate) fn rect(value: &[u8]) -> Option<Rect> {
+    let (mut low, mut high) = (Coord::new(f64::MAX, f64::MAX), Coord::new(f64::MIN, f64::MIN));
+    wkb::each_ring(value, |number, ring| {
+        if number == 0 {
+            for at in ring.vertices() {
+                (low.x, low.y) = (low.x.min(at.x), low.y.min(at.y));
+                (high.x, high.y) = (high.x.max(at.x), high.y.max(at.y));
+            }
+        }
+    })?;
+    (low.x <= high.x).then_some(Rect { low, high })
 }
 
 /// A ring that is open counts as closed.
@@ -74,6 +89,10 @@ mod tests {
         ] {
             let shape = format::parse(text).unwrap();
             let (stored, edges) = (wkb::stored(&shape).unwrap(), Edges::of(&shape.body));
+            assert_eq!(
+                rect(&stored).map(|own| own.extent()),
+                shape.body.rect().map(|own| own.extent())
+            );
             for place in 0..19 * 19 {
                 let [x, y] = [place / 19, place % 19].map(|own| f64::from(own - 1) / 2.0);
                 let at = Coord::new(x, y);

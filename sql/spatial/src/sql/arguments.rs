@@ -4,7 +4,6 @@ use crate::errors::failed;
 use crate::format::wkb;
 use crate::model::{Body, Coord, Frame, Kind, Shape};
 use crate::planar::edges::Location;
-use crate::planar::stored;
 use crate::prepared::{self, Operand};
 use crate::rect::Rect;
 use bytes::Bytes;
@@ -86,11 +85,7 @@ impl Arguments<'_> {
             return None;
         }
 
-        match prepared::if_frequent(polygon) {
-            Some(own) if own.rect?.meets(&Rect::at(at)) => Some(own.edges().locate(at)),
-            Some(_) => Some(Location::Outside),
-            None => stored::locate(polygon, at),
-        }
+        prepared::locate(polygon, at)
     }
 
     /// `None` for an empty point.
