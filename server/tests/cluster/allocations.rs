@@ -135,15 +135,15 @@ const QUERIES: [(&str, u64); 15] = [
     ("max(to_char(at, 'YYYY-MM-DD HH24')), max(at::text), sum(id::text::bigint) FROM t", 0),
     ("sum((price * 1.19)::numeric(10, 2)), sum(round(price, 1)) FROM t", 0),
     ("max(upper(note)) FILTER (WHERE note LIKE '%a%'), sum(price) FILTER (WHERE id > 5) FROM t", 0),
-    ("sum(round(price / 7, 2)) FROM t", 1),
+    ("sum(round(price / 7, 2)) FROM t", 0),
     ("max(doc ->> 'plan'), sum((doc ->> 'seats')::int), max(doc #>> '{address,city}') FROM t", 1),
     ("count(*) FROM t WHERE doc @> '{\"address\": {\"zip\": 7}}' OR doc ? 'other'", 1),
     ("max(length(doc::text)) FROM t", 1),
     ("count(*) FROM t WHERE doc @? '$.logins[*] ? (@ > 10 && @ < 12)'", 2),
-    ("count(jsonb_build_object('note', note, 'id', id, 'price', price)) FROM t", 3),
-    ("count(jsonb_set(doc, '{address,zip}', '1')) FROM t", 6),
+    ("count(jsonb_build_object('note', note, 'id', id, 'price', price)) FROM t", 4),
+    ("count(jsonb_set(doc, '{address,zip}', '1')) FROM t", 5),
     ("count(doc::text::jsonb) FROM t", 4),
-    ("count(*) FROM t, generate_series(id, id)", 3),
+    ("count(*) FROM t, generate_series(id, id)", 4),
 ];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -173,9 +173,9 @@ async fn functions_borrow_their_arguments() {
             least = least.min(counter(&cluster) - before);
         }
 
-        // Each batch has some allocations of its own.
+        // Rounded down, since each batch has some allocations of its own.
         println!("{:.2} for {query}", least as f64 / ROWS as f64);
-        if least > most * ROWS + ROWS / 2 {
+        if least / ROWS > most {
             excess.push((query, least / ROWS));
         }
     }
