@@ -33,8 +33,12 @@ impl LoadedVersions {
         Ok(())
     }
 
-    /// `None` if the span is taken, or the disk fails. A batch will do then, or meet the same failure.
+    /// `None` if the span is taken, compactions lag, or the disk fails. A batch will do then, or meet the same failure.
     pub(crate) fn write_files(&self, engine: &Engine) -> Option<SortedFiles> {
+        // During a compaction each file may stay in the first level, and many of them there would stall all writes.
+        if engine.has_compaction_backlog() {
+            return None;
+        }
         let mut files = engine.sorted_files(&self.rows.span.clone().into()).ok()??;
         self.each(|entry| files.put(&entry.key, &entry.value)).ok()?;
         files.close().ok()?;

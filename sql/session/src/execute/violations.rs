@@ -190,7 +190,7 @@ pub fn overlapping_neighbours(
     let (mut equal, mut range) = (Vec::new(), None);
     for (at, (key, name)) in index.columns.iter().zip(&names).enumerate() {
         let ty = types::base_oid(table.column(key.column)?.ty.oid);
-        let is_range = types::subtype_of(ty).is_some() && types::range_of(ty).is_none();
+        let is_range = types::subtype_of(ty).is_some();
         let is_sortable = ty == types::oid::UUID
             || types::type_by_oid(ty).is_some_and(|info| "BDENST".contains(info.category));
 
