@@ -30,6 +30,10 @@ pub(crate) fn holds(
     violation: &dyn Fn() -> SqlError,
 ) -> SqlResult<Datum> {
     let (shared, role) = (&view.shared, view.lent.unwrap_or(view.role));
+    if shared.domain_checks.is_in_trial.load(Ordering::Relaxed) {
+        return Err(SqlError::internal("a trial calls no function of a domain"));
+    }
+
     let code_depth = shared.code_depth.load(Ordering::Relaxed);
     let entry = || [(types::tuple::encode([(1, value)].into_iter()), value.clone())];
     let is_same = |own: &&mut PendingCheck| {

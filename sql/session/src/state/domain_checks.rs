@@ -12,6 +12,8 @@ pub(crate) struct PendingChecks {
     has_any: AtomicBool,
     pub(crate) checks: Mutex<Vec<PendingCheck>>,
     depth: AtomicU32,
+    /// A plain call of PL/pgSQL runs. It may have no effect, and the functions of a condition may have any.
+    pub(crate) is_in_trial: AtomicBool,
 }
 
 /// Lives while a check runs, which may leave further ones.

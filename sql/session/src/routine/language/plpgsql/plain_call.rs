@@ -7,6 +7,7 @@
 //! that has no plan yet, an error, or after too many rounds. The session then makes the call from its start, and only that
 //! call plans, checks privileges and reports errors.
 
+use super::control::LOOK_EVERY;
 use super::frame::Frame;
 use super::instruction::RETURNED;
 use super::machine::{Machine, Stop};
@@ -57,7 +58,14 @@ impl<'a> Caller<'a> {
     pub(super) fn spend(&self) -> bool {
         let left = self.fuel.load(Relaxed).saturating_sub(1);
         self.fuel.store(left, Relaxed);
-        left > 0
+        left > 0 && (!left.is_multiple_of(LOOK_EVERY) || self.may_go_on())
+    }
+
+    /// A round may take long. A trial can neither pause nor fail, so it leaves both to the session.
+    #[cold]
+    fn may_go_on(&self) -> bool {
+        let shared = &self.scope.view.shared;
+        !shared.is_time_slice_over() && shared.interrupted().is_none()
     }
 
     pub(super) fn functions(&self) -> &'a dyn FunctionEnv {
@@ -112,8 +120,12 @@ impl CallSite {
             return None;
         }
 
+        let is_in_trial = &scope.view.shared.domain_checks.is_in_trial;
+        is_in_trial.store(true, Relaxed);
         let value =
             self.call(args, &Caller { scope, settings, fuel, depth: 0, allows_effects: false });
+        is_in_trial.store(false, Relaxed);
+
         let skipped = match value {
             Some(_) => 0,
             None => (self.skipped.load(Relaxed) * 2 + 1).min(SKIPPED_MAX),
