@@ -119,7 +119,7 @@ impl LookupOp {
         }
 
         // All keys of the batch are fetched together, which saves requests.
-        self.lookup.fetch(scan, cx).await?;
+        self.lookup.fetch_within(scan, usize::MAX, cx).await?;
         let read = self.lookup.rows.len() as u64;
         let right = self.right_rows(scan, cx).await?;
         cx.state.note_step(read);
@@ -290,7 +290,13 @@ impl Lookup {
         }));
     }
 
-    async fn fetch(&mut self, scan: &Scan, cx: &mut Cx<'_>) -> ExecResult<()> {
+    /// False if its spans have more than so many rows.
+    async fn fetch_within(
+        &mut self,
+        scan: &Scan,
+        rows_max: usize,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<bool> {
         if self.spans.is_empty() {
             // Several left rows may look for the same key.
             self.asked.extend_from_slice(&self.keys);
@@ -301,14 +307,15 @@ impl Lookup {
             Lookup::add(&mut self.rows, found.filter_map(|(key, value)| Some((key, value?))));
         } else if !self.read_local_spans(cx).await? {
             self.rows.clear();
-            let found = Box::pin(cx.txn.probe(disjoint(self.spans.clone()))).await?;
+            let found = Box::pin(cx.txn.probe_within(disjoint(self.spans.clone()), rows_max));
+            let Some(found) = found.await? else { return Ok(false) };
             Lookup::add(&mut self.rows, found);
         }
 
-        match scan.has_all_columns() || self.rows.is_empty() {
-            true => Ok(()),
-            false => self.follow_entries(scan, cx).await,
+        if !scan.has_all_columns() && !self.rows.is_empty() {
+            self.follow_entries(scan, cx).await?;
         }
+        Ok(true)
     }
 
     /// False unless the spans are few, short and on this node.
@@ -374,12 +381,15 @@ impl Lookup {
     }
 }
 
-/// The rows that a scan finds for all these sets, in the order of their places.
+/// Most rows of spans that are read ahead. An estimate says that they are few, but one key may have millions.
+const AHEAD_ROWS_MAX: usize = 16 << 10;
+
+/// The rows that a scan finds for all these sets, in the order of their places; `None` if they are too many.
 pub(super) async fn fetch(
     scan: &Scan,
     sets: &[KeySet],
     cx: &mut Cx<'_>,
-) -> ExecResult<Vec<StoredRow>> {
+) -> ExecResult<Option<Vec<StoredRow>>> {
     let mut lookup = Lookup::default();
     for set in sets {
         match set {
@@ -387,6 +397,5 @@ pub(super) async fn fetch(
             KeySet::Spans(spans) => lookup.spans.extend_from_slice(spans),
         }
     }
-    lookup.fetch(scan, cx).await?;
-    Ok(lookup.rows)
+    Ok(lookup.fetch_within(scan, AHEAD_ROWS_MAX, cx).await?.then_some(lookup.rows))
 }

@@ -215,7 +215,8 @@ fn key_sets(
 
 /// Reads the rows of all key sets for a scan. Answers their bytes.
 async fn read(id: usize, scan: &Scan, sets: &[KeySet], cx: &mut Cx<'_>) -> ExecResult<usize> {
-    let stored = fetch(scan, sets, cx).await?;
+    // Then each scan reads its own rows, part by part.
+    let Some(stored) = fetch(scan, sets, cx).await? else { return Ok(LITTLE_BYTES) };
     cx.state.count_read(id, scan, stored.len() as u64);
 
     let mut found = FxHashMap::default();
