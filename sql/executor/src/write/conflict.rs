@@ -205,7 +205,9 @@ impl Arbitration<'_> {
         let keys = take(&mut self.buffers.keys);
         self.buffers.replaced.clear();
         let mut apart = ExclusionCheck::all(&self.plan.target.table, &self.conflict.indexes, cx)?;
-        if !apart.is_empty() && (SWEPT_ROWS_MIN..=SWEPT_ROWS_MAX).contains(&rows.len()) {
+
+        // With two constraints, a row could wait under one while later rows hold locks under the other.
+        if apart.len() == 1 && (SWEPT_ROWS_MIN..=SWEPT_ROWS_MAX).contains(&rows.len()) {
             Box::pin(self.clear(&mut apart, rows, &keys, cx)).await?;
         }
 
@@ -286,8 +288,12 @@ impl Arbitration<'_> {
         cx: &mut Cx<'_>,
     ) -> ExecResult<()> {
         let (mut proposed, mut start) = (Vec::with_capacity(rows.len()), 0);
+        let mut seen = std::collections::BTreeSet::new();
         for ((_, row), end) in rows.iter().zip(&self.buffers.ends) {
-            proposed.push((&row[..], self.first_taken(&keys[start..*end]).is_none()));
+            // An earlier row of the batch may take one of its keys.
+            let own = &keys[start..*end];
+            let repeated = own.iter().filter(|(_, key)| !seen.insert(key)).count();
+            proposed.push((&row[..], repeated == 0 && self.first_taken(own).is_none()));
             start = *end;
         }
         for constraint in apart {

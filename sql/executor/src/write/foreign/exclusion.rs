@@ -115,7 +115,7 @@ impl ExclusionCheck {
         found.filter(|index| index.is_exclusion()).map(apart).collect()
     }
 
-    /// Locks the values of those proposed rows that conflict neither with a stored row nor with each other, so that they
+    /// Locks the values of the first proposed rows, as far as they conflict neither with a stored row nor with each other, so that they
     /// need no query. Each comes with whether its unique keys are free: a row that is left out should hold no lock.
     pub(in crate::write) async fn clear(
         &mut self,
@@ -137,8 +137,10 @@ impl ExclusionCheck {
         let mut run = QueueRun::new(cx.txn, cx.state.context());
         let mut latest = ViewScope::latest(&mut run).await?;
         let suspects = latest.suspects(target, index, &rows).await?;
-        let is_clear = |at: &usize| proposed[places[*at]].1 && suspects.binary_search(at).is_err();
-        let clear: Vec<usize> = (0..rows.len()).filter(is_clear).collect();
+
+        // A suspect may have to wait. If it held the locks of later rows then, writers in the same order could deadlock.
+        let free = (0..rows.len()).filter(|at| proposed[places[*at]].1);
+        let clear: Vec<usize> = free.take_while(|at| suspects.binary_search(at).is_err()).collect();
         if clear.is_empty() {
             return Ok(());
         }
