@@ -283,11 +283,12 @@ const CODE: [(&str, u64); 6] = [
     ("SELECT spin($1)", 0),
     ("SELECT sum(clamp(g)) FROM generate_series(1, $1) g", 0),
     ("SELECT count(*) FROM generate_series(1, $1) g WHERE outer_call(g) > 0", 0),
-    ("SELECT total(g) FROM generate_series(1, $1) g", 3),
-    ("SELECT count(*) FROM counted($1)", 2),
+    // The aggregate gathers its rows as records before the first step.
+    ("SELECT total(g) FROM generate_series(1, $1) g", 4),
+    ("SELECT count(*) FROM counted($1)", 1),
     (
         "WITH RECURSIVE t(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM t WHERE n < $1) SELECT max(n) FROM t",
-        6,
+        1,
     ),
 ];
 

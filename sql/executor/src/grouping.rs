@@ -63,6 +63,7 @@ impl Arguments {
             Some(rows) if groups.is_empty() => {
                 update(states, &self.columns, Some(&Runs::whole(rows.len())), &[], bytes, context)
             }
+            // The rows that have passed form other runs than the whole batch.
             Some(rows) => {
                 let groups: Vec<usize> = rows.iter().map(|row| groups[*row as usize]).collect();
                 let runs = Runs::new(&groups, places);

@@ -20,7 +20,7 @@ const BLOOM_BITS_PER_KEY: f64 = 10.0;
 /// reads a little slower.
 const FIRST_LEVEL_FILES: (i32, i32) = (48, 96);
 
-/// From so many on, snapshots add no files.
+/// From so many on, snapshots and loads add no files.
 pub(crate) const FIRST_LEVEL_FILES_MANY: u64 = 20;
 
 /// Number of files in the first level at which those with short-lived entries are merged. Later is better: most

@@ -77,6 +77,7 @@ fn check_target(
             format!("slice dimension ({slice}) is out of the valid range 0..{dimensions}");
         return Err(SqlError::new(sqlstate::ARRAY_SUBSCRIPT_ERROR, message));
     }
+
     let is_array = match target {
         Target::Places(places) => matches!(places.as_slice(), [Place::Variable(variable)]
             if types::element_of(types::base_oid(frame.ty(*variable).oid)).is_some()),

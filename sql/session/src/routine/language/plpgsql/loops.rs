@@ -19,6 +19,7 @@ impl Interpreter<'_> {
                         Box::pin(self.start_dynamic_rows(text, using, consumer)).await?
                     }
                 };
+
                 let writes = rows.writes;
                 self.transaction.calls.enter_loop(writes);
                 let next = self.each(target, rows, &all.body).await;
