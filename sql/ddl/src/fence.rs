@@ -269,7 +269,10 @@ impl Ddl<'_> {
                 }
 
                 check_deadlock_again(engine, session, &mut cycles).await?;
-                if cycles > 0 && may_step_back && blocks_own_cycle(engine, session, table).await {
+                if cycles > 0
+                    && may_step_back
+                    && blocks_own_cycle(engine, session, table, cycles).await
+                {
                     return Ok(false);
                 }
             }

@@ -74,10 +74,14 @@ pub fn check_deadlock_again<'a>(
     })
 }
 
-/// True if the session is in a cycle in which another one waits behind its fence of this table.
-pub async fn blocks_own_cycle(engine: &Engine, session: u64, table: Oid) -> bool {
+/// True if the session is in a cycle in which another one waits behind its fence of this table, and will not pass it. `seen`
+/// counts how often there was a cycle.
+///
+/// A waiter of this node passes the fence at its own next look. That keeps the order of the queue, so it gets this chance first.
+pub async fn blocks_own_cycle(engine: &Engine, session: u64, table: Oid, seen: u32) -> bool {
     fresh_cycle(engine, session).await.iter().any(|wait| {
-        wait.for_session == Some((engine.node(), session))
+        (wait.session.0 != engine.node() || seen > 1)
+            && wait.for_session == Some((engine.node(), session))
             && wait.for_table.is_some_and(|(wanted, _)| wanted == table)
     })
 }
