@@ -42,6 +42,8 @@ impl Version {
     pub const WIDENED_INTEGERS: Version = Version(10);
     /// A fragment may take the length of a large value from its reference.
     pub const DEFERRED_LENGTHS: Version = Version(10);
+    /// A request for row locks has a timeout for each of its waits.
+    pub const TIMED_WAITS: Version = Version(10);
 
     /// The version of the previous release, which is the lowest at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(9);

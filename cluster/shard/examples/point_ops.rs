@@ -235,6 +235,7 @@ fn main() {
         let (strength, wait) = (LockStrength::Exclusive, LockWait::Block);
         RangeOp::Lock(LockRequest {
             limit: Default::default(),
+            lock_timeout_ms: Default::default(),
             is_lock_only: Default::default(),
             keys: vec![key],
             strength,

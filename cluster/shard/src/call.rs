@@ -18,6 +18,8 @@ pub(crate) struct Call {
     pub(crate) txn: Option<TxnId>,
     /// All waits of the request end at this time.
     pub(crate) deadline: MonoTime,
+    /// The longest wait for one holder of one key.
+    pub(crate) lock_timeout: Option<Duration>,
     /// It is a step of a merge, for which a frozen range still answers.
     pub(crate) is_merging: bool,
     /// It is a commit that its coordinator can repeat after it has taken a missing lock.
@@ -52,9 +54,17 @@ impl Call {
             epoch,
             txn,
             deadline: MonoTime(u64::MAX),
+            lock_timeout: None,
             is_merging: false,
             is_repeatable_commit: false,
         }
+    }
+
+    /// The same request, for several steps that together are one wait for a lock.
+    pub(crate) fn for_one_wait(&self) -> Call {
+        let end = self.lock_timeout.map_or(self.deadline, |limit| self.now() + limit);
+        let (replica, deadline) = (Arc::clone(&self.replica), self.deadline.min(end));
+        Call { replica, deadline, lock_timeout: None, ..*self }
     }
 
     /// The settings of the store.

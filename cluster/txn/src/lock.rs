@@ -12,6 +12,7 @@ use crate::view::View;
 use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::api::{RangeOp, RangeResponse};
+use base::codec::Since;
 use base::{
     BoxFuture, FingerMap, Key, KvError, KvResult, Span, SpanSet, Timestamp, TxnId, sort_by_keys,
 };
@@ -381,9 +382,12 @@ impl Txn {
 
         // Their range may have split, also during the wait.
         let in_key_order = wait == LockWait::Block;
-        let sending = SendOptions { in_key_order, ..SendOptions::new(Some(id), self.lock_wait()) };
-        let make =
-            |keys: &[Key], _: Attempt| RangeOp::Lock(LockRequest::new(keys.to_vec(), mode, wait));
+        let (in_all, lock_timeout_ms) = self.lock_limits(wait);
+        let sending = SendOptions { in_key_order, ..SendOptions::new(Some(id), in_all) };
+        let make = |keys: &[Key], _: Attempt| {
+            let request = LockRequest::new(keys.to_vec(), mode, wait);
+            RangeOp::Lock(LockRequest { lock_timeout_ms: Since(lock_timeout_ms), ..request })
+        };
 
         // The request may have waited for another transaction, also if that has left no row.
         let scattered = self.core.scatter(keys, sending, make).await;

@@ -31,6 +31,8 @@ pub struct LockRequest {
     /// Unless 0, at most so many are locked, as with [`LockWait::Skip`]. The keys may then have any order, and only the first
     /// ones are answered.
     pub limit: Since<8, u32>,
+    /// Unless 0, the longest wait for one holder of one key. The request's own timeout limits all its waits together.
+    pub lock_timeout_ms: Since<10, u32>,
 }
 
 impl LockRequest {
@@ -45,7 +47,14 @@ impl LockRequest {
             accepts_proposed,
             is_lock_only,
             limit: Since(0),
+            lock_timeout_ms: Since(0),
         }
+    }
+
+    /// The longest wait for one holder of one key.
+    pub fn lock_timeout(&self) -> Option<Duration> {
+        let millis = self.lock_timeout_ms.0;
+        (millis > 0).then(|| Duration::from_millis(millis.into()))
     }
 
     pub fn mode(&self) -> LockMode {
@@ -95,7 +104,7 @@ impl LockStrength {
 /// The reaction to a lock that another transaction holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum LockWait {
-    /// Wait in the key's queue until the request's timeout.
+    /// Wait in the key's queue until the request's timeout, or [`LockRequest::lock_timeout_ms`].
     Block,
     /// NOWAIT: fail with [`crate::KvError::LockNotAvailable`].
     Error,

@@ -156,19 +156,21 @@ impl<'a> IntentCheck<'a> {
     /// transaction has a lock there already does not queue: the others may be waiting for that lock.
     /// The next request leaves when the result is dropped.
     pub(super) async fn wait(
-        mut self,
+        self,
         term: u64,
         owner: &Alive,
         found: &FoundIntents,
     ) -> KvResult<Taken> {
         let key = &owner.key;
-        let (call, txn) = (self.call, self.call.require_txn()?);
+        let (call, txn) = (&self.call.for_one_wait(), self.call.require_txn()?);
+        let IntentCheck { mode, conflicts, passed, .. } = self;
+        let mut check = IntentCheck { call, mode, conflicts, passed };
         let is_holder = found.own.iter().any(|(own, _)| own == key)
             || call.replica.locks().strength_of(key, txn).is_some();
 
         let mut turn = Taken::new(call, txn);
         if !is_holder {
-            let slot = queue_slot(key, owner.txn, self.mode.strength == LockStrength::KeyShared);
+            let slot = queue_slot(key, owner.txn, mode.strength == LockStrength::KeyShared);
             match turn.lock(call, &slot, LockStrength::Exclusive, LockWait::Block).await {
                 Err(KvError::LockNotAvailable { .. }) => {
                     return Err(KvError::LockNotAvailable { key: key.clone() });
@@ -179,15 +181,15 @@ impl<'a> IntentCheck<'a> {
 
         loop {
             let view = call.pin(term).await?;
-            let mut found = self.find(&view, std::slice::from_ref(key))?;
+            let mut found = check.find(&view, std::slice::from_ref(key))?;
             drop(view);
-            let running = self.ask(&mut found).await?;
+            let running = check.ask(&mut found).await?;
             let Some(alive) = running.into_iter().find(|alive| alive.txn == owner.txn) else {
                 return Ok(turn);
             };
 
             call.replica.locks().touch(txn, call.now());
-            self.pause(alive).await?;
+            check.pause(alive).await?;
         }
     }
 

@@ -94,7 +94,10 @@ pub(crate) fn run(mut call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<
         RangeOp::Lock(request) if request.limit.0 > 0 => {
             boxed!(lock_first(request) => Answer::Lock)
         }
-        RangeOp::Lock(request) => boxed!(lock(request) => Answer::Lock),
+        RangeOp::Lock(request) => {
+            call.lock_timeout = request.lock_timeout();
+            boxed!(lock(request) => Answer::Lock)
+        }
         RangeOp::Unlock(request) => boxed!(unlock(request) => done),
         RangeOp::Blockers(request) => boxed!(blockers(request) => Answer::Blockers),
         RangeOp::ListLocks(spans) => {

@@ -10,5 +10,6 @@ pub(crate) mod counts;
 pub(crate) mod probe;
 pub(crate) mod reporter;
 pub(crate) mod table;
+mod timeout;
 pub(crate) mod wait;
 pub(crate) mod watch;

@@ -4,6 +4,7 @@ use crate::call::Call;
 use crate::locks::probe;
 use crate::locks::table::Moment;
 use crate::locks::table::{Requested, Requester};
+use crate::locks::timeout;
 use crate::locks::watch::WaitWatch;
 use crate::replica::Replica;
 use base::Timestamp;
@@ -73,7 +74,16 @@ impl Taken {
             let (asker, granted) = (self.asker, Some(granted));
             let mut place =
                 Place { replica, asker, key, since: now, progress: 0, granted, watched: None };
-            place.wait(call).await?;
+            match call.lock_timeout {
+                None => place.wait(call).await?,
+                Some(limit) => {
+                    let expiry = Box::pin(timeout::expiry(call, key, strength, limit));
+                    match select(Box::pin(place.wait(call)), expiry).await {
+                        Either::Left((granted, _)) => granted?,
+                        Either::Right((error, _)) => return Err(error),
+                    }
+                }
+            }
         }
         self.keys.push(key.clone());
         Ok(true)

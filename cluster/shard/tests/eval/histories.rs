@@ -266,6 +266,7 @@ impl Client {
             let (strength, wait) = (LockStrength::Exclusive, LockWait::Block);
             RangeOp::Lock(LockRequest {
                 limit: Default::default(),
+                lock_timeout_ms: Default::default(),
                 is_lock_only: Default::default(),
                 keys: vec![key.clone()],
                 strength,

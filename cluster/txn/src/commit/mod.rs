@@ -15,6 +15,7 @@
 //! because ranges may have taken the writes already. An interrupt stops a commit only while nothing
 //! was sent that could commit ([`stage`]). After that the caller waits for the outcome.
 
+mod awaited_key;
 mod batches;
 mod cleanup;
 mod commit_ids;
@@ -37,6 +38,7 @@ use crate::read_set::ReadSet;
 use crate::release::{self, Release};
 use crate::run_to_end::RunToEnd;
 use crate::txn::{Isolation, Txn};
+use awaited_key::AwaitedKey;
 use base::api::lock::{LockStrength, LockWait, UNLOCKED_COMMIT_WAIT};
 use base::zoo::Bug;
 use base::{BoxFuture, Key, KvError, KvResult, Timestamp, TxnId};
@@ -136,8 +138,9 @@ impl Txn {
         };
         self.count_as_running(txn);
 
-        let begun = self.core.env.clock.now();
+        let mut awaited = AwaitedKey::default();
         loop {
+            let begun = self.core.env.clock.now();
             let done = self.run_commit(txn, interrupt.as_mut()).await?;
             if let Some(conflict) = done.lost_lock().filter(|_| may_retake && !has_spilled) {
                 return match select(self.retake(done.next.into_lost()), interrupt).await {
@@ -168,8 +171,7 @@ impl Txn {
                 result => return result.map(|at| Commit::Done(Some(at))),
             };
 
-            // `lock_timeout` limits all waits of this commit together.
-            if self.core.env.clock.now().since(begun) >= self.lock_wait() {
+            if self.core.env.clock.now().since(awaited.since(&key, begun)) >= self.lock_wait() {
                 return Err(KvError::LockTimeout { key });
             }
 

@@ -25,9 +25,10 @@ use crate::shortcuts::Shortcuts;
 use crate::view::View;
 use crate::view_scope::SuspendedView;
 use crate::watch::TxnWatch;
+use base::api::lock::LockWait;
 use base::api::ticket::Receipt;
 use base::meta_api::LeaseEpoch;
-use base::{Key, KvResult, NodeId, RangeId, Span, Timestamp, TxnId};
+use base::{Key, KvResult, NodeId, RangeId, Span, Timestamp, TxnId, Version};
 use bytes::Bytes;
 use savepoint::Savepoint;
 use smallvec::SmallVec;
@@ -306,6 +307,17 @@ impl Txn {
     /// How long a lock may be waited for.
     pub(crate) fn lock_wait(&self) -> Duration {
         self.lock_timeout.unwrap_or(LOCK_WAIT_MAX)
+    }
+
+    /// The timeout of a request for locks, and the milliseconds for each of its waits.
+    pub(crate) fn lock_limits(&self, wait: LockWait) -> (Duration, u32) {
+        let has_timers = || self.core.env.transport.active_version() >= Version::TIMED_WAITS;
+        match self.lock_timeout.filter(|_| wait == LockWait::Block && has_timers()) {
+            Some(limit) => {
+                (limit.max(LOCK_WAIT_MAX), u32::try_from(limit.as_millis()).unwrap_or(u32::MAX))
+            }
+            None => (self.lock_wait(), 0),
+        }
     }
 
     /// Takes over the duty to release all locks.

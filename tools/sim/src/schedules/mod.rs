@@ -24,6 +24,7 @@ mod leader_draws;
 mod leaders;
 mod leadership;
 mod leases;
+mod lock_timeouts;
 mod locks;
 mod nodes;
 mod non_voters;
@@ -379,6 +380,10 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         savepoints::locks_go_back_after_a_split_and_a_crash => None,
         savepoints::two_new_leaders_of_meta => Some(Bug::RunningTxnExpires),
         locks::ascending_order_beside_a_spill => Some(Bug::LocksAheadOfIntent),
+        lock_timeouts::each_row_has_its_timeout => None,
+        lock_timeouts::each_intent_has_its_timeout => None,
+        lock_timeouts::each_holder_has_its_timeout => None,
+        lock_timeouts::passing_sharers_prolong_no_wait => None,
         skip_locked::first_free_row => Some(Bug::LockLimitIgnored),
         skip_locked::retry_finds_another_row => Some(Bug::RepeatedLimitKeepsLocks),
         locks::wait_for_an_unresolved_row => None,

@@ -323,6 +323,7 @@ fn lock(args: &mut Words<'_>) -> (Key, RangeOp) {
             rows_only,
             accepts_proposed,
             limit: Default::default(),
+            lock_timeout_ms: Default::default(),
             is_lock_only: Default::default(),
         }),
     )

@@ -2,6 +2,7 @@
 
 use super::entry::Entry;
 use crate::client::Core;
+use crate::commit::awaited_key::AwaitedKey;
 use crate::meta_client::mismatch;
 use crate::sender::SendOptions;
 use base::api::spill::{Boundaries, Sequencing, SpillRequest};
@@ -51,25 +52,28 @@ impl Batch {
     pub(super) async fn write(self: Arc<Self>) -> KvResult<()> {
         let (batch, core, txn) = (&*self, &self.core, self.anchor.txn);
         let gives_way = core.must_give_way(&self.entries, |entry| &entry.key).await;
-        let (begun, mut sent) = (core.env.clock.now(), core.oracle.now().await?);
+        let (mut awaited, mut sent) = (AwaitedKey::default(), core.oracle.now().await?);
         let ts = *self.ts.get_or_init(|| sent);
-        let sending = SendOptions::new(Some(txn), self.limit.min(LOCK_WAIT));
+
+        // The waits of one attempt count as one, so it lasts only a part of `lock_timeout`.
+        let wait = (self.limit / 8).clamp(Duration::from_secs(1), LOCK_WAIT).min(self.limit);
+        let sending = SendOptions::new(Some(txn), wait);
         let sending = SendOptions { gives_way, ..sending };
 
         // What was written in the meantime stays as it is when it is sent again.
         let parts = loop {
+            let begun = core.env.clock.now();
             let make = move |entries: &[&Entry], _| batch.request(entries, ts, sent);
             match core.scatter(self.entries.iter().collect(), sending, make).await.complete() {
                 // The leader is new, or a rollback has passed.
                 Err(KvError::SnapshotTooOld { read_ts, .. }) if read_ts == sent => {
                     sent = core.oracle.now().await?;
                 }
-                Err(KvError::LockNotAvailable { key })
-                    if core.env.clock.now().since(begun) >= self.limit =>
-                {
-                    return Err(KvError::LockTimeout { key });
+                Err(KvError::LockNotAvailable { key }) => {
+                    if core.env.clock.now().since(awaited.since(&key, begun)) >= self.limit {
+                        return Err(KvError::LockTimeout { key });
+                    }
                 }
-                Err(KvError::LockNotAvailable { .. }) => {}
                 // A range says so of a transaction that has ended there.
                 Err(KvError::Cancelled) => return Err(KvError::TxnAborted { txn }),
                 parts => break parts?,
