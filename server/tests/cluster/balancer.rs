@@ -244,7 +244,11 @@ async fn behind_haproxy_a_rolling_restart_fails_no_request() {
             assert!(cluster.ended(i).await.success());
             served_by.take();
             cluster.restart_with(i, &env);
-            eventually("all have clients again", async || served_by.borrow().len() == 3).await;
+
+            // A node that holds most pooled connections gets no new one by `leastconn`. This one holds none.
+            let port = cluster.nodes[i].sql.to_string();
+            eventually("the node has clients again", async || served_by.borrow().contains(&port))
+                .await;
         }
         is_over.set(true);
     };
