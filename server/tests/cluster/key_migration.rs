@@ -1,7 +1,7 @@
 //! The usual move of a primary key from `int` to `bigint`. **A step either lets writers go on, or reads and writes as much
 //! for any size of table** (`docs/design/catalog.md#dropped-primary-keys`).
 
-use crate::common::{Cluster, rows, value};
+use crate::common::{Cluster, eventually, rows, value};
 use std::collections::BTreeMap;
 use tokio_postgres::Client;
 
@@ -101,6 +101,10 @@ async fn no_step_that_stops_writers_passes_over_the_rows() {
     run(&application, "SET lock_timeout = '60s'").await;
     let mut validated = 0;
     for (writers, sql) in STEPS {
+        // A large commit beside a short one leaves intents, whose resolution is no work of the next step.
+        let intents = "SELECT sum(sharddb.count_intents(range_id, 1))::text FROM sharddb.ranges";
+        eventually("no intent is left", async || value(&migration, intents).await == "0").await;
+
         let (read_before, written_before) = (rows_read(&migration).await, keys_written(&cluster));
         if writers == Writers::GoOn {
             run(&migration, &format!("BEGIN; {sql}")).await;
