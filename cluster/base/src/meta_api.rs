@@ -482,6 +482,8 @@ pub struct WaitEdge {
     pub holders: Vec<TxnId>,
     /// The key whose lock it waits for.
     pub key: Key,
+    /// The range in which it waits, and the term of that range's leader.
+    pub term: Since<10, Option<(RangeId, u64)>>,
 }
 
 /// A transaction no longer waits for a key. It may still wait for keys of other ranges.

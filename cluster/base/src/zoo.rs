@@ -22,6 +22,10 @@ pub enum Bug {
     NoLockMark,
     /// The mark of a lock that was lost has the commit timestamp, which may be older than the next lock.
     OldMarkOfLostLock,
+    /// The deadlock detector keeps the waits that a former leader has reported.
+    WaitsOutliveLeader,
+    /// A copy of a commit arrives after another copy was refused, and commits.
+    BarredCommitApplies,
     /// A lease is revoked before its deadline.
     EarlyRevocation,
     /// Locks are given up while a commit of unknown outcome may still arrive.

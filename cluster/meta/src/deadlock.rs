@@ -1,8 +1,7 @@
 //! The deadlock detector: a graph of transactions that wait for each other, in the leader's memory.
 //!
 //! Ranges report a lock wait once it has lasted for some time, and repeat the report while it
-//! lasts. An edge that is not repeated expires. A stale edge can cause a needless retry, but never
-//! a wrong result.
+//! lasts. An edge that is not repeated expires.
 //!
 //! ```text
 //!   t1 ──waits for──► t2 ──waits for──► t3
@@ -15,9 +14,13 @@
 //!
 //! A statement locks rows of several ranges at the same time, so a transaction can wait for several
 //! keys. The graph keeps each of these waits: any of them can be part of a cycle.
+//!
+//! **A wait ends with the term of the leader that has reported it.** A dead leader reports no ends, and its successor
+//! queues the same transactions in another order. Edges of both together would form cycles that never existed.
 
 use base::meta_api::{WaitEdge, WaitEnd};
-use base::{Key, MonoTime, TxnId};
+use base::zoo::Bug;
+use base::{Key, MonoTime, RangeId, TxnId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -32,6 +35,8 @@ const SEARCHED_MAX: usize = 1000;
 #[derive(Debug)]
 pub struct Detector {
     waits: BTreeMap<TxnId, Vec<Wait>>,
+    /// The newest term of each range that has lately reported a wait, and when that knowledge expires.
+    terms: BTreeMap<RangeId, (u64, MonoTime)>,
     expiry: Duration,
     /// The time of the next removal of expired waits. Until then searches ignore them.
     next_sweep: MonoTime,
@@ -41,20 +46,31 @@ pub struct Detector {
 struct Wait {
     key: Key,
     holders: Vec<TxnId>,
+    /// It was reported in the term that [`Detector::terms`] has for this range.
+    range: Option<RangeId>,
     expires: MonoTime,
 }
 
 impl Detector {
     /// An empty graph whose edges live this long.
     pub fn new(expiry: Duration) -> Detector {
-        Detector { waits: BTreeMap::new(), expiry, next_sweep: MonoTime(0) }
+        Detector { waits: BTreeMap::new(), terms: BTreeMap::new(), expiry, next_sweep: MonoTime(0) }
     }
 
     /// Records that a transaction waits, or still waits. If this closes a cycle, the transaction must be
     /// aborted: returns the cycle, beginning with it. Otherwise returns an empty list.
     pub fn wait(&mut self, edge: WaitEdge, now: MonoTime) -> Vec<TxnId> {
         self.sweep(now);
-        let WaitEdge { waiter, holders, key } = edge;
+        let WaitEdge { waiter, holders, key, term } = edge;
+        let range = term.0.map(|(range, _)| range);
+        if let Some((range, term)) = term.0 {
+            self.see_term(range, term);
+            let newest = self.terms.entry(range).or_insert((term, now));
+            if term < newest.0 {
+                return Vec::new();
+            }
+            newest.1 = now + self.expiry;
+        }
 
         // The graph is full. The wait is reported again later, and may find room then.
         if self.waits.len() >= WAITS_MAX && !self.waits.contains_key(&waiter) {
@@ -66,12 +82,12 @@ impl Detector {
         let is_same =
             |wait: &&mut Wait| wait.key == key && wait.holders == holders && wait.expires > now;
         if let Some(known) = waits.iter_mut().find(is_same) {
-            known.expires = now + self.expiry;
+            (known.range, known.expires) = (range, now + self.expiry);
             return Vec::new();
         }
 
         waits.retain(|wait| wait.key != key);
-        waits.push(Wait { key, holders, expires: now + self.expiry });
+        waits.push(Wait { key, holders, range, expires: now + self.expiry });
 
         // The last one in a long queue is in no cycle. A search would walk the whole queue to find that out.
         if self.blocks_no_other(waiter) {
@@ -84,6 +100,16 @@ impl Detector {
         let Some(cycle) = self.cycle(waiter, now) else { return Vec::new() };
         self.waits.remove(&waiter);
         cycle
+    }
+
+    /// A range has a leader in this term. Removes the waits that earlier ones have reported.
+    pub fn see_term(&mut self, range: RangeId, term: u64) {
+        let outdated = self.terms.get_mut(&range).filter(|(newest, _)| *newest < term);
+        let Some((newest, _)) = outdated.filter(|_| !Bug::WaitsOutliveLeader.is_planted()) else {
+            return;
+        };
+        *newest = term;
+        self.retain(|wait| wait.range != Some(range));
     }
 
     /// Removes a wait that has ended.
@@ -117,10 +143,15 @@ impl Detector {
     /// Removes expired waits. Not with every report, as there may be many reports and many waits.
     fn sweep(&mut self, now: MonoTime) {
         if now >= self.next_sweep {
-            self.waits.values_mut().for_each(|waits| waits.retain(|wait| wait.expires > now));
-            self.waits.retain(|_, waits| !waits.is_empty());
+            self.retain(|wait| wait.expires > now);
+            self.terms.retain(|_, (_, expires)| *expires > now);
             self.next_sweep = now + self.expiry / 2;
         }
+    }
+
+    fn retain(&mut self, stays: impl Fn(&Wait) -> bool) {
+        self.waits.values_mut().for_each(|waits| waits.retain(&stays));
+        self.waits.retain(|_, waits| !waits.is_empty());
     }
 
     /// True if certainly no edge leads to the transaction. Always false for a large graph.

@@ -58,6 +58,11 @@ impl MetaService {
         self.in_term(term, |leading| {
             leading.liveness.hear(&heartbeat, self.clock.now());
             leading.usage.hear(&heartbeat.traffic.0, self.clock.now(), window, load_max);
+
+            // A new leader may have no wait to report.
+            for report in &heartbeat.leads {
+                leading.detector.see_term(report.descriptor.range, report.term);
+            }
         })?;
 
         self.report(heartbeat.leads).await?;

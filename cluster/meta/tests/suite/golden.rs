@@ -94,6 +94,7 @@ fn request(words: &[&str]) -> MetaRequest {
             waiter: txn(waiter),
             holders: holders.iter().map(|holder| txn(holder)).collect(),
             key: Key::copy_from(key.as_bytes()),
+            term: Default::default(),
         }),
         [end @ ("granted" | "left"), waiter, key] => MetaRequest::WaitDone(WaitEnd {
             waiter: txn(waiter),

@@ -8,8 +8,9 @@
 
 use crate::call::Call;
 use crate::replica::Env;
+use base::codec::Since;
 use base::meta_api::{WaitEdge, WaitEnd};
-use base::{Key, KvError, KvResult, MonoTime, TxnId};
+use base::{Key, KvError, KvResult, MonoTime, TxnId, Version};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -82,7 +83,10 @@ impl WaitWatch {
         if self.reported.as_ref().is_some_and(|edge| edge.key != *key) {
             self.end(false);
         }
-        let edge = WaitEdge { waiter, holders: holders.to_vec(), key: key.clone() };
+        let has_terms = self.env.peers.active_version() >= Version::RECLAIMED_LOCKS;
+        let term = call.replica.leadership.serving().filter(|_| has_terms);
+        let term = Since(term.map(|term| (call.replica.range, term)));
+        let edge = WaitEdge { waiter, holders: holders.to_vec(), key: key.clone(), term };
         let repetitions = std::mem::take(&mut self.repetitions);
         let repetitions = if self.reported.as_ref() == Some(&edge) { repetitions } else { 0 };
         self.reported = Some(edge.clone());
