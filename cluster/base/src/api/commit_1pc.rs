@@ -36,6 +36,7 @@ pub enum Commit1PcResponse {
     /// Nothing was written: repeat with a timestamp above this one. Either a read at this timestamp
     /// has already missed the write (with `exact`, or beyond the deadline; otherwise the leader
     /// draws a higher timestamp itself), garbage collection has passed `commit_ts`, or the leader cannot draw.
+    /// A retry also gets this answer once all copies with its `commit_ts` are barred.
     TooLate(Timestamp),
 }
 

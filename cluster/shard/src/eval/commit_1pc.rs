@@ -4,8 +4,10 @@
 //! **A repeated commit never applies twice.** Timestamps are unique. So a version at the requested
 //! timestamp, or one that remembers it as requested, was written by an earlier copy of this
 //! request. Every attempt first looks for such a version, as the network may deliver the first copy
-//! last. If a retry is refused, the first attempt can never succeed later either: the transaction
-//! is marked as finished.
+//! last.
+//!
+//! **If a retry is refused, no copy commits later**, under this leader or another one: the refusal leaves a bar
+//! ([`lock_marks`]). So the coordinator knows the outcome, whatever the reason was.
 //!
 //! With `leader_draws` the requested timestamp is old, and serves only for that search
 //! (`docs/design/transactions.md#leader-draws`).
@@ -26,7 +28,7 @@ use base::api::commit_1pc::{Commit1PcRequest, Commit1PcResponse};
 use base::api::{WriteCondition, WriteOp};
 use base::codec::Blob;
 use base::zoo::Bug;
-use base::{Key, KvError, KvResult, Timestamp};
+use base::{Key, KvError, KvResult, Timestamp, Version};
 use futures::future::{Either, select};
 use std::pin::pin;
 use std::time::Duration;
@@ -43,21 +45,57 @@ const PASSING_WRITES_MAX: usize = 64;
 
 pub(super) async fn run(call: &Call, request: Commit1PcRequest) -> KvResult<Commit1PcResponse> {
     tracing::trace!(target: "statement", "commit_1pc::run");
-    let result = commit(call, &request).await;
-    let is_refused = matches!(
-        result,
-        Err(KvError::WriteConflict { .. } | KvError::KeyExists { .. } | KvError::TxnAborted { .. })
-    );
+    match commit(call, &request).await {
+        Err(error) if request.is_retry && !error.is_reroute() && !error.is_ambiguous() => {
+            Box::pin(refuse_retry(call, &request, error)).await
+        }
+        result => result,
+    }
+}
 
-    // The first copy may still be on its way. It must not commit after the caller has heard of a
-    // refusal.
-    if request.is_retry
-        && is_refused
-        && let Some(txn) = call.txn
-    {
+/// The first copy may still be on its way. It must not commit after the caller has heard of a refusal.
+async fn refuse_retry(
+    call: &Call,
+    request: &Commit1PcRequest,
+    error: KvError,
+) -> KvResult<Commit1PcResponse> {
+    let ends_txn = matches!(
+        error,
+        KvError::WriteConflict { .. } | KvError::KeyExists { .. } | KvError::TxnAborted { .. }
+    );
+    if let Some(txn) = call.txn.filter(|_| ends_txn) {
         call.replica.finished.insert(txn);
     }
-    result
+    if call.replica.env.peers.active_version() < Version::RECLAIMED_LOCKS {
+        return Err(error);
+    }
+
+    // That copy may have committed while this one waited.
+    let (term, latched) = (call.leading().await?, latched(request));
+    let latch = latched.acquire(call, request.commit_ts).await;
+    let view = call.pin(term).await?;
+    if let Some(ts) = search(call, &view, request)? {
+        return Ok(committed_before(call, ts));
+    }
+    replicate(&call.replica, &view, latch, lock_marks::bar(call, request)).await?;
+
+    // The coordinator begins anew, and can then wait for a lock or report an error as after any first attempt.
+    if ends_txn { Err(error) } else { Ok(Commit1PcResponse::TooLate(request.commit_ts)) }
+}
+
+fn latched(request: &Commit1PcRequest) -> Latched {
+    let mut latched = Latched::of(&request.writes, key_checks::is_key_check);
+    let tickets = request.receipt.0.iter().map(|receipt| ticket::slot(&receipt.ticket));
+    latched.written.keys.extend(tickets);
+    latched
+}
+
+/// The answer if an earlier copy has committed. That has released the locks only at its own leader.
+fn committed_before(call: &Call, ts: Timestamp) -> Commit1PcResponse {
+    if let Some(txn) = call.txn {
+        call.replica.end_locks(txn, None);
+    }
+    Commit1PcResponse::Committed(ts)
 }
 
 /// Repeats the evaluation until no intent or lock of another transaction blocks it.
@@ -68,13 +106,9 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
         return Ok(Commit1PcResponse::TooLate(request.commit_ts));
     };
 
-    let mut latched = Latched::of(&request.writes, key_checks::is_key_check);
-    latched
-        .written
-        .keys
-        .extend(request.receipt.0.iter().map(|receipt| ticket::slot(&receipt.ticket)));
-
-    let mut conflicts = Conflicts::default();
+    // A new leader knows the locks only when it serves.
+    call.leading().await?;
+    let (latched, mut conflicts) = (latched(request), Conflicts::default());
     let mut foreign = foreign_locks::find(call, &request.writes);
     foreign_locks::omit_duplicates(call, &request.writes, &mut foreign);
 
@@ -84,7 +118,7 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
     {
         // The first attempt has committed and released its locks, so another transaction may hold
         // them now. Do not wait for that one.
-        return Ok(Commit1PcResponse::Committed(ts));
+        return Ok(committed_before(call, ts));
     }
 
     let taken = foreign_locks::wait_for(call, &request.writes, foreign).await?;
@@ -111,7 +145,7 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
                 taken.clear();
                 conflicts.settle(call, intents, Purpose::Write).await?;
             }
-            Evaluated::Committed(ts) => return Ok(Commit1PcResponse::Committed(ts)),
+            Evaluated::Committed(ts) => return Ok(committed_before(call, ts)),
             Evaluated::TooOld(safe_point) => return Ok(Commit1PcResponse::TooLate(safe_point)),
             Evaluated::Allowed { floor, intents, committed } => {
                 // Another transaction may have locked a key meanwhile, and rely on what it has found there.
@@ -191,6 +225,14 @@ fn earlier_commit(
     newest: &[Option<Newest>],
 ) -> KvResult<Option<Timestamp>> {
     let (writes, id) = (&request.writes, request.commit_ts);
+
+    // A transaction that has only locked rows would take its own marks for those of a rival.
+    if request.is_retry
+        && !writes.iter().any(write::leaves_version)
+        && lock_marks::are_left_at(view, writes, id)?
+    {
+        return Ok(Some(id));
+    }
     if !request.leader_draws.0 {
         return write::version_of(view, writes, newest, id);
     }
@@ -226,12 +268,17 @@ async fn done_before(
     call.replica.sequencer.settle(latched.written.latch_spans(), Timestamp::MAX).await;
 
     let view = call.pin(term).await?;
+    search(call, &view, request)
+}
+
+/// The same on a state in which no copy is running.
+fn search(call: &Call, view: &View, request: &Commit1PcRequest) -> KvResult<Option<Timestamp>> {
     view.check_keys(request.writes.iter().map(|write| &write.key))?;
     check_age(call, request)?;
 
     let keys: Vec<&Key> = request.writes.iter().map(|write| &write.key).collect();
-    let newest = write::read_newest(&view, &keys)?;
-    earlier_commit(&view, request, &newest)
+    let newest = write::read_newest(view, &keys)?;
+    earlier_commit(view, request, &newest)
 }
 
 /// The result of checking the request on one state of the data.
@@ -240,7 +287,7 @@ enum Evaluated {
     Blocked(Vec<(Key, Intent)>),
     /// An earlier attempt has written the versions, at this timestamp.
     Committed(Timestamp),
-    /// The requested timestamp is not above the safe point. Nothing was written.
+    /// The requested timestamp is barred, or not above the safe point. Nothing was written.
     TooOld(Timestamp),
     /// All conditions are met. The versions must lie above `floor`. None of the intents is in the way.
     Allowed { floor: Timestamp, intents: Vec<(Key, Intent)>, committed: CommittedIntents },
@@ -272,6 +319,9 @@ fn evaluate(
         && call.replica.finished.contains(txn)
     {
         return Err(KvError::TxnAborted { txn });
+    }
+    if lock_marks::is_barred(call, view, request)? {
+        return Ok(Evaluated::TooOld(request.commit_ts));
     }
 
     if let TicketCheck::Blocked(claim) = ticket::check(call, view, request.receipt.0.as_ref())? {

@@ -7,12 +7,15 @@
 //!
 //! A mark is stored as the record of a transaction that no node runs, anchored at the row. So it is
 //! replicated, split and moved with the row. Garbage collection removes it below the safe point.
+//!
+//! A *bar* is stored in the same way. It says that a one-phase commit was refused, so no copy of it may commit.
 
 use super::latched::Latched;
 use super::write::conflict;
 use crate::call::{Call, View};
 use crate::command::effects::Effects;
 use crate::command::proposal::{Plan, replicate};
+use base::api::commit_1pc::Commit1PcRequest;
 use base::api::lock::LockStrength;
 use base::api::{TxnAnchor, TxnStatus, Write, WriteCondition, WriteOp};
 use base::zoo::Bug;
@@ -24,7 +27,13 @@ fn mark(key: &Key, is_shared: bool) -> TxnAnchor {
     TxnAnchor { txn: TxnId::new(NodeId(0), u64::from(is_shared)), anchor: key.clone() }
 }
 
-/// True for the record of a mark.
+/// The place of the bar of a commit. Its timestamp is unique, and far above the numbers of the two marks.
+fn bar_of(request: &Commit1PcRequest) -> Option<TxnAnchor> {
+    let anchor = request.writes.first()?.key.clone();
+    Some(TxnAnchor { txn: TxnId::new(NodeId(0), request.commit_ts.0), anchor })
+}
+
+/// True for the record of a mark or a bar.
 pub(super) fn is_mark(anchor: &TxnAnchor) -> bool {
     anchor.txn.coordinator() == NodeId(0)
 }
@@ -61,17 +70,51 @@ pub(super) fn leave<'a>(
             // A foreign key check: whoever deletes the row must still hold its lock.
             _ => continue,
         };
-        let record = TxnRecord {
-            status: TxnStatus::Committed(ts),
-            heartbeat: ts,
-            min_commit_ts: Timestamp::ZERO,
-            keys: Vec::new(),
-            entry: Default::default(),
-            spans: Vec::new(),
-        };
-        call.replica.note_lock_mark(ts);
-        effects.put_record(&mark(&write.key, is_shared), &record);
+        put(call, effects, &mark(&write.key, is_shared), ts);
     }
+}
+
+fn put(call: &Call, effects: &mut Effects, place: &TxnAnchor, ts: Timestamp) {
+    let record = TxnRecord {
+        status: TxnStatus::Committed(ts),
+        heartbeat: ts,
+        min_commit_ts: Timestamp::ZERO,
+        keys: Vec::new(),
+        entry: Default::default(),
+        spans: Vec::new(),
+    };
+    call.replica.note_lock_mark(ts);
+    effects.put_record(place, &record);
+}
+
+/// The command that bars a commit. The bar lasts until the safe point refuses its timestamp.
+pub(super) fn bar(call: &Call, request: &Commit1PcRequest) -> Plan {
+    let mut plan = Plan::default();
+    if let Some(place) = bar_of(request) {
+        put(call, &mut plan.effects, &place, request.commit_ts);
+    }
+    plan
+}
+
+pub(super) fn is_barred(call: &Call, view: &View, request: &Commit1PcRequest) -> KvResult<bool> {
+    if request.commit_ts > call.replica.newest_lock_mark() || Bug::BarredCommitApplies.is_planted()
+    {
+        return Ok(false);
+    }
+    let Some(place) = bar_of(request) else { return Ok(false) };
+    Ok(mvcc::record(&view.snapshot, &place)?.is_some())
+}
+
+/// True if a commit at `ts` has left a mark on one of these keys.
+pub(super) fn are_left_at(view: &View, writes: &[Write], ts: Timestamp) -> KvResult<bool> {
+    for write in writes.iter().filter(|write| write.condition != WriteCondition::Present) {
+        let is_shared = matches!(write.condition, WriteCondition::Locked { is_shared: true, .. });
+        let found = mvcc::record(&view.snapshot, &mark(&write.key, is_shared))?;
+        if found.is_some_and(|found| found.heartbeat == ts) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Refuses writes whose lock another transaction has passed.

@@ -250,12 +250,12 @@ impl Client {
             Ok(RangeResponse::Commit1Pc(Commit1PcResponse::Committed(at))) => {
                 history.ack(&[key], at, &value);
             }
-            Ok(other) => panic!("unexpected {other:?}"),
-            Err((_, true)) => history.count("unknown"),
-            Err((_, false)) => {
+            Ok(RangeResponse::Commit1Pc(Commit1PcResponse::TooLate(_))) | Err((_, false)) => {
                 history.count("refused");
                 history.failed.insert(value);
             }
+            Ok(other) => panic!("unexpected {other:?}"),
+            Err((_, true)) => history.count("unknown"),
         }
     }
 

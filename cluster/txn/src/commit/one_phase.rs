@@ -91,7 +91,8 @@ impl CommitJob {
             }
 
             // The first attempt may have committed and released its locks, so that another
-            // transaction has the lock now. Only the same request can find out.
+            // transaction has the lock now. Only the same request can find out. From `Version::RECLAIMED_LOCKS` on,
+            // the leader settles that itself.
             is_retry = true;
             route = self
                 .core

@@ -11,6 +11,7 @@ mod costs;
 mod cron;
 mod delegation;
 mod disks;
+mod failover;
 mod garbage;
 mod giving_way;
 mod hot_spans;
@@ -393,6 +394,9 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         locks::lost_lock_beside_a_sharer => None,
         locks::two_lost_locks => Some(Bug::OldMarkOfLostLock),
         locks::many_share_large_intents => None,
+        failover::wait_ends_with_its_leader => Some(Bug::WaitsOutliveLeader),
+        failover::refused_commit_stays_refused => Some(Bug::BarredCommitApplies),
+        failover::retry_meets_its_own_mark => None,
         locks::shared_intent_outlives_leader_and_coordinator => None,
     ]
 };
