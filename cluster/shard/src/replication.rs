@@ -64,6 +64,11 @@ pub trait Replication: Send + Sync {
     fn confirm_vacancy(&self, _epoch: u64) -> BoxFuture<'static, KvResult<bool>> {
         Box::pin(std::future::ready(Ok(false)))
     }
+    /// True once it is removed, or a large snapshot replaces it. It applies nothing more then. **This holds before any of
+    /// its rows is cleared.**
+    fn is_destroyed(&self) -> bool {
+        false
+    }
     /// The Raft term and the last applied index.
     fn progress(&self) -> (u64, u64);
     /// The highest applied [`crate::command::Trigger::SafePoint`]; `Timestamp::ZERO` at first. It

@@ -43,6 +43,7 @@ pub(super) async fn read<T>(
         catch_up(call, applied).await?;
 
         let view = call.pin_applied()?;
+        check_exists(call)?;
         check_safe_point(call, at)?;
         let read_view = ReadView::new(call, &view, at, &conflicts);
 
@@ -102,10 +103,19 @@ async fn catch_up(call: &Call, index: u64) -> KvResult<()> {
         if call.replica.replication.progress().1 >= index || Bug::FollowerReadsEarly.is_planted() {
             return Ok(());
         }
+        check_exists(call)?;
         call.replica.replication.expedite();
         call.check_deadline()?;
         // The event may come just before the counter is updated, so look again after a short time
         // in any case.
         call.within(PROGRESS_PAUSE, more).await;
     }
+}
+
+/// A destroyed replica never catches up, and its rows may be gone. The sender's next request finds its successor.
+fn check_exists(call: &Call) -> KvResult<()> {
+    if call.replica.replication.is_destroyed() {
+        return Err(KvError::RangeNotFound(call.replica.range));
+    }
+    Ok(())
 }

@@ -150,8 +150,9 @@ pub(super) async fn sorting_node_dies(script: Script) -> Verdict {
     script.cluster.crash(NodeId(3));
     building.await.expect("an end").map_err(|error| format!("the build has failed: {error}"))?;
     script.cluster.restart(NodeId(3));
-    // The check reads every replica, and this node needs a snapshot before it can answer.
-    script.sleep(30_000).await;
+
+    // The check reads every replica. It waits in this node's while a snapshot replaces that.
+    script.sleep(5_000).await;
     check(&mut session).await
 }
 

@@ -99,6 +99,10 @@ impl Replication for RangeReplica {
         future
     }
 
+    fn is_destroyed(&self) -> bool {
+        self.shared.is_destroyed()
+    }
+
     fn progress(&self) -> (u64, u64) {
         (self.shared.raft_term(), self.shared.applied())
     }
