@@ -370,6 +370,8 @@ pub enum Bug {
     RecoverySkipsLog,
     /// Only leaders retain the log for an absent voter.
     FollowerDropsRetainedLog,
+    /// A node that has started retains no log until meta has told it the limits.
+    RestartDropsRetainedLog,
     /// A voter on a live node counts for the majority, however far it lags.
     LaggingVoterCounts,
     /// A node is ready although a peer cannot reach it.

@@ -200,6 +200,7 @@ fn connect(
         scrubbed_millis: AtomicU64::new(0),
         shadows: sql::Shadows::default(),
     });
+    node.retain_logs_from_the_start();
     if let Some(engine) = &node.engine {
         connect_engine(engine, &node);
     }

@@ -4,6 +4,7 @@ use crate::{Node, Reporter};
 use base::KvResult;
 use base::meta_api::{DiskState, MetaRequest, MetaResponse};
 use base::placement::REPAIR_AFTER_MS;
+use base::zoo::Bug;
 use shard::raft::LogRetention;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,6 +20,13 @@ pub(crate) async fn run(node: Arc<Node>, every: Duration, reporter: Reporter) {
 }
 
 impl Node {
+    /// Comes before the first tick of Raft. Meta answers only after an election, and a log that is cut by then is gone.
+    pub(crate) fn retain_logs_from_the_start(&self) {
+        if self.intervals.log_retention.is_some() && !Bug::RestartDropsRetainedLog.is_planted() {
+            self.retain_logs_for(Duration::MAX);
+        }
+    }
+
     /// Retains logs for a node until its replicas would be replaced, unless the disk is short of space.
     pub async fn update_log_retention(&self) -> KvResult<()> {
         let request = MetaRequest::GetSettings { prefix: REPAIR_AFTER_MS.name.into() };
@@ -29,7 +37,11 @@ impl Node {
             _ => None,
         };
 
-        let absence = Duration::from_millis(set.unwrap_or(REPAIR_AFTER_MS.default));
+        self.retain_logs_for(Duration::from_millis(set.unwrap_or(REPAIR_AFTER_MS.default)));
+        Ok(())
+    }
+
+    fn retain_logs_for(&self, absence: Duration) {
         let bytes = match self.store.disks().own() {
             DiskState::Low | DiskState::Full => 0,
             DiskState::Healthy | DiskState::Stalled => {
@@ -37,6 +49,5 @@ impl Node {
             }
         };
         self.raft.retain_logs(LogRetention { absence, bytes });
-        Ok(())
     }
 }

@@ -170,6 +170,7 @@ impl RaftLoop {
         let status = slot.group.status();
         slot.log_bytes =
             raft_log::approximate_bytes(&self.engine, range, status.first..status.last + 1);
+        slot.log_inherited = (status.first <= status.last).then_some(now);
 
         // The only voter need not wait for an election timeout.
         if is_lone {

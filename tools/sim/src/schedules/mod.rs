@@ -225,6 +225,10 @@ pub const SCHEDULES: &[Schedule] = schedules! {
     Mixed, Spills: [
         key_checks::delete_before_many_checks_are_read => Some(Bug::UnlistedChecksIgnored),
     ]
+    Mixed, Placement: [
+        restarts::log_outlives_a_restart => Some(Bug::RestartDropsRetainedLog),
+        restarts::log_outlives_a_start_of_all => None,
+    ]
     Mixed, Garbage: [
         garbage::snapshot_between_two_writes => Some(Bug::CollectorPassesSafePoint),
         garbage::snapshot_between_two_writes => Some(Bug::GarbageRipensEarly),
@@ -341,6 +345,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         repairs::power_fails_during_repairs => None,
         repairs::logs_are_written_anew => None,
         repairs::the_last_copy_stays => None,
+        repairs::the_only_good_copy_lags => None,
         repairs::meta_loses_its_state => None,
         repairs::damaged_nodes_start_together => None,
         repairs::replica_differs_from_the_majority => None,

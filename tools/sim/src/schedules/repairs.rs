@@ -5,6 +5,7 @@ use crate::executor::Owner;
 use crate::workload::number;
 use base::{Key, NodeId, Span, SpanSet, Timestamp};
 use node::Node;
+use shard::raft::LogRetention;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering::Relaxed};
 use std::time::Duration;
@@ -190,6 +191,25 @@ pub(super) async fn the_last_copy_stays(script: Script) -> Verdict {
     require(read.is_err(), format!("a lost row is read as {read:?}"))?;
     script.write(50, 8).await;
     require(script.read(50).await == Some(8), "other rows are not served")
+}
+
+/// It needs the log, since no other replica can send a snapshot, and it is away for longer than logs are retained.
+pub(super) async fn the_only_good_copy_lags(script: Script) -> Verdict {
+    fill(&script).await;
+    let limits = LogRetention { absence: Duration::from_secs(60), bytes: 1 << 30 };
+    VOTERS.iter().for_each(|id| node(&script, *id).raft.retain_logs(limits));
+    script.cluster.crash(NodeId(3));
+    for value in 0..2_500 {
+        script.write(50, value).await;
+    }
+
+    for id in [1, 2] {
+        lose(&script, id, Keyspace::Data, rows(5, 6));
+    }
+    script.sleep(70_000).await;
+    script.cluster.restart(NodeId(3));
+    ends_equal(&script).await?;
+    require(script.read(5).await == Some(7), "a row is lost")
 }
 
 /// Its vote makes the majority while it has no state.

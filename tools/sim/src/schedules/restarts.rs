@@ -59,6 +59,31 @@ pub(super) async fn log_outlives_its_leader(script: Script) -> Verdict {
     require(long_absence(&script).await? == 0, "the range was copied")
 }
 
+/// Node 3 misses more than the usual log. The others restart, and it comes back so much later.
+async fn restart_of_all(script: &Script, millis: u64) -> Verdict {
+    script.cluster.crash(NodeId(3));
+    for value in 0..2_500 {
+        script.write(1, value).await;
+    }
+    [1, 2].into_iter().for_each(|id| script.cluster.crash(NodeId(id)));
+    [1, 2].into_iter().for_each(|id| script.cluster.restart(NodeId(id)));
+    script.sleep(millis).await;
+
+    script.cluster.restart(NodeId(3));
+    script.sleep(5_000).await;
+    require(gets_ready(script).await, "the node does not get ready")?;
+    require(node(script, 3).raft.stats().snapshots_installed == 0, "the range was copied")
+}
+
+pub(super) async fn log_outlives_a_restart(script: Script) -> Verdict {
+    restart_of_all(&script, 20_000).await
+}
+
+/// Nobody is absent, and no follower knows who lags.
+pub(super) async fn log_outlives_a_start_of_all(script: Script) -> Verdict {
+    restart_of_all(&script, 0).await
+}
+
 async fn log_is_given_up(script: &Script, seconds: u64, bytes: u64) -> Verdict {
     for id in [1, 2] {
         node(script, id)

@@ -46,8 +46,9 @@ impl Peers {
     }
 
     /// True while a node is away, and for as long again afterwards. Longer absences than `limit` do not count.
+    /// One whose first heartbeat has not come yet is away.
     pub(crate) fn may_lag(&self, node: NodeId, limit: Duration, now: MonoTime) -> bool {
-        self.nodes.get(&node).is_some_and(|peer| match peer.is_lost {
+        self.nodes.get(&node).is_some_and(|peer| match peer.is_lost || peer.sequence == 0 {
             true => now.since(peer.heard) < limit,
             false => peer.returned.is_some_and(|(at, away)| away < limit && now.since(at) < away),
         })

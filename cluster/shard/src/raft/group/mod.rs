@@ -27,7 +27,7 @@ use crate::raft::members::transfer::TransferJob;
 use crate::raft::snapshot::send::SnapshotSend;
 use crate::raft::stats::GroupView;
 use crate::raft::sync::Unsynced;
-use base::{KvError, NodeId, ReplicaId};
+use base::{KvError, MonoTime, NodeId, ReplicaId};
 use bytes::Bytes;
 use consensus::{Group, GroupConfig, HardState};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -77,6 +77,8 @@ pub(crate) struct Slot {
     pub(crate) unsynced: VecDeque<Unsynced>,
     /// About how many bytes the log holds.
     pub(crate) log_bytes: u64,
+    /// When the log was found on the disk, unless it has had its usual size since. It may have been retained for a voter.
+    pub(crate) log_inherited: Option<MonoTime>,
     /// Number of idle ticks.
     pub(crate) idle_ticks: u64,
     /// The tick at which a statement has last used it.
@@ -124,6 +126,7 @@ impl Slot {
             written_hard_state: HardState::default(),
             unsynced: VecDeque::new(),
             log_bytes: 0,
+            log_inherited: None,
             idle_ticks: 0,
             used_at: None,
             eager_ticks: 0,

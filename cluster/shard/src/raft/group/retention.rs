@@ -2,6 +2,9 @@
 //!
 //! **Within the limits of [`LogRetention`], no replica drops an entry that an absent voter may lack.** Followers retain too,
 //! as any of them may lead when the voter returns. Safety does not depend on it: a snapshot replaces what is missing.
+//!
+//! A damaged store may be unable to send one, and the absent voter may have the only good copy. It can give that only once it
+//! has caught up. So such a store retains its logs for any absence, as far as it has room.
 
 use crate::cut::bytes_in;
 use crate::raft::error::RaftError;
@@ -46,7 +49,10 @@ impl RaftLoop {
 
         if !slot.group.is_leader() {
             let descriptor = slot.shared.descriptor();
-            let may_lag = descriptor.voters().any(|node| self.peers.may_lag(node, absence, now));
+
+            // After a restart a follower does not know for whom it has retained the log, nor how far that one is.
+            let may_lag = slot.log_inherited.is_some_and(|at| now.since(at) < absence)
+                || descriptor.voters().any(|node| self.peers.may_lag(node, absence, now));
             return (may_lag && !Bug::FollowerDropsRetainedLog.is_planted()).then_some(0);
         }
 
@@ -66,6 +72,10 @@ impl RaftLoop {
     /// Enforces the limits once in each election timeout. The largest logs are given up first.
     pub(crate) fn tick_retention(&mut self, now: MonoTime) -> Result<(), RaftError> {
         self.retained.limits = *self.core.log_retention.lock();
+        let is_damaged = self.engine.is_damaged();
+        if is_damaged {
+            self.retained.limits.absence = Duration::MAX;
+        }
         if !self.ticks.is_multiple_of(self.config.election_ticks as u64) {
             return Ok(());
         }
@@ -78,7 +88,8 @@ impl RaftLoop {
 
         let mut budget = self.retained.limits.bytes / self.core.partitions.len() as u64;
         for slot in slots {
-            let beats_snapshot = slot.log_bytes <= LOG_BYTES_ALLOWED
+            let beats_snapshot = is_damaged
+                || slot.log_bytes <= LOG_BYTES_ALLOWED
                 || slot.log_bytes / 2 <= bytes_in(&self.engine, &slot.shared.descriptor().spans);
             if beats_snapshot && slot.log_bytes <= budget {
                 budget -= slot.log_bytes;

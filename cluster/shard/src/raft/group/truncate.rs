@@ -45,6 +45,7 @@ impl RaftLoop {
             is_large = slot.group.is_leader() && slot.group.progress().is_empty();
         }
         if !is_long && !is_large {
+            slot.log_inherited = None;
             return Ok(());
         }
 
