@@ -246,9 +246,9 @@ pub struct NodeQuorum {
     pub node: NodeId,
     /// The groups in which its voter lags.
     pub lagging: Vec<RangeId>,
-    /// How many groups have no majority of caught-up voters without it.
+    /// How many groups have no majority of caught-up, undamaged voters without it.
     pub critical: u64,
-    /// The live nodes that lower that number by catching up.
+    /// The live nodes that give such a group its votes back by catching up.
     pub awaited: Vec<NodeId>,
 }
 

@@ -1,6 +1,7 @@
 //! Judges the majority of each group by the progress of its voters.
 //!
-//! **A voter counts only if its node is heard and its leader does not report it as lagging.**
+//! **A voter counts only if its node is heard and its leader does not report it as lagging.** One in a damaged store still
+//! votes, but no other node may stop in reliance on it: it may lack rows, and needs the others for its repair.
 
 use super::MetaService;
 use base::meta_api::NodeQuorum;
@@ -13,6 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct Quorums {
     /// The nodes that are heard now, each with the lagging voters that it has reported.
     reports: BTreeMap<NodeId, BTreeSet<(RangeId, NodeId)>>,
+    /// Those among them whose stores are damaged.
+    damaged: BTreeSet<NodeId>,
     /// Nodes that have come back without their data, and their new ids.
     successors: BTreeMap<NodeId, NodeId>,
     /// The live nodes. A new leader of meta has not heard all of them yet.
@@ -45,14 +48,14 @@ impl Quorums {
         for voter in group.voters() {
             let Some(own) = self.nodes.get_mut(&voter) else { continue };
             own.lagging.extend(lags(voter).then_some(group.range));
-            let others = current.iter().filter(|node| **node != voter).count();
-            if others >= majority {
-                continue;
-            }
+            let others = current.iter().filter(|node| **node != voter);
+            let whole = others.clone().filter(|node| !self.damaged.contains(node)).count();
+            own.critical += u64::from(whole < majority);
 
-            own.critical += 1;
+            // A stop waits only for votes: a repair may never end.
+            let others = others.count();
             let coming = coming.iter().filter(|node| **node != voter);
-            if others + coming.clone().count() >= majority {
+            if others < majority && others + coming.clone().count() >= majority {
                 own.awaited.extend(coming);
                 own.awaited.sort_unstable();
                 own.awaited.dedup();
@@ -81,6 +84,8 @@ impl MetaService {
                 } else if liveness.is_live(node, now, timeout) {
                     quorums.nodes.insert(node, NodeQuorum { node, ..NodeQuorum::default() });
                     let last = liveness.last(node).filter(|_| is_up(node));
+                    let condition = last.and_then(|last| last.condition.0.as_ref());
+                    quorums.damaged.extend(condition.filter(|own| own.is_damaged).map(|_| node));
                     quorums
                         .reports
                         .extend(last.map(|last| (node, last.lagging.0.iter().copied().collect())));

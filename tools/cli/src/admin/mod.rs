@@ -103,6 +103,14 @@ async fn may_stop(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
     if !own.awaited.is_empty() {
         reason += &format!("; wait for {} to catch up", show::node_list(&own.awaited));
     }
+
+    let others = roster.members.iter().map(|member| &member.status);
+    let damaged = others.filter(|other| other.is_live && other.condition.0.is_damaged);
+    let damaged: Vec<NodeId> =
+        damaged.map(|other| other.descriptor.node).filter(|other| *other != node).collect();
+    if !damaged.is_empty() {
+        reason += &format!("; wait for the repair of {}", show::node_list(&damaged));
+    }
     Err(Failure::new(reason))
 }
 

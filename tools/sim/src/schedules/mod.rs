@@ -346,6 +346,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         repairs::logs_are_written_anew => None,
         repairs::the_last_copy_stays => None,
         repairs::the_only_good_copy_lags => None,
+        repairs::only_the_damaged_node_may_stop => None,
         repairs::meta_loses_its_state => None,
         repairs::damaged_nodes_start_together => None,
         repairs::replica_differs_from_the_majority => None,

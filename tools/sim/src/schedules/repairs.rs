@@ -212,6 +212,17 @@ pub(super) async fn the_only_good_copy_lags(script: Script) -> Verdict {
     require(script.read(5).await == Some(7), "a row is lost")
 }
 
+/// Nothing repairs a hole among a node's own records.
+pub(super) async fn only_the_damaged_node_may_stop(script: Script) -> Verdict {
+    lose(&script, 3, Keyspace::Local, Span::prefix(Key::from(vec![0x7f])));
+    script.sleep(10_000).await;
+    let quorums = script.client(PROXY).quorums().await.expect("the quorums");
+    let may_stop: Vec<u64> =
+        quorums.iter().filter(|own| own.may_stop()).map(|own| own.node.0).collect();
+    require(may_stop == [3, PROXY], format!("{quorums:?}"))?;
+    require(quorums.iter().all(|own| own.awaited.is_empty()), "a stop waits for the repair")
+}
+
 /// Its vote makes the majority while it has no state.
 pub(super) async fn meta_loses_its_state(script: Script) -> Verdict {
     fill(&script).await;
