@@ -46,7 +46,7 @@ impl Engine {
         Engine::new(Inner::Rocks(engine), caches, is_replicated)
     }
 
-    /// A copy in memory of what a process keeps about itself. It changes no file.
+    /// A copy in memory of what a process keeps about itself and its replicas, without meta's state. It changes no file.
     pub fn own_records(path: &Path, options: &EngineOptions) -> StorageResult<Engine> {
         let copy = Engine::in_memory(MemDisk::new());
         copy.write(RocksEngine::own_records(path, options)?, Durability::Synced)?;

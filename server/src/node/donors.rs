@@ -1,15 +1,16 @@
-//! Opens the store. **It gives up a lost table file only while other nodes can repair that**: all its keys become a hole, so
-//! if every node did so, no copy of them would be left.
+//! Opens the store. **It gives up a lost table file only while each of its ranges has a running voter with all files**:
+//! all its keys become a hole, so if every node did so, no copy of them would be left.
 
 use super::local_state::{LocalState, failure};
 use crate::control_client::{ask, greet};
 use crate::exit::Failure;
 use crate::settings::Settings;
-use base::{ClusterId, NodeId};
+use base::{ClusterId, NodeId, RangeId};
 use cli::report::NodeReport;
 use futures::future::join_all;
 use node::control::{ControlRequest, ControlResponse};
 use rpc::Policy;
+use shard::raft::repair::stored_descriptors;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -31,9 +32,14 @@ pub(super) async fn open_store(
         opened => return opened.map_err(failure),
     };
 
-    let local = LocalState::new(Engine::own_records(path, &options).map_err(failure)?);
+    // Meta's state lies in no file that could be given up.
+    let records = Engine::own_records(path, &options).map_err(failure)?;
+    let mut ranges = stored_descriptors(&records).map_err(failure)?;
+    ranges.retain(|range| range.range != RangeId::META);
+
+    let local = LocalState::new(records);
     let own = local.identity()?.ok_or_else(|| failure(lost.clone()))?;
-    let (others, addresses) = (local.others()?, local.peer_addresses(settings)?);
+    let addresses = local.peer_addresses(settings)?;
 
     let begun = Instant::now();
     loop {
@@ -42,8 +48,7 @@ pub(super) async fn open_store(
                 .await;
         let whole: BTreeSet<NodeId> = answers.into_iter().flatten().collect();
 
-        // Then each range with three voters has a whole copy.
-        if !whole.is_empty() && others.keys().filter(|node| !whole.contains(node)).count() <= 1 {
+        if ranges.iter().all(|range| range.voters().any(|voter| whole.contains(&voter))) {
             return Engine::open(path, &EngineOptions { may_lose_files: true, ..options })
                 .map_err(failure);
         }

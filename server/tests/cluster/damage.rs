@@ -309,6 +309,37 @@ async fn three_nodes_repair_each_other() {
     .await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stopped_proxies_bar_no_repair() {
+    let mut cluster = Cluster::start(3).await;
+    let client = cluster.client(0).await;
+    let fill = "CREATE TABLE t (id int PRIMARY KEY, v text) WITH (cached = off);
+        INSERT INTO t SELECT i, md5(i::text) FROM generate_series(1, 5000) i";
+    client.batch_execute(fill).await.expect("fills");
+    let right = value(&client, HASH).await;
+    succeeds(&["check", "--url", &cluster.url(0)]);
+    eventually("it knows of its peers", async || cluster.nodes[2].dir.join("REPLICATED").exists())
+        .await;
+
+    let proxies = [cluster.add(Some("proxy")).await, cluster.add(Some("proxy")).await];
+    for proxy in proxies {
+        cluster.client(proxy).await;
+    }
+
+    // A start tells the node of the proxies, and moves the rows from the log into a table file.
+    cluster.roll(2, &[]).await;
+    for node in proxies.into_iter().chain([2]) {
+        cluster.kill(node);
+    }
+    let cut = change_rows(&cluster.nodes[2].dir, |bytes| bytes.truncate(bytes.len() / 2));
+    cluster.restart(2);
+    cluster.logs(2, "the damage of the store is repaired").await;
+
+    let client = cluster.client(2).await;
+    client.batch_execute("SET sharddb.follower_reads = on").await.expect("sets");
+    assert_eq!(value(&client, HASH).await, right, "after the loss of {cut:?}");
+}
+
 fn files(dir: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(dir).expect("a folder").map(|entry| entry.expect("an entry").path());
     paths.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()

@@ -123,7 +123,7 @@ impl RocksEngine {
         let db = setup::open_read_only(&path.join("store"), options, BadTable::Ignore)?;
         let mut read = ReadOptions::default();
         read.set_total_order_seek(true);
-        read.set_iterate_upper_bound([1]);
+        read.set_iterate_upper_bound(PAIRS[0]);
 
         let (mut iter, mut records) =
             (db.raw_iterator_cf_opt(column(&db, Keyspace::Local), read), WriteBatch::new());
@@ -138,8 +138,10 @@ impl RocksEngine {
         let _ = Log::visit_unflushed(path, &db, |batch| {
             for (_, op) in batch.iter().filter(|(keyspace, _)| *keyspace == Keyspace::Local) {
                 match op {
-                    BatchOp::Put(key @ [0, ..], value) => records.put(Keyspace::Local, key, value),
-                    BatchOp::Delete(key @ [0, ..]) => records.delete(Keyspace::Local, key),
+                    BatchOp::Put(key, value) if key < PAIRS[0] => {
+                        records.put(Keyspace::Local, key, value)
+                    }
+                    BatchOp::Delete(key) if key < PAIRS[0] => records.delete(Keyspace::Local, key),
                     _ => {}
                 }
             }

@@ -93,12 +93,12 @@ fn own_records_are_read_from_the_files_and_the_log() {
 
     let mut batch = put("\0changed", 2);
     batch.delete(Keyspace::Local, b"\0gone");
-    for batch in [batch, put("\0new", 3), put("of a replica", 4)] {
+    for batch in [batch, put("\x10new", 3), put("\x12of meta", 4)] {
         write(batch);
     }
 
     let copy = crate::Engine::own_records(directory.path(), &EngineOptions::default()).unwrap();
     let read = |key: &str| copy.get(Keyspace::Local, key.as_bytes()).unwrap().map(|value| value[0]);
-    let found = ["\0kept", "\0changed", "\0gone", "\0new", "of a replica"].map(read);
+    let found = ["\0kept", "\0changed", "\0gone", "\x10new", "\x12of meta"].map(read);
     assert_eq!(found, [Some(1), Some(2), None, Some(3), None]);
 }

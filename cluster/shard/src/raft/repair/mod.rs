@@ -7,7 +7,7 @@ pub(crate) mod hold;
 mod log;
 mod owner;
 
-pub use owner::{Owner, owner_of};
+pub use owner::{Owner, owner_of, stored_descriptors};
 
 use crate::raft::RaftHandle;
 use crate::raft::events::LoopInput;

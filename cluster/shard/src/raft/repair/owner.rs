@@ -32,25 +32,34 @@ pub fn owner_of(engine: &Engine, keyspace: Keyspace, key: &Key) -> StorageResult
         span.contains(key)
     };
 
-    // A snapshot that is being installed has its keys before the record of its replica says so.
-    let installs = content::interrupted(engine)?.into_iter();
-    let mut descriptors: Vec<_> = installs.map(|install| install.known.descriptor).collect();
-    let view = engine.snapshot();
-    for range in local::ranges(engine)? {
-        let log = raft_log::span_of(range);
-        if keyspace == Keyspace::Raft && meets(&log) {
-            return Ok(Owner::Log(range, log));
+    if keyspace == Keyspace::Raft {
+        for range in local::ranges(engine)? {
+            let log = raft_log::span_of(range);
+            if meets(&log) {
+                return Ok(Owner::Log(range, log));
+            }
         }
-        let known = local::replica(&view, range)?.and_then(|state| state.known);
-        descriptors.extend(known.map(|known| known.descriptor));
     }
 
-    for descriptor in descriptors {
+    for descriptor in stored_descriptors(engine)? {
         if let Some(span) = stored_spans(&descriptor, keyspace).into_iter().find(&mut meets) {
             return Ok(Owner::Replica(descriptor, span));
         }
     }
     Ok(Owner::Nobody(next))
+}
+
+/// The groups of which a store holds data, meta included. It needs no running replica.
+pub fn stored_descriptors(engine: &Engine) -> StorageResult<Vec<RangeDescriptor>> {
+    // A snapshot that is being installed has its keys before the record of its replica says so.
+    let installs = content::interrupted(engine)?.into_iter();
+    let mut descriptors: Vec<_> = installs.map(|install| install.known.descriptor).collect();
+    let view = engine.snapshot();
+    for range in local::ranges(engine)? {
+        let known = local::replica(&view, range)?.and_then(|state| state.known);
+        descriptors.extend(known.map(|known| known.descriptor));
+    }
+    Ok(descriptors)
 }
 
 pub(super) fn owns(descriptor: &RangeDescriptor, keyspace: Keyspace, span: &Span) -> bool {
