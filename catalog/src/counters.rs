@@ -12,6 +12,7 @@
 //! commit checks, and only after the process has forgotten them. So none is handed out twice.
 
 use crate::OrderedSequences;
+use crate::fair_mutex::FairMutex;
 use base::Striped;
 use base::api::increment::{Counter, IncrementOp};
 use base::{BoxFuture, KvError, KvResult, MonoTime, Timestamp};
@@ -25,8 +26,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use txn::{Isolation, TxnClient};
 
-/// Row ids fetched at once; large inserts fetch what they need.
-const ROW_ID_BLOCK: u64 = 1024;
+/// Row ids fetched at once, unless the sessions that wait need more.
+const ROW_ID_BLOCK: i64 = 1024;
 /// Sequence values fetched at once, as many as PostgreSQL logs ahead.
 const SEQUENCE_BLOCK: i64 = 32;
 /// From so many values in quick succession on, blocks grow. Below it, giving back would cost more than is saved.
@@ -53,9 +54,19 @@ struct Block {
 /// Blocks in use by this process.
 #[derive(Default)]
 pub struct Counters {
-    row_ids: Striped<Mutex<FxHashMap<u32, Block>>>,
+    row_ids: Striped<Mutex<FxHashMap<u32, RowIds>>>,
     sequences: Striped<Mutex<FxHashMap<u32, Arc<SequenceSlot>>>>,
     pub ordered: OrderedSequences,
+}
+
+/// Those of one table. Each fetch is a sync, so one session fetches for all that find the block empty.
+#[derive(Default)]
+struct RowIds {
+    block: Option<Block>,
+    /// What sessions have asked for in vain since the last fetch began.
+    demand: i64,
+    /// Locked during a fetch. It holds the last failure, and its time.
+    turn: Arc<FairMutex<Option<(MonoTime, KvError)>>>,
 }
 
 /// A sequence's block. Locked while it is fetched or the sequence is set: what was fetched before a
@@ -147,32 +158,49 @@ impl Counters {
     /// The first of `count` fresh, consecutive row ids.
     pub async fn row_ids(&self, client: &TxnClient, storage_id: u32, count: u64) -> KvResult<i64> {
         let wanted = i64::try_from(count).unwrap_or(i64::MAX);
-        if let Some(first) =
-            take(self.row_ids.get(storage_id as usize).lock().get_mut(&storage_id), wanted)
-        {
+        match self.with_row_ids(storage_id, |own| take(own.block.as_mut(), wanted)) {
+            Some(first) => Ok(first),
+            None => self.await_row_ids(client, storage_id, wanted).await,
+        }
+    }
+
+    async fn await_row_ids(
+        &self,
+        client: &TxnClient,
+        storage_id: u32,
+        wanted: i64,
+    ) -> KvResult<i64> {
+        let begun = client.clock().now();
+        let turn = self.with_row_ids(storage_id, |own| {
+            own.demand = own.demand.saturating_add(wanted);
+            own.turn.clone()
+        });
+        let mut failure = turn.lock().await;
+        if let Some(first) = self.with_row_ids(storage_id, |own| take(own.block.as_mut(), wanted)) {
             return Ok(first);
         }
 
-        // Two rows must never get the same id, so this counter does not cycle.
-        let op = IncrementOp::Next {
-            by: 1,
-            count: count.max(ROW_ID_BLOCK) as i64,
-            min: 1,
-            max: i64::MAX,
-            start: 1,
-            cycle: false,
-        };
+        // Otherwise the waiters would sit through an outage one after the other.
+        if let Some((at, error)) = &*failure
+            && *at >= begun + client.config().outage
+        {
+            return Err(error.clone());
+        }
 
-        let got = client.increment(row_id_key(storage_id), op).await?;
-        let first = got.first.ok_or_else(|| KvError::Fatal("row ids are used up".into()))?;
-        let mut block = Block { next: first, left: got.count, by: 1 };
-        let taken = take(Some(&mut block), wanted)
-            .ok_or_else(|| KvError::Fatal("row ids are used up".into()))?;
+        let demand = self.with_row_ids(storage_id, |own| std::mem::take(&mut own.demand));
+        let count = demand.max(wanted).max(ROW_ID_BLOCK);
+        let fetched = fetch_row_ids(client, storage_id, count).await;
+        *failure = fetched.as_ref().err().map(|error| (client.clock().now(), error.clone()));
 
-        // Another session may have fetched a block meanwhile. It is replaced, and the ids left in
-        // it are skipped.
-        self.row_ids.get(storage_id as usize).lock().insert(storage_id, block);
-        Ok(taken)
+        // What is left of the old block is skipped.
+        let mut block = fetched?;
+        let first = take(Some(&mut block), wanted).ok_or_else(row_ids_used_up)?;
+        self.with_row_ids(storage_id, |own| own.block = Some(block));
+        Ok(first)
+    }
+
+    fn with_row_ids<T>(&self, storage_id: u32, change: impl FnOnce(&mut RowIds) -> T) -> T {
+        change(self.row_ids.get(storage_id as usize).lock().entry(storage_id).or_default())
     }
 
     /// The next value of a sequence, `None` at its end. Blocks of an older generation of the sequence
@@ -242,7 +270,8 @@ impl Counters {
 
     /// The same for consecutive row ids.
     pub fn put_back_row_ids(&self, storage_id: u32, ids: &[i64]) {
-        if let Some(block) = self.row_ids.get(storage_id as usize).lock().get_mut(&storage_id)
+        if let Some(own) = self.row_ids.get(storage_id as usize).lock().get_mut(&storage_id)
+            && let Some(block) = &mut own.block
             && block.left > 0
             && ids.last() == Some(&(block.next - 1))
         {
@@ -322,6 +351,17 @@ impl Counters {
             .or_default()
             .clone()
     }
+}
+
+async fn fetch_row_ids(client: &TxnClient, storage_id: u32, count: i64) -> KvResult<Block> {
+    // Two rows must never get the same id, so this counter does not cycle.
+    let op = IncrementOp::Next { by: 1, count, min: 1, max: i64::MAX, start: 1, cycle: false };
+    let got = client.increment(row_id_key(storage_id), op).await?;
+    Ok(Block { next: got.first.ok_or_else(row_ids_used_up)?, left: got.count, by: 1 })
+}
+
+fn row_ids_used_up() -> KvError {
+    KvError::Fatal("row ids are used up".into())
 }
 
 /// Takes the next block from the counter; `None` at the end of the sequence.

@@ -142,7 +142,7 @@ impl TxnClient {
     }
 
     /// Advances or sets a counter, outside of any transaction. If the answer to an advance is lost,
-    /// it is repeated: a sequence may have gaps. Setting a counter takes effect once, as repeated
+    /// it is repeated, and never `Ambiguous`: a sequence may have gaps. Setting a counter takes effect once, as repeated
     /// requests carry the same timestamp.
     pub async fn increment(&self, key: Key, op: IncrementOp) -> KvResult<IncrementResponse> {
         self.increment_at(key, op, self.now().await?).await
@@ -158,9 +158,11 @@ impl TxnClient {
     ) -> BoxFuture<'_, KvResult<IncrementResponse>> {
         Box::pin(async move {
             let make = || RangeOp::Increment(IncrementRequest { key: key.clone(), op, ts });
-            match self.at_key(&key, make).await? {
-                RangeResponse::Increment(response) => Ok(response),
-                _ => Err(mismatch("an increment")),
+            match self.at_key(&key, make).await {
+                Ok(RangeResponse::Increment(response)) => Ok(response),
+                Ok(_) => Err(mismatch("an increment")),
+                Err(error) if matches!(op, IncrementOp::Next { .. }) => Err(repeatable(error)),
+                Err(error) => Err(error),
             }
         })
     }
@@ -170,7 +172,7 @@ impl TxnClient {
     pub fn sequence(&self, request: SequenceRequest) -> BoxFuture<'_, KvResult<SequenceResponse>> {
         Box::pin(async move {
             let make = || RangeOp::Sequence(Box::new(request.clone()));
-            match self.at_key(&request.key, make).await? {
+            match self.at_key(&request.key, make).await.map_err(repeatable)? {
                 RangeResponse::Sequence(response) => Ok(response),
                 _ => Err(mismatch("a sequence")),
             }
@@ -250,6 +252,14 @@ impl TxnClient {
 
     fn patient(&self) -> SendOptions {
         SendOptions::new(None, self.core.env.config.outage)
+    }
+}
+
+/// The error of a request that does no harm if it has taken effect, and whose caller may simply ask again.
+fn repeatable(error: KvError) -> KvError {
+    match error {
+        KvError::Ambiguous(why) => KvError::Unavailable(why),
+        error => error,
     }
 }
 

@@ -1,11 +1,11 @@
 //! Block samples of spans (`docs/design/storage.md#sampling`).
 
-use super::TxnClient;
+use super::{TxnClient, repeatable};
 use crate::meta_client::mismatch;
 use crate::txn::Txn;
 use base::api::sample::{SampleRequest, SampleResponse};
 use base::api::{RangeOp, RangeResponse};
-use base::{KvError, KvResult, Span};
+use base::{KvResult, Span};
 
 /// Chooses blocks of neighbouring rows. Every row has the same chance.
 pub struct BlockSampler {
@@ -40,11 +40,7 @@ impl BlockSampler {
         let request =
             SampleRequest { span: span.clone(), block_bytes, stride_bytes, seed: self.draw() };
         let sent = self.client.admin_at(&span.start, RangeOp::Sample(Box::new(request)));
-        let answer = sent.await.map_err(|error| match error {
-            // A sample changes nothing.
-            KvError::Ambiguous(why) => KvError::Unavailable(why),
-            error => error,
-        })?;
+        let answer = sent.await.map_err(repeatable)?;
         let RangeResponse::Sample(page) = answer else { return Err(mismatch("a sample")) };
         span.start = page.end.clone();
         Ok(page)

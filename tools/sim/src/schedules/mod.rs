@@ -37,6 +37,7 @@ mod rechecks;
 mod recoveries;
 mod repairs;
 mod restarts;
+mod row_ids;
 mod savepoints;
 mod script;
 mod sequences;
@@ -354,6 +355,8 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         restarts::log_outlives_its_leader => Some(Bug::FollowerDropsRetainedLog),
         restarts::log_is_given_up_after_the_repair_delay => None,
         restarts::log_is_given_up_beyond_its_budget => None,
+        row_ids::sessions_fetch_together => None,
+        row_ids::fetch_without_an_answer => None,
         snapshots::connection_breaks => None,
         snapshots::power_fails_during_the_transfer => Some(Bug::ResumeSkipsParts),
         snapshots::power_fails_during_the_installation => Some(Bug::InstallNotResumed),
