@@ -204,7 +204,7 @@ impl Txn {
     /// True if the log should leave memory.
     fn is_log_full(&self) -> bool {
         let most = if self.log.spilled > 0 { PORTION_BYTES } else { usize::MAX };
-        self.log.bytes > 0 && self.log.bytes >= self.spill_bytes.min(most)
+        self.log.bytes > 0 && (self.log.bytes >= most || self.is_too_much(self.log.bytes))
     }
 
     /// Begins to turn the log into intents, if it is full. An error may come from earlier writes.

@@ -138,6 +138,78 @@ async fn sorts_spill_when_they_do_not_fit_together() {
 }
 
 #[tokio::test]
+async fn writers_spill_when_they_do_not_fit_together() {
+    let cluster = start(&[None]).await;
+    let clients = join_all((0..40).map(|_| cluster.client(0))).await;
+    run(&clients[0], "CREATE TABLE t (a int PRIMARY KEY, b text STORAGE PLAIN)").await;
+
+    // Each transaction would keep 12 MB, which one alone may do.
+    for (at, client) in clients.iter().enumerate() {
+        let rows = format!("{at} * 3000 + g, repeat('x', 4000) FROM generate_series(1, 3000) g");
+        run(client, &format!("BEGIN; INSERT INTO t SELECT {rows}")).await;
+    }
+    assert_eq!(metric(&cluster, 0, "refusals_total") + metric(&cluster, 0, "evictions_total"), 0);
+
+    // The first has spilled nothing, and the last nearly all.
+    for client in [&clients[0], &clients[39]] {
+        run(client, "COMMIT").await;
+    }
+    assert_eq!(value(&clients[0], "SELECT count(*) FROM t").await, "6000");
+}
+
+/// Lets a session hold more than half of the budget, until the node ends.
+async fn make_short(cluster: &Cluster) {
+    let holder = cluster.client(0).await;
+    let holding = gathering(220, "PERFORM pg_sleep(3600);");
+    tokio::spawn(async move { holder.batch_execute(&holding).await });
+    let is_held = async || metric(cluster, 0, "charged_bytes") > 215_000_000;
+    eventually("it holds", is_held).await;
+}
+
+#[tokio::test]
+async fn a_spill_in_pieces_keeps_savepoints_and_finds_duplicates() {
+    let cluster = start(&[None]).await;
+    let client = cluster.client(0).await;
+    run(&client, "CREATE TABLE t (a int PRIMARY KEY, n int, b text); CREATE INDEX ON t (n)").await;
+    let insert = |first: u32, last: u32| {
+        format!(
+            "INSERT INTO t SELECT g, 1, repeat('x', 500) FROM generate_series({first}, {last}) g"
+        )
+    };
+
+    // Megabytes are buffered on both sides of the savepoint when memory gets short.
+    run(&client, &format!("BEGIN; {}; SAVEPOINT s", insert(1, 4000))).await;
+    run(&client, &format!("UPDATE t SET n = 2 WHERE a % 2 = 0; {}", insert(4001, 6000))).await;
+    make_short(&cluster).await;
+    run(&client, &insert(6001, 8000)).await;
+    assert_eq!(value(&client, "SELECT sum(n) FROM t").await, "10000");
+
+    assert!(failure(&client, &insert(8000, 10000)).await.starts_with("23505"));
+    run(&client, "ROLLBACK TO s; COMMIT").await;
+    assert_eq!(value(&client, "SELECT sum(n) FROM t").await, "4000");
+    assert_eq!(value(&client, "SELECT count(*) FROM sharddb.check('t')").await, "0");
+}
+
+#[tokio::test]
+async fn scans_read_smaller_pages_while_memory_is_short() {
+    let cluster = start(&[None]).await;
+    let clients = join_all((0..50).map(|_| cluster.client(0))).await;
+    let fill = "CREATE TABLE t (a int PRIMARY KEY, b text STORAGE PLAIN) WITH (cached = off);
+        INSERT INTO t SELECT g, repeat('x', 4000) FROM generate_series(1, 2000) g";
+    run(&clients[0], fill).await;
+    make_short(&cluster).await;
+
+    // A cursor keeps the page in which it stands. Usual ones would take 50 MiB.
+    let before = metric(&cluster, 0, "charged_bytes");
+    for client in &clients {
+        run(client, "BEGIN; DECLARE c NO SCROLL CURSOR FOR TABLE t; MOVE 900 IN c").await;
+        assert_eq!(value(client, "FETCH c").await, "901");
+    }
+    let taken = metric(&cluster, 0, "charged_bytes").saturating_sub(before);
+    assert!(taken < 20 << 20, "{taken} bytes");
+}
+
+#[tokio::test]
 async fn the_limit_of_a_transaction_fires_while_rows_gather() {
     let cluster = start(&[None]).await;
     let client = cluster.client(0).await;

@@ -6,7 +6,9 @@ use crate::state::State;
 use plan::batch::Batch;
 
 /// What the rows of a large write may take in memory.
-const WRITE_BYTES_MAX: usize = 8 << 20;
+fn write_bytes_max() -> usize {
+    if types::memory::is_short() { 256 << 10 } else { 8 << 20 }
+}
 
 /// Batches in their order. Those for which there is no room are in a file.
 #[derive(Default)]
@@ -35,7 +37,7 @@ impl Store {
         if self.file.is_none() {
             state.release(self.bytes);
             let bytes = self.bytes + batch.memory();
-            if !(state.should_spill(bytes) || self.is_of_write && bytes > WRITE_BYTES_MAX) {
+            if !(state.should_spill(bytes) || self.is_of_write && bytes > write_bytes_max()) {
                 self.bytes = bytes;
                 self.held.push(batch);
                 return state.charge(bytes);

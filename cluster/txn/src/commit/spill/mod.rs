@@ -46,6 +46,10 @@ use std::sync::Arc;
 /// Once a transaction has spilled, it does so again at this size at the latest.
 const PORTION_BYTES: usize = 4 << 20;
 
+/// While the process is short of memory, a transaction spills from this size on. Many writers, each far below its own limit,
+/// would otherwise use up the budget together.
+const SHORT_BYTES: usize = 256 << 10;
+
 /// What a lock counts towards a spill. It takes more memory, but as an intent it has to pass the log.
 const LOCK_BYTES: usize = 96;
 
@@ -93,7 +97,7 @@ pub struct DirectWrites {
 }
 
 impl Txn {
-    /// From so many bytes on [`Txn::is_spill_due`] says yes. The default is never.
+    /// From so many bytes on [`Txn::is_spill_due`] says yes, or earlier if memory is short. The default is never.
     pub fn set_spill_bytes(&mut self, bytes: usize) {
         self.spill_bytes = bytes;
     }
@@ -101,7 +105,14 @@ impl Txn {
     /// True if so many bytes are worth a spill, and the transaction can do one.
     pub fn is_spill_due(&self, bytes: usize) -> bool {
         let least = self.spilled.as_ref().map_or(usize::MAX, |_| PORTION_BYTES);
-        bytes >= self.spill_bytes.min(least) && !self.is_read_only
+        (bytes >= least || self.is_too_much(bytes)) && !self.is_read_only
+    }
+
+    /// True if so many bytes of one kind should not stay in memory.
+    #[inline]
+    pub(crate) fn is_too_much(&self, bytes: usize) -> bool {
+        bytes >= self.spill_bytes
+            || bytes >= SHORT_BYTES && self.spill_bytes != usize::MAX && base::memory::is_short()
     }
 
     /// Begins to spill the rows of users' tables. Other transactions of the session use the system's tables, and would
@@ -140,7 +151,7 @@ impl Txn {
     pub fn has_many_locks(&self) -> bool {
         let locks = self.locks.len().saturating_sub(self.unspillable_locks);
         let bytes = locks.max(self.buffer.noted_stamps()) * LOCK_BYTES;
-        bytes >= self.spill_bytes.max(1)
+        bytes > 0 && self.is_too_much(bytes)
     }
 
     /// Begins to spill what is buffered from a key on, if the transaction can, and the locks there if they are many. An
@@ -500,8 +511,32 @@ impl Spilled {
             .for_each(|(savepoint, keys)| self.note_undoable(savepoint, &Cover::of(&keys)));
     }
 
-    /// `limit`: how long the entries wait for locks.
+    /// A batch is copied several times on its way into the log. So when memory is short, and all writers spill at once, it
+    /// leaves in pieces.
     fn enqueue(&mut self, entries: Vec<Entry>, boundaries: Boundaries, limit: std::time::Duration) {
+        if !base::memory::is_short() {
+            return self.enqueue_batch(entries, boundaries, limit);
+        }
+
+        let (mut piece, mut bytes) = (Vec::new(), 0);
+        for entry in entries {
+            if bytes >= 2 * SHORT_BYTES {
+                self.enqueue_batch(std::mem::take(&mut piece), boundaries.clone(), limit);
+                bytes = 0;
+            }
+            bytes += Routed::size(&&entry);
+            piece.push(entry);
+        }
+        self.enqueue_batch(piece, boundaries, limit);
+    }
+
+    /// `limit`: how long the entries wait for locks.
+    fn enqueue_batch(
+        &mut self,
+        entries: Vec<Entry>,
+        boundaries: Boundaries,
+        limit: std::time::Duration,
+    ) {
         // Before any wait: the cleanup releases the locks in the cover.
         let cover = Cover::of(&entries.iter().map(|entry| &entry.key).collect::<Vec<_>>());
         self.cover.add(&cover);
@@ -530,8 +565,10 @@ impl Spilled {
             while let Some(at) = self.pending.iter().position(|pending| pending.task.is_none()) {
                 self.await_rollbacks(|_| true).await?;
 
+                // The log is the bottleneck of many writers, so each would have all its batches in memory.
+                let at_once = if base::memory::is_short() { 1 } else { AT_ONCE_MAX };
                 let next = &self.pending[at];
-                if at >= AT_ONCE_MAX
+                if at >= at_once
                     || self.pending.range(..at).any(|earlier| earlier.cover.meets(&next.cover))
                 {
                     self.settle_oldest().await?;

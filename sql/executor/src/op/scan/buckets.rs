@@ -2,7 +2,7 @@
 //!
 //! **A row comes out only when no bucket has unread keys before it.**
 
-use super::pages::PAGE_BYTES;
+use super::pages::page_bytes;
 use super::{FILTERED_ROWS_MIN, ScanOp, Source};
 use crate::errors::ExecResult;
 use crate::op::mismatch;
@@ -19,8 +19,8 @@ use std::collections::VecDeque;
 use txn::{TxnScan, TxnScanPage};
 use types::{SqlError, SqlResult};
 
-/// Bytes of the pages of all buckets together.
-const ROUND_BYTES: u64 = 2 * PAGE_BYTES;
+/// The pages of all buckets together are as large as so many usual ones.
+const ROUND_PAGES: u64 = 2;
 
 /// A running merge.
 pub(super) struct BucketMerge {
@@ -107,7 +107,7 @@ impl BucketMerge {
             reverse: self.reverse,
             // Twice a bucket's share, so that one round is mostly enough.
             limit_rows: rows.min((rows / count * 2).saturating_add(FILTERED_ROWS_MIN)),
-            limit_bytes: ROUND_BYTES / count,
+            limit_bytes: ROUND_PAGES * page_bytes() / count,
             fragment: fragment.cloned(),
             ..TxnScan::forward(bucket.unread[0].clone())
         };

@@ -32,8 +32,11 @@ const PAGE_GROWTH: u64 = 4;
 /// Pages of more rows than this have no limit but their bytes.
 const GROWING_ROWS_MAX: u64 = 16 << 10;
 
-/// Bytes of a page of a scan whose rows shards do not reduce.
-pub(super) const PAGE_BYTES: u64 = 1 << 20;
+/// Bytes of a page of a scan whose rows shards do not reduce. Its rows take several times as much, and stay for as long as
+/// a client does not read them.
+pub(super) fn page_bytes() -> u64 {
+    if types::memory::is_short() { 64 << 10 } else { 1 << 20 }
+}
 
 impl ScanOp {
     /// Reads on in the spans, with one round of requests.
@@ -74,7 +77,7 @@ impl ScanOp {
             share: is_reduced || scan.joined || scan.filter.is_some(),
             limit_rows: self.row_limit(scan),
             // Shards that reduce the rows send little, however much they read.
-            limit_bytes: if is_reduced { 0 } else { PAGE_BYTES },
+            limit_bytes: if is_reduced { 0 } else { page_bytes() },
             fragment,
             span,
             scatter,
