@@ -13,7 +13,7 @@ use base::memory::{OutOfMemory, Reclaim, SMALL_BYTES};
 use parking_lot::Mutex;
 use std::cmp::Reverse;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicU64, AtomicUsize};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
@@ -34,6 +34,9 @@ const LOOK_EVERY: Duration = Duration::from_millis(2);
 
 /// An evicted session may have freed everything between two judgements. For so long its pages may still be resident.
 const PURGE_TIME: Duration = Duration::from_secs(2);
+
+/// Sessions below this size never wait for memory: one sample of the allocator may be all that they are charged.
+const TINY_BYTES: usize = SMALL_BYTES / 2;
 
 /// No estimate counts for more, so that sums of them cannot overflow.
 const BYTES_MAX: usize = usize::MAX >> 16;
@@ -63,6 +66,11 @@ impl Limits {
         left.max(self.budget / 8).min(self.ceiling.saturating_sub(rest))
     }
 
+    /// What small accounts may hold together and still be spared.
+    fn exempt(self) -> usize {
+        self.budget / 8
+    }
+
     /// By how much the others may go on while the largest taker frees its memory.
     fn slack(self) -> usize {
         self.budget / 16
@@ -79,6 +87,8 @@ pub(super) struct Pool {
     /// The other bytes of the process, as last measured.
     rest: AtomicUsize,
     allowance: AtomicUsize,
+    /// When they were last judged, the small accounts held more than is exempt.
+    is_crowded: AtomicBool,
     accounts: Striped<Mutex<Vec<Weak<Account>>>>,
     caches: Striped<Mutex<Vec<Weak<dyn Reclaim>>>>,
     /// When the accounts were last judged. One thread does so at a time.
@@ -103,6 +113,7 @@ impl Pool {
             charged: AtomicUsize::new(0),
             rest: AtomicUsize::new(0),
             allowance: AtomicUsize::new(limits.budget),
+            is_crowded: AtomicBool::new(false),
             accounts: Striped::default(),
             caches: Striped::default(),
             reclaims: AtomicU64::new(0),
@@ -167,11 +178,13 @@ impl Pool {
     pub(super) fn check(&self, work: &Work) -> Result<(), OutOfMemory> {
         self.hear(work)?;
 
-        // Small statements always run: an operator has to be able to look, and to end sessions.
-        if self.excess(0) == 0 || work.account.size() < SMALL_BYTES {
+        if self.excess(0) == 0 {
             return Ok(());
         }
-        self.make_room(work)
+
+        // Small statements go on: an operator has to be able to look, and to end sessions.
+        let least = if self.is_crowded.load(Relaxed) { TINY_BYTES } else { SMALL_BYTES };
+        if work.account.size() < least { Ok(()) } else { self.make_room(work) }
     }
 
     pub(super) fn need(&self, work: &Work, bytes: usize) -> Result<(), OutOfMemory> {
@@ -306,9 +319,17 @@ impl Pool {
         let all: usize = takers.iter().map(|(standing, _)| standing.staying).sum();
         let mut excess = all.saturating_sub(self.limits.allowance(rest));
 
+        // A thousand small sessions can take more than the budget, so only a share of it is exempt.
+        let sizes = takers.iter().map(|(standing, _)| standing.size);
+        let small: usize = sizes.filter(|size| *size < SMALL_BYTES).sum();
+        let mut beyond_exempt = small.saturating_sub(self.limits.exempt());
+        self.is_crowded.store(beyond_exempt > 0, Relaxed);
+
         let verdicts = takers.into_iter().map(|(standing, account)| {
-            let is_chosen = excess > 0 && standing.size >= SMALL_BYTES;
+            let is_small = standing.size < SMALL_BYTES;
+            let is_chosen = excess > 0 && (!is_small || beyond_exempt > 0);
             excess = excess.saturating_sub(standing.size);
+            beyond_exempt = beyond_exempt.saturating_sub(if is_small { standing.size } else { 0 });
             (account, is_chosen)
         });
         verdicts.collect()

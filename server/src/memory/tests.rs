@@ -81,6 +81,31 @@ fn the_largest_taker_is_refused_and_no_other() {
 }
 
 #[test]
+fn small_takers_are_refused_if_they_pass_the_budget_together() {
+    let pool = pool();
+    let crowd: Vec<Work> = (0..140).map(|_| holding(pool, 3 * MB / 4)).collect();
+    let operator = holding(pool, MB / 4);
+    let _busy: Vec<Busy> = crowd.iter().chain([&operator]).map(Busy::of).collect();
+
+    // They hold 5.25 MB too much.
+    pool.judge(Duration::ZERO);
+    assert_eq!(crowd.iter().filter(|work| pool.check(work).is_err()).count(), 7);
+    assert_eq!(pool.check(&operator), Ok(()));
+}
+
+#[test]
+fn few_small_takers_go_on_in_a_process_that_has_nothing_left() {
+    let usage = |_| Usage { resident: 200 * MB, allocated: 200 * MB };
+    let limits = Limits::new(0, Some(128 * MB));
+    let pool: &Pool = Box::leak(Box::new(Pool::new(limits, usage)));
+    let few: Vec<Work> = (0..10).map(|_| holding(pool, 3 * MB / 4)).collect();
+    let _busy: Vec<Busy> = few.iter().map(Busy::of).collect();
+
+    pool.judge(Duration::ZERO);
+    assert!(few.iter().all(|work| pool.check(work).is_ok()));
+}
+
+#[test]
 fn a_step_that_could_never_fit_harms_nobody() {
     let pool = pool();
     let (holder, asker) = (holding(pool, 90 * MB), holding(pool, 0));
