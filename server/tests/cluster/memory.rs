@@ -210,6 +210,21 @@ async fn scans_read_smaller_pages_while_memory_is_short() {
 }
 
 #[tokio::test]
+async fn a_long_script_of_an_extension_is_read_within_the_budget() {
+    let cluster = start(&[None]).await;
+    let client = cluster.client(0).await;
+
+    // Its tokens would take twice the budget.
+    let script =
+        "repeat('select 1;', 2000000) || 'CREATE FUNCTION s.f() RETURNS int LANGUAGE C AS $$f$$'";
+    let files = format!("'{{big.control, big--1.sql}}', ARRAY['default_version = 1', {script}]");
+    let refusal =
+        failure(&client, &format!("SELECT sharddb.install_extension('big', {files})")).await;
+    assert_eq!(refusal, "0A000 extension \"big\" needs code in C");
+    assert_eq!(metric(&cluster, 0, "refusals_total"), 0);
+}
+
+#[tokio::test]
 async fn the_limit_of_a_transaction_fires_while_rows_gather() {
     let cluster = start(&[None]).await;
     let client = cluster.client(0).await;

@@ -39,6 +39,7 @@ mod relations;
 pub mod scanner;
 mod statement;
 mod strings;
+mod token_memory;
 mod tokenizer;
 mod tokens;
 pub mod utility;
@@ -56,6 +57,7 @@ pub use reference::{
 };
 pub use relations::relations_read;
 pub use sqlparser::tokenizer::{Token, TokenWithSpan};
+pub use token_memory::reserve_tokens;
 pub use tokenizer::{cut_names, raw_tokens};
 pub use utility::Utility;
 

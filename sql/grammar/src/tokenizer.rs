@@ -20,8 +20,10 @@ pub(crate) fn tokenize(sql: &str, locator: &Locator<'_>) -> SqlResult<Vec<TokenW
     Ok(tokens)
 }
 
-/// The tokens of a text with blanks and comments, unchecked, for those who look for a word in it.
+/// The tokens of a text with blanks and comments, unchecked, for those who look for a word in it. `None` if it is invalid,
+/// or if there is no memory for them: then [`types::memory::check`] fails for the rest of the statement.
 pub fn raw_tokens(sql: &str) -> Option<Vec<TokenWithSpan>> {
+    let _reserved = crate::reserve_tokens(sql).ok()?;
     pieces(sql, &Locator::new(sql)).ok()
 }
 

@@ -17,8 +17,8 @@ fn predicate_definitions(
     catalog: &CatalogSnapshot,
     database: Oid,
     predicate: &str,
-) -> BTreeSet<Oid> {
-    definitions_in(catalog, predicate, |object| {
+) -> SqlResult<BTreeSet<Oid>> {
+    let definitions = definitions_in(catalog, predicate, |object| {
         let mut needed = object.references();
         if let Descriptor::Function(function) = object
             && let Some(body) = Body::new(catalog, database, function).filter(Body::is_quoted)
@@ -26,25 +26,36 @@ fn predicate_definitions(
             needed.extend(body.callees());
         }
         needed
-    })
+    });
+
+    // A body that was not read for lack of memory has hidden its callees.
+    types::memory::check()?;
+    Ok(definitions)
 }
 
 /// The indexes with entries whose predicates rest on an object, each after its table.
-fn dependent_indexes(catalog: &CatalogSnapshot, database: Oid, object: Oid) -> Vec<(Oid, Oid)> {
+fn dependent_indexes(
+    catalog: &CatalogSnapshot,
+    database: Oid,
+    object: Oid,
+) -> SqlResult<Vec<(Oid, Oid)>> {
     // Quoted bodies record no dependencies, so the search begins at the indexes. Partitions share their verdicts.
     let (mut verdicts, mut found) = (BTreeMap::new(), Vec::new());
     for table in catalog.tables().filter(|table| table.has_rows()) {
         for index in table.indexes.iter().filter(|index| index.is_stored()) {
             let Some(predicate) = index.predicate.as_deref() else { continue };
-            let depends = || predicate_definitions(catalog, database, predicate).contains(&object);
-            if catalog.schema(table.schema).is_some_and(|schema| schema.database == database)
-                && *verdicts.entry(predicate).or_insert_with(depends)
-            {
-                found.push((table.oid, index.oid));
+            if catalog.schema(table.schema).is_none_or(|schema| schema.database != database) {
+                continue;
             }
+            let depends = match verdicts.get(predicate) {
+                Some(known) => *known,
+                None => predicate_definitions(catalog, database, predicate)?.contains(&object),
+            };
+            verdicts.insert(predicate, depends);
+            found.extend(depends.then_some((table.oid, index.oid)));
         }
     }
-    found
+    Ok(found)
 }
 
 /// True if predicates may get other answers from an object that keeps its name.
@@ -68,7 +79,7 @@ impl Ddl<'_> {
         let mut locked = BTreeSet::new();
         loop {
             let needed =
-                predicate_definitions(&self.view().catalog, self.shared.database, predicate);
+                predicate_definitions(&self.view().catalog, self.shared.database, predicate)?;
             let Some(&oid) = needed.difference(&locked).next() else { return Ok(()) };
             self.lock(oid).await?;
             locked.insert(oid);
@@ -132,7 +143,7 @@ impl Ddl<'_> {
         } else if has_other_name {
             // Only a quoted body that finds it under the new name changes its meaning.
             let before = self.view().catalog.with_changes([(&old.oid(), &Some(old.clone()))]);
-            let unchanged = dependent_indexes(&before, self.shared.database, old.oid());
+            let unchanged = dependent_indexes(&before, self.shared.database, old.oid())?;
             self.rebuild_partial_indexes(new.oid(), unchanged).await
         } else {
             Ok(())
@@ -166,7 +177,7 @@ impl Ddl<'_> {
             self.catch_up().await?;
             self.view_version = u64::MAX;
         }
-        Ok(dependent_indexes(&self.view().catalog, self.shared.database, object))
+        dependent_indexes(&self.view().catalog, self.shared.database, object)
     }
 
     /// Rebuilds an index whose rows say which of them have entries; the error for which it keeps those instead.

@@ -2,7 +2,7 @@
 
 use super::Script;
 use crate::common::quote::identifier;
-use grammar::Token;
+use grammar::scanner::{self, Token};
 use types::{SqlError, SqlResult, sqlstate};
 
 /// A placeholder may stand inside of any quotes, which a name with one of these could end.
@@ -67,26 +67,32 @@ pub(super) fn without_echo(text: &str) -> String {
 }
 
 /// The name of the first function that a script creates in C. Tokens are enough, so the rest may be in any syntax.
-pub(super) fn function_in_c(text: &str) -> Option<String> {
-    let mut tokens: Vec<Token> =
-        grammar::raw_tokens(text)?.into_iter().map(|own| own.token).collect();
-    tokens.retain(|token| !matches!(token, Token::Whitespace(_)));
-    let is = |token: &Token, wanted: &str| match token {
-        Token::Word(word) => word.value.eq_ignore_ascii_case(wanted),
-        Token::SingleQuotedString(value) => value.eq_ignore_ascii_case(wanted),
-        _ => false,
+/// It keeps none of them: those of a long script would take a hundred times its size.
+pub(super) fn function_in_c(text: &str) -> Option<&str> {
+    let mut tokens = scanner::tokens(text).filter(|token| !token.is_blank()).peekable();
+    while tokens.peek().is_some() {
+        let mut statement = tokens.by_ref().take_while(|token| token.text != ";");
+        if let Some(name) = created_in_c(&mut statement) {
+            return Some(name);
+        }
+        statement.for_each(drop);
+    }
+    None
+}
+
+/// The same for one statement, of which it reads as much as it needs.
+fn created_in_c<'a>(statement: &mut impl Iterator<Item = Token<'a>>) -> Option<&'a str> {
+    let is = |token: &Token<'_>, wanted: &str| {
+        token.text.trim_matches(['"', '\'']).eq_ignore_ascii_case(wanted)
     };
+    statement.next().filter(|first| is(first, "create"))?;
+    statement.by_ref().take(3).find(|own| is(own, "function") || is(own, "procedure"))?;
+    let name = statement.by_ref().take_while(|own| own.text != "(").last()?;
 
-    tokens.split(|token| *token == Token::SemiColon).find_map(|statement| {
-        let (head, rest) =
-            statement.split_at(statement.iter().position(|own| *own == Token::LParen)?);
-        let is_routine = head.iter().take(4).any(|own| is(own, "function") || is(own, "procedure"));
-
-        // A body without quotes may have a table of that name.
-        let mut options =
-            rest.windows(2).take_while(|pair| !is(&pair[0], "atomic") && !is(&pair[0], "return"));
-        let is_c = options.any(|pair| is(&pair[0], "language") && is(&pair[1], "c"));
-        (is(head.first()?, "create") && is_routine && is_c)
-            .then(|| head[head.len() - 1].to_string())
-    })
+    // A body without quotes may have a table of that name.
+    let mut follows_language = false;
+    let mut options = statement.take_while(|own| !is(own, "atomic") && !is(own, "return"));
+    let is_c = options
+        .any(|own| std::mem::replace(&mut follows_language, is(&own, "language")) && is(&own, "c"));
+    is_c.then_some(name.text)
 }
