@@ -151,17 +151,41 @@ impl Txn {
         Ok(Some(key))
     }
 
+    /// How many of the first keys no row has left or reached by a move, from the snapshot up to `upto`.
+    pub(crate) async fn count_unmoved(
+        &mut self,
+        keys: &[Key],
+        snapshot: Timestamp,
+        upto: Timestamp,
+    ) -> KvResult<usize> {
+        let since = (snapshot, u64::MAX);
+        let begin = |key: &Key| Trail { place: 0, key: key.clone(), since, is_locked: true };
+        let trails: Vec<Trail> = keys.iter().map(begin).collect();
+        let entries = self.entries_upto(&trails, snapshot, upto).await?;
+        Ok(entries.iter().take_while(|entry| entry.is_none()).count())
+    }
+
     /// For each trail, the first entry of its key since the row has come there.
     async fn next_entries(
         &mut self,
         trails: &[Trail],
         snapshot: Timestamp,
     ) -> KvResult<Vec<Option<ForwardingEntry>>> {
+        let now = self.core.oracle.now().await?;
+        self.entries_upto(trails, snapshot, now).await
+    }
+
+    /// The same among the entries up to a timestamp.
+    async fn entries_upto(
+        &mut self,
+        trails: &[Trail],
+        snapshot: Timestamp,
+        upto: Timestamp,
+    ) -> KvResult<Vec<Option<ForwardingEntry>>> {
         let prefixes: Vec<Key> =
             trails.iter().map(|trail| entry_prefix(&trail.key).into()).collect();
         let spans = prefixes.iter().cloned().map(Span::prefix).collect();
-        let now = self.core.oracle.now().await?;
-        let mut feed = TxnClient { core: self.core.clone() }.feed(spans, snapshot, now);
+        let mut feed = TxnClient { core: self.core.clone() }.feed(spans, snapshot, upto);
         let mut changes = Vec::new();
         while let Some(page) = feed.next().await? {
             changes.extend(page);

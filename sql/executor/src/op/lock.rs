@@ -2,6 +2,7 @@
 //! that has changed since the snapshot is checked again, or sends the statement back to its start.
 
 use super::limit::bounds;
+use super::misses::{Misses, RUN_ROWS_MAX};
 use super::{Operator, Step, build, mismatch};
 use crate::errors::{ExecError, ExecResult};
 use crate::kv::lock_order;
@@ -31,22 +32,23 @@ pub(super) struct LockOp {
     pending: Option<Batch>,
     /// Rows still wanted.
     left: Option<Option<u64>>,
+    misses: Misses,
 }
 
 impl LockOp {
     pub(super) fn new(input: Box<dyn Operator>) -> LockOp {
-        LockOp { input, pending: None, left: None }
+        LockOp { input, pending: None, left: None, misses: Misses::default() }
     }
 }
 
 impl Step for LockOp {
     fn reset(&mut self) -> bool {
-        (self.pending, self.left) = (None, None);
+        (self.pending, self.left, self.misses) = (None, None, Misses::default());
         self.input.reset()
     }
 
     async fn step(&mut self, node: &PhysicalPlan, cx: &mut Cx<'_>) -> ExecResult<Option<Batch>> {
-        let Op::Lock { input, targets, emit, recheck, limit } = &node.op else { return mismatch() };
+        let Op::Lock { input, targets, recheck, limit, .. } = &node.op else { return mismatch() };
 
         // Rows beyond the limit must stay unlocked, so the limit is needed here too.
         if self.left.is_none() {
@@ -62,23 +64,18 @@ impl Step for LockOp {
             if left == Some(0) {
                 return Ok(None);
             }
-            let Some(batch) = self.chunk(input, left, cx).await? else { return Ok(None) };
-
-            let (batch, mut locked) = lock_batch(batch, targets, cx).await?;
-            let kept = if !locked.iter().flat_map(LockedRows::values).any(|row| row.is_changed) {
-                cx.state.pool.project(batch, emit)
-            } else if let Some(recheck) = recheck {
-                Box::pin(follow(&mut locked, targets, recheck, cx)).await?;
-                Box::pin(recheck_batch(&batch, &locked, node, cx)).await?
+            let kept = if let ([target], Some(recheck)) = (&targets[..], recheck)
+                && recheck.is_pure
+                && self.misses.is_behind(target.lock.wait)
+                && left.is_some_and(|left| left < RUN_ROWS_MAX as u64)
+                && let Some(batch) = self.pending.take()
+            {
+                Box::pin(self.catch_up(batch, target, node, cx)).await?
             } else {
-                // The locks are kept. So the next attempt finds all rows as they are now, however many there are.
-                if left.is_none() && !cx.state.is_paced(input.id) {
-                    while let Some(batch) = self.input.next(input, cx).await? {
-                        lock_batch(batch, targets, cx).await?;
-                    }
-                }
-                return Err(ExecError::Restart);
+                let Some(batch) = self.chunk(input, left, cx).await? else { return Ok(None) };
+                self.lock_chunk(batch, node, cx).await?
             };
+
             // Rows that were skipped do not count for the limit.
             if let Some(Some(left)) = &mut self.left {
                 *left = left.saturating_sub(kept.rows as u64);
@@ -91,6 +88,65 @@ impl Step for LockOp {
 }
 
 impl LockOp {
+    /// Locks rows, and returns the output for those that still qualify.
+    async fn lock_chunk(
+        &mut self,
+        batch: Batch,
+        node: &PhysicalPlan,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Batch> {
+        let Op::Lock { input, targets, emit, recheck, .. } = &node.op else { return mismatch() };
+        let (batch, mut locked) = lock_batch(batch, targets, cx).await?;
+        if !locked.iter().flat_map(LockedRows::values).any(|row| row.is_changed) {
+            self.misses.note(false);
+            return Ok(cx.state.pool.project(batch, emit));
+        }
+
+        let Some(recheck) = recheck else {
+            // The locks are kept. So the next attempt finds all rows as they are now, however many there are.
+            if self.left.flatten().is_none() && !cx.state.is_paced(input.id) {
+                while let Some(batch) = self.input.next(input, cx).await? {
+                    lock_batch(batch, targets, cx).await?;
+                }
+            }
+            return Err(ExecError::Restart);
+        };
+
+        Box::pin(follow(&mut locked, targets, recheck, cx)).await?;
+        let kept = Box::pin(recheck_batch(&batch, &locked, node, cx)).await?;
+        self.misses.note(kept.rows == 0);
+        Ok(kept)
+    }
+
+    /// Passes the changed rows with which a batch begins, up to the first that still qualifies. Returns the output for that one.
+    async fn catch_up(
+        &mut self,
+        batch: Batch,
+        target: &LockTarget,
+        node: &PhysicalPlan,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<Batch> {
+        crate::write::make_room(cx).await?;
+        let count = batch.rows.min(RUN_ROWS_MAX);
+        let keys: Vec<Key> = (0..count).map_while(|row| batch.key_at(target.key, row)).collect();
+        let mut run = cx.txn.lock_changed_rows(keys, target.lock.mode()).await?;
+
+        let (mut kept, mut row) = (BatchBuilder::new(&node.types).finish(), 0);
+        while kept.rows == 0
+            && let Some((key, value)) = run.next()
+        {
+            let newest = value.map(|value| (key.clone(), value));
+            let locked = [LockedRows::from([(key, LockedRow { newest, is_changed: true })])];
+            kept = recheck_batch(&batch.slice(row, 1), &locked, node, cx).await?;
+            row += 1;
+        }
+
+        let used = run.finish(cx.txn).await;
+        self.pending = (used < batch.rows).then(|| batch.slice_from(used));
+        self.misses.note(used == count && kept.rows == 0);
+        Ok(kept)
+    }
+
     /// The next rows to lock: no more than are wanted, so that others keep theirs.
     async fn chunk(
         &mut self,

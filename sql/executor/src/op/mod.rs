@@ -18,6 +18,7 @@ mod lookup_join;
 mod materialize;
 mod merge_append;
 mod merge_join;
+mod misses;
 mod nearest;
 mod nearest_shapes;
 mod nested_loop;

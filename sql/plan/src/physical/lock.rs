@@ -21,6 +21,8 @@ pub struct Recheck {
     pub tables: Vec<RecheckedTable>,
     /// What is not locked stays as it was: places among the outer values, and slots of the input.
     pub copies: Vec<(usize, usize)>,
+    /// It cannot lock or write anything, not even by reading on in a WITH query.
+    pub is_pure: bool,
 }
 
 /// A table or partition in which a locked row may lie.

@@ -2,11 +2,13 @@
 
 use super::goal::driven_fraction;
 use super::recheck::RecheckPlanner;
+use super::subquery::read_ctes;
 use super::write::key_slot;
 use super::{NeededColumns, PhysicalPlanner};
 use plan::expr::ColId;
 use plan::logical::{LogicalPlan, RowLock};
 use plan::physical::*;
+use plan::volatility::is_pure;
 use schema::descriptor::Table;
 use std::sync::Arc;
 use types::SqlResult;
@@ -90,8 +92,9 @@ impl PhysicalPlanner<'_> {
             .collect::<SqlResult<_>>()?;
         let emit = shown.iter().copied().map(slot).collect::<SqlResult<_>>()?;
 
+        let is_pure = single.as_ref().is_some_and(|rel| is_pure(rel) && read_ctes(rel).is_empty());
         let node = single.map(|rel| self.rel_arranged(rel, &shown)).transpose()?;
-        let recheck = node.map(|node| Box::new(Recheck { node, tables, copies }));
+        let recheck = node.map(|node| Box::new(Recheck { node, tables, copies, is_pure }));
         Ok(self.node(Op::Lock { input, targets, emit, recheck, limit: None }, shown, rows))
     }
 }

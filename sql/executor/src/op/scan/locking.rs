@@ -8,6 +8,7 @@ use crate::errors::{ExecError, ExecResult};
 use crate::keys::KeySet;
 use crate::large_values::{portion, read_by, resolve_scanned, values_of};
 use crate::op::lock::{lock_rows, lock_rows_in_order};
+use crate::op::misses::{Misses, RUN_ROWS_MAX};
 use crate::reuse::{clear, clear_queue};
 use crate::rows::filters;
 use crate::state::Cx;
@@ -37,6 +38,7 @@ pub(super) struct LockQueue {
     /// The row of a unique key, as it has satisfied the conditions.
     tested: Option<Bytes>,
     has_unread_keys: bool,
+    misses: Misses,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -53,8 +55,9 @@ pub(super) enum LockPhase {
 
 impl LockQueue {
     pub(super) fn reset(&mut self) {
-        let LockQueue { phase, unlocked, moved, tested, has_unread_keys } = self;
+        let LockQueue { phase, unlocked, moved, tested, has_unread_keys, misses } = self;
         (*phase, *tested, *has_unread_keys) = (LockPhase::Undecided, None, false);
+        *misses = Misses::default();
         clear_queue(unlocked);
         clear(moved);
     }
@@ -166,6 +169,11 @@ impl ScanOp {
         let count =
             self.left.map_or(most, |left| most.min(left as usize)).min(self.locks.unlocked.len());
         crate::write::make_room(cx).await?;
+        if self.locks.misses.is_behind(lock.wait)
+            && count < self.locks.unlocked.len().min(RUN_ROWS_MAX)
+        {
+            return Box::pin(self.catch_up(scan, lock, cx)).await;
+        }
 
         // The first rows of a queue are mostly taken. Keys that were given, and not read, may be absent from the snapshot.
         let mut locked = LockAnswers::new();
@@ -195,6 +203,8 @@ impl ScanOp {
         if !is_certain || locked.iter().any(crate::kv::is_changed) {
             return Box::pin(self.recheck(scan, lock, locked, cx)).await;
         }
+
+        self.locks.misses.note(false);
         let is_large = locked.iter().filter_map(held_row).any(|row| has_references(row));
         let rows = self.keys.drain(..).zip(locked).filter_map(|(key, found)| match found {
             TxnLocked::Held { value, .. } if !cx.txn.is_hidden(&key) => Some((key, value?)),
@@ -236,7 +246,27 @@ impl ScanOp {
             }
             Box::pin(self.follow(scan, &mut rows, lock, cx)).await?;
         }
-        self.take_locked(scan, rows, cx).await
+        self.take_locked(scan, rows, cx).await?;
+        self.locks.misses.note(self.ready.is_empty());
+        Ok(())
+    }
+
+    /// Passes the changed rows at the head of the queue, up to the first that still qualifies.
+    async fn catch_up(&mut self, scan: &Scan, lock: RowLock, cx: &mut Cx<'_>) -> ExecResult<()> {
+        let keys: Vec<Key> = self.locks.unlocked.iter().take(RUN_ROWS_MAX).cloned().collect();
+        let count = keys.len();
+        let mut run = cx.txn.lock_changed_rows(keys, lock.mode()).await?;
+        while self.ready.is_empty()
+            && let Some((key, value)) = run.next()
+        {
+            self.take_locked(scan, vec![LockedRow { key, value, is_changed: true }], cx).await?;
+        }
+
+        let used = run.finish(cx.txn).await;
+        self.locks.unlocked.drain(..used);
+        cx.state.count_read(self.id, scan, used as u64);
+        self.locks.misses.note(used == count && self.ready.is_empty());
+        Ok(())
     }
 
     /// Replaces changed rows that have moved.
