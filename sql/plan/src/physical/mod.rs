@@ -67,7 +67,7 @@ pub struct Plan {
     pub scan_methods: Vec<Option<ScanMethod>>,
     /// A row that has changed since the snapshot may send it back to its start.
     pub may_restart: bool,
-    /// Its locks go on with the newest version of such a row, unless that has left its partition.
+    /// It is a query whose locks go on with the newest version of such a row, unless that has left its partition.
     pub rechecks_rows: bool,
     /// Size of the table of values computed elsewhere.
     pub outer_count: usize,
@@ -141,6 +141,7 @@ impl PhysicalPlan {
             Op::Filter { input, .. }
             | Op::Project { input, .. }
             | Op::Limit { input, .. }
+            | Op::Lock { input, .. }
             | Op::Fetch { input, .. } => input.is_single_row(),
             _ => false,
         }

@@ -120,7 +120,9 @@ fn plan_with(
     let values_matter = !bound.params.is_empty() && parameters::values_matter(&rel);
     let mut lower = PhysicalPlanner::new(optimizer.columns, planner);
     lower.options = options.map(|own| &**own);
-    lower.rechecks_rows = bound.command == Command::Select && !rel.writes();
+    let is_query = bound.command == Command::Select && !rel.writes();
+    lower.rechecks_rows = true;
+    lower.rechecks_writes = !is_query && row_lock::has_locking_clause(&rel);
 
     let wanted: Vec<ColId> = bound.output.iter().map(|(id, _)| *id).collect();
     let needed = wanted.iter().copied().collect();
@@ -173,7 +175,7 @@ fn plan_with(
         pace,
         scan_methods,
         may_restart,
-        rechecks_rows: lower.rechecks_rows,
+        rechecks_rows: is_query && lower.rechecks_rows,
         writes_aside: lower.writes_aside,
         outer_count: lower.outer_count,
         node_count: lower.node_count,
@@ -228,8 +230,10 @@ pub(crate) struct PhysicalPlanner<'a> {
     /// The same for calls that are not volatile, by the address of their function.
     shared_calls: BTreeMap<usize, usize>,
     is_read_only: bool,
-    /// See [`Plan::rechecks_rows`]. A write runs again anyway.
+    /// All locks so far have a plan for rows that have changed.
     rechecks_rows: bool,
+    /// UPDATE and DELETE get such a plan too, since the statement has a locking clause.
+    rechecks_writes: bool,
     /// A WITH query writes.
     writes_aside: bool,
     /// How many operators write.
@@ -266,6 +270,7 @@ impl<'a> PhysicalPlanner<'a> {
             shared_calls: BTreeMap::new(),
             is_read_only: true,
             rechecks_rows: false,
+            rechecks_writes: false,
             writes_aside: false,
             writes: 0,
             known_routes: None,

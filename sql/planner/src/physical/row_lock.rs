@@ -1,15 +1,16 @@
-//! SELECT … FOR UPDATE.
+//! SELECT … FOR UPDATE, and the locks of UPDATE and DELETE.
 
 use super::goal::driven_fraction;
 use super::recheck::RecheckPlanner;
 use super::subquery::read_ctes;
 use super::write::key_slot;
-use super::{NeededColumns, PhysicalPlanner};
-use plan::expr::ColId;
+use super::{NeededColumns, PhysicalPlanner, estimate};
+use base::api::lock::{LockStrength, LockWait};
+use plan::expr::{ColId, ExprKind, SubqueryKind};
 use plan::logical::{LogicalPlan, RowLock};
 use plan::physical::*;
 use plan::volatility::is_pure;
-use schema::descriptor::Table;
+use schema::{Table, TableKind};
 use std::sync::Arc;
 use types::SqlResult;
 
@@ -57,6 +58,30 @@ impl PhysicalPlanner<'_> {
         }
         let keys: Vec<_> = keys.into_iter().map(|(_, key, lock)| (key, lock)).collect();
         self.lock_by_keys(input, &keys, needed, rows)
+    }
+
+    /// The rows of an UPDATE or DELETE, and whether they come locked. Otherwise the write locks them, and runs again if one
+    /// has changed.
+    pub(super) fn rows_to_write(
+        &mut self,
+        mut input: LogicalPlan,
+        (table, row_key): (&Table, ColId),
+        strength: LockStrength,
+        needed: &NeededColumns,
+    ) -> SqlResult<(PhysicalPlan, bool)> {
+        // A plain scan checks its condition again by itself. A join may leave out rows that its scans would have locked.
+        let lock = RowLock { strength, wait: LockWait::Block, is_lock_only: false };
+        let is_plain = matches!(input, LogicalPlan::Get(_) | LogicalPlan::Filter { .. });
+        if is_plain && lock_in_scan(&mut input, lock) {
+            return Ok((self.rel(input, needed)?, true));
+        }
+
+        // A locking subquery hands on rows that have changed. They must not send the statement back to its start.
+        if self.rechecks_writes && table.kind != TableKind::Virtual && !repeats_effects(&input) {
+            let rows = estimate(&input);
+            return Ok((self.lock_by_keys(input, &[(row_key, lock)], needed, rows)?, true));
+        }
+        Ok((self.rel(input, needed)?, false))
     }
 
     fn lock_by_keys(
@@ -112,6 +137,31 @@ pub(super) fn may_restart(root: &PhysicalPlan, awaited: &[Awaited]) -> bool {
         Op::Scan(scan) => scan.lock.is_some() && scan.table.is_partition(),
         _ => false,
     })
+}
+
+/// True if the plan or one of its subqueries has FOR UPDATE or the like.
+pub(super) fn has_locking_clause(rel: &LogicalPlan) -> bool {
+    let mut found = false;
+    let mut look = |rel: &LogicalPlan| found |= matches!(rel, LogicalPlan::Lock { .. });
+    rel.visit(&mut look);
+    rel.visit_exprs(&mut |expr| {
+        if let ExprKind::Subquery(sub) = &expr.kind {
+            sub.rel.visit(&mut look);
+        }
+    });
+    found
+}
+
+/// True if a recheck might run a subquery once more that has effects and should run once. Only a single value is kept for it.
+fn repeats_effects(rel: &LogicalPlan) -> bool {
+    let mut found = false;
+    rel.visit_exprs(&mut |expr| {
+        if let ExprKind::Subquery(sub) = &expr.kind {
+            let is_value = matches!(sub.kind, SubqueryKind::Scalar | SubqueryKind::Array);
+            found |= !is_value && !is_pure(&sub.rel);
+        }
+    });
+    found
 }
 
 fn has_output_effects(rel: &LogicalPlan) -> bool {
@@ -180,7 +230,7 @@ fn is_scan(node: &PhysicalPlan) -> bool {
 }
 
 /// Marks the scan under projections and filters as locking; false when it is not that simple.
-pub(super) fn lock_in_scan(rel: &mut LogicalPlan, lock: RowLock) -> bool {
+fn lock_in_scan(rel: &mut LogicalPlan, lock: RowLock) -> bool {
     match rel {
         LogicalPlan::Get(get) => {
             get.lock = Some(lock);

@@ -171,7 +171,10 @@ pub(super) fn mark(unread: &UnreadColumns, input: &mut PhysicalPlan, target: &Wr
             Op::HashJoin(join) => nodes.extend([&mut join.left, &mut join.right]),
             Op::MergeJoin(join) => nodes.extend([&mut join.left, &mut join.right]),
             Op::NestedLoop(join) => nodes.extend([&mut join.left, &mut join.right]),
-            Op::Filter { input, .. } | Op::Project { input, .. } | Op::Sort { input, .. } => {
+            Op::Filter { input, .. }
+            | Op::Project { input, .. }
+            | Op::Sort { input, .. }
+            | Op::Lock { input, .. } => {
                 nodes.push(input);
             }
             Op::Materialize { input } => nodes.extend(Arc::get_mut(input)),

@@ -1,15 +1,14 @@
 //! INSERT, UPDATE, DELETE and MERGE.
 
-use super::row_lock::lock_in_scan;
 use super::unstored::stored_of;
 use super::{NeededColumns, PhysicalPlanner, place, unread};
-use base::api::lock::{LockStrength, LockWait};
+use base::api::lock::LockStrength;
 use plan::expr::parts::read_by;
 use plan::expr::{ColId, Expr};
 use plan::lock_strength::update_strength;
 use plan::logical::{
     Conflict, Delete, InheritedWrite, Insert, LogicalPlan, Merge, MergeAction, MergeHolders,
-    MergePolicies, MergeWhen, PolicyCheck, RowLock, RuleQuery, Target, Triggers, Update,
+    MergePolicies, MergeWhen, PolicyCheck, RuleQuery, Target, Triggers, Update,
 };
 use plan::physical::*;
 use plan::physical::{Op, PhysicalPlan};
@@ -99,11 +98,11 @@ impl PhysicalPlanner<'_> {
         rows: f64,
     ) -> SqlResult<PhysicalPlan> {
         self.is_read_only = false;
-        let Update { target, mut input, row_key, old, assignments, moves, placed } = update;
+        let Update { target, input, row_key, old, assignments, moves, placed } = update;
         let assigned: Vec<usize> = assignments.iter().map(|(position, _)| *position).collect();
 
         let triggers = target.triggers.as_ref().map_or(&[][..], |all| &all.list[..]);
-        let locked = lock_input(&mut input, update_strength(&target.table, &assigned, triggers));
+        let strength = update_strength(&target.table, &assigned, triggers);
         let mut below: NeededColumns = self.below(&input, needed);
 
         // The old row has the values of columns that stay, and its index entries are found by them.
@@ -112,7 +111,8 @@ impl PhysicalPlanner<'_> {
         assignments.iter().for_each(|(_, e)| e.free_columns(&mut below));
         let named = unread::read_by_triggers(&target, |own| own.on_update, self.planner.catalog);
         let unread = unread::columns((&target, named), (&input, &old), &assignments, needed);
-        let mut input = self.rel(input, &below)?;
+        let (mut input, locked) =
+            self.rows_to_write(input, (&target.table, row_key), strength, &below)?;
         let assignments = self.assignments(assignments, &input.columns)?;
 
         // RETURNING sees the new row first and the columns of the input behind it.
@@ -150,10 +150,8 @@ impl PhysicalPlanner<'_> {
         rows: f64,
     ) -> SqlResult<PhysicalPlan> {
         self.is_read_only = false;
-        let Delete { target, mut input, row_key, old } = delete;
+        let Delete { target, input, row_key, old } = delete;
 
-        // Without a lock, another transaction could change the row before it is deleted.
-        let locked = lock_input(&mut input, LockStrength::Exclusive);
         let mut below: NeededColumns = self.below(&input, needed);
         below.insert(row_key);
         // Index entries are found by the values of the row; without any, its key is enough.
@@ -167,7 +165,9 @@ impl PhysicalPlanner<'_> {
         }
         let named = unread::read_by_triggers(&target, |own| own.on_delete, self.planner.catalog);
         let unread = unread::columns((&target, named), (&input, &old), &[], needed);
-        let mut input = self.rel(input, &below)?;
+
+        let (mut input, locked) =
+            self.rows_to_write(input, (&target.table, row_key), LockStrength::Exclusive, &below)?;
         let columns = if_read(input.columns.clone(), needed);
 
         let old = old_slots(&old, &input);
@@ -239,15 +239,6 @@ fn old_slots(old: &[ColId], input: &PhysicalPlan) -> Vec<Option<usize>> {
 
 pub(super) fn key_slot(input: &PhysicalPlan, key: ColId) -> SqlResult<usize> {
     place(&input.columns, key).ok_or_else(|| SqlError::internal("row key is not in the input"))
-}
-
-/// A plain scan locks the rows it finds by itself, and checks its condition again on rows that have
-/// changed meanwhile. Anything more complicated locks afterwards.
-fn lock_input(input: &mut LogicalPlan, strength: LockStrength) -> bool {
-    let lock = RowLock { strength, wait: LockWait::Block, is_lock_only: false };
-
-    // For example, a join may leave out rows that its scans would have locked.
-    matches!(input, LogicalPlan::Get(_) | LogicalPlan::Filter { .. }) && lock_in_scan(input, lock)
 }
 
 // The table that a statement writes to.
