@@ -215,5 +215,8 @@ async fn first_locked(
     }
     transaction.txn.release(savepoint);
     before.release(&shared);
+    if has_kept {
+        before.release_unused_locks(&shared).await;
+    }
     result
 }

@@ -54,6 +54,11 @@ impl RetryPoint {
         shared.sequences.lock().release_current(self.session.current);
     }
 
+    /// The last attempt has ended. Called if it has begun with the locks of earlier ones.
+    pub(crate) async fn release_unused_locks(&self, shared: &Arc<SessionState>) {
+        advisory::release_kept(shared, self.undo.advisory).await;
+    }
+
     /// Undoes an attempt to run the statement, which has ended with this error. Answers whether the next one begins
     /// with its locks.
     pub(crate) async fn restore(
@@ -82,7 +87,7 @@ impl RetryPoint {
         } else {
             shared.sequences.lock().forget_unused();
         }
-        if !advisory::undo_since(shared, self.undo.advisory).await? {
+        if !advisory::undo_since(shared, self.undo.advisory, keeps_locks).await? {
             return Err(error.clone());
         }
 
@@ -227,6 +232,9 @@ pub(crate) async fn run_with_retries(
         match (result, savepoint) {
             (Ok(done), savepoint) => {
                 savepoint.into_iter().for_each(|savepoint| transaction.txn.release(savepoint));
+                if has_kept {
+                    Box::pin(before.release_unused_locks(shared)).await;
+                }
                 if !is_alone && (needs_spill(transaction) || transaction.txn.has_spilled()) {
                     run_statement(shared, Box::pin(finish_spills(shared, transaction)).as_mut())
                         .await?;

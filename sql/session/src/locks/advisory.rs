@@ -60,6 +60,14 @@ struct Count {
     by_session: Vec<u64>,
     /// Goes with the transaction.
     by_transaction: Option<u64>,
+    /// An attempt of a statement has taken it, and the next one has not yet. The number of the statement's first call.
+    kept: Option<u64>,
+}
+
+impl Count {
+    fn is_unused(&self) -> bool {
+        self.by_session.is_empty() && self.by_transaction.is_none() && self.kept.is_none()
+    }
 }
 
 /// What a call asks for.
@@ -111,7 +119,7 @@ impl AdvisoryLocks {
     fn end(&mut self, mut change: impl FnMut(&HeldLock, &mut Count)) -> Vec<Grant> {
         let gone = self.held.extract_if(.., |held, count| {
             change(held, count);
-            count.by_session.is_empty() && count.by_transaction.is_none()
+            count.is_unused()
         });
         gone.map(|(_, count)| count.grant).collect()
     }
@@ -133,8 +141,10 @@ async fn lock_as(shared: &Arc<SessionState>, request: Request, call: u64) -> Sql
     // A lock that the session has already is only counted.
     if !is_held {
         let Some(grant) = take(shared, request).await? else { return Ok(false) };
-        let (epoch, count) =
-            (grant.epoch(), Count { grant, by_session: Vec::new(), by_transaction: None });
+        let (epoch, count) = (
+            grant.epoch(),
+            Count { grant, by_session: Vec::new(), by_transaction: None, kept: None },
+        );
         shared.transaction.advisory.lock().held.insert(held, count);
 
         // The lease was revoked before `end_revoked_sessions` could find the lock.
@@ -146,6 +156,7 @@ async fn lock_as(shared: &Arc<SessionState>, request: Request, call: u64) -> Sql
     // Each lock for the session needs an unlock of its own. Those for the transaction all end with
     // it, so only the first counts.
     if let Some(count) = shared.transaction.advisory.lock().held.get_mut(&held) {
+        count.kept = None;
         match request.for_transaction {
             true => count.by_transaction = count.by_transaction.or(Some(call)),
             false => count.by_session.push(call),
@@ -196,7 +207,7 @@ pub(crate) async fn unlock(
                 let taken = count.by_session.pop().unwrap_or_default();
 
                 // The transaction may still hold the lock.
-                let is_last = count.by_session.is_empty() && count.by_transaction.is_none();
+                let is_last = count.is_unused();
                 locks.note_unlock(held, taken);
                 is_last.then(|| locks.held.remove(&held)).flatten()
             }
@@ -221,7 +232,12 @@ pub(crate) async fn unlock_all(shared: &Arc<SessionState>) -> SqlResult<()> {
 }
 
 /// Undoes the locks and unlocks of a statement that runs again. False if others have taken what it has unlocked.
-pub(crate) async fn undo_since(shared: &Arc<SessionState>, mark: u64) -> SqlResult<bool> {
+/// With `keeps_locks`, others do not get its locks before [`release_kept`]: the next attempt is likely to ask for them.
+pub(crate) async fn undo_since(
+    shared: &Arc<SessionState>,
+    mark: u64,
+    keeps_locks: bool,
+) -> SqlResult<bool> {
     let (gone, unlocks) = {
         let mut locks = shared.transaction.advisory.lock();
         if locks.calls == mark {
@@ -230,6 +246,10 @@ pub(crate) async fn undo_since(shared: &Arc<SessionState>, mark: u64) -> SqlResu
         let gone = locks.end(|_, count| {
             count.by_session.retain(|call| *call <= mark);
             count.by_transaction.take_if(|call| *call > mark);
+            count.kept.take_if(|call| *call > mark);
+            if keeps_locks && count.is_unused() {
+                count.kept = Some(mark + 1);
+            }
         });
         let first = locks.unlocks.partition_point(|unlock| unlock.given_back <= mark);
         (gone, locks.unlocks.split_off(first))
@@ -255,9 +275,21 @@ pub(crate) async fn end_transaction(shared: &Arc<SessionState>) {
 
 /// Gives back the locks that were first taken for the transaction after a mark.
 pub(crate) async fn return_to(shared: &Arc<SessionState>, mark: u64) {
+    release_since(shared, mark, true).await;
+}
+
+/// A statement that has run again is over: gives back the locks that only its earlier attempts have taken.
+pub(crate) async fn release_kept(shared: &Arc<SessionState>, mark: u64) {
+    release_since(shared, mark, false).await;
+}
+
+async fn release_since(shared: &Arc<SessionState>, mark: u64, is_rollback: bool) {
     let gone = match &mut *shared.transaction.advisory.lock() {
         locks if locks.calls == mark => Vec::new(),
-        locks => locks.end(|_, count| _ = count.by_transaction.take_if(|call| *call > mark)),
+        locks => locks.end(|_, count| {
+            count.kept.take_if(|call| *call > mark);
+            count.by_transaction.take_if(|call| is_rollback && *call > mark);
+        }),
     };
     if gone.is_empty() {
         return;

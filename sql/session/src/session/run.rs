@@ -170,7 +170,7 @@ impl Session {
                 && !matches!(job, Job::Part { .. })
                 && !is_continued
                 && sink.rewind(mark)
-                && Box::pin(advisory::undo_since(&self.shared, locks)).await?;
+                && Box::pin(advisory::undo_since(&self.shared, locks, false)).await?;
             if !again {
                 return Err(error);
             }

@@ -135,6 +135,9 @@ impl<'a> NestedRun<'a> {
 
         self.transaction.txn.release(savepoint);
         before.release(self.shared);
+        if has_kept {
+            Box::pin(before.release_unused_locks(self.shared)).await;
+        }
         if attempts > 1 {
             self.shared.sequences.lock().forget_unused();
         }
