@@ -26,6 +26,14 @@ pub enum Bug {
     WaitsOutliveLeader,
     /// A copy of a commit arrives after another copy was refused, and commits.
     BarredCommitApplies,
+    /// A new leader does not ask the SQL nodes for their row locks.
+    LocksNotReclaimed,
+    /// A node accepts a lock from a former leader after it has reported to the new one.
+    LateGrantAccepted,
+    /// A reclaimed lock counts as held without a gap.
+    ReclaimHidesGap,
+    /// A transaction that has built on a lost proposal takes any version of the previous holder for it.
+    HeirTakesAnyVersion,
     /// A lease is revoked before its deadline.
     EarlyRevocation,
     /// Locks are given up while a commit of unknown outcome may still arrive.

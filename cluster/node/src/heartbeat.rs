@@ -102,6 +102,7 @@ impl Node {
                 self.client.note_recent(drawn.prev());
                 self.watermark.update(safe_point, drawn, gc_retention_ms);
                 self.release_stale_locks(memory, &nodes);
+                self.store.see_nodes(&nodes);
                 self.see_delegates(&nodes);
                 self.store.disks().see_nodes(self.id, &nodes);
                 self.see_join_workers(&nodes);

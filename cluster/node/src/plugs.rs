@@ -1,6 +1,7 @@
 //! Connects `shard` with `txn`, which do not know each other: `shard` asks for timestamps and
 //! routes, and the coordinator's client answers.
 
+use base::api::lock::{LocksInRequest, ReportedLock};
 use base::{BoxFuture, Key, KvError, KvResult, NodeId, Timestamp, TxnId};
 use shard::{Coordinator, Lookup, Oracle, Route};
 use txn::TxnClient;
@@ -22,6 +23,10 @@ impl Coordinator for FromTxn {
 
     fn commit_of(&self, txn: TxnId) -> Option<Timestamp> {
         self.0.commit_of(txn)
+    }
+
+    fn locks_in(&self, request: &LocksInRequest) -> Vec<ReportedLock> {
+        self.0.locks_in(request)
     }
 }
 

@@ -1,5 +1,6 @@
 //! What the store needs from the process around it.
 
+use base::api::lock::{LocksInRequest, ReportedLock};
 use base::meta_api::{WaitEdge, WaitEnd};
 use base::{BoxFuture, Clock, Key, KvError, KvResult, NodeId, Pushdown, RangeDescriptor};
 use base::{Timestamp, Transport, TxnId};
@@ -46,6 +47,10 @@ pub trait Coordinator: Send + Sync {
     /// The timestamp of a commit whose intents are being resolved. `None` says nothing.
     fn commit_of(&self, _txn: TxnId) -> Option<Timestamp> {
         None
+    }
+    /// The locks that they hold in a range with a new leader. From now on they accept none from earlier leaders.
+    fn locks_in(&self, _request: &LocksInRequest) -> Vec<ReportedLock> {
+        Vec::new()
     }
 }
 

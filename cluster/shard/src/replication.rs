@@ -32,6 +32,10 @@ pub trait Replication: Send + Sync {
     }
     /// Asks for a read lease or its renewal without waiting for a tick.
     fn request_read_lease(&self) {}
+    /// When this process has last had a heartbeat of a node. Only nodes that share a group send them.
+    fn last_heard(&self, _node: NodeId) -> Option<MonoTime> {
+        None
+    }
     /// The replica believed to lead.
     fn leader(&self) -> Option<ReplicaDescriptor>;
     /// Confirms leadership with a quorum, and waits until everything that was committed before the

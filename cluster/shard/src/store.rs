@@ -86,6 +86,7 @@ impl Store {
             announced: Default::default(),
             checked_keys: Default::default(),
             leases: Default::default(),
+            sql_nodes: Default::default(),
             fragment_rows: Default::default(),
             admission: Admission::default(),
             write_slots: Default::default(),
@@ -119,6 +120,11 @@ impl Store {
     /// wait until the locks expire.
     pub fn release_locks_of(&self, node: NodeId, life: u64) {
         self.ranges.all().iter().for_each(|replica| replica.release_locks_of(node, life));
+    }
+
+    /// Meta has named the nodes of the cluster. New leaders ask those that serve SQL for their row locks.
+    pub fn see_nodes(&self, nodes: &[base::meta_api::NodeStatus]) {
+        self.ranges.env.sql_nodes.see(nodes);
     }
 
     /// The state of all ranges of this node, ordered by id. Without split hints, so that it is
@@ -258,6 +264,9 @@ impl ReplicaSet {
         if let RangeOp::Outcome(txn) = &request.body {
             let commit = self.env.coordinator.commit_of(*txn);
             return ready(Ok(RangeResponse::QueryCommit(commit)));
+        }
+        if let RangeOp::LocksIn(asked, needs) = &request.body {
+            return ready(Ok(RangeResponse::LocksIn(self.env.coordinator.locks_in(asked), *needs)));
         }
 
         let Some(replica) = self.replica(request.range) else {

@@ -3,6 +3,7 @@
 //! all transactions that have held locks for some time. Short transactions never need it.
 
 use crate::client::Core;
+use crate::grants::{Grants, Reports};
 use crate::sender::{Attempt, SendOptions};
 use base::SpanSet;
 use base::api::RangeOp;
@@ -22,16 +23,24 @@ const INTERVAL: Duration = Duration::from_secs(10);
 /// The locks of this process's transactions, by range.
 #[derive(Default)]
 pub(crate) struct Keeper {
-    txns: Striped<Mutex<BTreeMap<TxnId, Held>>>,
+    pub(crate) txns: Striped<Mutex<BTreeMap<TxnId, Held>>>,
+    pub(crate) reports: Reports,
     has_task: AtomicBool,
 }
 
 type Ranges = SmallVec<SpanSet, 2>;
 
-struct Held {
+pub(crate) struct Held {
     since: MonoTime,
     /// The spans of the ranges in which it has taken locks. They may have been split since.
     spans: Ranges,
+    pub(crate) grants: Grants,
+}
+
+impl Held {
+    fn new(since: MonoTime) -> Held {
+        Held { since, spans: Ranges::new(), grants: Grants::default() }
+    }
 }
 
 /// The entry of one transaction. Dropping it ends the heartbeats.
@@ -46,7 +55,7 @@ impl KeptLocks {
     /// counts as running.
     pub(crate) fn new(core: &Arc<Core>, txn: TxnId) -> KeptLocks {
         let since = core.env.clock.now();
-        core.keeper.stripe(txn).lock().insert(txn, Held { since, spans: Ranges::new() });
+        core.keeper.stripe(txn).lock().insert(txn, Held::new(since));
         KeptLocks { core: Arc::downgrade(core), txn, spans: Ranges::new() }
     }
 
@@ -65,13 +74,14 @@ impl KeptLocks {
 impl Drop for KeptLocks {
     fn drop(&mut self) {
         if let Some(core) = self.core.upgrade() {
-            core.keeper.stripe(self.txn).lock().remove(&self.txn);
+            // Its grants are freed after the stripe is unlocked.
+            let _held = core.keeper.stripe(self.txn).lock().remove(&self.txn);
         }
     }
 }
 
 impl Keeper {
-    fn stripe(&self, txn: TxnId) -> &Mutex<BTreeMap<TxnId, Held>> {
+    pub(crate) fn stripe(&self, txn: TxnId) -> &Mutex<BTreeMap<TxnId, Held>> {
         self.txns.get(txn.0 as usize)
     }
 
@@ -82,7 +92,7 @@ impl Keeper {
 
     /// Adds a range to a transaction's entry, and starts the task if it is not running.
     fn add(&self, core: &Arc<Core>, txn: TxnId, spans: SpanSet) {
-        let fresh = || Held { since: core.env.clock.now(), spans: Ranges::new() };
+        let fresh = || Held::new(core.env.clock.now());
         self.stripe(txn).lock().entry(txn).or_insert_with(fresh).spans.push(spans);
         if !self.has_task.load(SeqCst) && !self.has_task.swap(true, SeqCst) {
             core.env.clock.spawn(Box::pin(run(Arc::downgrade(core))));

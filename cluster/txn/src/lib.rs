@@ -28,6 +28,7 @@ mod foreign_locks;
 mod forwarding;
 mod free_keys;
 mod gateways;
+mod grants;
 mod ids;
 mod keeper;
 mod large_values;

@@ -4,6 +4,7 @@
 //! **`None` means that the caller has to send a request.** What was done up to then, the request would do too.
 
 use crate::footprint::Footprint;
+use crate::grants::Answer;
 use crate::router::Route;
 use crate::scan::{PAGE_BYTES, part_read, rest_behind};
 use crate::shortcuts::Shortcut;
@@ -164,11 +165,14 @@ impl Txn {
         values: &mut [LockedValue],
     ) -> Option<()> {
         let route = self.common_route(keys).filter(|route| self.leads(route))?;
-        let (id, mut is_proposed) = (self.id?, false);
+        let (id, mut is_proposed, mark) = (self.id?, false, self.core.keeper.reports.mark());
         let since = self.call_local(
             &route,
             LocalOp::Lock { keys, mode, values, is_proposed: &mut is_proposed },
         )?;
+
+        let answer = Answer { keys, values, strength: mode.strength, since, is_proposed };
+        self.core.keeper.accept(id, mark, &answer).then_some(())?;
         self.note_range(id, &route.descriptor.spans);
         self.note_locks(keys, values, mode.strength, since, is_proposed);
         Some(())

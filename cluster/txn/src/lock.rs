@@ -485,7 +485,7 @@ impl Txn {
                 }
             }
             if is_proposed {
-                self.note_proposed(key);
+                self.note_proposed(key, value);
             }
         }
     }

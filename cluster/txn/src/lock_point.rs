@@ -47,10 +47,11 @@ impl Txn {
     }
 
     /// The version under a key that was just locked is only proposed.
-    pub(crate) fn note_proposed(&mut self, key: &Key) {
+    pub(crate) fn note_proposed(&mut self, key: &Key, proposed: &LockedValue) {
         if let Some(held) = self.locks.get(key).filter(|_| !Bug::ProposedVersionShown.is_planted())
         {
-            self.unconfirmed.push((key.clone(), held.observed));
+            let value = newest(proposed).and_then(|(value, _)| value);
+            self.unconfirmed.push((key.clone(), held.observed, value));
         }
     }
 
@@ -65,19 +66,20 @@ impl Txn {
             // A return to a savepoint may have undone the lock, and the write with it.
             let locks = &self.locks;
             self.unconfirmed
-                .retain(|(key, ts)| locks.get(key).is_some_and(|held| held.observed == *ts));
+                .retain(|(key, ts, _)| locks.get(key).is_some_and(|held| held.observed == *ts));
             self.is_doomed = false;
 
-            let keys = self.unconfirmed.iter().map(|(key, _)| key.clone()).collect();
+            let keys = self.unconfirmed.iter().map(|(key, ..)| key.clone()).collect();
             let locked =
                 self.lock_newest(keys, LockStrength::NoKeyExclusive, LockWait::Block).await?;
-            for (key, ts) in &self.unconfirmed {
-                let newer =
-                    locked.get(key).and_then(newest).map(|(_, newer)| newer).unwrap_or_default();
+            for (key, ts, proposed) in &self.unconfirmed {
+                let (value, newer) = locked.get(key).and_then(newest).unwrap_or_default();
 
                 // An own intent has no timestamp. The range has checked the version when it took that.
                 let is_spilled = self.has_spilled() && newer == Timestamp::ZERO;
-                if newer != *ts && !is_spilled {
+
+                // A new leader gives a repeated commit another timestamp. COMMIT finds out whether it is that commit.
+                if newer != *ts && value != *proposed && !is_spilled {
                     self.is_doomed = true;
                     return Err(KvError::WriteConflict { key: key.clone(), newer });
                 }

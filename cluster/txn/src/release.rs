@@ -76,6 +76,9 @@ fn unlock(core: &Arc<Core>, txn: TxnId, keys: Vec<Key>, how: ReleaseKind) -> Box
             ReleaseKind::Keep(strength) => Some(strength),
             ReleaseKind::Last | ReleaseKind::Some => None,
         };
+
+        // From here on no new leader gets them. One that has got them serves the release afterwards.
+        core.keeper.give_up(txn, &keys, keep);
         let clock = core.env.clock.clone();
         let task = {
             let core = core.clone();

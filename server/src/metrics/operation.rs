@@ -41,7 +41,7 @@ pub(crate) fn range_operation(operation: &RangeOp) -> &'static str {
         RangeOp::Load(_) => "load",
         RangeOp::Stats(_) | RangeOp::ExpectsCommits(_) => "stats",
         RangeOp::Blockers(_) => "blockers",
-        RangeOp::ListLocks(..) => "list_locks",
+        RangeOp::ListLocks(..) | RangeOp::LocksIn(..) => "list_locks",
         RangeOp::Running(_) => "running",
         RangeOp::Probe(_) => "probe",
         RangeOp::Cleanup(_) => "cleanup",

@@ -163,6 +163,24 @@ pub struct GrantedLock {
     pub since: Timestamp,
 }
 
+/// A new leader asks a node for the locks that its transactions hold (`docs/design/transactions.md#failover`).
+#[derive(Clone, Debug, Encode, Decode)]
+pub struct LocksInRequest {
+    /// The keys of its range.
+    pub spans: crate::SpanSet,
+    /// The draw with which its term begins. Grants of earlier terms have a lower [`LockResponse::since`], and its own not.
+    pub begun: Timestamp,
+}
+
+/// A lock as its holder's node knows it. A leader may have given it away meanwhile.
+#[derive(Clone, Debug, Encode, Decode)]
+pub struct ReportedLock {
+    /// With the `since` of its latest grant.
+    pub lock: GrantedLock,
+    /// The version that came with that grant, if it was only proposed.
+    pub proposed: Option<(Timestamp, Blob)>,
+}
+
 /// Asks for whom a transaction waits in a range, for `pg_blocking_pids` and `pg_locks`.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct BlockersRequest {

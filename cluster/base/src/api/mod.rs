@@ -141,6 +141,8 @@ pub enum RangeOp {
     TransferSpans(Box<span_transfer::TransferRequest>),
     /// Asks whether short commits are passing the appliers of the range's node. Every replica answers.
     ExpectsCommits(Needs<{ Version::GIVING_WAY.0 }>),
+    /// For the node, not for one of its ranges.
+    LocksIn(lock::LocksInRequest, Needs<{ Version::RECLAIMED_LOCKS.0 }>),
 }
 
 /// The answers to [`RangeOp`]. New variants go to the end.
@@ -183,6 +185,7 @@ pub enum RangeResponse {
     Sample(sample::SampleResponse),
     TransferSpans(Box<span_transfer::TransferResponse>),
     ExpectsCommits(bool, Needs<{ Version::GIVING_WAY.0 }>),
+    LocksIn(Vec<lock::ReportedLock>, Needs<{ Version::RECLAIMED_LOCKS.0 }>),
 }
 
 /// The timestamp of a read.

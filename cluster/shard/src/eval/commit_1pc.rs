@@ -167,6 +167,9 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
                 let checked = request.writes.iter().filter(|write| !write::leaves_version(write));
                 call.replica.sequencer.record(checked.map(|write| &write.key), ts);
 
+                if let Some(txn) = call.txn {
+                    call.replica.locks().note_commit(txn, &request.writes, ts);
+                }
                 let marked = lock_marks::timestamp(call, &request.writes, ts).await?;
                 let plan = plan(call, request, ts, marked, &intents, &committed);
                 replicate(&call.replica, &view, latch, plan).await?;

@@ -136,6 +136,9 @@ impl<'a> Locking<'a> {
             let locks = replica.locks();
             (locks.moment(), locks.proposed(&self.keys[0])?)
         };
+
+        // Without a lease, a successor may have reclaimed the locks already.
+        replica.replication.lead(self.call.now()).ok()?;
         let since = replica.seen().max(replica.safe_point()).max(observed);
         values[0] = LockedValue::Held { value: Some(value), observed };
         self.taken.try_keep(since, moment).then_some(since)

@@ -159,6 +159,9 @@ pub(crate) fn run(mut call: Call, body: RangeOp) -> BoxFuture<'static, KvResult<
         // The store answers these: no range does.
         RangeOp::Running(_) => Box::pin(std::future::ready(Ok(Answer::Running(true)))),
         RangeOp::Outcome(..) => Box::pin(std::future::ready(Ok(Answer::QueryCommit(None)))),
+        RangeOp::LocksIn(_, needs) => {
+            Box::pin(std::future::ready(Ok(Answer::LocksIn(Vec::new(), needs))))
+        }
         RangeOp::ExpectsCommits(needs) => {
             let answer = call.replica.env.admission.expects_commits(call.now());
             Box::pin(std::future::ready(Ok(Answer::ExpectsCommits(answer, needs))))

@@ -167,7 +167,10 @@ pub(super) fn check(call: &Call, write: &Write, newest: Option<&Newest>) -> KvRe
         WriteCondition::Locked { observed, .. }
         | WriteCondition::Held(observed)
         | WriteCondition::Exclusive { observed, .. }
-        | WriteCondition::Retaken { observed, .. } => newest_ts == observed,
+        | WriteCondition::Retaken { observed, .. } => {
+            let rewritten = || call.replica.locks().rewritten(&write.key, call.txn?, observed);
+            newest_ts == observed || rewritten() == Some(newest_ts)
+        }
         // A deleted row has left a tombstone, which counts as absent.
         WriteCondition::Absent if newest.is_some_and(|newest| newest.is_row) => {
             return Err(KvError::KeyExists { key: write.key.clone() });

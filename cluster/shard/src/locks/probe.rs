@@ -117,7 +117,7 @@ async fn ask_outcome(call: &Call, txn: TxnId) -> Option<Timestamp> {
     if node == env.node {
         return env.coordinator.commit_of(txn);
     }
-    let request = RangeRequest { body: RangeOp::Outcome(txn), ..question(txn, patience) };
+    let request = to_node(RangeOp::Outcome(txn), patience);
     match call.within(patience, env.peers.send_range(node, request)).await {
         Some(Ok(RangeResponse::QueryCommit(commit))) => commit,
         _ => None,
@@ -157,14 +157,13 @@ pub(crate) async fn release_ended(
 
 /// Asks whether the transaction is running.
 fn question(txn: TxnId, timeout: Duration) -> RangeRequest {
-    RangeRequest {
-        // The question is for the node, and not for one of its ranges.
-        range: NO_RANGE,
-        epoch: 0,
-        txn: None,
-        timeout_ms: timeout.as_millis() as u64,
-        body: RangeOp::Running(RunningRequest { txn }),
-    }
+    to_node(RangeOp::Running(RunningRequest { txn }), timeout)
+}
+
+/// A question for a node, and not for one of its ranges.
+pub(crate) fn to_node(body: RangeOp, timeout: Duration) -> RangeRequest {
+    let timeout_ms = timeout.as_millis() as u64;
+    RangeRequest { range: NO_RANGE, epoch: 0, txn: None, timeout_ms, body }
 }
 
 /// Releases what a transaction has left behind.

@@ -17,6 +17,7 @@ use crate::sequencer::latches::LatchSpans;
 use base::api::lock::GrantedLock;
 use base::zoo::Bug;
 use base::{KvResult, MonoTime, RangeDescriptor, Span, SpanSet, Timestamp};
+use consensus::GroupState;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,6 +30,8 @@ const LOCK_BYTES: usize = 32;
 /// The locks that a replica takes if it becomes the leader.
 pub(crate) struct Inheritance {
     epoch: u64,
+    /// That of the leader that has copied them. 0 if that has led another range.
+    term: u64,
     received: MonoTime,
     locks: Vec<GrantedLock>,
 }
@@ -72,10 +75,10 @@ pub(crate) fn bytes_of(lock: &GrantedLock) -> usize {
     lock.key.len() + LOCK_BYTES
 }
 
-/// Gives the locks of a frozen table to all replicas.
+/// Gives the locks of a frozen table to all replicas. Even without locks that takes a command.
 pub(crate) async fn bequeath(call: &Call, view: &View, locks: Vec<GrantedLock>) -> KvResult<()> {
     let (mut rest, mut is_first) = (locks.into_iter().peekable(), true);
-    while rest.peek().is_some() {
+    while is_first || rest.peek().is_some() {
         let (mut locks, mut bytes) = (Vec::new(), 0);
         while let Some(lock) = rest.next_if(|_| bytes < call.config().command_bytes_max) {
             bytes += bytes_of(&lock);
@@ -100,7 +103,8 @@ impl Replica {
                 let mut all = earlier.map_or_else(Vec::new, |earlier| earlier.locks);
                 all.extend_from_slice(locks);
                 let received = self.env.clock.now();
-                *inheritance = Some(Inheritance { epoch: command.epoch, received, locks: all });
+                let Command { epoch, term, .. } = *command;
+                *inheritance = Some(Inheritance { epoch, term, received, locks: all });
             }
             Some(Trigger::Split { right, .. }) => {
                 let passed = inheritance.take().filter(|own| own.epoch == command.epoch);
@@ -109,7 +113,7 @@ impl Replica {
                     self.store.upgrade().and_then(|store| store.replica(right.range))
                 {
                     *heir.inheritance.lock() =
-                        passed.map(|own| Inheritance { epoch: right.epoch, ..own });
+                        passed.map(|own| Inheritance { epoch: right.epoch, term: 0, ..own });
                 }
             }
             // Only a command with a timestamp commits something.
@@ -136,15 +140,20 @@ impl Replica {
         leads
     }
 
-    /// Called when this replica begins to lead.
-    pub(super) fn inherit_locks(&self) {
+    /// Called when this replica begins to lead. True if no leader has granted a lock since the copy.
+    pub(super) fn inherit_locks(&self, term: u64) -> bool {
         let (descriptor, now) = (self.replication.descriptor(), self.env.clock.now());
         let is_valid =
             |own: &Inheritance| own.epoch == descriptor.epoch && now.since(own.received) < AGE_MAX;
-        let inheritance = self.inheritance.lock().take();
-        if let Some(Inheritance { locks, .. }) = inheritance.filter(is_valid) {
+        let inheritance = self.inheritance.lock().take().filter(is_valid);
+
+        // The first leader of a range follows its split, which makes no copy if there are no locks.
+        let is_next = term == GroupState::INITIAL_TERM + 1
+            || inheritance.as_ref().is_some_and(|own| own.term + 1 == term);
+        if let Some(Inheritance { locks, .. }) = inheritance {
             self.locks()
                 .inherit(locks.into_iter().filter(|lock| descriptor.contains(&lock.key)), now);
         }
+        is_next
     }
 }

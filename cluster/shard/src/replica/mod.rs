@@ -16,6 +16,7 @@ pub(crate) mod observer;
 mod prepare;
 mod prepared_files;
 pub(crate) mod recent;
+pub(crate) mod reclaim;
 mod recount;
 pub(crate) mod rollbacks;
 mod row_locks;
@@ -58,6 +59,7 @@ pub(crate) struct Env {
     pub(crate) announced: Announced,
     pub(crate) checked_keys: checked_keys::CheckedKeys,
     pub(crate) leases: crate::read_lease::NodeLeases,
+    pub(crate) sql_nodes: reclaim::SqlNodes,
     /// Rows that writing fragments have reported.
     pub(crate) fragment_rows: AtomicU64,
     pub(crate) admission: Admission,

@@ -22,13 +22,13 @@ impl ReplicaObserver for Observer {
 
         // Locks from an earlier term are outdated: another replica may have led since.
         replica.drop_locks(&replica.not_leader());
-        replica.inherit_locks();
+        let has_locks = replica.inherit_locks(term);
 
         // Every earlier entry is applied, so a merge that is not complete now never will be.
         merge::give_up_later(&replica, term);
         span_transfer::resume(&replica, term);
         let clock = Arc::clone(&replica.env.clock);
-        clock.spawn(Box::pin(replica.prepare(term)));
+        clock.spawn(Box::pin(replica.prepare(term, has_locks)));
     }
 
     fn on_follow(&self, leader: Option<ReplicaDescriptor>) {

@@ -22,8 +22,8 @@ const SLOW: Duration = Duration::from_secs(1);
 
 impl Replica {
     /// Prepares a new leader. The timestamp cache starts at a newly drawn timestamp, which is above
-    /// every read that earlier leaders have served.
-    pub(super) async fn prepare(self: Arc<Self>, term: u64) {
+    /// every read that earlier leaders have served. `has_locks`: they were handed over, so no node is asked for them.
+    pub(super) async fn prepare(self: Arc<Self>, term: u64, has_locks: bool) {
         let low_water = loop {
             // Another replica may lead by now, because the oracle can take long.
             if !self.leadership.is_leading(term) {
@@ -38,7 +38,8 @@ impl Replica {
             }
         };
 
-        let drawn = self.env.clock.now();
+        let mut reported = if has_locks { Vec::new() } else { self.ask_for_locks(low_water).await };
+        let reading = self.env.clock.now();
 
         // Without the check intents it would let referenced rows be deleted. After an error they are read again too.
         let (spans, limit) =
@@ -53,12 +54,14 @@ impl Replica {
 
         // Only leaders know the number of intents, in memory, so a new one must count.
         let intents = self.count_intents(&self.replication.descriptor().spans);
-        let took = self.env.clock.now().since(drawn);
+        let took = self.env.clock.now().since(reading);
         if took >= SLOW {
             tracing::warn!(range = %self.range, ?took, "a new leader was slow to read its intents");
         }
 
+        reported.retain(|own| spans.contains(&own.lock.key));
         self.leadership.serve(term, || {
+            self.locks().reclaim(reported, self.env.clock.now());
             if !Bug::NewLeaderForgetsReads.is_planted() {
                 self.sequencer.reset(low_water);
             }

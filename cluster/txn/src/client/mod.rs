@@ -27,6 +27,7 @@ use crate::snapshots::{ActiveSnapshots, PinnedSnapshot};
 use crate::txn::{Isolation, Txn};
 use base::Version;
 use base::api::increment::{IncrementOp, IncrementRequest, IncrementResponse};
+use base::api::lock::{LocksInRequest, ReportedLock};
 use base::api::sequence::{SequenceRequest, SequenceResponse};
 use base::api::{RangeOp, RangeResponse};
 use base::colocation::NewIndex;
@@ -192,6 +193,11 @@ impl TxnClient {
     /// True if this process runs the transaction, and it may hold locks or write.
     pub fn is_running(&self, txn: TxnId) -> bool {
         self.core.keeper.is_running(txn)
+    }
+
+    /// The row locks of this process in a range that has a new leader. Those that earlier ones grant from now on are discarded.
+    pub fn locks_in(&self, request: &LocksInRequest) -> Vec<ReportedLock> {
+        self.core.keeper.report(request)
     }
 
     /// The timestamp of a commit of this process, while its intents are being resolved.

@@ -152,6 +152,9 @@ impl CommitJob {
         Box::pin(async move {
             let result = self.attempts().await;
             let locks = std::mem::take(&mut self.locks);
+            if result.is_ok() || self.has_intents {
+                self.core.keeper.give_up_all(self.txn);
+            }
 
             // The cleanup removes the intents under the old id, so the next run needs another id.
             if self.has_intents {

@@ -7,6 +7,7 @@ use crate::backoff::{Backoff, within};
 use crate::client::Core;
 use crate::costs::RoundTrip;
 use crate::footprint::Footprint;
+use crate::grants::Answer;
 use crate::router::Route;
 use crate::spawned::spawn;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
@@ -219,6 +220,12 @@ impl Core {
         let range = route.descriptor.range;
         let node = target.ok_or(KvError::RangeNotFound(range))?;
 
+        let wanted = match (&body, sending.txn) {
+            (RangeOp::Lock(lock), Some(txn)) => {
+                Some((txn, lock.keys.clone(), lock.strength, self.keeper.reports.mark()))
+            }
+            _ => None,
+        };
         let request = RangeRequest {
             range,
             epoch: route.descriptor.epoch,
@@ -242,6 +249,15 @@ impl Core {
         trip.end(node != self.env.transport.local_node());
         let response = answer.unwrap_or(Err(KvError::Unreachable { node, maybe_sent: true }))?;
 
+        // A grant that the next leader has not heard of counts as a lost answer.
+        if let (Some((txn, keys, strength, mark)), RangeResponse::Lock(lock)) = (wanted, &response)
+        {
+            let (values, since, is_proposed) = (&lock.values, lock.since, lock.is_proposed.0);
+            let answer = Answer { keys: &keys, values, strength, since, is_proposed };
+            if !self.keeper.accept(txn, mark, &answer) {
+                return Err(KvError::Unreachable { node, maybe_sent: true });
+            }
+        }
         Ok(Sent { response, range, node, spans: route.descriptor.spans.clone() })
     }
 }

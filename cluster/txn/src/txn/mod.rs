@@ -125,7 +125,7 @@ pub struct Txn {
     pub(crate) reads_before: Option<Arc<u64>>,
     pub(crate) locks: LockSet,
     /// Locked rows whose versions were only proposed when they were read ([`crate::lock_point`]).
-    pub(crate) unconfirmed: Vec<(Key, Timestamp)>,
+    pub(crate) unconfirmed: Vec<(Key, Timestamp, Option<Bytes>)>,
     /// One of them was not committed.
     pub(crate) is_doomed: bool,
     /// How often it has moved rows ([`crate::forwarding`]).

@@ -48,6 +48,8 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
         latched.written.keys.push(intent_slot(request.anchor.txn));
     }
 
+    // A new leader knows the locks only when it serves.
+    call.leading().await?;
     let mut conflicts = Conflicts::default();
     let mut foreign = blocking_locks(call, &request)?;
     foreign_locks::omit_duplicates(call, &request.writes, &mut foreign);

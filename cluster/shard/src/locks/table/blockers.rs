@@ -1,6 +1,8 @@
 //! Tells which transactions stand in the way of others.
 
 use super::lock::Lock;
+use super::reclaim::RECLAIMED;
+use super::txns::Hold;
 use super::{LockTable, Requester};
 use base::api::lock::{ListedLock, LockStrength};
 use base::{Key, Span, Timestamp, TxnId};
@@ -13,9 +15,11 @@ impl LockTable {
         self.txns.get(txn).is_some_and(|locks| locks.has_held(key, since))
     }
 
-    /// True when the transaction holds the key's lock exclusively.
+    /// True when the transaction holds the key's lock exclusively, and not just by its own word to a new leader.
     pub(crate) fn holds_alone(&self, key: &Key, txn: TxnId) -> bool {
+        let hold = self.txns.get(txn).and_then(|locks| locks.held.get(key));
         self.strength_of(key, txn) == Some(LockStrength::Exclusive)
+            && !matches!(hold, Some(Hold::Kept(RECLAIMED)))
     }
 
     /// The strength with which the transaction holds the key's lock, if it does.

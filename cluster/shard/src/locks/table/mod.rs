@@ -11,7 +11,7 @@
 //! PostgreSQL: if it waited behind t3, there could be deadlocks that applications do not expect. Among the
 //! requests that the holders admit, the earliest comes first.
 //!
-//! A lock that gets lost, for example in a crash of its leader, costs a retry but never a wrong result:
+//! A lock that gets lost, because its holder's node was silent, costs a retry but never a wrong result:
 //! every write is checked again at COMMIT.
 //!
 //! **A transaction that has ended leaves nothing here**, neither locks nor places in queues. Late
@@ -27,6 +27,7 @@ mod blockers;
 mod handover;
 mod lock;
 mod proposed;
+mod reclaim;
 mod release;
 mod txns;
 
@@ -77,6 +78,7 @@ pub(crate) struct LockTable {
     txns: Txns,
     ended: RecentTxns,
     freeze: handover::Freeze,
+    heirs: Vec<reclaim::Heir>,
 }
 
 impl LockTable {
@@ -121,8 +123,9 @@ impl LockTable {
         }
 
         let (waker, receiver) = oneshot::channel();
+        let ahead = if asker.is_momentary { Some(0) } else { self.place_of_heir(key, asker.txn) };
         let lock = self.locks.get_or_insert_with(key, Lock::default);
-        let place = if asker.is_momentary { 0 } else { lock.queue.len() };
+        let place = ahead.unwrap_or(lock.queue.len());
         lock.queue.insert(place, Waiter { asker, strength, waker, on_change: None });
         self.txns.note(asker.txn, now).awaited.push(key.clone());
         Requested::Waiting(receiver)
@@ -225,6 +228,7 @@ impl LockTable {
             }
         }
         self.txns.retain(spans);
+        self.heirs.retain(|heir| spans.contains(&heir.key));
     }
 }
 

@@ -38,6 +38,10 @@ impl Replication for RangeReplica {
         self.core.inbox(self.shared.range).push(LoopInput::RequestReadLease(self.shared.range));
     }
 
+    fn last_heard(&self, node: NodeId) -> Option<MonoTime> {
+        self.core.stats.heard.lock().get(&node).copied()
+    }
+
     fn has_apply_lag(&self) -> bool {
         let partition = &self.core.partitions[self.core.partition_of(self.shared.range)];
         partition.applier_lags.load(std::sync::atomic::Ordering::Relaxed)

@@ -134,6 +134,7 @@ fn show(names: &Names, response: &RangeResponse) -> String {
         RangeResponse::TransferSpans(answer) => format!("{answer:?}"),
         RangeResponse::Sample(page) => format!("{} blocks", page.blocks.len()),
         RangeResponse::Locks(locks) => format!("{locks:?}"),
+        RangeResponse::LocksIn(locks, _) => format!("{locks:?}"),
         RangeResponse::Blockers(answer) => {
             let txns: Vec<String> = answer.txns.iter().map(|txn| format!("{txn:?}")).collect();
             format!("blocked by {}", txns.join(" "))

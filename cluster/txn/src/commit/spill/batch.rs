@@ -80,6 +80,8 @@ impl Batch {
             }
         };
 
+        // The intents are the locks now.
+        core.keeper.give_up(txn, self.entries.iter().map(|entry| &entry.key), None);
         match parts.iter().all(|(_, sent)| matches!(sent.response, RangeResponse::Done)) {
             true => Ok(()),
             false => Err(mismatch("a spill")),
