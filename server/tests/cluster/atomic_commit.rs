@@ -2,6 +2,7 @@
 //! fails everywhere when a participant refuses it, and leaves no lock when its coordinator dies.
 
 use crate::common::{Cluster, answered_by, eventually, value};
+use rustix::process::Signal;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -149,12 +150,12 @@ async fn a_refusal_at_commit_aborts_all() {
     eventually("no intent is left", async || intents(&other, &[1, 2, 3]).await == Some(0)).await;
 }
 
-/// Every statement has succeeded and holds its lock. One lock is lost with the leader of its range,
+/// Every statement has succeeded and holds its lock. One lock is lost while its node is paused,
 /// and another transaction changes the row. That range refuses the COMMIT, so the other half must
 /// not be written either, although its row is unchanged.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_range_that_refuses_the_commit_aborts_all() {
-    let mut cluster = Cluster::start(3).await;
+    let cluster = Cluster::start(3).await;
     two_ranges(&cluster).await;
     let (client, other) = (cluster.client(2).await, cluster.client(0).await);
     client.simple_query("BEGIN").await.expect("begin");
@@ -162,10 +163,9 @@ async fn a_range_that_refuses_the_commit_aborts_all() {
         let sql = format!("UPDATE account SET balance = 9 WHERE id = {id}");
         client.simple_query(&sql).await.expect("the row is free");
     }
-    // Only a crash of the leader loses a lock.
-    cluster.kill(1);
-    cluster.restart(1);
+    cluster.signal(2, Signal::STOP);
     other.simple_query("UPDATE account SET balance = 7 WHERE id = 200").await.expect("no lock");
+    cluster.signal(2, Signal::CONT);
     let error = client.simple_query("COMMIT").await.expect_err("the row has changed");
     assert_eq!(error.code().map(|c| c.code()), Some("40001"));
     assert_eq!(balances(&other).await, ("0".into(), "7".into()));

@@ -1,4 +1,4 @@
-//! Open transactions do not notice the cluster's own work.
+//! Open transactions notice neither the cluster's own work nor the crash of another node.
 
 use crate::common::{Cluster, eventually, value};
 use rustix::process::Signal;
@@ -41,6 +41,35 @@ async fn row_locks_outlive_transfers_splits_moves_and_stops() {
 
     holder.batch_execute("COMMIT").await.expect("commits");
     assert_eq!(value(&other, "SELECT sum(n) FROM t").await, "2");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn row_locks_outlive_the_crash_of_their_leader() {
+    let mut cluster = Cluster::start(3).await;
+    let (holder, waiter) = (cluster.client(1).await, cluster.client(2).await);
+    let other = cluster.client(2).await;
+    other.batch_execute(TABLE).await.expect("creates");
+    let led = "SELECT bool_and(leader = 1 AND cardinality(replicas) = 3) FROM sharddb.ranges";
+    eventually("node 1 leads", async || {
+        let _ = other.batch_execute("SELECT sharddb.transfer_leader(1, 1)").await;
+        value(&other, led).await == "t"
+    })
+    .await;
+
+    let locks = "BEGIN; UPDATE t SET n = 1 WHERE id = 2; SELECT FROM t WHERE id = 8 FOR UPDATE";
+    holder.batch_execute(locks).await.expect("locks");
+    let waiting = tokio::spawn(async move {
+        waiter.batch_execute("BEGIN; UPDATE t SET n = n + 10 WHERE id = 2").await?;
+        waiter.batch_execute("COMMIT").await
+    });
+    let waits = "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'";
+    eventually("the update waits", async || value(&other, waits).await == "1").await;
+
+    cluster.kill(0);
+    assert_locked(&other, "a crash").await;
+    holder.batch_execute("COMMIT").await.expect("commits");
+    waiting.await.expect("ends").expect("commits behind the holder");
+    assert_eq!(value(&other, "SELECT sum(n) FROM t").await, "11");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,13 +1,17 @@
 //! Schedules in which a leader or an answer is lost, and no transaction of another node may fail for that
 //! (`docs/design/transactions.md#failover`).
 
-use super::script::{PROXY, Script, Verdict, lock, require};
+use super::script::{PROXY, Script, Verdict, get, key, lock, require};
+use crate::network::within;
 use crate::trap::{Moment, Step};
-use base::api::lock::LockStrength::NoKeyExclusive;
-use base::{KvError, NodeId};
-use futures::future::{join, select};
+use crate::workload::{number, parse};
+use base::api::lock::LockStrength::{self, Exclusive, KeyShared, NoKeyExclusive, Shared};
+use base::api::lock::LockWait;
+use base::{KvError, KvResult, NodeId, Span};
+use futures::future::{join, join3, select};
 use std::pin::pin;
 use std::time::Duration;
+use txn::{LockMethod, RowLockRequest, Txn, TxnLocked};
 
 /// Has a node that does not lead meta lead row 1. Returns it, and then the two other nodes with replicas.
 async fn choose_victim(script: &Script) -> [u64; 3] {
@@ -17,6 +21,261 @@ async fn choose_victim(script: &Script) -> [u64; 3] {
     order.sort_by_key(|node| *node == meta.0);
     script.lead(1, order[0]).await;
     order
+}
+
+fn leader_of(script: &Script, row: u32) -> NodeId {
+    let leads = |id: &NodeId| {
+        let life = script.cluster.life(*id).expect("a running node");
+        !life.node.store.led_parts(&Span::point(key(row))).is_empty()
+    };
+    script.cluster.answering().into_iter().find(leads).expect("a leader")
+}
+
+/// As if the leader of row 1 had taken the proxy for dead.
+fn lose_locks(script: &Script) {
+    let life = script.cluster.life(leader_of(script, 1)).expect("a running node");
+    life.node.store.release_locks_of(NodeId(PROXY), u64::MAX);
+}
+
+async fn is_free(script: &Script, row: u32, strength: LockStrength) -> bool {
+    let (mut other, keys) = (script.begin(PROXY), [key(row)]);
+    let locked = other.lock_rows(RowLockRequest::new(&keys, strength, LockWait::Error)).await;
+    other.rollback().await;
+    assert!(matches!(locked, Ok(_) | Err(KvError::LockNotAvailable { .. })), "{locked:?}");
+    locked.is_ok()
+}
+
+/// Adds 1 to row 1. A blind transaction gets the lock when its holder's commit is proposed.
+async fn increment(txn: &mut Txn, is_blind: bool) -> KvResult<()> {
+    let keys = [key(1)];
+    let mut request = RowLockRequest::new(&keys, NoKeyExclusive, LockWait::Block);
+    request.mode.accepts_proposed = is_blind;
+    let found = txn.lock_rows(request.by(LockMethod::Point)).await?;
+    let [TxnLocked::Held { value: Some(value), .. }] = &found[..] else { panic!("{found:?}") };
+    txn.put(key(1), number(parse(value) + 1));
+    Ok(())
+}
+
+async fn commit_increment(mut txn: Txn) -> KvResult<()> {
+    increment(&mut txn, false).await?;
+    txn.commit().await.map(drop)
+}
+
+async fn require_value(script: &Script, expected: i64) -> Verdict {
+    let found = get(&mut script.begin(PROXY), 1).await;
+    require(found == Ok(Some(expected)), format!("the row has {found:?}"))
+}
+
+/// Leaders crash or pause in turn, also that of meta, and their range splits. The holder has given some of its locks back.
+pub(super) async fn locks_outlive_their_leaders(script: Script) -> Verdict {
+    script.write_all(3..5, 0).await;
+    let mut holder = script.begin(PROXY);
+    increment(&mut holder, false).await.expect("a lock");
+    lock(&mut holder, &[2], Shared).await.expect("a lock");
+    let savepoint = holder.savepoint();
+    lock(&mut holder, &[2, 3], Exclusive).await.expect("locks");
+    holder.rollback_to(savepoint).await.expect("a rollback");
+    lock(&mut holder, &[4], KeyShared).await.expect("a lock");
+
+    for round in 0..6 {
+        let (victim, crashes) = (leader_of(&script, 1 + round % 2), round % 3 != 1);
+        if crashes {
+            script.cluster.crash(victim)
+        } else {
+            script.cluster.pause(victim)
+        }
+        script.sleep(4_000).await;
+        for (row, strength, expected) in [
+            (1, Shared, false),
+            (1, KeyShared, true),
+            (2, NoKeyExclusive, false),
+            (2, Shared, true),
+            (3, Exclusive, true),
+            (4, Exclusive, false),
+        ] {
+            let holds = is_free(&script, row, strength).await == expected;
+            require(holds, format!("round {round}: row {row} is wrong for {strength:?}"))?;
+        }
+
+        if crashes {
+            script.cluster.restart(victim)
+        } else {
+            script.cluster.resume(victim)
+        }
+        script.sleep(4_000).await;
+        if round == 2 {
+            script.split(2).await;
+        }
+    }
+    holder.commit().await.map_err(|error| error.to_string())?;
+    require_value(&script, 1).await
+}
+
+/// The waiters reach the new leader long before the holder, whose node may be that leader.
+pub(super) async fn waiters_stay_behind_the_holder(script: Script) -> Verdict {
+    let [victim, first, second] = choose_victim(&script).await;
+    let mut holder = script.begin(first);
+    increment(&mut holder, false).await.expect("a lock");
+
+    let crash = async {
+        script.sleep(500).await;
+        script.cluster.crash(NodeId(victim));
+        script.sleep(4_000).await;
+        holder.commit().await.map(drop)
+    };
+    let [one, other] = [second, PROXY].map(|node| commit_increment(script.begin(node)));
+    let (held, one, other) = join3(crash, one, other).await;
+    held.and(one).and(other).map_err(|error| error.to_string())?;
+    require_value(&script, 3).await
+}
+
+/// The new leader reclaims the lock of a commit that its predecessor has applied already.
+pub(super) async fn retry_releases_reclaimed_locks(script: Script) -> Verdict {
+    let [victim, ..] = choose_victim(&script).await;
+    let mut txn = script.begin(PROXY);
+    increment(&mut txn, false).await.expect("a lock");
+
+    let first_copy = script.trap(Step::OnePhase, Moment::UnderWay);
+    let [sending, retry] = [0, 1].map(|_| script.trap(Step::OnePhase, Moment::Sending));
+    let crash = async {
+        drop(sending.await);
+        let _retry = join(first_copy, retry).await.1;
+        script.sleep(100).await;
+        script.cluster.crash(NodeId(victim));
+        script.sleep(3_000).await;
+    };
+    join(txn.commit(), crash).await.0.map_err(|error| error.to_string())?;
+
+    let leader = script.cluster.life(leader_of(&script, 1)).expect("a running node");
+    require(leader.node.store.lock_counts() == (0, 0), "a committed transaction keeps its lock")?;
+    require_value(&script, 1).await
+}
+
+/// The answer of the dead leader is slower than the question of the new one, which grants the lock to another transaction.
+pub(super) async fn grant_arrives_after_the_report(script: Script) -> Verdict {
+    let [victim, other, _] = choose_victim(&script).await;
+    let trap = script.trap(Step::Lock, Moment::Answered);
+    let overtake = async {
+        let grant = trap.await;
+        script.cluster.crash(NodeId(victim));
+        commit_increment(script.begin(other)).await.expect("a commit");
+        drop(grant);
+    };
+    let (outcome, ()) = join(commit_increment(script.begin(PROXY)), overtake).await;
+    outcome.map_err(|error| error.to_string())?;
+    require_value(&script, 2).await
+}
+
+/// Row 1 is a parent. Its child has passed the lock of a DELETE, which knows nothing of that and reports the lock.
+pub(super) async fn lock_was_passed_before_the_crash(script: Script) -> Verdict {
+    let [victim, other, _] = choose_victim(&script).await;
+    let mut delete = script.begin(PROXY);
+    delete.hold(vec![key(1)]).await.expect("a lock");
+    delete.delete(key(1));
+
+    lose_locks(&script);
+    let mut insert = script.begin(other);
+    lock(&mut insert, &[1], KeyShared).await.expect("a lock");
+    insert.insert(key(3), number(1));
+    insert.commit().await.expect("a commit");
+
+    script.cluster.crash(NodeId(victim));
+    script.sleep(3_000).await;
+    require(delete.commit().await.is_err(), "a parent is deleted although it has a child")
+}
+
+/// Two transactions report one row, since the first has lost it to the second.
+pub(super) async fn latest_grant_counts(script: Script) -> Verdict {
+    let [victim, other, _] = choose_victim(&script).await;
+    let (mut first, mut second) = (script.begin(PROXY), script.begin(other));
+    increment(&mut first, false).await.expect("a lock");
+    lose_locks(&script);
+    commit_increment(script.begin(other)).await.expect("a commit");
+    increment(&mut second, false).await.expect("a lock");
+
+    script.cluster.crash(NodeId(victim));
+    script.sleep(3_000).await;
+    second.commit().await.map_err(|error| error.to_string())?;
+    require(first.commit().await.is_err(), "an increment is lost")?;
+    require_value(&script, 2).await
+}
+
+/// A holder's node is paused during the election. The range serves without it, and its commit finds the loss.
+pub(super) async fn silent_node_is_passed_over(script: Script) -> Verdict {
+    let [victim, other, _] = choose_victim(&script).await;
+    let mut holder = script.begin(PROXY);
+    increment(&mut holder, false).await.expect("a lock");
+    script.cluster.pause(NodeId(PROXY));
+    script.cluster.crash(NodeId(victim));
+
+    let rival = Box::pin(commit_increment(script.begin(other)));
+    let outcome = within(&script.cluster.executor, Duration::from_secs(3), rival).await;
+    require(outcome == Some(Ok(())), format!("the rival: {outcome:?}"))?;
+    script.cluster.resume(NodeId(PROXY));
+    require(holder.commit().await.is_err(), "an increment is lost")?;
+    require_value(&script, 1).await
+}
+
+/// Lets the victim take the next commit without reaching a follower, and crash when `heir` has got the lock by it.
+async fn crash_at_the_proposal(script: &Script, [victim, a, b]: [u64; 3], heir: &mut Txn) {
+    let commit = script.trap(Step::OnePhase, Moment::Sending).await;
+    script.cut(victim, &[a, b]);
+    drop(commit);
+    increment(heir, true).await.expect("the lock of a proposal");
+    script.cluster.crash(NodeId(victim));
+}
+
+/// A blind increment has built on a commit that only the dead leader had logged. A third one waits behind both.
+async fn commit_is_repeated(script: &Script, reads_its_row: bool) -> Verdict {
+    let nodes = choose_victim(script).await;
+    let (mut first, mut heir) = (script.begin(PROXY), script.begin(PROXY));
+    increment(&mut first, false).await.expect("a lock");
+    script.expire_commit_ids().await;
+
+    let others = async {
+        crash_at_the_proposal(script, nodes, &mut heir).await;
+        let finish = async {
+            if reads_its_row {
+                assert_eq!(get(&mut heir, 1).await?, Some(2));
+            }
+            heir.commit().await.map(drop)
+        };
+        let (heir, third) = join(finish, commit_increment(script.begin(nodes[1]))).await;
+        heir.and(third)
+    };
+
+    // The trap is set before the commit begins.
+    let (others, first) = join(others, first.commit()).await;
+    first.and(others).map_err(|error| error.to_string())?;
+    require_value(script, 3).await
+}
+
+pub(super) async fn heir_commits_behind_a_lost_proposal(script: Script) -> Verdict {
+    commit_is_repeated(&script, false).await
+}
+
+pub(super) async fn heir_reads_behind_a_lost_proposal(script: Script) -> Verdict {
+    commit_is_repeated(&script, true).await
+}
+
+/// Nobody repeats the lost commit. Instead a transaction that has lost the lock earlier gets it back, and writes another value.
+pub(super) async fn proposer_dies_with_its_leader(script: Script) -> Verdict {
+    let nodes = choose_victim(&script).await;
+    let [mut earlier, mut proposer, mut heir] = [PROXY, nodes[0], PROXY].map(|n| script.begin(n));
+    lock(&mut earlier, &[1], NoKeyExclusive).await.expect("a lock");
+    earlier.put(key(1), number(7));
+    lose_locks(&script);
+    increment(&mut proposer, false).await.expect("a lock");
+    script.expire_commit_ids().await;
+
+    // Its commit would outlive the node if it ran in this task.
+    let client = script.client(nodes[0]);
+    client.clock().spawn(Box::pin(async move { drop(proposer.commit().await) }));
+    crash_at_the_proposal(&script, nodes, &mut heir).await;
+
+    earlier.commit().await.expect("a commit");
+    require(heir.commit().await.is_err(), "an increment rests on a version that never existed")?;
+    require_value(&script, 7).await
 }
 
 /// A statement is cancelled while its leader is dead, which so never reports the end of the wait. Then the holder waits for

@@ -65,9 +65,9 @@ async fn late_commit_of_a_lost_lock(script: &Script, is_lost_again: bool) -> Ver
     let mut first = script.begin(2);
     first.put_unconditional(key(0), number(1));
     lock(&mut first, &[1], NoKeyExclusive).await.expect("a lock");
-    script.cluster.crash(NodeId(1));
-    script.cluster.restart(NodeId(1));
     script.lead(1, 3).await;
+    let leader = script.cluster.life(NodeId(3)).expect("the leader").node;
+    leader.store.release_locks_of(NodeId(2), u64::MAX);
     script.write(2, 0).await;
     get(&mut script.begin(2), 2).await.expect("the new leader");
 

@@ -406,6 +406,16 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         failover::wait_ends_with_its_leader => Some(Bug::WaitsOutliveLeader),
         failover::refused_commit_stays_refused => Some(Bug::BarredCommitApplies),
         failover::retry_meets_its_own_mark => None,
+        failover::locks_outlive_their_leaders => Some(Bug::LocksNotReclaimed),
+        failover::waiters_stay_behind_the_holder => Some(Bug::LocksNotReclaimed),
+        failover::retry_releases_reclaimed_locks => None,
+        failover::grant_arrives_after_the_report => Some(Bug::LateGrantAccepted),
+        failover::lock_was_passed_before_the_crash => Some(Bug::ReclaimHidesGap),
+        failover::latest_grant_counts => None,
+        failover::silent_node_is_passed_over => Some(Bug::LockedRowsNotChecked),
+        failover::heir_commits_behind_a_lost_proposal => None,
+        failover::heir_reads_behind_a_lost_proposal => None,
+        failover::proposer_dies_with_its_leader => Some(Bug::HeirTakesAnyVersion),
         locks::shared_intent_outlives_leader_and_coordinator => None,
     ]
 };
