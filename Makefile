@@ -38,7 +38,7 @@
 # make perf-speed, -tpcc, -tpch, -trips, -growth, -endurance, -rolling, -idle, -instructions, -large, -serial, -sizes   benchmarks; they take SHARDDB=binary and ARGS (docs/performance.md)
 # make perf-wide  a workload for each feature beside PostgreSQL 18, which micromamba installs unless PG18_BIN names its programs
 # make perf-soak  10 GB under load, through maintenance and a restore; resumes, and takes MEGABYTES and MINUTES
-# make model     checks the protocol of read leases exhaustively
+# make model     checks the protocols of read leases and exact row locks exhaustively
 # make placement the model of a cluster of 200 nodes (docs/performance.md)
 # Everything is built with --release, against a RocksDB that is compiled once for a machine.
 
