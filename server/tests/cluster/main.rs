@@ -91,6 +91,7 @@ mod postgres;
 mod process;
 mod protocol;
 mod psql;
+mod queues;
 mod read_leases;
 mod recovery;
 mod regions;
