@@ -12,6 +12,7 @@ mod cron;
 mod delegation;
 mod disks;
 mod failover;
+mod failover_load;
 mod garbage;
 mod giving_way;
 mod hot_spans;
@@ -110,6 +111,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         rechecks::mutex_was_passed => Some(Bug::NoLockMark),
         rechecks::holder_has_written_nothing => None,
         rechecks::one_of_two_leaders_dies => None,
+        failover_load::crashes_fail_no_session => Some(Bug::LocksNotReclaimed),
         recoveries::counters_lag_behind_rows => Some(Bug::RecoveryReusesIds),
         cached_tables::holder_is_cut_off => Some(Bug::ExpiredCopyRead),
         cached_tables::holder_is_cut_off_from_the_writer => None,
@@ -411,6 +413,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         failover::retry_releases_reclaimed_locks => None,
         failover::grant_arrives_after_the_report => Some(Bug::LateGrantAccepted),
         failover::lock_was_passed_before_the_crash => Some(Bug::ReclaimHidesGap),
+        failover::lock_was_passed_before_the_crash => Some(Bug::HeldLockNotChecked),
         failover::latest_grant_counts => None,
         failover::silent_node_is_passed_over => Some(Bug::LockedRowsNotChecked),
         failover::heir_commits_behind_a_lost_proposal => None,
