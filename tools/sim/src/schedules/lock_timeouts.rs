@@ -3,7 +3,7 @@
 use super::script::{PROXY, Script, Verdict, key, lock, require};
 use crate::workload::number;
 use base::api::lock::LockStrength::{Exclusive, Shared};
-use base::{Key, KvError};
+use base::{Key, KvError, KvResult};
 use futures::future::{join, join_all};
 use std::time::Duration;
 use txn::Txn;
@@ -11,7 +11,7 @@ use txn::Txn;
 const LIMIT: Duration = Duration::from_secs(4);
 
 /// How long each holder stays: less than the limit, but two of them take longer.
-const TURN_MS: u64 = 3_000;
+const TURN_MS: u64 = 2_500;
 
 fn impatient(script: &Script) -> Txn {
     let mut txn = script.begin(PROXY);
@@ -19,37 +19,53 @@ fn impatient(script: &Script) -> Txn {
     txn
 }
 
-/// Each of four rows has a holder, and they end one after the other.
-async fn behind_four_holders(script: Script, are_spilled: bool) -> Verdict {
+/// Each of four rows has a holder. The future ends them one after the other.
+async fn four_holders(script: &Script, are_spilled: bool) -> impl Future<Output = ()> {
     script.write_all(1..5, 0).await;
     let mut holders = Vec::new();
     for row in 1..5 {
         let mut holder = script.begin(2);
         lock(&mut holder, &[row], Exclusive).await.expect("a lock");
         if are_spilled {
-            holder.put(key(row), number(1));
-            holder.spill_buffer(&Key::MIN).await.expect("a spill");
-            holder.settle_spilled().await.expect("an intent");
+            spill(&mut holder, &[row]).await.expect("an intent");
         }
         holders.push(holder);
     }
 
-    let release = async {
+    async move {
         for holder in holders {
             script.sleep(TURN_MS).await;
             holder.rollback().await;
         }
-    };
-    let locked = join(lock(&mut impatient(&script), &[1, 2, 3, 4], Exclusive), release).await.0;
+    }
+}
+
+async fn spill(txn: &mut Txn, rows: &[u32]) -> KvResult<()> {
+    for row in rows {
+        txn.put_unconditional(key(*row), number(1));
+    }
+    txn.spill_buffer(&Key::MIN).await?;
+    txn.settle_spilled().await
+}
+
+async fn lock_four_rows(script: &Script, are_spilled: bool) -> Verdict {
+    let release = four_holders(script, are_spilled).await;
+    let locked = join(lock(&mut impatient(script), &[1, 2, 3, 4], Exclusive), release).await.0;
     locked.map_err(|error| error.to_string())
 }
 
 pub(super) async fn each_row_has_its_timeout(script: Script) -> Verdict {
-    behind_four_holders(script, false).await
+    lock_four_rows(&script, false).await
 }
 
 pub(super) async fn each_intent_has_its_timeout(script: Script) -> Verdict {
-    behind_four_holders(script, true).await
+    lock_four_rows(&script, true).await
+}
+
+pub(super) async fn each_key_of_a_spill_has_its_timeout(script: Script) -> Verdict {
+    let release = four_holders(&script, false).await;
+    let spilled = join(spill(&mut impatient(&script), &[1, 2, 3, 4]), release).await.0;
+    spilled.map_err(|error| error.to_string())
 }
 
 pub(super) async fn each_holder_has_its_timeout(script: Script) -> Verdict {

@@ -394,6 +394,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         locks::ascending_order_beside_a_spill => Some(Bug::LocksAheadOfIntent),
         lock_timeouts::each_row_has_its_timeout => None,
         lock_timeouts::each_intent_has_its_timeout => None,
+        lock_timeouts::each_key_of_a_spill_has_its_timeout => None,
         lock_timeouts::each_holder_has_its_timeout => None,
         lock_timeouts::passing_sharers_prolong_no_wait => None,
         skip_locked::first_free_row => Some(Bug::LockLimitIgnored),
