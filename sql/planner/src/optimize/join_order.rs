@@ -204,6 +204,8 @@ fn take_tree(
 // stop, place, kind        a search in `place` for each stop
 // kind, place, stop        each stop is compared with each place
 // ```
+//
+// Likewise, an equality such as `seat.id = line.first + place.n` is the key of a join only if `seat` comes last of the three.
 
 /// So many inputs are tried as the first one.
 const STARTS_MAX: usize = 12;
@@ -223,6 +225,8 @@ struct Edge {
     /// The fraction of combined rows that it lets pass.
     share: f64,
     is_equality: bool,
+    /// Of an equality between one input and an expression over several others, that input.
+    lone: Option<usize>,
     /// The ends whose rows an index with search keys finds by it.
     searched: Vec<usize>,
 }
@@ -242,19 +246,18 @@ fn join_order(
         let ends: Vec<usize> =
             (0..inputs.len()).filter(|at| !columns[*at].is_disjoint(&used)).collect();
 
-        // Only between two inputs can a condition be the equality of a join.
+        let lone = (ends.len() > 2).then(|| lone_input(condition, &columns)).flatten();
+        let side = |at: usize| (&inputs[at], rows[at]);
         let equal = match ends.as_slice() {
-            [a, b] => {
-                equality_selectivity((&inputs[*a], rows[*a]), (&inputs[*b], rows[*b]), condition)
-            }
-            _ => None,
+            [a, b] => equality_selectivity(side(*a), side(*b), condition),
+            _ => lone.and_then(|at| equality_selectivity(side(at), side(at), condition)),
         };
         let share = equal.unwrap_or_else(|| other_selectivity(condition, &columns));
         let searched = ends
             .iter()
             .copied()
             .filter(|at| equal.is_none() && is_searched_by(&inputs[*at], condition));
-        Edge { searched: searched.collect(), ends, share, is_equality: equal.is_some() }
+        Edge { searched: searched.collect(), ends, share, is_equality: equal.is_some(), lone }
     };
 
     // A condition on one input connects nothing.
@@ -264,6 +267,16 @@ fn join_order(
     let graph = Graph { options, keeps_order, rows, edges };
     let start = if keeps_order { Some(0) } else { start };
     start.map_or_else(|| graph.best_order(), |start| graph.order_from(start).1)
+}
+
+/// The input that has one operand of an equality to itself, and no part in the other.
+fn lone_input(condition: &Expr, inputs: &[BTreeSet<ColId>]) -> Option<usize> {
+    let (a, b) = condition.as_equality()?;
+    let (a, b) = (a.columns(), b.columns());
+    [(&a, &b), (&b, &a)].into_iter().find_map(|(own, other)| {
+        let mut read = (0..inputs.len()).filter(|at| !inputs[*at].is_disjoint(own));
+        read.next().filter(|at| read.next().is_none() && inputs[*at].is_disjoint(other))
+    })
 }
 
 impl Graph<'_> {
@@ -292,7 +305,7 @@ impl Graph<'_> {
                 // `false` comes first in the order, so connected inputs are joined before the
                 // others.
                 (
-                    !is_connected,
+                    (!is_connected, !is_connected && !self.adds_to_key(&is_joined, input)),
                     self.corrected(&order, input, rows * self.rows[input] * share),
                     input,
                 )
@@ -309,10 +322,23 @@ impl Graph<'_> {
         (cost, order)
     }
 
-    /// The work of joining an input to so many rows of others, if no equality does that and an index could.
+    /// Whether an input and some that are joined are parts of an expression by which a later one is found.
+    fn adds_to_key(&self, is_joined: &[bool], input: usize) -> bool {
+        !self.keeps_order
+            && self.edges.iter().any(|edge| {
+                edge.lone.is_some_and(|lone| lone != input && !is_joined[lone])
+                    && edge.ends.contains(&input)
+                    && edge.ends.iter().any(|end| is_joined[*end])
+            })
+    }
+
+    /// The work of joining an input to so many rows of others, if no key does that and an index or another order could.
     fn search_cost(&self, is_joined: &[bool], (order, rows): (&[usize], f64), next: usize) -> f64 {
         let edges = || self.edges_to(is_joined, next);
-        if edges().any(|edge| edge.is_equality) || edges().all(|edge| edge.searched.is_empty()) {
+        let is_key = |edge: &Edge| edge.is_equality && edge.lone.is_none_or(|lone| lone == next);
+        if edges().any(is_key)
+            || edges().all(|edge| edge.searched.is_empty() && edge.lone.is_none())
+        {
             return 0.0;
         }
 

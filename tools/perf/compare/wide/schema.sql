@@ -6,8 +6,6 @@ create table word (id int primary key, spelling text not null);
 insert into word select g, s[1 + g % 16] || s[1 + g / 16 % 16] || case when g >= 256 then s[1 + g / 256] else '' end || e[1 + g % 5]
   from generate_series(0, 4095) g, string_to_array('ba cor de fin gal hu jo ken lim mor nu pel ras sti tor wen', ' ') s,
     string_to_array(',s,ing,ed,er', ',') e;
--- Without statistics, the planner compares every word with every position of every article.
-analyze word;
 
 create type tier as enum ('free', 'team', 'business', 'enterprise');
 create table company (id int primary key, name text not null, region text not null, tier tier not null, owner_id int);
