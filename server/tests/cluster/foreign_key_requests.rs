@@ -1,4 +1,4 @@
-//! Foreign keys cost requests by the batch, not by the key or by the constraint.
+//! Foreign keys and deferrable keys cost requests by the batch, not by the key or by the constraint.
 
 use crate::common::{Cluster, value};
 
@@ -42,7 +42,8 @@ async fn checks_and_actions_go_in_batches() {
          CREATE INDEX ON notes (o, n);
          INSERT INTO orders SELECT generate_series(1, 500);
          INSERT INTO lines SELECT id, n FROM orders, generate_series(1, 2) n;
-         INSERT INTO notes SELECT * FROM lines")
+         INSERT INTO notes SELECT * FROM lines;
+         CREATE TABLE cards (place int UNIQUE DEFERRABLE); INSERT INTO cards SELECT generate_series(1, 1000)")
     .await;
 
     let mut excess = Vec::new();
@@ -54,6 +55,7 @@ async fn checks_and_actions_go_in_batches() {
         ("DELETE FROM checked", 7),
         ("DELETE FROM orders", 25),
         ("UPDATE orders SET id = -id", 30),
+        ("UPDATE cards SET place = place + 1", 10),
     ] {
         // The node's own work is counted too, so the quietest attempt tells.
         let mut least = u64::MAX;

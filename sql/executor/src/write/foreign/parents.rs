@@ -541,7 +541,7 @@ async fn first_in_index(
     txn: &mut Txn,
 ) -> ExecResult<Option<(usize, Key)>> {
     if spans.len() > 1 {
-        spans = may_have_rows(spans, txn).await?;
+        spans = may_have_rows(spans, 1, txn).await?;
         spans.sort_unstable_by_key(|(at, _)| *at);
     }
     for part in spans.chunks(KEYS_AT_ONCE) {

@@ -2,6 +2,7 @@
 //! everything is written each key that was written has to be that of one row.
 
 use super::keys::{has_values, key_columns, prefix, shown_values, values_of};
+use super::unreferenced::may_have_rows;
 use super::{Event, QueueRun, recheck};
 use crate::errors::ExecResult;
 use crate::kv::first_rows;
@@ -71,10 +72,11 @@ impl QueueRun<'_> {
         self.txn.hold(places.collect()).await?;
         let mut latest = ViewScope::latest(&mut *self).await?;
 
-        for (prefix, values) in keys {
-            let span = Span::prefix(prefix.into());
+        let (prefixes, values): (Vec<_>, Vec<_>) = keys.into_iter().unzip();
+        let spans = prefixes.into_iter().map(|prefix| Span::prefix(prefix.into())).enumerate();
+        for (at, span) in may_have_rows(spans.collect(), 2, latest.txn).await? {
             if latest.has_two_rows(&target.table, span).await? {
-                return Err(latest.not_single(target, index, &values).into());
+                return Err(latest.not_single(target, index, &values[at]).into());
             }
         }
         Ok(())

@@ -62,7 +62,7 @@ impl QueueRun<'_> {
         // As in `settle_left`: no other transaction can add a reference from here on.
         self.txn.hold(keys).await?;
         let mut latest = ViewScope::latest(&mut *self).await?;
-        for (at, _) in may_have_rows(spans, latest.txn).await? {
+        for (at, _) in may_have_rows(spans, 1, latest.txn).await? {
             kept[at] = true;
         }
 
@@ -108,9 +108,10 @@ impl QueueRun<'_> {
     }
 }
 
-/// Leaves out those of some numbered prefixes that a probe finds empty.
+/// Leaves out those of some numbered prefixes behind which a probe finds fewer than `least` rows.
 pub(super) async fn may_have_rows(
     mut spans: Vec<(usize, Span)>,
+    least: usize,
     txn: &mut Txn,
 ) -> ExecResult<Vec<(usize, Span)>> {
     spans.sort_unstable_by(|(_, a), (_, b)| a.start.cmp(&b.start));
@@ -126,7 +127,7 @@ pub(super) async fn may_have_rows(
         };
         for (at, span) in part {
             let first = rows.partition_point(|(key, _)| *key < span.start);
-            if rows.get(first).is_some_and(|(key, _)| span.contains(key)) {
+            if rows.get(first + least - 1).is_some_and(|(key, _)| span.contains(key)) {
                 kept.push((*at, span.clone()));
             }
         }
