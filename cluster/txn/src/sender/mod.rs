@@ -22,6 +22,9 @@ const ANSWER_GRACE: Duration = Duration::from_secs(5);
 /// An attempt that was answered after this long was waiting for a lock, not for a leader.
 const LONG_ATTEMPT: Duration = Duration::from_secs(2);
 
+/// A connection that breaks after so long has worked meanwhile: a silent node is found out sooner.
+const LONG_CONNECTION: Duration = Duration::from_secs(5);
+
 /// How long a replica on this node may take to catch up with a follower read before the leader is
 /// asked instead.
 const FOLLOWER_WAIT: Duration = Duration::from_secs(2);
@@ -111,6 +114,8 @@ struct RetryState {
     /// An attempt without an answer may have taken effect.
     maybe_done: bool,
     misses: usize,
+    /// The request may wait for a lock for longer than an outage may last.
+    may_queue: bool,
 }
 
 impl RetryState {
@@ -120,7 +125,10 @@ impl RetryState {
         self.maybe_done |= error.is_ambiguous();
 
         // The request was waiting for a lock, so there was no outage.
-        if lasted > LONG_ATTEMPT && is_word_of_change(error) {
+        let has_broken = self.may_queue && matches!(error, KvError::Unreachable { .. });
+        if lasted > LONG_ATTEMPT && is_word_of_change(error)
+            || lasted > LONG_CONNECTION && has_broken
+        {
             self.backoff.restart();
         }
 
@@ -171,7 +179,8 @@ impl Core {
 
         // Everything else goes to the leader, wherever it moves.
         let mut target = route.first_target(own);
-        let (mut tries, epoch) = (RetryState::default(), route.descriptor.epoch);
+        let (may_queue, epoch) = (sending.wait > self.env.config.outage, route.descriptor.epoch);
+        let mut tries = RetryState { may_queue, ..RetryState::default() };
         loop {
             let started = self.env.clock.now();
             let body = make(if tries.maybe_done { Attempt::Retry } else { Attempt::Leader });

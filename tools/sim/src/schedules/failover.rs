@@ -129,6 +129,26 @@ pub(super) async fn waiters_stay_behind_the_holder(script: Script) -> Verdict {
     require_value(&script, 3).await
 }
 
+/// The wait between two crashes is longer than an outage may last, and is none.
+pub(super) async fn long_wait_through_two_crashes(script: Script) -> Verdict {
+    let mut holder = script.begin(PROXY);
+    increment(&mut holder, false).await.expect("a lock");
+
+    let crashes = async {
+        for _ in 0..2 {
+            script.sleep(12_000).await;
+            let victim = leader_of(&script, 1);
+            script.cluster.crash(victim);
+            script.sleep(4_000).await;
+            script.cluster.restart(victim);
+        }
+        holder.commit().await.map(drop)
+    };
+    let (held, waited) = join(crashes, commit_increment(script.begin(PROXY))).await;
+    held.and(waited).map_err(|error| error.to_string())?;
+    require_value(&script, 2).await
+}
+
 /// The new leader reclaims the lock of a commit that its predecessor has applied already.
 pub(super) async fn retry_releases_reclaimed_locks(script: Script) -> Verdict {
     let [victim, ..] = choose_victim(&script).await;

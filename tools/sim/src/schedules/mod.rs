@@ -415,6 +415,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         failover::grant_arrives_after_the_report => Some(Bug::LateGrantAccepted),
         failover::lock_was_passed_before_the_crash => Some(Bug::ReclaimHidesGap),
         failover::lock_was_passed_before_the_crash => Some(Bug::HeldLockNotChecked),
+        failover::long_wait_through_two_crashes => None,
         failover::latest_grant_counts => None,
         failover::silent_node_is_passed_over => Some(Bug::LockedRowsNotChecked),
         failover::heir_commits_behind_a_lost_proposal => None,
