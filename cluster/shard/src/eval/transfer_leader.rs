@@ -4,7 +4,7 @@
 //! would stall the range for an election timeout, or lose the locks.
 
 use crate::call::Call;
-use crate::replica::handover::{FrozenLocks, bequeath};
+use crate::replica::handover::{FrozenLocks, bequeath, revoke};
 use base::api::admin::TransferLeaderRequest;
 use base::api::stats::StatsRequest;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
@@ -52,8 +52,15 @@ pub(crate) async fn hand_over(call: &Call, target: Option<NodeId>) -> KvResult<(
     if target != Some(call.replica.env.node) {
         bequeath(call, &view, locks).await?;
     }
+    let term = view.term;
     drop(view);
-    call.replica.replication.transfer_leader(target).await
+
+    let result = call.replica.replication.transfer_leader(target).await;
+    if result.is_err() {
+        // If this fails too, the term is over, and the copy stays complete.
+        let _ = revoke(call, term).await;
+    }
+    result
 }
 
 /// Waits until the replica on a node has applied all that this one has applied by now.

@@ -30,7 +30,7 @@ const LOCK_BYTES: usize = 32;
 /// The locks that a replica takes if it becomes the leader.
 pub(crate) struct Inheritance {
     epoch: u64,
-    /// That of the leader that has copied them. 0 if that has led another range.
+    /// That of the leader that has copied them; for the new range of a split, the one with which it is born.
     term: u64,
     received: MonoTime,
     locks: Vec<GrantedLock>,
@@ -91,6 +91,13 @@ pub(crate) async fn bequeath(call: &Call, view: &View, locks: Vec<GrantedLock>) 
     Ok(())
 }
 
+/// Makes the replicas forget the copy after a transfer has failed. The next leader would take it for complete.
+pub(crate) async fn revoke(call: &Call, term: u64) -> KvResult<()> {
+    let view = call.pin(term).await?;
+    let plan = Plan { max_ts: call.replica.seen(), ..Plan::default() };
+    replicate(&call.replica, &view, (), plan).await
+}
+
 impl Replica {
     /// Called for each applied command.
     pub(super) fn follow_inheritance(&self, command: &Command) {
@@ -112,8 +119,13 @@ impl Replica {
                 if let Some(heir) =
                     self.store.upgrade().and_then(|store| store.replica(right.range))
                 {
-                    *heir.inheritance.lock() =
-                        passed.map(|own| Inheritance { epoch: right.epoch, term: 0, ..own });
+                    // A split makes no copy if there are no locks.
+                    *heir.inheritance.lock() = Some(Inheritance {
+                        epoch: right.epoch,
+                        term: GroupState::INITIAL_TERM,
+                        received: passed.as_ref().map_or(self.env.clock.now(), |own| own.received),
+                        locks: passed.map_or_else(Vec::new, |own| own.locks),
+                    });
                 }
             }
             // Only a command with a timestamp commits something.
@@ -140,20 +152,14 @@ impl Replica {
         leads
     }
 
-    /// Called when this replica begins to lead. True if no leader has granted a lock since the copy.
-    pub(super) fn inherit_locks(&self, term: u64) -> bool {
+    /// Called when this replica begins to lead. Also true if no leader has granted a lock since the copy.
+    pub(super) fn take_inheritance(&self, term: u64) -> (Vec<GrantedLock>, bool) {
         let (descriptor, now) = (self.replication.descriptor(), self.env.clock.now());
         let is_valid =
             |own: &Inheritance| own.epoch == descriptor.epoch && now.since(own.received) < AGE_MAX;
-        let inheritance = self.inheritance.lock().take().filter(is_valid);
-
-        // The first leader of a range follows its split, which makes no copy if there are no locks.
-        let is_next = term == GroupState::INITIAL_TERM + 1
-            || inheritance.as_ref().is_some_and(|own| own.term + 1 == term);
-        if let Some(Inheritance { locks, .. }) = inheritance {
-            self.locks()
-                .inherit(locks.into_iter().filter(|lock| descriptor.contains(&lock.key)), now);
+        match self.inheritance.lock().take().filter(is_valid) {
+            Some(own) => (own.locks, own.term + 1 == term),
+            None => (Vec::new(), false),
         }
-        is_next
     }
 }

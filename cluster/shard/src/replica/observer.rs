@@ -22,13 +22,13 @@ impl ReplicaObserver for Observer {
 
         // Locks from an earlier term are outdated: another replica may have led since.
         replica.drop_locks(&replica.not_leader());
-        let has_locks = replica.inherit_locks(term);
+        let (copy, is_complete) = replica.take_inheritance(term);
 
         // Every earlier entry is applied, so a merge that is not complete now never will be.
         merge::give_up_later(&replica, term);
         span_transfer::resume(&replica, term);
         let clock = Arc::clone(&replica.env.clock);
-        clock.spawn(Box::pin(replica.prepare(term, has_locks)));
+        clock.spawn(Box::pin(replica.prepare(term, copy, is_complete)));
     }
 
     fn on_follow(&self, leader: Option<ReplicaDescriptor>) {

@@ -3,6 +3,7 @@
 use crate::replica::Replica;
 use crate::replica::check_index::CheckId;
 use base::SpanSet;
+use base::api::lock::GrantedLock;
 use base::zoo::Bug;
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,8 +23,14 @@ const SLOW: Duration = Duration::from_secs(1);
 
 impl Replica {
     /// Prepares a new leader. The timestamp cache starts at a newly drawn timestamp, which is above
-    /// every read that earlier leaders have served. `has_locks`: they were handed over, so no node is asked for them.
-    pub(super) async fn prepare(self: Arc<Self>, term: u64, has_locks: bool) {
+    /// every read that earlier leaders have served. `copy` has the locks that were handed over. Unless it is
+    /// complete, the SQL nodes are asked for theirs.
+    pub(super) async fn prepare(
+        self: Arc<Self>,
+        term: u64,
+        mut copy: Vec<GrantedLock>,
+        is_complete: bool,
+    ) {
         let low_water = loop {
             // Another replica may lead by now, because the oracle can take long.
             if !self.leadership.is_leading(term) {
@@ -38,7 +45,8 @@ impl Replica {
             }
         };
 
-        let mut reported = if has_locks { Vec::new() } else { self.ask_for_locks(low_water).await };
+        let mut reported =
+            if is_complete { Vec::new() } else { self.ask_for_locks(low_water).await };
         let reading = self.env.clock.now();
 
         // Without the check intents it would let referenced rows be deleted. After an error they are read again too.
@@ -60,8 +68,13 @@ impl Replica {
         }
 
         reported.retain(|own| spans.contains(&own.lock.key));
+        copy.retain(|own| spans.contains(&own.key));
         self.leadership.serve(term, || {
-            self.locks().reclaim(reported, self.env.clock.now());
+            // The reports are newer than the copy, which still vouches for the locks that agree with them.
+            let now = self.env.clock.now();
+            self.locks().reclaim(reported, now);
+            self.locks().inherit(copy, now);
+
             if !Bug::NewLeaderForgetsReads.is_planted() {
                 self.sequencer.reset(low_water);
             }

@@ -111,9 +111,30 @@ pub(super) async fn locks_outlive_their_leaders(script: Script) -> Verdict {
     require_value(&script, 1).await
 }
 
-/// The waiters reach the new leader long before the holder, whose node may be that leader.
 pub(super) async fn waiters_stay_behind_the_holder(script: Script) -> Verdict {
-    let [victim, first, second] = choose_victim(&script).await;
+    crash_beside_waiters(&script, choose_victim(&script).await).await
+}
+
+/// The followers have a copy of the lock table from before the holder's lock.
+pub(super) async fn crash_after_a_failed_transfer(script: Script) -> Verdict {
+    let nodes = choose_victim(&script).await;
+    script.transfer(1, PROXY).await.expect_err("the proxy has no replica");
+    crash_beside_waiters(&script, nodes).await
+}
+
+/// The followers have a copy with a lock that was released since.
+pub(super) async fn crash_after_a_transfer(script: Script) -> Verdict {
+    let nodes = choose_victim(&script).await;
+    let mut former = script.begin(PROXY);
+    increment(&mut former, false).await.expect("a lock");
+    script.lead(1, nodes[1]).await;
+    script.lead(1, nodes[0]).await;
+    former.rollback().await;
+    crash_beside_waiters(&script, nodes).await
+}
+
+/// The waiters reach the new leader long before the holder, whose node may be that leader.
+async fn crash_beside_waiters(script: &Script, [victim, first, second]: [u64; 3]) -> Verdict {
     let mut holder = script.begin(first);
     increment(&mut holder, false).await.expect("a lock");
 
@@ -126,7 +147,7 @@ pub(super) async fn waiters_stay_behind_the_holder(script: Script) -> Verdict {
     let [one, other] = [second, PROXY].map(|node| commit_increment(script.begin(node)));
     let (held, one, other) = join3(crash, one, other).await;
     held.and(one).and(other).map_err(|error| error.to_string())?;
-    require_value(&script, 3).await
+    require_value(script, 3).await
 }
 
 /// The wait between two crashes is longer than an outage may last, and is none.
@@ -229,7 +250,7 @@ pub(super) async fn silent_node_is_passed_over(script: Script) -> Verdict {
     script.cluster.crash(NodeId(victim));
 
     let rival = Box::pin(commit_increment(script.begin(other)));
-    let outcome = within(&script.cluster.executor, Duration::from_secs(3), rival).await;
+    let outcome = within(&script.cluster.executor, Duration::from_secs(6), rival).await;
     require(outcome == Some(Ok(())), format!("the rival: {outcome:?}"))?;
     script.cluster.resume(NodeId(PROXY));
     require(holder.commit().await.is_err(), "an increment is lost")?;

@@ -89,8 +89,10 @@ pub(super) async fn transfer_after_a_failed_one(script: Script) -> Verdict {
     insert.insert(key(3), number(1));
     insert.commit().await.expect("a commit");
 
+    // Another transfer would bring a new copy.
     script.cluster.network.heal();
-    script.lead(1, 2).await;
+    script.cluster.crash(NodeId(1));
+    script.sleep(3_000).await;
     require(
         delete.commit().await.is_err(),
         "a parent is deleted under a lock that a child has passed",

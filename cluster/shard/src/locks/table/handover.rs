@@ -48,15 +48,18 @@ impl LockTable {
         self.freeze.is_on || since.0 < self.freeze.ended
     }
 
-    /// Takes over locks on keys that have none here.
+    /// Takes over the locks with which no holder here conflicts.
     pub(crate) fn inherit(
         &mut self,
         granted: impl IntoIterator<Item = GrantedLock>,
         now: MonoTime,
     ) {
         for GrantedLock { txn, key, strength, since } in granted {
-            self.locks.get_or_insert_with(&key, Lock::default).hold(txn, strength, false);
-            self.txns.note(txn, now).held.insert(key, Hold::Kept(since));
+            let lock = self.locks.get_or_insert_with(&key, Lock::default);
+            if lock.admits(txn, strength) {
+                lock.hold(txn, strength, false);
+                self.txns.note(txn, now).held.insert(key, Hold::Kept(since));
+            }
         }
     }
 }

@@ -39,7 +39,7 @@ pub(super) struct Heir {
 }
 
 impl LockTable {
-    /// Takes reports that are sorted by key, with the latest grant first. They yield to inherited locks.
+    /// Takes reports that are sorted by key, with the latest grant first.
     pub(crate) fn reclaim(&mut self, mut reported: Vec<ReportedLock>, now: MonoTime) {
         reported.retain(|own| !self.has_ended(own.lock.txn));
         for of_key in reported.chunk_by(|a, b| a.lock.key == b.lock.key) {
@@ -70,7 +70,7 @@ impl LockTable {
 
         lock.hold(txn, strength, false);
         let since = if Bug::ReclaimHidesGap.is_planted() { since } else { RECLAIMED };
-        self.txns.note(txn, now).held.get_or_insert_with(key, || Hold::Kept(since));
+        self.txns.note(txn, now).held.insert(key.clone(), Hold::Kept(since));
         true
     }
 
