@@ -71,6 +71,11 @@ pub(crate) fn used() -> usize {
     POOL.get().map_or(0, Pool::used)
 }
 
+/// True if the work of this thread has been told to give its memory back.
+pub(crate) fn is_refused() -> bool {
+    with_current(|work| work.account.verdict(work.epoch).is_some()).unwrap_or(false)
+}
+
 /// What a thread is working for.
 #[derive(Clone)]
 struct Work {

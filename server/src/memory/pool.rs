@@ -29,6 +29,8 @@ const PAUSES_MAX: usize = 10;
 
 /// How long work waits for larger takers to free their memory. Then it is refused too.
 const PATIENCE: Duration = Duration::from_secs(5);
+/// About what the thread of such work takes: its stack, and its cache of the allocator.
+const WAITER_BYTES: usize = 1 << 20;
 /// Pause between two looks of such work.
 const LOOK_EVERY: Duration = Duration::from_millis(2);
 
@@ -93,6 +95,8 @@ pub(super) struct Pool {
     caches: Striped<Mutex<Vec<Weak<dyn Reclaim>>>>,
     /// When the accounts were last judged. One thread does so at a time.
     judged: Mutex<Option<Instant>>,
+    /// How much work waits for room.
+    waiters: AtomicUsize,
     /// When a session was last ended.
     evicted: Mutex<Option<Instant>>,
     /// Statements and requests that were refused.
@@ -118,6 +122,7 @@ impl Pool {
             caches: Striped::default(),
             reclaims: AtomicU64::new(0),
             judged: Mutex::default(),
+            waiters: AtomicUsize::new(0),
             evicted: Mutex::default(),
             refusals: AtomicU64::new(0),
             evictions: AtomicU64::new(0),
@@ -248,17 +253,21 @@ impl Pool {
             return Ok(());
         }
 
-        // The others need the threads of the tasks to end.
+        // The others need the threads of the tasks to end. Hundreds of further threads would only add to the excess.
+        let is_surplus = self.waiters.fetch_add(1, Relaxed) >= self.limits.slack() / WAITER_BYTES;
         let begun = Instant::now();
-        beside_tasks(|| {
+        let wait = || {
             while !may_go_on()? {
-                if begun.elapsed() > PATIENCE {
+                if is_surplus || begun.elapsed() > PATIENCE {
                     return Err(self.refuse(work, work.account.size()));
                 }
                 std::thread::sleep(LOOK_EVERY);
             }
             Ok(())
-        })
+        };
+        let outcome = if is_surplus { wait() } else { beside_tasks(wait) };
+        self.waiters.fetch_sub(1, Relaxed);
+        outcome
     }
 
     /// Measures the rest. Returns the part of it that is allocated, and not only resident.

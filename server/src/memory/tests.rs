@@ -106,6 +106,20 @@ fn few_small_takers_go_on_in_a_process_that_has_nothing_left() {
 }
 
 #[test]
+fn refused_work_is_known_to_admission() {
+    let pool = pool();
+    let [large, small] = [120, 1].map(|size| holding(pool, size * MB));
+    let _busy = [&large, &small].map(Busy::of);
+    pool.judge(Duration::ZERO);
+
+    let refused = [&large, &small].map(|work| {
+        let _outer = work.enter();
+        is_refused()
+    });
+    assert_eq!(refused, [true, false]);
+}
+
+#[test]
 fn a_step_that_could_never_fit_harms_nobody() {
     let pool = pool();
     let (holder, asker) = (holding(pool, 90 * MB), holding(pool, 0));

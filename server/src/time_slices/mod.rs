@@ -146,7 +146,9 @@ impl TimeSlices {
         cx: &mut Context<'_>,
         now: Instant,
     ) -> Poll<F::Output> {
+        // Work that is refused for its memory only has to free that, and the holders of the slots may be waiting for it.
         if self.needs_slot()
+            && !crate::memory::is_refused()
             && self.ticket.get_or_insert_with(|| QUEUE.enter(now)).must_wait(cx.waker())
         {
             return Poll::Pending;

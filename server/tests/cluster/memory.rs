@@ -225,6 +225,23 @@ async fn a_long_script_of_an_extension_is_read_within_the_budget() {
 }
 
 #[tokio::test]
+async fn small_sessions_yield_when_they_do_not_fit_together() {
+    let cluster = start(&[None]).await;
+    let clients = join_all((0..600).map(|_| cluster.client(0))).await;
+
+    // Each keeps less than a mebibyte in a setting, and all of them more than the budget.
+    let keep = "SELECT set_config('my.ballast', repeat('x', 750000), false) IS NULL";
+    for client in &clients {
+        if let Err(error) = client.batch_execute(keep).await {
+            assert_eq!(error.code().map(|code| code.code()), Some("53200"), "{error:?}");
+        }
+    }
+
+    eventually("it fits", async || metric(&cluster, 0, "used_bytes") <= BUDGET).await;
+    assert_eq!(value(&cluster.client(0).await, "SELECT 1").await, "1");
+}
+
+#[tokio::test]
 async fn the_limit_of_a_transaction_fires_while_rows_gather() {
     let cluster = start(&[None]).await;
     let client = cluster.client(0).await;
