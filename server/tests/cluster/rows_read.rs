@@ -233,3 +233,28 @@ async fn scripts_read_no_more_than_they_say() {
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
+
+#[tokio::test]
+async fn a_hash_join_reads_only_the_keys_between_those_of_its_other_side() {
+    let cluster = Cluster::start(3).await;
+    let client = cluster.client(0).await;
+    let schema = "CREATE TABLE t (id int PRIMARY KEY, n bigint) WITH (autovacuum_enabled = false);
+        INSERT INTO t SELECT g, g FROM generate_series(-5000, 5000) g; CREATE INDEX ON t (n DESC);
+        SELECT sharddb.split_table('t', -4500); SET enable_nestloop = off; SET enable_mergejoin = off";
+    client.batch_execute(schema).await.unwrap();
+
+    let delete = "DELETE FROM t WHERE id IN (SELECT id FROM t ORDER BY id LIMIT 1000)";
+    let (read, plan) = read_by(&client, delete).await;
+    assert!(plan.contains("Hash Semi Join") && read == 2000, "{plan}");
+
+    for (keys, expected) in
+        [("-4500, 7, 5000", "3"), ("3000000000, 1, -3000000000", "1"), ("NULL", "0")]
+    {
+        for (table, column) in [("t", "id"), ("(SELECT n FROM t WHERE n > -6000) t", "n")] {
+            let join = format!(
+                "SELECT count(*) FROM {table} JOIN unnest(ARRAY[{keys}]::bigint[]) k ON k = {column}"
+            );
+            assert_eq!(rows(&client, &join).await, [[expected]], "{join}");
+        }
+    }
+}

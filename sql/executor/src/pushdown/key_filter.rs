@@ -64,6 +64,11 @@ impl KeyFilter {
         Some(set)
     }
 
+    /// The least and the greatest number; `None` for the empty set.
+    pub(crate) fn bounds(&self) -> Option<(i64, i64)> {
+        (self.least <= self.most).then_some((self.least, self.most))
+    }
+
     /// The place of a number between the least and the greatest one.
     #[inline]
     fn bit(&self, key: i64) -> usize {

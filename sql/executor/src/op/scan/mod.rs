@@ -9,6 +9,7 @@ mod fetch;
 mod groups;
 mod local;
 mod locking;
+mod narrowing;
 mod optimistic;
 mod pages;
 mod point;
@@ -366,6 +367,9 @@ impl ScanOp {
             return Ok(());
         }
         self.key_buffer.resolve::<[Datum]>(scan, &[], env, &mut self.points, &mut self.spans)?;
+        for (slot, keys) in runtime_filters {
+            narrowing::narrow(scan, *slot, keys, &mut self.spans);
+        }
         self.arrange(scan);
         if self.spans.is_empty() {
             return Ok(());
