@@ -78,29 +78,86 @@ impl<'a> Calls<'a> {
         Calls { code, is_strict, columns, context, datums, text: String::new() }
     }
 
-    /// The result for one row.
+    /// Appends the result for one row. `note` sees each result that may be large.
     #[inline]
-    pub fn call(&mut self, row: usize) -> SqlResult<Value<'_>> {
+    pub fn append(
+        &mut self,
+        row: usize,
+        out: &mut Vector,
+        note: impl FnOnce(&Value<'_>),
+    ) -> SqlResult<()> {
         if self.is_strict && self.columns.iter().any(|column| column.is_null(row)) {
-            return Ok(Value::NULL);
+            out.push(Datum::Null);
+            return Ok(());
         }
 
-        match self.code {
+        let value = match self.code {
             Code::Borrowing(eval) => {
                 self.text.clear();
                 let args = Args::Batch(self.columns, row);
-                eval(Call { args, context: &self.context, out: &mut self.text })
+                match eval(Call { args, context: &self.context, out: &mut self.text }) {
+                    Ok(Value::Datum(ref value)) if push_number(value, out) => return Ok(()),
+                    other => other?,
+                }
             }
             Code::Datums(eval) => {
                 for (datum, column) in self.datums.iter_mut().zip(self.columns) {
-                    if !matches!(**column, Vector::Const(..)) {
-                        *datum = column.get(row);
-                    }
+                    load(column, row, datum);
                 }
-                eval(&self.datums, &self.context).map(Value::from)
+                match eval(&self.datums, &self.context) {
+                    Ok(ref value) if push_number(value, out) => return Ok(()),
+                    other => other?.into(),
+                }
             }
-        }
+        };
+        note(&value);
+        out.push_value(value)
     }
+}
+
+// A datum is written field by field and moved in wide words, so a move right after the write stalls the processor.
+// That took longer than most functions. These two copy the number alone.
+
+/// Replaces the argument of the last row by that of this one.
+#[inline(always)]
+fn load(column: &Vector, row: usize, datum: &mut Datum) {
+    match (column, datum) {
+        (Vector::Const(..), _) => {}
+
+        (Vector::Int4(all), Datum::Int4(to)) | (Vector::Date(all), Datum::Date(to))
+            if let Some(number) = all.get(row) =>
+        {
+            *to = number
+        }
+        (Vector::Int8(all), Datum::Int8(to))
+        | (Vector::Timestamp(all), Datum::Timestamp(to))
+        | (Vector::Timestamptz(all), Datum::Timestamptz(to))
+            if let Some(number) = all.get(row) =>
+        {
+            *to = number
+        }
+        (Vector::Float8(all), Datum::Float8(to)) if let Some(number) = all.get(row) => *to = number,
+
+        (Vector::Any(all), to) => to.clone_from(&all[row]),
+        (column, to) => *to = column.get(row),
+    }
+}
+
+/// False unless the vector holds such values as plain numbers.
+#[inline(always)]
+fn push_number(value: &Datum, out: &mut Vector) -> bool {
+    match (out, value) {
+        (Vector::Bool(all), Datum::Bool(value)) => all.push(Some(*value)),
+        (Vector::Int4(all), Datum::Int4(value)) | (Vector::Date(all), Datum::Date(value)) => {
+            all.push(Some(*value))
+        }
+        (Vector::Int8(all), Datum::Int8(value))
+        | (Vector::Timestamp(all), Datum::Timestamp(value))
+        | (Vector::Timestamptz(all), Datum::Timestamptz(value)) => all.push(Some(*value)),
+        (Vector::Float8(all), Datum::Float8(value)) => all.push(Some(*value)),
+        _ => return false,
+    }
+    true
 }
 
 /// One call of a function.
@@ -334,7 +391,7 @@ impl Vector {
 
     /// Appends the result of a call.
     #[inline]
-    pub fn push_value(&mut self, value: Value<'_>) -> SqlResult<()> {
+    fn push_value(&mut self, value: Value<'_>) -> SqlResult<()> {
         let is_taken = match (&mut *self, &value) {
             // A large text is shared, and not copied from vector to vector.
             (Vector::Text(texts), Value::Text(text)) if text.len() < LARGE_BYTES => {

@@ -83,11 +83,11 @@ pub(super) fn call_each(
 
     for row in 0..rows {
         env.go_on(row)?;
-        let value = calls.call(row)?;
-        if let Some(largest) = env.largest {
-            largest.note(&value);
-        }
-        out.push_value(value)?;
+        calls.append(row, &mut out, |value| {
+            if let Some(largest) = env.largest {
+                largest.note(value);
+            }
+        })?;
     }
     Ok(out)
 }
