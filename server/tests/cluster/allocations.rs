@@ -125,7 +125,7 @@ async fn no_feature_of_a_table_is_a_cliff_for_copy() {
 }
 
 /// A query over a table, and how many allocations a row may cost. A stored document or array is copied out of its row.
-const QUERIES: [(&str, u64); 15] = [
+const QUERIES: [(&str, u64); 17] = [
     ("max(upper(split_part(note, ' ', 2)) || lpad(id::text, 10, '0')) FROM t", 0),
     (
         "max(replace(token::text, '-', '')), max(md5(note)), max(concat_ws('-', id, price)) FROM t",
@@ -144,6 +144,8 @@ const QUERIES: [(&str, u64); 15] = [
     ("count(jsonb_set(doc, '{address,zip}', '1')) FROM t", 5),
     ("count(doc::text::jsonb) FROM t", 4),
     ("count(*) FROM t, generate_series(id, id)", 4),
+    ("count(words @@ 'w7 & w21:*') FROM page", 16),
+    ("count(ts_rank(words, 'w7')) FROM page", 9),
 ];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -159,7 +161,9 @@ async fn functions_borrow_their_arguments() {
          INSERT INTO t SELECT g, 'note ' || md5(g::text), md5(g::text)::uuid, g / 100.0, date '2024-01-01' + g,
            jsonb_build_object('plan', 'p' || g % 5, 'seats', g % 97, 'logins', ARRAY[g % 7, g % 11, g % 13],
              'address', jsonb_build_object('city', 'c' || g % 500, 'zip', g))
-         FROM generate_series(1, {ROWS}) g"
+         FROM generate_series(1, {ROWS}) g;
+         CREATE TABLE page AS SELECT (SELECT to_tsvector('simple', string_agg('w' || n * 7, ' ')) FROM generate_series(1, 40) n) words
+         FROM t"
     ))
     .await;
 

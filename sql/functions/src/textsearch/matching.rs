@@ -4,9 +4,9 @@
 //! their positions (`strip`), so an answer may also be "maybe".
 
 use super::documents::Document;
-use super::{Args, Context, configured, query_of, vector_of};
+use super::{Args, Context, configured, query_of};
 use crate::Operator;
-use crate::native::text_of;
+use crate::native::{bytes_of, text_of};
 use types::oid::*;
 use types::textsearch::{Lexeme, Node, TsVector, Weight};
 use types::{Datum, SqlResult};
@@ -234,18 +234,24 @@ fn check_lexeme(lexeme: &Lexeme, weights: u8, is_placed: bool) -> (Ternary, Vec<
     (if ends.is_empty() { Ternary::No } else { Ternary::Yes }, ends)
 }
 
-fn is_match(document: &TsVector, query: &Datum) -> SqlResult<Datum> {
-    let query = query_of(query)?;
-    let find = |node: &Node, is_placed| find_word(document, node, is_placed);
-    Ok(Datum::Bool(query.root.is_some_and(|root| holds(&root, &find))))
+fn is_match(query: &Datum, document: impl FnOnce(&Node) -> TsVector) -> SqlResult<Datum> {
+    let Some(root) = query_of(query)?.root else { return Ok(Datum::Bool(false)) };
+    let document = document(&root);
+    let find = |node: &Node, is_placed| find_word(&document, node, is_placed);
+    Ok(Datum::Bool(holds(&root, &find)))
+}
+
+fn is_stored_match(document: &Datum, query: &Datum) -> SqlResult<Datum> {
+    let stored = bytes_of(document)?;
+    is_match(query, |root| TsVector::for_query(stored, root))
 }
 
 fn vector_query(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    is_match(&vector_of(&args[0])?, &args[1])
+    is_stored_match(&args[0], &args[1])
 }
 
 fn query_vector(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    is_match(&vector_of(&args[1])?, &args[0])
+    is_stored_match(&args[1], &args[0])
 }
 
 /// A plain text, in the session's configuration.
@@ -253,7 +259,7 @@ fn text_query(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let (configuration, args) = configured(args, context)?;
     let mut document = Document::default();
     document.add(&configuration, text_of(&args[0])?);
-    is_match(&document.finish(), &args[1])
+    is_match(&args[1], |_| document.finish())
 }
 
 fn text_text(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {

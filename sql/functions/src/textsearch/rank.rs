@@ -1,10 +1,10 @@
 //! `ts_rank`: how well a document fits a query, by the weights and the distances of the words found.
 
 use super::rank_cover::cover_rank;
-use super::{Args, Context, query_of, vector_of};
+use super::{Args, Context, query_of};
 use crate::Function;
 use crate::errors::{invalid_parameter, null_not_allowed, subscript_problem};
-use crate::native::{has_null, int4_of, mismatch};
+use crate::native::{bytes_of, has_null, int4_of, mismatch};
 use types::oid::*;
 use types::textsearch::{Lexeme, Node, POSITION_MAX, Position, TsVector, Weight};
 use types::{Array, Datum, SqlResult};
@@ -22,6 +22,9 @@ pub(super) mod normalization {
     pub(in super::super) const WORDS: i32 = 8;
     pub(in super::super) const LOG_WORDS: i32 = 16;
     pub(in super::super) const FRACTION: i32 = 32;
+
+    /// Those that count all words of the document.
+    pub(super) const BY_SIZE: i32 = LOG_LENGTH | LENGTH | WORDS | LOG_WORDS;
 }
 
 /// Reads `{0.1, 0.2, 0.4, 1.0}`. A negative number stands for the usual weight.
@@ -210,12 +213,18 @@ fn ranked(args: Args<'_>, rank: fn(&Weights, &TsVector, &Node, i32) -> f32) -> S
         rest => (WEIGHTS, rest),
     };
 
-    let (document, query) = (vector_of(&args[0])?, query_of(&args[1])?);
+    let (stored, query) = (bytes_of(&args[0])?, query_of(&args[1])?);
     let method = args.get(2).map_or(Ok(0), int4_of)?;
 
     // An empty document has the rank 0, whatever the query is.
-    let found = query.root.filter(|_| !document.lexemes.is_empty());
-    Ok(Datum::Float4(found.map_or(0.0, |root| rank(&weights, &document, &root, method))))
+    let Some(root) = query.root.filter(|_| TsVector::length_of(stored) > 0) else {
+        return Ok(Datum::Float4(0.0));
+    };
+    let document = match method & normalization::BY_SIZE {
+        0 => TsVector::for_query(stored, &root),
+        _ => TsVector::from_bytes(stored),
+    };
+    Ok(Datum::Float4(rank(&weights, &document, &root, method)))
 }
 
 fn ts_rank(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {

@@ -2,8 +2,8 @@
 
 use super::words::{Place, Words};
 use super::{
-    POSITION_MAX, POSITIONS_MAX, WORD_MAX, limit_exceeded, quote, take_u8, take_u16, take_u32,
-    take_word, text_of,
+    Node, POSITION_MAX, POSITIONS_MAX, WORD_MAX, limit_exceeded, quote, take_u8, take_u16,
+    take_u32, take_word, text_of,
 };
 use crate::{SqlError, SqlResult, binary};
 
@@ -146,25 +146,45 @@ impl TsVector {
     }
 
     /// Reads what [`TsVector::to_bytes`] wrote.
-    pub fn from_bytes(mut bytes: &[u8]) -> TsVector {
+    pub fn from_bytes(bytes: &[u8]) -> TsVector {
+        TsVector::part_of(bytes, |_| true)
+    }
+
+    /// Reads the lexemes that a query may ask for. A document has hundreds, and each takes two allocations.
+    pub fn for_query(bytes: &[u8], query: &Node) -> TsVector {
+        /// To compare each lexeme with more words would take longer than to read it.
+        const WORDS_MAX: usize = 32;
+
+        let mut words = Vec::new();
+        query.each_word(&mut |word, _, is_prefix| words.push((word.as_bytes(), is_prefix)));
+        TsVector::part_of(bytes, |lexeme| {
+            let finds = |&(word, is_prefix): &(&[u8], bool)| {
+                lexeme.starts_with(word) && (is_prefix || lexeme.len() == word.len())
+            };
+            words.len() > WORDS_MAX || words.iter().any(finds)
+        })
+    }
+
+    fn part_of(mut bytes: &[u8], is_wanted: impl Fn(&[u8]) -> bool) -> TsVector {
         let rest = &mut bytes;
 
         // The size in PostgreSQL, which only comparisons need.
         take_u32(rest);
         let count = take_u32(rest).unwrap_or(0);
 
-        let lexemes = (0..count).map_while(|_| {
-            let is_bare = take_u8(rest)? != 0;
-            let word = text_of(take_word(rest)?);
-
-            // `to_bytes` has inverted the numbers.
+        // `to_bytes` has inverted the numbers.
+        let stored = (0..count).map_while(|_| {
+            let (is_bare, word) = (take_u8(rest)? != 0, take_word(rest)?);
             let count = if is_bare { 0 } else { !take_u16(rest)? };
-            let positions = (0..count).map_while(|_| {
-                let number = !take_u16(rest)?;
-                Some(Position { at: number >> 2, weight: Weight::from_number(number) })
-            });
-            let positions = positions.collect();
-            Some(Lexeme { word, positions })
+            Some((word, rest.split_off(..2 * usize::from(count))?))
+        });
+        let position = |stored: &[u8; 2]| {
+            let number = !u16::from_be_bytes(*stored);
+            Position { at: number >> 2, weight: Weight::from_number(number) }
+        };
+        let lexemes = stored.filter(|(word, _)| is_wanted(word)).map(|(word, positions)| Lexeme {
+            word: text_of(word),
+            positions: positions.as_chunks::<2>().0.iter().map(position).collect(),
         });
         TsVector { lexemes: lexemes.collect() }
     }
