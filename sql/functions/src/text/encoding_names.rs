@@ -110,16 +110,15 @@ const ALIASES: &[(&str, &str)] = &[
 /// The number of an encoding.
 pub(super) fn find(name: &str) -> Option<usize> {
     // PostgreSQL takes `UTF8`, `utf-8` and `Utf_8` for the same name.
-    let wanted = plain_name(name);
+    let wanted: String = plain_name(name).collect();
     let alias = ALIASES.iter().find(|(alias, _)| *alias == wanted);
     let wanted = alias.map_or(wanted.as_str(), |(_, name)| *name);
-    ENCODINGS.iter().position(|(name, ..)| plain_name(name) == wanted)
+    ENCODINGS.iter().position(|(name, ..)| plain_name(name).eq(wanted.chars()))
 }
 
 /// A name in lower case and without its punctuation.
-fn plain_name(name: &str) -> String {
-    let letters = name.chars().filter(char::is_ascii_alphanumeric);
-    letters.collect::<String>().to_ascii_lowercase()
+fn plain_name(name: &str) -> impl Iterator<Item = char> {
+    name.chars().filter(char::is_ascii_alphanumeric).map(|letter| letter.to_ascii_lowercase())
 }
 
 pub(super) fn named(name: &str, part: &str) -> SqlResult<usize> {

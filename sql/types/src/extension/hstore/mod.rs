@@ -20,7 +20,9 @@ pub fn store(mut pairs: Vec<Pair<'_>>) -> Vec<u8> {
     pairs.dedup_by_key(|(key, _)| *key);
 
     let parts = || pairs.iter().flat_map(|(key, value)| [Some(*key), *value]);
-    let mut out: Vec<u8> = parts().flatten().flat_map(str::bytes).collect();
+    let texts: usize = parts().flatten().map(str::len).sum();
+    let mut out = Vec::with_capacity(texts + 5 + 2 * ENTRY * pairs.len());
+    parts().flatten().for_each(|text| out.extend_from_slice(text.as_bytes()));
 
     // No text has a zero byte, so this one ends the texts.
     out.push(0);
