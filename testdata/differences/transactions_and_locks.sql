@@ -22,7 +22,7 @@
 -- Class: unspecified
 -- Not shown: it needs several sessions.
 
--- | a write at READ COMMITTED that waited for a row behind a join, a sort, or a condition with a subquery or a user-defined function | goes on with the row as it is now, and with what its subqueries gave before | runs again as a whole, with a newer snapshot; in a function, only that statement does. Parameters, deferred checks, `currval`, cursors and open large objects are restored first. It keeps its row locks and advisory locks meanwhile; an advisory lock that the last attempt does not take ends with the statement. Sequences may get a gap. It fails with 40001 if it has fetched from an older cursor whose query calls a volatile function, or has run DDL after a procedure's COMMIT |
+-- | a write at READ COMMITTED that waited for a row behind a join, a sort, or a condition with a subquery or a user-defined function | goes on with the row as it is now, and with what its subqueries gave before | runs again as a whole, with a newer snapshot; in a function, only that statement does. An UPDATE or DELETE with a locking subquery mostly goes on. Parameters, deferred checks, `currval`, cursors and open large objects are restored first. It keeps its row locks and advisory locks meanwhile; an advisory lock that the last attempt does not take ends with the statement. Sequences may get a gap. It fails with 40001 if it has fetched from an older cursor whose query calls a volatile function, or has run DDL after a procedure's COMMIT |
 -- Class: unspecified
 -- Not shown: it needs several sessions.
 

@@ -238,10 +238,12 @@ async fn lock_portion(
             );
         }
 
+        // A write must fail at a row that a function has changed, so it has to see that row.
+        let goes_on = |key: &Key| {
+            rows.contains_key(key) || !lock.is_lock_only && cx.txn.is_changed_by_function(key)
+        };
         let mut keys = keys.iter();
-        kept.retain(|_| {
-            keys.next().and_then(Option::as_ref).is_none_or(|key| rows.contains_key(key))
-        });
+        kept.retain(|_| keys.next().and_then(Option::as_ref).is_none_or(goes_on));
         all.push(rows);
     }
     Ok((kept, all))
