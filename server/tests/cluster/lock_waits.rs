@@ -151,9 +151,9 @@ async fn statements_that_run_again_get_out_of_each_others_way() {
     let take_least = async |then: &str| {
         let client = cluster.client(0).await;
         run(&client, &format!("{SOONER}; BEGIN")).await;
-        let least = format!("SELECT id FROM t ORDER BY n, {then} LIMIT 1 FOR UPDATE");
-        // A plain query would recheck its row instead, as in PostgreSQL.
-        let update = format!("UPDATE t SET n = n WHERE id = ({least}) RETURNING id");
+        let least = format!("SELECT id FROM t ORDER BY n, {then} LIMIT 1");
+        // With FOR UPDATE it would recheck its row instead, as in PostgreSQL.
+        let update = format!("UPDATE t SET n = n WHERE id IN ({least}) RETURNING id");
         let id = value(&client, &update).await;
         run(&client, "COMMIT").await;
         id
