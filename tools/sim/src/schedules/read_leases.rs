@@ -132,6 +132,15 @@ pub(super) async fn transfer_without_the_holder(script: Script) -> Verdict {
     expect(&script, 1, None, 1).await
 }
 
+/// The holder still answers the old leader, so the copy of the locks does not outwait its lease.
+pub(super) async fn successor_without_the_holder(script: Script) -> Verdict {
+    hold(&script, 1).await;
+    script.cut(HOLDER, &[2, PROXY]);
+    script.transfer(1, 2).await.expect("a transfer");
+    script.write(1, 1).await;
+    expect(&script, 1, None, 1).await
+}
+
 /// The holder misses an append, so the write stays under way while a later timestamp is to be closed.
 pub(super) async fn closing_beside_a_write(script: Script) -> Verdict {
     for value in 1..5 {
