@@ -18,6 +18,13 @@ const LIMITS: [(&str, u64, u64); 5] = [
 /// A run of this length shows what connecting and planning cost.
 const WARM_UP: u64 = 20;
 
+/// One node whose `counter` is exact. A thread's cache would report its allocations only now and then.
+pub(crate) fn counting_node() -> Cluster {
+    let mut cluster = Cluster::plan(&[None]);
+    cluster.nodes[0].spawn_with(&[("MALLOC_CONF", "tcache:false")]);
+    cluster
+}
+
 pub(crate) fn counter(cluster: &Cluster) -> u64 {
     metric(cluster, "sharddb_memory_allocations_total")
 }
@@ -45,9 +52,7 @@ fn allocations(cluster: &Cluster, script: &str, transactions: u64) -> u64 {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn prepared_statements_allocate_little() {
-    let mut cluster = Cluster::plan(&[None]);
-    // Without the threads' caches the counter is exact.
-    cluster.nodes[0].spawn_with(&[("MALLOC_CONF", "tcache:false")]);
+    let cluster = counting_node();
     let client = cluster.client(0).await;
 
     let url = cluster.url(0);
@@ -92,8 +97,7 @@ const FEATURES: [(&str, u64); 9] = [
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_feature_of_a_table_is_a_cliff_for_copy() {
     const ROWS: u64 = 10_000;
-    let mut cluster = Cluster::plan(&[None]);
-    cluster.nodes[0].spawn_with(&[("MALLOC_CONF", "tcache:false")]);
+    let cluster = counting_node();
     let client = cluster.client(0).await;
     let run = async |sql: &str| client.batch_execute(sql).await.expect(sql);
 
@@ -151,8 +155,7 @@ const QUERIES: [(&str, u64); 17] = [
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn functions_borrow_their_arguments() {
     const ROWS: u64 = 20_000;
-    let mut cluster = Cluster::plan(&[None]);
-    cluster.nodes[0].spawn_with(&[("MALLOC_CONF", "tcache:false")]);
+    let cluster = counting_node();
     let client = cluster.client(0).await;
     let run = async |sql: &str| client.batch_execute(sql).await.expect(sql);
 
@@ -259,8 +262,7 @@ const BATCHES: [(&str, &str, u64, u64); 8] = [
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn builds_and_checks_of_many_rows_allocate_little() {
-    let mut cluster = Cluster::plan(&[None]);
-    cluster.nodes[0].spawn_with(&[("MALLOC_CONF", "tcache:false")]);
+    let cluster = counting_node();
     let client = cluster.client(0).await;
     let run = async |sql: &str| client.batch_execute(sql).await.expect(sql);
     run("CREATE EXTENSION btree_gist;
@@ -299,8 +301,7 @@ const CODE: [(&str, u64); 6] = [
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn code_that_only_computes_allocates_nothing_for_a_call_or_round() {
     const ROUNDS: u64 = 20_000;
-    let mut cluster = Cluster::plan(&[None]);
-    cluster.nodes[0].spawn_with(&[("MALLOC_CONF", "tcache:false")]);
+    let cluster = counting_node();
     let client = cluster.client(0).await;
     let setup = "
         CREATE FUNCTION clamp(n int) RETURNS int LANGUAGE plpgsql AS $$

@@ -1,6 +1,6 @@
 //! Spans reach a collector, which here is a socket of the test.
 
-use crate::allocations::counter;
+use crate::allocations::{counter, counting_node};
 use crate::common::{Cluster, eventually, fails, http, one_line, value};
 use crate::past::{failure, run};
 use parking_lot::Mutex;
@@ -132,7 +132,7 @@ async fn a_silent_collector_costs_only_spans() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_statement_with_the_comment_is_not_planned_again() {
-    let cluster = Cluster::start(1).await;
+    let cluster = counting_node();
     let client = cluster.client(0).await;
     run(&client, "CREATE TABLE t (k int PRIMARY KEY, v text)").await;
 
