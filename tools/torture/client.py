@@ -30,6 +30,7 @@ class Client:
         self.run, self.name, self.node, self.spill_bytes = run, name, node, spill_bytes
         self.random = random.Random(f"{run.options.seed} {name}")
         self.open: psycopg.Connection[Row] | None = None
+        self.server = node  # Of the open or the last session.
         self.last_error = ""
         self.can_deadlock = False
         # Of the running or the last transaction.
@@ -46,7 +47,8 @@ class Client:
     def connection(self) -> psycopg.Connection[Row]:
         if self.open is None:
             settings = self.settings()
-            port = (self.node or self.random.choice(self.run.nodes)).port
+            self.server = self.node or self.random.choice(self.run.nodes)
+            self.begun, port = time.monotonic(), self.server.port
             self.open = psycopg.connect(
                 host="127.0.0.1", port=port, user="postgres", autocommit=True, connect_timeout=3, options=settings
             )
@@ -76,9 +78,12 @@ class Client:
         self.close()
 
     def has_cause(self, sqlstate: str | None) -> bool:
-        """Splits, merges and moves are no cause of an error."""
+        """Splits, merges and moves are no cause of an error, nor is the kill of one other node."""
         without_fault = {"40P01": self.can_deadlock, "40001": self.keeps_snapshot, "40003": False}
-        return self.begun < self.run.calm_from or without_fault.get(sqlstate or "", True)
+        if self.run.options.lone_kills:
+            without_fault["57P03"] = False
+        rejoined = self.run.rejoined.get(self.server, 0.0) if self.server else 0.0
+        return self.begun < max(self.run.calm_from, rejoined) or without_fault.get(sqlstate or "", True)
 
     def insist(self, action: Callable[[], T]) -> T:
         """Repeats an action until it succeeds. Once the faults are over, only for a while."""

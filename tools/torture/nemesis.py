@@ -15,6 +15,8 @@ from torture.run import Run
 
 # Seconds after a fault in which leases, elections and repairs may still fail a transaction.
 AFTERMATH = 30
+# Seconds after which a restarted node has caught up, so that the next kill leaves a majority.
+REJOIN = 8
 # The part of a run before the first fault.
 CALM_SHARE = 0.1
 
@@ -36,8 +38,9 @@ class Nemesis:
         self.run.calm_from = begun + (AFTERMATH if options.upgrade_from else 0)
 
         while (now := time.monotonic()) < end or self.struck or self.network.cut_links:
-            if self.kinds and due <= now < end:
-                self.run.calm_from = math.inf
+            if self.kinds and max([due, *self.run.rejoined.values()]) <= now < end:
+                if not options.lone_kills:
+                    self.run.calm_from = math.inf
                 self.strike()
                 due = now + self.random.choice([0.1, 0.3, 1, 1, 2.6]) * self.run.options.gap
             for node, (kind, until) in list(self.struck.items()):
@@ -73,6 +76,8 @@ class Nemesis:
         self.count += 1
         log(f"{kind} {' '.join(node.folder.name for node in nodes)} for {seconds} s")
         for node in nodes:
+            if self.run.options.lone_kills:
+                self.run.rejoined[node] = math.inf
             node.send({"pause": signal.SIGSTOP, "restart": signal.SIGTERM}.get(kind, signal.SIGKILL))
             self.struck[node] = (kind, time.monotonic() + seconds)
         for node in nodes if kind.startswith("power") else []:
@@ -114,4 +119,6 @@ class Nemesis:
         else:
             node.kill()
             node.start()
+        if node in self.run.rejoined:
+            self.run.rejoined[node] = time.monotonic() + REJOIN
         del self.struck[node]

@@ -26,6 +26,7 @@ class Options:
     port: int
     faults: list[str]
     lasting: list[str]
+    lone_kills: bool
     workloads: list[str]
     gap: float
     pace: float
@@ -61,6 +62,8 @@ def parse_options(workloads: list[str]) -> Options:
     parser.add_argument("--faults", type=some_of(list(FAULTS)), default=list(FAULTS), help=",".join(FAULTS))
     lasting = f"instead one node keeps one of these for the whole run: {','.join(LASTING_FAULTS)}"
     parser.add_argument("--lasting", type=some_of(LASTING_FAULTS), nargs="?", const=LASTING_FAULTS, default=[], help=lasting)
+    lone = "instead kill one node at a time, which is no cause of an error on the others"
+    parser.add_argument("--lone-kills", action="store_true", help=lone)
     parser.add_argument("--workloads", type=some_of(workloads), default=workloads, help=",".join(workloads))
     parser.add_argument("--gap", type=float, default=10, help="mean seconds between two faults")
     parser.add_argument("--pace", type=float, default=1, help="divides the clients' pauses")
@@ -71,6 +74,8 @@ def parse_options(workloads: list[str]) -> Options:
     options = Options(**vars(parser.parse_args()))
     if "indexes" in options.workloads and not {"bank", "ledger", "cold"} & set(options.workloads):
         parser.error("indexes needs the table of bank, ledger or cold")
+    if options.lone_kills:
+        options.faults = ["kill"]
     if options.lasting and options.nodes < 4:
         parser.error("--lasting needs a fourth node, which may be a reader")
     return options

@@ -41,6 +41,7 @@ class Run:
         self.reads: Counter[str] = Counter()  # Of registers, by the state of their node.
         self.numbers = itertools.count(1)
         self.calm_from = math.inf  # No fault touches a transaction that begins later.
+        self.rejoined: dict[Node, float] = {}  # The same for the sessions of a node that was killed alone.
         self.last_build = "none"
 
     def check(self, holds: object, checker: str, text: str) -> None:

@@ -44,7 +44,7 @@ impl Version {
     pub const DEFERRED_LENGTHS: Version = Version(10);
     /// A request for row locks has a timeout for each of its waits.
     pub const TIMED_WAITS: Version = Version(10);
-    /// A new leader reclaims the row locks, reports waits with its term, and bars the commits that it refuses.
+    /// A new leader reclaims the row locks, logs forfeits, reports waits with its term, and bars the commits that it refuses.
     pub const RECLAIMED_LOCKS: Version = Version(10);
 
     /// The version of the previous release, which is the lowest at which a cluster serves. Forms of earlier ones are only read.

@@ -18,10 +18,6 @@ pub enum Bug {
     AdvisoryLockNotChecked,
     /// A transaction whose record is forgotten is reported as aborted.
     ForgottenMeansAborted,
-    /// A commit that has only locked a row leaves no mark.
-    NoLockMark,
-    /// The mark of a lock that was lost has the commit timestamp, which may be older than the next lock.
-    OldMarkOfLostLock,
     /// The deadlock detector keeps the waits that a former leader has reported.
     WaitsOutliveLeader,
     /// A copy of a commit arrives after another copy was refused, and commits.
@@ -30,10 +26,22 @@ pub enum Bug {
     LocksNotReclaimed,
     /// A node accepts a lock from a former leader after it has reported to the new one.
     LateGrantAccepted,
-    /// A reclaimed lock counts as held without a gap.
-    ReclaimHidesGap,
-    /// A transaction that has built on a lost proposal takes any version of the previous holder for it.
-    HeirTakesAnyVersion,
+    /// A new leader installs a lock that its node has forfeited.
+    ForfeitedLockReclaimed,
+    /// A leader takes the locks of a silent node without a forfeit.
+    EvictionLeavesNoForfeit,
+    /// A new leader passes a node over without a forfeit.
+    PassedOverWithoutForfeit,
+    /// A restarted replica has no forfeits but the first.
+    ForfeitsNotStored,
+    /// The new range of a split has no forfeits but the first.
+    SplitDropsForfeits,
+    /// A range does not take the forfeits of the one that it absorbs.
+    MergeDropsForfeits,
+    /// A late copy of a release removes a lock that was taken again.
+    LateReleaseObeyed,
+    /// A transaction of another node gets a version that is proposed by one of the leader's own node.
+    ProposalLeavesItsNode,
     /// A lease is revoked before its deadline.
     EarlyRevocation,
     /// Locks are given up while a commit of unknown outcome may still arrive.
@@ -100,8 +108,6 @@ pub enum Bug {
     CommitAtPrefetchedDraw,
     /// A commit does not check that its locked rows are unchanged.
     LockedRowsNotChecked,
-    /// DELETE of a referenced row commits although it has lost its lock.
-    HeldLockNotChecked,
     /// Snapshots below the safe point are served.
     SafePointIgnored,
     /// A leader serves reads without a lease.
@@ -218,16 +224,8 @@ pub enum Bug {
     PeriodOnlyKeyShared,
     /// A commit does not check that it still has its predicate locks.
     PredicateLockNotChecked,
-    /// A commit that has taken lost locks again does not repeat the checks of its constraints.
-    RecheckSkipped,
-    /// A lock that was taken again hides that another transaction has held it meanwhile.
-    RetakenLockIgnoresMarks,
-    /// A commit does not ask what has passed an exclusive lock while that was lost.
+    /// A commit does not check that it has held its locks without a gap.
     GapOfLockIgnored,
-    /// Only the leader that has evaluated a key check knows of it.
-    KeyChecksNotReplicated,
-    /// A restarted replica takes its trace of key checks for complete.
-    MissedKeyChecksIgnored,
     /// The list of locks lacks those that have become intents.
     IntentsNotListed,
     /// An exclusive lock does not wait for a foreign key check that is being replicated.

@@ -103,6 +103,7 @@ impl Node {
                 self.watermark.update(safe_point, drawn, gc_retention_ms);
                 self.release_stale_locks(memory, &nodes);
                 self.store.see_nodes(&nodes);
+                self.store.begin_forfeits();
                 self.see_delegates(&nodes);
                 self.store.disks().see_nodes(self.id, &nodes);
                 self.see_join_workers(&nodes);

@@ -151,6 +151,9 @@ impl Replication for Here {
     fn progress(&self) -> (u64, u64) {
         (1, 0)
     }
+    fn forfeits(&self) -> base::api::forfeits::Forfeits {
+        Default::default()
+    }
     fn safe_point(&self) -> Timestamp {
         Timestamp::ZERO
     }
@@ -236,6 +239,7 @@ fn main() {
         RangeOp::Lock(LockRequest {
             limit: Default::default(),
             lock_timeout_ms: Default::default(),
+            last_release: Default::default(),
             is_lock_only: Default::default(),
             keys: vec![key],
             strength,

@@ -2,6 +2,7 @@
 //! that each side may ask of the other.
 
 use crate::command::Command;
+use base::api::forfeits::Forfeits;
 use base::{BoxFuture, KvResult, MonoTime, NodeId, RangeDescriptor, RangeId};
 use base::{ReplicaDescriptor, Timestamp};
 use consensus::{ClosedTimestamp, Entry, ReadLease};
@@ -79,6 +80,8 @@ pub trait Replication: Send + Sync {
     /// is part of the replicated state, so restarts and snapshots keep it. No version that a
     /// snapshot above it needs is ever removed. Cheap: it reads an atomic.
     fn safe_point(&self) -> Timestamp;
+    /// The applied [`crate::command::Trigger::Forfeit`]s. They are replicated state too, and a split copies them.
+    fn forfeits(&self) -> Forfeits;
 }
 
 /// The events that replication reports to the evaluation of requests. They come from the thread
@@ -91,9 +94,6 @@ pub trait ReplicaObserver: Send + Sync {
     fn on_follow(&self, leader: Option<ReplicaDescriptor>);
     /// A command has been applied (on leaders and followers).
     fn on_apply(&self, command: &Command);
-    /// The state holds commands up to this timestamp that were not reported: it has come from the disk, a snapshot or
-    /// another range.
-    fn on_gap(&self, _max_ts: Timestamp) {}
     /// The files of the load at this timestamp, if this replica has written them before it proposed it.
     fn take_files(&self, _ts: Timestamp) -> Option<storage::SortedFiles> {
         None

@@ -84,7 +84,7 @@ impl Store {
             resolving: Mutex::default(),
             commits: Commits::default(),
             announced: Default::default(),
-            checked_keys: Default::default(),
+            lacks_forfeits: Default::default(),
             leases: Default::default(),
             sql_nodes: Default::default(),
             fragment_rows: Default::default(),
@@ -120,6 +120,33 @@ impl Store {
     /// wait until the locks expire.
     pub fn release_locks_of(&self, node: NodeId, life: u64) {
         self.ranges.all().iter().for_each(|replica| replica.release_locks_of(node, life));
+    }
+
+    /// Takes all locks from a node, as a leader does that cannot reach it.
+    pub async fn evict_locks_of(&self, node: NodeId) -> KvResult<()> {
+        for replica in self.ranges.all() {
+            if !replica.locks().of_node(node, u64::MAX).is_empty() {
+                replica.evict(node, None).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Called regularly. Once the cluster's version allows it, the leaders of older terms begin to keep forfeits.
+    pub fn begin_forfeits(&self) {
+        let env = &self.ranges.env;
+        if env.peers.active_version() < base::Version::RECLAIMED_LOCKS
+            || !env.lacks_forfeits.swap(false, std::sync::atomic::Ordering::AcqRel)
+        {
+            return;
+        }
+        for replica in self.ranges.all() {
+            if let Some(term) = replica.leadership.leading()
+                && !replica.replication.forfeits().are_kept()
+            {
+                env.clock.spawn(Box::pin(replica.begin_forfeits(term)));
+            }
+        }
     }
 
     /// Meta has named the nodes of the cluster. New leaders ask those that serve SQL for their row locks.

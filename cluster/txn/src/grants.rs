@@ -13,7 +13,7 @@
 
 use crate::keeper::Keeper;
 use base::api::lock::{GrantedLock, LockStrength, LockedValue, LocksInRequest, ReportedLock};
-use base::codec::Blob;
+use base::codec::{Blob, Since};
 use base::zoo::Bug;
 use base::{FingerMap, Key, Span, Timestamp, TxnId};
 use parking_lot::Mutex;
@@ -26,9 +26,11 @@ const REPORTS_KEPT: usize = 4_096;
 /// Those of one transaction.
 pub(crate) type Grants = FingerMap<Key, Grant>;
 
-/// The latest grant of a key, with the strength of the strongest.
+/// The grants of a key: the strength of the strongest, and the rest of the latest.
 pub(crate) struct Grant {
     strength: LockStrength,
+    /// The `since` of the first.
+    first: Timestamp,
     since: Timestamp,
     proposed: Option<Box<(Timestamp, Blob)>>,
 }
@@ -98,15 +100,29 @@ impl Keeper {
         for (key, value) in answer.keys.iter().zip(answer.values) {
             let LockedValue::Held { value, observed } = value else { continue };
             let proposed = value.as_ref().filter(|_| answer.is_proposed);
-            let new = || Grant { strength, since, proposed: None };
+            let new = || Grant { strength, first: since, since, proposed: None };
             let grant = held.grants.get_or_insert_with(key, new);
             *grant = Grant {
                 strength: grant.strength.max(strength),
+                first: grant.first,
                 since,
                 proposed: proposed.map(|value| Box::new((*observed, value.clone()))),
             };
         }
         true
+    }
+
+    /// The number of a release after which the transaction goes on. It has to give the locks up first.
+    pub(crate) fn number_release(&self, txn: TxnId) -> u64 {
+        let mut txns = self.stripe(txn).lock();
+        let number = self.releases.fetch_add(1, SeqCst) + 1;
+        txns.get_mut(&txn).into_iter().for_each(|held| held.last_release = number);
+        number
+    }
+
+    /// See [`base::api::lock::LockRequest::last_release`]. Mostly it is 0, which takes no room in a message.
+    pub(crate) fn last_release(&self, txn: TxnId) -> u64 {
+        self.stripe(txn).lock().get(&txn).map_or(0, |held| held.last_release)
     }
 
     /// The transaction gives these locks up, or keeps them with less strength.
@@ -142,9 +158,11 @@ impl Keeper {
             for (txn, held) in stripe.lock().iter() {
                 let within = held.grants.range(&start..&end);
                 for (key, grant) in within.filter(|(key, _)| request.spans.contains(key)) {
-                    let Grant { strength, since, .. } = *grant;
-                    let lock = GrantedLock { txn: *txn, key: key.clone(), strength, since };
-                    locks.push(ReportedLock { lock, proposed: grant.proposed.as_deref().cloned() });
+                    let Grant { strength, first: since, since: renewed, .. } = *grant;
+                    let (key, last_release) = (key.clone(), Since(held.last_release));
+                    let lock = GrantedLock { txn: *txn, key, strength, since, last_release };
+                    let proposed = grant.proposed.as_deref().cloned();
+                    locks.push(ReportedLock { lock, renewed, proposed });
                 }
             }
         }

@@ -13,7 +13,7 @@ use base::{Key, MonoTime, Striped, TxnId};
 use parking_lot::Mutex;
 use smallvec::SmallVec;
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -25,6 +25,8 @@ const INTERVAL: Duration = Duration::from_secs(10);
 pub(crate) struct Keeper {
     pub(crate) txns: Striped<Mutex<BTreeMap<TxnId, Held>>>,
     pub(crate) reports: Reports,
+    /// The highest number that a release of any transaction has got.
+    pub(crate) releases: AtomicU64,
     has_task: AtomicBool,
 }
 
@@ -35,11 +37,12 @@ pub(crate) struct Held {
     /// The spans of the ranges in which it has taken locks. They may have been split since.
     spans: Ranges,
     pub(crate) grants: Grants,
+    pub(crate) last_release: u64,
 }
 
 impl Held {
     fn new(since: MonoTime) -> Held {
-        Held { since, spans: Ranges::new(), grants: Grants::default() }
+        Held { since, spans: Ranges::new(), grants: Grants::default(), last_release: 0 }
     }
 }
 

@@ -89,7 +89,7 @@ pub use cache::{
 pub use client::regions::PlacedStorage;
 pub use client::sample::BlockSampler;
 pub use client::{Feed, TxnClient, TxnEnv};
-pub use commit::{Commit, DirectWrites, PreparedTxn, WriteProgress, WriteScan};
+pub use commit::{DirectWrites, PreparedTxn, WriteProgress, WriteScan};
 pub use config::TxnConfig;
 pub use costs::Costs;
 pub use footprint::{Access, Footprint};

@@ -17,6 +17,7 @@ use base::{Key, RowBuffer, Span, Timestamp};
 use bytes::Bytes;
 use smallvec::SmallVec;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
 
 /// More keys are worth sorting first.
 pub(crate) const LOCAL_KEYS_MAX: usize = 64;
@@ -166,6 +167,7 @@ impl Txn {
     ) -> Option<()> {
         let route = self.common_route(keys).filter(|route| self.leads(route))?;
         let (id, mut is_proposed, mark) = (self.id?, false, self.core.keeper.reports.mark());
+        let mode = LockMode { last_release: self.core.keeper.releases.load(SeqCst), ..mode };
         let since = self.call_local(
             &route,
             LocalOp::Lock { keys, mode, values, is_proposed: &mut is_proposed },

@@ -475,7 +475,6 @@ impl Txn {
                     is_live,
                     strength,
                     is_needed: false,
-                    is_retaken: false,
                     is_passed: false,
                 };
                 self.locks.grant(key.clone(), lock);

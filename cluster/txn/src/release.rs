@@ -6,7 +6,8 @@ use crate::run_to_end::RunToEnd;
 use crate::sender::SendOptions;
 use base::api::RangeOp;
 use base::api::lock::{LockStrength, UnlockRequest};
-use base::{BoxFuture, Key, KvError, TxnId};
+use base::codec::Since;
+use base::{BoxFuture, Key, KvError, TxnId, Version};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -79,19 +80,21 @@ fn unlock(core: &Arc<Core>, txn: TxnId, keys: Vec<Key>, how: ReleaseKind) -> Box
 
         // From here on no new leader gets them. One that has got them serves the release afterwards.
         core.keeper.give_up(txn, &keys, keep);
+        let has_number =
+            !is_last && core.env.transport.active_version() >= Version::RECLAIMED_LOCKS;
+        let number = Since(if has_number { core.keeper.number_release(txn) } else { 0 });
         let clock = core.env.clock.clone();
         let task = {
             let core = core.clone();
             async move {
                 let sending = SendOptions::to_each_range(txn, core.env.config.outage);
                 let make = |keys: &[Key], _| {
-                    RangeOp::Unlock(UnlockRequest { keys: keys.to_vec(), is_last, keep })
+                    RangeOp::Unlock(UnlockRequest { keys: keys.to_vec(), is_last, keep, number })
                 };
 
                 let begun = core.env.clock.now();
                 while let Some(error) = core.scatter(keys.clone(), sending, make).await.error {
-                    // A transaction that continues may take the same locks again. A late copy of the
-                    // release would remove them.
+                    // A transaction that continues releases them at its end.
                     let is_outage = matches!(error, KvError::Unavailable(_));
                     let waited = core.env.clock.now().since(begun);
                     if !is_last || !is_outage || waited >= LAST_RELEASE_MAX {

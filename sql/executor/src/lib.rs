@@ -53,8 +53,8 @@ pub use simple::{calculated_value, is_calculated, is_simple, simple_row, simple_
 pub use sort::buffer::SortBuffer;
 pub use state::{Cx, NodeStats, RuleResult, SortUse, State};
 pub use write::{
-    Action, Change, CopyWriter, Deferred, DeferredMark, FillWriter, PeriodQuery, Rechecks,
-    References, RowOrigin, TransitionRows, TransitionTables, empty_period, transaction_too_large,
+    Action, Change, CopyWriter, Deferred, DeferredMark, FillWriter, PeriodQuery, References,
+    RowOrigin, TransitionRows, TransitionTables, empty_period, transaction_too_large,
 };
 
 use explain::auto::Stopwatch;

@@ -1,6 +1,5 @@
 //! The owner of the transaction in which a plan runs. Operators use its [`Txn`] directly, through `Deref`.
 
-use crate::Rechecks;
 use base::Key;
 use std::any::Any;
 use std::ops::{Deref, DerefMut};
@@ -12,8 +11,6 @@ pub trait TxnOwner: AsRef<Txn> + AsMut<Txn> + Send {
     fn wants_spill(&self, bytes: usize) -> bool;
     /// Set while the owner checks inserted keys itself, as COPY does to tell the line of a duplicate.
     fn insert_observer(&mut self) -> Option<&mut dyn InsertObserver>;
-    /// Set if the owner may repeat the checks of constraints at its commit.
-    fn rechecks(&mut self) -> Option<&mut Rechecks>;
     /// For the functions of the session, which run statements in its transaction.
     fn as_any(&mut self) -> &mut (dyn Any + Send);
 }
@@ -46,10 +43,6 @@ impl TxnOwner for Txn {
     }
 
     fn insert_observer(&mut self) -> Option<&mut dyn InsertObserver> {
-        None
-    }
-
-    fn rechecks(&mut self) -> Option<&mut Rechecks> {
         None
     }
 

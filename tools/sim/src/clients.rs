@@ -357,7 +357,8 @@ impl Clients {
         };
         self.world().note(|| format!("{operation} {fate:?} {why}"));
 
-        if fate == Fate::Unknown && self.cluster.themes().has(Theme::Faultless) {
+        if fate == Fate::Unknown && result.is_some() && self.cluster.themes().has(Theme::Faultless)
+        {
             self.violation(format!("{operation} has an unknown outcome without a fault: {why}"));
         }
         result?.ok()

@@ -19,6 +19,9 @@ use std::time::Duration;
 /// How long a trap stays set.
 const TRAP_TIME: Duration = Duration::from_millis(700);
 
+/// A restarted node has caught up after this time, so the next crash leaves a majority.
+const REJOIN_TIME: Duration = Duration::from_secs(3);
+
 /// How much goes wrong in a run.
 #[derive(Clone, Debug)]
 pub struct Trouble {
@@ -107,6 +110,10 @@ pub(crate) async fn run(clients: Clients, trouble: Trouble, end: u64) {
         world.note(|| format!("fault {fault:?} at {node}"));
 
         match fault {
+            Fault::Crash if cluster.themes().has(Theme::LoneCrashes) => {
+                crash(&cluster, &[node], lasting(&world) / 2).await;
+                world.sleep(REJOIN_TIME).await;
+            }
             Fault::Crash => crash(&cluster, &[node], lasting(&world)).await,
             Fault::PowerFailure => crash(&cluster, &ids, lasting(&world) / 4).await,
             Fault::BadDisk => bad_disk(&cluster, node, &world).await,

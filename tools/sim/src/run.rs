@@ -325,6 +325,13 @@ impl Climate {
             self.trouble.kinds = vec![Fault::Split, Fault::Merge, Fault::Transfer, Fault::Move];
             (self.weather, self.has_silence) = (Weather::CALM, false);
         }
+
+        if themes.has(Theme::LoneCrashes) {
+            let kinds =
+                vec![Fault::Crash, Fault::Crash, Fault::Split, Fault::Merge, Fault::Transfer];
+            self.trouble =
+                Trouble { pause: Duration::from_millis(300), kinds, nemeses: 1, aim: None };
+        }
     }
 
     fn draw(executor: &Executor, scenario: Scenario) -> Climate {

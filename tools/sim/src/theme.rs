@@ -55,6 +55,8 @@ pub enum Theme {
     Garbage,
     /// Ranges split, merge and move, but nothing fails and no client cancels. So each error needs another cause.
     Faultless,
+    /// The same, except that one node at a time crashes. That is no cause of an error on the others.
+    LoneCrashes,
     /// One node stays sick. The last one is a reader, and the loops that deal with such faults run as in the server.
     LastingFault,
 }
@@ -77,7 +79,7 @@ impl Theme {
 }
 
 /// A mix has one theme of each list: the workload, what the cluster goes through, how transactions write and commit,
-/// and what else there is. Only [`Theme::LastingFault`] is missing, whose clients and checks are its own.
+/// and what else there is. [`Theme::LastingFault`] and [`Theme::LoneCrashes`] are missing: they bear no other trouble beside them.
 const DIMENSIONS: [&[Theme]; 5] = [
     &[
         Theme::Plain,
@@ -161,7 +163,9 @@ impl Themes {
     }
 
     pub(crate) fn has(self, theme: Theme) -> bool {
-        self.0.contains(&theme) || theme == Theme::Placement && self.0.contains(&Theme::Regions)
+        self.0.contains(&theme)
+            || theme == Theme::Placement && self.0.contains(&Theme::Regions)
+            || theme == Theme::Faultless && self.0.contains(&Theme::LoneCrashes)
     }
 
     /// [`Theme::Plain`] if it has none of them.
@@ -202,6 +206,6 @@ mod tests {
             .collect();
         let missing: Vec<&str> =
             names.filter(|name| !mixed.iter().any(|own| own == name)).collect();
-        assert_eq!(missing, ["LastingFault"]);
+        assert_eq!(missing, ["LoneCrashes", "LastingFault"]);
     }
 }

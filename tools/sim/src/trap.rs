@@ -16,6 +16,7 @@ use std::sync::Arc;
 pub(crate) enum Step {
     Read,
     Lock,
+    Unlock,
     Refresh,
     OnePhase,
     /// A prewrite with the STAGING record.
@@ -66,6 +67,7 @@ impl Step {
         Some(match op {
             RangeOp::Get(_) | RangeOp::Scan(_) | RangeOp::Probe(_) => Step::Read,
             RangeOp::Lock(_) => Step::Lock,
+            RangeOp::Unlock(_) => Step::Unlock,
             RangeOp::Rollback(_) => Step::Rollback,
             RangeOp::Refresh(_) => Step::Refresh,
             RangeOp::Commit1Pc(_) | RangeOp::Load(_) => Step::OnePhase,

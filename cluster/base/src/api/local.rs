@@ -47,12 +47,19 @@ pub struct LockMode {
     pub rows_only: bool,
     pub accepts_proposed: bool,
     pub is_lock_only: bool,
+    pub last_release: u64,
 }
 
 impl LockMode {
     /// Locks keys, whether or not they hold a row.
     pub fn keys(strength: LockStrength) -> LockMode {
-        LockMode { strength, rows_only: false, accepts_proposed: false, is_lock_only: false }
+        LockMode {
+            strength,
+            rows_only: false,
+            accepts_proposed: false,
+            is_lock_only: false,
+            last_release: 0,
+        }
     }
 
     /// Leaves empty keys unlocked.

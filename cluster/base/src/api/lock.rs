@@ -1,5 +1,5 @@
 //! Locking reads: SELECT FOR UPDATE, the read of an UPDATE or DELETE, the uniqueness check of an
-//! INSERT. Locks live in the leader's memory; commit checks what a lost lock would have guarded.
+//! INSERT. Locks live in the leader's memory; the commit checks that none was lost.
 
 use super::local::LockMode;
 use super::*;
@@ -33,11 +33,13 @@ pub struct LockRequest {
     pub limit: Since<8, u32>,
     /// Unless 0, the longest wait for one holder of one key. The request's own timeout limits all its waits together.
     pub lock_timeout_ms: Since<10, u32>,
+    /// No release that the transaction has sent before has a higher [`UnlockRequest::number`], and each later one has.
+    pub last_release: Since<10, u64>,
 }
 
 impl LockRequest {
     pub fn new(keys: Vec<Key>, mode: LockMode, wait: LockWait) -> LockRequest {
-        let LockMode { strength, rows_only, accepts_proposed, is_lock_only } = mode;
+        let LockMode { strength, rows_only, accepts_proposed, is_lock_only, last_release } = mode;
         let (accepts_proposed, is_lock_only) = (Since(accepts_proposed), Since(is_lock_only));
         LockRequest {
             keys,
@@ -48,6 +50,7 @@ impl LockRequest {
             is_lock_only,
             limit: Since(0),
             lock_timeout_ms: Since(0),
+            last_release: Since(last_release),
         }
     }
 
@@ -63,6 +66,7 @@ impl LockRequest {
             rows_only: self.rows_only,
             accepts_proposed: self.accepts_proposed.0,
             is_lock_only: self.is_lock_only.0,
+            last_release: self.last_release.0,
         }
     }
 }
@@ -151,6 +155,8 @@ pub struct UnlockRequest {
     /// The transaction keeps the locks with this strength: it has taken stronger ones since a
     /// savepoint, to which it has gone back.
     pub keep: Option<LockStrength>,
+    /// Unless 0, the release is refused once a later request for locks has arrived, which may have taken these again.
+    pub number: Since<10, u64>,
 }
 
 /// A granted lock, on its way to the next leader of its key.
@@ -161,6 +167,8 @@ pub struct GrantedLock {
     pub strength: LockStrength,
     /// It has been held without a gap from here on.
     pub since: Timestamp,
+    /// See [`LockRequest::last_release`].
+    pub last_release: Since<10, u64>,
 }
 
 /// A new leader asks a node for the locks that its transactions hold (`docs/design/transactions.md#failover`).
@@ -175,8 +183,10 @@ pub struct LocksInRequest {
 /// A lock as its holder's node knows it. A leader may have given it away meanwhile.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct ReportedLock {
-    /// With the `since` of its latest grant.
+    /// With the `since` of its first grant.
     pub lock: GrantedLock,
+    /// The `since` of its latest grant.
+    pub renewed: Timestamp,
     /// The version that came with that grant, if it was only proposed.
     pub proposed: Option<(Timestamp, Blob)>,
 }

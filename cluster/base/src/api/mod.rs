@@ -41,6 +41,7 @@ pub mod changes;
 pub mod cleanup;
 pub mod commit_1pc;
 pub mod end_txn;
+pub mod forfeits;
 pub mod gc;
 pub mod get;
 pub mod increment;
@@ -173,8 +174,8 @@ pub enum RangeResponse {
     Cleanup(cleanup::CleanupResponse),
     /// The timestamp of the commit, if it has happened.
     QueryCommit(Option<Timestamp>),
-    /// The row locks of a range that has frozen.
-    Frozen(Vec<lock::GrantedLock>),
+    /// The row locks of a range that has frozen, and its forfeits.
+    Frozen(Vec<lock::GrantedLock>, crate::codec::Since<10, forfeits::Forfeits>),
     Changes(changes::ChangesResponse),
     Ticket(ticket::TicketOutcome),
     Batch(Vec<batch::PartResponse>),

@@ -59,4 +59,5 @@ pub struct DonorState {
     pub descriptor: RangeDescriptor,
     pub leader: NodeId,
     pub safe_point: Timestamp,
+    pub forfeits: crate::codec::Since<10, super::forfeits::Forfeits>,
 }

@@ -1,6 +1,7 @@
 //! One buffered write of a transaction, as sent at commit: a key, an operation, and the condition
 //! under which the write is allowed.
 
+use super::lock::LockStrength;
 use super::*;
 use crate::codec::Blob;
 
@@ -39,15 +40,10 @@ impl WriteOp {
 pub enum WriteCondition {
     /// The newest version is at or below this timestamp; else [`crate::KvError::WriteConflict`].
     NotNewerThan(Timestamp),
-    /// The writer has locked the row, and may have lost the lock since. The newest version is still the
-    /// `observed` one. Unlike above, an empty key is a conflict as well: the row was deleted and its
-    /// tombstone collected. And no transaction that the lock should have kept out has locked the row
-    /// without a change and committed after `since` ([`super::lock::LockResponse::since`]).
+    /// The writer has held the row's lock without a gap from `since` on ([`super::lock::LockResponse::since`]), and the
+    /// newest version is the `observed` one. Unlike above, an empty key is a conflict as well.
     Locked { observed: Timestamp, since: Timestamp, is_shared: bool },
-    /// The newest version is this one, and the writer still holds its exclusive lock on the key. For
-    /// writes that depend on more than this key. For example, a referenced row may be deleted only if no other
-    /// transaction could insert a reference to it since the check. Only a transaction of the previous release that
-    /// began before version 9 still sends it.
+    /// `Exclusive`, for a needed lock of any age. Only the previous release sends it.
     Held(Timestamp),
     /// There is a live version, of any age: the row is still there. For rows whose key was locked,
     /// which others may have changed otherwise.
@@ -58,16 +54,15 @@ pub enum WriteCondition {
     /// Nothing was written above this timestamp. Unlike `NotNewerThan`, an empty key is a conflict once the safe
     /// point has passed the timestamp: a later row may have been deleted, and its tombstone collected.
     UnchangedSince(Timestamp),
-    /// `Held`, for a lock that was lost and taken again. As for `Locked`, nobody has locked the row and committed
-    /// after `since`.
+    /// `Exclusive`, for a needed lock that was lost and taken again. Only the previous release sends it.
     Retaken { observed: Timestamp, since: Timestamp },
-    /// `Locked`, for a lock that keeps out key checks too. With `is_needed` it is also `Held`, and without a gap from
-    /// `since` on: a later statement may have taken it again.
+    /// `Locked`, for a lock that keeps out key checks too. `is_needed`: a constraint was checked under it. For example, a
+    /// referenced row may be deleted only if no other transaction could insert a reference to it since the check.
     Exclusive { observed: Timestamp, since: Timestamp, is_needed: bool },
 }
 
 impl WriteCondition {
-    /// The same with `Locked` in the place of an `Exclusive` that may have been lost.
+    /// The same with `Locked` in the place of an `Exclusive` on which no constraint rests.
     pub fn as_locked(self) -> WriteCondition {
         match self {
             WriteCondition::Exclusive { observed, since, is_needed: false, .. } => {
@@ -77,7 +72,22 @@ impl WriteCondition {
         }
     }
 
-    /// The version that must be the newest, if the writer must also hold its lock.
+    /// The lock that the writer must have held without a gap, and since when.
+    pub fn lock(self) -> Option<(LockStrength, Timestamp)> {
+        match self {
+            WriteCondition::Locked { since, is_shared: true, .. } => {
+                Some((LockStrength::Shared, since))
+            }
+            WriteCondition::Locked { since, .. } => Some((LockStrength::NoKeyExclusive, since)),
+            WriteCondition::Exclusive { since, .. } | WriteCondition::Retaken { since, .. } => {
+                Some((LockStrength::Exclusive, since))
+            }
+            WriteCondition::Held(_) => Some((LockStrength::Exclusive, Timestamp::MAX)),
+            _ => None,
+        }
+    }
+
+    /// The version that must be the newest, if a constraint rests on the writer's lock.
     pub fn held(self) -> Option<Timestamp> {
         match self {
             WriteCondition::Held(observed)

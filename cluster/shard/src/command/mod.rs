@@ -13,9 +13,10 @@ mod resolution;
 pub use resolution::{ApplyReads, Resolution};
 
 use base::RangeId;
+use base::api::forfeits::Forfeits;
 use base::api::lock::GrantedLock;
-use base::codec::Since;
 use base::codec::{Blob, from_message, put_message};
+use base::codec::{Needs, Since};
 use base::{Key, RangeDescriptor, Span, Timestamp};
 use bincode::{Decode, Encode};
 
@@ -43,7 +44,7 @@ pub struct Command {
     pub trigger: Option<Trigger>,
 }
 
-/// Key checks store nothing under their rows, so each replica notes them ([`crate::replica::checked_keys`]).
+/// Key checks store nothing under their rows, so the previous release notes them ([`crate::replica::key_check_trace`]).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct KeyChecks {
     /// No lock that they may have passed was granted later.
@@ -82,8 +83,9 @@ pub enum Trigger {
     TruncateLog { index: u64 },
     /// Removes all versions of these keys. Intents and records stay: those of other keys may depend on them.
     Clear { start: Key, end: Key },
-    /// Row locks for the next leader ([`crate::replica::handover`]). Many take several commands.
-    Locks { locks: Vec<GrantedLock>, is_first: bool },
+    /// Row locks for the next leader ([`crate::replica::handover`]). Many take several commands. `is_partial`: up to here
+    /// they are not all locks of the range.
+    Locks { locks: Vec<GrantedLock>, is_first: bool, is_partial: Since<10, bool> },
     /// The range's descriptor gets another phase of a merge or span transfer, and a higher epoch. Only a transfer changes its spans.
     MergePhase { descriptor: RangeDescriptor },
     /// The range becomes `merged`, and the frozen replica of `right` on each of its nodes ends.
@@ -94,6 +96,8 @@ pub enum Trigger {
     Resolve { intents: Resolution, reads: ApplyReads },
     /// Removes all versions of these rows, which are garbage.
     Collect(Span),
+    /// Raises the range's forfeits ([`crate::replica::forfeits`]).
+    Forfeit(Forfeits, Needs<10>),
 }
 
 impl Command {

@@ -10,6 +10,7 @@ use crate::command::{Command, KeyChecks, Trigger};
 use crate::replica::Replica;
 use crate::replica::check_index::CheckId;
 use base::codec::{Blob, Since};
+use base::zoo::Bug;
 use base::{BoxFuture, Clock, Key, KvError, KvResult, SpanSet, Timestamp, TxnId};
 use futures::FutureExt;
 use std::collections::BTreeMap;
@@ -136,7 +137,11 @@ pub(crate) async fn replicate<L: Send + 'static>(
         // A command that is refused at once keeps its locks for the next attempt.
         match (&mut proposal).now_or_never() {
             Some(result) => proposal = Box::pin(std::future::ready(result)),
-            None => replica.with_locks(|locks| ((), locks.propose(*txn, max_ts, &replaced))),
+            None => {
+                let is_local = txn.coordinator() == replica.env.node
+                    && !Bug::ProposalLeavesItsNode.is_planted();
+                replica.with_locks(|locks| ((), locks.propose(*txn, is_local, max_ts, &replaced)));
+            }
         }
     }
 
@@ -163,6 +168,9 @@ pub(crate) async fn replicate<L: Send + 'static>(
             Err(_) => {
                 owner.intents.remove(term, added);
                 owner.checks.remove(term, &checks_added);
+                if let Unlock::All(txn) = unlock {
+                    Box::pin(forfeit_if_passed(&owner, txn, &replaced)).await;
+                }
             }
         }
 
@@ -176,6 +184,15 @@ pub(crate) async fn replicate<L: Send + 'static>(
     };
 
     Detached { future: Some(Box::pin(run)), clock: Arc::clone(&replica.env.clock) }.await
+}
+
+/// A commit was refused. If it has passed locks on already, they are lost once its latches are released.
+async fn forfeit_if_passed(replica: &Replica, txn: TxnId, rows: &[(Key, Blob)]) {
+    if rows.iter().any(|(key, _)| replica.locks().strength_of(key, txn).is_none())
+        && let Err(error) = replica.evict(txn.coordinator(), Some(txn)).await
+    {
+        tracing::debug!(%txn, %error, "a refused commit has no forfeit");
+    }
 }
 
 /// Releases locks, and wakes requests that wait for resolved intents.

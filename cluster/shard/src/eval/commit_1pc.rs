@@ -170,8 +170,7 @@ async fn commit(call: &Call, request: &Commit1PcRequest) -> KvResult<Commit1PcRe
                 if let Some(txn) = call.txn {
                     call.replica.locks().note_commit(txn, &request.writes, ts);
                 }
-                let marked = lock_marks::timestamp(call, &request.writes, ts).await?;
-                let plan = plan(call, request, ts, marked, &intents, &committed);
+                let plan = plan(call, request, ts, &intents, &committed);
                 replicate(&call.replica, &view, latch, plan).await?;
                 taken.into_iter().for_each(|taken| taken.keep());
                 return Ok(Commit1PcResponse::Committed(ts));
@@ -223,17 +222,14 @@ async fn choose(
 
 /// [`write::version_of`]. Many versions may lie above a prefetched draw, so it avoids reading them.
 fn earlier_commit(
+    call: &Call,
     view: &View,
     request: &Commit1PcRequest,
     newest: &[Option<Newest>],
 ) -> KvResult<Option<Timestamp>> {
     let (writes, id) = (&request.writes, request.commit_ts);
 
-    // A transaction that has only locked rows would take its own marks for those of a rival.
-    if request.is_retry
-        && !writes.iter().any(write::leaves_version)
-        && lock_marks::are_left_at(view, writes, id)?
-    {
+    if request.is_retry && !writes.iter().any(write::leaves_version) && has_released(call, writes) {
         return Ok(Some(id));
     }
     if !request.leader_draws.0 {
@@ -259,6 +255,15 @@ fn earlier_commit(
     }
 }
 
+/// A transaction that has only locked rows leaves no version. But if its locks are gone, and its node has not forfeited
+/// them, an earlier copy has released them.
+fn has_released(call: &Call, writes: &[Write]) -> bool {
+    let (Some(txn), Err(_)) = (call.txn, write::check_locks(call, writes)) else { return false };
+    let forfeits = call.replica.replication.forfeits();
+    let mut locks = writes.iter().filter_map(|write| write.condition.lock());
+    locks.all(|(_, since)| forfeits.spare(txn.coordinator(), since))
+}
+
 /// Looks for the versions of an earlier attempt. Returns their timestamp.
 async fn done_before(
     call: &Call,
@@ -281,7 +286,7 @@ fn search(call: &Call, view: &View, request: &Commit1PcRequest) -> KvResult<Opti
 
     let keys: Vec<&Key> = request.writes.iter().map(|write| &write.key).collect();
     let newest = write::read_newest(view, &keys)?;
-    earlier_commit(view, request, &newest)
+    earlier_commit(call, view, request, &newest)
 }
 
 /// The result of checking the request on one state of the data.
@@ -313,7 +318,7 @@ fn evaluate(
     // Look for an earlier attempt before checking conditions: after its success they may not be met
     // any more.
     let mut newest = write::newest(call, view, writes, wanted)?;
-    if let Some(ts) = earlier_commit(view, request, &newest)? {
+    if let Some(ts) = earlier_commit(call, view, request, &newest)? {
         return Ok(Evaluated::Committed(ts));
     }
 
@@ -339,8 +344,7 @@ fn evaluate(
         return Ok(Evaluated::Blocked(foreign));
     }
 
-    write::check_held(call, writes)?;
-    lock_marks::check(call, view, writes)?;
+    write::check_locks(call, writes)?;
     for (write, newest) in writes.iter().zip(&newest) {
         write::check(call, write, newest.as_ref())?;
     }
@@ -394,19 +398,14 @@ fn plan(
     call: &Call,
     request: &Commit1PcRequest,
     ts: Timestamp,
-    marked: Timestamp,
     intents: &[(Key, Intent)],
     committed: &CommittedIntents,
 ) -> Plan {
     let mut plan = Plan {
         effects: Effects::with_capacity(request.writes.len()),
-        max_ts: marked,
+        max_ts: ts,
         // Whoever gets a lock at proposal looks for no intents, and takes `max_ts` for the version's.
-        replaced: if intents.is_empty() && marked == ts {
-            replaced(call, &request.writes)
-        } else {
-            Vec::new()
-        },
+        replaced: if intents.is_empty() { replaced(call, &request.writes) } else { Vec::new() },
         unlock: call.txn.map_or(Unlock::Nothing, Unlock::All),
         key_checks: call.replica.trace_of(&request.writes),
         ..Plan::default()
@@ -421,7 +420,7 @@ fn plan(
         effects.put_version(&write.key, ts, write::value(&write.op), requested);
         requested.take_if(|_| request.leader_draws.0);
     }
-    lock_marks::leave(call, effects, &request.writes, marked);
+    lock_marks::leave(effects, &request.writes, ts);
     if let Some(receipt) = &request.receipt.0 {
         ticket::commit(&mut plan, receipt, ts);
     }

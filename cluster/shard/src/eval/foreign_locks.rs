@@ -1,7 +1,7 @@
 //! The row locks of other transactions that stand in the way of a write.
 
 use super::key_checks;
-use super::write::check_held;
+use super::write::check_locks;
 use crate::call::Call;
 use crate::locks::wait::Taken;
 use base::api::lock::{LockStrength, LockWait};
@@ -58,10 +58,9 @@ pub(super) async fn wait_for(
         return Ok(None);
     }
 
-    // A write that requires an uninterrupted lock has lost it, if another transaction holds one.
-    // Taking it again now would hide that.
+    // A write that has lost its lock would wait in vain.
     let is_foreign = |write: &&Write| foreign.iter().any(|(key, _)| *key == write.key);
-    check_held(call, writes.iter().filter(is_foreign))?;
+    check_locks(call, writes.iter().filter(is_foreign))?;
 
     let mut taken = Taken::new(call, call.require_txn()?);
     for (key, strength) in foreign {

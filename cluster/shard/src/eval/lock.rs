@@ -122,7 +122,7 @@ impl<'a> Locking<'a> {
     }
 
     /// Like [`Locking::answer`], with the version that the last holder has proposed, if its outcome is still open.
-    fn answer_proposed(&mut self, values: &mut [LockedValue]) -> Option<Timestamp> {
+    fn answer_proposed(&mut self, values: &mut [LockedValue]) -> Option<KvResult<Timestamp>> {
         let replica = &self.call.replica;
         if !self.mode.accepts_proposed
             || self.claims[0] != Claim::Held
@@ -134,14 +134,14 @@ impl<'a> Locking<'a> {
 
         let (moment, (observed, value)) = {
             let locks = replica.locks();
-            (locks.moment(), locks.proposed(&self.keys[0])?)
+            (locks.moment(), locks.proposed(&self.keys[0], self.taken.asker)?)
         };
 
         // Without a lease, a successor may have reclaimed the locks already.
         replica.replication.lead(self.call.now()).ok()?;
         let since = replica.seen().max(replica.safe_point()).max(observed);
         values[0] = LockedValue::Held { value: Some(value), observed };
-        self.taken.try_keep(since, moment).then_some(since)
+        self.taken.try_keep(since, moment).map(|is_kept| is_kept.then_some(since)).transpose()
     }
 
     /// Reads the rows and keeps the locks, once all keys are claimed and no intent is in the way. Returns
@@ -172,7 +172,7 @@ impl<'a> Locking<'a> {
         // If the table was frozen, the next round waits for the latch of whoever has done that.
         let since = call.replica.seen().max(call.replica.safe_point());
         let since = found.committed.iter().fold(since, |all, (.., ts)| all.max(*ts));
-        Ok(self.taken.try_keep(since, moment).then_some(since))
+        Ok(self.taken.try_keep(since, moment)?.then_some(since))
     }
 
     /// Releases the keys under which there is no row, so that others can insert there.
@@ -196,7 +196,7 @@ impl<'a> Locking<'a> {
         self.claim_free().ok().filter(|is_complete| *is_complete)?;
         if let Some(since) = self.answer_proposed(values) {
             *is_proposed = true;
-            return Some(since);
+            return since.ok();
         }
 
         let moment = call.replica.locks().moment();
@@ -238,7 +238,7 @@ pub(super) async fn run(call: &Call, request: LockRequest) -> KvResult<LockRespo
     if let Some(since) = locking.answer_proposed(&mut values) {
         return Ok(LockResponse {
             values,
-            since,
+            since: since?,
             is_proposed: Since(true),
             stamps: Since::default(),
         });
@@ -392,7 +392,7 @@ async fn until_empty(call: &Call, term: u64, key: &Key) -> KvResult<()> {
 /// its client may have the answer already.
 async fn is_empty(call: &Call, term: u64, key: &Key) -> KvResult<bool> {
     // Mostly the holder of the lock has found the row. The request then takes its place in the queue at once.
-    let is_proposed = call.replica.locks().proposed(key).is_some();
+    let is_proposed = call.replica.locks().has_proposal(key);
     if is_proposed || has_row(&call.live(term).await?, key)? {
         return Ok(false);
     }

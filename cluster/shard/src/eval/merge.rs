@@ -16,6 +16,7 @@ use crate::replica::Replica;
 use crate::replica::handover::{self, FrozenLocks};
 use crate::sequencer::latches::LatchSpans;
 use base::api::admin::{MergeRequest, MergeStep};
+use base::api::forfeits::Forfeits;
 use base::api::lock::GrantedLock;
 use base::api::stats::StatsRequest;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
@@ -49,8 +50,9 @@ pub(super) async fn run(call: Call, request: MergeRequest) -> KvResult<RangeResp
             answer.await.unwrap_or(Err(KvError::Shutdown)).map(RangeResponse::Descriptor)
         }
         MergeStep::Freeze { left } => {
-            let locks = freeze(&Call { is_merging: true, ..call }, request, left).await?;
-            Ok(RangeResponse::Frozen(locks))
+            let call = Call { is_merging: true, ..call };
+            let locks = freeze(&call, request, left).await?;
+            Ok(RangeResponse::Frozen(locks, Since(call.replica.replication.forfeits())))
         }
         MergeStep::Thaw => {
             thaw(&Call { is_merging: true, ..call }, request).await.map(|()| RangeResponse::Done)
@@ -109,10 +111,11 @@ async fn complete(
     request: MergeRequest,
 ) -> KvResult<RangeDescriptor> {
     let (replica, left) = (&call.replica, call.descriptor()?);
-    let (locks, drawn) = prepare(call, right, request).await.map_err(|error| {
+    let (locks, forfeits, drawn) = prepare(call, right, request).await.map_err(|error| {
         // Whatever has happened to the right range, the merge has not.
         KvError::Unavailable(format!("{} is not merged: {error}", right.range))
     })?;
+    replica.adopt_forfeits(term, forfeits, drawn).await?;
 
     // The right range changes no more, so no write has to wait while it is read.
     let intents_added =
@@ -129,7 +132,7 @@ async fn complete(
         replica.sequencer.reset(drawn);
     }
     replica.inherit_versions(drawn);
-    replica.note_lock_mark(drawn);
+    replica.note_bar(drawn);
     if !Bug::MergeForgetsGarbage.is_planted() {
         replica.garbage.suspect_all(drawn);
     }
@@ -162,15 +165,17 @@ fn in_phase(descriptor: &RangeDescriptor, phase: MergePhase) -> Merging {
     Merging { is_allowed: descriptor.merging.0.is_allowed, phase }
 }
 
-/// Returns the locks of the right range, and a timestamp above all that it has ever read or written.
+/// Returns the locks and forfeits of the right range, and a timestamp above all that it has ever read or written.
 async fn prepare(
     call: &Call,
     right: &RangeDescriptor,
     request: MergeRequest,
-) -> KvResult<(Vec<GrantedLock>, Timestamp)> {
+) -> KvResult<(Vec<GrantedLock>, Forfeits, Timestamp)> {
     let left = call.replica.range;
     let freeze = RangeOp::Merge(MergeRequest { step: MergeStep::Freeze { left }, ..request });
-    let RangeResponse::Frozen(locks) = Dispatch::of(call).send(right.start(), freeze).await? else {
+    let RangeResponse::Frozen(locks, forfeits) =
+        Dispatch::of(call).send(right.start(), freeze).await?
+    else {
         return Err(KvError::Fatal("unexpected answer to a freeze".into()));
     };
 
@@ -178,7 +183,7 @@ async fn prepare(
     if !Bug::MergeDoesNotWait.is_planted() {
         await_replicas(call, [(left, call.epoch), (right.range, right.epoch + 1)]).await?;
     }
-    Ok((locks, call.replica.env.oracle.now().await?))
+    Ok((locks, forfeits.0, call.replica.env.oracle.now().await?))
 }
 
 /// Waits until the replicas of these ranges on all nodes have these epochs.

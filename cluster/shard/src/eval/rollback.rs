@@ -42,9 +42,7 @@ pub(super) async fn run(call: &Call, mut request: RollbackRequest) -> KvResult<G
 
         let mut plan = Plan::default();
         for (key, intent) in keys.iter().zip(stored) {
-            intent
-                .into_iter()
-                .for_each(|intent| undo(call, &mut plan, txn, &request, key, &intent));
+            intent.into_iter().for_each(|intent| undo(&mut plan, txn, &request, key, &intent));
         }
         replicate(&call.replica, &view, latch, plan).await?;
         call.replica.resolved(txn);
@@ -92,14 +90,7 @@ fn find(
     Ok(Page { keys, bytes, next })
 }
 
-fn undo(
-    call: &Call,
-    plan: &mut Plan,
-    txn: TxnId,
-    request: &RollbackRequest,
-    key: &Key,
-    stored: &Intent,
-) {
+fn undo(plan: &mut Plan, txn: TxnId, request: &RollbackRequest, key: &Key, stored: &Intent) {
     let Some(own) = stored.part_of(txn) else { return };
     let was_write = own.op != WriteOp::Check;
     let Some(rest) = own.rolled_back(&request.undone, request.keeps_locks) else {
@@ -107,13 +98,13 @@ fn undo(
         return;
     };
 
-    // The row stays locked and gets no version, so an earlier holder that has lost its lock needs a mark.
+    // The row stays locked and gets no version, so it needs a mark.
     let strength = rest.locks().without(&request.undone).strength();
     if was_write && rest.op == WriteOp::Check && strength >= Some(LockStrength::Shared) {
         let (zero, is_shared) = (Timestamp::ZERO, strength == Some(LockStrength::Shared));
         let condition = WriteCondition::Locked { observed: zero, since: zero, is_shared };
         let check = Write { key: key.clone(), op: WriteOp::Check, condition };
-        lock_marks::leave(call, &mut plan.effects, [&check], request.ts);
+        lock_marks::leave(&mut plan.effects, [&check], request.ts);
         plan.max_ts = request.ts;
     }
     plan.effects.put_intent(key, &stored.with(rest));

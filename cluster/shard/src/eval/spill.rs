@@ -68,21 +68,26 @@ pub(super) async fn run(call: &Call, request: SpillRequest) -> KvResult<()> {
         if !fresh.writes.is_empty() {
             let is_allowed = request.ts > fresh.floor;
             let ts = if is_allowed { request.ts } else { call.draw_above(fresh.floor).await? };
-            let marked = lock_marks::timestamp(call, writes, ts).await?;
-            replicate(
-                &call.replica,
-                &view,
-                latch,
-                plan(call, &request, &fresh, &committed, ts, marked),
-            )
-            .await?;
+            replicate(&call.replica, &view, latch, plan(call, &request, &fresh, &committed, ts))
+                .await?;
         }
 
         if fresh.is_complete {
-            call.replica.release_locks(txn, writes.iter().map(|write| &write.key));
+            release_locks(call, &request, &wanted);
             return Ok(());
         }
     }
+}
+
+/// The intents are the locks now. A late copy of the request leaves those that have become stronger since.
+fn release_locks(call: &Call, request: &SpillRequest, wanted: &[LockHistory]) {
+    let txn = request.anchor.txn;
+    call.replica.with_locks(|locks| {
+        let both = request.writes.iter().map(|write| &write.key).zip(wanted);
+        let covered = both.filter(|(key, own)| locks.strength_of(key, txn) <= own.strength());
+        let keys: Vec<&Key> = covered.map(|(key, _)| key).collect();
+        ((), locks.release_each(txn, keys.into_iter()))
+    });
 }
 
 /// Before a wait for some keys: an insert fails at once if others have only locked the row under its key.
@@ -157,14 +162,13 @@ fn evaluate<'a>(
     committed: &CommittedIntents,
 ) -> KvResult<Fresh<'a>> {
     let own = write::own(request.anchor.txn, intents);
-    let weaker_than = |strength| {
-        let both = request.writes.iter().zip(&own);
-        let weak =
-            both.filter(move |(_, own)| own.as_ref().is_none_or(|own| own.strength() < strength));
-        weak.map(|(write, _)| write)
+    let lacks_intent = |(write, own): &(&Write, &Option<Intent>)| {
+        own.as_ref().map(Intent::strength) < write.condition.lock().map(|(strength, _)| strength)
     };
-    write::check_held(call, weaker_than(LockStrength::Exclusive))?;
-    lock_marks::check(call, view, weaker_than(LockStrength::Shared))?;
+    write::check_locks(
+        call,
+        request.writes.iter().zip(&own).filter(lacks_intent).map(|(write, _)| write),
+    )?;
 
     // Versions at or below the safe point may have been collected, and a late copy must lie above them too.
     let (mut writes, mut floor) = (Vec::with_capacity(intents.len()), call.replica.safe_point());
@@ -231,11 +235,10 @@ fn plan(
     fresh: &Fresh<'_>,
     committed: &CommittedIntents,
     ts: Timestamp,
-    marked: Timestamp,
 ) -> Plan {
     let effects = Effects::with_capacity(fresh.writes.len());
     let key_checks = call.replica.trace_of(fresh.writes.iter().map(|fresh| fresh.write));
-    let mut plan = Plan { effects, max_ts: marked, key_checks, ..Plan::default() };
+    let mut plan = Plan { effects, max_ts: ts, key_checks, ..Plan::default() };
     committed.replace_by(call, &mut plan, fresh.is_complete);
 
     let (sequencing, none) = (request.sequencing.0.as_ref(), Boundaries::default());
@@ -261,12 +264,7 @@ fn plan(
         plan.effects.put_intent(&write.key, &intent);
     }
 
-    lock_marks::leave(
-        call,
-        &mut plan.effects,
-        fresh.writes.iter().map(|fresh| fresh.write),
-        marked,
-    );
+    lock_marks::leave(&mut plan.effects, fresh.writes.iter().map(|fresh| fresh.write), ts);
     let intents_added = fresh.writes.iter().filter(|fresh| fresh.stored.is_none()).count();
     Plan { intents_added, ..plan }
 }

@@ -45,9 +45,7 @@ pub(super) async fn run(call: &Call, request: SplitRequest) -> KvResult<RangeRes
     let view = call.pin(term).await?;
 
     let (frozen, locks) = FrozenLocks::new(call, vec![latches.0, latches.1], &right.spans);
-    if !locks.is_empty() {
-        bequeath(call, &view, locks).await?;
-    }
+    bequeath(call, &view, locks, true).await?;
 
     // The intents of the right half no longer count here.
     let trigger = Trigger::Split { left: left.clone(), right: right.clone() };

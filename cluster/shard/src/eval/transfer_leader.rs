@@ -9,7 +9,9 @@ use base::api::admin::TransferLeaderRequest;
 use base::api::stats::StatsRequest;
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::{BoxFuture, KvError, KvResult, NodeId};
+use futures::channel::oneshot;
 use futures::future::select_ok;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// How long a successor may take to catch up, and the pause between two questions to it.
@@ -48,17 +50,26 @@ pub(crate) async fn hand_over(call: &Call, target: Option<NodeId>) -> KvResult<(
 
     let target = target.or(ready);
     super::sequence::hand_over(call, &call.descriptor()?.spans).await;
+
+    // It goes on if the caller leaves: the table must not thaw while the replicas have a copy.
+    let (sender, answer) = oneshot::channel();
+    let own = Call::new(Arc::clone(&call.replica), call.epoch, None);
+    let task = async move { drop(sender.send(transfer(&own, target).await)) };
+    call.replica.env.clock.spawn(Box::pin(task));
+    answer.await.unwrap_or(Err(KvError::Shutdown))
+}
+
+async fn transfer(call: &Call, target: Option<NodeId>) -> KvResult<()> {
     let (_frozen, view, locks) = FrozenLocks::of_all(call).await?;
-    if target != Some(call.replica.env.node) {
-        bequeath(call, &view, locks).await?;
-    }
     let term = view.term;
+    if target != Some(call.replica.env.node) {
+        bequeath(call, &view, locks, false).await?;
+    }
     drop(view);
 
     let result = call.replica.replication.transfer_leader(target).await;
     if result.is_err() {
-        // If this fails too, the term is over, and the copy stays complete.
-        let _ = revoke(call, term).await;
+        revoke(&call.replica, term).await;
     }
     result
 }

@@ -9,6 +9,7 @@ use crate::call::{Call, check_keys};
 use base::KvError;
 use base::KvResult;
 use base::api::lock::UnlockRequest;
+use base::zoo::Bug;
 
 pub(super) async fn run(call: &Call, request: UnlockRequest) -> KvResult<()> {
     let txn = call.require_txn()?;
@@ -17,7 +18,11 @@ pub(super) async fn run(call: &Call, request: UnlockRequest) -> KvResult<()> {
     check_keys(&*call.descriptor()?, &request.keys)?;
 
     // Release first: others wait for the locks, and a quorum may be slow to confirm the leader.
-    call.replica.with_locks(|locks| {
+    let is_late = call.replica.with_locks(|locks| {
+        if locks.has_overtaken(txn, request.number.0) && !Bug::LateReleaseObeyed.is_planted() {
+            return (true, Vec::new());
+        }
+
         // A late copy of a request for locks must not take them again.
         if request.is_last {
             locks.end(txn);
@@ -28,8 +33,13 @@ pub(super) async fn run(call: &Call, request: UnlockRequest) -> KvResult<()> {
             None if request.keys.is_empty() => locks.release_all(txn),
             None => locks.release_each(txn, keys),
         };
-        ((), wakers)
+        (false, wakers)
     });
+
+    // If its sender still listens, it releases the locks when the transaction ends.
+    if is_late {
+        return Err(KvError::Cancelled);
+    }
     call.pin(term).await?;
 
     // The next leader may have got the locks.

@@ -176,26 +176,25 @@ pub(super) fn check(call: &Call, write: &Write, newest: Option<&Newest>) -> KvRe
             return Err(KvError::KeyExists { key: write.key.clone() });
         }
         WriteCondition::Absent => true,
-        WriteCondition::Present => {
-            call.replica.note_key_check(&write.key);
-            newest.is_some_and(|newest| newest.is_row)
-        }
+        WriteCondition::Present => newest.is_some_and(|newest| newest.is_row),
     };
 
     if is_met { Ok(()) } else { Err(conflict(write, newest_ts)) }
 }
 
-/// Refuses writes that depend on an uninterrupted lock and have lost it.
-pub(super) fn check_held<'a>(
+/// Refuses writes whose locks have had a gap.
+pub(super) fn check_locks<'a>(
     call: &Call,
     writes: impl IntoIterator<Item = &'a Write>,
 ) -> KvResult<()> {
+    let mut table = None;
     for write in writes {
-        if let Some(observed) = write.condition.held()
-            && !Bug::HeldLockNotChecked.is_planted()
-            && !call.txn.is_some_and(|txn| call.replica.locks().holds_alone(&write.key, txn))
+        let Some((strength, since)) = write.condition.lock() else { continue };
+        let locks = table.get_or_insert_with(|| call.replica.locks());
+        if !call.txn.is_some_and(|txn| locks.has_held(&write.key, txn, strength, since))
+            && !Bug::GapOfLockIgnored.is_planted()
         {
-            return Err(conflict(write, observed));
+            return Err(conflict(write, Timestamp::ZERO));
         }
     }
     Ok(())

@@ -4,7 +4,7 @@
 //! node dies, no request releases them. And a copy of a request that the network has kept for long may
 //! take a lock after the end of its transaction. So a request that waits for a lock asks the holder's
 //! node, about once a second. If the transaction has ended, or the node cannot be reached, the locks go.
-//! If it was running after all, its COMMIT will find out.
+//! So do those of a transaction that has been silent for long. If it was running after all, its COMMIT will find out.
 //!
 //! A request that does not wait (NOWAIT, SKIP LOCKED) asks at once: COMMIT answers its client before all
 //! intents are resolved and all locks released, and from then on no transaction holds the rows any more.
@@ -13,7 +13,7 @@ use crate::call::Call;
 use crate::replica::Replica;
 use base::api::lock::{LockStrength, RunningRequest};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
-use base::{Key, KvError, KvResult, MonoTime, RangeId, Timestamp, TxnId};
+use base::{Key, KvError, KvResult, MonoTime, NodeId, RangeId, Timestamp, TxnId};
 use parking_lot::Mutex;
 use smallvec::SmallVec;
 use std::collections::BTreeMap;
@@ -52,6 +52,11 @@ pub(crate) fn probe(replica: &Arc<Replica>, txn: TxnId) {
         return;
     }
 
+    let seen = replica.locks().seen(txn);
+    if seen.is_some_and(|seen| env.clock.now().since(seen) > env.config.lock_expiry) {
+        return env.clock.spawn(Box::pin(evict(Arc::clone(replica), node, Some(txn))));
+    }
+
     // This node knows its own transactions without a message.
     if node == env.node {
         if !env.coordinator.is_running(txn) {
@@ -65,15 +70,18 @@ pub(crate) fn probe(replica: &Arc<Replica>, txn: TxnId) {
     env.clock.spawn(Box::pin(async move {
         match answer.await {
             Ok(RangeResponse::Running(false)) => release(&replica, txn),
-            Err(KvError::Unreachable { .. }) => {
-                tracing::debug!(%node, range = %replica.range, "released the locks of a dead node");
-                replica.release_locks_of(node, u64::MAX);
-            }
+            Err(KvError::Unreachable { .. }) => evict(replica, node, None).await,
 
             // It runs, or the answer is not clear. The next wait asks again.
             _ => {}
         }
     }));
+}
+
+/// After a failure the locks stay, and the next wait tries again.
+async fn evict(replica: Arc<Replica>, node: NodeId, only: Option<TxnId>) {
+    let result = replica.evict(node, only).await;
+    tracing::debug!(%node, ?only, range = %replica.range, ?result, "evicted the locks of a silent node");
 }
 
 /// True if the transaction is known to have ended, whatever it has left here.

@@ -28,7 +28,7 @@ const KEYS_AT_ONCE: usize = 128;
 /// and releases them.
 pub(crate) struct Taken {
     replica: Arc<Replica>,
-    asker: Requester,
+    pub(crate) asker: Requester,
     keys: SmallVec<Key, 4>,
     /// The weaker locks that the transaction has had before.
     upgraded: SmallVec<(Key, LockStrength), 1>,
@@ -50,6 +50,7 @@ impl Taken {
         let mut taken = Taken::new(call, txn);
         taken.asker.accepts_proposed = mode.accepts_proposed;
         taken.asker.is_lock_only = mode.is_lock_only;
+        taken.asker.last_release = mode.last_release;
 
         // Queries lock rows. A lock on a bare key that is not to be written only serves to wait.
         taken.asker.is_momentary = mode.is_lock_only && !mode.rows_only;
@@ -168,18 +169,21 @@ impl Taken {
     /// Called when the request has succeeded: the transaction keeps the locks.
     pub(crate) fn keep(mut self) {
         let keys = std::mem::take(&mut self.keys);
-        self.replica.locks().keep(self.asker, &keys, Timestamp::MAX);
+        self.replica.locks().keep(self.asker, &keys, None);
     }
 
     /// The same for locks of which the transaction is told that it holds them from `since` on. False if the table has
     /// been handed on since the moment: then it must not be told.
-    pub(crate) fn try_keep(&mut self, since: Timestamp, moment: Moment) -> bool {
+    pub(crate) fn try_keep(&mut self, since: Timestamp, moment: Moment) -> KvResult<bool> {
         let mut locks = self.replica.locks();
-        let may_keep = self.keys.is_empty() || !locks.was_frozen(moment);
-        if may_keep {
-            locks.keep(self.asker, &std::mem::take(&mut self.keys), since);
+        if !self.keys.is_empty() && locks.was_frozen(moment) {
+            return Ok(false);
         }
-        may_keep
+
+        // The sender asks again if a lock was evicted or released under the request.
+        let is_whole = locks.keep(self.asker, &std::mem::take(&mut self.keys), Some(since));
+        let gone = || KvError::Unavailable(format!("{} has lost a new lock", self.asker.txn));
+        is_whole.then_some(true).ok_or_else(gone)
     }
 }
 
@@ -272,29 +276,12 @@ impl Place<'_> {
 
         let is_due = watch.is_due(now, self.key, &blockers);
         if is_due || matches!(self.watched, Some((_, true))) {
-            self.break_dead(call, &blockers);
+            blockers.iter().for_each(|blocker| probe::probe(&self.replica, *blocker));
         }
         if is_due {
             watch.report(call, self.key, &blockers).await?;
         }
         Ok(())
-    }
-
-    /// Releases the locks of transactions that have been silent for a long time, and checks the
-    /// nodes of the others. If a transaction was alive after all, its COMMIT will find out that it
-    /// has lost its locks.
-    fn break_dead(&self, call: &Call, blockers: &[TxnId]) {
-        let now = call.now();
-        let expiry = call.config().lock_expiry;
-        for blocker in blockers {
-            let seen = self.replica.locks().seen(*blocker);
-            if seen.is_some_and(|seen| now.since(seen) > expiry) {
-                tracing::debug!(%blocker, key = %self.key, "released the locks of a silent transaction");
-                self.replica.with_locks(|locks| ((), locks.release_all(*blocker)));
-            } else {
-                probe::probe(&self.replica, *blocker);
-            }
-        }
     }
 }
 

@@ -66,7 +66,7 @@ impl RaftLoop {
         }
 
         let membership = members_of(descriptor);
-        let known = KnownState { descriptor: descriptor.clone(), membership };
+        let known = KnownState::new(descriptor.clone(), membership);
         let mut batch = WriteBatch::new();
         let floor = AppliedState::default();
         put_initial(&mut batch, own.replica, known, floor);

@@ -57,7 +57,6 @@ impl Applier {
             state.applied.max_ts = state.applied.max_ts.max(floor.max_ts);
             state.applied.safe_point = state.applied.safe_point.max(floor.safe_point);
             state.shared.raise_safe_point(floor.safe_point);
-            state.report_gap(floor.max_ts);
         }
         self.absorb(right);
         self.set_descriptor(left, merged);

@@ -85,7 +85,7 @@ pub fn holdings(engine: &Engine) -> Result<Holdings, RaftError> {
     for range in local::ranges(engine)? {
         let Some(ReplicaState { replica, known }) = local::replica(&view, range)? else { continue };
         found.note(range, replica);
-        let Some(KnownState { descriptor, membership }) = known else { continue };
+        let Some(KnownState { descriptor, membership, .. }) = known else { continue };
         found.note(range, descriptor.next_replica);
 
         let (applied, log) =
@@ -277,8 +277,8 @@ impl Rebuild {
             }
         }
 
-        let known =
-            KnownState { descriptor: descriptor.clone(), membership: members_of(descriptor) };
+        // The lost replicas may have had later forfeits, so the first leader begins anew.
+        let known = KnownState::new(descriptor.clone(), members_of(descriptor));
         if source == Some(range) {
             local::put_applied(batch, range, &applied);
             local::put_replica(batch, range, &ReplicaState { replica, known: Some(known) });

@@ -18,6 +18,8 @@ use crate::raft::local::{self, AppliedState, KnownState};
 use crate::raft::raft_loop::RaftLoop;
 use crate::raft::snapshot::exchange::clear_spans;
 use base::MergePhase;
+use base::api::forfeits::Forfeits;
+use base::codec::Since;
 use base::{KvError, KvResult, MonoTime, RangeDescriptor};
 use std::sync::Arc;
 
@@ -56,6 +58,7 @@ impl Applier {
         &mut self,
         right: RangeDescriptor,
         floor: AppliedState,
+        forfeits: Since<10, Forfeits>,
         campaign: bool,
     ) -> Result<(), RaftError> {
         let Some(own) = right.replica_on(self.node).copied() else { return Ok(()) };
@@ -70,7 +73,7 @@ impl Applier {
         }
 
         let membership = members_of(&right);
-        let known = KnownState { descriptor: right.clone(), membership };
+        let known = KnownState { descriptor: right.clone(), membership, forfeits };
         let applied = put_initial(&mut self.batch, own.replica, known.clone(), floor);
 
         let shared = ReplicaShared::new(self.node, own.replica, right, &applied);

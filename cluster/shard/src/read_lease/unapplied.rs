@@ -59,6 +59,7 @@ impl UnappliedEntry {
             | Trigger::SafePoint(_)
             | Trigger::Collect(..)
             | Trigger::TruncateLog { .. }
+            | Trigger::Forfeit(..)
             | Trigger::Locks { .. } => {}
         }
     }

@@ -15,6 +15,7 @@ use crate::command::{Command, Trigger};
 use crate::sequencer::LatchGuard;
 use crate::sequencer::latches::LatchSpans;
 use base::api::lock::GrantedLock;
+use base::codec::Since;
 use base::zoo::Bug;
 use base::{KvResult, MonoTime, RangeDescriptor, Span, SpanSet, Timestamp};
 use consensus::GroupState;
@@ -23,6 +24,9 @@ use std::time::Duration;
 
 /// Older locks are not inherited: the handover has failed, and most of them are released by now.
 const AGE_MAX: Duration = Duration::from_secs(10);
+
+/// Pause before a copy is revoked again.
+const REVOKE_PAUSE: Duration = Duration::from_millis(20);
 
 /// Bytes of a lock in a command, besides its key.
 const LOCK_BYTES: usize = 32;
@@ -33,6 +37,8 @@ pub(crate) struct Inheritance {
     /// That of the leader that has copied them; for the new range of a split, the one with which it is born.
     term: u64,
     received: MonoTime,
+    /// The range has further locks.
+    is_partial: bool,
     locks: Vec<GrantedLock>,
 }
 
@@ -75,8 +81,14 @@ pub(crate) fn bytes_of(lock: &GrantedLock) -> usize {
     lock.key.len() + LOCK_BYTES
 }
 
-/// Gives the locks of a frozen table to all replicas. Even without locks that takes a command.
-pub(crate) async fn bequeath(call: &Call, view: &View, locks: Vec<GrantedLock>) -> KvResult<()> {
+/// Gives the locks of a frozen table to all replicas. Even without locks that takes a command. `is_split`: they are only
+/// those of the new range.
+pub(crate) async fn bequeath(
+    call: &Call,
+    view: &View,
+    locks: Vec<GrantedLock>,
+    is_split: bool,
+) -> KvResult<()> {
     let (mut rest, mut is_first) = (locks.into_iter().peekable(), true);
     while is_first || rest.peek().is_some() {
         let (mut locks, mut bytes) = (Vec::new(), 0);
@@ -84,7 +96,9 @@ pub(crate) async fn bequeath(call: &Call, view: &View, locks: Vec<GrantedLock>) 
             bytes += bytes_of(&lock);
             locks.push(lock);
         }
-        let plan = Plan::of(Trigger::Locks { locks, is_first });
+        let is_partial =
+            Since((is_split || rest.peek().is_some()) && call.replica.keeps_forfeits());
+        let plan = Plan::of(Trigger::Locks { locks, is_first, is_partial });
         replicate(&call.replica, view, (), plan).await?;
         is_first = false;
     }
@@ -92,10 +106,16 @@ pub(crate) async fn bequeath(call: &Call, view: &View, locks: Vec<GrantedLock>) 
 }
 
 /// Makes the replicas forget the copy after a transfer has failed. The next leader would take it for complete.
-pub(crate) async fn revoke(call: &Call, term: u64) -> KvResult<()> {
-    let view = call.pin(term).await?;
-    let plan = Plan { max_ts: call.replica.seen(), ..Plan::default() };
-    replicate(&call.replica, &view, (), plan).await
+pub(crate) async fn revoke(replica: &Arc<Replica>, term: u64) {
+    let once = async || {
+        let view = Call::own(replica).pin(term).await?;
+        replicate(replica, &view, (), Plan { max_ts: replica.seen(), ..Plan::default() }).await
+    };
+
+    // If the term is over, the copy stays complete.
+    while once().await.is_err() && replica.leadership.is_leading(term) {
+        replica.env.clock.sleep(REVOKE_PAUSE).await;
+    }
 }
 
 impl Replica {
@@ -103,15 +123,16 @@ impl Replica {
     pub(super) fn follow_inheritance(&self, command: &Command) {
         let mut inheritance = self.inheritance.lock();
         match &command.trigger {
-            Some(Trigger::Locks { locks, is_first, .. }) => {
-                let earlier = inheritance
-                    .take()
-                    .filter(|earlier| !is_first && earlier.epoch == command.epoch);
-                let mut all = earlier.map_or_else(Vec::new, |earlier| earlier.locks);
+            Some(Trigger::Locks { locks, is_first, is_partial }) => {
+                // A replica that has restarted since the first part has no copy.
+                let earlier = inheritance.take().filter(|earlier| earlier.epoch == command.epoch);
+                let all = if *is_first { Some(Vec::new()) } else { earlier.map(|own| own.locks) };
+                let Some(mut all) = all else { return };
                 all.extend_from_slice(locks);
-                let received = self.env.clock.now();
+
+                let (received, is_partial) = (self.env.clock.now(), is_partial.0);
                 let Command { epoch, term, .. } = *command;
-                *inheritance = Some(Inheritance { epoch, term, received, locks: all });
+                *inheritance = Some(Inheritance { epoch, term, received, is_partial, locks: all });
             }
             Some(Trigger::Split { right, .. }) => {
                 let passed = inheritance.take().filter(|own| own.epoch == command.epoch);
@@ -119,13 +140,9 @@ impl Replica {
                 if let Some(heir) =
                     self.store.upgrade().and_then(|store| store.replica(right.range))
                 {
-                    // A split makes no copy if there are no locks.
-                    *heir.inheritance.lock() = Some(Inheritance {
-                        epoch: right.epoch,
-                        term: GroupState::INITIAL_TERM,
-                        received: passed.as_ref().map_or(self.env.clock.now(), |own| own.received),
-                        locks: passed.map_or_else(Vec::new, |own| own.locks),
-                    });
+                    let (epoch, term) = (right.epoch, GroupState::INITIAL_TERM);
+                    *heir.inheritance.lock() =
+                        passed.map(|own| Inheritance { epoch, term, is_partial: false, ..own });
                 }
             }
             // Only a command with a timestamp commits something.
@@ -158,7 +175,7 @@ impl Replica {
         let is_valid =
             |own: &Inheritance| own.epoch == descriptor.epoch && now.since(own.received) < AGE_MAX;
         match self.inheritance.lock().take().filter(is_valid) {
-            Some(own) => (own.locks, own.term + 1 == term),
+            Some(own) => (own.locks, own.term + 1 == term && !own.is_partial),
             None => (Vec::new(), false),
         }
     }

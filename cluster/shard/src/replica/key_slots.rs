@@ -14,10 +14,6 @@ impl<const SLOTS: usize> Default for KeySlots<SLOTS> {
 
 impl<const SLOTS: usize> KeySlots<SLOTS> {
     pub(super) fn of(&self, key: &[u8]) -> &AtomicU64 {
-        self.at(FxBuildHasher.hash_one(key) as usize)
-    }
-
-    pub(super) fn at(&self, hash: usize) -> &AtomicU64 {
-        &self.0[hash % SLOTS]
+        &self.0[FxBuildHasher.hash_one(key) as usize % SLOTS]
     }
 }

@@ -45,6 +45,11 @@ impl Leadership {
         state.leading = term;
     }
 
+    /// The term in which this replica leads, even if it does not serve yet.
+    pub(crate) fn leading(&self) -> Option<u64> {
+        Some(self.state.lock().leading).filter(|term| *term != NONE)
+    }
+
     /// True while this replica still leads in this term.
     pub(crate) fn is_leading(&self, term: u64) -> bool {
         self.state.lock().leading == term

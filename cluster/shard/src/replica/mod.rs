@@ -2,12 +2,13 @@
 //! [`crate::raft`] holds the other half, the replicated log.
 
 pub(crate) mod check_index;
-pub(crate) mod checked_keys;
+mod forfeits;
 pub(crate) mod garbage;
 pub(crate) mod handover;
 pub(crate) mod heartbeats;
 pub(crate) mod intent_count;
 mod journal;
+mod key_check_trace;
 mod key_slots;
 pub(crate) mod leadership;
 pub(crate) mod load;
@@ -57,7 +58,8 @@ pub(crate) struct Env {
     /// Committed transactions whose intents reads have met.
     pub(crate) commits: Commits,
     pub(crate) announced: Announced,
-    pub(crate) checked_keys: checked_keys::CheckedKeys,
+    /// Some leader may have no forfeits, since the cluster's version has not allowed them.
+    pub(crate) lacks_forfeits: AtomicBool,
     pub(crate) leases: crate::read_lease::NodeLeases,
     pub(crate) sql_nodes: reclaim::SqlNodes,
     /// Rows that writing fragments have reported.
@@ -119,10 +121,8 @@ pub(crate) struct Replica {
     seen: AtomicU64,
     /// See [`newest`].
     versions_floor: AtomicU64,
-    /// See [`checked_keys`].
-    checks_floor: AtomicU64,
-    /// No lock mark is younger. Only a leader knows it.
-    newest_lock_mark: AtomicU64,
+    /// No bar of a commit is younger. Only a leader knows it.
+    newest_bar: AtomicU64,
     /// Each request that changes the members holds a reference.
     pub(crate) member_changes: Arc<()>,
     pub(crate) probes: Probes,
@@ -172,8 +172,7 @@ impl Replica {
             applied: Mutex::default(),
             seen: AtomicU64::new(0),
             versions_floor: AtomicU64::new(0),
-            checks_floor: AtomicU64::new(0),
-            newest_lock_mark: AtomicU64::new(0),
+            newest_bar: AtomicU64::new(0),
             probes: Probes::default(),
             spans: Mutex::new(spans),
             reads: AtomicU64::new(0),
@@ -192,14 +191,14 @@ impl Replica {
         self.seen.fetch_max(ts.0, Ordering::AcqRel);
     }
 
-    /// No lock mark of the range is younger than this.
-    pub(crate) fn newest_lock_mark(&self) -> Timestamp {
-        Timestamp(self.newest_lock_mark.load(Ordering::Acquire))
+    /// No bar of the range is younger than this.
+    pub(crate) fn newest_bar(&self) -> Timestamp {
+        Timestamp(self.newest_bar.load(Ordering::Acquire))
     }
 
-    /// Records that there may be a lock mark with this timestamp.
-    pub(crate) fn note_lock_mark(&self, ts: Timestamp) {
-        self.newest_lock_mark.fetch_max(ts.0, Ordering::AcqRel);
+    /// Records that there may be a bar with this timestamp.
+    pub(crate) fn note_bar(&self, ts: Timestamp) {
+        self.newest_bar.fetch_max(ts.0, Ordering::AcqRel);
     }
 
     /// Snapshots below this are refused.

@@ -44,13 +44,8 @@ impl ReplicaObserver for Observer {
         replica.env.leases.closing.observe(command.max_ts);
         replica.env.admission.note_applied(command, || replica.env.clock.now());
         replica.follow_inheritance(command);
-        replica.follow_key_checks(&command.checks.0);
         let waiters = std::mem::take(&mut *replica.applied.lock());
         wake(waiters);
-    }
-
-    fn on_gap(&self, max_ts: base::Timestamp) {
-        self.0.upgrade().inspect(|replica| replica.miss_key_checks(max_ts));
     }
 
     fn take_files(&self, ts: base::Timestamp) -> Option<storage::SortedFiles> {

@@ -28,7 +28,7 @@ impl Replica {
     pub(super) async fn prepare(
         self: Arc<Self>,
         term: u64,
-        mut copy: Vec<GrantedLock>,
+        copy: Vec<GrantedLock>,
         is_complete: bool,
     ) {
         let low_water = loop {
@@ -45,8 +45,11 @@ impl Replica {
             }
         };
 
-        let mut reported =
-            if is_complete { Vec::new() } else { self.ask_for_locks(low_water).await };
+        let Some((mut copy, mut reported)) =
+            self.find_locks(term, low_water, copy, is_complete).await
+        else {
+            return;
+        };
         let reading = self.env.clock.now();
 
         // Without the check intents it would let referenced rows be deleted. After an error they are read again too.
@@ -70,7 +73,6 @@ impl Replica {
         reported.retain(|own| spans.contains(&own.lock.key));
         copy.retain(|own| spans.contains(&own.key));
         self.leadership.serve(term, || {
-            // The reports are newer than the copy, which still vouches for the locks that agree with them.
             let now = self.env.clock.now();
             self.locks().reclaim(reported, now);
             self.locks().inherit(copy, now);
@@ -81,7 +83,7 @@ impl Replica {
             if !Bug::NewLeaderForgetsRollbacks.is_planted() {
                 self.rollbacks.raise_floor(low_water);
             }
-            self.note_lock_mark(low_water);
+            self.note_bar(low_water);
             self.inherit_versions(low_water);
             self.intents.set(term, intents);
             self.checks.set(term, checks);

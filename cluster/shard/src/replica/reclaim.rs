@@ -2,20 +2,21 @@
 //! (`docs/design/transactions.md#failover`).
 //!
 //! ```text
-//!   the old lease ends ─► draw ─► ask all SQL nodes ─► install their locks ─► serve
+//!   the old lease ends ─► draw ─► ask all SQL nodes ─► log the forfeit of the others ─► install the locks ─► serve
 //! ```
 //!
-//! **It grants no lock and evaluates no commit until each SQL node has reported, or has been passed over.** The locks of
-//! a node that is passed over are lost, which its commits find out.
+//! **It grants no lock and evaluates no commit until each SQL node has reported, or has been passed over.** A node
+//! that is passed over forfeits its locks ([`super::forfeits`]).
 
 use super::Replica;
 use crate::locks::probe::to_node;
-use base::api::lock::{LocksInRequest, ReportedLock};
+use base::api::forfeits::Forfeits;
+use base::api::lock::{GrantedLock, LocksInRequest, ReportedLock};
 use base::api::{RangeOp, RangeResponse};
 use base::codec::Needs;
 use base::meta_api::NodeStatus;
 use base::zoo::Bug;
-use base::{NodeId, Timestamp, Version};
+use base::{NodeId, Timestamp};
 use futures::future::join_all;
 use parking_lot::Mutex;
 use std::time::Duration;
@@ -30,6 +31,9 @@ const SHORT_PATIENCE: Duration = Duration::from_millis(50);
 /// the node may just share no group with this one any more, and meta has long noticed a silent one.
 const SILENCE: std::ops::Range<Duration> = Duration::from_millis(750)..Duration::from_secs(10);
 
+/// Pause before a forfeit is proposed again.
+const FORFEIT_PAUSE: Duration = Duration::from_millis(20);
+
 /// The nodes that serve SQL, and whether each is live, as meta has last named them.
 #[derive(Default)]
 pub(crate) struct SqlNodes(Mutex<Vec<(NodeId, bool)>>);
@@ -42,33 +46,83 @@ impl SqlNodes {
 }
 
 impl Replica {
-    /// Collects the reports, by key and with the latest grant first. `begun` is the draw with which the term begins.
-    pub(super) async fn ask_for_locks(&self, begun: Timestamp) -> Vec<ReportedLock> {
-        let env = &self.env;
-        if env.peers.active_version() < Version::RECLAIMED_LOCKS
-            || Bug::LocksNotReclaimed.is_planted()
-        {
-            return Vec::new();
+    /// The locks with which a term begins: those of a handover, or else the reported ones, by key and with the latest grant
+    /// first. `begun` is the term's draw. `None` if the term is over.
+    pub(super) async fn find_locks(
+        &self,
+        term: u64,
+        begun: Timestamp,
+        copy: Vec<GrantedLock>,
+        is_complete: bool,
+    ) -> Option<(Vec<GrantedLock>, Vec<ReportedLock>)> {
+        let earlier = self.replication.forfeits();
+        if is_complete && earlier.are_kept() {
+            return Some((copy, Vec::new()));
         }
 
+        // Without forfeits nobody knows which reports are true. A copy is dropped when anything commits.
+        let (found, answered) = match earlier.are_kept() && !Bug::LocksNotReclaimed.is_planted() {
+            true => {
+                let (reported, answered) = self.ask_for_locks(begun, &earlier).await;
+                ((Vec::new(), reported), answered)
+            }
+            false => ((copy, Vec::new()), Vec::new()),
+        };
+        if Bug::PassedOverWithoutForfeit.is_planted() && earlier.are_kept() {
+            return Some(found);
+        }
+
+        // A change of members may come first, and refuse the command.
+        while self.log_forfeits(term, Forfeits::all_but(&answered, begun), begun).await.is_err() {
+            self.leadership.is_leading(term).then_some(())?;
+            self.env.clock.sleep(FORFEIT_PAUSE).await;
+        }
+        Some(found)
+    }
+
+    /// Collects the locks that have had no gap. Also returns the nodes that keep theirs.
+    async fn ask_for_locks(
+        &self,
+        begun: Timestamp,
+        forfeits: &Forfeits,
+    ) -> (Vec<ReportedLock>, Vec<NodeId>) {
+        let env = &self.env;
         let request = LocksInRequest { spans: self.replication.descriptor().spans.clone(), begun };
         let mut others = env.sql_nodes.0.lock().clone();
         others.retain(|(node, _)| *node != env.node);
-        let asks = others.into_iter().map(|(node, is_live)| self.ask(node, is_live, &request));
-        let mut locks: Vec<ReportedLock> = join_all(asks).await.into_iter().flatten().collect();
-        locks.extend(env.coordinator.locks_in(&request));
+        let asks = others.iter().map(|(node, is_live)| self.ask(*node, *is_live, &request));
+        let reports = join_all(asks).await;
 
-        locks.sort_by(|a, b| a.lock.key.cmp(&b.lock.key).then(b.lock.since.cmp(&a.lock.since)));
-        locks
+        let (mut locks, mut answered) = (env.coordinator.locks_in(&request), vec![env.node]);
+        for ((node, _), report) in others.iter().zip(reports) {
+            answered.extend(report.as_ref().map(|_| *node));
+            locks.extend(report.into_iter().flatten());
+        }
+        locks.retain(|own| {
+            forfeits.spare(own.lock.txn.coordinator(), own.lock.since)
+                || Bug::ForfeitedLockReclaimed.is_planted()
+        });
+        locks.sort_by(|a, b| a.lock.key.cmp(&b.lock.key).then(b.renewed.cmp(&a.renewed)));
+
+        // Others have aborted one of two such holders, and either may go without its lock now.
+        for [a, b] in locks.array_windows() {
+            if (&a.lock.key, a.renewed) == (&b.lock.key, b.renewed)
+                && a.lock.strength.conflicts_with(b.lock.strength)
+            {
+                answered
+                    .retain(|node| [a, b].iter().all(|own| own.lock.txn.coordinator() != *node));
+            }
+        }
+        (locks, answered)
     }
 
-    /// The report of another node. Empty if it is passed over.
+    /// The report of another node. `None` if it is passed over.
     async fn ask(
         &self,
         node: NodeId,
         is_live: bool,
         request: &LocksInRequest,
-    ) -> Vec<ReportedLock> {
+    ) -> Option<Vec<ReportedLock>> {
         let env = &self.env;
         let is_silent = match self.replication.last_heard(node).map(|at| env.clock.now().since(at))
         {
@@ -79,10 +133,10 @@ impl Replica {
 
         let question = to_node(RangeOp::LocksIn(request.clone(), Needs), patience);
         match base::timeout(&*env.clock, patience, env.peers.send_range(node, question)).await {
-            Some(Ok(RangeResponse::LocksIn(locks, _))) => locks,
+            Some(Ok(RangeResponse::LocksIn(locks, _))) => Some(locks),
             answer => {
                 tracing::debug!(range = %self.range, %node, ?answer, "its row locks are not reclaimed");
-                Vec::new()
+                None
             }
         }
     }

@@ -42,15 +42,6 @@ impl Replica {
         });
     }
 
-    /// Releases locks of a transaction that goes on.
-    pub(crate) fn release_locks<'a>(
-        &self,
-        txn: TxnId,
-        keys: impl Iterator<Item = &'a Key> + Clone,
-    ) {
-        self.with_locks(|locks| ((), locks.release_each(txn, keys)));
-    }
-
     /// Releases the locks of a node's transactions, up to the number `last`.
     pub(crate) fn release_locks_of(&self, node: NodeId, last: u64) {
         self.with_locks(|locks| {

@@ -267,6 +267,7 @@ impl Client {
             RangeOp::Lock(LockRequest {
                 limit: Default::default(),
                 lock_timeout_ms: Default::default(),
+                last_release: Default::default(),
                 is_lock_only: Default::default(),
                 keys: vec![key.clone()],
                 strength,
@@ -283,8 +284,14 @@ impl Client {
         if self.dice.roll(10) > 0 {
             self.one_phase(key.clone(), condition, Some(txn)).await;
         }
-        let unlock =
-            |_| RangeOp::Unlock(UnlockRequest { keys: Vec::new(), is_last: true, keep: None });
+        let unlock = |_| {
+            RangeOp::Unlock(UnlockRequest {
+                keys: Vec::new(),
+                is_last: true,
+                keep: None,
+                number: Default::default(),
+            })
+        };
         let _ = self.send(Some(txn), &key, unlock).await;
     }
 

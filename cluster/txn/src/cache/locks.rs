@@ -82,7 +82,6 @@ impl Txn {
                 is_live: true,
                 strength,
                 is_needed: false,
-                is_retaken: false,
                 is_passed: false,
             };
             self.locks.grant(key.clone(), lock);

@@ -37,19 +37,6 @@ pub(super) struct Done {
     pub(super) next: Next,
 }
 
-impl Done {
-    /// The error, if the run has failed for no other reason than that locks are lost which it needs.
-    pub(super) fn lost_lock(&self) -> Option<KvError> {
-        let (Next::GoOn(Kept { locks, .. }) | Next::BeginAnew(locks)) = &self.next;
-        match &self.result {
-            Err(error @ KvError::WriteConflict { key, newer }) if locks.explains(key, *newer) => {
-                Some(error.clone())
-            }
-            _ => None,
-        }
-    }
-}
-
 /// The state that a failed run leaves.
 pub(super) enum Next {
     /// Nothing was sent that left a trace: the transaction still holds these locks.
@@ -70,23 +57,6 @@ impl Kept {
     /// Returns the locks to the transaction.
     pub(super) fn take(mut self) -> LockSet {
         std::mem::take(&mut self.locks)
-    }
-
-    /// Releases the locks, and tells which they were.
-    fn release(mut self) -> LockSet {
-        let locks = std::mem::take(&mut self.locks);
-        release::in_background(&self.core, Release { txn: self.txn, keys: locks.keys() });
-        locks
-    }
-}
-
-impl Next {
-    /// Gives up the locks that the transaction still holds under its id.
-    pub(super) fn into_lost(self) -> LockSet {
-        match self {
-            Next::GoOn(kept) => kept.release(),
-            Next::BeginAnew(lost) => lost,
-        }
     }
 }
 

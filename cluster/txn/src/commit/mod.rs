@@ -62,15 +62,6 @@ use std::time::Duration;
 /// caller and waits there, where the wait can be cancelled.
 const COMMIT_LOCK_WAIT: Duration = Duration::from_millis(500);
 
-/// How [`Txn::try_commit`] has ended, unless it has failed.
-pub enum Commit {
-    /// At this timestamp, or without one if nothing was written.
-    Done(Option<Timestamp>),
-    /// Locks were lost under which constraints had been checked, and the transaction holds them again. Its caller repeats
-    /// all those checks and commits anew, or else fails with this error.
-    LocksRetaken(KvError),
-}
-
 impl Txn {
     /// Commits the transaction and returns its timestamp, or `None` if it wrote nothing. Once
     /// polled, the commit runs to its end even if the future is dropped.
@@ -85,19 +76,14 @@ impl Txn {
         mut self,
         interrupt: impl Future<Output = ()>,
     ) -> KvResult<Option<Timestamp>> {
-        match self.try_commit(interrupt, false).await? {
-            Commit::Done(at) => Ok(at),
-            Commit::LocksRetaken(conflict) => Err(conflict),
-        }
+        self.try_commit(interrupt).await
     }
 
-    /// The same. `may_retake`: the caller can repeat the checks for which it has called [`Txn::hold`] or taken predicate
-    /// locks. After any answer but [`Commit::LocksRetaken`] the transaction has ended, and is only to be dropped.
+    /// The same. Afterwards the transaction has ended, and is only to be dropped.
     pub async fn try_commit(
         &mut self,
         interrupt: impl Future<Output = ()>,
-        may_retake: bool,
-    ) -> KvResult<Commit> {
+    ) -> KvResult<Option<Timestamp>> {
         tracing::trace!(target: "statement", "Txn::try_commit");
         let mut interrupt = pin!(interrupt);
 
@@ -121,7 +107,7 @@ impl Txn {
             if self.id.is_some() {
                 self.release_all().await;
             }
-            return Ok(Commit::Done(None));
+            return Ok(None);
         }
 
         let leased = self.enter_buffered_tables();
@@ -142,13 +128,6 @@ impl Txn {
         loop {
             let begun = self.core.env.clock.now();
             let done = self.run_commit(txn, interrupt.as_mut()).await?;
-            if let Some(conflict) = done.lost_lock().filter(|_| may_retake && !has_spilled) {
-                return match select(self.retake(done.next.into_lost()), interrupt).await {
-                    Either::Left((taken, _)) => taken.map(|()| Commit::LocksRetaken(conflict)),
-                    Either::Right(_) => Err(KvError::Cancelled),
-                };
-            }
-
             let key = match done.result {
                 // Another run has claimed the ticket and takes long. The gateway finds out how it ends.
                 Err(KvError::LockNotAvailable { key })
@@ -168,7 +147,7 @@ impl Txn {
                 Err(KvError::Ambiguous(_)) if !has_effect => {
                     return Err(KvError::TxnAborted { txn });
                 }
-                result => return result.map(|at| Commit::Done(Some(at))),
+                result => return result.map(Some),
             };
 
             if self.core.env.clock.now().since(awaited.since(&key, begun)) >= self.lock_wait() {
@@ -317,16 +296,9 @@ impl Txn {
     fn wait_to_commit(&mut self, key: Key, next: Next) -> BoxFuture<'_, KvResult<TxnId>> {
         Box::pin(async move {
             match next {
-                Next::GoOn(locks) => {
-                    self.locks = locks.take();
-                    // Another transaction is in the way, so this lock was lost. Taking it again would hide that.
-                    if self.locks.get(&key).is_some_and(|held| held.is_needed) {
-                        return Err(KvError::WriteConflict { key, newer: Timestamp::ZERO });
-                    }
-                }
-                // Such a lock guards against readers too, for example against a foreign key check. One may come while
-                // the lock is lost, so the statement must run again.
-                Next::BeginAnew(lost) if lost.has_needed() => {
+                Next::GoOn(locks) => self.locks = locks.take(),
+                // Its row locks have had a gap, so the statement must run again. It then locks its keys before the commit.
+                Next::BeginAnew(lost) if lost.needs_any() => {
                     return Err(KvError::WriteConflict { key, newer: Timestamp::ZERO });
                 }
                 // The intents of the last run are abandoned with its id.
@@ -369,7 +341,7 @@ impl Txn {
         self.lock_newest(parents, LockStrength::KeyShared, LockWait::Block).await.map(drop)
     }
 
-    /// Takes the locks again, under a new id: a late copy of the last run must find none of them. Keeps what was read
+    /// Takes the locks of parents and of empty keys again, under a new id: a late copy of the last run must find none of them. Keeps what was read
     /// under the old locks, so the commit will find out whether another transaction has changed it in between.
     #[inline(never)]
     fn retake(&mut self, lost: LockSet) -> BoxFuture<'_, KvResult<()>> {

@@ -146,9 +146,13 @@ impl CommitJob {
         ts: Timestamp,
         staging: Option<Staging>,
     ) -> Result<Prewritten, (KvError, bool)> {
-        // What was spilled is lost if the commit returns to its caller to wait there.
+        // What was spilled or locked is lost if the commit returns to its caller to wait there.
         let outage = self.core.env.config.outage;
-        let wait = if self.spilled.is_some() { outage } else { COMMIT_LOCK_WAIT };
+        let wait = if self.spilled.is_some() || self.locks.needs_any() {
+            outage
+        } else {
+            COMMIT_LOCK_WAIT
+        };
         let sending = SendOptions::new(Some(self.txn), self.wait.min(wait));
         let sending = SendOptions { gives_way: self.gives_way, ..sending };
 
@@ -200,14 +204,7 @@ impl CommitJob {
             };
 
         match scattered.error.take() {
-            Some(error) => {
-                for (writes, sent) in &scattered.parts {
-                    if let RangeResponse::Prewrite(PrewriteResponse::Written(at)) = sent.response {
-                        self.locks.pass_own_marks(writes.iter().map(|write| &write.key), at);
-                    }
-                }
-                Err((error, scattered.maybe_done))
-            }
+            Some(error) => Err((error, scattered.maybe_done)),
             None => {
                 let has_lost_answer = scattered.maybe_done || is_repeated.load(Ordering::Relaxed);
                 match highest(&scattered, ts).map_err(|error| (error, true))? {

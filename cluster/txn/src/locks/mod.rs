@@ -1,8 +1,7 @@
 //! The locks that a transaction holds, and the versions that it saw when it took them.
 //!
-//! **Locks live in the memory of range leaders and can get lost**, for example when the leader
-//! crashes. So every lock turns into a condition at COMMIT: the version that was seen under it is
-//! still the newest one, and no other transaction has locked the row and committed since.
+//! **Locks live in the memory of range leaders, which take them from a silent node.** So every lock turns into a
+//! condition at COMMIT: the leader has had it without a gap, and the version that was seen under it is still the newest.
 
 use base::api::lock::LockStrength;
 use base::api::{Write, WriteCondition, WriteOp};
@@ -21,11 +20,8 @@ pub(crate) struct HeldLock {
     /// True if that version was a value and not a tombstone.
     pub(crate) is_live: bool,
     pub(crate) strength: LockStrength,
-    /// The commit depends on the lock itself: it must never have been lost, even if the key is
-    /// unchanged.
+    /// A constraint was checked under it. So it must never have been lost, even if the key has no row.
     pub(crate) is_needed: bool,
-    /// It was needed and lost, and has been taken again ([`crate::commit::Commit::LocksRetaken`]).
-    pub(crate) is_retaken: bool,
     /// A later request has found its row gone, so it was lost.
     pub(crate) is_passed: bool,
 }
@@ -49,9 +45,6 @@ impl HeldLock {
     /// The condition that the key must fulfil at COMMIT.
     pub(crate) fn condition(&self) -> WriteCondition {
         match (self.is_needed, self.is_live) {
-            (true, _) if self.is_retaken => {
-                WriteCondition::Retaken { observed: self.observed, since: self.since }
-            }
             (is_needed, _) if is_needed || self.keeps_out_key_checks() => {
                 let HeldLock { observed, since, .. } = *self;
                 WriteCondition::Exclusive { observed, since, is_needed }
@@ -144,8 +137,7 @@ impl LockSet {
                     && lock.observed != held.observed
                     && lock.strength > LockStrength::KeyShared;
 
-                // Up to now others were free to share the lock. For a live row under FOR SHARE, the range knows the gaps from those
-                // who have passed the lock.
+                // Of a weaker lock COMMIT checks only what it has found, so a gap before now does not count.
                 let is_told = held.is_live && held.strength == LockStrength::Shared;
                 let was_shared = held.strength <= LockStrength::Shared
                     && lock.strength > held.strength
@@ -308,28 +300,9 @@ impl LockSet {
         keys
     }
 
-    /// True if the commit depends on one of the locks itself.
-    pub(crate) fn has_needed(&self) -> bool {
-        self.held.values().any(|held| held.is_needed)
-    }
-
-    /// True if a range has refused a commit only because the lock that it needs on this key is gone.
-    pub(crate) fn explains(&self, key: &Key, newer: Timestamp) -> bool {
-        self.held.get(key).is_some_and(|held| held.is_needed && held.observed == newer)
-    }
-
-    /// A range has found these locks valid, and has left lock marks at this timestamp. They must not fail the next run of
-    /// the commit.
-    pub(crate) fn pass_own_marks<'a>(
-        &mut self,
-        keys: impl Iterator<Item = &'a Key>,
-        at: Timestamp,
-    ) {
-        for key in keys {
-            if let Some(held) = self.held.get_mut(key) {
-                held.since = held.since.max(at);
-            }
-        }
+    /// True if the commit needs one of the locks without a gap. Of the others it checks only what they have found.
+    pub(crate) fn needs_any(&self) -> bool {
+        self.held.values().any(|held| held.condition().lock().is_some())
     }
 
     /// The keys locked with this strength, sorted.
@@ -339,11 +312,9 @@ impl LockSet {
     }
 
     /// Puts back what was seen under earlier locks on the same keys. The new ones cannot stand in for that: a row
-    /// that was deleted and collected in between seems never to have been there. A lock is needed again once its
-    /// check has been repeated.
+    /// that was deleted and collected in between seems never to have been there.
     pub(crate) fn remember(&mut self, earlier: LockSet) {
-        for (key, mut lock) in earlier.held {
-            lock.is_retaken |= std::mem::take(&mut lock.is_needed);
+        for (key, lock) in earlier.held {
             self.grant(key.clone(), lock);
             self.held.insert(key, lock);
         }

@@ -11,7 +11,6 @@ fn lock(observed: u64) -> HeldLock {
         is_live: true,
         strength: LockStrength::Exclusive,
         is_needed: false,
-        is_retaken: false,
         is_passed: false,
     }
 }

@@ -224,13 +224,14 @@ impl Core {
         route: &Route,
         target: Option<NodeId>,
         sending: SendOptions,
-        body: RangeOp,
+        mut body: RangeOp,
     ) -> Result<Sent, KvError> {
         let range = route.descriptor.range;
         let node = target.ok_or(KvError::RangeNotFound(range))?;
 
-        let wanted = match (&body, sending.txn) {
+        let wanted = match (&mut body, sending.txn) {
             (RangeOp::Lock(lock), Some(txn)) => {
+                lock.last_release.0 = self.keeper.last_release(txn);
                 Some((txn, lock.keys.clone(), lock.strength, self.keeper.reports.mark()))
             }
             _ => None,

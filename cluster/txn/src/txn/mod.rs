@@ -213,7 +213,7 @@ impl Txn {
         self.watch = Some(watch);
     }
 
-    /// COMMIT checks the row locks even if nothing was written, and fails if another transaction has passed a lost one.
+    /// COMMIT checks the row locks even if nothing was written, and fails if one was lost.
     /// This is for a client that has acted on its locks, and costs a commit in the ranges.
     pub fn require_locks(&mut self) {
         self.requires_locks = true;

@@ -38,9 +38,7 @@ pub use copy::CopyWriter;
 pub(crate) use defaults::expect_values;
 pub(crate) use delete::DeleteOp;
 pub use fill::{FillWriter, RowOrigin};
-pub use foreign::{
-    Action, Change, Deferred, DeferredMark, PeriodQuery, Rechecks, References, empty_period,
-};
+pub use foreign::{Action, Change, Deferred, DeferredMark, PeriodQuery, References, empty_period};
 pub(crate) use foreign::{ParentChecks, check_references};
 pub(crate) use inherited_write::{InheritedRows, InheritedWriteOp};
 pub(crate) use insert::InsertOp;

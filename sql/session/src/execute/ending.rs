@@ -24,17 +24,13 @@ use crate::transaction::misplaced::warning;
 use crate::transaction::referential::{self, ConstraintModes};
 use crate::transaction::validation::validate;
 use crate::transaction::{Transaction, begin, prepared, prepared_reads};
-use base::zoo::Bug;
 use base::{BoxFuture, KvError, KvResult, Timestamp};
 use catalog::{CatalogChanges, CatalogSnapshot, changes};
 use executor::{Frame, FrameFuture};
 use std::pin::pin;
 use std::sync::Arc;
-use txn::{Commit, Isolation};
+use txn::Isolation;
 use types::{SqlError, SqlResult, sqlstate};
-
-/// The leaders of several ranges may fail in turn.
-const RECHECKS_MAX: u32 = 3;
 
 /// A transaction under the session's defaults. `started` is what `now()` gives in it.
 pub(crate) fn begin_transaction(shared: &Arc<SessionState>, started: i64) -> Box<Transaction> {
@@ -326,7 +322,7 @@ pub(super) async fn conclude(
     result
 }
 
-/// The commit in the store. If locks were lost, the constraints that they have guarded are checked again.
+/// The commit in the store.
 async fn commit_rows(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
@@ -339,38 +335,9 @@ async fn commit_rows(
         transaction.txn.require_locks();
     }
 
-    let (mut rechecks_left, mut lost) = (RECHECKS_MAX, None);
-    loop {
-        // After DDL the checks might read by definitions that no longer hold.
-        let may_retake = rechecks_left > 0
-            && transaction.rechecks.can_repeat()
-            && transaction.changes.is_empty();
-        let guard = Irreversible::begin(shared)?;
-        let interrupt = guard.interruption(shared.engine.clock());
-        let conflict = match transaction.txn.try_commit(interrupt, may_retake).await {
-            Ok(Commit::Done(at)) => return Ok((guard, Ok(at))),
-            Ok(Commit::LocksRetaken(conflict)) => conflict,
-            // A waiter has taken a key whose INSERT had succeeded.
-            Err(error @ KvError::KeyExists { .. }) => {
-                return Ok((guard, Err(lost.unwrap_or(error))));
-            }
-            Err(error) => return Ok((guard, Err(error))),
-        };
-
-        // Nothing was committed, and the checks may wait for rows.
-        drop(guard);
-        rechecks_left -= 1;
-        transaction.txn.begin_statement(false);
-        let checks = transaction.rechecks.all();
-        let mut recheck = Box::pin(referential::check(shared, transaction, checks));
-        if !Bug::RecheckSkipped.is_planted()
-            && run_statement(shared, recheck.as_mut()).await.is_err()
-        {
-            // In PostgreSQL the rival would have failed. A violation would blame this transaction.
-            return Ok((Irreversible::begin(shared)?, Err(conflict)));
-        }
-        lost = Some(conflict);
-    }
+    let guard = Irreversible::begin(shared)?;
+    let result = transaction.txn.try_commit(guard.interruption(shared.engine.clock())).await;
+    Ok((guard, result))
 }
 
 /// Undoes what the session keeps beside a transaction whose commit has failed; the error for the

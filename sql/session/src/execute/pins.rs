@@ -49,11 +49,6 @@ pub(crate) async fn prepare_write(
         transaction.text_aliases.get_or_insert_with(|| TextAliasScope::new(&shared.drafts));
     }
 
-    // Taking the locks again would let waiters through. FOR KEY SHARE and foreign keys leave no trace for the commit to find.
-    if planned.locked.iter().any(|(_, strength)| *strength == LockStrength::Exclusive) {
-        transaction.rechecks.abandon();
-    }
-
     if shared.engine.catalog().is_standby() && !planned.read.is_empty() && !shared.is_in_past() {
         storage_checks::check_replayed(shared, transaction, planned).await?;
     }

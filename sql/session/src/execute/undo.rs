@@ -37,7 +37,7 @@ impl UndoMark {
             txn: _, changes: _, changes_version: _, uncommitted_types: _, pins: _, fences: _,
             unlocked_tables: _, large_object_views: _,
             // The end of the transaction cleans up or checks these, also for work that was undone.
-            written: _, new_storages: _, drawn_oids: _, freed_oids: _, rechecks: _, has_garbage: _,
+            written: _, new_storages: _, drawn_oids: _, freed_oids: _, has_garbage: _,
             placed_indexes: _, placed_storages: _, exported: _,
             // The code that sets one of these also resets it.
             changed_apart: _, wants_tables: _, copied_keys: _, is_in_stable_function: _,

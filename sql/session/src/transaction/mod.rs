@@ -29,7 +29,7 @@ use crate::state::guc::{Guc, GucMark};
 use crate::state::session_state::{Modes, SessionState};
 use base::Timestamp;
 use catalog::{CatalogChanges, CatalogSnapshot, Oid, Pin, TableLock};
-use executor::{Deferred, DeferredMark, Rechecks};
+use executor::{Deferred, DeferredMark};
 use failed::Failed;
 use id::TransactionIdSlot;
 use info::Pins;
@@ -80,8 +80,6 @@ pub struct Transaction {
     pub(crate) wants_tables: Option<bool>,
     /// What deferred constraints have to say at its end.
     pub deferred: Deferred,
-    /// What its commit checks again if locks were lost.
-    pub(crate) rechecks: Rechecks,
     /// The lines from which COPY has its keys, until these are checked.
     pub(crate) copied_keys: Option<Box<key_lines::KeyLines>>,
     /// What the large objects show that are open only for reading, by descriptor.
@@ -213,7 +211,6 @@ impl Transaction {
             fences: Fences::new(shared.clone()),
             wants_tables: None,
             deferred: Deferred::default(),
-            rechecks: Rechecks::default(),
             copied_keys: None,
             large_object_views: Vec::new(),
             has_garbage: false,

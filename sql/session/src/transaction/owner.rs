@@ -1,7 +1,7 @@
 //! A session's transaction as the executor sees it.
 
 use super::Transaction;
-use executor::{InsertObserver, Rechecks, TxnOwner};
+use executor::{InsertObserver, TxnOwner};
 use std::any::Any;
 use txn::Txn;
 
@@ -20,14 +20,6 @@ impl TxnOwner for Transaction {
     fn insert_observer(&mut self) -> Option<&mut dyn InsertObserver> {
         let keys = self.copied_keys.as_deref_mut()?;
         Some(keys)
-    }
-
-    fn rechecks(&mut self) -> Option<&mut Rechecks> {
-        // A statement that is a transaction of its own is run again as a whole.
-        if self.can_end && self.endings == 0 {
-            self.rechecks.abandon();
-        }
-        Some(&mut self.rechecks)
     }
 
     fn as_any(&mut self) -> &mut (dyn Any + Send) {

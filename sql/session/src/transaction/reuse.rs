@@ -36,7 +36,6 @@ impl Transaction {
             placed_storages,
             fences,
             deferred,
-            rechecks,
             first_catalog,
             stored,
             unlocked_tables,
@@ -80,7 +79,6 @@ impl Transaction {
             && txn.try_end_reading();
         if has_ended {
             *first_catalog = None;
-            *rechecks = Default::default();
             uncommitted_types.clear();
             pins.clear();
             calls.clear();

@@ -14,7 +14,7 @@ use std::time::Duration;
 use txn::{LockMethod, RowLockRequest, Txn, TxnLocked};
 
 /// Has a node that does not lead meta lead row 1. Returns it, and then the two other nodes with replicas.
-async fn choose_victim(script: &Script) -> [u64; 3] {
+pub(super) async fn choose_victim(script: &Script) -> [u64; 3] {
     let nodes = script.client(PROXY).nodes().await.expect("the nodes");
     let meta = nodes.iter().find(|node| node.leads_meta).expect("a leader").descriptor.node;
     let mut order = [1, 2, 3];
@@ -23,7 +23,7 @@ async fn choose_victim(script: &Script) -> [u64; 3] {
     order
 }
 
-fn leader_of(script: &Script, row: u32) -> NodeId {
+pub(super) fn leader_of(script: &Script, row: u32) -> NodeId {
     let leads = |id: &NodeId| {
         let life = script.cluster.life(*id).expect("a running node");
         !life.node.store.led_parts(&Span::point(key(row))).is_empty()
@@ -31,10 +31,11 @@ fn leader_of(script: &Script, row: u32) -> NodeId {
     script.cluster.answering().into_iter().find(leads).expect("a leader")
 }
 
-/// As if the leader of row 1 had taken the proxy for dead.
-fn lose_locks(script: &Script) {
-    let life = script.cluster.life(leader_of(script, 1)).expect("a running node");
-    life.node.store.release_locks_of(NodeId(PROXY), u64::MAX);
+/// As if every leader had taken the proxy for dead.
+pub(super) async fn lose_locks(script: &Script) {
+    for life in script.cluster.ids().into_iter().filter_map(|id| script.cluster.life(id)) {
+        life.node.store.evict_locks_of(NodeId(PROXY)).await.expect("an eviction");
+    }
 }
 
 async fn is_free(script: &Script, row: u32, strength: LockStrength) -> bool {
@@ -214,7 +215,7 @@ pub(super) async fn lock_was_passed_before_the_crash(script: Script) -> Verdict 
     delete.hold(vec![key(1)]).await.expect("a lock");
     delete.delete(key(1));
 
-    lose_locks(&script);
+    lose_locks(&script).await;
     let mut insert = script.begin(other);
     lock(&mut insert, &[1], KeyShared).await.expect("a lock");
     insert.insert(key(3), number(1));
@@ -225,12 +226,12 @@ pub(super) async fn lock_was_passed_before_the_crash(script: Script) -> Verdict 
     require(delete.commit().await.is_err(), "a parent is deleted although it has a child")
 }
 
-/// Two transactions report one row, since the first has lost it to the second.
+/// Two transactions report one row, since the first has lost it to the second. Their nodes differ.
 pub(super) async fn latest_grant_counts(script: Script) -> Verdict {
     let [victim, other, _] = choose_victim(&script).await;
     let (mut first, mut second) = (script.begin(PROXY), script.begin(other));
     increment(&mut first, false).await.expect("a lock");
-    lose_locks(&script);
+    lose_locks(&script).await;
     commit_increment(script.begin(other)).await.expect("a commit");
     increment(&mut second, false).await.expect("a lock");
 
@@ -299,24 +300,46 @@ pub(super) async fn heir_reads_behind_a_lost_proposal(script: Script) -> Verdict
     commit_is_repeated(&script, true).await
 }
 
-/// Nobody repeats the lost commit. Instead a transaction that has lost the lock earlier gets it back, and writes another value.
-pub(super) async fn proposer_dies_with_its_leader(script: Script) -> Verdict {
+/// Two nodes crash, so nobody repeats the lost commit.
+pub(super) async fn proposal_is_lost_for_good(script: Script) -> Verdict {
     let nodes = choose_victim(&script).await;
-    let [mut earlier, mut proposer, mut heir] = [PROXY, nodes[0], PROXY].map(|n| script.begin(n));
-    lock(&mut earlier, &[1], NoKeyExclusive).await.expect("a lock");
-    earlier.put(key(1), number(7));
-    lose_locks(&script);
+    let [mut proposer, mut heir] = [PROXY, nodes[1]].map(|node| script.begin(node));
     increment(&mut proposer, false).await.expect("a lock");
     script.expire_commit_ids().await;
 
     // Its commit would outlive the node if it ran in this task.
-    let client = script.client(nodes[0]);
+    let client = script.client(PROXY);
     client.clock().spawn(Box::pin(async move { drop(proposer.commit().await) }));
     crash_at_the_proposal(&script, nodes, &mut heir).await;
+    script.cluster.crash(NodeId(PROXY));
+    script.cluster.heal();
+    script.sleep(8_000).await;
 
-    earlier.commit().await.expect("a commit");
-    require(heir.commit().await.is_err(), "an increment rests on a version that never existed")?;
-    require_value(&script, 7).await
+    require(heir.commit().await.is_err(), "an increment rests on a version that never existed")
+}
+
+/// The commit and its proposal die with one node, so a transaction of another node must not have built on them.
+pub(super) async fn proposer_dies_with_its_leader(script: Script) -> Verdict {
+    let [victim, a, b] = choose_victim(&script).await;
+    let [mut proposer, mut waiter] = [victim, PROXY].map(|node| script.begin(node));
+    increment(&mut proposer, false).await.expect("a lock");
+    script.expire_commit_ids().await;
+
+    let commit = script.trap(Step::OnePhase, Moment::Sending);
+    let client = script.client(victim);
+    client.clock().spawn(Box::pin(async move { drop(proposer.commit().await) }));
+    let commit = commit.await;
+
+    // Its draw is over, so the victim only needs the others for the entry.
+    let crash = async {
+        script.cut(victim, &[a, b]);
+        drop(commit);
+        script.sleep(100).await;
+        script.cluster.crash(NodeId(victim));
+    };
+    join(increment(&mut waiter, true), crash).await.0.map_err(|error| error.to_string())?;
+    waiter.commit().await.map_err(|error| error.to_string())?;
+    require_value(&script, 1).await
 }
 
 /// A statement is cancelled while its leader is dead, which so never reports the end of the wait. Then the holder waits for
@@ -361,8 +384,8 @@ pub(super) async fn refused_commit_stays_refused(script: Script) -> Verdict {
     require(script.read(1).await == Some(0), "a refused commit has happened")
 }
 
-/// The commit leaves no version by which its retry could find it, only a lock mark.
-pub(super) async fn retry_meets_its_own_mark(script: Script) -> Verdict {
+/// The commit leaves no version by which its retry could find it, and has released its lock.
+pub(super) async fn retry_finds_its_lock_released(script: Script) -> Verdict {
     let mut holder = script.begin(PROXY);
     holder.require_locks();
     lock(&mut holder, &[1], NoKeyExclusive).await.expect("a lock");

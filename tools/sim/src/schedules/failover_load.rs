@@ -9,18 +9,26 @@ use std::time::Duration;
 
 const TABLES: &str = "CREATE TABLE account (id int PRIMARY KEY, n int) WITH (cached = off);
     CREATE TABLE event (id bigint PRIMARY KEY);
+    CREATE TABLE cart (id bigint PRIMARY KEY);
+    CREATE TABLE item (cart bigint REFERENCES cart ON DELETE CASCADE);
     CREATE TABLE job (id int PRIMARY KEY);
     INSERT INTO account SELECT id, 0 FROM generate_series(1, 9) id;
     INSERT INTO job SELECT generate_series(1, 300)";
 
 /// Transactions, and what each adds to the sum of all accounts. `#` is a unique number.
-const WORK: [(&str, i64); 7] = [
+const WORK: [(&str, i64); 9] = [
     ("SELECT n FROM account WHERE id = 1 FOR UPDATE; UPDATE account SET n = n + 1 WHERE id = 1", 1),
     ("UPDATE account SET n = n + 1 WHERE id = 2", 1),
     ("UPDATE account SET n = n + 1 WHERE id = 2; SELECT n FROM account WHERE id = 2", 1),
     ("UPDATE account SET n = n - 1 WHERE id = 3; UPDATE account SET n = n + 1 WHERE id = 8", 0),
     ("SELECT n FROM account WHERE id = 4 FOR UPDATE; INSERT INTO event VALUES (#)", 0),
     ("INSERT INTO event VALUES (#); NOTIFY events", 0),
+    ("SELECT n FROM account WHERE id = 6 FOR UPDATE", 0),
+    (
+        "INSERT INTO cart VALUES (#); COMMIT; BEGIN; SELECT id FROM cart WHERE id = # FOR UPDATE; \
+         DELETE FROM cart WHERE id = #",
+        0,
+    ),
     (
         "DELETE FROM job WHERE id = (SELECT id FROM job ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED); \
          INSERT INTO job VALUES (1000 + #)",

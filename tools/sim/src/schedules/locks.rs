@@ -67,7 +67,7 @@ async fn late_commit_of_a_lost_lock(script: &Script, is_lost_again: bool) -> Ver
     lock(&mut first, &[1], NoKeyExclusive).await.expect("a lock");
     script.lead(1, 3).await;
     let leader = script.cluster.life(NodeId(3)).expect("the leader").node;
-    leader.store.release_locks_of(NodeId(2), u64::MAX);
+    leader.store.evict_locks_of(NodeId(2)).await.expect("an eviction");
     script.write(2, 0).await;
     get(&mut script.begin(2), 2).await.expect("the new leader");
 
@@ -95,7 +95,7 @@ async fn late_commit_of_a_lost_lock(script: &Script, is_lost_again: bool) -> Ver
 
     let (first, second) = join(first.commit(), second).await;
     let winners = (first.is_ok(), second.is_ok());
-    require(winners == (is_lost_again, !is_lost_again), format!("{first:?}, then {second:?}"))
+    require(winners == (false, !is_lost_again), format!("{first:?}, then {second:?}"))
 }
 
 pub(super) async fn lost_lock_beside_a_sharer(script: Script) -> Verdict {

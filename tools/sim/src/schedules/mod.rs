@@ -13,6 +13,7 @@ mod delegation;
 mod disks;
 mod failover;
 mod failover_load;
+mod forfeits;
 mod garbage;
 mod giving_way;
 mod hot_spans;
@@ -28,13 +29,13 @@ mod leadership;
 mod leases;
 mod lock_timeouts;
 mod locks;
+mod lost_locks;
 mod nodes;
 mod non_voters;
 mod periods;
 mod read_leases;
 mod readers;
 mod reads;
-mod rechecks;
 mod recoveries;
 mod repairs;
 mod restarts;
@@ -100,17 +101,17 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         periods::reference_to_a_shrinking_period => None,
         periods::periods_overlap_after_a_lost_lock => Some(Bug::PredicateLockNotChecked),
         periods::period_overlaps_a_prepared_one => Some(Bug::IntentsNotListed),
-        rechecks::rivals_win => Some(Bug::RecheckSkipped),
-        rechecks::neighbours_do_no_harm => None,
-        rechecks::lock_was_passed => Some(Bug::RetakenLockIgnoresMarks),
-        rechecks::each_lock_meets_each_rival => Some(Bug::GapOfLockIgnored),
-        rechecks::child_passes_between_two_leaders => Some(Bug::KeyChecksNotReplicated),
-        rechecks::child_passes_before_a_restart => Some(Bug::MissedKeyChecksIgnored),
-        rechecks::sharers_precede_a_stronger_lock => None,
-        rechecks::for_update_is_not_retaken => None,
-        rechecks::mutex_was_passed => Some(Bug::NoLockMark),
-        rechecks::holder_has_written_nothing => None,
-        rechecks::one_of_two_leaders_dies => None,
+        lost_locks::rivals_win => Some(Bug::GapOfLockIgnored),
+        lost_locks::each_lock_meets_each_rival => Some(Bug::GapOfLockIgnored),
+        lost_locks::sharers_precede_a_stronger_lock => None,
+        lost_locks::holder_has_written_nothing => None,
+        lost_locks::one_of_two_leaders_dies => None,
+        forfeits::evicted_lock_is_reported => Some(Bug::EvictionLeavesNoForfeit),
+        forfeits::node_was_passed_over_by_an_earlier_leader => Some(Bug::PassedOverWithoutForfeit),
+        forfeits::all_replicas_restart => Some(Bug::ForfeitsNotStored),
+        forfeits::row_goes_to_a_new_range => Some(Bug::SplitDropsForfeits),
+        forfeits::range_of_the_row_is_absorbed => Some(Bug::MergeDropsForfeits),
+        forfeits::release_arrives_after_the_next_lock => Some(Bug::LateReleaseObeyed),
         failover_load::crashes_fail_no_session => Some(Bug::LocksNotReclaimed),
         recoveries::counters_lag_behind_rows => Some(Bug::RecoveryReusesIds),
         cached_tables::holder_is_cut_off => Some(Bug::ExpiredCopyRead),
@@ -405,25 +406,25 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         locks::ascending_order_across_ranges => None,
         locks::delete_of_a_spilled_parent => Some(Bug::OwnIntentIsAnyLock),
         locks::lost_lock_beside_a_sharer => None,
-        locks::two_lost_locks => Some(Bug::OldMarkOfLostLock),
+        locks::two_lost_locks => None,
         locks::many_share_large_intents => None,
         failover::wait_ends_with_its_leader => Some(Bug::WaitsOutliveLeader),
         failover::refused_commit_stays_refused => Some(Bug::BarredCommitApplies),
-        failover::retry_meets_its_own_mark => None,
+        failover::retry_finds_its_lock_released => None,
         failover::locks_outlive_their_leaders => Some(Bug::LocksNotReclaimed),
         failover::waiters_stay_behind_the_holder => Some(Bug::LocksNotReclaimed),
         failover::retry_releases_reclaimed_locks => None,
         failover::grant_arrives_after_the_report => Some(Bug::LateGrantAccepted),
-        failover::lock_was_passed_before_the_crash => Some(Bug::ReclaimHidesGap),
-        failover::lock_was_passed_before_the_crash => Some(Bug::HeldLockNotChecked),
+        failover::lock_was_passed_before_the_crash => Some(Bug::ForfeitedLockReclaimed),
         failover::long_wait_through_two_crashes => None,
         failover::crash_after_a_failed_transfer => None,
         failover::crash_after_a_transfer => None,
         failover::latest_grant_counts => None,
-        failover::silent_node_is_passed_over => Some(Bug::LockedRowsNotChecked),
+        failover::silent_node_is_passed_over => None,
         failover::heir_commits_behind_a_lost_proposal => None,
         failover::heir_reads_behind_a_lost_proposal => None,
-        failover::proposer_dies_with_its_leader => Some(Bug::HeirTakesAnyVersion),
+        failover::proposal_is_lost_for_good => Some(Bug::LockedRowsNotChecked),
+        failover::proposer_dies_with_its_leader => Some(Bug::ProposalLeavesItsNode),
         locks::shared_intent_outlives_leader_and_coordinator => None,
     ]
 };

@@ -2,7 +2,6 @@
 
 use super::script::{PROXY, Script, Verdict, require};
 use crate::workload::statements::periods::{TABLES, WRONG_DAYS};
-use base::NodeId;
 
 const BOOK: &str = "INSERT INTO booking VALUES ('[1,2)', '[3,7)')";
 const SHRINK: &str = "UPDATE rate SET valid = '[4,5)' WHERE valid = '[4,8)'";
@@ -15,9 +14,7 @@ async fn after_lost_locks(script: &Script, first: &str, second: &str) -> Verdict
     other.run(TABLES).await.expect("tables");
     slow.run("BEGIN").await.expect("a transaction");
     slow.run(first).await.expect("the first statement");
-    for life in script.cluster.ids().into_iter().filter_map(|id| script.cluster.life(id)) {
-        life.node.store.release_locks_of(NodeId(PROXY), u64::MAX);
-    }
+    super::failover::lose_locks(script).await;
 
     other.run(second).await.expect("the second statement");
     let committed = slow.run("COMMIT").await;

@@ -24,6 +24,13 @@ fn seeds_with_no_fault() {
 }
 
 #[test]
+fn seeds_with_lone_crashes() {
+    const BESIDE: [sim::Theme; 4] = [Plain, HotRows, ForeignKeys, Delegation];
+    let themes = |seed: u64| Themes::of(&[LoneCrashes, BESIDE[seed as usize / 5 % BESIDE.len()]]);
+    run_seeds(themes, sql_seeds(1..7), &[]);
+}
+
+#[test]
 fn seeds_with_foreign_keys_and_no_fault() {
     let expected = ["child and parent done", "crossed check done"];
     run_seeds(|_| Themes::of(&[ForeignKeys, Faultless]), sql_seeds(2..4), &expected);

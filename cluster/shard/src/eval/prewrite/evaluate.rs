@@ -3,10 +3,10 @@
 use super::writes_record;
 use crate::call::{Call, View};
 use crate::eval::committed::{CommittedIntents, replaced_intent};
+use crate::eval::end_txn;
 use crate::eval::key_checks::{self, is_key_check};
 use crate::eval::ticket::{self, TicketCheck};
 use crate::eval::write::{self, Newest};
-use crate::eval::{end_txn, lock_marks};
 use crate::replica::{intent_slot, record_slot};
 use base::api::prewrite::PrewriteRequest;
 use base::api::{TxnStatus, Write};
@@ -101,9 +101,7 @@ pub(super) fn evaluate(call: &Call, view: &View, request: &PrewriteRequest) -> K
     // Then the conditions. A key with an intent of this transaction is protected by the intent, so
     // its lock is not needed any more.
     let bare = writes.iter().zip(&intents).filter(|(_, intent)| intent.is_none());
-    let bare = bare.map(|(write, _)| write);
-    write::check_held(call, bare.clone())?;
-    lock_marks::check(call, view, bare)?;
+    write::check_locks(call, bare.map(|(write, _)| write))?;
 
     for (write, newest) in writes.iter().zip(&newest) {
         write::check(call, write, newest.as_ref())?;

@@ -19,7 +19,6 @@ use crate::conflict::{Conflicts, Purpose};
 use crate::eval::foreign_locks;
 use crate::eval::key_checks::is_key_check;
 use crate::eval::latched::Latched;
-use crate::eval::lock_marks;
 use crate::eval::prewrite::evaluate::{Evaluated, evaluate};
 use crate::eval::prewrite::plan::plan;
 use crate::eval::ticket;
@@ -87,8 +86,7 @@ pub(super) async fn run(call: &Call, request: PrewriteRequest) -> KvResult<Prewr
                 assert!(ts > floor, "an intent at {ts} would change what was read at {floor}");
 
                 let at = ts.max(allowed.standing_ts);
-                let marked = lock_marks::timestamp(call, &request.writes, ts).await?;
-                let plan = plan(call, &request, *allowed, ts, marked);
+                let plan = plan(call, &request, *allowed, ts);
                 replicate(&call.replica, &view, latch, plan).await?;
 
                 // Keep the locks that were taken on the way. Resolving the intents releases them.

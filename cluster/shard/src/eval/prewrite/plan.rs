@@ -18,12 +18,11 @@ pub(super) fn plan(
     request: &PrewriteRequest,
     allowed: Allowed,
     ts: Timestamp,
-    marked: Timestamp,
 ) -> Plan {
     let mut plan = Plan {
         effects: Effects::with_capacity(request.writes.len() + 1),
         // Without rows it may run beside a handover of locks, which a timestamp would void.
-        max_ts: if request.writes.is_empty() { Timestamp::ZERO } else { marked },
+        max_ts: if request.writes.is_empty() { Timestamp::ZERO } else { ts },
         key_checks: call.replica.trace_of(&request.writes),
         ..Plan::default()
     };
@@ -48,9 +47,8 @@ pub(super) fn plan(
         plan.intents_added += usize::from(stored.is_none());
     }
 
-    // An intent does not tell how its row was locked. If the transaction aborts, a mark fails only those
-    // that have lost their lock.
-    lock_marks::leave(call, &mut plan.effects, fresh.map(|(write, _)| write), marked);
+    // An intent does not tell how its row was locked, so the marks cannot wait for the commit.
+    lock_marks::leave(&mut plan.effects, fresh.map(|(write, _)| write), ts);
 
     if let Some(receipt) = &request.receipt.0 {
         ticket::claim(&mut plan, receipt, request.anchor.txn, ts);

@@ -81,5 +81,6 @@ fn state(call: &Call) -> TransferResponse {
         descriptor: (*call.replica.replication.descriptor()).clone(),
         leader: call.replica.env.node,
         safe_point: call.replica.safe_point(),
+        forfeits: base::codec::Since(call.replica.replication.forfeits()),
     })
 }

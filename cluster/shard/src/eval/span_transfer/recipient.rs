@@ -81,13 +81,14 @@ async fn commit(call: &Call, term: u64, transfer: &SpanTransfer) -> KvResult<()>
 
     // This lies above all reads that the donor has served.
     let drawn = replica.env.oracle.now().await?;
+    replica.adopt_forfeits(term, donor.forfeits.0, drawn).await?;
     let latch = latch_all(call).await;
     let view = call.pin(term).await?;
     if !Bug::TransferForgetsReads.is_planted() {
         replica.sequencer.reset(drawn);
     }
     replica.inherit_versions(drawn);
-    replica.note_lock_mark(drawn);
+    replica.note_bar(drawn);
 
     let decided = (own.spans.union(&transfer.keys), in_transfer(TransferPhase::Decided, transfer));
     set_spans(call, &view, latch, decided, donor.descriptor.epoch).await

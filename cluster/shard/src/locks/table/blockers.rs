@@ -1,8 +1,6 @@
 //! Tells which transactions stand in the way of others.
 
 use super::lock::Lock;
-use super::reclaim::RECLAIMED;
-use super::txns::Hold;
 use super::{LockTable, Requester};
 use base::api::lock::{ListedLock, LockStrength};
 use base::{Key, Span, Timestamp, TxnId};
@@ -10,16 +8,17 @@ use futures::channel::oneshot;
 use smallvec::SmallVec;
 
 impl LockTable {
-    /// True when the transaction has held the key's lock, of any strength, without a gap from `since` on.
-    pub(crate) fn has_held(&self, key: &Key, txn: TxnId, since: Timestamp) -> bool {
-        self.txns.get(txn).is_some_and(|locks| locks.has_held(key, since))
-    }
-
-    /// True when the transaction holds the key's lock exclusively, and not just by its own word to a new leader.
-    pub(crate) fn holds_alone(&self, key: &Key, txn: TxnId) -> bool {
-        let hold = self.txns.get(txn).and_then(|locks| locks.held.get(key));
-        self.strength_of(key, txn) == Some(LockStrength::Exclusive)
-            && !matches!(hold, Some(Hold::Kept(RECLAIMED)))
+    /// True when the transaction has held the key's lock without a gap from `since` on, and has at least this strength.
+    pub(crate) fn has_held(
+        &self,
+        key: &Key,
+        txn: TxnId,
+        strength: LockStrength,
+        since: Timestamp,
+    ) -> bool {
+        let is_unbroken = self.txns.get(txn).is_some_and(|locks| locks.has_held(key, since));
+        is_unbroken && self.strength_of(key, txn) >= Some(strength)
+            || self.place_of_heir(key, txn).is_some()
     }
 
     /// The strength with which the transaction holds the key's lock, if it does.

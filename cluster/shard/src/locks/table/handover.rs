@@ -1,9 +1,9 @@
 //! Copies the locks for another table. From then on this one is frozen: the copy would miss a change.
 
-use super::lock::Lock;
 use super::txns::Hold;
 use super::{LockTable, Ticket};
 use base::api::lock::GrantedLock;
+use base::codec::Since;
 use base::{MonoTime, SpanSet};
 
 /// A point in the order of events in the table.
@@ -28,13 +28,23 @@ impl LockTable {
         self.freeze.is_on = true;
         let mut granted = Vec::new();
         for (txn, locks) in self.txns.iter() {
+            let last_release = Since(locks.last_release);
             for (key, hold) in locks.held.iter().filter(|(key, _)| spans.contains(key)) {
                 let strength = self.locks.get(key).and_then(|lock| lock.holds(txn));
-                if let (Hold::Kept(since), Some(strength)) = (hold, strength) {
-                    granted.push(GrantedLock { txn, key: key.clone(), strength, since: *since });
+                if let (&Hold::Kept(since), Some(strength)) = (hold, strength) {
+                    granted.push(GrantedLock {
+                        txn,
+                        key: key.clone(),
+                        strength,
+                        since,
+                        last_release,
+                    });
                 }
             }
         }
+
+        // They come last, so that they queue behind the same holders again.
+        granted.extend(self.waiting_heirs().filter(|own| spans.contains(&own.key)).cloned());
         granted
     }
 
@@ -48,17 +58,11 @@ impl LockTable {
         self.freeze.is_on || since.0 < self.freeze.ended
     }
 
-    /// Takes over the locks with which no holder here conflicts.
-    pub(crate) fn inherit(
-        &mut self,
-        granted: impl IntoIterator<Item = GrantedLock>,
-        now: MonoTime,
-    ) {
-        for GrantedLock { txn, key, strength, since } in granted {
-            let lock = self.locks.get_or_insert_with(&key, Lock::default);
-            if lock.admits(txn, strength) {
-                lock.hold(txn, strength, false);
-                self.txns.note(txn, now).held.insert(key, Hold::Kept(since));
+    /// Takes over the locks of a copy.
+    pub(crate) fn inherit(&mut self, granted: Vec<GrantedLock>, now: MonoTime) {
+        for lock in granted {
+            if !self.try_install(&lock, now) {
+                self.queue_heir(lock, None, now);
             }
         }
     }

@@ -12,7 +12,7 @@
 //! requests that the holders admit, the earliest comes first.
 //!
 //! A lock that gets lost, because its holder's node was silent, costs a retry but never a wrong result:
-//! every write is checked again at COMMIT.
+//! COMMIT asks this table for each lock.
 //!
 //! **A transaction that has ended leaves nothing here**, neither locks nor places in queues. Late
 //! copies of its requests (Lock, Commit1Pc and Prewrite take locks) come after its end was recorded
@@ -33,7 +33,7 @@ mod txns;
 
 use crate::replica::recent::RecentTxns;
 use base::api::lock::LockStrength;
-use base::{FingerMap, Key, KvError, KvResult, MonoTime, NodeId, SpanSet, TxnId};
+use base::{FingerMap, Key, KvError, KvResult, MonoTime, NodeId, SpanSet, Timestamp, TxnId};
 use futures::channel::oneshot;
 pub(crate) use handover::Moment;
 use lock::{Lock, Waiter};
@@ -61,6 +61,8 @@ pub(crate) struct Requester {
     pub(crate) is_lock_only: bool,
     /// It releases the lock at once, so it goes to the head of the queue.
     pub(crate) is_momentary: bool,
+    /// See [`base::api::lock::LockRequest::last_release`].
+    pub(crate) last_release: u64,
 }
 
 /// The answer to a request for a lock.
@@ -107,6 +109,7 @@ impl LockTable {
             accepts_proposed: false,
             is_lock_only: false,
             is_momentary: false,
+            last_release: 0,
         }
     }
 
@@ -127,7 +130,7 @@ impl LockTable {
         let lock = self.locks.get_or_insert_with(key, Lock::default);
         let place = ahead.unwrap_or(lock.queue.len());
         lock.queue.insert(place, Waiter { asker, strength, waker, on_change: None });
-        self.txns.note(asker.txn, now).awaited.push(key.clone());
+        self.txns.note(asker.txn, asker.last_release, now).awaited.push(key.clone());
         Requested::Waiting(receiver)
     }
 
@@ -155,7 +158,7 @@ impl LockTable {
         let mut count = 0;
         for key in keys {
             let lock = self.locks.get_or_insert_with(key, Lock::default);
-            if asker.accepts_proposed && lock.queue.is_empty() {
+            if lock.queue.is_empty() && lock.is_offered_to(asker) {
                 lock.pass_on(key, &mut self.txns);
             }
 
@@ -173,7 +176,7 @@ impl LockTable {
 
         // Now another request that fails cannot release the locks.
         if count > 0 {
-            let txn = self.txns.note(asker.txn, now);
+            let txn = self.txns.note(asker.txn, asker.last_release, now);
             keys[..count].iter().for_each(|key| txn.claim(key, asker.ticket));
         }
         count
@@ -207,6 +210,16 @@ impl LockTable {
         self.txns.of_node(node, last)
     }
 
+    /// The `since` of the latest grant to a transaction.
+    pub(crate) fn last_grant(&self, txn: TxnId) -> Timestamp {
+        self.txns.get(txn).map(|found| found.last_grant).unwrap_or_default()
+    }
+
+    /// True if the transaction has asked for locks after it has sent the release with this number.
+    pub(crate) fn has_overtaken(&self, txn: TxnId, release: u64) -> bool {
+        release > 0 && self.txns.get(txn).is_some_and(|found| found.last_release >= release)
+    }
+
     /// Records that the transaction is alive.
     pub(crate) fn touch(&mut self, txn: TxnId, now: MonoTime) {
         self.txns.touch(txn, now);
@@ -228,7 +241,7 @@ impl LockTable {
             }
         }
         self.txns.retain(spans);
-        self.heirs.retain(|heir| spans.contains(&heir.key));
+        self.heirs.retain(|heir| spans.contains(&heir.lock.key));
     }
 }
 

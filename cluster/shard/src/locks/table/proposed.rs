@@ -6,7 +6,7 @@
 
 use super::lock::Lock;
 use super::txns::Txns;
-use super::{LockTable, Waker};
+use super::{LockTable, Requester, Waker};
 use base::codec::Blob;
 use base::{Key, Timestamp, TxnId};
 
@@ -15,9 +15,18 @@ pub(super) struct Proposed {
     txn: TxnId,
     ts: Timestamp,
     value: Blob,
+    /// Its transaction runs on the leader's node, so one crash ends both the proposal and its repetition.
+    is_local: bool,
 }
 
 impl Lock {
+    /// True if a request may build on the proposed version. The crash of another node must not fail its transaction.
+    pub(super) fn is_offered_to(&self, asker: Requester) -> bool {
+        let shares_fate = |own: &Proposed| own.txn.coordinator() == asker.txn.coordinator();
+        asker.accepts_proposed
+            && self.proposed.as_ref().is_some_and(|own| !own.is_local || shares_fate(own))
+    }
+
     /// Takes the lock from the transaction whose commit is proposed, if there is one.
     pub(super) fn pass_on(&mut self, key: &Key, txns: &mut Txns) {
         if let Some(txn) = self.proposed.as_ref().map(|proposed| proposed.txn) {
@@ -35,6 +44,7 @@ impl LockTable {
     pub(crate) fn propose(
         &mut self,
         txn: TxnId,
+        is_local: bool,
         ts: Timestamp,
         rows: &[(Key, Blob)],
     ) -> Vec<Waker> {
@@ -44,10 +54,10 @@ impl LockTable {
             else {
                 continue;
             };
-            lock.proposed = Some(Proposed { txn, ts, value: value.clone() });
+            lock.proposed = Some(Proposed { txn, ts, value: value.clone(), is_local });
 
             // Others would only wait for the latch instead.
-            if lock.queue.front().is_some_and(|waiter| waiter.asker.accepts_proposed) {
+            if lock.queue.front().is_some_and(|waiter| lock.is_offered_to(waiter.asker)) {
                 lock.pass_on(key, &mut self.txns);
                 wakers.extend(self.grant(key));
             }
@@ -64,9 +74,15 @@ impl LockTable {
         }
     }
 
-    /// The version that is proposed under a locked key.
-    pub(crate) fn proposed(&self, key: &Key) -> Option<(Timestamp, Blob)> {
-        let proposed = self.locks.get(key)?.proposed.as_ref()?;
+    /// True if a version is proposed under a locked key.
+    pub(crate) fn has_proposal(&self, key: &Key) -> bool {
+        self.locks.get(key).is_some_and(|lock| lock.proposed.is_some())
+    }
+
+    /// That version, if the request may build on it.
+    pub(crate) fn proposed(&self, key: &Key, asker: Requester) -> Option<(Timestamp, Blob)> {
+        let lock = self.locks.get(key).filter(|lock| lock.is_offered_to(asker))?;
+        let proposed = lock.proposed.as_ref()?;
         Some((proposed.ts, proposed.value.clone()))
     }
 }

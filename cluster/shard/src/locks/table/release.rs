@@ -1,6 +1,7 @@
 //! Releases locks, and grants them to the requests that wait.
 
 use super::lock::Waiter;
+use super::reclaim::since_of_heir;
 use super::{LockTable, Requester, Waker};
 use base::Timestamp;
 use base::api::lock::LockStrength;
@@ -9,9 +10,20 @@ use std::collections::VecDeque;
 
 impl LockTable {
     /// Called when a request has succeeded: its transaction keeps these locks, even if another
-    /// request that has also found them held fails.
-    pub(crate) fn keep(&mut self, asker: Requester, keys: &[Key], since: Timestamp) {
-        self.txns.change(asker.txn, |txn| keys.iter().for_each(|key| txn.keep(key, since)));
+    /// request that has also found them held fails. `since` is what it is told, if anything. False if one of the locks
+    /// was taken away while the request ran.
+    pub(crate) fn keep(
+        &mut self,
+        asker: Requester,
+        keys: &[Key],
+        since: Option<Timestamp>,
+    ) -> bool {
+        let mut kept = 0;
+        self.txns.change(asker.txn, |txn| {
+            kept = keys.iter().filter(|key| txn.keep(key, since.unwrap_or(Timestamp::MAX))).count();
+            txn.last_grant = txn.last_grant.max(since.unwrap_or_default());
+        });
+        kept == keys.len()
     }
 
     /// Called when a request has failed: releases one of its locks, unless another request of the
@@ -125,9 +137,13 @@ impl LockTable {
         while let Some(waiter) = lock.next() {
             let Requester { txn, ticket, .. } = waiter.asker;
             lock.hold(txn, waiter.strength, waiter.asker.is_lock_only);
+            let inherited = since_of_heir(&self.heirs, key, waiter.asker);
             self.txns.change(txn, |txn| {
                 txn.claim(key, ticket);
                 txn.stop_waiting(key);
+                if let Some(since) = inherited {
+                    txn.keep(key, since);
+                }
             });
             wakers.push(waiter.waker);
         }

@@ -56,6 +56,7 @@ fn asker(unique: u64) -> Requester {
         txn: txn(unique),
         ticket: unique,
         accepts_proposed: false,
+        last_release: 0,
         is_lock_only: false,
         is_momentary: false,
     }
@@ -234,7 +235,7 @@ fn a_lock_stays_as_long_as_one_request_counts_on_it() {
     assert!(holds(&table, &key(0), txn(1)), "the second request was told that it holds the lock");
 
     // A request that fails takes nothing from the transaction that it held before.
-    table.keep(again, &[key(0)], base::Timestamp::MAX);
+    table.keep(again, &[key(0)], None);
     let failed = table.asker(txn(1), MonoTime(1));
     assert!(table.try_request(&key(0), failed, LockStrength::Exclusive, MonoTime(1)));
     fire(table.give_back(failed, &key(0)));

@@ -17,6 +17,10 @@ pub(super) struct TxnLocks {
     pub(super) awaited: SmallVec<Key, 1>,
     /// The time of its last request.
     seen: MonoTime,
+    /// The highest `since` that it was told.
+    pub(super) last_grant: Timestamp,
+    /// The highest that its requests have named.
+    pub(super) last_release: u64,
 }
 
 /// The reason why a transaction holds a key.
@@ -42,13 +46,15 @@ impl TxnLocks {
         }
     }
 
-    /// Called when a request has succeeded. The lock is known to be held from `since` on.
-    pub(super) fn keep(&mut self, key: &Key, since: Timestamp) {
+    /// Called when a request has succeeded. The lock is known to be held from `since` on. False if it was taken away
+    /// meanwhile.
+    pub(super) fn keep(&mut self, key: &Key, since: Timestamp) -> bool {
         match self.held.get_mut(key) {
             Some(Hold::Kept(kept)) => *kept = since.min(*kept),
             Some(claimed) => *claimed = Hold::Kept(since),
-            None => {}
+            None => return false,
         }
+        true
     }
 
     /// True if the lock has been held without a gap from `since` on.
@@ -78,10 +84,16 @@ impl TxnLocks {
 impl Txns {
     /// Returns the entry of a transaction and creates it if necessary. Records that the transaction
     /// is alive.
-    pub(super) fn note(&mut self, txn: TxnId, now: MonoTime) -> &mut TxnLocks {
-        let fresh = || TxnLocks { held: FingerMap::default(), awaited: SmallVec::new(), seen: now };
+    pub(super) fn note(&mut self, txn: TxnId, last_release: u64, now: MonoTime) -> &mut TxnLocks {
+        let fresh = || TxnLocks {
+            held: FingerMap::default(),
+            awaited: SmallVec::new(),
+            seen: now,
+            last_grant: Timestamp::ZERO,
+            last_release,
+        };
         let found = self.0.entry(txn).or_insert_with(fresh);
-        found.seen = now;
+        (found.seen, found.last_release) = (now, found.last_release.max(last_release));
         found
     }
 

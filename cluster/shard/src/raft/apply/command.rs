@@ -8,8 +8,10 @@ use crate::raft::apply::state::{ApplyState, Service};
 use crate::raft::error::RaftError;
 use crate::raft::events::ApplyEvent;
 use crate::raft::group::committed::Committed;
-use crate::raft::local::{self, ReplicaState};
-use base::{KvError, KvResult, RangeDescriptor, RangeId, Span};
+use crate::raft::local;
+use base::api::forfeits::Forfeits;
+use base::zoo::Bug;
+use base::{KvError, KvResult, RangeDescriptor, RangeId, Span, Timestamp};
 use bytes::Bytes;
 use consensus::{Entry, EntryKind};
 use std::sync::Arc;
@@ -138,9 +140,12 @@ impl Applier {
             Trigger::Split { left, right } => {
                 // Only the leader of the old range starts an election in the new one.
                 let campaign = state.shared.lead_term() == term;
-                let floor = state.applied;
+                let (floor, mut forfeits) = (state.applied, state.known.forfeits.clone());
+                if Bug::SplitDropsForfeits.is_planted() {
+                    forfeits.0 = Forfeits::all_but(&[], Timestamp(1));
+                }
                 self.set_descriptor(range, left);
-                self.split_right(right, floor, campaign)?;
+                self.split_right(right, floor, forfeits, campaign)?;
             }
             Trigger::SafePoint(ts) => {
                 state.applied.safe_point = state.applied.safe_point.max(ts);
@@ -171,6 +176,14 @@ impl Applier {
                 self.batch.delete_range(Keyspace::Data, &span.start, &span.end)
             }
             Trigger::Load(versions) => self.apply_load(range, &versions)?,
+            Trigger::Forfeit(forfeits, _) => {
+                let is_first = !state.known.forfeits.0.are_kept();
+                state.known.forfeits.0.raise(&forfeits);
+                state.publish_forfeits();
+                if !Bug::ForfeitsNotStored.is_planted() || is_first {
+                    local::put_replica(&mut self.batch, range, &state.record());
+                }
+            }
             // The observer keeps them.
             Trigger::Locks { .. } => {}
             // It has come before the effects.
@@ -189,10 +202,7 @@ impl Applier {
     pub(crate) fn set_descriptor(&mut self, range: RangeId, descriptor: RangeDescriptor) {
         let Some(state) = self.states.get_mut(&range) else { return };
         state.known.descriptor = descriptor.clone();
-
-        let record =
-            ReplicaState { replica: state.shared.replica, known: Some(state.known.clone()) };
-        local::put_replica(&mut self.batch, range, &record);
+        local::put_replica(&mut self.batch, range, &state.record());
         self.after_write.push(AfterWrite::Descriptor { range, descriptor: Arc::new(descriptor) });
     }
 }

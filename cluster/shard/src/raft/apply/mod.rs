@@ -313,7 +313,7 @@ impl Applier {
         };
 
         let state = ApplyState { shared, known, applied, service, reads: Vec::new() };
-        state.report_gap(applied.max_ts);
+        state.publish_forfeits();
         self.states.insert(range, state);
         Ok(())
     }

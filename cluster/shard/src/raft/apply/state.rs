@@ -3,9 +3,9 @@
 use crate::raft::apply::machine::Machine;
 use crate::raft::group::shared::ReplicaShared;
 use crate::raft::group::waiter::Reply;
-use crate::raft::local::{AppliedState, KnownState};
+use crate::raft::local::{AppliedState, KnownState, ReplicaState};
 use crate::replication::ReplicaObserver;
-use base::{KvError, Timestamp};
+use base::KvError;
 use std::sync::Arc;
 
 /// One replica's state machine.
@@ -36,11 +36,14 @@ impl ApplyState {
         }
     }
 
-    /// See [`ReplicaObserver::on_gap`].
-    pub(crate) fn report_gap(&self, max_ts: Timestamp) {
-        if let Service::Range(observer) = &self.service {
-            observer.on_gap(max_ts);
-        }
+    /// Shows the forfeits to the evaluation of requests.
+    pub(crate) fn publish_forfeits(&self) {
+        self.shared.forfeits.write().raise(&self.known.forfeits.0);
+    }
+
+    /// What the node stores about the replica besides its progress.
+    pub(crate) fn record(&self) -> ReplicaState {
+        ReplicaState { replica: self.shared.replica, known: Some(self.known.clone()) }
     }
 
     /// The error for a command that was evaluated with another descriptor.

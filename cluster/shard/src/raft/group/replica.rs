@@ -114,6 +114,10 @@ impl Replication for RangeReplica {
     fn safe_point(&self) -> Timestamp {
         self.shared.safe_point()
     }
+
+    fn forfeits(&self) -> base::api::forfeits::Forfeits {
+        self.shared.forfeits.read().clone()
+    }
 }
 
 impl HandleCore {

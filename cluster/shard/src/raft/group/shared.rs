@@ -3,6 +3,7 @@
 
 use crate::raft::local::AppliedState;
 use crate::replication::LeaseObserver;
+use base::api::forfeits::Forfeits;
 use base::{KvError, KvResult, MonoTime, NodeId, RangeDescriptor, RangeId, ReplicaDescriptor};
 use base::{ReplicaId, ReplicaKind, Timestamp};
 use consensus::LeaseView;
@@ -30,6 +31,7 @@ pub(crate) struct ReplicaShared {
     applied: AtomicU64,
     safe_point: AtomicU64,
     descriptor: RwLock<Arc<RangeDescriptor>>,
+    pub(crate) forfeits: RwLock<Forfeits>,
     /// Number of open proposals.
     pub(crate) waiting: AtomicUsize,
     pub(crate) waiting_bytes: AtomicUsize,
@@ -64,6 +66,7 @@ impl ReplicaShared {
             applied: AtomicU64::new(applied.index),
             safe_point: AtomicU64::new(applied.safe_point.0),
             descriptor: RwLock::new(Arc::new(descriptor)),
+            forfeits: RwLock::default(),
 
             waiting: AtomicUsize::new(0),
             waiting_bytes: AtomicUsize::new(0),

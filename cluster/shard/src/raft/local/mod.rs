@@ -3,13 +3,14 @@
 //!
 //! ```text
 //! 10 ++ range (u64 BE) ++ 01      applied state: version, index, term, max_ts, safe point (u64 LE)
-//! 10 ++ range (u64 BE) ++ 02      replica state: id, descriptor, members
+//! 10 ++ range (u64 BE) ++ 02      replica state: id, descriptor, members, forfeits
 //! 11 ++ range (u64 BE)            tombstone: highest replica id that was ever removed here
 //! 12 ++ range (u64 BE) ++ key     pair of a state machine
 //! 13, 14, 15                      snapshots: see `snapshot::content`
 //! ```
 
-use base::codec::{from_message, to_message};
+use base::api::forfeits::Forfeits;
+use base::codec::{Since, from_message, to_message};
 use base::{NodeId, RangeDescriptor, RangeId, ReplicaId, Span, Timestamp};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
@@ -32,7 +33,7 @@ pub(crate) struct AppliedState {
     pub(crate) safe_point: Timestamp,
 }
 
-/// The identity of a replica. It is written when the descriptor changes.
+/// The identity of a replica. It is written when the descriptor or a forfeit changes.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ReplicaState {
     pub(crate) replica: ReplicaId,
@@ -45,6 +46,14 @@ pub(crate) struct ReplicaState {
 pub(crate) struct KnownState {
     pub(crate) descriptor: RangeDescriptor,
     pub(crate) membership: Membership,
+    pub(crate) forfeits: Since<10, Forfeits>,
+}
+
+impl KnownState {
+    /// For a range whose leaders have logged no forfeits yet.
+    pub(crate) fn new(descriptor: RangeDescriptor, membership: Membership) -> KnownState {
+        KnownState { descriptor, membership, forfeits: Since::default() }
+    }
 }
 
 pub(crate) fn put_applied(batch: &mut WriteBatch, range: RangeId, state: &AppliedState) {
@@ -228,7 +237,7 @@ mod tests {
         let descriptor = RangeDescriptor::first(&[NodeId(1)]);
         let state = ReplicaState {
             replica: ReplicaId(1),
-            known: Some(KnownState { descriptor, membership: Membership::of_voters([1]) }),
+            known: Some(KnownState::new(descriptor, Membership::of_voters([1]))),
         };
         let applied_state =
             AppliedState { index: 7, term: 6, max_ts: Timestamp(5), safe_point: Timestamp(4) };

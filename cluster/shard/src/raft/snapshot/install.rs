@@ -173,9 +173,9 @@ impl Applier {
         if let Some(state) = self.states.get_mut(&range) {
             // Raise the safe point before the data is replaced: below it versions may be missing.
             state.shared.raise_safe_point(applied.safe_point);
-            state.report_gap(applied.max_ts);
             state.applied = applied;
             state.known = known;
+            state.publish_forfeits();
             let descriptor = Arc::new(install.known.descriptor.clone());
             self.after_write.push(AfterWrite::Descriptor { range, descriptor });
             self.after_write.push(AfterWrite::Applied { range, applied });

@@ -196,7 +196,7 @@ mod tests {
 
     fn stream(parts: u8) -> Stream {
         let descriptor = RangeDescriptor::first(&[NodeId(1)]);
-        let known = KnownState { descriptor, membership: Membership::of_voters([1]) };
+        let known = KnownState::new(descriptor, Membership::of_voters([1]));
         let applied = AppliedState::default();
         let tail = SnapshotTail { known, applied, message: Blob::from(Vec::new()) };
 

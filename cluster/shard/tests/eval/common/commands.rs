@@ -215,7 +215,15 @@ fn body(command: &str, args: &mut Words<'_>) -> (Key, RangeOp) {
             let is_last = args.flag("last");
             let keys = args.keys();
             let at = keys.first().cloned().unwrap_or_default();
-            (at, RangeOp::Unlock(UnlockRequest { keys, is_last, keep: None }))
+            (
+                at,
+                RangeOp::Unlock(UnlockRequest {
+                    keys,
+                    is_last,
+                    keep: None,
+                    number: Default::default(),
+                }),
+            )
         }
         "1pc" => {
             let leader_draws = Since(args.flag("draw"));
@@ -324,6 +332,7 @@ fn lock(args: &mut Words<'_>) -> (Key, RangeOp) {
             accepts_proposed,
             limit: Default::default(),
             lock_timeout_ms: Default::default(),
+            last_release: Default::default(),
             is_lock_only: Default::default(),
         }),
     )

@@ -1,6 +1,7 @@
 //! A stand-in for replication: one range on some nodes. Commands are applied at once and
 //! everywhere, unless they are held up.
 
+use base::api::forfeits::Forfeits;
 use base::{BoxFuture, KvError, KvResult, MonoTime, NodeId, RangeDescriptor, RangeId};
 use base::{ReplicaDescriptor, Timestamp};
 use futures::channel::oneshot;
@@ -41,6 +42,7 @@ struct Member {
     observer: Option<Arc<dyn ReplicaObserver>>,
     applied: u64,
     safe_point: Timestamp,
+    forfeits: Forfeits,
     /// Applies nothing for now.
     lags: bool,
 }
@@ -64,6 +66,7 @@ impl Group {
                 observer: None,
                 applied: 0,
                 safe_point: Timestamp::ZERO,
+                forfeits: Forfeits::default(),
                 lags: false,
             };
             (*node, member)
@@ -249,6 +252,7 @@ impl Member {
         self.applied += 1;
         match &command.trigger {
             Some(Trigger::Split { left, .. }) => self.descriptor = Arc::new(left.clone()),
+            Some(Trigger::Forfeit(forfeits, _)) => self.forfeits.raise(forfeits),
             Some(Trigger::SafePoint(ts)) => self.safe_point = self.safe_point.max(*ts),
             _ => {}
         }
@@ -331,6 +335,10 @@ impl Replication for Replica {
     fn progress(&self) -> (u64, u64) {
         let state = self.group.0.lock();
         (state.term, state.replicas[&self.node].applied)
+    }
+
+    fn forfeits(&self) -> Forfeits {
+        self.group.0.lock().replicas[&self.node].forfeits.clone()
     }
 
     fn safe_point(&self) -> Timestamp {

@@ -2,7 +2,7 @@
 
 use super::keys::{key_to_check, same, shown_values};
 use super::wanted::{ParentChecks, refers};
-use super::{Event, QueueRun, has_index_checks, recheck};
+use super::{Event, QueueRun, has_index_checks};
 use crate::errors::ExecResult;
 use crate::large_values::resolve_constrained;
 use crate::state::Cx;
@@ -39,9 +39,6 @@ pub(super) fn note_parents<'r>(
             }
 
             let event = Event::Written { target: target.clone(), number, written };
-            if parent.key.has_period {
-                recheck::note(|| event.clone(), cx);
-            }
             cx.state.references.note(event, is_deferred);
         }
     }

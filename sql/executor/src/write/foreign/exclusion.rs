@@ -3,7 +3,7 @@
 
 use super::exclusion_locks::ValueLocks;
 use super::keys::{has_values, key_columns, key_to_check, shown_values, values_of};
-use super::{Event, QueueRun, recheck};
+use super::{Event, QueueRun};
 use crate::errors::ExecResult;
 use crate::large_values::resolve_constrained;
 use crate::op::mismatch;
@@ -57,7 +57,6 @@ pub(super) fn note_rows<'r>(
 
         let event = Event::Apart { target: target.clone(), index: index.id, rows };
         let is_deferred = cx.state.host.is_deferred(index.timing());
-        recheck::note(|| event.clone(), cx);
         cx.state.references.note(event, is_deferred);
     }
     Ok(())
@@ -79,10 +78,6 @@ pub(in crate::write) async fn check_exclusions(
     let keys = keys.collect::<SqlResult<Vec<Key>>>()?;
 
     for index in target.table.indexes.iter().filter(|index| excludes_at_once(index)) {
-        recheck::note(
-            || Event::Apart { target: target.clone(), index: index.id, rows: keys.clone() },
-            cx,
-        );
         let mut run = QueueRun::new(cx.txn, cx.state.context());
         if let Some((key, error)) = run.first_violation(target, index.id, &keys).await? {
             return Ok(Some((keys.iter().rposition(|own| *own == key).unwrap_or(0), error)));

@@ -18,7 +18,6 @@ mod exclusion_sweep;
 mod keys;
 mod parents;
 mod periods;
-mod recheck;
 mod statement_writes;
 mod stored;
 mod trigger_order;
@@ -30,7 +29,6 @@ pub use action::{Action, Change};
 pub(super) use exclusion::{ExclusionCheck, check_exclusions, excludes_at_once, meets_other_row};
 pub(super) use parents::{note_changed, note_deleted, note_moved};
 pub use periods::{PeriodQuery, empty_period};
-pub use recheck::Rechecks;
 pub(super) use trigger_order::precedes_keys;
 
 use super::changes::{keeps_columns, keeps_key};

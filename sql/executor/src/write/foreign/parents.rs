@@ -7,7 +7,7 @@ use super::keys::{
     shown_values, type_of, values_of,
 };
 use super::unreferenced::may_have_rows;
-use super::{Event, QueueRun, References, recheck, trigger_order};
+use super::{Event, QueueRun, References, trigger_order};
 use crate::errors::ExecResult;
 use crate::host::TriggerEvent;
 use crate::kv::is_changed;
@@ -230,7 +230,6 @@ fn note_left(
     let is_deferred =
         first.action == ForeignKeyAction::NoAction && cx.state.host.is_deferred(key.timing());
     let event = Event::Left { target: target.clone(), number, left };
-    recheck::note(|| event.clone(), cx);
     match among.filter(|_| !is_deferred) {
         Some(kind) => cx.state.references.held.push(target, kind, event),
         None => cx.state.references.note(event, is_deferred),

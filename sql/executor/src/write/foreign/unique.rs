@@ -3,7 +3,7 @@
 
 use super::keys::{has_values, key_columns, prefix, shown_values, values_of};
 use super::unreferenced::may_have_rows;
-use super::{Event, QueueRun, recheck};
+use super::{Event, QueueRun};
 use crate::errors::ExecResult;
 use crate::kv::first_rows;
 use crate::op::RowKeys;
@@ -48,7 +48,6 @@ pub(super) fn note_keys<'r>(
 
         let event = Event::Single { target: target.clone(), index: index.id, keys };
         let is_deferred = cx.state.host.is_deferred(index.timing());
-        recheck::note(|| event.clone(), cx);
         cx.state.references.note(event, is_deferred);
     }
 

@@ -1,4 +1,4 @@
-//! An error needs a cause. Splits, merges and moves are none.
+//! An error needs a cause. Splits, merges and moves are none, nor is the crash of one other node.
 
 use super::Workload;
 use crate::theme::{Theme, Themes};
@@ -43,7 +43,7 @@ impl Causes {
         match error.code.0 {
             "40P01" => self.has_faults || self.has_cycles,
             "40001" => self.has_faults || self.keeps_snapshot,
-            "40003" => self.has_faults,
+            "40003" | "57P03" => self.has_faults,
             _ => true,
         }
     }
