@@ -21,6 +21,8 @@ pub(crate) enum Reach {
     Near(u64),
     /// Like `Span`, but it leaves the block cache as it is.
     Once,
+    /// The versions above a timestamp, and any others, even some that were removed. It skips the files that are older.
+    After(base::Timestamp),
     /// Those in the write buffers.
     #[cfg(feature = "rocksdb")]
     Buffered,

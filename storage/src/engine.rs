@@ -191,6 +191,13 @@ impl Engine {
         }
     }
 
+    /// Tells the store a timestamp that was drawn since its opening. Searches for later versions can then skip its older files.
+    pub fn note_draw(&self, draw: base::Timestamp) {
+        if let Inner::Rocks(engine) = &self.inner {
+            engine.note_draw(draw);
+        }
+    }
+
     /// Makes all earlier writes durable.
     pub fn sync(&self) -> StorageResult<()> {
         match &self.inner {

@@ -40,6 +40,7 @@ uninhabited!(RocksEngine {
     fn write(self: &Self, &WriteBatch, Durability) -> StorageResult<()>;
     fn table_files(self: &Self) -> StorageResult<TableFiles>;
     fn ingest(self: &Self, TableFiles) -> StorageResult<()>;
+    fn note_draw(self: &Self, base::Timestamp) -> ();
     fn sync(self: &Self) -> StorageResult<()>;
     fn damage_log(self: &Self) -> &DamageLog;
     fn is_replicated(self: &Self) -> bool;

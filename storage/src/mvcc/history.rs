@@ -1,7 +1,11 @@
 //! Reads the versions between two timestamps.
+//!
+//! Behind some keys without any, a second iterator looks for the next key that may have one. It skips the table files that are too old,
+//! so the search costs in proportion to what was written since, and not to the size of the span. It only tells where to look.
 
 use super::layout::{split_version_key, version_key};
 use super::version::RawVersion;
+use crate::cursor::{Cursor, Reach};
 use crate::{Iter, Keyspace, Snapshot, StorageResult};
 use base::api::changes::{Change, ChangesRequest};
 use base::codec::Blob;
@@ -13,9 +17,13 @@ const VISITED_MAX: usize = 32_768;
 /// Steps over unwanted versions of a key before a seek.
 const STEPS_MAX: u32 = 8;
 
+/// Keys without a wanted version before the next one is looked for in the recent files.
+const BARREN_KEYS_MAX: u32 = 16;
+
 /// Gathers one page of changes.
 pub struct History<'a> {
     iter: Iter,
+    recent: Iter,
     request: &'a ChangesRequest,
     target: Vec<u8>,
     visited: usize,
@@ -28,7 +36,10 @@ impl<'a> History<'a> {
     /// For spans within `bounds`.
     pub fn new(snapshot: &Snapshot, bounds: &Span, request: &'a ChangesRequest) -> History<'a> {
         let iter = snapshot.iter(Keyspace::Data, &bounds.start, &bounds.end);
-        History { iter, request, target: Vec::new(), visited: 0, bytes: 0, changes: Vec::new() }
+        let reach = Reach::After(request.after);
+        let recent = Cursor::new(snapshot, Keyspace::Data, reach, &bounds.start, &bounds.end);
+        let (recent, target, changes) = (Iter::plain(recent), Vec::new(), Vec::new());
+        History { iter, recent, request, target, visited: 0, bytes: 0, changes }
     }
 
     /// The newest timestamp that is wanted of a key.
@@ -40,14 +51,20 @@ impl<'a> History<'a> {
     /// Adds the changes in a span. If the page is full before its end, answers where the next one begins.
     pub fn read(&mut self, span: &Span) -> StorageResult<Option<(Key, Timestamp)>> {
         let (mut is_valid, mut lacks_previous) = (self.iter.seek(&span.start)?, false);
-        let (mut current, mut steps) = (Vec::new(), 0);
+        let (mut current, mut steps, mut barren) = (Vec::new(), 0, 0);
 
         while is_valid && self.iter.key() < &span.end[..] {
             let (key, ts) = split_version_key(self.iter.key())?;
             let (upto, is_new_key) = (self.upto(key), key != current);
-            if is_new_key {
+            if is_new_key && barren >= BARREN_KEYS_MAX {
                 key.clone_into(&mut current);
-                steps = 0;
+                is_valid = self.find_recent(&mut current, span)? && self.iter.seek(&current)?;
+                (barren, lacks_previous) = (0, false);
+                current.clear();
+                continue;
+            } else if is_new_key {
+                key.clone_into(&mut current);
+                (steps, barren) = (0, barren + 1);
             } else if let Some(last) = self.changes.last_mut().filter(|_| lacks_previous) {
                 last.previous = value_of(&self.iter)?;
                 self.bytes += self.iter.value().len() as u64;
@@ -65,6 +82,7 @@ impl<'a> History<'a> {
                 self.bytes += (self.iter.key().len() + self.iter.value().len()) as u64;
                 let (key, value) = (Key::copy_from(key), value_of(&self.iter)?);
                 self.changes.push(Change { key, ts, value, previous: None });
+                barren = 0;
             }
             steps += u32::from(!is_wanted);
             is_valid = match is_wanted || steps < STEPS_MAX {
@@ -73,6 +91,27 @@ impl<'a> History<'a> {
             };
         }
         Ok(None)
+    }
+
+    /// Advances a key to the first that may have a wanted version, or to where the page is full. False if the span has none.
+    fn find_recent(&mut self, key: &mut Vec<u8>, span: &Span) -> StorageResult<bool> {
+        let (mut is_valid, mut steps) = (self.recent.seek(key)?, 0);
+        while is_valid && self.recent.key() < &span.end[..] {
+            let (own, ts) = split_version_key(self.recent.key())?;
+            if own != &key[..] {
+                own.clone_into(key);
+                steps = 0;
+            }
+
+            // The other iterator seeks past a long history.
+            let is_wanted = self.request.after < ts && ts <= self.request.upto;
+            if is_wanted || steps == STEPS_MAX || self.visited > VISITED_MAX {
+                return Ok(true);
+            }
+            (self.visited, steps) = (self.visited + 1, steps + 1);
+            is_valid = self.recent.next()?;
+        }
+        Ok(false)
     }
 
     /// Goes to a key's newest version at or below a timestamp; without one, behind all of its versions.

@@ -79,6 +79,7 @@ impl Handle {
                 Reach::Near(steps) => {
                     ffi::rocksdb_readoptions_set_max_skippable_internal_keys(options, steps)
                 }
+                Reach::After(ts) => view.db().listener().file_times.filter(options, ts),
                 Reach::Buffered => {
                     ffi::rocksdb_readoptions_set_read_tier(options, ReadTier::Memtable as i32)
                 }

@@ -7,10 +7,11 @@
 //! After a compaction that finds the disk full, RocksDB would start none until twice its input is free, even if all of
 //! that is garbage. Instead its column family pauses until [`super::space`] resumes it.
 //!
-//! It also ends idle iterators, which would keep what flushes and compactions have replaced.
+//! It also ends idle iterators, which would keep what flushes and compactions have replaced, and tells [`FileTimes`] of new files.
 #![expect(unsafe_code, reason = "the rocksdb crate does not wrap RocksDB's event listener")]
 
 use super::errors::{NO_SPACE, is_damage};
+use super::file_times::FileTimes;
 use super::iter::IterPool;
 use super::manifest::ManifestMark;
 use crate::damage::DamageLog;
@@ -34,6 +35,7 @@ const COMPACTION_NICENESS: i32 = 5;
 pub(super) struct Listener {
     pub(super) damage_log: DamageLog,
     pub(super) iterators: IterPool,
+    pub(super) file_times: Arc<FileTimes>,
     db: Mutex<Option<Arc<DB>>>,
     /// The column families whose last compaction has found the disk full, or whose first one might.
     paused: Mutex<BTreeSet<String>>,
@@ -63,7 +65,7 @@ impl Listener {
                 Some(on_compaction_completed),
                 Some(ignore),
                 Some(ignore),
-                Some(ignore_of_db),
+                Some(on_file_ingested),
                 Some(on_background_error),
                 Some(ignore),
                 Some(ignore),
@@ -177,10 +179,22 @@ extern "C" fn on_compaction_begin(
 unsafe extern "C" fn on_flush_completed(
     state: *mut c_void,
     _db: *mut ffi::rocksdb_t,
-    _info: *const ffi::rocksdb_flushjobinfo_t,
+    info: *const ffi::rocksdb_flushjobinfo_t,
 ) {
-    // SAFETY: `state` is that of `register`.
-    unsafe { (*state.cast::<Listener>()).on_new_files() };
+    // SAFETY: `state` is that of `register`, and `info` lives until this returns.
+    unsafe {
+        (&*state.cast::<Listener>()).file_times.note_flush(info);
+        (*state.cast::<Listener>()).on_new_files();
+    }
+}
+
+unsafe extern "C" fn on_file_ingested(
+    state: *mut c_void,
+    _db: *mut ffi::rocksdb_t,
+    info: *const ffi::rocksdb_externalfileingestioninfo_t,
+) {
+    // SAFETY: `state` is that of `register`, and `info` lives until this returns.
+    unsafe { (&*state.cast::<Listener>()).file_times.note_ingestion(info) };
 }
 
 unsafe extern "C" fn on_compaction_completed(
@@ -201,6 +215,8 @@ unsafe extern "C" fn on_compaction_completed(
             } else if error.contains(NO_SPACE) {
                 (*state.cast::<Listener>()).pause_compactions(&name);
             }
+        } else {
+            (&*state.cast::<Listener>()).file_times.note_compaction(info);
         }
     }
 }

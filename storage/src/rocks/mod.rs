@@ -7,6 +7,7 @@ mod block_cache;
 mod damaged_files;
 mod database;
 mod errors;
+mod file_times;
 mod guideposts;
 mod inspection;
 mod iter;
@@ -199,6 +200,10 @@ impl RocksEngine {
         self.db.listener().mark_manifest()
     }
 
+    pub(crate) fn note_draw(&self, draw: base::Timestamp) {
+        self.db.listener().file_times.note_draw(draw);
+    }
+
     pub(crate) fn sync(&self) -> StorageResult<()> {
         self.log.sync().map(|number| self.sync_mark.advance(number))
     }
@@ -310,7 +315,12 @@ fn native(db: &DB, batch: &WriteBatch) -> rocksdb::WriteBatch {
         last.take_if(|(known, _)| *known != keyspace);
         let column = last.get_or_insert_with(|| (keyspace, column(db, keyspace))).1;
         match op {
-            BatchOp::Put(key, value) => native.put_cf(column, key, value),
+            BatchOp::Put(key, value) => {
+                if keyspace == Keyspace::Data {
+                    file_times::note_version(key);
+                }
+                native.put_cf(column, key, value);
+            }
             BatchOp::Delete(key) => native.delete_cf(column, key),
             BatchOp::DeleteRange(lower, upper) if lower < upper => {
                 native.delete_range_cf(column, lower, upper);

@@ -1,5 +1,6 @@
 //! How RocksDB is set up: point reads first.
 
+use super::file_times::tag_files;
 use super::listener::Listener;
 use crate::{EngineOptions, Keyspace};
 use base::layout::INDEX_PREFIX_LEN;
@@ -128,6 +129,7 @@ fn columns(
 
 fn process_options(options: &EngineOptions, bad_table: BadTable) -> Options {
     let mut db = Options::default();
+    tag_files(&mut db);
     db.create_if_missing(true);
     db.create_missing_column_families(true);
     db.set_paranoid_checks(bad_table == BadTable::Refuse);
@@ -202,6 +204,7 @@ fn keyspace_options(
     metadata: Metadata,
 ) -> Options {
     let mut column = with_insertion_hints(keyspace);
+    tag_files(&mut column);
     let mut table = BlockBasedOptions::default();
     table.set_block_cache(cache);
     table.set_block_size(8 << 10);

@@ -99,6 +99,7 @@ impl SpoolFiles for RocksEngine {
 
 impl TableWriter for SstFileWriter<'static> {
     fn add(&mut self, key: &[u8], value: &[u8]) -> StorageResult<()> {
+        super::file_times::note_version(key);
         self.put(key, value).map_err(write_error)
     }
 

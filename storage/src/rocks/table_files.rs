@@ -38,6 +38,7 @@ impl TableFiles {
             }
         };
 
+        super::file_times::note_version(key);
         writer.put(key, value).map_err(write_error)?;
         if writer.file_size() >= FILE_BYTES_MAX { self.close() } else { Ok(()) }
     }

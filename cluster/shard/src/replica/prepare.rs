@@ -45,6 +45,7 @@ impl Replica {
             }
         };
 
+        self.env.engine.note_draw(low_water);
         let Some((mut copy, mut reported)) =
             self.find_locks(term, low_water, copy, is_complete).await
         else {
