@@ -20,9 +20,9 @@ use base::{Key, KvError, KvResult, Span, Timestamp};
 use bytes::Bytes;
 
 /// Kinds of entries. Within a step, all rows leave before any arrives.
-const DEPARTURE: u8 = 0;
-const EXIT: u8 = 1;
-const ARRIVAL: u8 = 2;
+pub(crate) const DEPARTURE: u8 = 0;
+pub(crate) const EXIT: u8 = 1;
+pub(crate) const ARRIVAL: u8 = 2;
 
 /// A row that leaves its key.
 pub struct RowMove {
@@ -50,10 +50,10 @@ type MoveTime = (Timestamp, u64);
 
 /// A forwarding entry of some key.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct ForwardingEntry {
-    time: MoveTime,
-    kind: u8,
-    other: Key,
+pub(crate) struct ForwardingEntry {
+    pub(crate) time: MoveTime,
+    pub(crate) kind: u8,
+    pub(crate) other: Key,
 }
 
 /// A row that is being followed.
@@ -182,24 +182,40 @@ impl Txn {
         snapshot: Timestamp,
         upto: Timestamp,
     ) -> KvResult<Vec<Option<ForwardingEntry>>> {
-        let prefixes: Vec<Key> =
-            trails.iter().map(|trail| entry_prefix(&trail.key).into()).collect();
+        let keys: Vec<Key> = trails.iter().map(|trail| trail.key.clone()).collect();
+        let client = TxnClient { core: self.core.clone() };
+        let entries = client.forwarding_entries(&keys, snapshot, upto).await?;
+        let next = |(trail, entries): (&Trail, Vec<ForwardingEntry>)| {
+            entries.into_iter().find(|entry| entry.time > trail.since)
+        };
+        Ok(trails.iter().zip(entries).map(next).collect())
+    }
+}
+
+impl TxnClient {
+    /// The entries of each key between two timestamps, in the order in which they were made.
+    pub(crate) async fn forwarding_entries(
+        &self,
+        keys: &[Key],
+        after: Timestamp,
+        upto: Timestamp,
+    ) -> KvResult<Vec<Vec<ForwardingEntry>>> {
+        let prefixes: Vec<Key> = keys.iter().map(|key| entry_prefix(key).into()).collect();
         let spans = prefixes.iter().cloned().map(Span::prefix).collect();
-        let mut feed = TxnClient { core: self.core.clone() }.feed(spans, snapshot, upto);
-        let mut changes = Vec::new();
+        let (mut feed, mut changes) = (self.feed(spans, after, upto), Vec::new());
         while let Some(page) = feed.next().await? {
             changes.extend(page);
         }
 
-        let next = |(trail, prefix): (&Trail, &Key)| -> KvResult<Option<ForwardingEntry>> {
+        let of_key = |(key, prefix): (&Key, &Key)| -> KvResult<Vec<ForwardingEntry>> {
             let first = changes.partition_point(|change| change.key < *prefix);
             let own = changes[first..].iter().take_while(|change| change.key.starts_with(prefix));
-            let entries =
-                own.map(|change| decode(&trail.key, &change.key[prefix.len()..], change.ts));
-            let entries = entries.collect::<KvResult<Vec<_>>>()?;
-            Ok(entries.into_iter().filter(|entry| entry.time > trail.since).min())
+            let entries = own.map(|change| decode(key, &change.key[prefix.len()..], change.ts));
+            let mut entries = entries.collect::<KvResult<Vec<_>>>()?;
+            entries.sort();
+            Ok(entries)
         };
-        trails.iter().zip(&prefixes).map(next).collect()
+        keys.iter().zip(&prefixes).map(of_key).collect()
     }
 }
 
@@ -207,7 +223,7 @@ fn columns_of(row: &Key) -> &[u8] {
     &row[INDEX_PREFIX_LEN..]
 }
 
-fn entry_prefix(row: &Key) -> Vec<u8> {
+pub(crate) fn entry_prefix(row: &Key) -> Vec<u8> {
     let mut prefix = index_prefix(table_of(row).unwrap_or_default(), FORWARDING_INDEX);
     prefix.extend_from_slice(columns_of(row));
     prefix

@@ -87,6 +87,7 @@ pub use cache::{
     CacheCatalog, CacheCounts, CacheManager, CacheProfile, CachedTable, LeasePeers, LeaseRequest,
 };
 pub use client::regions::PlacedStorage;
+pub use client::row_feed::{ChangedRow, RowFeed};
 pub use client::sample::BlockSampler;
 pub use client::{Feed, TxnClient, TxnEnv};
 pub use commit::{DirectWrites, PreparedTxn, WriteProgress, WriteScan};

@@ -64,6 +64,14 @@ impl Feed {
         self
     }
 
+    /// Leaves out the rest of a span, if it is the one at hand.
+    pub(super) fn pass(&mut self, span: &Span) {
+        if self.request.spans.first().is_some_and(|first| first.end == span.end) {
+            self.request.spans.remove(0);
+            self.request.first_upto = self.request.upto;
+        }
+    }
+
     /// The next page, which may be empty: keys ascending, the versions of one key newest first. After `None` the upper
     /// timestamp is resolved. After an error the same page may be asked for again.
     pub async fn next(&mut self) -> KvResult<Option<Vec<Change>>> {

@@ -5,6 +5,7 @@ mod admin;
 mod feed;
 pub(crate) mod regions;
 mod replicas;
+pub(crate) mod row_feed;
 pub(crate) mod sample;
 mod span_transfers;
 mod ticks;
