@@ -54,7 +54,8 @@ pub use sort::buffer::SortBuffer;
 pub use state::{Cx, NodeStats, RuleResult, SortUse, State};
 pub use write::{
     Action, Change, CopyWriter, Deferred, DeferredMark, FillWriter, PeriodQuery, References,
-    RowOrigin, TransitionRows, TransitionTables, empty_period, transaction_too_large,
+    Restoration, RestoreWriter, RowOrigin, TransitionRows, TransitionTables, empty_period,
+    transaction_too_large,
 };
 
 use explain::auto::Stopwatch;

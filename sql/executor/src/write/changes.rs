@@ -63,6 +63,8 @@ pub(super) struct Changes {
     exclusions: ExclusionOrder,
     /// A row waits for a later one: that still has its new key, or it is published and violates an exclusion constraint.
     pub(super) is_held: bool,
+    /// Set if the next row has been there before: its stamp of then, or NULL. It also has its row id of then.
+    pub(super) restored_stamp: Option<Datum>,
 }
 
 enum RemovedEntry {
@@ -123,8 +125,9 @@ impl Changes {
         self.counts_of(target)[0] += 1;
         let before = self.lengths();
         let key = self.encoder.row_key(&target.table, row)?;
-        let entry =
-            if target.table.row_id().is_some() { NewEntry::Numbered } else { NewEntry::Insert };
+        let is_numbered = target.table.row_id().is_some() && self.restored_stamp.is_none();
+        self.has_new_keys |= self.restored_stamp.is_some();
+        let entry = if is_numbered { NewEntry::Numbered } else { NewEntry::Insert };
         let logged = self.put_row(target, entry, (key, None), (row, None), env)?;
 
         for index in target.table.secondary_indexes().filter(|index| index.takes_entries()) {
@@ -144,9 +147,12 @@ impl Changes {
         target: &WriteTarget,
         entry: fn(Key, Bytes) -> NewEntry,
         (key, previous): FoundRow<'_>,
-        row: (&[Datum], Option<Datum>),
+        mut row: (&[Datum], Option<Datum>),
         env: &Env<'_>,
     ) -> SqlResult<Option<Bytes>> {
+        if let Some(stamp) = self.restored_stamp.take() {
+            row.1 = Some(stamp).filter(|stamp| !matches!(stamp, Datum::Null));
+        }
         let (inline, stored) =
             stored_row::encode(&mut self.encoder, (target, &key), row, previous, env)?;
         let mut logged = target.published_in.map(|_| inline.clone());
@@ -536,15 +542,24 @@ impl Changes {
             return Ok(!self.has_new_keys);
         }
         self.blocked_until = 2 * self.bytes;
-        let is_ordered =
-            self.logged.is_some() && target.table.indexes.iter().any(Index::is_exclusion);
-        if is_ordered || !self.are_new_keys_free(cx).await? {
+        if !self.has_free_keys(target, cx).await? {
             return Ok(false);
         }
 
         // The scan must not meet a row again under its new key.
         spilling::track_writes(cx);
         Ok(true)
+    }
+
+    /// False if another row has one of their new keys, or may stand in their way on a subscriber.
+    pub(super) async fn has_free_keys(
+        &self,
+        target: &WriteTarget,
+        cx: &mut Cx<'_>,
+    ) -> ExecResult<bool> {
+        let is_ordered =
+            self.logged.is_some() && target.table.indexes.iter().any(Index::is_exclusion);
+        Ok(!self.has_new_keys || !is_ordered && self.are_new_keys_free(cx).await?)
     }
 
     /// Locks the new unique keys, up to one that another row has.

@@ -27,7 +27,7 @@ mod wanted;
 
 pub use action::{Action, Change};
 pub(super) use exclusion::{ExclusionCheck, check_exclusions, excludes_at_once, meets_other_row};
-pub(super) use parents::{note_changed, note_deleted, note_moved};
+pub(super) use parents::{note_changed, note_deleted, note_moved, note_unreferenced};
 pub use periods::{PeriodQuery, empty_period};
 pub(super) use trigger_order::precedes_keys;
 

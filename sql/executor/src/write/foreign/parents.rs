@@ -161,6 +161,25 @@ pub(in crate::write) fn note_changed(
     note_in_order(target, removed, true, cx);
 }
 
+/// Notes the keys that rows have lost, each row before and after, as under NO ACTION: whatever a foreign key would do to
+/// the rows that refer to them, there must be none.
+pub(in crate::write) fn note_unreferenced(
+    target: &Arc<WriteTarget>,
+    rows: &[(Option<&[Datum]>, Option<&[Datum]>)],
+    cx: &mut Cx<'_>,
+) {
+    for (number, child) in target.children.iter().enumerate() {
+        let left = rows.iter().filter_map(|(old, new)| {
+            let values = referenced_values(target, child, (*old)?);
+            let now = new.map(|new| referenced_values(target, child, new));
+            let is_kept = now.as_ref().is_some_and(|now| looks_same(&values, now));
+            let action = ForeignKeyAction::NoAction;
+            (!is_kept).then_some(RemovedKey { values, now, action, moved_in: None })
+        });
+        note_left(target, number, left.collect(), None, cx);
+    }
+}
+
 /// Notes rows that an UPDATE of a partitioned table has moved to other partitions. For rows that
 /// refer to that table they have changed; for rows that refer to the partition they are gone.
 pub(in crate::write) fn note_moved(
