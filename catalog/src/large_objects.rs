@@ -65,6 +65,12 @@ fn key_of(index: u16, columns: &[i64]) -> Vec<u8> {
     out
 }
 
+/// All objects of a database, with their pages.
+pub fn spans_of(database: Oid) -> Vec<Span> {
+    let span = |index| Span::prefix(key_of(index, &[i64::from(database)]).into());
+    vec![span(layout::PRIMARY_INDEX), span(PAGE_INDEX)]
+}
+
 impl Address {
     fn key(self) -> Key {
         let columns = [i64::from(self.database), i64::from(self.oid)];

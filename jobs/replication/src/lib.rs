@@ -14,6 +14,8 @@ pub mod slot;
 pub mod stream;
 pub mod subscription;
 
+pub use decoder::catalogs::Catalogs;
+pub use decoder::net::is_backfill;
 pub use decoder::{Asked, Decoder, DecoderHost, Options};
 
 use base::Timestamp;

@@ -16,7 +16,7 @@ use types::Drafts;
 const COMMITS_MAX: usize = 4_096;
 
 /// The catalog at the window's start, and after each commit that has changed it.
-pub(super) struct Catalogs(Vec<Version>);
+pub struct Catalogs(Vec<Version>);
 
 struct Version {
     from: Timestamp,
@@ -26,7 +26,7 @@ struct Version {
 
 impl Catalogs {
     /// Also answers where the window ends.
-    pub(super) async fn read(
+    pub async fn read(
         client: &TxnClient,
         first: Arc<CatalogSnapshot>,
         after: Timestamp,
@@ -55,7 +55,7 @@ impl Catalogs {
     }
 
     /// The commits that have changed the catalog.
-    pub(super) fn commits(&self) -> impl Iterator<Item = Timestamp> {
+    pub fn commits(&self) -> impl Iterator<Item = Timestamp> {
         self.0.iter().skip(1).map(|version| version.from)
     }
 
@@ -102,7 +102,7 @@ impl Catalogs {
 
     /// The table whose row a version is. `None` also in the commit that gives the table this storage: those rows are
     /// copies, or are sent as a whole.
-    pub(super) fn table(
+    pub fn table(
         &self,
         storage: u32,
         ts: Timestamp,
@@ -113,12 +113,17 @@ impl Catalogs {
     }
 
     /// The catalog with all commits up to a timestamp.
-    pub(super) fn at(&self, ts: Timestamp) -> &Arc<CatalogSnapshot> {
+    pub fn at(&self, ts: Timestamp) -> &Arc<CatalogSnapshot> {
         &self.0[self.place(ts)].catalog
     }
 
+    /// The objects that one of [`Catalogs::commits`] has made, changed or dropped.
+    pub fn changed(&self, ts: Timestamp) -> &[Oid] {
+        &self.0[self.place(ts)].changed
+    }
+
     /// The tables that one of [`Catalogs::commits`] has made or changed.
-    pub(super) fn changed_tables(&self, ts: Timestamp) -> impl Iterator<Item = &Arc<Table>> {
+    pub fn changed_tables(&self, ts: Timestamp) -> impl Iterator<Item = &Arc<Table>> {
         let version = &self.0[self.place(ts)];
         version.changed.iter().filter_map(|oid| version.catalog.table(*oid))
     }

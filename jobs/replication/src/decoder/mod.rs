@@ -7,10 +7,10 @@
 //! on the bounds of its window.
 
 mod asked;
-mod catalogs;
+pub(crate) mod catalogs;
 mod large_values;
 mod log;
-mod net;
+pub(crate) mod net;
 mod output;
 mod route;
 mod sorter;

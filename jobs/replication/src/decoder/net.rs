@@ -84,7 +84,7 @@ impl NetChanges {
 }
 
 /// True if an index build has filled a hidden column. An UPDATE leaves a new stamp even if it changes no value.
-fn is_backfill(
+pub fn is_backfill(
     catalog: &Arc<CatalogSnapshot>,
     table: &Table,
     old: &[u8],

@@ -124,7 +124,7 @@ pub(super) fn concrete(
     args: &[Expr],
     poly: &Polymorphic,
 ) -> Arc<HostFunction> {
-    if function.code.is_none() {
+    if function.code.is_none() && function.columns.iter().all(|(_, ty)| ty.oid != oid::ANYELEMENT) {
         return function;
     }
 

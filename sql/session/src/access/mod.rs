@@ -6,6 +6,7 @@
 
 mod asked_object;
 pub mod built_in;
+pub(crate) mod changes;
 mod columns;
 pub(crate) mod history;
 mod inquire;

@@ -14,6 +14,8 @@ pub(crate) use command::{DdlObject, admit_command, log_command, needs_ddl_object
 pub(crate) use entry::Entry;
 pub use losses::LogLosses;
 pub(crate) use losses::require_log;
-pub(crate) use query::{Origin, log_copy_from, log_functions, log_referential_action, query_entry};
+pub(crate) use query::{
+    Origin, log_copy_from, log_functions, log_referential_action, log_table_access, query_entry,
+};
 pub(crate) use redaction::redact;
 pub(crate) use trail::{Scope, Trail, TrailMark, log_setting};

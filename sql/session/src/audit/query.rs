@@ -84,6 +84,25 @@ pub(crate) fn log_referential_action(view: &StatementContext, cause: &Action<'_>
         updated: cause.set.iter().filter_map(|id| cause.child.position(*id)).collect(),
         ..Access::default()
     };
+    log_access(view, access)
+}
+
+/// A function of the server reads or writes whole rows of a table.
+pub(crate) fn log_table_access(
+    view: &StatementContext,
+    table: &catalog::Table,
+    privileges: u32,
+) -> SqlResult<()> {
+    if !view.is_audited {
+        return Ok(());
+    }
+    let columns = || (0..table.columns.len()).collect();
+    let (read, inserted, updated) = (columns(), columns(), columns());
+    let relation = table.oid;
+    log_access(view, Access { relation, privileges, read, inserted, updated, ..Access::default() })
+}
+
+fn log_access(view: &StatementContext, access: Access) -> SqlResult<()> {
     let (command, needs) = (action(&access), RequiredPrivileges::new(vec![access], Vec::new()));
     query_entry(view, None, command, &needs).map_or(Ok(()), |entry| entry.log(&view.shared))
 }

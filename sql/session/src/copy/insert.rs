@@ -41,6 +41,12 @@ pub(super) fn insert_plan(
     plan_server_query(view, query).map_err(unplaced)
 }
 
+/// The same plan for rows that bring all their values, and to which no rule applies.
+pub(crate) fn whole_row_plan(view: &StatementContext, table: &Table) -> SqlResult<CachedPlan> {
+    let positions: Vec<usize> = loadable(table).collect();
+    insert_plan(&Arc::new(view.without_rules()), table, &positions, None)
+}
+
 /// It has the errors of a WHERE, and sees no generated or system column. What else it uses takes privileges.
 fn check_condition(view: &Arc<StatementContext>, table: &Table, condition: &str) -> SqlResult<()> {
     let (mut columns, mut types) = (Vec::new(), Vec::new());

@@ -20,6 +20,7 @@ use crate::transaction::key_lines::KeyLines;
 use ::functions::Charset;
 use base::BoxFuture;
 use grammar::ast::{CopySource, CopyStatement, CopyTarget, SetExpr};
+pub(crate) use insert::whole_row_plan;
 use options::CopyOptions;
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};

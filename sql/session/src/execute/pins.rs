@@ -2,8 +2,10 @@
 
 use super::{lost_pins, storage_checks};
 use crate::locks::fence_wait;
+use crate::prepare::foreign_key_tables;
 use crate::prepare::planning::CachedPlan;
 use crate::resolve::definitions::has_storage_of;
+use crate::resolve::statement_context::StatementContext;
 use crate::state::errors::{self, catalog_changed};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
@@ -292,6 +294,20 @@ pub async fn pin_after_ddl(
             other => return other.map(drop),
         }
     }
+}
+
+/// A transaction is about to remove keys from a table without a plan for that. Its foreign keys look into other tables.
+pub(crate) async fn pin_referencing(
+    view: &StatementContext,
+    transaction: &mut Transaction,
+    table: &Table,
+) -> SqlResult<()> {
+    for other in foreign_key_tables::of_insert(view, table, true) {
+        pin_to_read(&view.shared, transaction, other, TableLock::RowShare).await?;
+        storage_checks::refuse_young_rows(&view.shared, transaction, other)?;
+        check_pinned(&view.shared, transaction, &view.catalog, other, TableLock::RowShare)?;
+    }
+    Ok(())
 }
 
 /// Keeps an object as it is until the commit of something that depends on it.

@@ -153,7 +153,7 @@ async fn first_error(
 
 /// Keeps what waits for the end of the transaction. There the session's own role counts, so functions that run for
 /// another one may leave nothing behind.
-fn put_off(
+pub(crate) fn put_off(
     shared: &SessionState,
     transaction: &mut Transaction,
     deferred: Deferred,

@@ -13,7 +13,7 @@ use crate::common::sink::Field;
 use crate::common::tag::CommandTag;
 use crate::resolve::plan_dependencies::PlanDependencies;
 use crate::resolve::statement_context::StatementContext;
-use crate::routine::large_objects;
+use crate::routine::{large_objects, undo};
 use crate::transaction::referential::{WrittenTables, add_acting};
 use base::Span;
 use base::api::lock::LockStrength;
@@ -485,7 +485,8 @@ pub(super) fn runs_code(rel: &LogicalPlan) -> bool {
     let mut found = false;
     let mut look = |function: &HostFunction| {
         // Such functions may write, whatever the query looks like.
-        found |= function.code.is_some() || large_objects::has(&function.name);
+        found |=
+            function.code.is_some() || large_objects::has(&function.name) || undo::writes(function);
     };
     visit_all(rel, &mut |node| match node {
         LogicalPlan::Function(FunctionScan { source: FunctionSource::Host(f), .. }) => look(f),

@@ -38,7 +38,7 @@ pub(super) fn of(view: &StatementContext, node: &LogicalPlan) -> BTreeSet<Oid> {
 }
 
 /// The same for rows that are routed to a partition. `updates`: under DO UPDATE.
-pub(super) fn of_insert(view: &StatementContext, table: &Table, updates: bool) -> BTreeSet<Oid> {
+pub(crate) fn of_insert(view: &StatementContext, table: &Table, updates: bool) -> BTreeSet<Oid> {
     let mut search = Search { view, found: BTreeSet::new(), acted_on: BTreeSet::new() };
     search.referenced(table, None);
     if updates {

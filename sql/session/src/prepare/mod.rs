@@ -6,7 +6,7 @@ mod cached_plan;
 pub mod catalog_write;
 pub mod classify;
 pub mod executed;
-mod foreign_key_tables;
+pub(crate) mod foreign_key_tables;
 pub(crate) mod leaf_plan;
 mod literals;
 pub(crate) mod named;

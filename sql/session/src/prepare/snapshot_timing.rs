@@ -79,7 +79,8 @@ impl SnapshotTiming {
             self.reads |= function.reads_as_caller();
         } else {
             let waiting = ["pg_sleep", "pg_advisory_lock", "pg_advisory_xact_lock", "dblink"];
-            self.calls_waiting |= waiting.iter().any(|name| function.name.starts_with(name));
+            self.calls_waiting |= waiting.iter().any(|name| function.name.starts_with(name))
+                || crate::routine::undo::writes(function);
         }
     }
 }

@@ -108,6 +108,9 @@ impl Host for StatementContext {
             }
             self.note_call(function);
             self.shared.require_gateway()?;
+            if super::undo::has(function) {
+                return super::undo::call(self, function, &args, txn).await;
+            }
             Ok(functions::call_set(self, function, &args).await?.into())
         })
     }

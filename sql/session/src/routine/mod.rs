@@ -10,4 +10,5 @@ pub mod large_objects;
 mod row_functions;
 mod statistics;
 mod transaction_functions;
+pub(crate) mod undo;
 pub(crate) mod user_ordering;

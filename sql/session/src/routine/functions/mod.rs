@@ -44,6 +44,7 @@ static FUNCTIONS: LazyLock<Vec<Arc<HostFunction>>> = LazyLock::new(|| {
         |name: &str, args: &[Oid], returns: SqlType| f("pg_catalog", name, args, false, returns);
     let own = |name: &str, args: &[Oid], returns: SqlType| f("sharddb", name, args, false, returns);
     let declared = backup::all().into_iter().chain(slots::all()).chain(check::declarations());
+    let declared = declared.chain(super::undo::declarations());
     let declared = declared.chain(extension_functions::declarations()).map(Arc::new);
 
     let listed = [

@@ -153,7 +153,7 @@ pub(super) fn lastval(view: &StatementContext) -> SqlResult<Datum> {
     }
 }
 
-pub(super) async fn setval(
+pub(crate) async fn setval(
     view: &StatementContext,
     oid: Oid,
     value: i64,

@@ -107,6 +107,11 @@ impl Guc {
         self.change("is_superuser".to_owned(), Some(on_off(is_superuser)), is_local);
     }
 
+    /// The role that the session acts as outside of all functions.
+    pub(crate) fn outer_role(&self) -> Oid {
+        oid_of(self.get("role")).unwrap_or(self.derived().identity.session)
+    }
+
     /// A function acts for its owner until the parameters go back to a mark.
     pub fn act_for(&mut self, owner: Oid) {
         self.change(DEFINER.to_owned(), Some(role_value(owner, "")), true);
