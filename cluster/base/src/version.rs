@@ -28,6 +28,8 @@ impl Version {
     pub const EXPIRY_AWAITS: Version = Version(10);
     /// A database notes whether one of its large objects has got a comment.
     pub const LARGE_OBJECT_COMMENTS: Version = Version(10);
+    /// Nodes save their statistics and keep copies of each other's counters. Reports of sessions have their snapshots and query ids.
+    pub const LASTING_STATISTICS: Version = Version(10);
     /// The `ctid` of an updated row has a version.
     pub const VERSIONED_TIDS: Version = Version(10);
     /// A database may map case under the collation `C`, and stem French and Turkish words, as PostgreSQL does.

@@ -122,6 +122,21 @@ impl OtherCode {
         if let Some(sql) = proc.sql.as_deref() {
             return Body::Sql(sql);
         }
+        if crate::cumulative::cells_of(proc.name).next().is_some() {
+            return Body::Session;
+        }
+        match proc.name {
+            "pg_control_checkpoint" => return Body::Session,
+            "pg_stat_get_backend_idset" => {
+                return Body::Sql("SELECT pid FROM pg_catalog.pg_stat_activity");
+            }
+            // No folder holds segments of WAL, and none waits for an archiver.
+            "pg_ls_waldir" | "pg_ls_archive_statusdir" => {
+                return Body::Set(|_, _| crate::set_rows::no_rows());
+            }
+            _ => {}
+        }
+
         let is_known = |from: &Oid| cast::in_catalog(*from, proc.returns).is_some();
 
         let is_newer_cast = matches!(proc.name, "bytea" | "int2" | "int4" | "int8")

@@ -17,6 +17,7 @@ mod catalog;
 pub mod collation;
 mod comparison;
 mod context;
+pub mod cumulative;
 mod datetime;
 mod declare;
 mod enums;

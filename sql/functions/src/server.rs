@@ -18,8 +18,9 @@ fn no(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     Ok(Datum::Bool(false))
 }
 
-fn no_number(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
-    Ok(Datum::Int8(0))
+/// `age(xid)`. Only the session knows which values of the type stand for a time.
+fn age(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+    context.env.catalog_function("age", args).unwrap_or(Ok(Datum::Int4(0)))
 }
 
 fn no_numbers(_: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
@@ -173,10 +174,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::session("pg_current_wal_lsn", &[], PG_LSN),
     Function::session("pg_current_wal_insert_lsn", &[], PG_LSN),
     Function::session("pg_current_wal_flush_lsn", &[], PG_LSN),
-    // Transaction ids do not wrap around: nothing ages.
-    Function::new("age", &[XID], INT4, none).stable(),
+    Function::new("age", &[XID], INT4, age).stable(),
+    // There are no multixacts.
     Function::new("mxid_age", &[XID], INT4, none).stable(),
-    Function::new("pg_stat_get_numscans", &[OID], INT8, no_number).stable(),
     Function::new("pg_safe_snapshot_blocking_pids", &[INT4], INT4_ARRAY, no_numbers).volatile(),
     Function::new("pg_indexam_has_property", &[OID, TEXT], BOOL, method_property).stable(),
     Function::new("row_security_active", &[OID], BOOL, no).stable(),

@@ -1,12 +1,17 @@
 //! Values of columns.
 
-use catalog::{Column, Setting};
+use catalog::{Column, Setting, Table};
 use sql::common::values::vector;
 use std::sync::Arc;
 use types::{Array, Datum, Oid, oid};
 
 /// What a column has in rows that do not set it.
-pub(super) fn empty(column: &Column) -> Datum {
+pub(super) fn empty(table: &Table, column: &Column) -> Datum {
+    // A monitor would take 0 for a measurement.
+    if table.name.starts_with("pg_stat_") || table.name.starts_with("pg_statio_") {
+        return Datum::Null;
+    }
+
     // The catalogs of PostgreSQL mostly have 0 and false where others have NULL.
     match column.ty.oid {
         oid::BOOL => Datum::Bool(false),

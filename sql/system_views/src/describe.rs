@@ -39,6 +39,10 @@ pub(crate) fn call(
         return Some(answer);
     }
 
+    if let ("age", [Datum::Oid(xid)]) = (name, args) {
+        return Some(Ok(Datum::Int4(view.shared.age(*xid))));
+    }
+
     // These are for the code of event triggers.
     if let Some(answer) = events::told(&view.shared, name) {
         return Some(answer);

@@ -27,6 +27,7 @@ mod shape;
 mod sharddb;
 mod size;
 mod source;
+mod statistic;
 mod statistics_text;
 mod trigger;
 mod view_text;

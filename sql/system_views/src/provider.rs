@@ -52,6 +52,15 @@ impl SystemViews for Provider {
         describe::call(view, name, args)
     }
 
+    fn statistic<'a>(
+        &self,
+        view: &'a StatementContext,
+        function: &'a str,
+        object: Option<&'a Datum>,
+    ) -> BoxFuture<'a, SqlResult<Datum>> {
+        Box::pin(crate::statistic::call(view, function, object))
+    }
+
     fn size<'a>(
         &self,
         view: &'a StatementContext,

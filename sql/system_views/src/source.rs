@@ -1,7 +1,7 @@
 //! Where the rows of a relation come from.
 //!
 //! A relation is a file: what its rows are made of (a Rust value each), and how each column follows
-//! from that. Columns that are not listed are false, 0, empty or NULL. Only the columns that a query
+//! from that. Columns that are not listed are false, 0, empty or NULL, and always NULL in statistics. Only the columns that a query
 //! reads are computed. One list has the columns of all versions; an `int4` also does for a `smallint`.
 //!
 //! ```ignore
@@ -146,7 +146,9 @@ impl<I> Relation<I> {
         let cells: Vec<Result<Cell<I>, Datum>> = wanted
             .columns
             .iter()
-            .map(|at| by_position[*at].ok_or_else(|| empty(&wanted.table.columns[*at])))
+            .map(|at| {
+                by_position[*at].ok_or_else(|| empty(wanted.table, &wanted.table.columns[*at]))
+            })
             .collect();
         let value = |item: &I, cell: &Result<Cell<I>, Datum>| match cell {
             Ok(cell) => cell(item, view),

@@ -24,11 +24,11 @@ impl UndoMark {
             happened: _, trigger_depth: _, code_depth: _, script: _, domain_checks: _, borrowed: _,
             // These are caches, counters and hints.
             lent_oids: _, last_uuid_nanos: _, orders: _, has_commit_actions: _, temp_bytes: _,
-            notices_sent: _, sizes: _, has_slots: _,
+            notices_sent: _, sizes: _, shown_ids: _, has_slots: _,
             // No transaction owns these.
             engine: _, database: _, database_name: _, login: _, process_id: _, session_id: _,
             cancel: _, inbox: _, is_replication: _, info: _, is_subscriber: _, is_unattended: _,
-            copy_checkpoint: _, job: _, shadow: _,
+            is_internal: _, copy_checkpoint: _, job: _, shadow: _,
         } = shared;
         #[rustfmt::skip]
         let Transaction {

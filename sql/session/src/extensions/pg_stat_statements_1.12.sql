@@ -6,15 +6,15 @@ CREATE VIEW pg_stat_statements AS SELECT
   0::float8 AS total_plan_time, 0::float8 AS min_plan_time, 0::float8 AS max_plan_time, 0::float8 AS mean_plan_time, 0::float8 AS stddev_plan_time,
   calls, total_ms AS total_exec_time, min_ms AS min_exec_time, max_ms AS max_exec_time, mean_ms AS mean_exec_time,
   stddev_ms AS stddev_exec_time, rows,
-  0::int8 AS shared_blks_hit, 0::int8 AS shared_blks_read, 0::int8 AS shared_blks_dirtied, 0::int8 AS shared_blks_written,
-  0::int8 AS local_blks_hit, 0::int8 AS local_blks_read, 0::int8 AS local_blks_dirtied, 0::int8 AS local_blks_written,
-  0::int8 AS temp_blks_read, 0::int8 AS temp_blks_written,
-  0::float8 AS shared_blk_read_time, 0::float8 AS shared_blk_write_time, 0::float8 AS local_blk_read_time, 0::float8 AS local_blk_write_time,
-  0::float8 AS temp_blk_read_time, 0::float8 AS temp_blk_write_time,
-  0::int8 AS wal_records, 0::int8 AS wal_fpi, 0::numeric AS wal_bytes, 0::int8 AS wal_buffers_full,
+  NULL::int8 AS shared_blks_hit, NULL::int8 AS shared_blks_read, NULL::int8 AS shared_blks_dirtied, NULL::int8 AS shared_blks_written,
+  NULL::int8 AS local_blks_hit, NULL::int8 AS local_blks_read, NULL::int8 AS local_blks_dirtied, NULL::int8 AS local_blks_written,
+  NULL::int8 AS temp_blks_read, NULL::int8 AS temp_blks_written,
+  NULL::float8 AS shared_blk_read_time, NULL::float8 AS shared_blk_write_time, NULL::float8 AS local_blk_read_time, NULL::float8 AS local_blk_write_time,
+  NULL::float8 AS temp_blk_read_time, NULL::float8 AS temp_blk_write_time,
+  NULL::int8 AS wal_records, NULL::int8 AS wal_fpi, NULL::numeric AS wal_bytes, NULL::int8 AS wal_buffers_full,
   0::int8 AS jit_functions, 0::float8 AS jit_generation_time, 0::int8 AS jit_inlining_count, 0::float8 AS jit_inlining_time,
   0::int8 AS jit_optimization_count, 0::float8 AS jit_optimization_time, 0::int8 AS jit_emission_count, 0::float8 AS jit_emission_time,
-  0::int8 AS jit_deform_count, 0::float8 AS jit_deform_time, 0::int8 AS parallel_workers_to_launch, 0::int8 AS parallel_workers_launched,
+  0::int8 AS jit_deform_count, 0::float8 AS jit_deform_time, NULL::int8 AS parallel_workers_to_launch, NULL::int8 AS parallel_workers_launched,
   NULL::timestamptz AS stats_since, NULL::timestamptz AS minmax_stats_since
 FROM sharddb.statements;
 GRANT SELECT ON pg_stat_statements TO PUBLIC;

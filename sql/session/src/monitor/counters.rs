@@ -1,6 +1,7 @@
 //! Cumulative counters of tables, indexes and databases. A session counts for itself, so that none waits for another.
 
-use super::{Answer, Question, gather};
+pub use super::cluster_counters::of_statement;
+
 use crate::state::changed_rows::RowCounts;
 use crate::state::engine::Engine;
 use crate::state::session_state::SessionState;
@@ -10,7 +11,10 @@ use executor::TableUse;
 use plan::physical::Scan;
 use rustc_hash::FxHashMap;
 
-/// Nodes exchange the numbers, so new ones go last.
+/// Object, [`Counter`] and count.
+pub type Entry = (Oid, u8, u64);
+
+/// Nodes exchange and save the numbers, so new ones go last.
 #[derive(Clone, Copy, Debug)]
 pub enum Counter {
     /// Of a table those that read all of it.
@@ -33,13 +37,34 @@ pub enum Counter {
     LastAnalysis,
     /// When the last transaction with a scan began, in microseconds since 2000. Not added up either.
     LastScan,
+    AutoAnalyses,
+    /// Milliseconds since 1970, as are all that follow. None of them is added up.
+    LastAutoAnalysis,
+    /// Of a database, when any of its counters were last reset.
+    LastReset,
+    /// The last reset of the object that this node has taken part in. Of [`NODE`], when it began to count.
+    Epoch,
+}
+
+/// Stands for the node itself in place of an object.
+pub(super) const NODE: Oid = 0;
+
+/// True for the counters that hold a time.
+fn is_time(counter: u8) -> bool {
+    (Counter::LastVacuum as u8..=Counter::Epoch as u8).contains(&counter)
+        && counter != Counter::AutoAnalyses as u8
+}
+
+/// False for the counts of an object that is gone.
+pub(super) fn exists(catalog: &CatalogSnapshot, object: Oid) -> bool {
+    object == NODE || catalog.object(object).is_some() || catalog.index(object).is_some()
 }
 
 /// From this size on, those of objects that are gone are forgotten whenever it has doubled.
 const PRUNED_MIN: usize = 1024;
 
 /// By OID and counter.
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub struct Counters {
     counts: FxHashMap<(Oid, u8), u64>,
     pruned: usize,
@@ -50,28 +75,36 @@ pub struct Counters {
 }
 
 impl Counters {
+    /// Those of a node that begins to count at this time.
+    pub(crate) fn since(millis: u64) -> Counters {
+        Counters::of([(NODE, Counter::Epoch as u8, millis)])
+    }
+
+    pub(super) fn of(entries: impl IntoIterator<Item = Entry>) -> Counters {
+        let mut sum = Counters::default();
+        entries.into_iter().for_each(|entry| sum.add(entry));
+        sum
+    }
+
     pub fn get(&self, object: Oid, counter: Counter) -> u64 {
         self.counts.get(&(object, counter as u8)).copied().unwrap_or(0)
     }
 
-    fn add(&mut self, (object, counter, count): (Oid, u8, u64)) {
+    pub(super) fn add(&mut self, (object, counter, count): Entry) {
         if count > 0 {
             let known = self.counts.entry((object, counter)).or_default();
-            let is_time = (Counter::LastVacuum as u8..=Counter::LastScan as u8).contains(&counter);
-            *known = if is_time { count.max(*known) } else { known.saturating_add(count) };
+            *known = if is_time(counter) { count.max(*known) } else { known.saturating_add(count) };
         }
     }
 
-    fn entries(&self) -> impl Iterator<Item = (Oid, u8, u64)> {
+    fn entries(&self) -> impl Iterator<Item = Entry> {
         self.counts.iter().map(|((object, counter), count)| (*object, *counter, *count))
     }
 
     fn prune(&mut self, engine: &Engine) {
         if self.counts.len() > PRUNED_MIN.max(2 * self.pruned) {
             let catalog: &CatalogSnapshot = &engine.catalog().current();
-            self.counts.retain(|(object, _), _| {
-                catalog.object(*object).is_some() || catalog.index(*object).is_some()
-            });
+            self.counts.retain(|(object, _), _| exists(catalog, *object));
             self.pruned = self.counts.len();
         }
     }
@@ -179,33 +212,34 @@ fn index_of(scan: &Scan) -> Option<Oid> {
     Some(scan.table.index(id)?.oid)
 }
 
-pub(super) fn of_node(engine: &Engine) -> Vec<(Oid, u8, u64)> {
+pub(super) fn of_node(engine: &Engine) -> Vec<Entry> {
     // While this is locked, no session moves its counts there.
     let (ended, mut sum) = (engine.ended_counters.lock(), Counters::default());
     ended.entries().for_each(|entry| sum.add(entry));
-    for session in engine.sessions() {
+    for session in engine.sessions_and_shadows() {
         session.counters.lock().entries().for_each(|entry| sum.add(entry));
     }
     sum.entries().collect()
 }
 
+/// Forgets this node's counts.
 pub(crate) fn reset(engine: &Engine, mut objects: Vec<Oid>) {
     objects.sort_unstable();
     let forget = |counters: &mut Counters| {
-        counters.counts.retain(|(object, _), _| objects.binary_search(object).is_err())
+        counters.counts.retain(|(object, counter), _| {
+            *counter == Counter::Epoch as u8 || objects.binary_search(object).is_err()
+        })
     };
     let mut ended = engine.ended_counters.lock();
     forget(&mut ended);
-    engine.sessions().iter().for_each(|session| forget(&mut session.counters.lock()));
+    engine.sessions_and_shadows().iter().for_each(|session| forget(&mut session.counters.lock()));
 }
 
-/// Those of all nodes.
-pub async fn of_cluster(shared: &SessionState) -> Counters {
-    let mut sum = Counters::default();
-    for (_, answer) in gather(shared, Question::Counters).await {
-        if let Answer::Counters(entries) = answer {
-            entries.into_iter().for_each(|entry| sum.add(entry));
-        }
+/// Takes part in resets of the cluster, each of an object and with its time.
+pub(super) fn reset_at(engine: &Engine, resets: Vec<(Oid, u64)>) {
+    reset(engine, resets.iter().map(|(object, _)| *object).collect());
+    let mut ended = engine.ended_counters.lock();
+    for (object, millis) in resets.into_iter().filter(|(object, _)| *object != NODE) {
+        ended.add((object, Counter::Epoch as u8, millis));
     }
-    sum
 }

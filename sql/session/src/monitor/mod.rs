@@ -1,10 +1,14 @@
 //! What the views of statistics are made of (`docs/monitoring.md`). Each node keeps its own in memory, and a view asks
 //! all of them.
 
+pub mod ages;
+mod cluster_counters;
 pub mod counters;
 pub mod ddl_log;
 pub(crate) mod events;
 pub(crate) mod fingerprint;
+pub(crate) mod gathered;
+pub(crate) mod log;
 pub mod sessions;
 pub mod statements;
 pub mod traces;
@@ -61,6 +65,10 @@ pub enum Question {
     RoundTrips,
     /// `pg_reload_conf()`.
     Reload(Needs<{ Version::RELOAD.0 }>),
+    /// With the time of the reset, in milliseconds since 1970.
+    ResetCountersAt(Needs<{ Version::LASTING_STATISTICS.0 }>, Vec<Oid>, u64),
+    /// Those of a node that stops.
+    KeepCounters(Needs<{ Version::LASTING_STATISTICS.0 }>, NodeId, Vec<counters::Entry>),
 }
 
 /// A node's part.
@@ -68,8 +76,7 @@ pub enum Question {
 pub enum Answer {
     Done,
     Sessions(Vec<SessionReport>),
-    /// Object, [`counters::Counter`] and count.
-    Counters(Vec<(Oid, u8, u64)>),
+    Counters(Vec<counters::Entry>),
     /// And how often rare ones were forgotten.
     Statements(Vec<StatementReport>, u64),
     Sizes(Vec<u64>),
@@ -202,7 +209,15 @@ impl Engine {
                 .iter()
                 .filter(|session| session.secret == Some(secret))
                 .for_each(|session| session.cancel.cancel()),
-            Question::ResetCounters(objects) => counters::reset(self, objects),
+            Question::ResetCounters(objects) => {
+                // Without the time of the reset, nothing shows which counts of a copy are outdated.
+                self.copied_counters.lock().clear();
+                counters::reset(self, objects)
+            }
+            Question::ResetCountersAt(_, objects, millis) => {
+                counters::reset_at(self, objects.into_iter().map(|own| (own, millis)).collect())
+            }
+            Question::KeepCounters(_, node, entries) => self.copy_counters(node, entries.into()),
             Question::ResetStatements(role, database, id) => {
                 self.statement_statistics.reset((role, database, id))
             }
@@ -226,13 +241,15 @@ pub fn gather(shared: &SessionState, question: Question) -> BoxFuture<'_, Vec<(N
     Box::pin(async move {
         let answered = |(node, answer): (NodeId, Option<Answer>)| {
             if answer.is_none() {
-                let message = format!("node {} does not answer, and is left out", node.0);
-                shared.notice(
-                    SqlError::new(sqlstate::WARNING, message).with_severity(Severity::Warning),
-                );
+                warn_left_out(shared, node);
             }
             Some((node, answer?))
         };
         shared.engine.ask(question).await.into_iter().filter_map(answered).collect()
     })
+}
+
+fn warn_left_out(shared: &SessionState, node: NodeId) {
+    let message = format!("node {} does not answer, and is left out", node.0);
+    shared.notice(SqlError::new(sqlstate::WARNING, message).with_severity(Severity::Warning));
 }

@@ -1,19 +1,22 @@
 //! Sessions as all nodes see them, and who keeps whom waiting.
 
-use super::{Answer, Question, gather};
+use super::{Answer, Question, gather, gathered};
 use crate::locks::advisory;
 use crate::state::engine::Engine;
-use crate::state::listed_session::{SessionInfo, has_process_id};
-use crate::state::session_state::SessionState;
+use crate::state::listed_session::{Activity, SessionInfo, has_process_id};
+use crate::state::session_state::{EPOCH_MICROS, SessionState};
 use crate::transaction::info::AwaitedLock;
 use base::codec::Since;
 use base::session_wait::SessionId;
-use base::{NodeId, TxnId};
+use base::{NodeId, Timestamp, TxnId, Version};
 use bincode::{Decode, Encode};
 use catalog::advisory::AdvisoryKey;
 use catalog::{CatalogSnapshot, Oid, TableLock};
+use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// A lock request that takes this long waits for another transaction, not for the network.
@@ -43,6 +46,19 @@ pub struct SessionReport {
     pub locks: Locks,
     /// By COPY with ON_ERROR.
     pub skipped_rows: Since<7, u64>,
+    /// The oldest one that it keeps from garbage collection.
+    pub snapshot: Since<{ Version::LASTING_STATISTICS.0 }, Option<Timestamp>>,
+    /// As in `pg_stat_statements`.
+    pub query_id: Since<{ Version::LASTING_STATISTICS.0 }, Option<i64>>,
+}
+
+/// The sessions of all nodes at one moment.
+#[derive(Debug)]
+pub struct Sessions {
+    pub all: Vec<Arc<SessionReport>>,
+    places: FxHashMap<i32, usize>,
+    pids_by_txn: FxHashMap<TxnId, i32>,
+    pids_by_id: FxHashMap<SessionId, i32>,
 }
 
 /// What a session waits for. Table locks go by their numbers.
@@ -103,7 +119,7 @@ pub(super) async fn reports(engine: &Engine, with_locks: bool) -> Vec<SessionRep
         return sessions.iter().map(|session| report(engine, session)).collect();
     }
 
-    let report = async |session: std::sync::Arc<SessionInfo>| {
+    let report = async |session: Arc<SessionInfo>| {
         let mut report = report(engine, &session);
         report.locks = locks(engine, &session).await;
         report
@@ -113,8 +129,12 @@ pub(super) async fn reports(engine: &Engine, with_locks: bool) -> Vec<SessionRep
 
 fn report(engine: &Engine, session: &SessionInfo) -> SessionReport {
     let (activity, transaction) = (session.activity.lock().clone(), &session.transaction);
+    let tells_all = engine.client().active_version() >= Version::LASTING_STATISTICS;
+    let query_id = session.query_id.load(Ordering::Relaxed);
 
     SessionReport {
+        snapshot: Since(oldest_snapshot(engine, session, &activity).filter(|_| tells_all)),
+        query_id: Since(Some(query_id).filter(|id| *id != 0 && tells_all)),
         id: (engine.node(), session.id),
         pid: session.process_id,
         role: session.role,
@@ -134,6 +154,25 @@ fn report(engine: &Engine, session: &SessionInfo) -> SessionReport {
         application: activity.application_name,
         locks: Locks::default(),
     }
+}
+
+/// Statements and cursors do not publish their snapshots, which would cost each of them time. Theirs are as old as they are.
+fn oldest_snapshot(
+    engine: &Engine,
+    session: &SessionInfo,
+    activity: &Activity,
+) -> Option<Timestamp> {
+    let is_active = activity.state == "active";
+    let kept = activity.snapshot.filter(|_| activity.keeps_snapshot || !is_active);
+    if activity.state == "idle" || kept.is_some() && activity.keeps_snapshot {
+        return kept;
+    }
+
+    let statement = is_active.then(|| activity.query_start_millis as i64 * 1000 - EPOCH_MICROS);
+    // A cursor WITH HOLD of an earlier transaction has stored its rows.
+    let cursor = session.cursors.oldest_since(session.transaction.began());
+    let begun = statement.into_iter().chain(cursor).map(|micros| engine.timestamp_at(micros));
+    begun.chain(kept).min()
 }
 
 pub(crate) fn wait_of(engine: &Engine, session: &SessionInfo) -> Option<Wait> {
@@ -167,8 +206,27 @@ async fn locks(engine: &Engine, session: &SessionInfo) -> Locks {
     }
 }
 
-/// Those of all nodes.
-pub async fn of_cluster(shared: &SessionState, with_locks: bool) -> Vec<SessionReport> {
+/// Those of all nodes for a view. Each statement of a function expects to see what has happened before it.
+pub async fn for_view(shared: &SessionState, with_locks: bool) -> Arc<Sessions> {
+    if shared.code_depth.load(Ordering::Relaxed) > 0 {
+        let mut activity = shared.info.activity.lock();
+        (activity.gathered.sessions, activity.gathered.sessions_with_locks) = (None, None);
+    }
+    of_statement(shared, with_locks).await
+}
+
+/// Those of all nodes, as the statement has [gathered] them.
+pub async fn of_statement(shared: &SessionState, with_locks: bool) -> Arc<Sessions> {
+    let anew = Box::pin(of_cluster(shared, with_locks));
+    if !with_locks {
+        return gathered::once(shared, |kept| &mut kept.sessions, 0, anew).await;
+    }
+    let own_locks = shared.transaction.lock_count();
+    gathered::once(shared, |kept| &mut kept.sessions_with_locks, own_locks, anew).await
+}
+
+/// Those of all nodes now.
+pub(crate) async fn of_cluster(shared: &SessionState, with_locks: bool) -> Sessions {
     let reports = |(_, answer): (NodeId, Answer)| {
         if let Answer::Sessions(reports) = answer { reports } else { Vec::new() }
     };
@@ -186,7 +244,13 @@ pub async fn of_cluster(shared: &SessionState, with_locks: bool) -> Vec<SessionR
             session.absorb(shadow);
         }
     }
-    sessions
+
+    Sessions {
+        places: sessions.iter().enumerate().map(|(place, own)| (own.pid, place)).collect(),
+        pids_by_txn: sessions.iter().filter_map(|own| Some((own.txn?, own.pid))).collect(),
+        pids_by_id: sessions.iter().map(|own| (own.id, own.pid)).collect(),
+        all: sessions.into_iter().map(Arc::new).collect(),
+    }
 }
 
 impl SessionReport {
@@ -194,31 +258,37 @@ impl SessionReport {
         if self.state == "active" {
             (self.query, self.txn, self.wait) =
                 (shadow.query, shadow.txn.or(self.txn), shadow.wait);
+            self.query_id = shadow.query_id;
             shadow.locks.tables.retain(|table| !self.locks.tables.contains(table));
             self.locks.tables.extend(shadow.locks.tables);
             self.locks.behind_txns.extend(shadow.locks.behind_txns);
         }
     }
+}
 
-    /// The process ids of the sessions that it waits for, sorted. One that is not listed is 0, as a prepared
+impl Sessions {
+    pub fn with_pid(&self, pid: i64) -> Option<&Arc<SessionReport>> {
+        Some(&self.all[*self.places.get(&pid.try_into().ok()?)?])
+    }
+
+    pub fn with_txn(&self, txn: TxnId) -> Option<&Arc<SessionReport>> {
+        self.with_pid((*self.pids_by_txn.get(&txn)?).into())
+    }
+
+    /// The process ids of the sessions that one waits for, sorted. One that is not listed is 0, as a prepared
     /// transaction is in PostgreSQL.
-    pub fn blockers(&self, all: &[SessionReport], catalog: &CatalogSnapshot) -> Vec<i32> {
-        let pid = |is_meant: &dyn Fn(&&SessionReport) -> bool| {
-            all.iter().find(is_meant).map_or(0, |other| other.pid)
-        };
-        let mut pids: Vec<i32> = self
-            .locks
-            .behind_txns
-            .iter()
-            .map(|txn| pid(&|other| other.txn == Some(*txn)))
-            .collect();
+    pub fn blockers(&self, waiter: &SessionReport, catalog: &CatalogSnapshot) -> Vec<i32> {
+        let pid = |owner: SessionId| self.pids_by_id.get(&owner).copied().unwrap_or(0);
+        let txns = waiter.locks.behind_txns.iter();
+        let mut pids: Vec<i32> =
+            txns.map(|txn| self.with_txn(*txn).map_or(0, |other| other.pid)).collect();
         let conflicts = |wanted, held| {
             TableLock::of_number(wanted)
                 .zip(TableLock::of_number(held))
                 .is_some_and(|(wanted, held)| wanted.conflicts(held))
         };
 
-        match (self.locks.behind_session, self.wait) {
+        match (waiter.locks.behind_session, waiter.wait) {
             // A waiter notices only at its next look that a fence is gone.
             (Some(owner), Some(Wait::Table(table, lock))) => {
                 let mut fences = catalog.fences().get(&table).into_iter().flatten();
@@ -226,19 +296,19 @@ impl SessionReport {
                     (fence.owner.node, fence.owner.session) == owner
                         && conflicts(lock, fence.lock.number())
                 });
-                pids.extend(holds.then(|| pid(&|other| other.id == owner)));
+                pids.extend(holds.then(|| pid(owner)));
             }
-            (Some(owner), _) => pids.push(pid(&|other| other.id == owner)),
+            (Some(owner), _) => pids.push(pid(owner)),
             (None, Some(Wait::Table(table, lock))) => {
-                let is_in_the_way = |other: &&SessionReport| {
-                    other.id != self.id
+                let is_in_the_way = |other: &&Arc<SessionReport>| {
+                    other.id != waiter.id
                         && other
                             .locks
                             .tables
                             .iter()
                             .any(|(used, held)| *used == table && conflicts(lock, *held))
                 };
-                pids.extend(all.iter().filter(is_in_the_way).map(|other| other.pid));
+                pids.extend(self.all.iter().filter(is_in_the_way).map(|other| other.pid));
             }
             _ => {}
         }

@@ -7,8 +7,9 @@ pub use outcomes::Outcomes;
 
 use super::fingerprint::TEXT_BYTES_MAX;
 use super::{Answer, Fingerprint, Question, gather};
+use crate::state::engine::Engine;
 use crate::state::session_state::SessionState;
-use base::codec::Since;
+use base::codec::{CodecError, Since, from_message, to_message};
 use base::{ReadCounts, Striped};
 use bincode::{Decode, Encode};
 use catalog::Oid;
@@ -162,6 +163,8 @@ struct Known {
     /// The recent intervals in which it has run, by their numbers.
     intervals: Vec<(u64, StatementReport)>,
     last_call: u64,
+    /// It is from before a restart, and has not run since.
+    is_restored: bool,
 }
 
 impl Known {
@@ -250,16 +253,21 @@ impl StatementStatistics {
             self.evictions.fetch_add(1, Ordering::Relaxed);
         }
 
-        let first = || {
-            let sample = sample
+        let sample = || {
+            sample
                 .filter(|text| text.len() <= TEXT_BYTES_MAX && !has_secret(text))
-                .map(str::to_owned);
+                .map(str::to_owned)
+        };
+        let first = || {
             let text = fingerprint.text.clone();
-            let all = StatementReport { key, text, sample, ..StatementReport::default() };
+            let all = StatementReport { key, text, sample: sample(), ..StatementReport::default() };
             Known { all, ..Known::default() }
         };
         let number = part.calls;
         let known = part.known.entry(key).or_insert_with(first);
+        if std::mem::take(&mut known.is_restored) {
+            known.all.sample = sample();
+        }
         known.update(self.interval.load(Ordering::Relaxed), |own| own.count(call));
         known.last_call = number;
     }
@@ -308,6 +316,36 @@ impl StatementStatistics {
         let mut recent: Vec<_> = self.recent.iter().map(Mutex::lock).collect();
         recent.iter_mut().for_each(|recent| self.add_recent(recent));
         self.parts.iter().for_each(|part| part.lock().known.retain(|key, _| !is_meant(key)));
+    }
+}
+
+impl Engine {
+    /// What [`Engine::restore_statements`] reads. Samples are left out: their constants may be values of any table.
+    pub fn statements_to_save(&self) -> Vec<u8> {
+        let statistics = &self.statement_statistics;
+        statistics.flush();
+
+        let mut reports = Vec::new();
+        for part in &statistics.parts {
+            let report = |known: &Known| StatementReport { sample: None, ..known.all.clone() };
+            reports.extend(part.lock().known.values().map(report));
+        }
+        to_message(&(reports, statistics.evictions.load(Ordering::Relaxed)))
+    }
+
+    /// Precedes the first session.
+    pub fn restore_statements(&self, saved: &[u8]) -> Result<(), CodecError> {
+        let (reports, evictions): (Vec<StatementReport>, u64) = from_message(saved)?;
+        let statistics = &self.statement_statistics;
+        statistics.evictions.store(evictions, Ordering::Relaxed);
+
+        for all in reports {
+            let mut part = statistics.part(all.key).lock();
+            part.calls += 1;
+            let known = Known { all, last_call: part.calls, is_restored: true, ..Known::default() };
+            part.known.insert(known.all.key, known);
+        }
+        Ok(())
     }
 }
 

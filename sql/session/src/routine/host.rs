@@ -216,8 +216,7 @@ impl Host for StatementContext {
 
     fn log_plan(&self, level: types::Severity, micros: i64, plan: &str) {
         let (shared, millis) = (&self.shared, micros as f64 / 1000.0);
-        let user = self.catalog.role(shared.login).map(|role| role.name.as_str());
-        tracing::info!(target: "query", pid = shared.process_id, user, database = shared.database_name, plan, "duration: {millis:.3} ms");
+        crate::monitor::log::session_line!(shared, plan, "duration: {:.3} ms", millis);
 
         let message = format!("duration: {millis:.3} ms  plan:\n{plan}");
         shared.notice(

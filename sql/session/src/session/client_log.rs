@@ -1,9 +1,10 @@
-//! What the log learns of logins and of failed statements.
+//! What the log learns of logins, logouts and failed statements.
 
 use super::Session;
-use super::measured::{cut, user_of};
+use super::measured::cut;
 use crate::audit::redact;
 use crate::common::api::ConnectParams;
+use crate::monitor::log::session_line;
 use crate::state::guc::parse_bool;
 use types::{SqlError, sqlstate};
 
@@ -28,16 +29,28 @@ pub(super) fn log_refusal(params: &ConnectParams, error: &SqlError) {
 }
 
 impl Session {
-    /// `log_connections`.
+    fn logs(&self, parameter: &str) -> bool {
+        self.shared.guc.lock().get(parameter).and_then(parse_bool) == Some(true)
+    }
+
     pub(super) fn log_connection(&self) {
-        let (shared, guc) = (&self.shared, self.shared.guc.lock());
-        if guc.get("log_connections").and_then(parse_bool) != Some(true) {
+        if self.logs("log_connections") {
+            let system_user = self.shared.guc.lock().system_user().map(str::to_owned);
+            let tls = self.info.tls.is_some();
+            session_line!(&self.shared, system_user, tls, "connection authorized");
+        }
+    }
+
+    pub(super) fn log_disconnection(&self) {
+        // The server's own sessions have no configuration to follow.
+        if self.configuration.is_none() || !self.logs("log_disconnections") {
             return;
         }
 
-        let client = self.info.connection.map(|[client, _]| client.to_string());
-        let (system_user, application) = (guc.system_user(), guc.get("application_name"));
-        tracing::info!(target: "query", pid = shared.process_id, user = user_of(shared), system_user, database = shared.database_name, client, application, tls = self.info.tls.is_some(), "connection authorized");
+        let millis = self.clock().wall_millis().saturating_sub(self.info.started_millis);
+        let (minutes, seconds) = (millis / 60_000, (millis % 60_000) as f64 / 1000.0);
+        let time = format!("{}:{:02}:{seconds:06.3}", minutes / 60, minutes % 60);
+        session_line!(&self.shared, "disconnection: session time: {}", time);
     }
 
     /// Logs an error that the client gets, as `log_min_messages` and `log_min_error_statement` say.
@@ -62,8 +75,13 @@ impl Session {
         // The message may quote the secret.
         let is_shown = !redacted.has_secret() || error.code == sqlstate::INSUFFICIENT_PRIVILEGE;
         let message = redact(&error.message).text;
-        let (shared, message) = (&self.shared, is_shown.then(|| cut(&message)));
-        let client = self.info.connection.map(|[client, _]| client.to_string());
-        tracing::info!(target: "query", pid = shared.process_id, user = user_of(shared), database = shared.database_name, client, code = error.code.0, error = message, statement, "a statement has failed");
+        let message = is_shown.then(|| cut(&message));
+        session_line!(
+            &self.shared,
+            code = error.code.0,
+            error = message,
+            statement,
+            "a statement has failed"
+        );
     }
 }

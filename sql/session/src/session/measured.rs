@@ -1,26 +1,23 @@
 //! What `pg_stat_statements`, the log and traces learn of a statement.
 
-use super::Session;
+use super::{Session, lock_log};
 use crate::audit::{Scope, redact};
 use crate::common::sink::RowSink;
 use crate::execute::job::Output;
 use crate::monitor::counters::Counter;
 use crate::monitor::ddl_log::DdlEntry;
 use crate::monitor::fingerprint::Fingerprint;
-use crate::monitor::sessions::{self, Wait};
+use crate::monitor::log::session_line;
 use crate::monitor::statements::Measurement;
-use crate::monitor::statements::redaction::redacted;
 use crate::monitor::traces::{Span, Traced};
 use crate::prepare::classify::Class;
 use crate::prepare::prepared::{SharedStatement, Statement};
 use crate::state::guc::{Identity, LogStatement, Logging};
-use crate::state::session_state::SessionState;
 use base::MonoTime;
-use futures::future::{Either, select};
 use grammar::ast::{self, Statement as Ast};
-use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use txn::Costs;
 use types::{Datum, SqlError, SqlResult, SqlType, sqlstate};
@@ -34,6 +31,8 @@ pub(super) struct Begun {
     logging: Logging,
     /// Its parameters are constants that were taken out of the client's text.
     is_simple: bool,
+    /// `log_statement` has written its text.
+    is_logged: bool,
     role: catalog::Oid,
     audit: Option<Scope>,
     pub(super) costs: Costs,
@@ -50,10 +49,7 @@ impl Session {
         sink: &mut dyn RowSink,
     ) -> SqlResult<()> {
         let mut begun = self.begin_measuring(statement, params, output.announce);
-        let watch = begun
-            .logging
-            .lock_waits
-            .map(|after| Box::pin(log_lock_waits(self.shared.clone(), after)));
+        let watch = begun.logging.lock_waits.map(|after| (self.shared.clone(), after));
         let result = {
             let requests = self.shared.info.transaction.rows.clone();
             let work = pin!(self.run_unmeasured(statement, params, output, alone, sink));
@@ -61,9 +57,7 @@ impl Session {
             let work = pin!(begun.costs.measure(work));
             match watch {
                 None => work.await,
-                Some(watch) => match select(work, watch).await {
-                    Either::Left((result, _)) => result,
-                },
+                Some((shared, after)) => lock_log::watch(shared, after, work).await,
             }
         };
 
@@ -80,23 +74,27 @@ impl Session {
         let Identity { current: role, is_audited, .. } = self.shared.identity();
         let audit = if is_audited { self.begin_audit(statement) } else { None };
         let logging = self.shared.guc.lock().derived().logging;
-        let begun = Begun {
+        let mut begun = Begun {
             at: self.clock().now(),
             logging,
             is_simple,
+            is_logged: false,
             role,
             audit,
             costs: Costs::default(),
         };
         self.rows = 0;
+        if !self.info.is_untracked && !statement.is_empty() {
+            self.info.query_id.store(statement.fingerprint().id, Ordering::Relaxed);
+        }
 
-        let is_logged = match logging.statement {
+        begun.is_logged = match logging.statement {
             LogStatement::None => false,
             LogStatement::Ddl => statement.class == Class::Ddl,
             LogStatement::Mod => self.modifies(statement),
             LogStatement::All => true,
         };
-        if is_logged {
+        if begun.is_logged {
             self.log("statement", &begun, statement, params);
         }
         begun
@@ -143,7 +141,11 @@ impl Session {
         // A statement that is cancelled for its slowness is the one that is looked for.
         let millis = took.as_secs_f64() * 1000.0;
         if begun.logging.min_duration.is_some_and(|limit| took >= limit) {
-            self.log(&format!("duration: {millis:.3} ms"), &begun, statement, params);
+            match begun.is_logged {
+                // Whoever reads the log would count the statement twice.
+                true => session_line!(&self.shared, "duration: {:.3} ms", millis),
+                false => self.log(&format!("duration: {millis:.3} ms"), &begun, statement, params),
+            }
         }
         if !self.info.is_untracked && !statement.is_empty() {
             let failure = error.map(|error| error.code.0);
@@ -259,51 +261,14 @@ impl Session {
             }
         };
         let numbered = (1..).zip(params.iter().zip(statement.param_types()));
-        let parameters = numbered.map(shown).collect::<Vec<_>>().join(", ");
+        let assigned = numbered.map(|param| format!("${} = {}", param.0, shown(param)));
+        let parameters = assigned.collect::<Vec<_>>().join(", ");
 
-        let (user, parameters) =
-            (user_of(&self.shared), Some(cut(&parameters)).filter(|text| !text.is_empty()));
-        tracing::info!(target: "query", pid = self.info.process_id, user, database = self.shared.database_name, statement = cut(&redacted.text), parameters, "{message}");
+        let parameters = Some(cut(&parameters)).filter(|text| !text.is_empty());
+        session_line!(&self.shared, statement = cut(&redacted.text), parameters, "{}", message);
     }
 }
 
 pub(super) fn cut(text: &str) -> &str {
     &text[..text.floor_char_boundary(LOGGED_BYTES_MAX)]
-}
-
-pub(super) fn user_of(shared: &SessionState) -> Option<String> {
-    shared.engine.catalog().current().role(shared.login).map(|role| role.name.clone())
-}
-
-/// Logs each wait that is seen to last, once.
-async fn log_lock_waits(shared: Arc<SessionState>, after: Duration) -> Infallible {
-    let (engine, mut since, mut is_logged) = (&shared.engine, None, false);
-    loop {
-        engine.clock().sleep(after / 4).await;
-        let Some(wait) = sessions::wait_of(engine, &shared.info) else {
-            (since, is_logged) = (None, false);
-            continue;
-        };
-        let waited = engine.clock().now().since(*since.get_or_insert(engine.clock().now()));
-        if is_logged || waited + after / 4 < after {
-            continue;
-        }
-
-        let all = sessions::of_cluster(&shared, true).await;
-        let (pid, catalog) = (shared.process_id, engine.catalog().current());
-        let blockers = all
-            .iter()
-            .find(|own| own.pid == pid)
-            .map(|own| own.blockers(&all, &catalog))
-            .unwrap_or_default();
-        let lock = match wait {
-            Wait::Request => continue,
-            Wait::Row => "a row".to_owned(),
-            Wait::Table(table, _) => format!("relation {table}"),
-            Wait::Advisory(..) => "an advisory lock".to_owned(),
-        };
-        let statement = redacted(shared.info.activity.lock().shown_query());
-        tracing::info!(target: "query", pid, user = user_of(&shared), ?blockers, statement, "still waiting for {lock} after {} ms", after.as_millis());
-        is_logged = true;
-    }
 }

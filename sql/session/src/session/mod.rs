@@ -77,6 +77,7 @@ mod first_password;
 pub(crate) mod function_call;
 pub(crate) mod gateway;
 mod job_session;
+mod lock_log;
 mod login;
 mod measured;
 mod named_statements;
@@ -244,6 +245,7 @@ impl Session {
     #[inline(never)]
     pub fn close(mut self) -> BoxFuture<'static, ()> {
         Box::pin(async move {
+            self.log_disconnection();
             self.shared.cancel.begin_close();
             self.shared.portals.retain(|_| false);
             self.roll_back_open().await;

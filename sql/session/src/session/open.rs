@@ -101,7 +101,9 @@ impl Engine {
         for name in INHERITED {
             guc.set_initial(name, usual.get(name).unwrap_or_default())?;
         }
-        Session::start(self.clone(), &catalog, (role, database), params, guc)
+        let session = Session::start(self.clone(), &catalog, (role, database), params, guc)?;
+        session.shared.is_internal.store(true, Ordering::Relaxed);
+        Ok(session)
     }
 }
 

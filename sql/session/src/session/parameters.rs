@@ -224,8 +224,20 @@ impl Session {
 impl Session {
     /// Tells the session what SHOW says of the server and of the client's socket.
     pub fn describe_connection(&self, server: &[(&str, String)], system: TcpSettings) {
+        const PG_READ_ALL_SETTINGS: catalog::Oid = 3374;
+        let sees_files = self.view.of_role(self.shared.login).current().has(PG_READ_ALL_SETTINGS);
+        let is_told = |(name, value): &&(&str, String)| match *name {
+            "data_directory" => sees_files,
+            // Each delegated transaction carries the values that are stored.
+            "log_line_prefix" => {
+                guc::parameter(name).is_some_and(|own| own.default != value.as_str())
+            }
+            _ => true,
+        };
+        let told: Vec<_> = server.iter().filter(is_told).cloned().collect();
+
         let mut guc = self.shared.guc.lock();
-        guc.store_all_initial(server);
+        guc.store_all_initial(&told);
         guc.system_tcp = system;
     }
 

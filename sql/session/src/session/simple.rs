@@ -306,16 +306,26 @@ impl Session {
         activity.query = text.clone();
         activity.query_start_millis = self.clock().wall_millis();
         activity.state_change_millis = activity.query_start_millis;
+        self.info.query_id.store(0, Ordering::Relaxed);
     }
 
     pub(super) fn end_activity(&self) {
         self.shared.cursors.runs_unnamed.store(false, Ordering::Relaxed);
-        let state = match self.state {
-            State::Idle | State::Implicit(_) => "idle",
-            State::Block(_) => "idle in transaction",
-            State::Failed(_) => "idle in transaction (aborted)",
+        let (state, open) = match &self.state {
+            State::Idle => ("idle", None),
+            State::Implicit(open) => ("idle", Some(&**open)),
+            State::Block(open) => ("idle in transaction", Some(&**open)),
+            State::Failed(failed) => ("idle in transaction (aborted)", failed.transaction()),
         };
-        self.info.activity.lock().end(state, self.clock().wall_millis());
+
+        let mut activity = self.info.activity.lock();
+        activity.end(state, self.clock().wall_millis());
+        // A transaction that is on its way back to a savepoint still has its snapshot.
+        if !matches!(&self.state, State::Failed(failed) if failed.is_undoing()) {
+            activity.snapshot = open.and_then(|open| open.txn.snapshot_ts());
+            activity.keeps_snapshot =
+                open.is_some_and(|open| open.txn.isolation() != txn::Isolation::ReadCommitted);
+        }
     }
 }
 

@@ -49,7 +49,7 @@ pub(crate) struct ChangedRows {
     next_review: Mutex<MonoTime>,
 }
 
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct RowCounts {
     /// Rows that were inserted, updated or deleted.
     pub changed: u64,

@@ -81,6 +81,8 @@ pub struct Engine {
     pub(crate) nodes: OnceLock<Arc<dyn Nodes>>,
     /// Those of the sessions that have ended.
     pub(crate) ended_counters: Mutex<counters::Counters>,
+    /// The last known counters of other nodes.
+    pub(crate) copied_counters: Mutex<BTreeMap<NodeId, Arc<[counters::Entry]>>>,
     pub(crate) statement_statistics: StatementStatistics,
     pub(crate) ddl_log: DdlLog,
     pub delegation: Delegation,
@@ -144,7 +146,8 @@ impl Engine {
             sort_peers: OnceLock::new(),
             cleanup_pause: OnceLock::new(),
             nodes: OnceLock::new(),
-            ended_counters: Mutex::default(),
+            ended_counters: Mutex::new(counters::Counters::since(started_millis)),
+            copied_counters: Mutex::default(),
             statement_statistics: StatementStatistics::default(),
             ddl_log: DdlLog::default(),
             publishers: OnceLock::new(),

@@ -34,6 +34,11 @@ pub(crate) struct Listing {
 }
 
 impl ListedCursors {
+    /// When the oldest one was opened that is not older than this time.
+    pub(crate) fn oldest_since(&self, time: i64) -> Option<i64> {
+        self.cursors.lock().values().map(|cursor| cursor.created).filter(|own| *own >= time).min()
+    }
+
     /// Lists a cursor as long as the answer is kept.
     pub(crate) fn add(self: &Arc<Self>, number: u64, cursor: ListedCursor) -> Listing {
         let listing = Listing { list: self.clone(), number, cursor: Arc::new(cursor) };

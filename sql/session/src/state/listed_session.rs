@@ -1,20 +1,22 @@
 //! What others can see of a session: `pg_stat_activity` and cancel requests find it here.
 
 use super::engine::Engine;
+use super::listed_cursors::ListedCursors;
 use crate::common::api::{ConnectParams, TlsInfo};
 use crate::delegation::message::Principal;
 use crate::monitor::counters::Counters;
+use crate::monitor::gathered::Gathered;
 use crate::monitor::sessions::Progress;
 use crate::transaction::info::TransactionInfo;
 use crate::transaction::shared_snapshot::Exports;
-use base::NodeId;
 use base::layout::FIRST_USER_OID;
+use base::{NodeId, Timestamp};
 use bytestring::ByteString;
 use catalog::{CatalogSnapshot, Oid};
 use parking_lot::Mutex;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 /// Bytes of a statement that others see: `track_activity_query_size`.
 const QUERY_BYTES: usize = 1024;
@@ -44,6 +46,9 @@ pub struct SessionInfo {
     pub(crate) is_shadow: bool,
     pub(crate) counters: Mutex<Counters>,
     pub(crate) exports: Mutex<Exports>,
+    pub(crate) cursors: Arc<ListedCursors>,
+    /// That of its running or last statement; 0 until that is known.
+    pub(crate) query_id: AtomicI64,
     /// The role that has logged in. It may get another name meanwhile.
     pub role: Oid,
     pub database: Oid,
@@ -60,12 +65,15 @@ impl SessionInfo {
     pub(crate) fn of_shadow(engine: &Engine, principal: Principal) -> SessionInfo {
         SessionInfo {
             id: engine.next_session.fetch_add(1, Ordering::Relaxed),
+            // Views show a shadow as the session for which it works.
             process_id: principal.process_id,
             secret: None,
             is_untracked: false,
             is_shadow: true,
             counters: Mutex::default(),
             exports: Mutex::default(),
+            cursors: Arc::default(),
+            query_id: AtomicI64::new(0),
             role: principal.login,
             database: principal.database,
             started_millis: engine.clock.wall_millis(),
@@ -91,6 +99,11 @@ pub struct Activity {
     pub progress: Option<Progress>,
     /// By COPY with ON_ERROR.
     pub skipped_rows: u64,
+    /// The snapshot that its transaction has kept since the last statement.
+    pub(crate) snapshot: Option<Timestamp>,
+    /// The next statement reads at that snapshot too.
+    pub(crate) keeps_snapshot: bool,
+    pub(crate) gathered: Gathered,
 }
 
 impl Activity {
@@ -102,7 +115,7 @@ impl Activity {
     /// The session waits for its client. Long texts go, the begin of them stays.
     pub(crate) fn end(&mut self, state: &'static str, now_millis: u64) {
         (self.state, self.state_change_millis, self.progress) = (state, now_millis, None);
-        self.skipped_rows = 0;
+        (self.skipped_rows, self.gathered) = (0, Gathered::default());
         if self.query.len() > QUERY_BYTES {
             self.query = self.shown_query().into();
         }
@@ -173,6 +186,8 @@ impl Engine {
             is_shadow: false,
             counters: Mutex::default(),
             exports: Mutex::default(),
+            cursors: Arc::default(),
+            query_id: AtomicI64::new(0),
             role,
             database,
             started_millis: self.clock.wall_millis(),

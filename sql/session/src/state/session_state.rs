@@ -34,7 +34,7 @@ use types::{Datum, Drafts, Settings, SqlError, SqlResult};
 pub(crate) const PAUSING_DEPTH_MAX: u32 = 8;
 
 /// Microseconds between 1970 and 2000.
-pub(super) const EPOCH_MICROS: i64 = 946_684_800_000_000;
+pub(crate) const EPOCH_MICROS: i64 = 946_684_800_000_000;
 
 /// The shared part of a session. New state that outlives a transaction must go with delegated ones, or keep them at their gateway.
 pub struct SessionState {
@@ -105,6 +105,9 @@ pub struct SessionState {
     pub(crate) notices_sent: AtomicUsize,
     /// The bytes of indexes, as the statement of this time has found them.
     pub sizes: Mutex<(i64, Sizes)>,
+    pub(crate) shown_ids: Mutex<crate::monitor::ages::ShownIds>,
+    /// The server has opened it for its own work, such as an automatic ANALYZE.
+    pub(crate) is_internal: AtomicBool,
     /// It has made temporary replication slots.
     pub(crate) has_slots: AtomicBool,
     /// It applies the changes of a subscription.
@@ -345,7 +348,7 @@ impl SessionState {
             last_uuid_nanos: Mutex::new(i64::MIN),
             statements: Mutex::default(),
             former_statements: Mutex::default(),
-            cursors: Arc::default(),
+            cursors: info.cursors.clone(),
             happened: Mutex::default(),
             modes: Mutex::default(),
             portals: Portals::default(),
@@ -368,6 +371,8 @@ impl SessionState {
             info: info.clone(),
             notices_sent: Default::default(),
             sizes: Mutex::default(),
+            shown_ids: Mutex::default(),
+            is_internal: AtomicBool::default(),
             has_slots: AtomicBool::new(false),
             is_subscriber: AtomicBool::default(),
             script: Mutex::default(),
@@ -396,7 +401,7 @@ impl SessionState {
         }
 
         let state = SessionState::new(self.engine.clone(), database, role.oid, &self.info, guc);
-        Ok(Arc::new(SessionState { drafts: self.drafts.clone(), ..state }))
+        Ok(Arc::new(SessionState { drafts: self.drafts.clone(), cursors: Arc::default(), ..state }))
     }
 
     /// Whether the statement should let others run first. Deep in calls it goes on: after a pause all

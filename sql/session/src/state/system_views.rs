@@ -30,6 +30,14 @@ pub trait SystemViews: Sync {
     fn call(&self, view: &StatementContext, name: &str, args: &[Datum])
     -> Option<SqlResult<Datum>>;
 
+    /// Calls a function such as `pg_stat_get_numscans`.
+    fn statistic<'a>(
+        &self,
+        view: &'a StatementContext,
+        function: &'a str,
+        object: Option<&'a Datum>,
+    ) -> BoxFuture<'a, SqlResult<Datum>>;
+
     /// Calls a function such as `pg_relation_size`.
     fn size<'a>(
         &self,

@@ -14,6 +14,15 @@ pub(crate) enum Failed {
 }
 
 impl Failed {
+    /// The transaction, if it stands at its last savepoint now.
+    pub(crate) fn transaction(&self) -> Option<&Transaction> {
+        if let Failed::AtSavepoint(open) = self { Some(open) } else { None }
+    }
+
+    pub(crate) fn is_undoing(&self) -> bool {
+        matches!(self, Failed::Undoing(_))
+    }
+
     /// The transaction at its last savepoint, if it has one.
     pub(crate) async fn into_transaction(self) -> Option<Box<Transaction>> {
         match self {

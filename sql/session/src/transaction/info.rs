@@ -54,6 +54,12 @@ impl TransactionInfo {
         self.tables.lock().clone()
     }
 
+    /// How many table locks and advisory locks the session holds.
+    pub(crate) fn lock_count(&self) -> usize {
+        let tables = self.tables.lock().len();
+        tables + self.advisory.lock().held().len()
+    }
+
     /// What the session waits for.
     pub(crate) fn awaited(&self) -> Option<AwaitedLock> {
         *self.waits_for.lock()

@@ -60,11 +60,15 @@ pub(super) async fn run_vacuum(
 
     if analyze {
         reset_changes(shared, &tables);
+        let (count, time) = match shared.is_internal.load(std::sync::atomic::Ordering::Relaxed) {
+            true => (Counter::AutoAnalyses, Counter::LastAutoAnalysis),
+            false => (Counter::Analyses, Counter::LastAnalysis),
+        };
         for table in &tables {
             analyze_table(shared, tx, &view, table).await?;
             shared.count(&[
-                (table.oid, Counter::Analyses, 1),
-                (table.oid, Counter::LastAnalysis, shared.engine.clock().wall_millis()),
+                (table.oid, count, 1),
+                (table.oid, time, shared.engine.clock().wall_millis()),
             ]);
         }
 

@@ -63,9 +63,11 @@ mod pg_shdescription;
 pub(super) mod pg_stat_activity;
 mod pg_stat_all_indexes;
 mod pg_stat_all_tables;
+mod pg_stat_archiver;
 mod pg_stat_bgwriter;
 mod pg_stat_checkpointer;
 mod pg_stat_database;
+mod pg_stat_database_conflicts;
 mod pg_stat_gssapi;
 mod pg_stat_io;
 mod pg_stat_progress_copy;
@@ -80,6 +82,8 @@ mod pg_stat_user_indexes;
 mod pg_stat_user_tables;
 mod pg_stat_wal;
 mod pg_statio_all_tables;
+mod pg_statio_indexes;
+mod pg_statio_sequences;
 mod pg_statio_user_tables;
 mod pg_statistic_ext;
 mod pg_statistic_ext_data;
@@ -171,15 +175,21 @@ pub(super) const SOURCES: &[&dyn Source] = &[
     &pg_stat_activity::SOURCE,
     &pg_stat_all_indexes::SOURCE,
     &pg_stat_all_tables::SOURCE,
+    &pg_stat_archiver::SOURCE,
     &pg_stat_bgwriter::SOURCE,
     &pg_stat_checkpointer::SOURCE,
     &pg_stat_database::SOURCE,
+    &pg_stat_database_conflicts::SOURCE,
     &pg_stat_gssapi::SOURCE,
     &pg_stat_io::SOURCE,
     &pg_stat_ssl::SOURCE,
     &pg_stat_user_indexes::SOURCE,
     &pg_stat_user_tables::SOURCE,
     &pg_statio_all_tables::SOURCE,
+    &pg_statio_indexes::ALL,
+    &pg_statio_indexes::OF_USERS,
+    &pg_statio_sequences::ALL,
+    &pg_statio_sequences::OF_USERS,
     &pg_statio_user_tables::SOURCE,
     &pg_statistic_ext::SOURCE,
     &pg_statistic_ext_data::SOURCE,

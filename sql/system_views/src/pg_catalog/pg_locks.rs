@@ -4,12 +4,13 @@
 //! A session that waits for a row waits for the end of the transaction that has locked it: as in
 //! PostgreSQL, both have a row with that transaction's number.
 
+use super::pg_stat_activity::{transaction_start, xid};
 use crate::cell::{id, int2, int4, opt_text, text, yes};
 use crate::source::{Items, ScanRequest, source};
 use base::{BoxFuture, TxnId};
 use catalog::advisory::AdvisoryKey;
 use catalog::{Oid, Relation, TableLock};
-use sql::monitor::sessions::{self, SessionReport, Wait};
+use sql::monitor::sessions::{self, SessionReport, Sessions, Wait};
 use sql::resolve::statement_context::StatementContext;
 use types::{Datum, SqlResult};
 
@@ -18,8 +19,8 @@ enum Target {
     Table(Oid),
     /// Something that is no relation, by its catalog and OID.
     Object(Oid, Oid),
-    /// The end of a transaction.
-    Transaction(TxnId),
+    /// The end of a transaction, with its start if a session runs it.
+    Transaction(TxnId, Option<i64>),
     /// A transaction that may not have written anything: PostgreSQL numbers those apart.
     Virtual,
     Advisory(AdvisoryKey),
@@ -40,7 +41,7 @@ source! {
         locktype => text(match lock.target {
             Target::Table(_) => "relation",
             Target::Object(..) => "object",
-            Target::Transaction(_) => "transactionid",
+            Target::Transaction(..) => "transactionid",
             Target::Virtual => "virtualxid",
             Target::Advisory(_) => "advisory",
         }),
@@ -56,7 +57,8 @@ source! {
         tuple => Datum::Null,
         virtualxid => opt_text(matches!(lock.target, Target::Virtual).then(|| lock.virtual_id())),
         transactionid => match lock.target {
-            Target::Transaction(txn) => id(txn.unique() as u32),
+            Target::Transaction(txn, Some(started)) => xid(view, txn, started),
+            Target::Transaction(txn, None) => id(txn.unique() as u32),
             _ => Datum::Null,
         },
         classid => lock.address().map_or(Datum::Null, |(class, _, _)| id(class)),
@@ -91,20 +93,26 @@ impl Lock {
 
 fn locks<'a>(
     view: &'a StatementContext,
-    _: &ScanRequest<'_>,
+    wanted: &ScanRequest<'_>,
 ) -> BoxFuture<'a, SqlResult<Vec<Lock>>> {
+    // Relations of the catalog need no locks. But in PostgreSQL a reader of this view finds at least its own, and monitors
+    // take a result without any for a mistake.
+    let own = Lock {
+        target: Target::Table(wanted.table.oid),
+        mode: TableLock::AccessShare.name(),
+        is_granted: true,
+        database: view.shared.database,
+        pid: view.shared.process_id,
+    };
     Box::pin(async move {
-        let mut out = Vec::new();
-        sessions::of_cluster(&view.shared, true)
-            .await
-            .iter()
-            .for_each(|session| add(view, session, &mut out));
+        let (sessions, mut out) = (sessions::for_view(&view.shared, true).await, vec![own]);
+        sessions.all.iter().for_each(|session| add(view, &sessions, session, &mut out));
         Ok(out)
     })
 }
 
 /// Adds the locks of one session.
-fn add(view: &StatementContext, session: &SessionReport, out: &mut Vec<Lock>) {
+fn add(view: &StatementContext, all: &Sessions, session: &SessionReport, out: &mut Vec<Lock>) {
     let mut lock = |target, mode, is_granted| {
         out.push(Lock { target, mode, is_granted, database: session.database, pid: session.pid })
     };
@@ -137,11 +145,13 @@ fn add(view: &StatementContext, session: &SessionReport, out: &mut Vec<Lock>) {
     }
 
     // A transaction locks its own number, and the ones that wait for its rows wait for that lock.
+    let end_of =
+        |txn| Target::Transaction(txn, all.with_txn(txn).map(|own| transaction_start(own)));
     if let Some(txn) = session.txn {
-        lock(Target::Transaction(txn), "ExclusiveLock", true);
+        lock(end_of(txn), "ExclusiveLock", true);
     }
     for txn in &session.locks.behind_txns {
-        lock(Target::Transaction(*txn), "ShareLock", false);
+        lock(end_of(*txn), "ShareLock", false);
     }
     match session.wait {
         Some(Wait::Table(table, wanted)) => lock(target(table), mode(wanted), false),

@@ -1,6 +1,6 @@
 //! `pg_prepared_xacts`: the prepared transactions of all nodes.
 
-use crate::cell::{id, opt_text, text};
+use crate::cell::{opt_text, text};
 use crate::own::role_name;
 use crate::source::{Items, ScanRequest, source};
 use base::BoxFuture;
@@ -10,7 +10,7 @@ use types::{Datum, SqlResult};
 
 source! {
     "pg_prepared_xacts", Items::Later(all), |entry: Entry, view| {
-        transaction => id(entry.number as u32),
+        transaction => view.shared.show_xid(entry.number as u32, view.shared.engine.timestamp_at(entry.prepared)),
         gid => text(&entry.identifier),
         prepared => Datum::Timestamptz(entry.prepared),
         owner => opt_text(role_name(view, entry.owner)),

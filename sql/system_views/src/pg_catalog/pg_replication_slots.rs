@@ -21,7 +21,7 @@ source! {
         active => yes(pid(&found.0).is_some()),
         active_pid => pid(&found.0).map_or(Datum::Null, int4),
         xmin => Datum::Null,
-        catalog_xmin => Datum::Null,
+        catalog_xmin => if found.1 { Datum::Null } else { view.shared.show_snapshot(found.0.confirmed) },
         restart_lsn => if found.1 { Datum::Null } else { lsn(Lsn::behind(found.0.confirmed)) },
         confirmed_flush_lsn => lsn(Lsn::behind(found.0.confirmed)),
         wal_status => text(if found.1 { "lost" } else { "reserved" }),

@@ -1,8 +1,8 @@
 //! `pg_stat_all_indexes`.
 
 use super::pg_index::{IndexRow, indexes};
-use super::pg_stat_all_tables::{Counted, last_scan, with_counters};
-use crate::cell::{id, int8, text};
+use super::pg_stat_all_tables::{Counted, counted, last_scan, with_counters};
+use crate::cell::{id, text};
 use crate::source::{Cell, Items, Relation};
 use sql::deparse::sql_names::schema_name;
 use sql::monitor::counters::Counter;
@@ -21,8 +21,12 @@ pub(super) const CELLS: &[(&str, Cell<Row>)] = &[
     ("schemaname", |row, view| text(schema_name(view, row.0.table.schema))),
     ("relname", |row, _| text(&row.0.table.name)),
     ("indexrelname", |row, _| text(&row.0.index().name)),
-    ("idx_scan", |row, _| int8(row.1.get(row.0.index().oid, Counter::Scans))),
+    ("idx_scan", |row, _| counted(&row.0.table, row.1.get(row.0.index().oid, Counter::Scans))),
     ("last_idx_scan", |row, _| last_scan(&row.1, [row.0.index().oid])),
-    ("idx_tup_read", |row, _| int8(row.1.get(row.0.index().oid, Counter::RowsRead))),
-    ("idx_tup_fetch", |row, _| int8(row.1.get(row.0.index().oid, Counter::RowsRead))),
+    ("idx_tup_read", |row, _| {
+        counted(&row.0.table, row.1.get(row.0.index().oid, Counter::RowsRead))
+    }),
+    ("idx_tup_fetch", |row, _| {
+        counted(&row.0.table, row.1.get(row.0.index().oid, Counter::RowsRead))
+    }),
 ];

@@ -5,7 +5,7 @@ use crate::own;
 use crate::shape::is_view;
 use crate::source::{Cell, Items, Relation, ScanRequest};
 use base::BoxFuture;
-use catalog::{Oid, Table};
+use catalog::{Oid, Table, TableKind};
 use sql::deparse::sql_names::schema_name;
 use sql::monitor::counters::{self, Counter, Counters};
 use sql::resolve::statement_context::StatementContext;
@@ -35,19 +35,50 @@ pub(super) const CELLS: &[(&str, Cell<Row>)] = &[
     ("n_tup_ins", |row, _| count(row, Counter::Inserted)),
     ("n_tup_upd", |row, _| count(row, Counter::Updated)),
     ("n_tup_del", |row, _| count(row, Counter::Deleted)),
-    ("n_live_tup", |row, view| int8(view.counted_rows(row.0.oid).unwrap_or(0))),
+    ("n_live_tup", live_rows),
+    // Garbage collection does not count by table. So this is known only where no version was ever replaced.
+    ("n_dead_tup", |row, _| sum_unless(row, &[], &[Counter::Updated, Counter::Deleted])),
+    ("n_mod_since_analyze", |row, _| {
+        let changes = [Counter::Inserted, Counter::Updated, Counter::Deleted];
+        sum_unless(row, &changes, &[Counter::Analyses, Counter::AutoAnalyses])
+    }),
+    ("n_ins_since_vacuum", |row, _| sum_unless(row, &[Counter::Inserted], &[Counter::Vacuums])),
     ("last_vacuum", |row, _| time(row, Counter::LastVacuum)),
     ("last_analyze", |row, _| time(row, Counter::LastAnalysis)),
+    ("last_autoanalyze", |row, _| time(row, Counter::LastAutoAnalysis)),
+    ("autoanalyze_count", |row, _| count(row, Counter::AutoAnalyses)),
     ("vacuum_count", |row, _| count(row, Counter::Vacuums)),
     ("analyze_count", |row, _| count(row, Counter::Analyses)),
 ];
 
+/// The uses of relations of the catalog are not counted.
+pub(super) fn counted(table: &Table, count: u64) -> Datum {
+    if table.kind == TableKind::Virtual { Datum::Null } else { int8(count) }
+}
+
 fn count((table, counters): &Row, counter: Counter) -> Datum {
-    int8(counters.get(table.oid, counter))
+    counted(table, counters.get(table.oid, counter))
+}
+
+/// The sum of some counters; NULL once any of the others has counted something.
+fn sum_unless((table, counters): &Row, summed: &[Counter], others: &[Counter]) -> Datum {
+    let sum = |all: &[Counter]| all.iter().map(|own| counters.get(table.oid, *own)).sum::<u64>();
+    if sum(others) > 0 { Datum::Null } else { counted(table, sum(summed)) }
+}
+
+/// Until ANALYZE has counted the rows, the writes are the best estimate.
+fn live_rows((table, counters): &Row, view: &StatementContext) -> Datum {
+    let [inserted, deleted] =
+        [Counter::Inserted, Counter::Deleted].map(|counter| counters.get(table.oid, counter));
+    counted(table, view.counted_rows(table.oid).unwrap_or(inserted.saturating_sub(deleted)))
 }
 
 fn time((table, counters): &Row, counter: Counter) -> Datum {
-    Some(counters.get(table.oid, counter)).filter(|millis| *millis > 0).map_or(Datum::Null, moment)
+    time_of(counters, table.oid, counter)
+}
+
+pub(super) fn time_of(counters: &Counters, object: Oid, counter: Counter) -> Datum {
+    Some(counters.get(object, counter)).filter(|millis| *millis > 0).map_or(Datum::Null, moment)
 }
 
 pub(super) fn last_scan(counters: &Counters, objects: impl IntoIterator<Item = Oid>) -> Datum {
@@ -62,7 +93,7 @@ fn of_indexes((table, counters): &Row, counter: Counter) -> Datum {
         .iter()
         .map(|index| counters.get(index.oid, counter))
         .reduce(u64::saturating_add)
-        .map_or(Datum::Null, int8)
+        .map_or(Datum::Null, |count| counted(table, count))
 }
 
 pub(super) fn with_counters<'a, T: Send + 'a>(
@@ -70,7 +101,7 @@ pub(super) fn with_counters<'a, T: Send + 'a>(
     objects: Vec<T>,
 ) -> BoxFuture<'a, SqlResult<Vec<Counted<T>>>> {
     Box::pin(async move {
-        let counters = Arc::new(counters::of_cluster(&view.shared).await);
+        let counters = counters::of_statement(&view.shared).await;
         Ok(objects.into_iter().map(|object| (object, counters.clone())).collect())
     })
 }

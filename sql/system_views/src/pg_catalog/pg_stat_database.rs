@@ -1,7 +1,8 @@
 //! `pg_stat_database`.
 
 use super::pg_database::databases;
-use super::pg_stat_all_tables::{Counted, with_counters};
+use super::pg_stat_all_tables::{Counted, time_of, with_counters};
+use super::pg_stat_database_conflicts::conflicts;
 use crate::cell::{id, int4, int8, text};
 use crate::source::{Items, ScanRequest, source};
 use base::BoxFuture;
@@ -24,6 +25,8 @@ source! {
         tup_inserted => int8(count(found, Counter::Inserted)),
         tup_updated => int8(count(found, Counter::Updated)),
         tup_deleted => int8(count(found, Counter::Deleted)),
+        conflicts => conflicts(view),
+        stats_reset => time_of(&found.0.1, found.0.0.oid, Counter::LastReset),
         deadlocks => int8(count(found, Counter::Deadlocks)),
         active_time => Datum::Float8(count(found, Counter::ActiveMicros) as f64 / 1000.0),
         sessions => int8(count(found, Counter::Sessions)),
@@ -42,8 +45,12 @@ fn rows<'a>(
     wanted: &ScanRequest<'_>,
 ) -> BoxFuture<'a, SqlResult<Vec<Row>>> {
     let counted = with_counters(view, databases(view, wanted));
+    let counts_sessions = wanted.reads("numbackends") || wanted.values("numbackends").is_some();
     Box::pin(async move {
-        let all = sessions::of_cluster(&view.shared, false).await;
+        let all = match counts_sessions {
+            true => sessions::for_view(&view.shared, false).await.all.clone(),
+            false => Vec::new(),
+        };
         let row = |own: Counted<Arc<Database>>| {
             let sessions = all.iter().filter(|session| session.database == own.0.oid).count();
             (own, sessions)

@@ -6,6 +6,7 @@ use crate::source::{Items, ScanRequest, source};
 use base::BoxFuture;
 use sql::monitor::sessions::{LongCommand, Progress, SessionReport};
 use sql::resolve::statement_context::StatementContext;
+use std::sync::Arc;
 use types::SqlResult;
 
 source! {
@@ -23,7 +24,7 @@ source! {
     }
 }
 
-pub(super) type Running = (SessionReport, Progress);
+pub(super) type Running = (Arc<SessionReport>, Progress);
 
 /// The sessions that copy, or those that build an index.
 pub(super) fn running<'a>(

@@ -33,6 +33,7 @@ source! {
         write_lag => told(view, lag(holder, holder.written)),
         flush_lag => told(view, lag(holder, holder.flushed)),
         replay_lag => told(view, lag(holder, holder.applied)),
+        sync_priority => told(view, int4(0)),
         sync_state => told(view, text("async")),
         reply_time => told(view, if holder.replied == 0 { Datum::Null } else { moment(holder.replied) }),
     }

@@ -13,7 +13,7 @@ pub(crate) static SOURCE: Relation<Row> = Relation::new(
     CELLS,
 );
 
-fn of_users(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<IndexRow> {
+pub(super) fn of_users(view: &StatementContext, wanted: &ScanRequest<'_>) -> Vec<IndexRow> {
     let mut found = indexes(view, wanted);
     found.retain(|found| found.table.kind != TableKind::Virtual);
     found

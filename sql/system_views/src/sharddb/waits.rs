@@ -3,7 +3,7 @@
 use crate::cell::{array, int4, int8};
 use crate::source::{Items, ScanRequest, source};
 use base::{BoxFuture, NodeId};
-use sql::monitor::sessions::{self, SessionReport};
+use sql::monitor::sessions;
 use sql::resolve::statement_context::StatementContext;
 use types::{Datum, SqlResult, oid};
 
@@ -19,13 +19,8 @@ type Row = (i32, NodeId, Vec<i32>);
 
 fn rows<'a>(view: &'a StatementContext, _: &ScanRequest<'_>) -> BoxFuture<'a, SqlResult<Vec<Row>>> {
     Box::pin(async move {
-        let (all, catalog) = (
-            sessions::of_cluster(&view.shared, true).await,
-            view.shared.engine.catalog().current(),
-        );
-        Ok(all
-            .iter()
-            .map(|own: &SessionReport| (own.pid, own.id.0, own.blockers(&all, &catalog)))
-            .collect())
+        let (all, catalog) =
+            (sessions::for_view(&view.shared, true).await, view.shared.engine.catalog().current());
+        Ok(all.all.iter().map(|own| (own.pid, own.id.0, all.blockers(own, &catalog))).collect())
     })
 }

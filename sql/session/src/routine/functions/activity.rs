@@ -2,9 +2,11 @@
 
 use super::{int_arg, void};
 use crate::access::refused;
-use crate::monitor::{Question, gather, sessions};
+use crate::monitor::counters::Counter;
+use crate::monitor::{Question, gather, gathered, sessions};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::identity::is_superuser_role;
+use base::codec::Needs;
 use catalog::Subscription;
 use catalog::wire::Wire;
 use catalog::{Oid, PG_SIGNAL_BACKEND};
@@ -27,6 +29,7 @@ pub(super) async fn sleep(view: &StatementContext, args: &[Datum]) -> SqlResult<
     {
         let duration = Duration::from_secs_f64(seconds.min(SLEEP_SECONDS_MAX));
         view.shared.engine.clock().sleep(duration).await;
+        gathered::forget(&view.shared);
     }
     Ok(void())
 }
@@ -54,8 +57,7 @@ pub(super) async fn terminate(view: &StatementContext, args: &[Datum]) -> SqlRes
     let (process, clock) = (int_arg(args, 0)?, view.shared.engine.clock());
     let begun = clock.now();
     loop {
-        let sessions = sessions::of_cluster(&view.shared, false).await;
-        if sessions.iter().all(|session| i64::from(session.pid) != process) {
+        if sessions::of_cluster(&view.shared, false).await.with_pid(process).is_none() {
             return Ok(Datum::Bool(true));
         }
         let left = Duration::from_millis(timeout).saturating_sub(clock.now().since(begun));
@@ -85,11 +87,10 @@ pub(super) async fn signal(
         .find(|(pid, _)| i64::from(*pid) == process);
     let found = match own {
         Some(own) => Some(own),
-        None => sessions::of_cluster(&view.shared, false)
-            .await
-            .iter()
-            .map(|session| (session.pid, session.role))
-            .find(|(pid, _)| i64::from(*pid) == process),
+        None => {
+            let known = sessions::of_statement(&view.shared, false).await;
+            known.with_pid(process).map(|session| (session.pid, session.role))
+        }
     };
     let Some((pid, role)) = found else {
         // PostgreSQL only warns: the session may have ended in the meantime.
@@ -121,7 +122,15 @@ pub(super) async fn reset_counters(view: &StatementContext, args: &[Datum]) -> D
                 .collect()
         }
     };
-    gather(&view.shared, Question::ResetCounters(objects)).await;
+
+    let (engine, now) = (&view.shared.engine, view.shared.engine.clock().wall_millis());
+    let question = match engine.saves_statistics() {
+        true => Question::ResetCountersAt(Needs, objects, now),
+        false => Question::ResetCounters(objects),
+    };
+    gather(&view.shared, question).await;
+    view.shared.count(&[(database, Counter::LastReset, now)]);
+    gathered::forget(&view.shared);
     void()
 }
 

@@ -21,9 +21,7 @@ pub(super) async fn is_blocked(view: &StatementContext, args: &[Datum]) -> SqlRe
 }
 
 async fn of(view: &StatementContext, args: &[Datum]) -> SqlResult<Vec<i32>> {
-    let (pid, all) = (int_arg(args, 0)?, sessions::of_cluster(&view.shared, true).await);
-    let waiter = all.iter().find(|session| i64::from(session.pid) == pid);
-    Ok(waiter
-        .map(|waiter| waiter.blockers(&all, &view.shared.engine.catalog().current()))
-        .unwrap_or_default())
+    let (pid, all) = (int_arg(args, 0)?, sessions::of_statement(&view.shared, true).await);
+    let catalog = view.shared.engine.catalog().current();
+    Ok(all.with_pid(pid).map(|waiter| all.blockers(waiter, &catalog)).unwrap_or_default())
 }

@@ -122,3 +122,10 @@ pub(super) fn control_system(view: &StatementContext) -> SqlResult<Vec<Datum>> {
         started.unwrap_or(Datum::Null),
     ])
 }
+
+/// `pg_control_checkpoint`. The timeline is that of IDENTIFY_SYSTEM. There are no checkpoints, so all else is NULL.
+pub(super) fn control_checkpoint(function: &plan::catalog_view::HostFunction) -> Vec<Datum> {
+    let value =
+        |name: &str| if name.ends_with("timeline_id") { Datum::Int4(1) } else { Datum::Null };
+    function.columns.iter().map(|(name, _)| value(name)).collect()
+}

@@ -153,8 +153,15 @@ async fn dispatch(
             Box::pin(crate::state::reload::reload_all(&view.shared)).await.map(Datum::Bool)
         }
         "pg_control_system" => Ok(one_value(function, cluster::control_system(view)?)),
-        // Each statement reads the counters anew, and a transaction's are in them when it ends.
-        "pg_stat_clear_snapshot" | "pg_stat_force_next_flush" => Ok(void()),
+        "pg_control_checkpoint" => Ok(one_value(function, cluster::control_checkpoint(function))),
+        // Counts need no flush: they are shown at once.
+        "pg_stat_clear_snapshot" | "pg_stat_force_next_flush" => {
+            crate::monitor::gathered::forget(&view.shared);
+            Ok(void())
+        }
+        name if functions::cumulative::cells_of(name).next().is_some() => {
+            view.shared.engine.system_views.statistic(view, name, args.first()).await
+        }
         "pg_sleep" => activity::sleep(view, args).await,
         "pg_blocking_pids" => blocking::pids(view, args).await,
         "pg_isolation_test_session_is_blocked" => blocking::is_blocked(view, args).await,

@@ -1,4 +1,4 @@
-//! The parameters that have one value in the cluster, that of ALTER SYSTEM: those of scheduled work, and `log_connections`.
+//! The parameters that have one value in the cluster, that of ALTER SYSTEM: those of scheduled work, `log_connections` and `log_disconnections`.
 
 use super::{parameter, parse_bool};
 use catalog::CatalogSnapshot;
@@ -8,7 +8,8 @@ pub(crate) const ROW_EXPIRY: &str = "sharddb.row_expiry";
 /// True for those.
 pub fn is_cluster_wide(name: &str) -> bool {
     parameter(name).is_some_and(|own| {
-        own.name.starts_with("cron.") || [ROW_EXPIRY, "log_connections"].contains(&own.name)
+        own.name.starts_with("cron.")
+            || [ROW_EXPIRY, "log_connections", "log_disconnections"].contains(&own.name)
     })
 }
 
