@@ -53,7 +53,7 @@ pub(crate) struct PgServer {
     /// A secret of the process: see [`sql::auth::scram::Exchange::begin`].
     pub(super) seed: [u8; 32],
     /// What SHOW says of the server.
-    pub(super) parameters: [(&'static str, String); 7],
+    pub(super) parameters: [(&'static str, String); 9],
     /// It still serves, but fails the [checks of pools](super::pool_check).
     is_stopping: AtomicBool,
     slots: ConnectionSlots,
@@ -88,12 +88,15 @@ impl PgServer {
             settings.superuser_reserved_connections as usize,
             settings.reserved_connections as usize,
         );
+        let data_directory = std::path::absolute(&settings.data_dir).unwrap_or_default();
         let parameters = [
             // The setting, or less if the process may not open as many files.
             ("max_connections", files.sessions.to_string()),
             ("superuser_reserved_connections", slots.for_superusers.to_string()),
             ("reserved_connections", slots.reserved.to_string()),
             ("authentication_timeout", settings.authentication_timeout_s.to_string()),
+            ("data_directory", data_directory.display().to_string()),
+            ("log_line_prefix", settings.log_line_prefix.clone()),
             ("port", settings.sql_port().to_string()),
             ("unix_socket_directories", settings.unix_socket_directories.join(",")),
             ("ssl", if security.certificates.is_some() { "on" } else { "off" }.to_owned()),

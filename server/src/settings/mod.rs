@@ -51,6 +51,8 @@ pub(crate) struct Settings {
     pub log: String,
     #[serde(deserialize_with = "word")]
     pub log_format: LogFormat,
+    /// What begins each line in the format `postgres`.
+    pub log_line_prefix: String,
     /// From where SQL clients are let in without a password: `none`, `loopback`, `private` networks too, or
     /// `any`. With `auto`, those of this machine are until passwords are set.
     #[serde(deserialize_with = "word")]
@@ -139,6 +141,7 @@ pub(crate) struct Settings {
 pub(crate) enum LogFormat {
     Text,
     Json,
+    Postgres,
 }
 
 /// A text that `Debug` does not show.
@@ -406,6 +409,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("rpc_secret_file", ""),
     ("log", "warn,audit=info,query=info"),
     ("log_format", "text"),
+    ("log_line_prefix", "%m [%p] "),
     ("sql_trust", "auto"),
     ("sql_auth", "trust"),
     ("hba_file", ""),
