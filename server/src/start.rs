@@ -301,8 +301,14 @@ async fn leave(process: Process, serving: Option<Serving>) {
     };
     tokio::join!(delegated, process.drain(), sessions);
     let cleanup = tokio::time::timeout(CLEANUP, process.node.client.drain_cleanup());
+    let saving = crate::node::saved_statistics::save_all(&process.node);
     // What is left then, other nodes recover.
-    let _ = tokio::join!(cleanup, process.node.return_lease(), tokio::time::sleep(REDIRECT_TIME));
+    let _ = tokio::join!(
+        cleanup,
+        saving,
+        process.node.return_lease(),
+        tokio::time::sleep(REDIRECT_TIME)
+    );
     process.stop();
 }
 

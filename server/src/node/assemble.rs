@@ -52,6 +52,7 @@ impl Foundation {
         let node = &process.node;
         if let Some(engine) = &node.engine {
             self.equip(engine, &identity);
+            super::saved_statistics::restore(node, engine);
         }
         self.handler.open(node.clone());
         self.watch_peers(node, &peers);
@@ -75,6 +76,9 @@ impl Foundation {
             self.supervisor.spawn("job_metrics", input, |(jobs, client), reporter| {
                 jobs.watch(client, reporter)
             });
+
+            let input = (node.clone(), engine.clone());
+            self.supervisor.spawn("counters", input, super::saved_statistics::run);
 
             super::old_databases::add_templates(&self.supervisor, engine).await;
             super::old_databases::note_comments(&self.supervisor, engine);

@@ -28,6 +28,7 @@ mod reclaim;
 pub(crate) mod recovery;
 mod reopening;
 mod replication;
+pub(crate) mod saved_statistics;
 mod secret_agreement;
 mod sizing;
 mod statistics;
