@@ -143,6 +143,16 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "Slot {{ $labels.slot }} is over an hour behind, and holds back garbage collection."}
+      - alert: ShardDBOldSnapshot
+        expr: sharddb_oldest_snapshot_age_seconds > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "A snapshot on {{ $labels.instance }} is over an hour old, and holds back garbage collection."}
+      - alert: ShardDBCollectionHeldBack
+        expr: sharddb_gc_safe_point_age_seconds > 2 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Garbage collection keeps the versions of over two days."}
       - alert: ShardDBOidsRunningOut
         expr: (sharddb_meta_oids_left < 3.3e9) and (sharddb_meta_is_leader == 1)
         for: 0m

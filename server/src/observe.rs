@@ -173,7 +173,9 @@ impl Running {
 
         let meta = self.node.meta.as_ref().map(|meta| meta.counts());
         let storage_damage_errors = self.node.disk.damage_errors();
+        let (oldest, now) = (self.node.client.oldest_snapshot(), self.node.client.horizon());
         let node = NodeSample {
+            snapshot_age_seconds: now.millis().saturating_sub(oldest.millis()) / 1_000,
             disk: self.node.store.disks().own(),
             is_damaged: self.node.disk.is_damaged(),
             replica_mismatches: self.node.raft.mismatches(),

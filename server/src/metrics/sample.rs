@@ -38,6 +38,8 @@ pub(crate) struct NodeSample {
     pub(crate) replica_mismatches: u64,
     /// When the scrub has last ended a pass.
     pub(crate) scrubbed_seconds: u64,
+    /// The age of the oldest snapshot that it reads at; 0 without one.
+    pub(crate) snapshot_age_seconds: u64,
     /// The gateway of a join takes part in it, also without replicas.
     pub(crate) joins_open: u64,
     pub(crate) join_rows: u64,
@@ -139,6 +141,7 @@ struct NodeMetrics {
     damaged: Gauge,
     replica_mismatches: Counter,
     scrubbed: Gauge,
+    snapshot_age: Gauge,
 }
 
 impl NodeMetrics {
@@ -152,6 +155,7 @@ impl NodeMetrics {
             disk_stalled: gauge(to, "disk_stalled", "1 if a write or a sync hangs, or just did"),
             damaged: gauge(to, "storage_damaged", "1 while the store waits for its repair"),
             replica_mismatches: counter(to, "replica_mismatches", "Replicas found to differ"),
+            snapshot_age: gauge(to, "oldest_snapshot_age_seconds", "Age of its oldest snapshot"),
             scrubbed: gauge(to, "scrub_timestamp_seconds", "When the scrub has last ended a pass"),
         }
     }
@@ -164,6 +168,7 @@ impl NodeMetrics {
         set(&self.disk_stalled, (sample.disk == DiskState::Stalled).into());
         set(&self.damaged, sample.is_damaged.into());
         count(&self.replica_mismatches, sample.replica_mismatches);
+        set(&self.snapshot_age, sample.snapshot_age_seconds);
         set(&self.scrubbed, sample.scrubbed_seconds);
     }
 }
@@ -387,6 +392,7 @@ struct MetaMetrics {
     misplaced: Gauge,
     non_voters: Gauge,
     oids_left: Gauge,
+    safe_point_age: Gauge,
     bottleneck: Family<[(&'static str, &'static str); 1], Gauge>,
 }
 
@@ -399,6 +405,11 @@ impl MetaMetrics {
             bottleneck,
             non_voters: gauge(to, "meta_non_voters", "Non-voting replicas of all ranges"),
             is_leader: gauge(to, "meta_is_leader", "1 on the meta group's leader"),
+            safe_point_age: gauge(
+                to,
+                "gc_safe_point_age_seconds",
+                "Age of the oldest kept history",
+            ),
             oids_left: gauge(to, "meta_oids_left", "OIDs that were never given out"),
             nodes: gauge(to, "meta_nodes", "Nodes registered"),
             ranges: gauge(to, "meta_ranges", "Ranges in the RangeMap"),
@@ -424,6 +435,7 @@ impl MetaMetrics {
         set(&self.misplaced, sample.misplaced);
         set(&self.ranges, sample.ranges);
         set(&self.non_voters, sample.non_voters);
+        set(&self.safe_point_age, sample.safe_point_age_seconds);
         set(&self.oids_left, sample.oids_left);
         for resource in Resource::ALL {
             let gauge = self.bottleneck.get_or_create(&[("resource", resource.name())]);

@@ -23,6 +23,8 @@ pub struct MetaCounts {
     pub unavailable: u64,
     /// On the leader: groups that break the rule of their tablespace.
     pub misplaced: u64,
+    /// On the leader: how far the lowest safe point is behind the oracle; 0 until it has one.
+    pub safe_point_age_seconds: u64,
     /// Non-voting replicas of all ranges.
     pub non_voters: u64,
     /// On the leader: what limits the cluster.
@@ -40,7 +42,12 @@ impl MetaService {
             layout.ranges.iter().filter(|range| breaks_rule(&layout, range)).count() as u64
         });
 
+        let safe_point = self.leading.lock().liveness.announced().millis();
+        let has_safe_point = is_leader && safe_point > 0;
+        let behind = self.oracle.drawn().millis().saturating_sub(safe_point);
+
         self.view.read(|state| MetaCounts {
+            safe_point_age_seconds: if has_safe_point { behind / 1_000 } else { 0 },
             bottleneck,
             misplaced,
             non_voters: state
