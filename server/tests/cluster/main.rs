@@ -69,6 +69,7 @@ mod many_objects;
 mod memory;
 mod migrate;
 mod monitoring;
+mod monitors;
 mod newer_tables;
 mod non_voters;
 mod notifications;

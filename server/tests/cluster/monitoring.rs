@@ -240,11 +240,8 @@ async fn statements_and_waits_are_logged_as_json() {
             .iter()
             .filter(|line| line["target"] == "query")
             .map(|line| {
-                [
-                    text(line, "message")[..8].to_owned(),
-                    text(line, "statement"),
-                    text(line, "parameters"),
-                ]
+                let message = text(line, "message");
+                [message.replace(|c: char| c.is_ascii_digit(), ""), text(line, "detail")]
             })
             .collect::<Vec<_>>()
     };
@@ -263,13 +260,15 @@ async fn statements_and_waits_are_logged_as_json() {
     };
     tokio::join!(run(&client, "SET log_lock_waits = on; DELETE FROM t"), release);
 
+    let holding = format!("Process holding the lock: {}.", pid(&holder).await);
     let expected = [
-        ["statemen", "CREATE TABLE t (a int PRIMARY KEY)", ""],
-        ["statemen", "INSERT INTO t\nVALUES ($1)", "'7'"],
-        ["statemen", "DELETE FROM t WHERE a = $1", "'12...'"],
-        ["statemen", "DELETE FROM t WHERE a = $1", ""],
-        ["duration", "SELECT pg_sleep(2.1)", ""],
-        ["still wa", "SET log_lock_waits = on; DELETE FROM t", ""],
+        ["statement: CREATE TABLE t (a int PRIMARY KEY)", ""],
+        ["execute <unnamed>: INSERT INTO t\nVALUES ($)", "parameters: $1 = '7'"],
+        ["execute <unnamed>: DELETE FROM t WHERE a = $", "parameters: $1 = '12...'"],
+        ["statement: DELETE FROM t WHERE a = $", ""],
+        ["duration: . ms  statement: SELECT pg_sleep(.)", ""],
+        ["process  still waiting for ShareLock on transaction  after . ms", holding.as_str()],
+        ["process  acquired ShareLock on transaction  after . ms", ""],
     ];
     assert_eq!(logged(), expected);
 }
