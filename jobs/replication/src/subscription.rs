@@ -4,7 +4,10 @@
 
 use base::BoxFuture;
 use catalog::record::record;
+use catalog::wire::Wire;
 use catalog::{Oid, UnknownFields};
+use jobs::{Claim, Job, JobResult};
+use txn::Txn;
 use types::SqlResult;
 
 /// The kind of its job, whose argument is the subscription's OID.
@@ -36,6 +39,40 @@ record!(Progress {
     6: stats_reset,
     7: awaits_refresh
 });
+
+impl Progress {
+    /// The tables whose first copy is still to come.
+    pub fn uncopied(&self) -> impl Iterator<Item = Oid> {
+        self.tables.iter().filter(|(_, from)| from.is_none()).map(|(table, _)| *table)
+    }
+}
+
+/// The first copy of a table, which has the publisher's transactions before a position.
+#[derive(Clone)]
+pub struct CopyCheckpoint {
+    pub claim: Claim,
+    pub table: Oid,
+    pub from: u64,
+}
+
+impl CopyCheckpoint {
+    /// Marks the table as copied with the transaction's commit; `change` may do more to the row. Other tables are copied
+    /// meanwhile, so the checkpoint is read under the row's lock.
+    pub async fn save_in(&self, txn: &mut Txn, change: impl FnOnce(&mut Job)) -> JobResult<()> {
+        let mut outcome = Ok(());
+        let mark = |job: &mut Job| {
+            outcome = job.checkpoint().map(|mut progress: Progress| {
+                for (_, from) in progress.tables.iter_mut().filter(|own| own.0 == self.table) {
+                    *from = Some(self.from);
+                }
+                job.checkpoint = progress.to_bytes();
+            });
+            change(job);
+        };
+        self.claim.save_in(txn, mark).await?;
+        outcome
+    }
+}
 
 /// Rows of an answer, as text.
 pub type Rows = Vec<Vec<Option<String>>>;

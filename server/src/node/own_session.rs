@@ -63,8 +63,9 @@ impl RowSink for OwnClient<'_> {
         0
     }
 
+    /// A COPY that ran again would lack the rows that it has read already.
     fn rewind(&mut self, _: usize) -> bool {
-        true
+        self.copied == 0
     }
 
     fn begin_copy_in<'a>(&'a mut self, _: &'a CopyFormat) -> BoxFuture<'a, SqlResult<()>> {

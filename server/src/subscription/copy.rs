@@ -1,79 +1,160 @@
-//! The first copy of tables, at the snapshot of a temporary slot. The stream leaves out what that snapshot has.
+//! The first copy of tables. Several copiers take them from one queue, each with a connection and a session of its own.
+//!
+//! Every table has [its own snapshot](super::snapshot), so the publisher keeps it locked only while it is read. **The
+//! position of that snapshot commits with the rows**, and the stream leaves out what lies before it.
 
+use super::snapshot::{Snapshot, lock_table};
 use super::statement::name_of;
-use super::{Attempt, told};
+use super::{Attempt, Run, told};
+use crate::memory;
 use crate::node::own_session::OwnClient;
-use crate::remote::{self, Connection, identifier, literal, lost};
-use catalog::wire::Wire;
+use crate::remote::{Connection, identifier, literal};
 use catalog::{Oid, Table};
-use jobs::JobResult;
-use replication::Lsn;
-use replication::subscription::{Rows, tables_query};
+use futures::FutureExt;
+use futures::future::join_all;
+use jobs::{Job, JobError, JobResult};
+use parking_lot::Mutex;
+use replication::subscription::{CopyCheckpoint, Progress, tables_query};
 use serde_json::Value;
-use sql::CopyCheckpoint;
-use types::SqlResult;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use types::{SqlResult, sqlstate};
+
+/// Tables that are copied at once, as `max_sync_workers_per_subscription` shows.
+const COPIERS: usize = 4;
+
+/// A table that has changed under so many snapshots in a row counts as an error.
+const SNAPSHOTS_MAX: usize = 5;
+
+/// What the copiers share.
+struct Queue {
+    tables: VecDeque<Oid>,
+    /// After the first error no further table is begun. Those under way are finished: they may have taken hours.
+    failure: Option<JobError>,
+}
+
+/// Why a copier has stopped early.
+enum Stop {
+    /// The publisher has given it no connection or no slot. Fewer copiers may get theirs.
+    Refused(JobError),
+    Failed(JobError),
+}
+
+impl<E: Into<JobError>> From<E> for Stop {
+    fn from(error: E) -> Stop {
+        Stop::Failed(error.into())
+    }
+}
+
+impl Run {
+    pub(super) async fn copy_tables(&mut self, tables: VecDeque<Oid>) -> JobResult<()> {
+        let queue = Arc::new(Mutex::new(Queue { tables, failure: None }));
+
+        // What is left over at the end goes to a copier that has the publisher's slots for itself.
+        for most in [COPIERS, 1] {
+            let count = most.min(queue.lock().tables.len());
+            let start = |_| {
+                let copier = memory::statement(self.clone().copier(queue.clone(), count == 1));
+
+                // The task ends when its handle is dropped, and so with the run.
+                let (task, handle) = Box::pin(copier).remote_handle();
+                self.engine.clock().spawn_long(Box::pin(task));
+                handle
+            };
+            let copiers: Vec<_> = (0..count).map(start).collect();
+            join_all(copiers).await;
+
+            let failure = queue.lock().failure.take();
+            failure.map_or(Ok(()), Err)?;
+        }
+        Ok(())
+    }
+
+    async fn copier(mut self, queue: Arc<Mutex<Queue>>, is_alone: bool) {
+        let outcome = async {
+            let mut attempt = self.begin(Progress::default()).await?;
+            let outcome = Box::pin(attempt.copy_queued(&queue)).await;
+            attempt.session.close().await;
+            outcome
+        };
+        let error = match outcome.await {
+            Err(Stop::Failed(error)) => error,
+            Err(Stop::Refused(error)) if is_alone => error,
+            _ => return,
+        };
+
+        // The note is for people, who should not have to wait for the other copiers.
+        let first = queue.lock().failure.get_or_insert(error).clone();
+        _ = self.claim.save(|job| job.note(&first)).await;
+    }
+}
 
 impl Attempt<'_> {
-    pub(super) async fn copy_tables(&mut self) -> JobResult<()> {
-        if self.progress.tables.iter().all(|(_, from)| from.is_some()) {
-            return Ok(());
-        }
-        let subscription = self.run.subscription.clone();
-        let mut publisher =
-            remote::publisher(&subscription.connection, &subscription.name, self.needs_password())
-                .await?;
-        publisher.lift_timeouts().await?;
-        publisher.query("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ").await?;
+    async fn copy_queued(&mut self, queue: &Mutex<Queue>) -> Result<(), Stop> {
+        let mut publisher = self.connect().await.map_err(|error| Stop::Refused(error.into()))?;
+        let next = || {
+            let mut queue = queue.lock();
+            if queue.failure.is_none() { queue.tables.pop_front() } else { None }
+        };
 
-        let slot = format!(
-            "CREATE_REPLICATION_SLOT sharddb_copy_{:x} TEMPORARY LOGICAL pgoutput USE_SNAPSHOT",
-            rand::random::<u64>()
-        );
-        let [_, from] = publisher.rows(&slot).await?.pop().unwrap_or_default();
-        let from = Lsn::parse(&from).ok_or_else(|| lost("the publisher's slot has no position"))?;
-        let published = publisher.query(&tables_query(&subscription.publications)).await?;
-
-        for at in 0..self.progress.tables.len() {
-            if let (table, position @ None) = &mut self.progress.tables[at] {
-                *position = Some(from.0);
-                let table = *table;
-                self.copy_table(&mut publisher, &published, table).await?;
+        let outcome = async {
+            publisher.lift_timeouts().await?;
+            while let Some(table) = next() {
+                let outcome = self.copy_table(&mut publisher, table, queue).await;
+                if matches!(outcome, Err(Stop::Refused(_))) {
+                    queue.lock().tables.push_front(table);
+                }
+                outcome?;
             }
+            Ok::<(), Stop>(())
         }
-        publisher.query("COMMIT").await?;
+        .await;
         publisher.close().await;
-        Ok(())
+        outcome
     }
 
     async fn copy_table(
         &mut self,
         publisher: &mut Connection,
-        published: &Rows,
         oid: Oid,
-    ) -> JobResult<()> {
-        let (catalog, checkpoint) = (self.run.engine.catalog().current(), self.progress.to_bytes());
-        let mut copied = 0;
-        if let Some(table) = catalog.table(oid) {
-            let schema = catalog.schema(table.schema).map_or("", |schema| &schema.name);
-            let (name, entries) = (name_of(&catalog, table), entries(published, schema, table));
-            let claim = self.run.claim.clone();
-            self.session.set_copy_checkpoint(Some(CopyCheckpoint {
-                table: oid,
-                claim,
-                checkpoint: checkpoint.clone(),
-            }));
-            self.act_for_owner_of(Some(table));
-            let outcome = self.copy_rows(publisher, (table, &name), &entries).await;
-            self.session.set_copy_checkpoint(None);
-            copied =
-                outcome.map_err(|error| told(error, &format!("in the first copy of {name}")))?;
-        }
+        queue: &Mutex<Queue>,
+    ) -> Result<(), Stop> {
+        let (catalog, claim) = (self.run.engine.catalog().current(), self.run.claim.clone());
+        let Some(table) = catalog.table(oid).cloned() else {
+            return Ok(finish(&CopyCheckpoint { claim, table: oid, from: 0 }, 0, queue).await?);
+        };
+        let schema = catalog.schema(table.schema).map(|own| own.name.clone()).unwrap_or_default();
+        let name = name_of(&catalog, &table);
+        let blame = |error| told(error, &format!("in the first copy of {name}"));
+        drop(catalog);
 
-        // A COPY without rows commits nothing.
-        self.run
-            .claim
-            .save(|job| (job.checkpoint, job.done) = (checkpoint, job.done + copied))
-            .await
+        let mut snapshots = 0;
+        let (snapshot, kind) = loop {
+            let snapshot = Snapshot::take(publisher).await;
+            let snapshot = snapshot.map_err(|error| Stop::Refused(error.into()))?;
+            snapshots += 1;
+            match lock_table(publisher, &schema, &table.name).await {
+                Err(error)
+                    if error.code == sqlstate::T_R_SERIALIZATION_FAILURE
+                        && snapshots < SNAPSHOTS_MAX =>
+                {
+                    snapshot.release(publisher).await?
+                }
+                locked => break (snapshot, locked.map_err(blame)?),
+            }
+        };
+        let publications = &self.run.subscription.publications;
+        let entries = entries(publisher, publications, &schema, &table).await.map_err(blame)?;
+
+        let checkpoint = CopyCheckpoint { claim, table: oid, from: snapshot.from.0 };
+        self.session.set_copy_checkpoint(Some(checkpoint.clone()));
+        self.act_for_owner_of(Some(&table));
+        let outcome = self.copy_rows(publisher, (&table, &name), &kind, &entries).await;
+        self.session.set_copy_checkpoint(None);
+        let bytes = outcome.map_err(blame)?;
+
+        snapshot.release(publisher).await?;
+        Ok(finish(&checkpoint, bytes, queue).await?)
     }
 
     /// Answers the bytes.
@@ -81,6 +162,7 @@ impl Attempt<'_> {
         &mut self,
         publisher: &mut Connection,
         (table, name): (&Table, &str),
+        kind: &str,
         entries: &[Value],
     ) -> SqlResult<u64> {
         // As in PostgreSQL, one that is not published just now is copied whole: its changes may follow later.
@@ -104,8 +186,6 @@ impl Attempt<'_> {
             entries.iter().map(|entry| entry["rowfilter"].as_str()).collect();
         let filter = filters
             .map_or_else(String::new, |filters| format!("WHERE ({})", filters.join(") OR (")));
-        let kind =
-            publisher.value(&format!("SELECT relkind FROM pg_class WHERE oid = {class}")).await?;
         let only = if kind == "p" { "" } else { "ONLY" };
         let list = if columns.is_empty() { String::new() } else { format!("({columns})") };
 
@@ -124,6 +204,20 @@ impl Attempt<'_> {
         .await?;
         Ok(client.copied)
     }
+}
+
+/// Counts a table's bytes. It also marks the table as copied, since a COPY without rows commits nothing.
+async fn finish(checkpoint: &CopyCheckpoint, bytes: u64, queue: &Mutex<Queue>) -> JobResult<()> {
+    let count = |job: &mut Job| {
+        job.done += bytes;
+        if let Some(error) = &queue.lock().failure {
+            job.note(error);
+        }
+    };
+    let mut txn = jobs::rows::begin(&checkpoint.claim.client);
+    checkpoint.save_in(&mut txn, count).await?;
+    txn.commit().await?;
+    Ok(())
 }
 
 /// The names of the columns to copy, each with its `attgenerated` at the publisher.
@@ -148,12 +242,14 @@ async fn published_columns(
 }
 
 /// A table's rows of `pg_publication_tables`.
-fn entries(published: &Rows, schema: &str, table: &Table) -> Vec<Value> {
-    let entry = |row: &Vec<Option<String>>| match &row[..] {
-        [Some(own), Some(name), Some(json)] if own == schema && *name == table.name => {
-            serde_json::from_str(json).ok()
-        }
-        _ => None,
-    };
-    published.iter().filter_map(entry).collect()
+async fn entries(
+    publisher: &mut Connection,
+    publications: &[String],
+    schema: &str,
+    table: &Table,
+) -> SqlResult<Vec<Value>> {
+    let (all, schema, name) = (tables_query(publications), literal(schema), literal(&table.name));
+    let query = format!("{all} AND schemaname = {schema} AND tablename = {name}");
+    let rows: Vec<[String; 3]> = publisher.rows(&query).await?;
+    Ok(rows.iter().filter_map(|[_, _, json]| serde_json::from_str(json).ok()).collect())
 }

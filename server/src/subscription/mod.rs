@@ -4,13 +4,14 @@
 //! any error all begins again from the stored checkpoint, so a commit of unknown outcome is never applied twice.
 
 mod copy;
+mod snapshot;
 mod statement;
 mod stream;
 mod truncate;
 
 use crate::memory;
 use crate::node::own_session::{self, OwnClient};
-use crate::remote::{SETTINGS, identifier};
+use crate::remote::{self, Connection, SETTINGS, identifier};
 use base::BoxFuture;
 use catalog::record::get_field;
 use catalog::wire::Wire;
@@ -38,6 +39,7 @@ impl Worker for Subscriber {
 }
 
 /// What lasts over the attempts of a run.
+#[derive(Clone)]
 struct Run {
     engine: Arc<Engine>,
     claim: Claim,
@@ -107,7 +109,8 @@ async fn work(engine: Arc<Engine>, claim: Claim) -> JobResult<()> {
 fn count_error(job: &mut jobs::Job, error: &JobError) {
     job.note(error);
     if let Ok(mut progress) = job.checkpoint::<Progress>() {
-        match progress.tables.iter().all(|(_, from)| from.is_some()) {
+        let is_copied = progress.uncopied().next().is_none();
+        match is_copied {
             true => progress.apply_errors += 1,
             false => progress.sync_errors += 1,
         }
@@ -144,25 +147,33 @@ impl Run {
 
     async fn attempt(&mut self) -> JobResult<()> {
         self.check_current()?;
+        let mut progress = self.stored_progress().await?;
+        if progress.uncopied().next().is_some() {
+            self.copy_tables(progress.uncopied().collect()).await?;
+            progress = self.stored_progress().await?;
+        }
 
-        // The write excludes an earlier commit whose outcome is open.
+        let mut attempt = self.begin(progress).await?;
+        let outcome = attempt.follow().await;
+        attempt.session.close().await;
+        outcome
+    }
+
+    /// The write excludes an earlier commit whose outcome is open.
+    async fn stored_progress(&mut self) -> JobResult<Progress> {
         let (mut checkpoint, failure) = (Ok(Progress::default()), self.failure.take());
         let read = |job: &mut jobs::Job| {
             checkpoint = job.checkpoint();
             failure.inspect(|error| job.note(error));
         };
         self.claim.save(read).await?;
+        checkpoint
+    }
 
+    async fn begin(&mut self, progress: Progress) -> JobResult<Attempt<'_>> {
         let mut session = self.engine.connect(self.login()).await?;
         session.become_subscriber();
-        let mut attempt = Attempt { run: self, session, progress: checkpoint? };
-        let outcome = async {
-            attempt.copy_tables().await?;
-            attempt.follow().await
-        }
-        .await;
-        attempt.session.close().await;
-        outcome
+        Ok(Attempt { run: self, session, progress })
     }
 
     /// As its owner, with the triggers and foreign keys of a replica.
@@ -209,6 +220,12 @@ impl Run {
 }
 
 impl Attempt<'_> {
+    /// Opens a replication connection.
+    async fn connect(&mut self) -> SqlResult<Connection> {
+        let (subscription, needs_password) = (&self.run.subscription, self.needs_password());
+        remote::publisher(&subscription.connection, &subscription.name, needs_password).await
+    }
+
     /// `password_required`, which PostgreSQL 15 lacks. It counts for an owner who is no superuser any more.
     fn needs_password(&self) -> bool {
         let (subscription, catalog) = (&self.run.subscription, self.run.engine.catalog().current());

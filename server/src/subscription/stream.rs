@@ -3,7 +3,7 @@
 use super::statement::{Statement, Target};
 use super::{Attempt, demoted, told, truncate};
 use crate::node::own_session::OwnClient;
-use crate::remote::{self, Connection, lost};
+use crate::remote::{Connection, lost};
 use catalog::wire::Wire;
 use catalog::{Oid, Relation as LocalRelation};
 use jobs::{Job, JobResult};
@@ -61,9 +61,7 @@ impl Attempt<'_> {
             if subscription.is_binary { ", binary 'true'" } else { "" },
             if subscription.skips_replicated { ", origin 'none'" } else { "" }
         );
-        let mut publisher =
-            remote::publisher(&subscription.connection, &subscription.name, self.needs_password())
-                .await?;
+        let mut publisher = self.connect().await?;
         publisher.begin_copy(&command).await?;
 
         let ((relations, targets, statements, current, open, time, bytes), now) =

@@ -60,4 +60,3 @@ pub use state::engine::{Engine, EngineEnv};
 pub use state::guc::TcpSettings;
 pub use state::listed_session::{Activity, SessionInfo, has_process_id};
 pub use state::notify::Arrived;
-pub use state::session_state::CopyCheckpoint;

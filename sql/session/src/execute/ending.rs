@@ -18,7 +18,7 @@ use crate::state::cancel::{Irreversible, run_statement};
 use crate::state::errors;
 use crate::state::notify::{self, Pending};
 use crate::state::past;
-use crate::state::session_state::{CopyCheckpoint, Modes, SessionState};
+use crate::state::session_state::{Modes, SessionState};
 use crate::transaction::id::{Outcome, TransactionId};
 use crate::transaction::misplaced::warning;
 use crate::transaction::referential::{self, ConstraintModes};
@@ -127,10 +127,8 @@ async fn finish(
             .lock()
             .clone()
             .filter(|own| transaction.written.contains(&own.table));
-        if let Some(CopyCheckpoint { claim, checkpoint, .. }) = copied {
-            let saved =
-                Box::pin(claim.save_in(&mut transaction.txn, |job| job.checkpoint = checkpoint))
-                    .await;
+        if let Some(copied) = copied {
+            let saved = Box::pin(copied.save_in(&mut transaction.txn, |_| {})).await;
             saved.map_err(errors::from_job)?;
         }
     }

@@ -116,7 +116,8 @@ pub struct SessionState {
     pub(crate) is_unattended: AtomicBool,
     /// The role whose rights a function of the server has [borrowed](super::unattended::Borrowed) for a statement, or 0.
     pub(crate) borrowed: AtomicU32,
-    pub(crate) copy_checkpoint: Mutex<Option<CopyCheckpoint>>,
+    /// It commits with the next transaction that writes to its table.
+    pub(crate) copy_checkpoint: Mutex<Option<replication::subscription::CopyCheckpoint>>,
     /// Its writes commit only while this job has not changed hands.
     pub(crate) job: std::sync::OnceLock<jobs::Claim>,
     pub remotes: crate::foreign::Remotes,
@@ -126,14 +127,6 @@ pub struct SessionState {
 
 /// By storage and the id of an index.
 pub(crate) type Sizes = BTreeMap<(u32, u16), u64>;
-
-/// The checkpoint of a job, which commits with the next transaction that writes to a table.
-#[derive(Clone)]
-pub struct CopyCheckpoint {
-    pub table: Oid,
-    pub claim: jobs::Claim,
-    pub checkpoint: bytes::Bytes,
-}
 
 /// What SET TRANSACTION has said, as functions and SHOW tell it.
 #[derive(Clone, Copy, Debug, Default)]

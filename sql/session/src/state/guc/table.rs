@@ -257,7 +257,7 @@ pub(super) const TABLE: &[Parameter] = &[
     p("max_stack_depth", Int(100, 2147483647, "kB"), Superuser, "100", false, "Resource Usage / Memory", "Sets the maximum stack depth, in kilobytes."),
     p("max_standby_archive_delay", Int(-1, 2147483647, "ms"), Sighup, "30000", false, "Replication / Standby Servers", "Sets the maximum delay before canceling queries when a hot standby server is processing archived WAL data."),
     p("max_standby_streaming_delay", Int(-1, 2147483647, "ms"), Sighup, "30000", false, "Replication / Standby Servers", "Sets the maximum delay before canceling queries when a hot standby server is processing streamed WAL data."),
-    p("max_sync_workers_per_subscription", Int(0, 262143, ""), Sighup, "2", false, "Replication / Subscribers", "Maximum number of table synchronization workers per subscription."),
+    p("max_sync_workers_per_subscription", Int(0, 262143, ""), Sighup, "4", false, "Replication / Subscribers", "Maximum number of table synchronization workers per subscription."),
     p("max_wal_senders", Int(0, 262143, ""), Postmaster, "10", false, "Replication / Sending Servers", "Sets the maximum number of simultaneously running WAL sender processes."),
     p("max_wal_size", Int(2, 2147483647, "MB"), Sighup, "1024", false, "Write-Ahead Log / Checkpoints", "Sets the WAL size that triggers a checkpoint."),
     p("max_worker_processes", Int(0, 262143, ""), Postmaster, "8", false, "Resource Usage / Asynchronous Behavior", "Maximum number of concurrent worker processes."),
