@@ -71,6 +71,8 @@ pub(super) struct Client {
     pub(super) binary: Vec<u8>,
     /// SQLSTATE of the last statement's error, until it has been counted.
     pub(super) failure: Option<&'static str>,
+    /// An error has told it that its session ends.
+    pub(super) has_fatal_error: bool,
     /// A Parse or Bind has come since the last Sync.
     pub(super) is_in_pipeline: bool,
     /// Time that counts for the next Execute, which has run on another node before its turn.
@@ -100,6 +102,7 @@ impl Client {
             text: String::new(),
             binary: Vec::new(),
             failure: None,
+            has_fatal_error: false,
             is_in_pipeline: false,
             delegated_for: Duration::ZERO,
         }

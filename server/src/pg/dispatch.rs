@@ -119,8 +119,13 @@ fn logged<T>(outcome: SqlResult<T>, session: &Session, failed: Failed<'_>) -> Sq
 }
 
 async fn fail(error: &SqlError, session: &mut Session, client: &mut Client) {
-    client.failure = Some(error.code.0);
     session.fail().await;
+    report(error, client);
+}
+
+fn report(error: &SqlError, client: &mut Client) {
+    client.failure = Some(error.code.0);
+    client.has_fatal_error |= error.severity == types::Severity::Fatal;
     client.out.error(&errors::fields(error));
 
     // From now on the input drops all messages up to Sync.
@@ -199,9 +204,7 @@ async fn describe(target: Target, session: &mut Session, client: &mut Client) ->
 /// Sends the error of a statement, if there is one, and tells the input side about it.
 pub(super) fn settle(outcome: SqlResult<()>, client: &mut Client) {
     if let Err(error) = outcome {
-        client.failure = Some(error.code.0);
-        client.out.error(&errors::fields(&error));
-        client.input.statement_failed();
+        report(&error, client);
     }
 }
 

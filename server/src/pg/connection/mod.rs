@@ -257,12 +257,10 @@ async fn measured(
         client.delegated_for += delegated_before;
     }
 
-    // The statement's error has told the client that its session ends.
-    let is_fatal = failure.is_some_and(|code| {
-        code == ADMIN_SHUTDOWN
-            || watch.token.is_client_lost()
-            || watch.token.has_transaction_timed_out()
-    });
+    // The SQLSTATE says nothing: a function may raise any, and another server may send any.
+    let is_fatal = client.has_fatal_error
+        || failure.is_some()
+            && (watch.token.is_client_lost() || watch.token.has_transaction_timed_out());
     Ok(if is_fatal { Next::Close } else { next })
 }
 

@@ -88,6 +88,8 @@ impl Session {
             let reply = match tag {
                 b'T' => body.try_get_u16().ok().map(|count| Reply::Columns(count.into())),
                 b'D' => row(body).map(Reply::Row),
+                // Its SQLSTATE is about the other session, and would mislead the client about its own.
+                b'E' if is_fatal(&body) => return Err(lost(&error(&body).message)),
                 b'C' | b'E' if std::mem::take(&mut self.is_copying) => Some(Reply::Failure(
                     SqlError::not_supported("COPY with STDIN or STDOUT is not supported here"),
                 )),
@@ -166,6 +168,11 @@ pub(super) fn row(mut body: Bytes) -> Option<Row> {
         Err(_) => Some(None),
     };
     columns.map(value).collect()
+}
+
+/// True for an error that ends the session.
+fn is_fatal(error: &[u8]) -> bool {
+    error.split(|byte| *byte == 0).any(|field| matches!(field, b"VFATAL" | b"VPANIC" | b"SFATAL"))
 }
 
 fn notification(mut body: Bytes) -> Option<Reply> {
