@@ -4,8 +4,10 @@ use base::BoxFuture;
 use bytes::Bytes;
 use types::{SqlError, SqlResult};
 
-/// The options of libpq that name files of the node.
-pub const FILE_OPTIONS: [&str; 3] = ["sslcert", "sslkey", "sslrootcert"];
+/// True for an option of libpq that names a file of the node.
+pub fn names_file(option: &str, value: &str) -> bool {
+    matches!(option, "sslcert" | "sslkey") || option == "sslrootcert" && value != "system"
+}
 
 /// Options of libpq. Of two with one name the later one counts.
 pub type Options = Vec<(String, String)>;

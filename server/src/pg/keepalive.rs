@@ -1,6 +1,7 @@
 //! TCP keepalive on a client's socket. Without it, a client whose machine vanishes would keep its
 //! locks and its slot for ever.
 
+use crate::remote::set_user_timeout;
 use socket2::{SockRef, TcpKeepalive};
 use sql::TcpSettings;
 use std::io;
@@ -55,16 +56,6 @@ fn times(socket: &SockRef<'_>) -> io::Result<TcpSettings> {
         count: socket.tcp_keepalive_retries()?,
         user_timeout_ms: 0,
     })
-}
-
-#[cfg(target_os = "linux")]
-fn set_user_timeout(socket: &SockRef<'_>, millis: u32) -> io::Result<()> {
-    socket.set_tcp_user_timeout(Some(Duration::from_millis(millis.into())))
-}
-
-#[cfg(not(target_os = "linux"))]
-fn set_user_timeout(_socket: &SockRef<'_>, millis: u32) -> io::Result<()> {
-    if millis == 0 { Ok(()) } else { Err(io::ErrorKind::Unsupported.into()) }
 }
 
 #[cfg(all(test, target_os = "linux"))]

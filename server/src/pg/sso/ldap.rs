@@ -1,7 +1,7 @@
 //! The method `ldap`, with PostgreSQL's options and its two modes: simple bind and search+bind.
 
 use super::failover::Failover;
-use super::{SsoError, TIMEOUT, authorities, install_tls_provider};
+use super::{SsoError, TIMEOUT, install_tls_provider};
 use crate::pg::hba::Options;
 use futures::FutureExt;
 use ldap3::{Ldap, LdapConnAsync, LdapConnSettings, LdapError, Scope, SearchEntry, SearchOptions};
@@ -67,7 +67,7 @@ impl Directory {
 
         let failover = Failover::new(servers(options)?);
         let is_ldaps = failover.servers().iter().any(|server| server.scheme() == "ldaps");
-        let tls = (uses_start_tls || is_ldaps).then(authorities::client_config);
+        let tls = (uses_start_tls || is_ldaps).then(::cli::tls::system_authorities::client_config);
         Ok(Directory { failover, tls, uses_start_tls, mode: mode(options, scope)? })
     }
 

@@ -1,6 +1,5 @@
 //! The clients of LDAP directories and OpenID providers. They know nothing of roles or connections.
 
-mod authorities;
 mod failover;
 mod jwt;
 mod ldap;

@@ -6,7 +6,7 @@ use super::options::{Validator, is_true, no_files};
 use crate::resolve::statement_context::StatementContext;
 use catalog::acl::EVERYBODY;
 use catalog::{ForeignServer, ForeignWrapper, Oid, UserMapping};
-use replication::remote::{FILE_OPTIONS, Options};
+use replication::remote::{Options, names_file};
 use std::sync::Arc;
 use types::{SqlError, SqlResult, sqlstate};
 
@@ -100,7 +100,7 @@ impl Login {
     }
 
     fn check_files(&self) -> SqlResult<()> {
-        match self.options.iter().find(|(name, _)| FILE_OPTIONS.contains(&name.as_str())) {
+        match self.options.iter().find(|(name, value)| names_file(name, value)) {
             Some((name, _)) if self.needs_password => Err(no_files(name)),
             _ => Ok(()),
         }

@@ -3,7 +3,7 @@
 use crate::access::refused;
 use crate::resolve::statement_context::StatementContext;
 use catalog::{ForeignOptions, ForeignServer, ForeignWrapper, Oid};
-use replication::remote::FILE_OPTIONS;
+use replication::remote::names_file;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// The code of the only handler.
@@ -44,6 +44,9 @@ enum Value {
     Boolean,
     Count,
     Cost,
+    Sampling,
+    /// A Boolean for what is not there.
+    Off,
 }
 
 const SERVER: &[Holder] = &[Holder::Server];
@@ -68,6 +71,16 @@ const OWN: &[(&str, &[Holder], Value)] = &[
     ("async_capable", SERVER_OR_TABLE, Value::Boolean),
     ("parallel_commit", SERVER, Value::Boolean),
 ];
+
+/// Those that PostgreSQL 15 lacks.
+const NEWER: &[(&str, &[Holder], Value)] = &[
+    ("analyze_sampling", SERVER_OR_TABLE, Value::Sampling),
+    ("parallel_abort", SERVER, Value::Boolean),
+    (PASSTHROUGH, &[Holder::Server, Holder::Mapping], Value::Off),
+];
+
+/// The only one of these that `dblink` has too.
+const PASSTHROUGH: &str = "use_scram_passthrough";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Validator {
@@ -100,9 +113,12 @@ impl Validator {
         holder: Holder,
         options: &ForeignOptions,
     ) -> SqlResult<()> {
+        let newer = if view.version.is_18() { NEWER } else { &[] };
         for (name, value) in &options.0 {
-            let own = OWN.iter().find(|own| own.0 == name && own.1.contains(&holder));
-            match own.filter(|_| self == Validator::PostgresFdw) {
+            let own = OWN.iter().chain(newer).find(|own| own.0 == name && own.1.contains(&holder));
+            let has_own =
+                self == Validator::PostgresFdw || self == Validator::Dblink && name == PASSTHROUGH;
+            match own.filter(|_| has_own) {
                 Some((_, _, kind)) => check_value(name, value, *kind)?,
                 None if self.takes_of_libpq(holder, name)
                     && (self == Validator::BuiltIn
@@ -110,7 +126,7 @@ impl Validator {
                 None => return Err(self.invalid(name)),
             }
 
-            if !view.is_superuser && FILE_OPTIONS.contains(&name.as_str()) {
+            if !view.is_superuser && names_file(name, value) {
                 return Err(no_files(name));
             }
             if !view.is_superuser && name == "password_required" && !is_true(value) {
@@ -131,6 +147,7 @@ impl Validator {
             "sslpassword" => holder == Holder::Mapping,
             "sslcert" | "sslkey" if holder == Holder::Mapping => self == Validator::PostgresFdw,
             "client_encoding" | "replication" => false,
+            "fallback_application_name" if self == Validator::PostgresFdw => false,
             _ => holder == Holder::Server,
         }
     }
@@ -166,6 +183,14 @@ fn check_value(name: &str, value: &str, kind: Value) -> SqlResult<()> {
     match kind {
         Value::Text => Ok(()),
         Value::Boolean => required_boolean(name, value).map(drop),
+        Value::Off => match required_boolean(name, value)? {
+            true => Err(SqlError::not_supported(format!("option \"{name}\" is not supported"))),
+            false => Ok(()),
+        },
+        Value::Sampling => match value {
+            "off" | "auto" | "random" | "system" | "bernoulli" => Ok(()),
+            _ => invalid(format!("invalid value for string option \"{name}\": {value}")),
+        },
 
         Value::Count => match value.trim().parse::<i32>() {
             Ok(1..) => Ok(()),

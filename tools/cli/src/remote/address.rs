@@ -1,5 +1,6 @@
 //! Connection strings of libpq, as words and as URLs.
 
+use super::lost;
 use crate::tls::files::{self, AUTHORITIES};
 use percent_encoding::percent_decode_str;
 use std::collections::BTreeMap;
@@ -22,32 +23,39 @@ const OPTIONS: &[&str] = &[
     "sslcert",
     "sslkey",
     "channel_binding",
+    "fallback_application_name",
+    "keepalives",
+    "keepalives_count",
+    "keepalives_idle",
+    "keepalives_interval",
+    "load_balance_hosts",
+    "require_auth",
+    "ssl_max_protocol_version",
+    "ssl_min_protocol_version",
+    "sslcertmode",
+    "sslnegotiation",
+    "sslsni",
+    "target_session_attrs",
+    "tcp_user_timeout",
 ];
 
 /// Options of libpq that have no effect here, with the values that ask for none.
 const OTHERS: &[(&str, &[&str])] = &[
     ("client_encoding", &["UTF8"]),
-    ("fallback_application_name", &[]),
+    ("gssdelegation", &["0"]),
     ("gssencmode", &["disable", "prefer"]),
     ("gsslib", &[]),
-    ("keepalives", &["1"]),
-    ("keepalives_count", &[]),
-    ("keepalives_idle", &[]),
-    ("keepalives_interval", &[]),
     ("krbsrvname", &["postgres"]),
+    ("max_protocol_version", &["3.0", "3.2", "latest"]),
+    ("min_protocol_version", &["3.0"]),
     ("passfile", &[]),
     ("replication", &["database"]),
     ("requirepeer", &[]),
     ("service", &[]),
-    ("ssl_max_protocol_version", &["TLSv1.3"]),
-    ("ssl_min_protocol_version", &["TLSv1.2"]),
     ("sslcompression", &["0"]),
     ("sslcrl", &[]),
     ("sslcrldir", &[]),
     ("sslpassword", &[]),
-    ("sslsni", &["1"]),
-    ("target_session_attrs", &["any"]),
-    ("tcp_user_timeout", &[]),
 ];
 
 /// Where a server is, and how to log in.
@@ -104,6 +112,25 @@ impl Address {
 
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.0.get(name).map(String::as_str)
+    }
+
+    /// The value of an option that has one of these, the first of which is its default. As in libpq, a wrong value fails
+    /// only when it is used.
+    pub(super) fn choice(&self, name: &str, values: &[&'static str]) -> SqlResult<&'static str> {
+        let given = self.get(name).unwrap_or(values[0]);
+        let found = values.iter().copied().find(|value| *value == given);
+        found.ok_or_else(|| lost(format!("invalid {name} value: \"{given}\"")))
+    }
+
+    /// A negative number counts as 0.
+    pub(super) fn number(&self, name: &str) -> SqlResult<Option<u32>> {
+        let parse = |text: &str| match text.trim().parse::<i32>() {
+            Ok(number) => Ok(number.max(0).unsigned_abs()),
+            Err(_) => Err(lost(format!(
+                "invalid integer value \"{text}\" for connection option \"{name}\""
+            ))),
+        };
+        self.get(name).map(parse).transpose()
     }
 
     /// An empty value is none.
@@ -215,8 +242,7 @@ mod tests {
             r" host = a,::1 port=1,2 user=u password='p@ \'\\' dbname=é sslmode=require",
         )
         .unwrap();
-        let url =
-            "postgres://u:p%40%20'%5C@a:1,[::1]:2/%C3%A9?sslmode=require&target_session_attrs=any";
+        let url = "postgres://u:p%40%20'%5C@a:1,[::1]:2/%C3%A9?sslmode=require&gssencmode=disable";
         assert_eq!(Address::parse(url).unwrap(), words);
         assert_eq!(words.get("password"), Some(r"p@ '\"));
         assert_eq!(Address::parse(&words.to_string()).unwrap(), words);

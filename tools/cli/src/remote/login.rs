@@ -1,24 +1,26 @@
-//! From an address to a session.
+//! From one host of an address to a session.
 
-use super::{Address, Connection, SETTINGS, lost, tls, unexpected};
+use super::{Address, Connection, lost, unexpected};
 use bytes::{Buf, BytesMut};
 use postgres_protocol::authentication::md5_hash;
 use postgres_protocol::authentication::sasl::{
     ChannelBinding, SCRAM_SHA_256, SCRAM_SHA_256_PLUS, ScramSha256,
 };
 use postgres_protocol::message::frontend;
-use socket2::{SockRef, TcpKeepalive};
 use std::collections::BTreeMap;
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpStream, UnixStream};
 use types::SqlResult;
 
-/// The default of `connect_timeout`.
-const CONNECT_SECONDS: u64 = 10;
-
-/// A server that has vanished is noticed after a few times this long.
-const KEEPALIVE: Duration = Duration::from_secs(20);
+/// The names in `require_auth`, each with the code of its request. `none` is a server that asks for nothing.
+const METHODS: [(&str, Option<u32>); 7] = [
+    ("none", Some(0)),
+    ("password", Some(3)),
+    ("md5", Some(5)),
+    ("scram-sha-256", Some(10)),
+    ("gss", None),
+    ("sspi", None),
+    ("oauth", None),
+];
 
 /// The code of a CancelRequest.
 const CANCEL_REQUEST: u32 = 80_877_102;
@@ -26,82 +28,33 @@ const CANCEL_REQUEST: u32 = 80_877_102;
 /// Where and how a session has begun.
 #[derive(Clone, Default)]
 pub(super) struct Login {
-    host: String,
-    number: String,
-    port: String,
+    pub(super) host: String,
+    /// Where the socket goes: `hostaddr`, or the host.
+    pub(super) number: String,
+    pub(super) port: String,
     /// BackendKeyData.
     pub(super) key: Vec<u8>,
-    needs_password: bool,
+    pub(super) needs_password: bool,
     pub(super) has_used_password: bool,
 }
 
 impl Address {
-    /// Logs in at the first host that lets it. `name` is the default of `application_name`.
-    pub(crate) async fn connect(
+    /// `name` is the default of `application_name`.
+    pub(super) async fn log_in_at(
         &self,
+        mut login: Login,
         parameters: &[(&str, &str)],
         name: &str,
     ) -> SqlResult<Connection> {
-        self.open(&[&SETTINGS[..], parameters].concat(), name, false).await
-    }
-
-    /// The same without [`SETTINGS`]. `needs_password`: a server that asks for none is left at once, with 2F003.
-    pub(super) async fn open(
-        &self,
-        parameters: &[(&str, &str)],
-        name: &str,
-        needs_password: bool,
-    ) -> SqlResult<Connection> {
-        let list = |option| {
-            self.get(option).map_or(Vec::new(), |list| list.split(',').collect::<Vec<_>>())
-        };
-        let (hosts, numbers, ports) = (list("host"), list("hostaddr"), list("port"));
-        let seconds = self.get("connect_timeout").map_or(Ok(CONNECT_SECONDS), str::parse);
-        let seconds = seconds
-            .map_err(|_| lost("invalid integer value for connection option \"connect_timeout\""))?;
-        let limit = if seconds == 0 { Duration::MAX } else { Duration::from_secs(seconds) };
-
-        let mut reasons = Vec::new();
-        for at in 0..hosts.len().max(numbers.len()).max(1) {
-            let given = |list: &[_]| list.get(at).copied().filter(|item: &&str| !item.is_empty());
-            let host = given(&hosts).or(given(&numbers)).unwrap_or("localhost");
-            let port =
-                given(&ports).or(self.get("port").filter(|_| ports.len() == 1)).unwrap_or("5432");
-            let attempt = async {
-                let number = given(&numbers).unwrap_or(host);
-                let (socket, binding) = self.socket(host, number, port).await?;
-                let [host, number, port] = [host, number, port].map(str::to_owned);
-                let login = Login { host, number, port, needs_password, ..Login::default() };
-                let mut connection = Connection {
-                    socket,
-                    input: BytesMut::new(),
-                    login,
-                    parameters: BTreeMap::new(),
-                };
-                self.log_in(&mut connection, binding, parameters, name).await.map(|()| connection)
-            };
-
-            match tokio::time::timeout(limit, attempt)
-                .await
-                .unwrap_or_else(|_| Err(lost("timeout expired")))
-            {
-                Ok(connection) => return Ok(connection),
-                Err(error) => reasons.push((
-                    error.code,
-                    format!(
-                        "connection to server at \"{host}\", port {port} failed: {}",
-                        error.message
-                    ),
-                )),
-            }
-        }
-        let (codes, reasons): (Vec<_>, Vec<_>) = reasons.into_iter().unzip();
-        Err(types::SqlError::new(codes[0], reasons.join("; ")))
+        let (socket, binding) = self.socket(&mut login).await?;
+        let mut connection =
+            Connection { socket, input: BytesMut::new(), login, parameters: BTreeMap::new() };
+        self.log_in(&mut connection, binding, parameters, name).await.map(|()| connection)
     }
 
     /// Cancels the query of a session. The server closes the socket once it has passed the request on.
     pub(super) async fn cancel(&self, login: &Login) -> SqlResult<()> {
-        let (mut socket, _) = self.socket(&login.host, &login.number, &login.port).await?;
+        let (mut socket, _) = self.socket(&mut login.clone()).await?;
         let head = [8 + login.key.len() as u32, CANCEL_REQUEST].map(u32::to_be_bytes);
         socket.write_all(&[head.as_flattened(), &login.key].concat()).await.map_err(lost)?;
         socket.flush().await.map_err(lost)?;
@@ -109,20 +62,23 @@ impl Address {
         Ok(())
     }
 
-    async fn socket(&self, host: &str, number: &str, port: &str) -> SqlResult<tls::Channel> {
-        let port: u16 =
-            port.parse().map_err(|_| lost(format!("invalid port number: \"{port}\"")))?;
-        if number.starts_with('/') {
-            let stream =
-                UnixStream::connect(format!("{number}/.s.PGSQL.{port}")).await.map_err(lost)?;
-            return Ok((Box::new(stream), None));
+    /// The requests of a server that `require_auth` rules out.
+    fn forbidden_requests(&self) -> SqlResult<Vec<u32>> {
+        let Some(list) = self.get("require_auth") else { return Ok(Vec::new()) };
+        let (is_negative, mut named) = (list.starts_with('!'), Vec::new());
+        for item in list.split(',') {
+            let name = item.strip_prefix('!').unwrap_or(item);
+            if item.starts_with('!') != is_negative {
+                return Err(lost("require_auth cannot mix negative and other methods"));
+            }
+            if !METHODS.iter().any(|(known, _)| *known == name) {
+                return Err(lost(format!("invalid require_auth value: \"{name}\"")));
+            }
+            named.push(name);
         }
 
-        let stream = TcpStream::connect((number, port)).await.map_err(lost)?;
-        stream.set_nodelay(true).map_err(lost)?;
-        let keepalive = TcpKeepalive::new().with_time(KEEPALIVE).with_interval(KEEPALIVE / 4);
-        SockRef::from(&stream).set_tcp_keepalive(&keepalive).map_err(lost)?;
-        tls::negotiate(self, host, stream).await
+        let forbidden = METHODS.iter().filter(|(name, _)| named.contains(name) == is_negative);
+        Ok(forbidden.filter_map(|(_, request)| *request).collect())
     }
 
     async fn log_in(
@@ -132,13 +88,12 @@ impl Address {
         parameters: &[(&str, &str)],
         name: &str,
     ) -> SqlResult<()> {
-        let mode = self.get("channel_binding").unwrap_or("prefer");
-        if !["disable", "prefer", "require"].contains(&mode) {
-            return Err(lost(format!("invalid channel_binding value: \"{mode}\"")));
-        }
+        let mode = self.choice("channel_binding", &["prefer", "disable", "require"])?;
+        let forbidden = self.forbidden_requests()?;
         binding.take_if(|_| mode == "disable");
         let mut needs_binding = mode == "require";
 
+        let name = self.get("fallback_application_name").unwrap_or(name);
         let own = [
             ("user", Some(self.user())),
             ("database", self.get("dbname")),
@@ -152,7 +107,14 @@ impl Address {
 
         loop {
             let (tag, mut body) = connection.message().await?;
-            match body.try_get_u32().ok().filter(|_| tag == b'R').ok_or_else(|| unexpected(tag))? {
+            let request = body.try_get_u32().ok().filter(|_| tag == b'R');
+            let request = request.ok_or_else(|| unexpected(tag))?;
+            let is_success = request == 0 && connection.login.has_used_password;
+            if forbidden.contains(&request) && !is_success {
+                return Err(self.unmet_requirement(request));
+            }
+
+            match request {
                 10 if body
                     .split(|byte| *byte == 0)
                     .any(|name| name == SCRAM_SHA_256_PLUS.as_bytes())
@@ -197,6 +159,17 @@ impl Address {
             }
             connection.login.has_used_password = true;
         }
+    }
+
+    fn unmet_requirement(&self, request: u32) -> types::SqlError {
+        let reason = match request {
+            0 => "server did not complete authentication",
+            3 => "server requested a cleartext password",
+            5 => "server requested a hashed password",
+            _ => "server requested SASL authentication",
+        };
+        let required = self.get("require_auth").unwrap_or_default();
+        lost(format!("authentication method requirement \"{required}\" failed: {reason}"))
     }
 
     fn password(&self) -> SqlResult<&[u8]> {

@@ -2,13 +2,16 @@
 //! replication nor all of libpq's modes of TLS.
 
 mod address;
+mod hosts;
 mod link;
 mod login;
+mod socket;
 mod tls;
 mod verifier;
 
 pub(crate) use address::Address;
 pub use postgres_protocol::escape::{escape_identifier as identifier, escape_literal as literal};
+pub use socket::set_user_timeout;
 
 use base::BoxFuture;
 use bytes::{Buf, Bytes, BytesMut};

@@ -13,6 +13,7 @@ mod description;
 mod expiry;
 pub(crate) mod files;
 mod node_verifier;
+pub mod system_authorities;
 #[cfg(test)]
 mod tests;
 

@@ -18,13 +18,20 @@ const FILES: [&str; 6] = [
 ];
 const FOLDERS: [&str; 2] = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 
-/// For a client that trusts them. What cannot be read is left out.
-pub(super) fn client_config() -> Arc<ClientConfig> {
+/// Each of them once. What cannot be read is left out.
+pub(crate) fn certificates() -> Vec<CertificateDer<'static>> {
+    let files = files().into_iter().flat_map(CertificateDer::pem_file_iter);
+    let mut all: Vec<_> = files.flat_map(|file| file.map_while(Result::ok)).collect();
+    all.sort_by(|one, other| one[..].cmp(&other[..]));
+    all.dedup();
+    all
+}
+
+/// For a client that trusts them.
+pub fn client_config() -> Arc<ClientConfig> {
     let mut roots = RootCertStore::empty();
-    for certificates in files().into_iter().flat_map(CertificateDer::pem_file_iter) {
-        roots.add_parsable_certificates(certificates.map_while(Result::ok));
-    }
-    let builder = ClientConfig::builder_with_provider(::cli::tls::provider())
+    roots.add_parsable_certificates(certificates());
+    let builder = ClientConfig::builder_with_provider(super::provider())
         .with_safe_default_protocol_versions()
         .expect("the provider has the default versions");
     Arc::new(builder.with_root_certificates(roots).with_no_client_auth())
