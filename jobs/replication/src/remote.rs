@@ -2,7 +2,7 @@
 
 use base::BoxFuture;
 use bytes::Bytes;
-use types::{SqlError, SqlResult};
+use types::{SqlError, SqlResult, SqlType};
 
 /// True for an option of libpq that names a file of the node.
 pub fn names_file(option: &str, value: &str) -> bool {
@@ -51,8 +51,8 @@ pub trait Link: Send {
 
 /// A message of the other server.
 pub enum Reply {
-    /// Rows of so many columns follow.
-    Columns(usize),
+    /// Rows of these types follow. A domain is reported as its base type.
+    Columns(Vec<SqlType>),
     Row(Row),
     /// A statement has ended, with this command tag.
     Complete(String),

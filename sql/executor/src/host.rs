@@ -32,8 +32,18 @@ pub struct WantedRows<'a> {
     pub ignores_duplicates: bool,
 }
 
-/// The values of a [`plan::physical::RemoteCondition`], each with its type.
+/// The values that a column is compared with, each with its type.
 pub type RemoteOperands = Vec<(Datum, Oid)>;
+
+/// What is known of a [`plan::physical::ForeignScan`] only when it begins.
+pub struct RemoteValues {
+    /// For each of its tests.
+    pub operands: Vec<RemoteOperands>,
+    /// The keys for which joins have partners, by the positions of their columns.
+    pub keys: Vec<(usize, RemoteOperands)>,
+    /// How many of the first rows are looked at.
+    pub limit: Option<u64>,
+}
 
 /// An open scan on another server.
 pub trait ForeignCursor: Send {
@@ -207,7 +217,7 @@ pub trait Host: Send + Sync {
     fn open_foreign<'a>(
         &'a self,
         _scan: &'a plan::physical::ForeignScan,
-        _operands: &'a [RemoteOperands],
+        _values: &'a RemoteValues,
     ) -> BoxFuture<'a, SqlResult<Box<dyn ForeignCursor>>> {
         Box::pin(std::future::ready(Err(SqlError::internal("a foreign scan without a session"))))
     }

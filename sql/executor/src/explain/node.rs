@@ -113,19 +113,55 @@ impl Maker<'_> {
 
     fn foreign_scan(&self, node: &PhysicalPlan, scan: &plan::physical::ForeignScan) -> PlanNode {
         let mut out = self.scan_of(node, "Foreign Scan", &scan.alias);
-        let shown = |own: &plan::physical::RemoteCondition| {
-            let (column, operator) = (&scan.table.columns[own.position].name, own.operator);
-            match self.show_each(&own.values, &[]).as_slice() {
-                [] => format!("({column} {operator})"),
-                [one] if !own.is_array => format!("({column} {operator} {one})"),
-                many => format!("({column} {operator} ANY ({}))", many.join(", ")),
+        if !scan.conditions.is_empty() {
+            out.details.push(("Remote Filter", self.remote_list(scan, &scan.conditions, " AND ")));
+        }
+        if scan.is_counted {
+            out.details.push(("Remote Aggregate", "count(*)".to_owned()));
+        }
+
+        let Some((keys, bounds)) = &scan.first else { return out };
+        let shown = |key: &plan::physical::SortSlot| {
+            let nulls = match (key.desc, key.nulls_first) {
+                (false, true) => " NULLS FIRST",
+                (true, false) => " NULLS LAST",
+                _ => "",
+            };
+            let name = &scan.table.columns[scan.columns[key.slot]].name;
+            format!("{name}{}{nulls}", if key.desc { " DESC" } else { "" })
+        };
+        if !keys.is_empty() {
+            let keys: Vec<String> = keys.iter().map(shown).collect();
+            out.details.push(("Remote Order", keys.join(", ")));
+        }
+        let counts: Vec<_> = bounds.limit.iter().chain(&bounds.offset).cloned().collect();
+        out.details.push(("Remote Limit", self.show_each(&counts, &[]).join(" + ")));
+        out
+    }
+
+    fn remote_list(
+        &self,
+        scan: &plan::physical::ForeignScan,
+        conditions: &[plan::physical::RemoteCondition],
+        between: &str,
+    ) -> String {
+        use plan::physical::RemoteCondition::{self, All, Any, Test};
+
+        let shown = |condition: &RemoteCondition| match condition {
+            All(parts) => format!("({})", self.remote_list(scan, parts, " AND ")),
+            Any(parts) => format!("({})", self.remote_list(scan, parts, " OR ")),
+            Test(at) => {
+                let test = &scan.tests[*at];
+                let (column, operator) = (&scan.table.columns[test.position].name, test.operator);
+                let quantifier = if operator == "<>" { "ALL" } else { "ANY" };
+                match self.show_each(&test.values, &[]).as_slice() {
+                    [] => format!("({column} {operator})"),
+                    [one] if !test.is_array => format!("({column} {operator} {one})"),
+                    many => format!("({column} {operator} {quantifier} ({}))", many.join(", ")),
+                }
             }
         };
-        let conditions: Vec<String> = scan.conditions.iter().map(shown).collect();
-        if !conditions.is_empty() {
-            out.details.push(("Remote Filter", conditions.join(" AND ")));
-        }
-        out
+        conditions.iter().map(shown).collect::<Vec<_>>().join(between)
     }
 
     fn over(

@@ -1,12 +1,13 @@
 //! Rows of a table on another server, which the session fetches from a cursor.
 
+use super::limit::bounds;
 use super::{Step, mismatch};
 use crate::errors::ExecResult;
-use crate::host::{ForeignCursor, RemoteOperands};
+use crate::host::{ForeignCursor, RemoteOperands, RemoteValues};
 use crate::state::Cx;
 use plan::batch::{Batch, BatchBuilder};
 use plan::eval::{Env, eval_scalar};
-use plan::physical::{Op, PhysicalPlan, RemoteCondition};
+use plan::physical::{ForeignScan, Op, PhysicalPlan, RemoteTest};
 use types::{Datum, SqlResult};
 
 #[derive(Default)]
@@ -20,11 +21,12 @@ impl Step for ForeignScanOp {
         let cursor = match &mut self.cursor {
             Some(cursor) => cursor,
             none => {
-                let all = |env: &Env<'_>| -> SqlResult<Vec<RemoteOperands>> {
-                    scan.conditions.iter().map(|condition| operands(condition, env)).collect()
-                };
-                let (operands, host) = (cx.evaluate(all).await?, cx.state.host.clone());
-                none.insert(host.open_foreign(scan, &operands).await?)
+                let mut values = cx.evaluate(|env| values_of(scan, env)).await?;
+                let keys = cx.state.runtime_filters.of_remote(node.id);
+                values.keys.extend(keys.map(|(slot, keys)| (scan.columns[slot], keys.clone())));
+
+                let host = cx.state.host.clone();
+                none.insert(host.open_foreign(scan, &values).await?)
             }
         };
 
@@ -38,11 +40,17 @@ impl Step for ForeignScanOp {
     }
 }
 
-fn operands(condition: &RemoteCondition, env: &Env<'_>) -> SqlResult<RemoteOperands> {
-    let mut out = Vec::with_capacity(condition.values.len());
-    for expr in &condition.values {
+fn values_of(scan: &ForeignScan, env: &Env<'_>) -> SqlResult<RemoteValues> {
+    let operands = scan.tests.iter().map(|test| operands(test, env)).collect::<SqlResult<_>>()?;
+    let limit = scan.first.as_ref().map(|(_, limit)| bounds(limit, env)).transpose()?;
+    Ok(RemoteValues { operands, keys: Vec::new(), limit: limit.and_then(|own| own.wanted()) })
+}
+
+fn operands(test: &RemoteTest, env: &Env<'_>) -> SqlResult<RemoteOperands> {
+    let mut out = Vec::with_capacity(test.values.len());
+    for expr in &test.values {
         match eval_scalar(expr, env)? {
-            Datum::Array(array) if condition.is_array => {
+            Datum::Array(array) if test.is_array => {
                 out.extend(array.values.iter().map(|value| (value.clone(), array.element_oid)));
             }
             value => out.push((value, expr.ty.oid)),

@@ -8,7 +8,7 @@ mod scan_method;
 mod tree;
 mod write;
 
-pub use foreign_scan::{ForeignScan, RemoteCondition};
+pub use foreign_scan::{ForeignScan, RemoteCondition, RemoteTest};
 pub use lock::{LockTarget, Recheck, RecheckedTable};
 pub use partition_lookup::{PartitionLookups, prunable};
 pub use scan::{

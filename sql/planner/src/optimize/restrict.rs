@@ -67,9 +67,7 @@ fn add_below(rel: &mut LogicalPlan, condition: &Expr) -> Option<()> {
     columns.retain(|column| own.contains(column));
 
     match rel {
-        LogicalPlan::Filter { input, .. } if !matches!(**input, LogicalPlan::Get(_)) => {
-            add(input, condition.clone())
-        }
+        LogicalPlan::Filter { input, .. } if !is_table(input) => add(input, condition.clone()),
         LogicalPlan::Sort { input, .. } => add(input, condition.clone()),
         LogicalPlan::Project { input, exprs } | LogicalPlan::Extend { input, exprs } => {
             add(input, over_copied_columns(condition, exprs)?);
@@ -129,6 +127,14 @@ fn add_below(rel: &mut LogicalPlan, condition: &Expr) -> Option<()> {
         _ => return None,
     }
     Some(())
+}
+
+/// The scan of a table learns only the conditions of the filter right above it.
+fn is_table(rel: &LogicalPlan) -> bool {
+    match rel {
+        LogicalPlan::Rows(host) => host.foreign_table().is_some(),
+        other => matches!(other, LogicalPlan::Get(_)),
+    }
 }
 
 /// A condition over what computes its columns; `None` unless these are mere copies or casts.

@@ -81,6 +81,7 @@ impl PhysicalPlanner<'_> {
         let mut node =
             AggregateNode { input, groups, calls: slots, sets, marks, merges: false, presorted };
         super::host_rows::ignore_duplicates_below(&mut node);
+        super::foreign_scan::push_count(&mut node.input);
         // What runs for each row looks up few rows, but those of many runs at once.
         if node.presorted.is_empty() && (self.runs.is_none() || !looks_up_few(&node.input)) {
             push_aggregate(&mut node);

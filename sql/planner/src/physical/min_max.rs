@@ -10,6 +10,7 @@
 
 use super::cost::columns_read;
 use super::dynamic_plan::choice;
+use super::foreign_scan::is_remote_sort;
 use super::restrictions::column_of;
 use super::set_op::union_all;
 use super::{NeededColumns, PhysicalPlanner};
@@ -48,6 +49,9 @@ impl PhysicalPlanner<'_> {
             LogicalPlan::Sort { input, keys: vec![key] }
         });
         let (sorts, columns) = (Vec::from_iter(sorts), Vec::from_iter(needed.iter().copied()));
+        if sorts.iter().all(is_remote_sort) {
+            return first_rows(sorts, &columns);
+        }
 
         let found: Option<(Vec<LogicalPlan>, Vec<f64>)> =
             sorts.iter().map(|sort| self.pipeline_for(sort, 1.0, needed)).collect();

@@ -1,6 +1,7 @@
 //! What shards do besides filtering: limits, the first rows of an order, aggregation in parts. All
 //! of it looks through projections, down to the scan.
 
+use super::foreign_scan::push_first;
 use base::layout::PRIMARY_INDEX;
 use plan::expr::parts::{NODES_MAX, nodes_of};
 use plan::expr::{Expr, ExprKind};
@@ -26,6 +27,7 @@ pub(super) fn push_limit(node: &mut PhysicalPlan, bounds: &LimitExprs) {
         }
         Op::Project { input, .. } => push_limit(input, bounds),
         Op::Append { inputs, .. } => inputs.iter_mut().for_each(|input| push_limit(input, bounds)),
+        Op::Filter { .. } | Op::ForeignScan(_) => push_first(node, &[], bounds),
         // Rows beyond the limit stay unlocked.
         Op::Lock { limit, .. } => *limit = Some(bounds.clone()),
         _ => {}
@@ -43,6 +45,7 @@ pub(super) fn push_top(node: &mut PhysicalPlan, keys: &[SortSlot], bounds: &Limi
     if !is_fixed(bounds) {
         return;
     }
+    push_first(node, keys, bounds);
 
     // The scan needs the keys in its own slots.
     let key_of = |key: &SortSlot| match Rules::of(key.ty.oid) {

@@ -37,6 +37,8 @@ impl Drop for Counted {
 pub(crate) struct Outcome {
     /// `None` for a command.
     pub(crate) columns: Option<usize>,
+    /// Those of the columns, by the other server's OIDs.
+    pub(super) types: Vec<SqlType>,
     pub(crate) rows: Vec<Row>,
     pub(crate) tag: String,
 }
@@ -104,6 +106,11 @@ impl Connection {
 
     pub(super) fn has_used_password(&self) -> bool {
         self.link.has_used_password()
+    }
+
+    /// True if the other server stores strings as this one does.
+    pub(super) fn has_utf8(&self) -> bool {
+        self.link.parameter("server_encoding") == Some("UTF8")
     }
 
     /// True if it holds nothing on the other server, or will not once its last command has run.
@@ -191,7 +198,9 @@ impl Connection {
             }
             types::memory::check()?;
             match connection.reply().await? {
-                Reply::Columns(count) => outcome.columns = Some(count),
+                Reply::Columns(types) => {
+                    (outcome.columns, outcome.types) = (Some(types.len()), types)
+                }
                 Reply::Row(_) if connection.is_abandoned => {}
                 Reply::Row(row) => outcome.rows.push(row),
                 Reply::Complete(tag) => break Ok(Some(Outcome { tag, ..outcome })),

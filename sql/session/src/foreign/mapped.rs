@@ -9,9 +9,10 @@ use super::options::{check_handler, is_true};
 use crate::resolve::statement_context::StatementContext;
 use catalog::{ForeignServer, Oid, UserMapping};
 use parking_lot::Mutex;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use types::{SqlError, SqlResult, sqlstate};
+use types::{SqlError, SqlResult, SqlType, sqlstate};
 
 /// The settings make values and names unambiguous. They are local, so that a pooler may stand in between.
 const BEGIN: &str = "START TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY; \
@@ -23,6 +24,7 @@ pub(crate) struct Mapped {
     mapping: Arc<UserMapping>,
     login: Login,
     has_used_password: bool,
+    pub(super) has_utf8: bool,
     connection: futures::lock::Mutex<Connection>,
     progress: Mutex<Progress>,
 }
@@ -35,6 +37,8 @@ struct Progress {
     cursors: u64,
     /// Cursors that the next request closes.
     unused: Vec<u64>,
+    /// The types of the columns of queries. The locks of the transaction keep them as they are.
+    types: BTreeMap<String, Vec<SqlType>>,
 }
 
 /// A remote cursor. It is closed when this is dropped.
@@ -83,6 +87,7 @@ impl Mapped {
             mapping: mapping.clone(),
             login,
             has_used_password: connection.has_used_password(),
+            has_utf8: connection.has_utf8(),
             connection: connection.into(),
             progress: Mutex::default(),
         });
@@ -123,6 +128,7 @@ impl Mapped {
 
         progress.ended += 1;
         progress.unused.clear();
+        progress.types.clear();
         connection.send_last("COMMIT")
             && self.server.options.get("keep_connections").is_none_or(is_true)
     }
@@ -140,6 +146,16 @@ impl Mapped {
         }
         text += &format!("{sql}; RELEASE s; SAVEPOINT s");
         connection.run(&text, |outcome| outcome.columns.is_some()).await
+    }
+
+    /// The types that the columns of a query have on the other server.
+    pub(super) async fn types_of(&self, query: &str) -> SqlResult<Vec<SqlType>> {
+        if let Some(known) = self.progress.lock().types.get(query) {
+            return Ok(known.clone());
+        }
+        let types = self.request(&format!("{query} LIMIT 0")).await?.types;
+        self.progress.lock().types.insert(query.to_owned(), types.clone());
+        Ok(types)
     }
 
     pub(super) fn cursor(self: Arc<Self>) -> Cursor {

@@ -1,6 +1,6 @@
 //! Sessions on other servers: those that foreign tables read from, and those of `dblink`.
 
-mod condition;
+mod clauses;
 pub(crate) mod connection;
 pub mod import;
 pub(crate) mod login;

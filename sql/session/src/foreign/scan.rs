@@ -1,16 +1,17 @@
 //! Reads a foreign table through a cursor of the other server.
 
+use super::clauses::{Clauses, RemoteColumn};
 use super::connection::value_of;
 use super::mapped::{Cursor, Mapped};
-use super::{condition, quoted};
+use super::quoted;
 use crate::resolve::statement_context::StatementContext;
 use base::BoxFuture;
 use catalog::{Column, ForeignServer, ForeignSource, Table};
-use executor::host::{ForeignCursor, RemoteOperands};
+use executor::host::{ForeignCursor, RemoteValues};
 use plan::physical::ForeignScan;
 use replication::remote::Row;
 use std::sync::Arc;
-use types::{Datum, Settings, SqlError, SqlResult, sqlstate};
+use types::{Datum, Settings, SqlError, SqlResult, SqlType, sqlstate};
 
 /// Without `fetch_size`, so many rows come first. Then the fetches grow, up to so many rows or about so many bytes.
 const FIRST_ROWS: usize = 100;
@@ -31,10 +32,13 @@ struct Scan {
     is_size_fixed: bool,
 }
 
+/// So many rows without columns, which the other server has counted.
+struct Counted(usize);
+
 pub(crate) async fn open(
     view: &StatementContext,
     scan: &ForeignScan,
-    operands: &[RemoteOperands],
+    values: &RemoteValues,
 ) -> SqlResult<Box<dyn ForeignCursor>> {
     check_allowed(view)?;
     let table = &scan.table;
@@ -45,12 +49,17 @@ pub(crate) async fn open(
     };
 
     let mapped = Mapped::of(view, server, scan.acts_for.unwrap_or(view.role)).await?;
+    let name = remote_table(view, table, source);
+    if scan.is_counted {
+        return Ok(Box::new(count(&mapped, &name).await?));
+    }
+
     let size = source.options.get("fetch_size").or(server.options.get("fetch_size"));
     let size = size.and_then(|size| size.trim().parse().ok()).filter(|size| *size > 0);
     Ok(Box::new(Scan {
         table: table.clone(),
         columns: scan.columns.clone(),
-        query: query(view, scan, source, operands),
+        query: query(&mapped, &name, scan, values).await?,
         cursor: Some(mapped.cursor()),
         fetched: Default::default(),
         fetch_size: size.unwrap_or(FIRST_ROWS),
@@ -78,37 +87,61 @@ fn remote_name(column: &Column) -> String {
     }
 }
 
-fn query(
-    view: &StatementContext,
-    scan: &ForeignScan,
-    source: &ForeignSource,
-    operands: &[RemoteOperands],
-) -> String {
-    let table = &scan.table;
+fn remote_table(view: &StatementContext, table: &Table, source: &ForeignSource) -> String {
     let own_schema = view.catalog.schema(table.schema).map_or("", |schema| &schema.name);
     let schema = quoted(source.options.get("schema_name").unwrap_or(own_schema));
-    let name = quoted(source.options.get("table_name").unwrap_or(&table.name));
-    let columns: Vec<_> = scan.columns.iter().map(|at| remote_name(&table.columns[*at])).collect();
-    let columns = if columns.is_empty() { "NULL".to_owned() } else { columns.join(", ") };
+    format!("{schema}.{}", quoted(source.options.get("table_name").unwrap_or(&table.name)))
+}
 
-    let conditions = scan.conditions.iter().zip(operands).filter_map(|(own, operands)| {
-        let column = &table.columns[own.position];
-        condition::text_of((&remote_name(column), column.ty.oid), own, operands)
-    });
-    let mut sql = format!("SELECT {columns} FROM {schema}.{name}");
-    for (at, condition) in conditions.enumerate() {
-        sql += if at == 0 { " WHERE " } else { " AND " };
-        sql += &condition;
-    }
-    sql
+async fn query(
+    mapped: &Mapped,
+    table: &str,
+    scan: &ForeignScan,
+    values: &RemoteValues,
+) -> SqlResult<String> {
+    let columns = || scan.columns.iter().map(|at| &scan.table.columns[*at]);
+    let names: Vec<String> = columns().map(remote_name).collect();
+    let list = if names.is_empty() { "NULL".to_owned() } else { names.join(", ") };
+    let select = format!("SELECT {list} FROM {table}");
+
+    // The types cost a round trip in each transaction.
+    let is_sorted = scan.first.as_ref().is_some_and(|(keys, _)| !keys.is_empty());
+    let remote = match is_sorted || !scan.tests.is_empty() || !values.keys.is_empty() {
+        true => mapped.types_of(&select).await.map_err(|error| in_command(error, &select))?,
+        false => Vec::new(),
+    };
+
+    let column = |((name, own), remote): ((String, &Column), SqlType)| RemoteColumn {
+        name,
+        local: types::base_type(own.ty),
+        remote,
+    };
+    let columns = names.into_iter().zip(columns()).zip(remote).map(column).collect();
+    Ok(select + &Clauses { scan, values, columns, has_utf8: mapped.has_utf8 }.text())
+}
+
+async fn count(mapped: &Mapped, table: &str) -> SqlResult<Counted> {
+    let query = format!("SELECT count(*) FROM {table}");
+    let rows = mapped.request(&query).await.map_err(|error| in_command(error, &query))?.rows;
+    let text = rows.first().and_then(|row| row.first()?.as_deref());
+    let count = text.and_then(|text| std::str::from_utf8(text).ok()?.parse().ok());
+    count.map(Counted).ok_or_else(mismatch)
+}
+
+fn in_command(error: SqlError, query: &str) -> SqlError {
+    error.with_context(format!("remote SQL command: {query}"))
+}
+
+fn mismatch() -> SqlError {
+    let message = "remote query result does not match the foreign table";
+    SqlError::new(sqlstate::PROTOCOL_VIOLATION, message)
 }
 
 impl Scan {
     async fn fetch_more(&mut self) -> SqlResult<()> {
         let Some(cursor) = &mut self.cursor else { return Ok(()) };
         let outcome = cursor.fetch(&self.query, self.fetch_size).await;
-        let context = || format!("remote SQL command: {}", self.query);
-        let rows = outcome.map_err(|error| error.with_context(context()))?.rows;
+        let rows = outcome.map_err(|error| in_command(error, &self.query))?.rows;
 
         if rows.len() < self.fetch_size {
             self.cursor = None;
@@ -123,8 +156,7 @@ impl Scan {
 
     fn values(&self, row: &Row, settings: &Settings) -> SqlResult<Vec<Datum>> {
         if row.len() != self.columns.len().max(1) {
-            let message = "remote query result does not match the foreign table";
-            return Err(SqlError::new(sqlstate::PROTOCOL_VIOLATION, message));
+            return Err(mismatch());
         }
         let value = |(at, bytes): (&usize, &Option<bytes::Bytes>)| {
             let (column, table) = (&self.table.columns[*at], &self.table.name);
@@ -155,5 +187,13 @@ impl ForeignCursor for Scan {
             let rows: Vec<Row> = self.fetched.by_ref().take(BATCH_ROWS).collect();
             rows.iter().map(|row| self.values(row, &settings)).collect()
         })
+    }
+}
+
+impl ForeignCursor for Counted {
+    fn fetch<'a>(&'a mut self, _: &'a Settings) -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>> {
+        let rows = self.0.min(BATCH_ROWS);
+        self.0 -= rows;
+        Box::pin(std::future::ready(Ok(vec![Vec::new(); rows])))
     }
 }

@@ -186,9 +186,9 @@ impl Host for StatementContext {
     fn open_foreign<'a>(
         &'a self,
         scan: &'a plan::physical::ForeignScan,
-        operands: &'a [executor::host::RemoteOperands],
+        values: &'a executor::host::RemoteValues,
     ) -> BoxFuture<'a, SqlResult<Box<dyn executor::host::ForeignCursor>>> {
-        Box::pin(crate::foreign::scan::open(self, scan, operands))
+        Box::pin(crate::foreign::scan::open(self, scan, values))
     }
 
     fn ranges<'a>(&'a self, span: &'a Span) -> BoxFuture<'a, Vec<(RangeId, NodeId)>> {

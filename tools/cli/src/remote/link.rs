@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::runtime::Handle;
 use tokio::task::{JoinHandle, unconstrained};
-use types::{SqlError, SqlResult};
+use types::{SqlError, SqlResult, SqlType};
 
 /// How long a cancel request or a farewell may take.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -86,7 +86,7 @@ impl Session {
             self.flush().await?;
             let (tag, mut body) = self.connection().frame().await?;
             let reply = match tag {
-                b'T' => body.try_get_u16().ok().map(|count| Reply::Columns(count.into())),
+                b'T' => column_types(body).map(Reply::Columns),
                 b'D' => row(body).map(Reply::Row),
                 // Its SQLSTATE is about the other session, and would mislead the client about its own.
                 b'E' if is_fatal(&body) => return Err(lost(&error(&body).message)),
@@ -168,6 +168,18 @@ pub(super) fn row(mut body: Bytes) -> Option<Row> {
         Err(_) => Some(None),
     };
     columns.map(value).collect()
+}
+
+/// Reads a RowDescription.
+fn column_types(mut body: Bytes) -> Option<Vec<SqlType>> {
+    let columns = 0..body.try_get_u16().ok()?;
+    let column = |_| {
+        // Behind the name come table, column, type, length, modifier and format.
+        string(&mut body)?;
+        let facts = (body.len() >= 18).then(|| body.split_to(18))?;
+        Some(SqlType { oid: (&facts[6..]).get_u32(), typmod: (&facts[12..]).get_i32() })
+    };
+    columns.map(column).collect()
 }
 
 /// True for an error that ends the session.

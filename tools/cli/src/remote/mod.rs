@@ -46,8 +46,8 @@ pub const SETTINGS: [(&str, &str); 12] = [
     ("default_transaction_read_only", "off"),
 ];
 
-/// The parameters by which values have to be read.
-const STYLES: [&str; 2] = ["DateStyle", "IntervalStyle"];
+/// The parameters by which values have to be read and compared.
+const STYLES: [&str; 3] = ["DateStyle", "IntervalStyle", "server_encoding"];
 
 trait Socket: AsyncRead + AsyncWrite + Unpin + Send + Sync {}
 

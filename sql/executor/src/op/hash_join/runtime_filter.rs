@@ -1,5 +1,5 @@
 //! What a hash join tells the scans on one of its sides: the keys that the other side has. Rows with other keys
-//! find no partner, so shards may leave them out, and the session need not make them up.
+//! find no partner, so shards and foreign servers may leave them out, and the session need not make them up.
 
 use crate::op::join::{may_check_left, needs_partner, returns_right};
 use crate::pushdown::KeyFilter;
@@ -11,7 +11,7 @@ use plan::batch::Batch;
 use plan::eval::{eval_batch, hash_key};
 use plan::expr::{Expr, ExprKind};
 use plan::logical::{FunctionSource, JoinKind};
-use plan::physical::{HashJoin, NestedLoop, Op, PhysicalPlan, Scan};
+use plan::physical::{ForeignScan, HashJoin, NestedLoop, Op, PhysicalPlan, Scan};
 use plan::volatility::has_volatile;
 use rustc_hash::FxHashSet;
 use std::sync::Arc;
@@ -65,7 +65,7 @@ fn tell<'a>(
     state: &mut State,
 ) -> SqlResult<()> {
     let mut places = scans_of(node, to);
-    places.retain(|place| place.made.is_some() || is_integer(from.ty));
+    places.retain(|place| place.source != Source::Stored || is_integer(from.ty));
     if places.is_empty() {
         return Ok(());
     }
@@ -74,22 +74,28 @@ fn tell<'a>(
     let columns = rows.into_iter().map(|batch| eval_batch(from, batch, &env));
     let columns = columns.collect::<SqlResult<Vec<_>>>()?;
 
-    // Shards test each row, which works for many keys too. The session looks each key up.
-    let (made, stored): (Vec<_>, Vec<_>) =
-        places.into_iter().partition(|place| place.made.is_some());
-    if !stored.is_empty()
+    // Shards test each row, which works for many keys too.
+    let of = |source: Source| places.iter().filter(move |place| place.source == source);
+    if of(Source::Stored).next().is_some()
         && let Some(keys) = KeyFilter::of(&columns).map(Arc::new)
     {
-        stored
-            .into_iter()
-            .for_each(|place| state.runtime_filters.add(place.at, join, keys.clone()));
+        of(Source::Stored).for_each(|own| state.runtime_filters.add(own.at, join, keys.clone()));
     }
-    let most = made.iter().filter_map(|place| place.made).min().unwrap_or(0) / ROWS_PER_KEY;
+
+    // The session looks each key up.
+    let most = places.iter().filter_map(Place::made).min().unwrap_or(0) / ROWS_PER_KEY;
     if most > 0
         && let Some(keys) = few_keys(&columns, from.ty, most as usize)?
     {
-        made.into_iter()
-            .for_each(|place| state.runtime_filters.add_made(place.at, join, keys.clone()));
+        let made = places.iter().filter(|place| place.made().is_some());
+        made.for_each(|place| state.runtime_filters.add_made(place.at, join, keys.clone()));
+    }
+
+    if of(Source::Remote).next().is_some()
+        && let Some(keys) = few_keys(&columns, from.ty, ForeignScan::VALUES_MAX)?
+    {
+        let typed = || keys.iter().map(|key| (key.clone(), from.ty.oid)).collect();
+        of(Source::Remote).for_each(|own| state.runtime_filters.add_remote(own.at, join, typed()));
     }
     Ok(())
 }
@@ -123,6 +129,14 @@ pub(in crate::op) fn is_left_first(plan: &HashJoin, state: &State) -> bool {
     if returns_right(plan.kind) || is_paced {
         return false;
     }
+
+    // The size of a foreign table is a mere guess, and its rows cost the most.
+    match (is_remote(&plan.left, &plan.left_keys), is_remote(&plan.right, &plan.right_keys)) {
+        (false, true) if plan.left.rows <= ForeignScan::VALUES_MAX as f64 => return true,
+        (true, false) if tells_remote_left(plan) => return false,
+        _ => {}
+    }
+
     let names_keys = || plan.right_keys.iter().any(|key| !scans_of(&plan.right, key).is_empty());
     if plan.left.rows * LEFT_FIRST >= plan.right.rows {
         return (plan.is_left_named || is_filtered(&plan.left, &state.runtime_filters))
@@ -131,7 +145,7 @@ pub(in crate::op) fn is_left_first(plan: &HashJoin, state: &State) -> bool {
 
     // Little is known of the rows of the catalog. If the right side can name those that are wanted on the left,
     // it comes first.
-    let is_made = |key| scans_of(&plan.left, key).iter().any(|place| place.made.is_some());
+    let is_made = |key| scans_of(&plan.left, key).iter().any(|place| place.made().is_some());
     let can_be_told = needs_partner(plan.kind) && plan.left_keys.iter().any(is_made);
     !can_be_told || names_keys()
 }
@@ -150,7 +164,20 @@ pub(in crate::op) fn checks_left_first(plan: &HashJoin, state: &State) -> bool {
     };
     let has_most_keys =
         || plan.right.rows * KEYS_SHARE >= plan.left.rows && plan.right.descendants().all(is_whole);
-    may_check_left(plan.kind, &plan.right, state) && (!needs_partner(plan.kind) || has_most_keys())
+    may_check_left(plan.kind, &plan.right, state)
+        && (!needs_partner(plan.kind) || has_most_keys() && !tells_remote_left(plan))
+}
+
+/// True if a key of this side of a join is a column of a foreign table.
+fn is_remote(side: &PhysicalPlan, keys: &[Expr]) -> bool {
+    keys.iter().flat_map(|key| scans_of(side, key)).any(|place| place.source == Source::Remote)
+}
+
+/// True if the keys of the right side are expected to go to a foreign table on the left, which must not begin before.
+fn tells_remote_left(plan: &HashJoin) -> bool {
+    needs_partner(plan.kind)
+        && plan.right.rows <= ForeignScan::VALUES_MAX as f64
+        && is_remote(&plan.left, &plan.left_keys)
 }
 
 // From which scans the key of a hash join comes.
@@ -159,8 +186,21 @@ pub(in crate::op) fn checks_left_first(plan: &HashJoin, state: &State) -> bool {
 pub(super) struct Place {
     /// The number of the scan and its own slot.
     pub(super) at: (usize, usize),
-    /// For rows that the session makes up: about how many there are.
-    pub(super) made: Option<u64>,
+    source: Source,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Source {
+    Stored,
+    /// The session makes up about so many rows.
+    Made(u64),
+    Remote,
+}
+
+impl Place {
+    fn made(&self) -> Option<u64> {
+        if let Source::Made(rows) = self.source { Some(rows) } else { None }
+    }
 }
 
 /// True for keys that shards can look for.
@@ -179,9 +219,10 @@ fn scans_of(node: &PhysicalPlan, key: &Expr) -> Vec<Place> {
     if let Some(slot) = uncast_slot(key) {
         find_scans(node, slot, &mut places);
     }
-    places.retain(|place| match place.made {
-        Some(_) => is_looked_up(key.ty),
-        None => is_integer(key.ty) && key.as_slot().is_some(),
+    places.retain(|place| match place.source {
+        Source::Made(_) => is_looked_up(key.ty),
+        Source::Stored => is_integer(key.ty) && key.as_slot().is_some(),
+        Source::Remote => ForeignScan::can_equate(key.ty.oid),
     });
     places
 }
@@ -200,9 +241,16 @@ fn find_scans(node: &PhysicalPlan, slot: usize, out: &mut Vec<Place>) {
     match &node.op {
         Op::Scan(scan) => {
             let column = column_of(scan, slot);
-            out.extend(column.map(|column| Place { at: (node.id, column), made: None }));
+            out.extend(
+                column.map(|column| Place { at: (node.id, column), source: Source::Stored }),
+            );
         }
-        Op::HostRows { all, .. } => out.push(Place { at: (node.id, slot), made: Some(*all) }),
+        Op::HostRows { all, .. } => {
+            out.push(Place { at: (node.id, slot), source: Source::Made(*all) })
+        }
+        Op::ForeignScan(scan) if scan.first.is_none() => {
+            out.push(Place { at: (node.id, slot), source: Source::Remote })
+        }
         Op::Filter { input, predicate } if !has_volatile(predicate) => {
             find_scans(input, slot, out);
         }

@@ -53,7 +53,9 @@ pub(super) async fn query(call: &mut Call<'_>) -> SqlResult<Rows> {
 
 /// The rows in the columns that the caller expects. A command gives its tag.
 fn rows(call: &mut Call<'_>, connection: &Connection, outcome: Option<Outcome>) -> SqlResult<Rows> {
-    let Some(Outcome { columns: count, mut rows, tag }) = outcome else { return Ok(Vec::new()) };
+    let Some(Outcome { columns: count, mut rows, tag, .. }) = outcome else {
+        return Ok(Vec::new());
+    };
     let types = columns(call);
     if types.is_empty() {
         let message = "function returning record called in context that cannot accept type record";
