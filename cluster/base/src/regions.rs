@@ -110,14 +110,19 @@ pub enum Survival {
 impl Survival {
     /// Of voters with these regions and zones. Nodes without a label may all have the same.
     pub fn of(voters: &[(&str, &str)]) -> Survival {
-        let is_minority = |count: usize| 2 * count < voters.len();
+        Survival::of_live(voters, voters.len())
+    }
+
+    /// The same from now on, if these are all that live of so many voters.
+    pub fn of_live(live: &[(&str, &str)], voters: usize) -> Survival {
+        let may_lose = |count: usize| 2 * live.len().saturating_sub(count) > voters;
         let survives = |is_beside: &dyn Fn((&str, &str), (&str, &str)) -> bool| {
-            let beside = |one| voters.iter().filter(|other| is_beside(one, **other)).count();
-            voters.iter().all(|one| is_minority(beside(*one)))
+            let beside = |one| live.iter().filter(|other| is_beside(one, **other)).count();
+            live.iter().all(|one| may_lose(beside(*one)))
         };
         let may_equal = |one: &str, other: &str| one == other || one.is_empty() || other.is_empty();
 
-        if voters.len() < 3 {
+        if !may_lose(1) {
             Survival::Nothing
         } else if survives(&|one, other| may_equal(one.0, other.0)) {
             Survival::Region
@@ -229,5 +234,10 @@ mod tests {
         assert_eq!(of(&[("a", "1"), ("a", "1"), ("b", "1")]), "node");
         assert_eq!(of(&[("", ""), ("", ""), ("", "")]), "node");
         assert_eq!(of(&[("a", "1")]), "nothing");
+
+        let of_live = |live: &[(&str, &str)], voters| Survival::of_live(live, voters).name();
+        assert_eq!(of_live(&[("a", ""), ("b", "")], 3), "nothing");
+        assert_eq!(of_live(&[("a", ""), ("a", ""), ("b", ""), ("b", "")], 5), "node");
+        assert_eq!(of_live(&[], 3), "nothing");
     }
 }

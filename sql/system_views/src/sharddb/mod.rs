@@ -30,7 +30,7 @@ lagging_replicas:20 may_stop:16 region:25
 sharddb round_trips 13126 v 0 0 node_id:20 other_node_id:20 ms:701
 sharddb ranges 13102 v 0 0 range_id:20 start_key:25 end_key:25 database_name:25 table_name:25 \
 index_name:25 leader:20 replicas:1016 learners:1016 epoch:20 bytes:20 non_voters:1016 storage_id:20 \
-tablespace_name:25 survives:25
+tablespace_name:25 survives:25 last_storage_id:20
 sharddb bottleneck 13125 v 0 0 resource:25 node_id:20 range_id:20 detail:25 hint:25
 sharddb settings 13103 v 0 0 name:25 value:25 default_value:25 is_set:16
 sharddb events 13104 v 0 0 event_id:20 time:1184 range_id:20 action:25 reason:25 error:25 kind:25

@@ -45,6 +45,7 @@ source! {
             opt_text(tablespace.as_ref().map(|own| &own.name))
         },
         survives => text(found.survival.name()),
+        last_storage_id => int8(u64::from(last_storage(found.span()))),
     }
 }
 
@@ -81,6 +82,7 @@ fn ranges<'a>(
         let nodes = nodes.map_err(|error| errors::from_kv(error, &view.catalog))?;
         let places: BTreeMap<_, _> = nodes
             .iter()
+            .filter(|node| node.is_live)
             .map(|node| (node.descriptor.node, (node.region(), &*node.condition.0.zone)))
             .collect();
 
@@ -91,11 +93,9 @@ fn ranges<'a>(
 
         let mut spans = Vec::new();
         for range in listed.map_err(|error| errors::from_kv(error, &view.catalog))? {
-            let voters = range
-                .descriptor
-                .voters()
-                .map(|node| places.get(&node).copied().unwrap_or_default());
-            let survival = Survival::of(&voters.collect::<Vec<_>>());
+            let voters = || range.descriptor.voters();
+            let live: Vec<_> = voters().filter_map(|node| places.get(&node).copied()).collect();
+            let survival = Survival::of_live(&live, voters().count());
             let range = Arc::new(range);
             spans.extend((0..range.descriptor.spans.len()).map(|at| RangeSpan {
                 range: range.clone(),
@@ -170,6 +170,16 @@ async fn fetch(
 /// The storage in which a bound lies, or in front of which. The end of a storage may be shorter than an id.
 fn storage_of(key: &Key) -> u32 {
     u32::from_be_bytes([1, 2, 3, 4].map(|at| key.get(at).copied().unwrap_or(0)))
+}
+
+/// The highest storage of which a span may hold rows.
+fn last_storage(Span { start, end }: &Span) -> u32 {
+    if end.first().is_some_and(|first| *first > layout::TABLE_DATA) {
+        return u32::MAX;
+    }
+    let last = storage_of(end);
+    let has_rows = end[..] > layout::index_prefix(last, layout::PRIMARY_INDEX)[..];
+    last.saturating_sub(u32::from(!has_rows)).max(storage_of(start))
 }
 
 /// The lowest bound with that storage.
