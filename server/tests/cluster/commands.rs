@@ -268,12 +268,15 @@ async fn a_demo_with_regions_survives_the_loss_of_the_first() {
     let mut say = |line: &str| std::io::Write::write_all(&mut input, line.as_bytes()).unwrap();
 
     holds(at_home).await;
+    let listed = "SELECT 'postgresql://postgres@' || sql_address || '/postgres' FROM sharddb.nodes ORDER BY node_id";
+    assert_eq!(rows(&west, listed).await.concat(), urls, "the demo numbers nodes by their ids");
     holds("SELECT count(*) = 6 AND min(ms) >= 60 FROM sharddb.round_trips").await;
     east.batch_execute("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
         .await
         .unwrap();
     say("cut north\ncut east\n");
     holds("SELECT NOT bool_or(is_live) FROM sharddb.nodes WHERE region = 'east'").await;
+    holds("SELECT bool_and(survives = 'nothing') FROM sharddb.ranges").await;
     holds("INSERT INTO t VALUES (2) ON CONFLICT (id) DO UPDATE SET id = 2 RETURNING true").await;
     say("heal east\n");
     holds(at_home).await;
@@ -290,7 +293,10 @@ async fn a_demo_with_regions_survives_the_loss_of_the_first() {
 async fn nodes_of_a_demo_that_is_killed_end_by_themselves() {
     let _turn = DEFAULT_PORTS.lock().await;
     let dir = tempfile::tempdir().expect("directory");
-    let (mut demo, _) = demo(dir.path(), &["--nodes", "1"]);
+    let [sql, rpc, http] = crate::common::free_ports().map(|port| port.to_string());
+    let options = ["--nodes", "1", "--sql-port", &sql, "--rpc-port", &rpc, "--http-port", &http];
+    let (mut demo, urls) = demo(dir.path(), &options);
+    assert_eq!(urls, [format!("postgresql://postgres@127.0.0.1:{sql}/postgres")]);
     let children = children(&demo);
     assert_eq!(children.len(), 1);
     demo.kill().expect("a running process");

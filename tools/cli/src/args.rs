@@ -168,6 +168,15 @@ pub(crate) struct DemoArgs {
     /// Spread the nodes over three distant regions, which can be cut off.
     #[arg(long)]
     pub regions: bool,
+    /// The SQL port of the first node. The others get the next free ones.
+    #[arg(long, value_name = "PORT", default_value_t = 5433, value_parser = clap::value_parser!(u16).range(1..))]
+    pub sql_port: u16,
+    /// The same for the ports between nodes.
+    #[arg(long, value_name = "PORT", default_value_t = 7433, value_parser = clap::value_parser!(u16).range(1..))]
+    pub rpc_port: u16,
+    /// The same for the console and the metrics.
+    #[arg(long, value_name = "PORT", default_value_t = 8080, value_parser = clap::value_parser!(u16).range(1..))]
+    pub http_port: u16,
     /// `--tls-dir`.
     #[arg(from_global)]
     pub tls_dir: Option<PathBuf>,

@@ -69,6 +69,8 @@ struct Demo<'a> {
     dir: TempDir,
     tls_dir: Option<&'a Path>,
     nodes: Vec<Node>,
+    /// The first ports for SQL, RPC and HTTP.
+    first_ports: [u16; 3],
     /// The founders' addresses.
     join: String,
     /// With `--regions`.
@@ -92,8 +94,10 @@ pub(crate) async fn run(args: &DemoArgs) -> Result<(), Failure> {
     let dir = TempDir::create()?;
 
     let network = args.regions.then(Arc::default);
-    let mut demo = Demo { dir, tls_dir, nodes: Vec::new(), join: String::new(), network };
-    (0..args.nodes).try_for_each(|_| demo.plan_node())?;
+    let first_ports = [args.sql_port, args.rpc_port, args.http_port];
+    let mut demo =
+        Demo { dir, tls_dir, nodes: Vec::new(), first_ports, join: String::new(), network };
+    demo.plan_nodes(args.nodes.into())?;
     demo.join = demo
         .nodes
         .iter()
@@ -127,7 +131,7 @@ impl Demo<'_> {
             shop::open(&ports).await?;
         }
         if self.network.is_some() {
-            shop::connect(ports[0], "postgres").await?.query(regions::RULE).await?;
+            shop::set_up(ports[0], "postgres", regions::RULE, None).await?;
             print_line(
                 "east leads; type cut east, and later heal east, or the same for west or south",
             );
@@ -156,7 +160,7 @@ impl Demo<'_> {
         match (&words[..], at.filter(|at| *at < self.nodes.len())) {
             ([], _) => Ok(()),
             (["add"], _) => {
-                self.plan_node()?;
+                self.plan_nodes(1)?;
                 self.start(self.nodes.len() - 1).await
             }
             (["start", _], Some(at)) => self.start(at).await,
@@ -192,18 +196,30 @@ impl Demo<'_> {
         self.network.is_some().then(|| regions::NAMES[regions::of_node(at)])
     }
 
-    /// Chooses the default ports, or the next free ones.
-    fn plan_node(&mut self) -> Result<(), Failure> {
-        let (sql, rpc, http) =
-            self.nodes.last().map_or((5433, 7433, 8080), |Node { ports, .. }| {
-                (ports.sql + 1, ports.rpc + 1, ports.http + 1)
-            });
-        let (rpc, region) = (free(rpc), regions::of_node(self.nodes.len()));
-        let advertised = self.network.as_ref().map_or(Ok(rpc), |own| own.add_relay(region, rpc));
-        let advertised =
-            advertised.map_err(|e| Failure::new(format!("cannot start a relay: {e}")))?;
-        let ports = Ports { sql: free(sql), rpc, http: free(http), advertised };
-        self.nodes.push(Node { ports, process: None });
+    /// Chooses the ports of further nodes. The founders of a cluster get their ids in the order of their addresses as
+    /// texts, so that has to be the order in which the demo numbers them.
+    fn plan_nodes(&mut self, count: usize) -> Result<(), Failure> {
+        let ports = self.nodes.iter().map(|node| &node.ports);
+        let mut taken: Vec<u16> = ports.flat_map(|own| [own.sql, own.rpc, own.http]).collect();
+        let mut take = |first| -> Result<Vec<u16>, Failure> {
+            (0..count).map(|_| take_free(first, &mut taken)).collect()
+        };
+        let [sql, rpc, http] = self.first_ports;
+        let (sql, mut rpc, http) = (take(sql)?, take(rpc)?, take(http)?);
+        rpc.sort_by_key(u16::to_string);
+
+        let no_relay = |e| Failure::new(format!("cannot start a relay: {e}"));
+        let relays = regions::listeners(if self.network.is_some() { count } else { 0 });
+        let mut relays = relays.map_err(no_relay)?.into_iter();
+
+        for ((sql, rpc), http) in sql.into_iter().zip(rpc).zip(http) {
+            let (region, mut advertised) = (regions::of_node(self.nodes.len()), rpc);
+            if let Some((network, (port, listener))) = self.network.as_ref().zip(relays.next()) {
+                network.add_relay(listener, region, rpc).map_err(no_relay)?;
+                advertised = port;
+            }
+            self.nodes.push(Node { ports: Ports { sql, rpc, http, advertised }, process: None });
+        }
         Ok(())
     }
 
@@ -343,9 +359,13 @@ async fn stop(mut children: Vec<Child>) {
     }
 }
 
-/// The first free port from this one on. Its listener is closed again at once.
-fn free(from: u16) -> u16 {
-    (from..=u16::MAX).find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok()).unwrap_or(from)
+/// The first free port from this one on that no other node is to get. Its listener is closed again at once.
+fn take_free(from: u16, taken: &mut Vec<u16>) -> Result<u16, Failure> {
+    let is_free =
+        |port: &u16| !taken.contains(port) && TcpListener::bind(("127.0.0.1", *port)).is_ok();
+    let found = (from..=u16::MAX).find(is_free);
+    taken.extend(found);
+    found.ok_or_else(|| Failure::new(format!("no port from {from} on is free")))
 }
 
 #[cfg(test)]

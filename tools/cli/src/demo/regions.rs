@@ -33,6 +33,17 @@ pub(super) fn of_node(at: usize) -> usize {
     at % NAMES.len()
 }
 
+/// Listeners for relays with their ports, in the order of their addresses as texts.
+pub(super) fn listeners(count: usize) -> io::Result<Vec<(u16, std::net::TcpListener)>> {
+    let mut all = Vec::new();
+    for _ in 0..count {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0")?;
+        all.push((listener.local_addr()?.port(), listener));
+    }
+    all.sort_by_key(|(port, _)| port.to_string());
+    Ok(all)
+}
+
 #[derive(Default)]
 pub(super) struct Network {
     /// Learned from those who call a node by its id.
@@ -51,12 +62,16 @@ impl Network {
         };
     }
 
-    /// Returns the port under which others reach the node that listens on `port`.
-    pub(super) fn add_relay(self: &Arc<Self>, region: usize, port: u16) -> io::Result<u16> {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0")?;
+    /// Others reach the node that listens on `port` through `listener`.
+    pub(super) fn add_relay(
+        self: &Arc<Self>,
+        listener: std::net::TcpListener,
+        region: usize,
+        port: u16,
+    ) -> io::Result<()> {
         listener.set_nonblocking(true)?;
         let (listener, network) = (TcpListener::from_std(listener)?, self.clone());
-        let relay_port = listener.local_addr()?.port();
+
         tokio::spawn(async move {
             loop {
                 match listener.accept().await {
@@ -67,7 +82,7 @@ impl Network {
                 }
             }
         });
-        Ok(relay_port)
+        Ok(())
     }
 
     async fn relay(

@@ -8,6 +8,9 @@ use types::SqlResult;
 const CLIENTS: usize = 2;
 const PAUSE: Duration = Duration::from_millis(50);
 
+/// How often a step of the set-up is tried.
+const ATTEMPTS_MAX: usize = 10;
+
 /// The cluster reacts within the patience of someone who watches it.
 const SETTINGS: &str = "SELECT sharddb.set_setting('repair.after_ms', '10000'), sharddb.set_setting('placement.window_ms', '5000')";
 
@@ -16,18 +19,45 @@ const SPLITS: &str =
     SELECT sharddb.split_table('products', 1);
     SELECT sharddb.split_table('orders', id) FROM unnest('{1,100,300,600,1000,1500}'::int8[]) id";
 
-pub(super) async fn connect(port: u16, database: &str) -> SqlResult<Connection> {
+async fn connect(port: u16, database: &str) -> SqlResult<Connection> {
     Address::parse(&format!("host=127.0.0.1 port={port} dbname={database}"))?
         .connect(&[("search_path", "public")], "shop")
         .await
 }
 
+/// Runs statements, and again after an error: on an overloaded machine they may time out. Their commit may have succeeded
+/// all the same, so `is_done` is a query that gives a row if they must not be repeated.
+pub(super) async fn set_up(
+    port: u16,
+    database: &str,
+    sql: &str,
+    is_done: Option<&str>,
+) -> SqlResult<()> {
+    let attempt = async || -> SqlResult<()> {
+        let mut connection = connect(port, database).await?;
+        if connection.query(is_done.unwrap_or_default()).await?.is_empty() {
+            connection.query(sql).await?;
+        }
+        Ok(())
+    };
+
+    for _ in 1..ATTEMPTS_MAX {
+        if attempt().await.is_ok() {
+            return Ok(());
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    attempt().await
+}
+
 /// Makes the database `shop`, and starts its clients.
 pub(super) async fn open(ports: &[u16]) -> SqlResult<()> {
-    connect(ports[0], "postgres").await?.query("CREATE DATABASE shop").await?;
-    let mut connection = connect(ports[0], "shop").await?;
-    for sql in [include_str!("shop.sql"), "ANALYZE", SPLITS, SETTINGS] {
-        connection.query(sql).await?;
+    let has_database = "SELECT FROM pg_database WHERE datname = 'shop'";
+    set_up(ports[0], "postgres", "CREATE DATABASE shop", Some(has_database)).await?;
+    let has_tables = "SELECT FROM pg_class WHERE relname = 'orders'";
+    set_up(ports[0], "shop", include_str!("shop.sql"), Some(has_tables)).await?;
+    for sql in ["ANALYZE", SPLITS, SETTINGS] {
+        set_up(ports[0], "shop", sql, None).await?;
     }
 
     for port in ports.repeat(CLIENTS) {
