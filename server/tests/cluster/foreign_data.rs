@@ -4,6 +4,7 @@
 use crate::common::{Cluster, connect_to, eventually, rows, value};
 use crate::past::{client_of, failure, run};
 use crate::postgres::{Postgres, programs};
+use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;
 use tokio_postgres::{Client, NoTls};
 
@@ -254,4 +255,63 @@ async fn connections_and_rows_have_limits() {
     let large = "SELECT count(*) FROM dblink('far', 'SELECT repeat(''x'', 100000), generate_series(1, 15000)') t (a text, b int)";
     assert_eq!(failure(&app, large).await, "53200");
     assert_eq!(value(&app, "TABLE t").await, "1");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_end_of_a_remote_session_is_an_error_and_no_more() {
+    let ends = Ends::start(1).await;
+    let Ends { remote, app, .. } = &ends;
+    run(app, "SELECT dblink_connect('kept', 'far'); BEGIN; TABLE t").await;
+    let end = "SELECT count(pg_terminate_backend(pid, 60000)) FROM pg_stat_activity WHERE usename = 'reader'";
+    assert_eq!(value(remote, end).await, "2");
+
+    assert_eq!(failure(app, "TABLE t").await, "08006");
+    assert_eq!(failure(app, "ROLLBACK; SELECT dblink_exec('kept', 'RESET ALL')").await, "08006");
+    assert_eq!(failure(app, "DO 'BEGIN RAISE admin_shutdown; END'").await, "57P01");
+    assert_eq!(value(app, "TABLE t").await, "1");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn options_choose_the_host_and_restrict_the_login() {
+    let ends = Ends::start(1).await;
+    run(&ends.remote, "ALTER ROLE postgres SET default_transaction_read_only = on").await;
+    let (theirs, ours) = (ends.server.port, ends.cluster.nodes[0].sql);
+    let port_of = |options: &str| {
+        let both = format!("host=127.0.0.1,127.0.0.1 port={theirs},{ours} dbname=postgres");
+        format!("SELECT * FROM dblink('{both} {options}', 'SELECT inet_server_port()') t (a int)")
+    };
+
+    for (options, port) in [
+        ("target_session_attrs=read-write", ours),
+        ("target_session_attrs=read-only", theirs),
+        ("target_session_attrs=primary keepalives_idle=60 tcp_user_timeout=5000", theirs),
+        ("target_session_attrs=prefer-standby keepalives=0", theirs),
+        ("user=reader password=hush require_auth=md5,scram-sha-256", theirs),
+        ("require_auth=!password", theirs),
+    ] {
+        assert_eq!(value(&ends.admin, &port_of(options)).await, port.to_string(), "{options}");
+    }
+    for options in [
+        "target_session_attrs=standby",
+        "target_session_attrs=nearest",
+        "require_auth=scram-sha-256",
+        "require_auth=!none",
+        "user=reader password=hush require_auth=none",
+        "sslcertmode=require",
+        "sslnegotiation=direct",
+        "sslrootcert=system sslmode=prefer",
+    ] {
+        assert_eq!(failure(&ends.admin, &port_of(options)).await, "08001", "{options}");
+    }
+
+    let (balanced, mut seen) = (port_of("load_balance_hosts=random"), BTreeSet::new());
+    eventually("both hosts", async || {
+        seen.insert(value(&ends.admin, &balanced).await);
+        seen.len() == 2
+    })
+    .await;
+
+    // The authorities of the system are no file that a role could probe.
+    run(&ends.app, "ALTER SERVER far OPTIONS (sslrootcert 'system')").await;
+    assert_eq!(failure(&ends.app, "TABLE t").await, "08001");
 }

@@ -240,6 +240,8 @@ async fn certificates_and_channel_binding_are_judged_as_by_libpq() {
         ("old", "1.3", "sslmode=require channel_binding=require user=bound password=p", true),
         ("old", "1.3", "sslmode=require channel_binding=require", false),
         ("old", "1.3", "sslmode=disable channel_binding=require user=bound password=p", false),
+        ("old", "1.2", "sslmode=require ssl_min_protocol_version=TLSv1.3", false),
+        ("old", "1.3", "sslmode=require ssl_max_protocol_version=TLSv1.2 sslsni=0", true),
         ("unfit", "1.3", "sslrootcert=@root.crt", false),
         ("named", "1.3", "sslrootcert=@root.crt", false),
         ("named", "1.2", "sslrootcert=@root.crt host=other", true),
