@@ -225,7 +225,7 @@ async fn an_idle_range_is_not_collected_again_and_again() {
 }
 
 /// A counter of `/metrics`, by name and one label.
-async fn counter(port: u16, name: &str, label: &str) -> u64 {
+pub(crate) async fn counter(port: u16, name: &str, label: &str) -> u64 {
     let text = crate::http::ask(port, "GET /metrics", "").1;
     let line = text.lines().find(|line| line.starts_with(name) && line.contains(label));
     line.and_then(|line| line.rsplit(' ').next()?.parse().ok()).unwrap_or(0)

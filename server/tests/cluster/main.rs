@@ -126,6 +126,7 @@ mod tls;
 mod traces;
 mod tutorial;
 mod two_phase;
+mod undo;
 mod unix_socket;
 mod untouched_rows;
 mod upgrade;

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::Duration;
 use tokio_postgres::Client;
 
-const KEEP: &str = "SELECT sharddb.set_setting('gc.retention_ms', '3600000')";
+pub(crate) const KEEP: &str = "SELECT sharddb.set_setting('gc.retention_ms', '3600000')";
 
 pub(crate) async fn run(client: &Client, sql: &str) {
     client.batch_execute(sql).await.unwrap_or_else(|error| panic!("{sql}: {error:?}"));

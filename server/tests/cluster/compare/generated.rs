@@ -53,7 +53,7 @@ pub(super) fn report(script: &[String], both: &Difference) -> Option<String> {
 }
 
 /// The lines of a file in `testdata` without its comments, in the groups that blank lines make.
-pub(super) fn paragraphs(file: &str) -> Vec<Vec<String>> {
+pub(crate) fn paragraphs(file: &str) -> Vec<Vec<String>> {
     let path = testkit::repository_file("testdata").join(file);
     let text = std::fs::read_to_string(path).expect("the file is there");
     let lines: Vec<_> =

@@ -30,6 +30,7 @@ mod writes;
 
 use crate::common::Cluster;
 use crate::postgres::Postgres;
+pub(crate) use generated::paragraphs;
 use round::{Finding, Tally};
 use servers::Servers;
 

@@ -111,6 +111,85 @@ fn guarded_differences(servers: &mut Servers, (offset, stride): Part) -> Vec<Str
     reports
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn changes_and_undo_meet_all_guards() {
+    compare(1, (0, 1), history_differences).await;
+}
+
+/// PostgreSQL lacks the functions, so it judges statements that need the same rights.
+fn history_differences(servers: &mut Servers, _: Part) -> Vec<String> {
+    let (tables, readers) = (paragraphs("rights/tables.sql"), paragraphs("rights/readers.sql"));
+    let mut guards = paragraphs("rights/guards.sql");
+    guards.push(Vec::new());
+    guards.extend(
+        ["INSERT", "UPDATE", "DELETE"].map(|own| vec![format!("REVOKE {own} ON t FROM app")]),
+    );
+    prepare(servers, "CREATE ROLE app; CREATE ROLE other; SET search_path = work");
+    servers.sharddb.run(crate::past::KEEP).expect("ShardDB answers");
+
+    let (mut reports, mut undone) = (Vec::new(), 0);
+    for (table, guard) in tables.iter().flat_map(|table| guards.iter().map(move |own| (table, own)))
+    {
+        prepare(servers, "CREATE SCHEMA work; GRANT USAGE ON SCHEMA work TO PUBLIC");
+        [&table[..], &readers.concat(), guard]
+            .concat()
+            .iter()
+            .for_each(|sql| prepare(servers, sql));
+        if guard.iter().any(|sql| sql.contains("POLICY")) {
+            prepare(servers, "ALTER TABLE t ENABLE ROW LEVEL SECURITY");
+        }
+
+        for lines in paragraphs("rights/undone.sql") {
+            let [may_read, may_write] = ["TABLE t", &lines[1]].map(|sql| {
+                let script =
+                    format!("BEGIN; SET LOCAL ROLE app; SET LOCAL row_security = off; {sql}");
+                let answer = servers.postgres.run(&script).expect("PostgreSQL answers");
+                servers.postgres.run("ROLLBACK").expect("PostgreSQL answers");
+                answer.error.is_none()
+            });
+            let found = history_rights(servers, &lines[0]);
+            let may_undo = may_read && may_write;
+            if found != [[false; 4], [may_read, may_read, may_undo, may_undo]] {
+                reports.push(format!("{table:?} {guard:?} {lines:?}: {found:?}"));
+            }
+            undone += usize::from(may_undo);
+        }
+        prepare(servers, "DROP SCHEMA work CASCADE");
+    }
+    assert!(undone > 0, "the rights make no difference");
+    reports
+}
+
+/// Whether `app` finds a commit, sees its rows, may try its undo and may make it: without `pg_read_history`, and with it.
+fn history_rights(servers: &mut Servers, mistake: &str) -> [[bool; 4]; 2] {
+    let mut run = |sql: &str| servers.sharddb.run(sql).expect("ShardDB answers");
+    assert_eq!(run(mistake).error, None);
+    let last = run("SELECT max(commit_id) FROM sharddb.commits(of_table => 't')");
+    let id = last.rows[0][0].clone().expect("a commit");
+
+    let calls = [
+        format!("commits() WHERE commit_id = {id}"),
+        format!("changes(NULL::t, of_commit => {id})"),
+        format!("undo({id}, dry_run => true)"),
+        format!("undo({id})"),
+    ];
+    let found = ["REVOKE pg_read_history FROM app", "GRANT pg_read_history TO app"].map(|change| {
+        assert_eq!(run(change).error, None);
+        calls.each_ref().map(|call| {
+            run("BEGIN; SET LOCAL ROLE app");
+            let answer = run(&format!("SELECT 1 FROM sharddb.{call}"));
+            run("ROLLBACK");
+
+            // `as_of` binds a query, which a recursive policy fails before any right is asked for.
+            let is_refusal = |code: &str| code == "42501" || code == "42P17" && call == &calls[0];
+            assert!(answer.error.as_ref().is_none_or(|(code, _)| is_refusal(code)), "{answer:?}");
+            !answer.rows.is_empty()
+        })
+    });
+    assert_eq!(run(&format!("SELECT sharddb.undo({id})")).error, None);
+    found
+}
+
 /// A place with the expression of a right, for an owner and an actor.
 struct Case {
     preparation: Vec<String>,
