@@ -78,6 +78,25 @@ pub fn row_value(table: &Table, row: &[Datum]) -> SqlResult<Bytes> {
 /// What an updated row holds behind its columns, so that its `xmin` differs even where its values do not.
 pub const STAMP: ColumnId = 2_000_000;
 
+/// What a row holds last if its writer has left no change log: the low 32 bits of that transaction's id, for slots.
+const WRITER: ColumnId = STAMP + 1;
+
+/// A stored row with the id of its writer.
+pub fn with_writer(row: &[u8], id: u32) -> SqlResult<Bytes> {
+    let writer = tuple::encode([(WRITER, &Datum::Int4(id as i32))].into_iter());
+    let mut fields = tuple::fields(row)?;
+    fields.retain(|(column, _)| *column != WRITER);
+    fields.extend(tuple::fields(&writer)?);
+    Ok(tuple::assemble(&fields).into())
+}
+
+/// What [`with_writer`] has put into it.
+pub fn writer_of(row: &[u8]) -> SqlResult<Option<u32>> {
+    let mut writer = [Datum::Null];
+    tuple::read_into(row, &[(WRITER, 0)], &mut writer)?;
+    Ok(if let [Datum::Int4(id)] = writer { Some(id as u32) } else { None })
+}
+
 /// True if a row would store the same bytes for two values.
 pub fn is_stored_alike(a: &Datum, b: &Datum) -> bool {
     let stored = |value| tuple::encode(std::iter::once((1, value)));

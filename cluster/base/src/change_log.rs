@@ -12,7 +12,7 @@
 //! key     prefix(storage, FORWARDING_INDEX) | CONFINED | transaction | chunk number
 //! ```
 
-use crate::codec::{Blob, CodecError, Since, from_message, to_message};
+use crate::codec::{Blob, CodecError, Needs, Since, from_message, to_message};
 use crate::layout::{FORWARDING_INDEX, PRIMARY_INDEX, index_prefix, split_key};
 use crate::{Key, Span, Timestamp, TxnId, Version};
 use bincode::{Decode, Encode};
@@ -42,7 +42,7 @@ pub struct LogPlace {
 pub struct LogHeader {
     /// The first of each run of timestamps that was drawn for the positions of the changes.
     pub blocks: Vec<Timestamp>,
-    /// The result of `pg_current_xact_id()`, if it was called.
+    /// The id of the transaction. Before [`Version::COUNTED_IDS`] only one that has asked for it has one.
     pub xid: Option<u64>,
     /// Entries that were rolled back after they had spilled: ascending half-open ranges of their numbers.
     pub undone: Vec<(u64, u64)>,
@@ -72,6 +72,17 @@ pub enum LogEntry {
     Unlogged {
         table: u32,
     },
+    Message(Needs<{ Version::OUTPUT_PLUGINS.0 }>, EmittedMessage),
+}
+
+/// What `pg_logical_emit_message` was given.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct EmittedMessage {
+    /// The position that the function has returned. `None` for a message that is not transactional: that is alone in its
+    /// log, and lies just behind the commit.
+    pub position: Option<Timestamp>,
+    pub prefix: String,
+    pub content: Blob,
 }
 
 /// An insertion, update or deletion, with rows in their stored form.

@@ -31,6 +31,7 @@ mod span;
 mod span_set;
 mod striped;
 mod timestamp;
+pub mod transaction_id;
 mod transport;
 pub mod units;
 mod version;

@@ -1,13 +1,13 @@
 //! The request API of the meta group, which knows the nodes, the ranges, the time and the settings
 //! of the cluster.
 
-use crate::codec::{Blob, Since};
+use crate::codec::{Blob, Needs, Since};
 use crate::colocation::{ColocationReport, Membership, NewIndex, TableKeys};
 use crate::range_listing::SpanDetail;
 use crate::regions::{NewStorage, StorageStep};
 use crate::{
     ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, RangeId, RemovedNode, Span, SpanSet,
-    Timestamp, TxnId,
+    Timestamp, TxnId, Version,
 };
 use bincode::{Decode, Encode};
 use std::time::Duration;
@@ -109,8 +109,13 @@ pub enum MetaRequest {
     PlaceStorage(Box<NewStorage>),
     /// Whether the rule of a range lets a node vote. Answers [`MetaResponse::MayVote`].
     MayVote { range: RangeId, node: NodeId },
-    /// Makes all later draws exceed a timestamp of another cluster. Answers [`MetaResponse::Done`].
+    /// Makes all later draws exceed a timestamp of another cluster, and its transaction ids. Answers [`MetaResponse::Done`].
     SkipOracle { past: Timestamp },
+    /// Draws a [transaction id](crate::transaction_id). Answers [`MetaResponse::Ids`].
+    TransactionId { is_asked: bool, needs: Needs<{ Version::COUNTED_IDS.0 }> },
+    /// A transaction id from which on all were drawn after a timestamp; the lowest that is known. Answers
+    /// [`MetaResponse::Ids`].
+    TransactionIdAfter { at: Timestamp, needs: Needs<{ Version::COUNTED_IDS.0 }> },
 }
 
 /// The answers to [`MetaRequest`]. Each request names its own.

@@ -48,6 +48,10 @@ impl Version {
     pub const TIMED_WAITS: Version = Version(10);
     /// A new leader reclaims the row locks, logs forfeits, reports waits with its term, and bars the commits that it refuses.
     pub const RECLAIMED_LOCKS: Version = Version(10);
+    /// Transaction ids come from a counter in meta, and the cluster records how their transactions have ended.
+    pub const COUNTED_IDS: Version = Version(10);
+    /// Change logs may have messages, and slots an output plugin that needs no publication.
+    pub const OUTPUT_PLUGINS: Version = Version(10);
 
     /// The version of the previous release, which is the lowest at which a cluster serves. Forms of earlier ones are only read.
     pub const FLOOR: Version = Version(9);

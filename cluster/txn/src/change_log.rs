@@ -5,17 +5,19 @@
 //!
 //! **No chunk mixes the rows of a confined table with other entries**, so each chunk can lie where its rows may.
 
-use crate::meta_client::mismatch;
+use crate::buffer::Visibility;
+use crate::meta_client::{MetaClient, mismatch};
 use crate::reply::Reply;
 use crate::txn::Txn;
 use base::api::{Write, WriteCondition, WriteOp};
 use base::change_log::{
-    BLOCK_POSITIONS, LogEntry, LogHeader, LogPlace, RowChange, chunk_key, put_frame,
+    BLOCK_POSITIONS, EmittedMessage, LogEntry, LogHeader, LogPlace, RowChange, chunk_key, put_frame,
 };
-use base::codec::{Blob, Since};
+use base::codec::{Blob, Needs, Since};
 use base::meta_api::{MetaRequest, MetaResponse};
-use base::{Key, KvResult, Timestamp, TxnId, Version};
+use base::{Key, KvResult, Span, Timestamp, TxnId, Version};
 use bytes::Bytes;
+use futures::future::try_join;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -51,8 +53,12 @@ pub(crate) struct ChangeLog {
 }
 
 fn row_bytes(entry: &LogEntry) -> usize {
-    let LogEntry::Row(row) = entry else { return 0 };
-    size_of::<LogEntry>() + row.old.iter().chain(&row.new).map(|row| row.len()).sum::<usize>()
+    let bytes: usize = match entry {
+        LogEntry::Row(row) => row.old.iter().chain(&row.new).map(|row| row.len()).sum(),
+        LogEntry::Message(_, message) => message.prefix.len() + message.content.len(),
+        _ => return 0,
+    };
+    size_of::<LogEntry>() + bytes
 }
 
 impl ChangeLog {
@@ -62,6 +68,13 @@ impl ChangeLog {
             && self.descriptors.is_empty()
             && self.unlogged.is_empty()
             && self.unlogged_rows == 0
+    }
+
+    /// The entries in memory that a consumer may get.
+    fn changes(&self) -> impl Iterator<Item = &LogEntry> {
+        self.entries.iter().map(|(entry, _)| entry).filter(|entry| {
+            !matches!(entry, LogEntry::Descriptor { .. } | LogEntry::Unlogged { .. })
+        })
     }
 
     /// The number of the next entry.
@@ -145,6 +158,11 @@ impl Txn {
         self.log_entry(LogPlace { database, storage: None }, entry);
     }
 
+    /// Logs a call of `pg_logical_emit_message`.
+    pub fn log_message(&mut self, database: u32, message: EmittedMessage) {
+        self.log_entry(LogPlace { database, storage: None }, LogEntry::Message(Needs, message));
+    }
+
     fn log_entry(&mut self, place: LogPlace, entry: LogEntry) {
         self.log_descriptors();
         self.log.database = place.database;
@@ -190,15 +208,32 @@ impl Txn {
     /// True if the log has changes that their versions do not tell. Those tell a single change of one key, unless
     /// `has_context`: the decoder needs the transaction's descriptors or its id.
     pub fn needs_log(&self, has_context: impl FnOnce() -> bool) -> bool {
-        let is_change =
-            |entry: &&LogEntry| matches!(entry, LogEntry::Row(_) | LogEntry::Truncate { .. });
-        let mut changes = self.log.entries.iter().map(|(entry, _)| entry).filter(is_change);
+        let mut changes = self.log.changes();
         match (changes.next(), changes.next()) {
             _ if self.log.spilled > 0 => true,
             (None, _) => false,
             (Some(LogEntry::Row(only)), None) => only.changes_key || has_context(),
             _ => true,
         }
+    }
+
+    /// The table of the one change that a transaction may have although it [needs no log](Txn::needs_log).
+    pub fn only_changed_table(&self) -> Option<u32> {
+        let LogEntry::Row(only) = self.log.changes().next()? else { return None };
+        Some(only.table)
+    }
+
+    /// The key and the new value, if the transaction writes nothing else in a span.
+    pub fn only_write_in(&self, span: &Span) -> Option<(Key, Bytes)> {
+        let mut writes = self.buffer.range(span, Visibility::Newest);
+        let (key, change) = writes.next()?;
+        let is_only = writes.next().is_none() && self.spilled.is_none();
+        Some((key.clone(), change.value().filter(|_| is_only)?.clone()))
+    }
+
+    /// Replaces the value of that write, just before the commit.
+    pub fn amend_write(&mut self, key: &Key, value: Bytes) {
+        self.buffer.amend(key, value);
     }
 
     /// True if the log should leave memory.
@@ -225,11 +260,11 @@ impl Txn {
         Ok(())
     }
 
-    /// Makes the log a part of the commit. No change may follow.
+    /// Makes the log a part of the commit. No change may follow. `xid` may draw the id, beside the draw of the positions.
     pub async fn write_log(
         &mut self,
         database: u32,
-        xid: Option<u64>,
+        xid: impl Future<Output = KvResult<Option<u64>>>,
         is_replicated: bool,
     ) -> KvResult<()> {
         self.log.database = database;
@@ -237,7 +272,8 @@ impl Txn {
         let txn = self.ensure_id().await?;
 
         // An unlogged update may be sent as two changes.
-        let blocks = self.draw_positions(self.log.mark() + 2 * self.log.unlogged_rows).await?;
+        let changes = self.log.mark() + 2 * self.log.unlogged_rows;
+        let (blocks, xid) = try_join(draw_positions(&self.core.meta, changes), xid).await?;
         let (undone, unlogged) = (self.log.undone.clone(), self.unlogged_tables().collect());
         let storages = Since(self.log.storages.iter().copied().collect());
         let mut first = Vec::new();
@@ -260,20 +296,20 @@ impl Txn {
         }
         Ok(())
     }
+}
 
-    /// Draws timestamps that no other transaction has, all below the commit.
-    async fn draw_positions(&mut self, mut wanted: u64) -> KvResult<Vec<Timestamp>> {
-        let mut blocks = Vec::new();
-        while wanted > 0 {
-            let size = wanted.min(BLOCK_POSITIONS);
-            wanted -= size;
+/// Draws timestamps that no other transaction has, all below the commit.
+async fn draw_positions(meta: &MetaClient, mut wanted: u64) -> KvResult<Vec<Timestamp>> {
+    let mut blocks = Vec::new();
+    while wanted > 0 {
+        let size = wanted.min(BLOCK_POSITIONS);
+        wanted -= size;
 
-            // Both ends stay unused: other transactions use the neighbours of their commits as positions.
-            match self.core.meta.call(MetaRequest::Timestamps { count: size as u32 + 2 }).await? {
-                MetaResponse::Timestamps { first, .. } => blocks.push(first.next()),
-                _ => return Err(mismatch("a draw of timestamps")),
-            }
+        // Both ends stay unused: other transactions use the neighbours of their commits as positions.
+        match meta.call(MetaRequest::Timestamps { count: size as u32 + 2 }).await? {
+            MetaResponse::Timestamps { first, .. } => blocks.push(first.next()),
+            _ => return Err(mismatch("a draw of timestamps")),
         }
-        Ok(blocks)
     }
+    Ok(blocks)
 }

@@ -84,6 +84,9 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
         MetaRequest::PlaceStorage(..) => "place_storage",
         MetaRequest::MayVote { .. } => "may_vote",
         MetaRequest::SkipOracle { .. } => "skip_oracle",
+        MetaRequest::TransactionId { .. } | MetaRequest::TransactionIdAfter { .. } => {
+            "transaction_id"
+        }
         MetaRequest::RecordEvent(..) => "record_event",
 
         MetaRequest::GetSettings { .. } => "get_settings",

@@ -94,7 +94,7 @@ pub use registry::{
 pub use sample::{SAMPLE_ROWS, SAMPLE_SEED, SAMPLE_SHARE, SAMPLE_SYSTEM};
 pub use server::COLLATED;
 pub use system::{
-    LABELLED, ROW_PLACE, ROW_VERSION, UNDIGESTED_BYTES_MAX, UPDATE_STAMP, row_version,
+    LABELLED, ROW_PLACE, ROW_VERSION, UNDIGESTED_BYTES_MAX, UPDATE_STAMP, format_type, row_version,
     update_stamp, with_modifier,
 };
 pub use text::{Charset, md5, quote_identifier, regex_first_group, regex_matches};

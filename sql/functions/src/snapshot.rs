@@ -33,7 +33,12 @@ fn running(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<SetRows> {
 
 fn sees(args: Args<'_>, _: Context<'_, '_>) -> SqlResult<Datum> {
     let Datum::Int8(transaction) = args[0] else { return Ok(Datum::Null) };
-    Ok(Datum::Bool(snapshot_of(&args[1])?.sees(transaction as u64)))
+    let snapshot = snapshot_of(&args[1])?;
+    if !snapshot.can_judge(transaction as u64) {
+        return Err(SqlError::not_supported("an LSN cannot be compared with a snapshot")
+            .with_hint("Compare the transaction id that the replication stream has."));
+    }
+    Ok(Datum::Bool(snapshot.sees(transaction as u64)))
 }
 
 pub(super) const FUNCTIONS: &[Function] = &[

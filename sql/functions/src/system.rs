@@ -82,7 +82,7 @@ fn type_of(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
 }
 
 /// `format_type(oid, typmod)`.
-pub(crate) fn format_type(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
+pub fn format_type(args: Args<'_>, context: Context<'_, '_>) -> SqlResult<Datum> {
     let Datum::Oid(type_oid) = args[0] else { return Ok(Datum::Null) };
 
     // The catalog knows whether the path finds a type without its schema.

@@ -9,8 +9,12 @@ use crate::{SqlError, SqlResult};
 /// Highest number of a transaction in a snapshot.
 const ID_MAX: u64 = i64::MAX as u64;
 
-/// An id is this number plus a count of ticks. Lower ones are timestamps, as ids were before cluster version 9.
+/// Ids lie above this number: by a count of ticks in cluster version 9, and since then as `base::transaction_id` has it.
+/// Lower ones are timestamps, as ids were before.
 const FIRST_TICK: u64 = 1 << 62;
+
+/// A counted id is less than so many timestamps ahead of the time at which its cluster began to count.
+const LEAD_MAX: u64 = 10_000 << 18;
 
 /// A tick has 2^14 timestamps: `base::Timestamp::TICK`.
 const TICK_BITS: u32 = 14;
@@ -63,7 +67,17 @@ impl Snapshot {
         id.checked_sub(FIRST_TICK).map_or(id, |ticks| ticks.saturating_mul(1 << TICK_BITS))
     }
 
-    /// Whether the changes of a transaction are seen, if it committed. A commit's LSN may stand for it.
+    /// False for the LSN of a commit that may be younger than a snapshot of counted ids, which tell no time.
+    pub fn can_judge(&self, transaction: u64) -> bool {
+        let is_counted = self.next >= Snapshot::id_of(FIRST_TICK - 1);
+
+        // A millisecond has room for four times as many ids as timestamps.
+        !is_counted
+            || transaction >= FIRST_TICK
+            || transaction + LEAD_MAX < (self.next - FIRST_TICK) / 4
+    }
+
+    /// Whether the changes of a transaction are seen, if it committed. Among ticks a commit's LSN may stand for it.
     pub fn sees(&self, transaction: u64) -> bool {
         let counts_ticks = (FIRST_TICK..Snapshot::id_of(FIRST_TICK - 1)).contains(&self.next);
         if counts_ticks && transaction < FIRST_TICK {

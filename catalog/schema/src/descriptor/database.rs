@@ -34,6 +34,9 @@ pub struct Database {
     pub has_large_object_comments: bool,
     /// No comment lacks that note, as those of earlier releases do. Since [`base::Version::LARGE_OBJECT_COMMENTS`].
     pub notes_comments: bool,
+    /// It has a slot that needs no publication, so writers log the changes of all its tables. Since
+    /// [`base::Version::OUTPUT_PLUGINS`].
+    pub logs_all_tables: bool,
     pub unknown: UnknownFields,
 }
 record!(Database {
@@ -48,7 +51,8 @@ record!(Database {
     9: tablespace,
     10: has_revised_text_rules,
     20: has_large_object_comments,
-    21: notes_comments
+    21: notes_comments,
+    30: logs_all_tables
 });
 
 impl Database {

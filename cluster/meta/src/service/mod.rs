@@ -20,6 +20,7 @@ mod removal;
 mod retention;
 mod term;
 mod timestamps;
+mod transaction_ids;
 
 pub use counts::MetaCounts;
 pub(crate) use layout::drain_setting;
@@ -56,6 +57,8 @@ pub struct MetaService {
     colocation: Mutex<colocation::ColocationTerm>,
     /// The running reservation of a timestamp window, with its term.
     reserving: Mutex<Option<(u64, Joint)>>,
+    /// Held while transaction ids are reserved.
+    reserving_ids: futures::lock::Mutex<()>,
     /// Held while an event gets its id and is stored.
     recording: futures::lock::Mutex<()>,
     this: Weak<MetaService>,
@@ -77,6 +80,7 @@ impl MetaService {
             usage: Default::default(),
             detector,
             first_sample: None,
+            ids: Default::default(),
         };
 
         Arc::new_cyclic(|this| MetaService {
@@ -88,6 +92,7 @@ impl MetaService {
             leading: Mutex::new(leading),
             colocation: Mutex::default(),
             reserving: Mutex::new(None),
+            reserving_ids: Default::default(),
             recording: Default::default(),
             this: this.clone(),
         })
@@ -172,8 +177,11 @@ impl MetaService {
             MetaRequest::PlaceStorage(new) => Box::pin(self.place_storage(term, *new)).await,
             MetaRequest::MayVote { range, node, .. } => self.may_vote(range, node),
             MetaRequest::SkipOracle { past, .. } => {
-                self.skip_past(past).await.map(|()| MetaResponse::Done)
+                self.skip_past(past).await?;
+                self.skip_ids(term, past).await.map(|()| MetaResponse::Done)
             }
+            MetaRequest::TransactionId { is_asked, .. } => self.draw_id(term, is_asked).await,
+            MetaRequest::TransactionIdAfter { at, .. } => self.id_after(term, at).await,
             MetaRequest::Memberships(tables) => Ok(self.memberships(&tables)),
             MetaRequest::RecordEvent(event) => {
                 self.record_event(*event).await.map(|()| MetaResponse::Done)

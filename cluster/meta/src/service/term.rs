@@ -6,6 +6,7 @@ use crate::leases::Leases;
 use crate::liveness::Liveness;
 use crate::roster;
 use crate::service::MetaService;
+use crate::service::transaction_ids::IdCounter;
 use crate::usage::Usage;
 use base::oracle_time::ClockSample;
 use base::{KvError, KvResult};
@@ -19,6 +20,7 @@ pub(super) struct Leading {
     pub(super) detector: Detector,
     /// The clocks at the begin of the term, until they are recorded.
     pub(super) first_sample: Option<ClockSample>,
+    pub(super) ids: IdCounter,
 }
 
 impl MetaService {
@@ -63,6 +65,7 @@ impl MetaService {
             leading.term = term;
             leading.liveness = Liveness::start(now);
             leading.usage = Usage::start(now);
+            leading.ids = IdCounter::default();
             leading.detector = Detector::new(self.config.wait_expiry);
 
             // All entries of earlier terms are applied here, so no leader gave out a timestamp at

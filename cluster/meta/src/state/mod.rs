@@ -20,6 +20,9 @@ use std::collections::BTreeMap;
 /// Longest name and value of a setting.
 const SETTING_BYTES_MAX: usize = 64 << 10;
 
+/// The setting that holds the first transaction id that no leader has reserved, in decimal digits. It never decreases.
+const TRANSACTION_ID_END: &str = ".transaction_id_end";
+
 /// Everything the meta group has agreed on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MetaState {
@@ -153,6 +156,11 @@ impl MetaState {
         if value.as_ref().is_some_and(|value| self.lowers_protection(&name, value)) {
             return (Applied::Done, Vec::new());
         }
+        if name == TRANSACTION_ID_END
+            && value.as_ref().and_then(|value| decimal(value)) < self.transaction_id_end()
+        {
+            return (Applied::Done, Vec::new());
+        }
 
         let key = tagged(tag::SETTING, name.as_bytes());
         let change = match value {
@@ -175,6 +183,16 @@ impl MetaState {
             && self.settings.get(name).is_some_and(|old| decimal(value) < decimal(old))
             // Replicas with an earlier program apply it.
             && roster::active_version(&self.settings) >= Version::INTEGRITY
+    }
+
+    /// The first transaction id that no leader has reserved; `None` until the cluster counts them.
+    pub(crate) fn transaction_id_end(&self) -> Option<u64> {
+        decimal(self.settings.get(TRANSACTION_ID_END)?)
+    }
+
+    /// The name and value of the setting that raises it.
+    pub(crate) fn transaction_id_setting(end: u64) -> (String, Option<Blob>) {
+        (TRANSACTION_ID_END.into(), Some(end.to_string().into_bytes().into()))
     }
 
     /// The epoch of a node's lease.

@@ -37,6 +37,12 @@ impl MetaState {
         for (kind, count) in SKIPPED {
             self.allocate(kind, count);
         }
+
+        if let Some(end) = self.transaction_id_end() {
+            let end = base::transaction_id::beyond(end, self.timestamp_end);
+            let (name, value) = MetaState::transaction_id_setting(end);
+            self.set(name, value);
+        }
     }
 
     /// Gives out a range id, without the log.

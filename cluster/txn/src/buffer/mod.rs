@@ -173,6 +173,14 @@ impl WriteBuffer {
         slot.stamp = stamp;
     }
 
+    /// Gives a key that has a change another value, as if it had been written so.
+    pub(crate) fn amend(&mut self, key: &Key, value: Bytes) {
+        let Some(slot) = self.slots.get_mut(key) else { return };
+        let change = Change::Put(value);
+        self.bytes = self.bytes + change.size() - slot.change.size();
+        slot.change = change;
+    }
+
     /// Only this transaction writes in the span, and nothing is there: inserts need not be checked before
     /// COMMIT. Or this holds no longer.
     pub(crate) fn set_empty(&mut self, span: Span, on: bool) {

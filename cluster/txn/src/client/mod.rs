@@ -9,6 +9,7 @@ pub(crate) mod row_feed;
 pub(crate) mod sample;
 mod span_transfers;
 mod ticks;
+mod transaction_ids;
 
 pub use feed::Feed;
 

@@ -1,11 +1,11 @@
-//! Draws of whole ticks, the runs of timestamps that transaction ids count (`docs/design/transactions.md#transaction-ids`).
+//! Draws of whole ticks: the runs of timestamps that transaction ids count before [`Version::COUNTED_IDS`].
 
 use super::TxnClient;
 use crate::meta_client::{MetaClient, mismatch};
 use crate::txn::Txn;
 use crate::view::View;
 use base::meta_api::{MetaRequest, MetaResponse};
-use base::{KvResult, Timestamp};
+use base::{KvResult, Timestamp, Version};
 
 /// The last timestamp of a tick, before which `ticks` whole ones belong to the caller alone.
 async fn draw(meta: &MetaClient, ticks: u64) -> KvResult<Timestamp> {
@@ -28,7 +28,9 @@ impl TxnClient {
 impl Txn {
     /// Unless it has a snapshot, draws one that the ids of all earlier commits precede, and those of no later one.
     pub async fn draw_snapshot_between_ticks(&mut self) -> KvResult<()> {
-        if let View::Open = self.view {
+        if let View::Open = self.view
+            && self.core.env.transport.active_version() < Version::COUNTED_IDS
+        {
             let at = draw(&self.core.meta, Timestamp::SPARE_TICKS).await?;
             self.view = View::Drawn(self.core.snapshots.pin(at));
             self.note_observation();

@@ -206,7 +206,7 @@ pub async fn promote(
     Ok(Promoted { promotion, job, rolled_back })
 }
 
-/// Transaction ids and LSNs are timestamps, and users keep them. After an outage the oracle is behind the primary's.
+/// Users keep transaction ids and LSNs. The counter of those is not the primary's, and after an outage the oracle is behind.
 async fn skip_oracle(client: &TxnClient, past: Timestamp) -> JobResult<()> {
     if !Bug::PromotionKeepsOracle.is_planted() {
         client.meta(MetaRequest::SkipOracle { past }).await?;

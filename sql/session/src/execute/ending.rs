@@ -19,7 +19,7 @@ use crate::state::errors;
 use crate::state::notify::{self, Pending};
 use crate::state::past;
 use crate::state::session_state::{Modes, SessionState};
-use crate::transaction::id::{Outcome, TransactionId};
+use crate::transaction::id::TransactionId;
 use crate::transaction::misplaced::warning;
 use crate::transaction::referential::{self, ConstraintModes};
 use crate::transaction::validation::validate;
@@ -120,7 +120,7 @@ async fn finish(
         transaction.free_temporary_oids(shared).await?;
     }
 
-    finish_log(shared, transaction).await?;
+    finish_log(shared, transaction, false).await?;
     if !transaction.written.is_empty() {
         let copied = shared
             .copy_checkpoint
@@ -146,13 +146,14 @@ async fn finish(
     Ok((has_ddl, draw))
 }
 
-/// Leaves what replication slots need to know of the transaction.
+/// Leaves what replication slots and `txid_status` need to know of the transaction.
 pub(super) async fn finish_log(
     shared: &Arc<SessionState>,
     transaction: &mut Transaction,
+    is_prepared: bool,
 ) -> SqlResult<()> {
-    if transaction.needs_log(shared)
-        && let Err(error) = Box::pin(transaction.write_log(shared)).await
+    if transaction.is_observed(shared)
+        && let Err(error) = Box::pin(transaction.write_for_observers(shared, is_prepared)).await
     {
         let catalog = transaction.changes.over(&shared.engine.catalog().current());
         return Err(commit_error(shared, error, catalog));
@@ -279,8 +280,9 @@ pub(super) async fn conclude(
     let result = match committed {
         Ok(at) => {
             // A transaction that has written nothing has no time of its own.
-            let outcome = Outcome::Committed(at.unwrap_or_default());
-            id.into_iter().for_each(|id| id.end(outcome));
+            if let Some(id) = id {
+                Box::pin(id.end_committed(at.unwrap_or_default())).await;
+            }
             fences.forget_removed();
             shared.count_in_database(Counter::Commits);
             shared.commit_settings();
@@ -347,12 +349,8 @@ async fn after_failure(
     fences: Fences,
     changes: Option<CatalogChanges>,
 ) -> SqlError {
-    let outcome = match error.is_ambiguous() {
-        true => Outcome::Unknown,
-        false => Outcome::RolledBack,
-    };
     shared.count_in_database(Counter::Rollbacks);
-    id.into_iter().for_each(|id| id.end(outcome));
+    id.filter(|_| error.is_ambiguous()).into_iter().for_each(TransactionId::end_unknown);
     shared.roll_back_settings();
     notify::after_rollback(shared);
 

@@ -118,10 +118,7 @@ async fn check_and_write(
         return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
     }
 
-    // The stream tells the id of its commit.
-    let id = transaction.id.lock().take();
-    finish_log(shared, transaction).await?;
-    *transaction.id.lock() = id;
+    finish_log(shared, transaction, true).await?;
 
     secure_reads(shared, transaction, true).await?;
     transaction.fences.write_rows(&transaction.fences.tables()).await?;

@@ -3,8 +3,9 @@
 use crate::resolve::statement_context::StatementContext;
 use crate::state::engine::Engine;
 use crate::state::errors;
-use crate::transaction::id::{TransactionId, whole};
+use crate::transaction::id::{number_in, whole};
 use crate::transaction::{Transaction, prepared};
+use base::Timestamp;
 use executor::{ExecError, TxnOwner};
 use std::sync::Arc;
 use txn::Txn;
@@ -48,16 +49,7 @@ pub(super) async fn call(
         {
             Ok(Datum::Null)
         }
-        _ => {
-            let number = match known {
-                Some(number) => number,
-                None => {
-                    let drawn = TransactionId::draw(engine).await.map_err(to_sql)?;
-                    id.lock().insert(drawn).number
-                }
-            };
-            Ok(Datum::Int8(number as i64))
-        }
+        _ => Ok(Datum::Int8(number_in(&id, engine, true).await.map_err(to_sql)? as i64)),
     }
 }
 
@@ -66,13 +58,21 @@ async fn snapshot(view: &StatementContext, txn: &mut Txn) -> Result<Datum, ExecE
     let to_sql = |error| errors::from_kv(error, &view.catalog);
     txn.draw_snapshot_between_ticks().await.map_err(to_sql)?;
     let at = txn.snapshot().await.map_err(to_sql)?;
-    let prepared = Box::pin(prepared::ids_at(engine, at));
-    let (all, prepared) = futures::join!(engine.catalog().transactions_elsewhere(at), prepared);
+    let next = match engine.client().counts_transactions() {
+        true => engine.client().transaction_id_after(at).await.map_err(to_sql)?,
+        false => Snapshot::id_of(at.next().0),
+    };
+
+    let (all, own, prepared) = futures::join!(
+        engine.catalog().transactions_elsewhere(at),
+        engine.running_transactions(at),
+        Box::pin(prepared::ids_at(engine, at))
+    );
     let mut all = all.map_err(to_sql)?;
-    all.push(engine.running_transactions(at).await);
+    all.push(own);
 
     // What one process cannot tell, the whole snapshot does not say.
-    let next = all.iter().map(|(next, _)| *next).min().unwrap_or(1);
+    let next = all.iter().map(|(next, _)| *next).fold(next, u64::min);
     let running = all.into_iter().flat_map(|(_, running)| running).chain(prepared?);
     let snapshot = whole(next, running.filter(|number| *number < next).collect());
     Ok(Datum::Text(snapshot.to_string().into()))
@@ -85,36 +85,74 @@ fn has_written(txn: &mut dyn TxnOwner) -> bool {
 pub(super) async fn status(engine: &Arc<Engine>, args: &[Datum]) -> SqlResult<Datum> {
     let Some(Datum::Int8(asked)) = args.first() else { return Ok(Datum::Null) };
     let asked = *asked as u64;
-    let (status, highest) = {
-        let known = engine.transaction_ids().known.lock();
-        (known.status(asked), known.highest)
+    let known = engine.transaction_ids().known.lock().status(asked);
+    let status = match known {
+        Some(status) => Some(status),
+        None if engine.client().counts_transactions() => {
+            Box::pin(status_in_cluster(engine, asked)).await?
+        }
+        None => Box::pin(status_of_tick(engine, asked)).await?,
     };
-    if let Some(status) = status {
-        return Ok(Datum::Text(status.into()));
+    Ok(status.map_or(Datum::Null, |status| Datum::Text(status.into())))
+}
+
+/// `None` for a transaction that is too old.
+async fn status_in_cluster(engine: &Engine, asked: u64) -> SqlResult<Option<&'static str>> {
+    let to_sql = |error| errors::from_kv(error, &engine.catalog().current());
+    let word = |has_committed| if has_committed { "committed" } else { "aborted" };
+    let client = engine.client();
+    let next = client.transaction_id_after(Timestamp::MAX).await.map_err(to_sql)?;
+    if asked >= next {
+        return Err(in_future(asked));
     }
 
-    if Box::pin(prepared::has_id(engine, asked)).await? {
-        return Ok(Datum::Text("in progress".into()));
+    // A record needs no answer of the coordinator, which may be dead.
+    let now = client.now().await.map_err(to_sql)?;
+    if let Some(has_committed) = client.recorded_outcome(asked, now).await.map_err(to_sql)? {
+        return Ok(Some(word(has_committed)));
+    }
+
+    // A transaction is listed as prepared before its node gives it up.
+    let elsewhere = engine.catalog().transactions_elsewhere(now).await.map_err(to_sql)?;
+    if elsewhere.iter().any(|(_, running)| running.contains(&asked))
+        || prepared::has_id(engine, asked).await?
+    {
+        return Ok(Some("in progress"));
+    }
+    Ok(client.settle_outcome(asked, next).await.map_err(to_sql)?.map(word))
+}
+
+fn in_future(asked: u64) -> SqlError {
+    let message = format!("transaction ID {asked} is in the future");
+    SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
+}
+
+/// Before [`base::Version::COUNTED_IDS`] no outcome is recorded.
+async fn status_of_tick(engine: &Engine, asked: u64) -> SqlResult<Option<&'static str>> {
+    if prepared::has_id(engine, asked).await? {
+        return Ok(Some("in progress"));
     }
 
     // A number between the highest one of this node and the present may belong to another node.
     let to_sql = |error| errors::from_kv(error, &engine.catalog().current());
+    let highest = engine.transaction_ids().known.lock().highest;
     let is_future = asked > highest && {
         let nodes = engine.client().nodes().await.map_err(to_sql)?;
         let is_alone = nodes.iter().filter(|node| node.descriptor.is_proxy).count() < 2;
         is_alone || Snapshot::timestamp_of(asked) > engine.client().now().await.map_err(to_sql)?.0
     };
     if is_future {
-        let message = format!("transaction ID {asked} is in the future");
-        return Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
+        return Err(in_future(asked));
     }
 
     // NULL means that the transaction is very old. Only ids from before this cluster surely are.
     if asked <= u64::from(u32::MAX) {
-        return Ok(Datum::Null);
+        return Ok(None);
     }
     let message = format!("the status of transaction {asked} is not known on this node");
     Err(SqlError::not_supported(message)
-        .with_detail("A node knows only its own recent transactions, until it restarts.")
+        .with_detail(
+            "Until the cluster's version rises, a node knows only its own recent transactions.",
+        )
         .with_hint("Ask the node that ran the transaction, or look for a row that it has written."))
 }

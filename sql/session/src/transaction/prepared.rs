@@ -108,7 +108,7 @@ impl Entry {
         }
     }
 
-    /// Its transaction id, if it has asked for one.
+    /// Its transaction id, if it has one.
     fn id(&self) -> Option<u64> {
         Some(self.number).filter(|number| *number != self.begun)
     }
@@ -174,11 +174,20 @@ pub fn all(engine: &Engine) -> BoxFuture<'_, SqlResult<Vec<Entry>>> {
     Box::pin(async move { pending(engine, |_| true).await })
 }
 
-/// The ids of those that a snapshot lists. One that has ended counts until its entry is gone.
+/// The ids of those that a snapshot lists, unless it has their commits. One that is rolled back counts until its entry is
+/// gone.
 pub(crate) async fn ids_at(engine: &Engine, at: Timestamp) -> SqlResult<Vec<u64>> {
     let span = layout::table_span(PREPARED_TABLE);
-    let listed = rows::scan_at::<Entry>(engine.client(), span, at).await;
-    Ok(listed.map_err(from_job)?.iter().filter_map(Entry::id).collect())
+    let listed = rows::scan_at::<Entry>(engine.client(), span, at).await.map_err(from_job)?;
+    let mut ids = Vec::new();
+    for entry in listed {
+        let Some(id) = entry.id() else { continue };
+        let outcome = engine.client().recorded_outcome(id, at).await;
+        if outcome.map_err(|error| kv(engine, error))?.is_none() {
+            ids.push(id);
+        }
+    }
+    Ok(ids)
 }
 
 /// True if one of them has this id.
