@@ -8,6 +8,7 @@
 pub mod command;
 mod decoder;
 pub mod pgoutput;
+pub mod plugin;
 pub mod publication;
 pub mod remote;
 pub mod slot;
@@ -16,7 +17,7 @@ pub mod subscription;
 
 pub use decoder::catalogs::Catalogs;
 pub use decoder::net::is_backfill;
-pub use decoder::{Asked, Decoder, DecoderHost, Options};
+pub use decoder::{Asked, Decoded, Decoder, DecoderHost, Options};
 
 use base::Timestamp;
 use std::fmt;

@@ -2,6 +2,7 @@
 //! <https://www.postgresql.org/docs/15/protocol-logicalrep-message-formats.html>.
 
 use crate::Lsn;
+use crate::plugin::Emitted;
 use crate::stream::{too_short, unexpected};
 use bytes::{Buf, BufMut, Bytes, TryGetError};
 use types::{Oid, SqlResult, SqlType};
@@ -106,6 +107,16 @@ impl Message {
                 .ok_or_else(|| unexpected(tag)),
         }
     }
+}
+
+/// The bytes for a message of `pg_logical_emit_message`. Subscribers have no use for one, so it is no [`Message`].
+pub(crate) fn encode_emitted(message: &Emitted<'_>, position: Lsn) -> Bytes {
+    let mut out = vec![b'M', message.is_transactional.into()];
+    out.put_u64(position.0);
+    put_text(message.prefix, &mut out);
+    out.put_u32(message.content.len() as u32);
+    out.put_slice(message.content);
+    out.into()
 }
 
 fn put_head(tag: u8, number: u32, out: &mut Vec<u8>) {

@@ -42,10 +42,13 @@ pub fn is_publishable(table: &Table) -> bool {
         && !table.is_foreign()
 }
 
-/// The database of a table, if one of its publications has the table.
+/// The database of a table, if a slot may send the table: one of its publications has that, or a slot needs none.
 pub fn published_in(catalog: &CatalogSnapshot, table: &Arc<Table>) -> Option<Oid> {
-    let mut all = catalog.all::<Publication>();
-    all.find(|own| Membership::of(catalog, own, table).is_some()).map(|own| own.database)
+    let database = catalog.database(catalog.schema(table.schema)?.database)?;
+    let has_table = |own: &Arc<Publication>| Membership::of(catalog, own, table).is_some();
+    let is_published = database.logs_all_tables && is_publishable(table)
+        || catalog.all::<Publication>().any(has_table);
+    is_published.then_some(database.oid)
 }
 
 /// Where the changes of such a table are logged. A log lies with the system tables, except for rows that must stay out of
@@ -90,6 +93,22 @@ impl Membership {
             entry,
             is_unfiltered: is_implied(sent_as),
             has_generated_columns: publication.has_generated_columns,
+        })
+    }
+
+    /// How a plugin without publications has a table of its database.
+    pub(crate) fn whole(
+        catalog: &CatalogSnapshot,
+        database: Oid,
+        table: &Arc<Table>,
+    ) -> Option<Membership> {
+        let is_sent = catalog.schema(table.schema)?.database == database && is_publishable(table);
+        is_sent.then(|| Membership {
+            actions: Actions { insert: true, update: true, delete: true, truncate: true },
+            sent_as: table.clone(),
+            entry: None,
+            is_unfiltered: true,
+            has_generated_columns: true,
         })
     }
 

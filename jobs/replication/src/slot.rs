@@ -2,23 +2,25 @@
 //!
 //! **One session at a time moves a slot.** Its holder renews the row every second under an epoch. Another one takes the
 //! slot when that has stopped, and the earlier holder fails at its next renewal.
+//!
+//! **A database logs all its tables for as long as it has a slot that needs no publication.** The commit that makes such a slot
+//! marks the database, and whoever takes the mark away looks for slots under the lock of that descriptor.
 
 use crate::Lsn;
+use crate::plugin::Plugin;
 use base::codec::{Direction, put_bytes, put_present};
 use base::meta_api::IdKind;
 use base::{Key, MonoTime, NodeId, Timestamp, layout};
 use catalog::layout::SLOT_TABLE;
 use catalog::record::record;
 use catalog::wire::Wire;
-use catalog::{Oid, UnknownFields};
+use catalog::{Catalog, CatalogChanges, Database, Descriptor, Oid, UnknownFields, store};
 use jobs::protection::{protect, release};
 use jobs::{JobError, JobResult, rows};
+use std::sync::Arc;
 use std::time::Duration;
 use txn::{PinnedSnapshot, Txn, TxnClient};
-use types::{SqlError, sqlstate};
-
-/// The only output plugin.
-pub const PLUGIN: &str = "pgoutput";
+use types::{SqlError, SqlResult, sqlstate};
 
 /// `max_replication_slots`.
 const SLOTS_MAX: usize = 100;
@@ -51,6 +53,8 @@ pub struct Slot {
     /// The names that its last consumer has asked for, each with a time at which a publication had it; at first those of its
     /// database. They tell a dropped publication from one that is yet to be made. Since cluster version 9.
     pub publications: Vec<(String, Timestamp)>,
+    /// Its output plugin, unless that is `pgoutput`. Since [`base::Version::OUTPUT_PLUGINS`].
+    pub text_plugin: Option<String>,
     pub unknown: UnknownFields,
 }
 record!(Slot {
@@ -62,7 +66,8 @@ record!(Slot {
     6: holder,
     7: statistics,
     8: has_failover,
-    9: publications
+    9: publications,
+    10: text_plugin
 });
 
 /// The counters of `pg_stat_replication_slots`.
@@ -144,6 +149,11 @@ record!(Holder {
 });
 
 impl Slot {
+    /// The name of its output plugin.
+    pub fn plugin(&self) -> &str {
+        self.text_plugin.as_deref().unwrap_or(Plugin::PgOutput.name())
+    }
+
     /// Its holder, unless that is silent.
     pub fn active(&self, now: Timestamp) -> Option<&Holder> {
         self.holder.as_ref().filter(|holder| now < holder.renewed.plus(SILENCE))
@@ -176,14 +186,15 @@ pub async fn list(client: &TxnClient) -> JobResult<Vec<Slot>> {
 }
 
 /// Makes a slot that has all commits after the snapshot.
-pub async fn create(client: &TxnClient, mut slot: Slot, plugin: &str) -> JobResult<PinnedSnapshot> {
+pub async fn create(
+    catalog: &Arc<Catalog>,
+    mut slot: Slot,
+    plugin: &str,
+) -> JobResult<PinnedSnapshot> {
+    let client = catalog.client();
     check_name(&slot.name)?;
-    if plugin != PLUGIN {
-        let error = SqlError::new(
-            sqlstate::UNDEFINED_FILE,
-            format!("output plugin \"{plugin}\" does not exist"),
-        );
-        return Err(error.with_hint("The only output plugin is \"pgoutput\".").into());
+    if Plugin::named(plugin)? != Plugin::PgOutput {
+        slot.text_plugin = Some(plugin.to_owned());
     }
     check_failover(&slot)?;
     if list(client).await?.len() >= SLOTS_MAX {
@@ -200,12 +211,59 @@ pub async fn create(client: &TxnClient, mut slot: Slot, plugin: &str) -> JobResu
             format!("replication slot \"{}\" already exists", slot.name),
         ));
     }
+    let mut changes = CatalogChanges::default();
+    if slot.text_plugin.is_some() {
+        let locked = store::lock(&mut txn, slot.database).await?;
+        set_logging(&mut txn, &mut changes, locked, true).await?;
+    }
+
     let snapshot = client.pin_now().await?;
     (slot.id, slot.confirmed) = (client.next_ids(IdKind::Txn, 1).await?, snapshot.ts());
     txn.put(key(&slot.name), slot.to_bytes());
-    txn.commit().await?;
+    match changes.is_empty() {
+        true => _ = txn.commit().await?,
+        false => catalog.commit(txn, &changes).await?,
+    }
     protect(client, slot.id, slot.confirmed).await?;
     Ok(snapshot)
+}
+
+/// Writes the locked descriptor of a database even if it stays the same, so that a rival who has lost its lock fails.
+async fn set_logging(
+    txn: &mut Txn,
+    changes: &mut CatalogChanges,
+    locked: Option<Descriptor>,
+    logs_all_tables: bool,
+) -> JobResult<()> {
+    if let Some(old @ Descriptor::Database(database)) = &locked {
+        let new = Database { logs_all_tables, ..Database::clone(database) };
+        store::replace(txn, changes, old, new.into()).await?;
+    }
+    Ok(())
+}
+
+/// Lets the databases log only their published tables again, if none of their slots needs more. `slots` is a recent list.
+pub async fn end_needless_logging(catalog: &Arc<Catalog>, slots: &[Slot]) -> JobResult<()> {
+    let is_needed = |database: Oid, slots: &[Slot]| {
+        slots.iter().any(|slot| slot.database == database && slot.text_plugin.is_some())
+    };
+    let current = catalog.current();
+    let marked = current.databases().filter(|own| own.logs_all_tables && !catalog.is_standby());
+
+    for database in Vec::from_iter(marked.map(|own| own.oid)) {
+        if is_needed(database, slots) {
+            continue;
+        }
+        let (mut txn, mut changes) = (rows::begin(catalog.client()), CatalogChanges::default());
+        let locked = store::lock(&mut txn, database).await?;
+        if locked.is_none() || is_needed(database, &list(catalog.client()).await?) {
+            txn.rollback().await;
+            continue;
+        }
+        set_logging(&mut txn, &mut changes, locked, false).await?;
+        catalog.commit(txn, &changes).await?;
+    }
+    Ok(())
 }
 
 /// Locks a slot that no other session has. With `waits` it does not fail if one has.
@@ -348,6 +406,11 @@ impl HeldSlot {
     /// Its name.
     pub fn name(&self) -> &str {
         &self.slot.name
+    }
+
+    /// Its output plugin.
+    pub fn plugin(&self) -> SqlResult<Plugin> {
+        Plugin::named(self.slot.plugin())
     }
 
     /// How far the consumer has got.

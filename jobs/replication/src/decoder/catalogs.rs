@@ -122,6 +122,21 @@ impl Catalogs {
         &self.0[self.place(ts)].changed
     }
 
+    /// True if one of [`Catalogs::commits`] has made, changed or dropped something within a database that is
+    /// not temporary.
+    pub(super) fn changes_objects(&self, ts: Timestamp, database: Oid) -> bool {
+        let is_within = |catalog: &CatalogSnapshot, oid: Oid| {
+            let found =
+                catalog.object(oid).filter(|own| oid != database && !catalog.is_temporary(own));
+            found.is_some_and(|object| catalog.database_of(object) == Some(database))
+        };
+        let (before, version) = (self.at(ts.prev()), &self.0[self.place(ts)]);
+        version
+            .changed
+            .iter()
+            .any(|oid| is_within(&version.catalog, *oid) || is_within(before, *oid))
+    }
+
     /// The tables that one of [`Catalogs::commits`] has made or changed.
     pub fn changed_tables(&self, ts: Timestamp) -> impl Iterator<Item = &Arc<Table>> {
         let version = &self.0[self.place(ts)];

@@ -137,8 +137,13 @@ impl LogReader {
             output.enter(&Arc::new(changed));
         }
 
+        if !matches!(&entry, LogEntry::Message(_, message) if message.position.is_none()) {
+            output.ensure_id(None).await?;
+        }
+
         let catalog = output.catalog.clone();
         match entry {
+            LogEntry::Message(_, message) => output.message(&message)?,
             LogEntry::Row(row) => {
                 if let Some(table) = catalog.table(row.table)
                     && self.takes(row.table, false, around, output)

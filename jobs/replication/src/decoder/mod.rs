@@ -8,17 +8,20 @@
 
 mod asked;
 pub(crate) mod catalogs;
+mod describe;
 mod large_values;
 mod log;
 pub(crate) mod net;
 mod output;
 mod route;
+mod sink;
 mod sorter;
 mod unique;
 
 pub use asked::Asked;
+pub use sink::Decoded;
 
-use crate::pgoutput::Message;
+use crate::plugin::TextPlugin;
 use crate::slot::SlotStatistics;
 use crate::{EPOCH_MICROS, Lsn};
 use base::api::changes::Change;
@@ -27,7 +30,8 @@ use base::chunks::has_references;
 use base::layout::table_of;
 use base::oracle_time::{ClockSample, wall_at};
 use base::{BoxFuture, MonoTime, Span, Timestamp};
-use catalog::layout::row_span;
+use bytes::Bytes;
+use catalog::layout::{row_span, writer_of};
 use catalog::{Catalog, CatalogSnapshot, Malformed, Oid, Table};
 use catalogs::Catalogs;
 use jobs::JobResult;
@@ -55,6 +59,10 @@ const SAMPLES_AGE: Duration = Duration::from_secs(1);
 pub struct Options {
     pub database: Oid,
     pub publications: Vec<Asked>,
+    /// The plugin needs no publications. [`Decoder::start`] sets it.
+    pub has_all_tables: bool,
+    /// Those of `pg_logical_emit_message` are sent.
+    pub has_messages: bool,
     /// As in PostgreSQL 15, a change that was made without its publication stops the stream.
     pub needs_publications: bool,
     pub is_binary: bool,
@@ -74,6 +82,15 @@ pub trait DecoderHost: Send {
         filter: (&'a Table, &'a str),
         row: &'a [Datum],
     ) -> BoxFuture<'a, SqlResult<bool>>;
+
+    /// A name as SQL spells it.
+    fn quoted(&self, name: &str) -> String;
+
+    /// What `format_type` gives.
+    fn type_name(&self, ty: Oid, modifier: Option<i32>) -> SqlResult<String>;
+
+    /// What `pg_get_expr` gives for a stored expression of a table.
+    fn expression(&self, table: &Table, stored: &str) -> String;
 
     /// Tells the consumer of something that does not stop the stream.
     fn warn(&mut self, warning: SqlError);
@@ -111,18 +128,23 @@ struct Window {
 }
 
 impl Decoder {
-    /// Begins at a position that is not above a draw of the oracle.
+    /// Begins at a position that is not above a draw of the oracle. Without a plugin it speaks `pgoutput`.
     pub async fn start(
         catalog: &Catalog,
         from: Lsn,
-        options: Options,
+        (mut options, plugin): (Options, Option<Box<dyn TextPlugin>>),
         host: Box<dyn DecoderHost>,
     ) -> JobResult<Decoder> {
+        if let Some(plugin) = &plugin {
+            (options.has_all_tables, options.has_messages) = (true, true);
+            options.skips_replicated = plugin.skips_replicated();
+        }
+
         let position = from.timestamp();
         let output = Output::new(
             catalog.client().clone(),
             Arc::new(catalog.as_of(position).await?),
-            options,
+            (options, plugin),
             host,
         );
 
@@ -157,7 +179,7 @@ impl Decoder {
 
     /// Does a limited piece of work, and answers the messages with their positions. A new window ends at `upto` at the
     /// latest, which is not above a draw. After a transient error it may be called again.
-    pub async fn step(&mut self, upto: Timestamp) -> JobResult<Vec<(Lsn, Message)>> {
+    pub async fn step(&mut self, upto: Timestamp) -> JobResult<Vec<Decoded>> {
         base::yield_if_due(|| self.client.clock().is_time_slice_over()).await;
         match self.window.as_ref().map(|window| window.feed.is_some()) {
             None if upto > self.position => self.open(upto).await?,
@@ -165,11 +187,11 @@ impl Decoder {
             Some(true) => self.gather().await?,
             Some(false) => match self.send().await {
                 // The position has passed these messages, so they must leave before a keepalive tells it.
-                Err(error) if error.is_transient() && !self.output.messages.is_empty() => {}
+                Err(error) if error.is_transient() && !self.output.sink.decoded.is_empty() => {}
                 sent => sent?,
             },
         }
-        Ok(std::mem::take(&mut self.output.messages))
+        Ok(std::mem::take(&mut self.output.sink.decoded))
     }
 
     async fn open(&mut self, upto: Timestamp) -> JobResult<()> {
@@ -322,7 +344,15 @@ impl Window {
                 }
             }
             Step::Count => output.expect_changes(record.number.into()),
-            Step::Catalog => self.send_renewed(record.ts, output)?,
+            Step::Catalog if !self.catalogs.changes_objects(record.ts, output.options.database) => {
+            }
+            Step::Catalog => {
+                self.unfinished = Some(record.clone());
+                output.ensure_id(None).await?;
+                self.unfinished = None;
+                self.send_renewed(record.ts, output)?;
+                output.note_ddl();
+            }
             _ => {
                 self.unfinished = Some(record.clone());
                 self.send_version(record, output).await?;
@@ -372,6 +402,11 @@ impl Window {
     ) -> JobResult<()> {
         let found = self.catalogs.table(number, ts).filter(|(_, table)| self.log.lacks(table.oid));
         let Some((catalog, table)) = found else { return Ok(()) };
+
+        // A writer that did not take the table for published may have kept the mark of an earlier one.
+        let writer = |row: &Option<Bytes>| row.as_deref().map_or(Ok(None), writer_of);
+        let earlier = writer(&old)?;
+        output.ensure_id(writer(&new)?.filter(|id| Some(*id) != earlier)).await?;
 
         let is_split = match (&old, &new) {
             (Some(old), Some(new)) => {

@@ -1,13 +1,16 @@
-//! Makes the messages for the changes of a transaction.
+//! Chooses what a consumer gets of a transaction, and gives that its values and positions.
 
 use super::catalogs::types_of;
+use super::describe::table_info;
 use super::large_values::resolve;
 use super::route::Route;
+use super::sink::Sink;
 use super::{DecoderHost, Options};
 use crate::Lsn;
-use crate::pgoutput::{Message, OldRow, Relation, Value};
+use crate::pgoutput::{Message, OldRow, Value};
+use crate::plugin::{Emitted, TextPlugin, TransactionInfo};
 use crate::slot::SlotStatistics;
-use base::change_log::BLOCK_POSITIONS;
+use base::change_log::{BLOCK_POSITIONS, EmittedMessage};
 use base::chunks::has_references;
 use base::{Span, Timestamp};
 use bytes::Bytes;
@@ -17,7 +20,10 @@ use jobs::JobResult;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use txn::TxnClient;
-use types::{Datum, Drafts, Settings, Snapshot, SqlResult};
+use types::{
+    DateStyle, Datum, Drafts, Settings, Severity, Snapshot, SqlError, SqlResult, SqlType, oid,
+    sqlstate,
+};
 
 pub(super) struct Output {
     client: TxnClient,
@@ -31,19 +37,17 @@ pub(super) struct Output {
     settings: Settings,
     types: Drafts,
     routes: BTreeMap<Oid, Option<Arc<Route>>>,
-    /// What the consumer was told of each table.
-    announced: BTreeMap<Oid, Relation>,
     commit: Timestamp,
     time: i64,
-    xid: u32,
-    /// The last id that a commit was given, which had none of its own.
-    last_id: u64,
+    has_id: bool,
+    /// The id that the commit has while ids are ticks, unless it has one of its own.
+    tick: u64,
     positions: Positions,
     /// A transaction without published changes is not sent.
     has_begun: bool,
     /// The consumer wants nothing of the transaction's origin.
     is_skipped: bool,
-    pub messages: Vec<(Lsn, Message)>,
+    pub sink: Sink,
     pub statistics: SlotStatistics,
 }
 
@@ -74,7 +78,7 @@ impl Output {
     pub(super) fn new(
         client: TxnClient,
         catalog: Arc<CatalogSnapshot>,
-        options: Options,
+        (options, plugin): (Options, Option<Box<dyn TextPlugin>>),
         mut host: Box<dyn DecoderHost>,
     ) -> Output {
         Output {
@@ -87,16 +91,15 @@ impl Output {
             catalog,
             published: None,
             routes: BTreeMap::new(),
-            announced: BTreeMap::new(),
 
             commit: Timestamp::ZERO,
             time: 0,
-            xid: 0,
-            last_id: 0,
+            has_id: false,
+            tick: 0,
             positions: Positions::default(),
             has_begun: false,
             is_skipped: false,
-            messages: Vec::new(),
+            sink: Sink::new(plugin),
             statistics: SlotStatistics::default(),
         }
     }
@@ -104,19 +107,19 @@ impl Output {
     /// Ends a transaction. What follows belongs to this commit.
     pub(super) fn next_transaction(&mut self, commit: Timestamp, time: i64) {
         if std::mem::take(&mut self.has_begun) {
-            let end = Lsn::behind(self.commit);
-            self.messages
-                .push((end, Message::Commit { commit: Lsn(self.commit.0), end, time: self.time }));
+            self.sink.commit(self.time);
         }
         (self.commit, self.time, self.positions) = (commit, time, Positions::default());
-        self.is_skipped = false;
+        (self.is_skipped, self.has_id) = (false, false);
+        self.sink.transaction = TransactionInfo {
+            commit: Lsn(commit.0),
+            end: Lsn::behind(commit),
+            ..TransactionInfo::default()
+        };
 
         // Snapshots judge the commit's tick as an id. Further commits of a tick borrow the ids that snapshots leave spare.
-        let id = Snapshot::id_of(commit.0);
-        self.last_id = id.max(self.last_id + 1).min(id + Timestamp::SPARE_TICKS);
-
-        // The numbers below 3 are special in PostgreSQL.
-        self.xid = (self.last_id as u32).max(3);
+        let tick = Snapshot::id_of(commit.0);
+        self.tick = tick.max(self.tick + 1).min(tick + Timestamp::SPARE_TICKS);
     }
 
     /// Takes what the header of the transaction's log says.
@@ -128,7 +131,55 @@ impl Output {
     ) {
         self.is_skipped = is_replicated && self.options.skips_replicated;
         self.positions.blocks = blocks;
-        self.xid = xid.map_or(self.xid, |xid| Snapshot::id_of(xid) as u32);
+        self.has_id = xid.is_some();
+        self.sink.transaction.xid = xid.map_or(0, |xid| Snapshot::id_of(xid) as u32);
+        self.sink.transaction.is_replicated = is_replicated;
+    }
+
+    /// Gives the transaction an id, unless it has one: that which its row has, or else a new one. No snapshot so far shows
+    /// that, so no consumer skips the transaction wrongly.
+    pub(super) async fn ensure_id(&mut self, in_row: Option<u32>) -> JobResult<()> {
+        if self.has_id {
+            return Ok(());
+        }
+        self.sink.transaction.xid = match in_row {
+            Some(id) => id,
+            None if self.client.counts_transactions() => {
+                self.client.draw_transaction_id(false).await? as u32
+            }
+            // The numbers below 3 are special in PostgreSQL.
+            None => (self.tick as u32).max(3),
+        };
+        self.has_id = true;
+        Ok(())
+    }
+
+    /// The transaction has changed definitions. As in PostgreSQL, only `pgoutput` says nothing of it then.
+    pub(super) fn note_ddl(&mut self) {
+        if self.options.has_all_tables && !self.is_skipped {
+            self.begin();
+        }
+    }
+
+    /// Sends a message of `pg_logical_emit_message`.
+    pub(super) fn message(&mut self, message: &EmittedMessage) -> SqlResult<()> {
+        self.positions.count += 1;
+        if self.is_skipped || !self.options.has_messages {
+            return Ok(());
+        }
+
+        let EmittedMessage { position, prefix, content } = message;
+        let (at, returned) = match position {
+            Some(position) => (self.begin(), Lsn(position.0)),
+            None => (Lsn::behind(self.commit), Lsn::behind(self.commit)),
+        };
+        self.statistics.total_bytes += content.len() as u64;
+        let is_transactional = position.is_some();
+        self.sink.message(
+            at,
+            returned,
+            &Emitted { is_transactional, prefix, content: &content[..] },
+        )
     }
 
     /// Makes room for changes that are in no log, before the first one.
@@ -171,19 +222,22 @@ impl Output {
         self.positions.count += 1;
 
         // As in PostgreSQL, a partition that is sent as another table is truncated only with that one.
-        let mut relations = Vec::new();
+        let mut routes = Vec::new();
         for table in tables {
             let Some(route) = self.route(table)? else { continue };
-            let is_wanted = |own: &crate::publication::Membership| {
-                own.actions.truncate && (!table.is_partitioned() || self.is_via_root(table))
-            };
-            if route.relation.oid == table.oid && route.memberships.iter().any(is_wanted) {
-                self.announce(&route);
-                relations.push(table.oid);
+            let is_named =
+                !table.is_partitioned() || self.options.has_all_tables || self.is_via_root(table);
+            if is_named
+                && route.relation.oid == table.oid
+                && route.memberships.iter().any(|own| own.actions.truncate)
+            {
+                routes.push(route);
             }
         }
-        if !relations.is_empty() {
-            self.push(Message::Truncate { relations, cascades, restarts_identity });
+
+        if !routes.is_empty() {
+            let at = self.begin();
+            self.sink.truncate(at, &routes, cascades, restarts_identity);
         }
         Ok(())
     }
@@ -217,6 +271,12 @@ impl Output {
     ) -> JobResult<()> {
         // This may fail and be repeated, so it comes before any effect.
         let route = self.route(table)?;
+        let info = route.as_ref().and_then(|route| route.info.as_ref());
+        if info.is_some_and(|info| !self.sink.wants(info)) {
+            self.positions.count += 1;
+            self.begin();
+            return Ok(());
+        }
         for (row, is_old) in [(&mut old, true), (&mut new, false)] {
             if let (Some(route), Some(row)) = (&route, row)
                 && has_references(row)
@@ -257,8 +317,12 @@ impl Output {
             }
         };
 
-        self.announce(&route);
-        self.push(message);
+        let at = self.begin();
+        self.sink.change(at, &route, &message)?;
+        for warning in self.sink.warnings.drain(..) {
+            let warning = SqlError::new(sqlstate::WARNING, warning);
+            self.host.warn(warning.with_severity(Severity::Warning));
+        }
         Ok(())
     }
 
@@ -293,7 +357,7 @@ impl Output {
         }))
     }
 
-    fn value(&self, datum: &Datum, ty: types::SqlType) -> Value {
+    fn value(&self, datum: &Datum, ty: SqlType) -> Value {
         match datum {
             Datum::Null => Value::Null,
             // Only an old value outside of the replica identity is not fetched, and that is not sent.
@@ -314,30 +378,32 @@ impl Output {
         if let Some(known) = self.routes.get(&table.oid) {
             return Ok(known.clone());
         }
-        let route = self
-            .types
-            .apply(|| Route::of((&self.catalog, self.commit), &self.options, table))?
-            .map(Arc::new);
+        let route = self.types.apply(|| -> SqlResult<_> {
+            let mut route = Route::of((&self.catalog, self.commit), &self.options, table)?;
+            if let Some(route) = route.as_mut().filter(|_| self.options.has_all_tables) {
+                route.info = Some(table_info(&*self.host, table, route)?);
+            }
+            Ok(route.map(Arc::new))
+        })?;
         self.routes.insert(table.oid, route.clone());
         Ok(route)
     }
 
-    /// Describes a table unless the consumer knows it so.
-    fn announce(&mut self, route: &Route) {
-        if self.announced.get(&route.relation.oid) != Some(&route.relation) {
-            self.announced.insert(route.relation.oid, route.relation.clone());
-            route.types.iter().for_each(|ty| self.push(ty.clone()));
-            self.push(Message::Relation(route.relation.clone()));
+    /// Begins the transaction unless that is done. Answers the position of its last change.
+    fn begin(&mut self) -> Lsn {
+        let at = self.positions.last(self.commit);
+        if std::mem::replace(&mut self.has_begun, true) {
+            return at;
         }
-    }
 
-    fn push(&mut self, message: Message) {
-        let (at, commit) = (self.positions.last(self.commit), Lsn(self.commit.0));
-        if !std::mem::replace(&mut self.has_begun, true) {
-            self.statistics.total_txns += 1;
-            self.messages.push((at, Message::Begin { commit, time: self.time, xid: self.xid }));
+        if self.options.has_all_tables {
+            let settings = Settings { date_style: DateStyle::Iso, ..self.settings.clone() };
+            let (time, ty) = (Datum::Timestamptz(self.time), SqlType::new(oid::TIMESTAMPTZ));
+            self.sink.transaction.time = types::text::to_string(&time, ty, &settings);
         }
-        self.messages.push((at, message));
+        self.statistics.total_txns += 1;
+        self.sink.begin(at, self.time);
+        at
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::Options;
 use crate::pgoutput::{Column, Message, Relation};
+use crate::plugin::TableInfo;
 use crate::publication::{Membership, identity};
 use base::Timestamp;
 use base::layout::FIRST_USER_OID;
@@ -22,6 +23,8 @@ pub(super) struct Route {
     /// The table's old rows are sent whole.
     pub is_full: bool,
     pub reader: RowReader,
+    /// What a plugin for text is told of the table.
+    pub info: Option<TableInfo>,
 }
 
 /// How each of the publications has a table with rows.
@@ -30,6 +33,9 @@ pub(super) fn memberships(
     options: &Options,
     table: &Arc<Table>,
 ) -> Vec<Membership> {
+    if options.has_all_tables {
+        return Vec::from_iter(Membership::whole(catalog, options.database, table));
+    }
     let named = options.publications.iter().filter_map(|own| own.find(catalog, options.database));
     named.filter_map(|publication| Membership::of(catalog, publication, table)).collect()
 }
@@ -112,6 +118,7 @@ impl Route {
             is_full: letter == b'f' || key.is_empty(),
             reader: RowReader::new(table)?,
             memberships,
+            info: None,
         }))
     }
 }

@@ -1,6 +1,6 @@
 //! The functions of SQL on replication slots and publications.
 
-use super::{check_may_use_slots, create_slot, decode, drop_slot, take_slot};
+use super::{Reading, check_may_use_slots, create_slot, decode, drop_slot, message, take_slot};
 use crate::access::refused;
 use crate::common::missing::missing_object;
 use crate::common::values::vector;
@@ -9,10 +9,10 @@ use crate::state::errors;
 use base::Timestamp;
 use jobs::JobResult;
 use plan::catalog_view::HostFunction;
-use replication::pgoutput::Message;
+use replication::plugin::{PluginOption, as_text};
 use replication::publication::{self, Membership};
 use replication::slot::{self, HeldSlot, Holder};
-use replication::{Decoder, Lsn};
+use replication::{Decoded, Decoder, Lsn};
 use types::{Datum, Oid, SqlError, SqlResult, SqlType, oid, sqlstate};
 
 type Rows = Vec<Vec<Datum>>;
@@ -22,6 +22,8 @@ const DROP: &str = "pg_drop_replication_slot";
 const ADVANCE: &str = "pg_replication_slot_advance";
 const GET: &str = "pg_logical_slot_get_binary_changes";
 const PEEK: &str = "pg_logical_slot_peek_binary_changes";
+const GET_TEXT: &str = "pg_logical_slot_get_changes";
+const PEEK_TEXT: &str = "pg_logical_slot_peek_changes";
 const RESET: &str = "pg_stat_reset_replication_slot";
 
 /// What PostgreSQL asks before the first copy of a table.
@@ -42,11 +44,12 @@ pub(crate) fn all() -> Vec<HostFunction> {
     };
     let (slot, upto) = (("slot_name", oid::NAME), ("upto_lsn", oid::PG_LSN));
 
-    let changes = |name| {
+    let changes = |name, data| {
         let args = [slot, upto, ("upto_nchanges", oid::INT4), ("options", oid::TEXT)];
-        let columns = [("lsn", oid::PG_LSN), ("xid", oid::XID), ("data", oid::BYTEA)];
+        let columns = [("lsn", oid::PG_LSN), ("xid", oid::XID), ("data", data)];
         HostFunction {
             variadic: true,
+            defaults: vec!["'{}'::text[]".into()],
             strict: false,
             returns_set: true,
             ..declare(name, &args, &columns)
@@ -65,7 +68,7 @@ pub(crate) fn all() -> Vec<HostFunction> {
         ("attrs", oid::INT2VECTOR),
         ("qual", oid::PG_NODE_TREE),
     ];
-    vec![
+    let listed = [
         HostFunction {
             defaults: vec!["false".into(); 2],
             ..declare(CREATE, &create[..4], &[slot, ("lsn", oid::PG_LSN)])
@@ -76,8 +79,10 @@ pub(crate) fn all() -> Vec<HostFunction> {
         },
         HostFunction::new("pg_catalog", DROP, &[oid::NAME], SqlType::new(oid::VOID)),
         declare(ADVANCE, &[slot, upto], &[slot, ("end_lsn", oid::PG_LSN)]),
-        changes(GET),
-        changes(PEEK),
+        changes(GET, oid::BYTEA),
+        changes(PEEK, oid::BYTEA),
+        changes(GET_TEXT, oid::TEXT),
+        changes(PEEK_TEXT, oid::TEXT),
         HostFunction {
             strict: false,
             ..HostFunction::new("pg_catalog", RESET, &[oid::TEXT], SqlType::new(oid::VOID))
@@ -92,18 +97,20 @@ pub(crate) fn all() -> Vec<HostFunction> {
             ..declare(TABLES, &[("pubname", oid::TEXT)], &published)
         },
         HostFunction::new("pg_catalog", IDENTITY, &[oid::REGCLASS], SqlType::new(oid::REGCLASS)),
-    ]
+    ];
+    listed.into_iter().chain(message::declarations()).collect()
 }
 
 /// True for one of them.
 pub(crate) fn has(name: &str) -> bool {
-    [CREATE, DROP, ADVANCE, GET, PEEK, RESET, TABLES, IDENTITY].contains(&name)
+    [CREATE, DROP, ADVANCE, GET, PEEK, GET_TEXT, PEEK_TEXT, RESET, TABLES, IDENTITY].contains(&name)
 }
 
 /// False for a declaration that belongs to the other version.
 pub(crate) fn exists_in(function: &HostFunction, version: types::PostgresVersion) -> bool {
     match function.name.as_str() {
         CREATE => (function.args.len() == 5) == version.is_18(),
+        message::NAME => (function.args.len() == 4) == version.is_18(),
         TABLES => function.variadic == version.is_18(),
         _ => true,
     }
@@ -170,11 +177,15 @@ pub(crate) async fn call(
             let (options, []) = options.as_chunks() else {
                 return Err(SqlError::not_supported("array must have even number of elements"));
             };
-            let options: Vec<_> =
-                options.iter().map(|[name, value]| (name.clone(), value.clone())).collect();
+            let options = Vec::from_iter(options.iter().map(|[name, value]| PluginOption {
+                name: name.clone(),
+                value: Some(value.clone()),
+            }));
+            let text_function = [GET_TEXT, PEEK_TEXT].contains(&function).then_some(function);
+            let reading = Reading { from: Lsn(0), options: &options, text_function };
             let rows_max =
                 if let Datum::Int4(count @ 1..) = args[2] { count as usize } else { usize::MAX };
-            changes(view, &name, &options, (upto, rows_max), function == GET)
+            changes(view, &name, reading, (upto, rows_max), [GET, GET_TEXT].contains(&function))
                 .await
                 .map_err(errors::from_job)
         }
@@ -255,14 +266,14 @@ async fn advance(view: &StatementContext, name: &str, to: Lsn) -> JobResult<Lsn>
 async fn changes(
     view: &StatementContext,
     name: &str,
-    options: &[(String, String)],
+    reading: Reading<'_>,
     (upto, rows_max): (Lsn, usize),
     consumes: bool,
 ) -> JobResult<Rows> {
     let upto = upto.timestamp().min(view.shared.engine.client().now().await?);
-    let (mut slot, mut decoder) =
-        decode(&view.shared, name, Lsn(0), options, Holder::default()).await?;
-    let read = read(&mut slot, &mut decoder, upto, rows_max).await;
+    let is_text = reading.text_function.is_some();
+    let (mut slot, mut decoder) = decode(&view.shared, name, reading, Holder::default()).await?;
+    let read = read(&mut slot, &mut decoder, (upto, rows_max), is_text).await;
     slot.count(&decoder.take_statistics());
     if let (Ok((_, end)), true) = (&read, consumes) {
         slot.confirm(*end);
@@ -276,21 +287,24 @@ async fn changes(
 async fn read(
     slot: &mut HeldSlot,
     decoder: &mut Decoder,
-    upto: Timestamp,
-    rows_max: usize,
+    (upto, rows_max): (Timestamp, usize),
+    is_text: bool,
 ) -> JobResult<(Rows, Lsn)> {
-    let (mut rows, mut bytes, mut transaction) = (Vec::new(), 0, 0);
+    let (mut rows, mut bytes) = (Vec::new(), 0);
     while decoder.position() < Lsn::behind(upto) {
         slot.renew_if_due().await?;
-        for (at, message) in decoder.step(upto).await? {
-            if let Message::Begin { xid, .. } = message {
-                transaction = xid;
-            }
-            let data = message.encode();
-            bytes += data.len();
-            rows.push(vec![lsn(at), Datum::Oid(transaction), Datum::Bytea(data)]);
-            if matches!(message, Message::Commit { .. }) && rows.len() >= rows_max {
-                return Ok((rows, at));
+        for decoded in decoder.step(upto).await? {
+            match decoded {
+                Decoded::Message { at, xid, data } => {
+                    bytes += data.len();
+                    let data = match is_text {
+                        true => Datum::Text(as_text(&data).into_owned().into()),
+                        false => Datum::Bytea(data),
+                    };
+                    rows.push(vec![lsn(at), Datum::Oid(xid), data]);
+                }
+                Decoded::End(end) if rows.len() >= rows_max => return Ok((rows, end)),
+                Decoded::End(_) => {}
             }
         }
 

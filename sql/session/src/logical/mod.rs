@@ -3,6 +3,7 @@
 mod change_log;
 pub mod functions;
 mod host;
+pub(crate) mod message;
 pub(crate) mod sender;
 mod upkeep;
 
@@ -10,9 +11,10 @@ use crate::access::refused;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::errors;
 use crate::state::session_state::SessionState;
-use base::Timestamp;
+use base::{Timestamp, Version};
 use catalog::Role;
 use jobs::JobResult;
+use replication::plugin::{Plugin, PluginOption};
 use replication::slot::{self, HeldSlot, Holder, SessionId, Slot};
 use replication::{Decoder, Lsn, Options, publication};
 use std::sync::Arc;
@@ -49,6 +51,11 @@ pub(crate) async fn create_slot(
     (is_temporary, has_failover): (bool, bool),
 ) -> SqlResult<Timestamp> {
     shared.engine.check_primary("logical decoding")?;
+    if Plugin::named(plugin)? != Plugin::PgOutput {
+        shared
+            .engine
+            .require_version(Version::OUTPUT_PLUGINS, &format!("output plugin \"{plugin}\""))?;
+    }
     shared.engine.clear_abandoned_slot(name).await.map_err(errors::from_job)?;
 
     let owner = is_temporary.then(|| session_id(shared));
@@ -63,7 +70,7 @@ pub(crate) async fn create_slot(
         has_failover,
         ..Slot::default()
     };
-    Ok(slot::create(shared.engine.client(), slot, plugin).await.map_err(errors::from_job)?.ts())
+    Ok(slot::create(shared.engine.catalog(), slot, plugin).await.map_err(errors::from_job)?.ts())
 }
 
 pub(crate) async fn alter_slot(
@@ -109,15 +116,23 @@ async fn take_slot(shared: &SessionState, name: &str, holder: Holder) -> JobResu
     HeldSlot::take(shared.engine.client(), name, shared.database, holder).await
 }
 
-/// Takes a slot, and decodes from a position on, or from where the slot stands if that is later.
+/// How a consumer wants to read a slot.
+struct Reading<'a> {
+    /// It begins here, or where the slot stands if that is later.
+    from: Lsn,
+    options: &'a [PluginOption],
+    /// The function that it has called, if that returns text.
+    text_function: Option<&'a str>,
+}
+
+/// Takes a slot, and begins to decode it.
 async fn decode(
     shared: &Arc<SessionState>,
     name: &str,
-    from: Lsn,
-    options: &[(String, String)],
+    reading: Reading<'_>,
     holder: Holder,
 ) -> JobResult<(HeldSlot, Decoder)> {
-    let mut options = plugin_options(shared, options)?;
+    let from = reading.from;
     if from > Lsn::behind(shared.engine.client().now().await?) {
         let message =
             format!("requested starting point {from} is ahead of the position of this server");
@@ -125,27 +140,48 @@ async fn decode(
     }
 
     let slot = take_slot(shared, name, holder).await?;
-    options.recall(slot.publications());
-    let host = Box::new(host::SessionHost::new(shared.clone()));
-    match Decoder::start(shared.engine.catalog(), from.max(slot.confirmed()), options, host).await {
+    match start_decoder(shared, &slot, reading).await {
         Ok(decoder) => Ok((slot, decoder)),
         Err(error) => slot.release().await.and(Err(error)),
     }
 }
 
-/// The options of `pgoutput`.
-fn plugin_options(shared: &SessionState, given: &[(String, String)]) -> SqlResult<Options> {
+async fn start_decoder(
+    shared: &Arc<SessionState>,
+    slot: &HeldSlot,
+    Reading { from, options: given, text_function }: Reading<'_>,
+) -> JobResult<Decoder> {
+    let plugin = slot.plugin()?;
+    let started = plugin.start(given, shared.postgres_version())?;
+    let mut options = match started {
+        Some(_) => Options { database: shared.database, ..Options::default() },
+        None => pgoutput_options(shared, given)?,
+    };
+    options.recall(slot.publications());
+
+    if let Some(function) = text_function
+        && !started.as_ref().is_some_and(|started| started.is_textual())
+    {
+        return Err(SqlError::not_supported(format!(
+            "logical decoding output plugin \"{}\" produces binary output, but function \
+             \"{function}(name,pg_lsn,integer,text[])\" expects textual data",
+            plugin.name()
+        ))
+        .into());
+    }
+
+    let (from, host) = (from.max(slot.confirmed()), host::SessionHost::new(shared.clone()));
+    Decoder::start(shared.engine.catalog(), from, (options, started), Box::new(host)).await
+}
+
+fn pgoutput_options(shared: &SessionState, given: &[PluginOption]) -> SqlResult<Options> {
     let invalid = |message: String| Err(SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message));
     let (mut options, mut version) =
         (Options { database: shared.database, ..Options::default() }, 0);
     let mut publications = Vec::new();
-    for (name, value) in given {
-        let flag = || {
-            crate::state::guc::boolean_option(
-                name,
-                Some(value.as_str()).filter(|value| !value.is_empty()),
-            )
-        };
+    for PluginOption { name, value } in given {
+        let flag = || crate::state::guc::boolean_option(name, value.as_deref());
+        let value = value.as_deref().unwrap_or_default();
         match name.as_str() {
             "proto_version" => version = value.parse().unwrap_or(0),
             "publication_names" => {
@@ -153,9 +189,10 @@ fn plugin_options(shared: &SessionState, given: &[(String, String)]) -> SqlResul
             }
             "binary" => options.is_binary = flag()?,
             "origin" => options.skips_replicated = skips_replicated(value)?,
-            // Both only permit: transactions are sent at their commit, and applications cannot emit messages.
+            "messages" => options.has_messages = flag()?,
+            // It only permits: transactions are sent at their commit.
             "streaming" if value.eq_ignore_ascii_case("parallel") => {}
-            "streaming" | "messages" => _ = flag()?,
+            "streaming" => _ = flag()?,
             "two_phase" if flag()? => return Err(replication::command::two_phase()),
             "two_phase" => {}
             _ => return invalid(format!("unrecognized pgoutput option: {name}")),

@@ -5,9 +5,10 @@ use crate::state::listed_session::SessionInfo;
 use crate::state::session_state::SessionState;
 use base::{MonoTime, Timestamp};
 use jobs::JobResult;
+use replication::plugin::PluginOption;
 use replication::slot::{self, HeldSlot, Holder};
 use replication::stream::Frame;
-use replication::{Decoder, Lsn};
+use replication::{Decoded, Decoder, Lsn};
 use std::sync::Arc;
 use std::time::Duration;
 use types::{SqlError, SqlResult, sqlstate};
@@ -45,8 +46,13 @@ impl Sender {
             started: info.started_millis,
             ..Holder::default()
         };
+        let options = Vec::from_iter(options.iter().map(|(name, value)| PluginOption {
+            name: name.clone(),
+            value: Some(value.clone()).filter(|value| !value.is_empty()),
+        }));
+        let reading = super::Reading { from, options: &options, text_function: None };
         let (slot, decoder) =
-            super::decode(shared, name, from, options, holder).await.map_err(errors::from_job)?;
+            super::decode(shared, name, reading, holder).await.map_err(errors::from_job)?;
 
         let now = shared.engine.clock().now();
         Ok(Sender {
@@ -101,10 +107,11 @@ impl Sender {
         let (messages, time) = (self.decoder.step(self.upto).await?, self.shared.now_micros());
         self.slot.count(&self.decoder.take_statistics());
         self.slot.note_publications(self.decoder.met_publications());
-        Ok(messages
-            .into_iter()
-            .map(|(at, message)| Frame::Data { at, time, message: message.encode() })
-            .collect())
+        let frame = |decoded| match decoded {
+            Decoded::Message { at, data, .. } => Some(Frame::Data { at, time, message: data }),
+            Decoded::End(_) => None,
+        };
+        Ok(messages.into_iter().filter_map(frame).collect())
     }
 
     fn check_silence(&self, now: MonoTime) -> SqlResult<()> {

@@ -8,11 +8,14 @@ impl Engine {
     /// One round, for a background loop of the node.
     pub async fn clear_abandoned_slots(&self) -> JobResult<()> {
         let client = self.client();
-        for slot in slot::list(client).await? {
-            if self.is_abandoned(&slot).await? {
-                slot::remove_abandoned(client, &slot).await?;
+        let slots = slot::list(client).await?;
+        for slot in &slots {
+            if self.is_abandoned(slot).await? {
+                slot::remove_abandoned(client, slot).await?;
             }
         }
+
+        slot::end_needless_logging(self.catalog(), &slots).await?;
         protection::release_orphans(client, async {
             Ok(slot::list(client).await?.iter().map(|slot| slot.id).collect())
         })

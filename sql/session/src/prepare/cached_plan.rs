@@ -485,8 +485,10 @@ pub(super) fn runs_code(rel: &LogicalPlan) -> bool {
     let mut found = false;
     let mut look = |function: &HostFunction| {
         // Such functions may write, whatever the query looks like.
-        found |=
-            function.code.is_some() || large_objects::has(&function.name) || undo::writes(function);
+        found |= function.code.is_some()
+            || large_objects::has(&function.name)
+            || undo::writes(function)
+            || function.name == crate::logical::message::NAME;
     };
     visit_all(rel, &mut |node| match node {
         LogicalPlan::Function(FunctionScan { source: FunctionSource::Host(f), .. }) => look(f),

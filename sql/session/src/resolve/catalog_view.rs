@@ -51,9 +51,11 @@ impl CatalogView for StatementContext {
     }
 
     fn published_in(&self, table: &Arc<Table>) -> Option<base::change_log::LogPlace> {
-        // A table above it may enter a published schema or table.
-        self.catalog.all::<catalog::Publication>().next()?;
-        publication::with_ancestors(&self.catalog, table).for_each(|own| self.note_object(own.oid));
+        // A table above it may enter a published schema or table. Changes of the database outdate all plans.
+        if self.catalog.all::<catalog::Publication>().next().is_some() {
+            publication::with_ancestors(&self.catalog, table)
+                .for_each(|own| self.note_object(own.oid));
+        }
         publication::logged_in(&self.catalog, table)
     }
 

@@ -7,6 +7,7 @@ use super::{
 };
 use crate::delegation::reserve::Counter;
 use crate::execute::{constraint_statement, periods, routing};
+use crate::logical::message;
 use crate::resolve::statement_context::StatementContext;
 use crate::state::{acting_owner, errors};
 use crate::transaction::{Transaction, action_order, exclusion, referential, shared_snapshot};
@@ -58,6 +59,9 @@ impl Host for StatementContext {
             false if transaction_functions::has(&function.name) => Box::pin(async move {
                 transaction_functions::call(self, &function.name, &args, txn).await
             }),
+            false if function.name == message::NAME => {
+                Box::pin(async move { message::emit(self, &args, txn).await })
+            }
             false if statistics::has(&function.name) => {
                 Box::pin(async move { statistics::call(self, &function.name, &args, txn).await })
             }

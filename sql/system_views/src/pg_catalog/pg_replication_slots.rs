@@ -4,7 +4,7 @@ use crate::cell::{id, int4, opt_text, text, yes};
 use crate::source::{Items, ScanRequest, source};
 use base::BoxFuture;
 use replication::Lsn;
-use replication::slot::{self, PLUGIN, Slot};
+use replication::slot::{self, Slot};
 use sql::logical::functions::lsn;
 use sql::resolve::statement_context::StatementContext;
 use sql::state::errors::from_job;
@@ -13,7 +13,7 @@ use types::{Datum, SqlResult};
 source! {
     "pg_replication_slots", Items::Later(slots), |found: (Slot, bool), view| {
         slot_name => text(&found.0.name),
-        plugin => text(PLUGIN),
+        plugin => text(found.0.plugin()),
         slot_type => text("logical"),
         datoid => id(found.0.database),
         database => opt_text(view.catalog.database(found.0.database).map(|found| &found.name)),
