@@ -88,6 +88,7 @@ mod pgbench;
 mod placement;
 mod plan_hints;
 mod plan_variants;
+mod plugins;
 mod portals;
 mod postgis;
 mod postgres;

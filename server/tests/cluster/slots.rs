@@ -290,16 +290,56 @@ async fn transaction_ids_fit_snapshots() {
     let client = with_slot(&cluster).await;
     let before = value(&client, "SELECT pg_current_snapshot()").await;
     run(&client, "INSERT INTO t VALUES (10)").await;
+    run(&client, "UPDATE t SET u = 10 WHERE id = 10").await;
+    run(&client, "DELETE FROM t WHERE id = 10").await;
+    let after = value(&client, "SELECT pg_current_snapshot()").await;
 
-    let Message::Begin { commit, xid, .. } = messages(&client, "get").await.remove(0).1 else {
-        panic!("no BEGIN")
-    };
-    assert!(!is_visible(xid, &before));
-    let visible = format!(
-        "SELECT pg_visible_in_snapshot('{0}', '{before}'), pg_visible_in_snapshot('{0}', pg_current_snapshot())",
-        commit.0
-    );
-    assert_eq!(rows(&client, &visible).await, [["f", "t"]]);
+    // Time passes between these statements, but only transactions move the ids.
+    let next = types::Snapshot::parse(&before).expect("a snapshot").next as u32;
+    let mut distances = Vec::new();
+    for (_, message) in messages(&client, "get").await {
+        let Message::Begin { commit, xid, .. } = message else { continue };
+        assert!(!is_visible(xid, &before) && is_visible(xid, &after));
+        distances.push(xid.wrapping_sub(next) / 2);
+
+        let by_position = format!("SELECT pg_visible_in_snapshot('{}', '{before}')", commit.0);
+        assert_eq!(failure(&client, &by_position).await, "0A000");
+    }
+    assert_eq!(distances, [0, 1, 2]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_node_tells_what_became_of_a_transaction() {
+    let mut cluster = Cluster::start(3).await;
+    let (other, mut ids) = (cluster.client(1).await, Vec::new());
+    run(&other, "CREATE TABLE t (a int)").await;
+
+    let mut sessions = Vec::new();
+    for (work, end) in [
+        ("INSERT INTO t VALUES (1)", "COMMIT"),
+        ("", "COMMIT"),
+        ("INSERT INTO t VALUES (2)", "ROLLBACK"),
+        ("INSERT INTO t VALUES (3)", "PREPARE TRANSACTION 'x'"),
+        ("INSERT INTO t VALUES (4)", ""),
+    ] {
+        let session = cluster.client(0).await;
+        ids.push(value(&session, &format!("BEGIN; {work}; SELECT txid_current()")).await);
+        run(&session, end).await;
+        sessions.push(session);
+    }
+
+    let ask = format!("SELECT txid_status(id) FROM unnest(ARRAY[{}]) id", ids.join(","));
+    let ended = ["committed", "committed", "aborted"];
+    assert_eq!(rows(&other, &ask).await.concat(), [&ended[..], &["in progress"; 2]].concat());
+
+    cluster.kill(0);
+    cluster.restart(0);
+    let restarted = cluster.client(0).await;
+    run(&restarted, "COMMIT PREPARED 'x'").await;
+    for client in [restarted, cluster.client(2).await] {
+        let expected = [&ended[..], &["committed", "aborted"]].concat();
+        assert_eq!(rows(&client, &ask).await.concat(), expected);
+    }
 }
 
 /// Judges the 32 bits of the stream as a sync service does.
@@ -368,11 +408,6 @@ async fn a_snapshot_and_the_stream_behind_it_have_each_row_once() {
         }
     }
     assert_eq!(count, 182);
-
-    // The ids of one day lie within half of the 32 bits.
-    let [today, tomorrow] =
-        [0, 86_400_000].map(|millis| types::Snapshot::id_of(base::Timestamp::new(millis, 0).0));
-    assert!(tomorrow - today < 1 << 31);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

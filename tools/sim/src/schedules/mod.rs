@@ -53,6 +53,7 @@ mod standby;
 mod syncs;
 mod temporary_tables;
 mod tickets;
+mod transaction_ids;
 
 pub use costs::CostScript;
 pub use lasting_faults::{LastingFault, Role, run_lasting_fault};
@@ -167,6 +168,8 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         standby::promotion_behind_the_primary => Some(Bug::PromotionKeepsOracle),
         standby::two_histories_publish_at_once => None,
         standby::demotion_beside_crashes => None,
+        transaction_ids::outcome_is_never_taken_back => None,
+        transaction_ids::ids_count_transactions => None,
         large_values::value_is_kept => Some(Bug::KeptChunksRemoved),
         large_values::deferred_value_is_kept => Some(Bug::KeptChunksRemoved),
         large_values::key_is_used_again => Some(Bug::MovedRowSharesChunks),

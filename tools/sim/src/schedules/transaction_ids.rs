@@ -1,0 +1,77 @@
+//! Schedules for transaction ids and their outcomes.
+
+use super::script::{PROXY, Script, Verdict, require};
+use crate::trap::{Moment, Step};
+use crate::workload::statements::connection::Connection;
+use base::NodeId;
+use futures::future::select;
+use std::pin::pin;
+
+async fn number(session: &mut Connection, query: &str) -> i64 {
+    session.rows(query).await.expect(query).concat()[0]
+}
+
+/// 1 for "committed", 0 for "aborted", and otherwise -1.
+async fn status(session: &mut Connection, id: i64) -> i64 {
+    let word = format!("txid_status({id})");
+    let query =
+        format!("SELECT CASE {word} WHEN 'committed' THEN 1 WHEN 'aborted' THEN 0 ELSE -1 END");
+    number(session, &query).await
+}
+
+/// The coordinator dies during a commit, whose request arrives only after another node has told its outcome.
+pub(super) async fn outcome_is_never_taken_back(script: Script) -> Verdict {
+    let mut other = script.connect(2).await;
+    other.run("CREATE TABLE t (id int8 PRIMARY KEY)").await.expect("a table");
+
+    for moment in Moment::ALL {
+        let mut session = script.connect(PROXY).await;
+        session.run("BEGIN; INSERT INTO t VALUES (txid_current())").await.expect("a row");
+        let id = number(&mut session, "SELECT txid_current()").await;
+
+        let traps = select(script.trap(Step::OnePhase, moment), script.trap(Step::Staging, moment));
+        let mut commit = pin!(session.run("COMMIT"));
+        let catch = select(commit.as_mut(), traps).await;
+        script.cluster.crash(NodeId(PROXY));
+        script.cluster.restart(NodeId(PROXY));
+        script.connect(PROXY).await;
+
+        let told = status(&mut other, id).await;
+        drop(catch);
+        script.sleep(5_000).await;
+        let rows = number(&mut other, &format!("SELECT count(*) FROM t WHERE id = {id}")).await;
+        let later = status(&mut script.connect(3).await, id).await;
+        require([told, later] == [rows; 2], format!("told {told} and {later} of {rows} rows"))?;
+    }
+    Ok(())
+}
+
+/// Minutes pass, and each node that may lead meta restarts.
+pub(super) async fn ids_count_transactions(script: Script) -> Verdict {
+    const ID: &str = "SELECT txid_current()";
+    let mut session = script.connect(PROXY).await;
+    let first = number(&mut session, ID).await;
+    script.sleep(100_000).await;
+    let mut last = number(&mut session, ID).await;
+    require(last - first == 2, format!("{} ids have passed in an idle cluster", last - first))?;
+
+    for node in [1, 2, 3].map(NodeId) {
+        script.cluster.crash(node);
+        script.sleep(10_000).await;
+        script.cluster.restart(node);
+        script.connect(node.0).await;
+        let id = number(&mut session, ID).await;
+        require(id > last, "a new leader of meta goes back")?;
+        last = id;
+    }
+
+    // The records of old transactions go, and no others.
+    let client = script.client(2);
+    client.remove_outcomes_below(last as u64).await.expect("a removal");
+    let now = client.now().await.expect("a draw");
+    for (id, outcome) in [(first, None), (last, Some(true))] {
+        let found = client.recorded_outcome(id as u64, now).await.expect("a read");
+        require(found == outcome, format!("the record of {id} is {found:?}"))?;
+    }
+    Ok(())
+}
