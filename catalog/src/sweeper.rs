@@ -194,13 +194,19 @@ async fn clear(
 ) -> Result<Option<Duration>, CatalogError> {
     let Some(catalog) = catalog.upgrade() else { return Ok(None) };
     let client = catalog.client();
-    let safe_point = client.safe_point().await?;
+
+    // Nothing tells the database of a dropped table, so that waits for the snapshots of all.
+    let current = catalog.current();
+    let schema = current.table(garbage.table).and_then(|table| current.schema(table.schema));
+    let storage = schema.map(|schema| (garbage.storage, schema.database));
+    let horizon = client.safe_points().await?.horizon(storage);
+    let safe_point = horizon.of(&garbage.span());
     if safe_point <= dead_since {
         return Ok(Some(Duration::from_millis(dead_since.millis() - safe_point.millis())));
     }
 
     if !confirmed(&catalog, &[garbage]).await?.is_empty() {
-        client.clear(garbage.span(), safe_point).await?;
+        client.clear(garbage.span(), &horizon).await?;
         forget(client, &[garbage]).await?;
     }
     Ok(None)

@@ -2,46 +2,56 @@
 //! it. Meta limits that by age and by free space.
 
 use crate::{JobResult, rows};
-use base::meta_api::{MetaRequest, MetaResponse, PROTECTED};
-use base::{KvResult, Timestamp};
+use base::meta_api::{MetaRequest, MetaResponse, PROTECTED, PROTECTED_IN};
+use base::{KvResult, Timestamp, Version};
 use txn::TxnClient;
 
 /// Keeps what a snapshot at this timestamp and all later ones need. `owner` is the id of a row that is committed.
 /// A protection never moves back.
 pub async fn protect(client: &TxnClient, owner: u64, at: Timestamp) -> KvResult<()> {
-    let value = Some(at.0.to_string().into_bytes().into());
-    client
-        .meta(MetaRequest::SetSetting { name: format!("{PROTECTED}{owner}"), value })
-        .await
-        .map(drop)
+    set(client, format!("{PROTECTED}{owner}"), Some(at.0)).await
 }
 
 /// Ends a protection.
 pub async fn release(client: &TxnClient, owner: u64) -> KvResult<()> {
-    client
-        .meta(MetaRequest::SetSetting { name: format!("{PROTECTED}{owner}"), value: None })
-        .await
-        .map(drop)
+    set(client, format!("{PROTECTED}{owner}"), None).await
 }
 
-/// Ends those whose owner is gone: a node may die before it releases one, and a late request may set one again.
-/// `others` reads the owners that are no jobs.
-pub async fn release_orphans(
+async fn set(client: &TxnClient, name: String, number: Option<u64>) -> KvResult<()> {
+    let value = number.map(|number| number.to_string().into_bytes().into());
+    client.meta(MetaRequest::SetSetting { name, value }).await.map(drop)
+}
+
+/// Confines the protections of slots to their databases, and ends those whose owner is gone: a node may die before it
+/// releases one, and a late request may set one again. `slots` reads the ids and databases of all slots.
+pub async fn tidy(
     client: &TxnClient,
-    others: impl Future<Output = JobResult<Vec<u64>>>,
+    slots: impl Future<Output = JobResult<Vec<(u64, u32)>>>,
 ) -> JobResult<()> {
     // The rows are read afterwards, so none is missed that was made for one of these.
-    let listed = client.meta(MetaRequest::GetSettings { prefix: PROTECTED.into() }).await?;
+    let prefix = PROTECTED.trim_end_matches('.').into();
+    let listed = client.meta(MetaRequest::GetSettings { prefix }).await?;
     let MetaResponse::Settings(listed) = listed else { return Ok(()) };
     if listed.is_empty() {
         return Ok(());
     }
 
-    let mut owners = others.await?;
+    let slots = slots.await?;
+    let mut owners: Vec<u64> = slots.iter().map(|(id, _)| *id).collect();
     owners.extend(rows::active(client).await?.iter().map(|job| job.id));
-    for owner in listed.iter().filter_map(|(name, _)| name.strip_prefix(PROTECTED)?.parse().ok()) {
-        if !owners.contains(&owner) {
-            release(client, owner).await?;
+    for (name, _) in &listed {
+        let owner = name.strip_prefix(PROTECTED).or_else(|| name.strip_prefix(PROTECTED_IN));
+        if owner.and_then(|own| own.parse().ok()).is_some_and(|own| !owners.contains(&own)) {
+            set(client, name.clone(), None).await?;
+        }
+    }
+
+    if client.active_version() >= Version::DATABASE_SAFE_POINTS {
+        for (id, database) in slots {
+            let name = format!("{PROTECTED_IN}{id}");
+            if listed.iter().all(|(own, _)| *own != name) {
+                set(client, name, Some(database.into())).await?;
+            }
         }
     }
     Ok(())

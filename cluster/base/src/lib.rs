@@ -26,6 +26,7 @@ pub mod range_listing;
 mod read_counts;
 pub mod regions;
 mod rows;
+pub mod safe_points;
 pub mod session_wait;
 mod span;
 mod span_set;

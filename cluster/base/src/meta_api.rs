@@ -5,6 +5,7 @@ use crate::codec::{Blob, Needs, Since};
 use crate::colocation::{ColocationReport, Membership, NewIndex, TableKeys};
 use crate::range_listing::SpanDetail;
 use crate::regions::{NewStorage, StorageStep};
+use crate::safe_points::SafePoints;
 use crate::{
     ClusterId, Key, NodeDescriptor, NodeId, RangeDescriptor, RangeId, RemovedNode, Span, SpanSet,
     Timestamp, TxnId, Version,
@@ -23,6 +24,8 @@ pub const GC_PROTECTION_DEFAULT_MS: u64 = 3 * 24 * 3_600_000;
 
 /// The prefix of the settings that hold protected timestamps, in decimal digits. The safe point does not pass them.
 pub const PROTECTED: &str = ".protected.";
+/// The prefix of those that confine the protection of the same owner to one database, by its OID in decimal digits.
+pub const PROTECTED_IN: &str = ".protected_in.";
 
 /// The prefix of the settings that say which versions were made active, in decimal digits.
 pub const ACTIVE_VERSION: &str = ".roster.version.";
@@ -64,7 +67,7 @@ pub enum MetaRequest {
     GetSettings { prefix: String },
     /// Writes one cluster setting; `None` removes it.
     SetSetting { name: String, value: Option<Blob> },
-    /// The lowest snapshot that some node still reads; below it garbage collection may remove.
+    /// The lowest of the safe points of all databases.
     /// Answers [`MetaResponse::SafePoint`].
     SafePoint,
     /// A transaction has waited for a lock for some time: is it part of a deadlock? Answers
@@ -116,6 +119,8 @@ pub enum MetaRequest {
     /// A transaction id from which on all were drawn after a timestamp; the lowest that is known. Answers
     /// [`MetaResponse::Ids`].
     TransactionIdAfter { at: Timestamp, needs: Needs<{ Version::COUNTED_IDS.0 }> },
+    /// Answers [`MetaResponse::SafePoints`].
+    SafePoints(Needs<10>),
 }
 
 /// The answers to [`MetaRequest`]. Each request names its own.
@@ -146,6 +151,8 @@ pub enum MetaResponse {
         gc_retention_ms: u64,
         /// The nodes whose connections are refused.
         removed: Since<4, Vec<RemovedNode>>,
+        /// Set if they differ. `safe_point` is the lowest.
+        by_database: Since<10, Option<SafePoints>>,
     },
     Ranges(Vec<RangeStatus>),
     Nodes(Vec<NodeStatus>),
@@ -185,6 +192,7 @@ pub enum MetaResponse {
     Slices(Vec<(RangeId, SpanSet)>),
     StorageStep(StorageStep),
     MayVote(bool),
+    SafePoints(SafePoints, Needs<10>),
 }
 
 /// The time between two revocations of a node's lease. What the node's sessions hold (pins, fences,
@@ -243,6 +251,8 @@ pub struct NodeHeartbeat {
     pub lagging: Since<8, Vec<(RangeId, NodeId)>>,
     /// How much of its processors it has used in the last seconds.
     pub processor_percent: Since<8, u8>,
+    /// The lowest snapshot in each database, if they differ. `min_snapshot` is the lowest of all.
+    pub snapshots: Since<10, Option<SafePoints>>,
 }
 
 /// What a live node means for the majorities of its groups, meta included.

@@ -346,6 +346,12 @@ pub enum Bug {
     HotSpanTakesOlderVersion,
     /// A hot span takes a version below a tombstone that it does not have.
     HotSpanIgnoresFloor,
+    /// A range removes versions of a table above its own safe point, and notes none for the table.
+    TableSafePointNotRaised,
+    /// The safe points of tables do not pass to another range or replica.
+    TableSafePointsLost,
+    /// A snapshot of one database does not hold back that database.
+    DatabaseHoldIgnored,
     /// A lock request with a limit goes on after it has locked enough rows.
     LockLimitIgnored,
     /// A repeated lock request with a limit leaves the locks of its first copy.

@@ -5,7 +5,9 @@
 
 use crate::placement::RangeView;
 use base::meta_api::{DiskState, NodeHeartbeat};
-use base::{MonoTime, NodeId, RangeId, Timestamp};
+use base::safe_points::SafePoints;
+use base::zoo::Bug;
+use base::{MonoTime, NodeId, RangeId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -37,8 +39,8 @@ pub(crate) struct Liveness {
     stopped: BTreeSet<NodeId>,
     /// The last reported size of each range and its spans. Sizes change all the time, so they are not replicated.
     bytes: BTreeMap<RangeId, (u64, Vec<u64>)>,
-    /// The highest safe point announced; it never goes back.
-    safe_point: Timestamp,
+    /// The highest safe points announced; none ever goes back.
+    safe_points: SafePoints,
 }
 
 impl Liveness {
@@ -189,37 +191,40 @@ impl Liveness {
         })
     }
 
-    /// The highest safe point of this term.
-    pub(crate) fn announced(&self) -> Timestamp {
-        self.safe_point
+    /// The highest safe points of this term.
+    pub(crate) fn announced(&self) -> &SafePoints {
+        &self.safe_points
     }
 
-    /// The timestamp below which no snapshot is needed any more. It is at most `limit` and at most
-    /// the lowest snapshot that a live node reads. It does not move until every node has had time
-    /// to report.
-    pub(crate) fn safe_point(
+    /// For each database, the timestamp below which no snapshot is needed any more. It is at most its `limit` and at most
+    /// the lowest snapshot that a live node reads there. None moves until every node has had time to report.
+    pub(crate) fn safe_points(
         &mut self,
         nodes: impl Iterator<Item = NodeId>,
-        limit: Timestamp,
+        limit: SafePoints,
         now: MonoTime,
         timeout: Duration,
-    ) -> Timestamp {
+    ) -> SafePoints {
         let mut lowest = limit;
         for node in nodes {
             match self.heartbeats.get(&node) {
-                Some(heartbeat) if self.is_live(node, now, timeout) => {
-                    lowest = lowest.min(heartbeat.min_snapshot);
-                }
+                Some(last) if self.is_live(node, now, timeout) => match &last.snapshots.0 {
+                    Some(own) if Bug::DatabaseHoldIgnored.is_planted() => {
+                        lowest.hold(None, own.highest())
+                    }
+                    Some(own) => lowest.lower(own),
+                    None => lowest.hold(None, last.min_snapshot),
+                },
                 // A dead node does not hold the safe point back. If it was only disconnected, the
                 // ranges refuse its old snapshots when it returns.
                 _ if now.since(self.since) >= timeout => {}
                 // This node may be alive and has not reported its snapshots to us yet.
-                _ => return self.safe_point,
+                _ => return self.safe_points.clone(),
             }
         }
 
-        self.safe_point = self.safe_point.max(lowest);
-        self.safe_point
+        self.safe_points.raise(&lowest);
+        self.safe_points.clone()
     }
 }
 

@@ -6,7 +6,8 @@ use base::codec::Since;
 use base::meta_api::{
     LEASE_DURATION, MetaRequest, MetaResponse, NodeCondition, NodeHeartbeat, NodeStatus, Traffic,
 };
-use base::{KvError, KvResult, MonoTime, NodeId};
+use base::safe_points::SafePoints;
+use base::{KvError, KvResult, MonoTime, NodeId, Version};
 use shard::Survey;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -88,7 +89,14 @@ impl Node {
         let sent = self.clock.now();
         let heartbeat = self.measure(memory);
         match self.client.meta(MetaRequest::Heartbeat(heartbeat)).await {
-            Ok(MetaResponse::Heartbeat { nodes, safe_point, drawn, gc_retention_ms, removed }) => {
+            Ok(MetaResponse::Heartbeat {
+                nodes,
+                safe_point,
+                drawn,
+                gc_retention_ms,
+                removed,
+                by_database,
+            }) => {
                 // Count from the time of sending: the answer may have been on its way for long.
                 self.meta_contact.record(sent);
                 let is_member = |id: NodeId| removed.0.iter().all(|removed| removed.node != id);
@@ -100,7 +108,8 @@ impl Node {
                     .collect();
                 self.host.see_members(&members, &removed.0);
                 self.client.note_recent(drawn.prev());
-                self.watermark.update(safe_point, drawn, gc_retention_ms);
+                let safe_points = by_database.0.unwrap_or_else(|| SafePoints::uniform(safe_point));
+                self.watermark.update(&safe_points, drawn, gc_retention_ms);
                 self.release_stale_locks(memory, &nodes);
                 self.store.see_nodes(&nodes);
                 self.store.begin_forfeits();
@@ -171,6 +180,12 @@ impl Node {
             writes: Since(found.writes),
         };
 
+        // A statement that starts later reads at a newer timestamp than the last answer has named.
+        let mut snapshots = self.client.oldest_snapshots();
+        snapshots.hold(None, self.watermark.drawn());
+        let is_by_database = snapshots.lowest() < snapshots.highest()
+            && self.client.active_version() >= Version::DATABASE_SAFE_POINTS;
+
         NodeHeartbeat {
             node: self.id,
             lagging: Since(self.raft.lagging_voters()),
@@ -179,9 +194,8 @@ impl Node {
             replicas: found.replicas,
             bytes: usage.used_bytes,
             free_bytes: usage.free_bytes,
-            // A statement that starts later reads at a newer timestamp than the last answer has
-            // named.
-            min_snapshot: self.client.oldest_snapshot().min(self.watermark.drawn()),
+            min_snapshot: snapshots.lowest(),
+            snapshots: Since(is_by_database.then_some(snapshots)),
             leads: found.reports,
             leaders: found.leaders,
             processor_percent: Since(self.host.processor_percent()),

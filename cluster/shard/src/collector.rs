@@ -11,6 +11,7 @@ use crate::replica::Replica;
 use crate::replica::garbage::{Estimate, Task, URGENT_SHARE};
 use crate::sequencer::latches::LatchSpans;
 use crate::store::Store;
+use base::safe_points::Horizon;
 use base::zoo::Bug;
 use base::{Key, KvError, KvResult, RangeId, Span, SpanSet, Timestamp};
 use std::collections::VecDeque;
@@ -34,13 +35,19 @@ const VACUUM_SHARE_MIN: f64 = 0.002;
 impl Store {
     /// Begins a round. An idle range is collected once more after its last write. Then it is left alone, so that it can
     /// hibernate.
-    pub fn ranges_to_collect(&self, safe_point: Timestamp) -> Vec<RangeId> {
-        let env = &self.ranges.env;
+    pub fn ranges_to_collect(&self, horizon: impl Into<Horizon>) -> Vec<RangeId> {
+        let horizon: Horizon = horizon.into();
+        let (env, safe_point) = (&self.ranges.env, horizon.safe_point);
         let store_bytes = env.engine.disk().used_bytes;
         let of = |replica: Arc<Replica>| {
             replica.journal.trim(env.clock.now());
             let (term, own) = (replica.leadership.serving()?, replica.safe_point());
-            let has_tasks = replica.garbage.begin_round(safe_point, env.clock.now(), store_bytes);
+            if !horizon.tables.is_empty() {
+                let own = replica.replication.descriptor();
+                let ahead = own.spans.iter().flat_map(|span| horizon.tables.within(span));
+                replica.garbage.suspect_tables(ahead.map(|(table, _)| table));
+            }
+            let has_tasks = replica.garbage.begin_round(&horizon, env.clock.now(), store_bytes);
 
             // The longer the retention, the more seldom: a range that is idle within it should sleep.
             let (seen, gained) = (replica.seen(), safe_point.millis().saturating_sub(own.millis()));
@@ -55,10 +62,17 @@ impl Store {
     }
 
     /// Removes the old versions of a range where that pays. A task that fails stays for the next round.
-    pub async fn collect_versions(&self, range: RangeId, safe_point: Timestamp) -> KvResult<()> {
+    pub async fn collect_versions(
+        &self,
+        range: RangeId,
+        horizon: impl Into<Horizon>,
+    ) -> KvResult<()> {
+        let horizon: Horizon = horizon.into();
         let Some(replica) = self.ranges.replica(range) else { return Ok(()) };
-        let collector = Collector { replica: &replica, safe_point };
         while let Some(task) = replica.garbage.next_task() {
+            let (span, replica) = (task.span(), &replica);
+            let collector =
+                Collector { replica, round: &horizon, span, safe_point: horizon.of(span) };
             match collector.run(&task).await {
                 Ok(()) => replica.garbage.finish_task(&task),
                 Err(error @ (KvError::Fatal(_) | KvError::DiskFull)) => return Err(error),
@@ -73,15 +87,18 @@ impl Store {
     }
 }
 
+/// Carries out one task.
 struct Collector<'a> {
     replica: &'a Arc<Replica>,
+    round: &'a Horizon,
+    span: &'a Span,
+    /// That of the span.
     safe_point: Timestamp,
 }
 
 impl Collector<'_> {
     async fn run(&self, task: &Task) -> KvResult<()> {
-        let (Task::Keys(span, _) | Task::Probe(span) | Task::Vacuum(span) | Task::Scan(span)) =
-            task;
+        let span = self.span;
         let parts: Vec<Span> = self.replica.replication.descriptor().spans.parts_of(span).collect();
         let bytes: u64 = parts.iter().map(|part| self.bytes_of(part)).sum();
 
@@ -106,7 +123,7 @@ impl Collector<'_> {
 
         if pays {
             self.remove(parts.into(), 1).await?;
-            self.replica.garbage.note_collected(span);
+            self.replica.garbage.note_collected(span, self.round);
         }
         Ok(())
     }
@@ -159,7 +176,7 @@ impl Collector<'_> {
 
     /// Collects spans page by page. A page reads at most `spans_max` of them.
     async fn remove(&self, mut spans: VecDeque<Span>, spans_max: usize) -> KvResult<()> {
-        eval::gc::raise_safe_point(&Call::own(self.replica), self.safe_point).await?;
+        eval::gc::raise_safe_point(&Call::own(self.replica), self.round.safe_point).await?;
         while !spans.is_empty() {
             let call = Call::own(self.replica);
             let begun = call.now();
@@ -172,6 +189,11 @@ impl Collector<'_> {
         Ok(())
     }
 
+    /// Must precede each removal. A table in which nothing goes needs no safe point of its own.
+    async fn refuse_older_snapshots(&self, call: &Call) -> KvResult<()> {
+        eval::gc::raise_table_safe_point(call, &self.span.start, self.round.ahead(self.span)).await
+    }
+
     fn horizon(&self) -> Timestamp {
         if Bug::CollectorPassesSafePoint.is_planted() { Timestamp::MAX } else { self.safe_point }
     }
@@ -181,6 +203,7 @@ impl Collector<'_> {
         let term = call.leading().await?;
         let view = call.pin(term).await?;
         let Some(run) = self.dead_run(&view, span).await? else { return Ok(false) };
+        self.refuse_older_snapshots(call).await?;
         let collect = |run: &DeadRun| Plan::of(Trigger::Collect(run.span.clone()));
         if Bug::DeadRunNotLatched.is_planted() {
             span.start = run.span.end.clone();
@@ -244,6 +267,7 @@ impl Collector<'_> {
 
         // No request can see these versions, so the command needs no latches.
         if plan.effects.len() > 0 {
+            self.refuse_older_snapshots(call).await?;
             let _turn = admit(call, plan.effects.len(), plan.effects.bytes()).await;
             replicate(self.replica, &view, (), plan).await?;
         }

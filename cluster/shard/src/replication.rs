@@ -77,11 +77,23 @@ pub trait Replication: Send + Sync {
     /// The Raft term and the last applied index.
     fn progress(&self) -> (u64, u64);
     /// The highest applied [`crate::command::Trigger::SafePoint`]; `Timestamp::ZERO` at first. It
-    /// is part of the replicated state, so restarts and snapshots keep it. No version that a
-    /// snapshot above it needs is ever removed. Cheap: it reads an atomic.
+    /// is part of the replicated state, so restarts and snapshots keep it. Cheap: it reads an atomic.
     fn safe_point(&self) -> Timestamp;
     /// The applied [`crate::command::Trigger::Forfeit`]s. They are replicated state too, and a split copies them.
     fn forfeits(&self) -> Forfeits;
+    /// The same with [`crate::command::Trigger::TableSafePoint`] for the tables of some keys. No version of these that a
+    /// snapshot above it needs is ever removed.
+    fn safe_point_of(&self, _keys: crate::sequencer::latches::LatchSpans<'_>) -> Timestamp {
+        self.safe_point()
+    }
+    /// The same for any keys.
+    fn highest_safe_point(&self) -> Timestamp {
+        self.safe_point()
+    }
+    /// The tables that are ahead of [`Replication::safe_point`].
+    fn table_safe_points(&self) -> base::safe_points::TableSafePoints {
+        Default::default()
+    }
 }
 
 /// The events that replication reports to the evaluation of requests. They come from the thread

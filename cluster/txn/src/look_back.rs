@@ -21,16 +21,13 @@ impl Txn {
     /// Keeps what the statement sees now.
     pub async fn cursor_view(&mut self) -> KvResult<CursorView> {
         let ts = self.snapshot().await?;
-        Ok(CursorView {
-            snapshot: self.core.snapshots.pin(ts),
-            horizon: self.buffer.pause(Visibility::Statement),
-        })
+        Ok(CursorView { snapshot: self.pin(ts), horizon: self.buffer.pause(Visibility::Statement) })
     }
 
     /// Shows a query that begins again what others have committed by now.
     pub async fn renew_view(&mut self, cursor: &mut CursorView) -> KvResult<()> {
         let ts = self.core.oracle.now().await?;
-        cursor.snapshot = self.core.snapshots.pin(ts);
+        cursor.snapshot = self.pin(ts);
         Ok(())
     }
 
@@ -40,7 +37,7 @@ impl Txn {
         self.buffer.resume(*cursor.horizon);
         self.keeps_hidden = true;
 
-        let earlier = View::Drawn(self.core.snapshots.pin(cursor.snapshot.ts));
+        let earlier = View::Drawn(self.pin(cursor.snapshot.ts));
         caller.view = Some(std::mem::replace(&mut self.view, earlier));
         caller
     }

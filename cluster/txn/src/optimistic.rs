@@ -125,7 +125,7 @@ impl Txn {
         if let View::Optimistic(snapshot) = &self.view {
             self.view = match snapshot.is_unread() || Bug::StaleIndexEntryTrusted.is_planted() {
                 true => View::Open,
-                false => View::Drawn(self.core.snapshots.pin(snapshot.ts)),
+                false => View::Drawn(self.pin(snapshot.ts)),
             };
         }
     }

@@ -50,7 +50,7 @@ impl SharedSnapshot {
             txn.confirm().await?;
             txn.used.is_bulk = true;
             let ts = txn.snapshot().await?;
-            Ok(SharedSnapshot(txn.core.snapshots.pin(ts)))
+            Ok(SharedSnapshot(txn.pin(ts)))
         })
     }
 

@@ -45,7 +45,7 @@ impl Txn {
     /// The same if it needs no waiting.
     pub(crate) fn try_snapshot(&mut self) -> Option<Timestamp> {
         if let View::Open = self.view {
-            self.view = View::Drawn(self.core.snapshots.pin(self.core.oracle.try_now()?));
+            self.view = View::Drawn(self.pin(self.core.oracle.try_now()?));
             self.note_observation();
         }
         self.view.ts()
@@ -196,7 +196,7 @@ impl Txn {
     /// Draws a snapshot from the oracle. `WriteConflict` if it contradicts optimistic reads.
     pub(crate) async fn draw_view(&mut self) -> KvResult<Timestamp> {
         let ts = self.core.oracle.now().await?;
-        let pinned = self.core.snapshots.pin(ts);
+        let pinned = self.pin(ts);
         if self.is_optimistic() {
             self.advance(ts).await?;
         }

@@ -1,6 +1,7 @@
-//! The snapshots that this process still reads. The heartbeats report the oldest one, and garbage
+//! The snapshots that this process still reads. The heartbeats report the oldest one of each database, and garbage
 //! collection keeps what it needs.
 
+use base::safe_points::SafePoints;
 use base::{Striped, Timestamp};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -12,25 +13,26 @@ pub(crate) struct ActiveSnapshots {
     stripes: Arc<Striped<Counts>>,
 }
 
-type Counts = Arc<Mutex<BTreeMap<Timestamp, usize>>>;
+/// By timestamp and database.
+type Counts = Arc<Mutex<BTreeMap<(Timestamp, Option<u32>), usize>>>;
 
 impl ActiveSnapshots {
-    /// Registers a snapshot until the returned value is dropped.
-    pub(crate) fn pin(&self, ts: Timestamp) -> PinnedSnapshot {
+    /// Registers a snapshot of one database, or of all, until the returned value is dropped.
+    pub(crate) fn pin(&self, ts: Timestamp, database: Option<u32>) -> PinnedSnapshot {
         let counts = self.stripes.local().clone();
-        *counts.lock().entry(ts).or_default() += 1;
-        PinnedSnapshot { counts, ts }
+        *counts.lock().entry((ts, database)).or_default() += 1;
+        PinnedSnapshot { counts, ts, database }
     }
 
-    /// The oldest snapshot in use; `Timestamp::MAX` if there is none.
-    pub(crate) fn oldest(&self) -> Timestamp {
+    /// The oldest snapshot in use in each database; `Timestamp::MAX` if there is none.
+    pub(crate) fn oldest(&self) -> SafePoints {
         // All at once: a snapshot may pass from one user to another.
         let stripes: Vec<_> = self.stripes.iter().map(|counts| counts.lock()).collect();
-        stripes
-            .iter()
-            .filter_map(|counts| counts.keys().next().copied())
-            .min()
-            .unwrap_or(Timestamp::MAX)
+        let mut oldest = SafePoints::uniform(Timestamp::MAX);
+        for (ts, database) in stripes.iter().flat_map(|counts| counts.keys()) {
+            oldest.hold(*database, *ts);
+        }
+        oldest
     }
 }
 
@@ -39,6 +41,7 @@ impl ActiveSnapshots {
 pub struct PinnedSnapshot {
     counts: Counts,
     pub(crate) ts: Timestamp,
+    database: Option<u32>,
 }
 
 impl PinnedSnapshot {
@@ -50,11 +53,11 @@ impl PinnedSnapshot {
 
 impl Drop for PinnedSnapshot {
     fn drop(&mut self) {
-        let mut counts = self.counts.lock();
-        if let Some(count) = counts.get_mut(&self.ts) {
+        let (mut counts, key) = (self.counts.lock(), (self.ts, self.database));
+        if let Some(count) = counts.get_mut(&key) {
             *count -= 1;
             if *count == 0 {
-                counts.remove(&self.ts);
+                counts.remove(&key);
             }
         }
     }

@@ -155,7 +155,8 @@ impl Txn {
     fn draw_latest(&mut self) -> BoxFuture<'_, KvResult<View>> {
         Box::pin(async move {
             let ts = self.core.oracle.now().await?;
-            Ok(replace(&mut self.view, View::Drawn(self.core.snapshots.pin(ts))))
+            let newest = View::Drawn(self.pin(ts));
+            Ok(replace(&mut self.view, newest))
         })
     }
 }

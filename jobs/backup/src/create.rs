@@ -199,7 +199,7 @@ async fn obstacle(
     last: &Layer,
     reads_files: bool,
 ) -> JobResult<Option<String>> {
-    if claim.client.safe_point().await? > last.upto {
+    if claim.client.safe_points().await?.highest() > last.upto {
         return Ok(Some("the history since its last layer has been collected".to_owned()));
     }
 

@@ -217,7 +217,7 @@ pub async fn create(
         set_logging(&mut txn, &mut changes, locked, true).await?;
     }
 
-    let snapshot = client.pin_now().await?;
+    let snapshot = client.pin_now_in(Some(slot.database)).await?;
     (slot.id, slot.confirmed) = (client.next_ids(IdKind::Txn, 1).await?, snapshot.ts());
     txn.put(key(&slot.name), slot.to_bytes());
     match changes.is_empty() {
@@ -384,7 +384,7 @@ impl HeldSlot {
             let message = format!("replication slot \"{name}\" was not created in this database");
             return Err(JobError::new(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
         }
-        if client.safe_point().await? > slot.confirmed {
+        if client.safe_points().await?.of(Some(database)) > slot.confirmed {
             return Err(lost(name).into());
         }
 

@@ -67,11 +67,11 @@ impl JobMetrics {
     }
 
     async fn read(&self, client: &TxnClient) -> JobResult<()> {
-        let (jobs, safe_point) = (rows::all(client).await?, client.safe_point().await?);
+        let (jobs, safe_points) = (rows::all(client).await?, client.safe_points().await?);
         let (slots, now) = (slot::list(client).await?, client.now().await?);
         let reading = |slot: slot::Slot| SlotReading {
             state: match slot.active(now) {
-                _ if slot.confirmed < safe_point => "lost",
+                _ if slot.confirmed < safe_points.of(Some(slot.database)) => "lost",
                 Some(_) => "active",
                 None => "inactive",
             },

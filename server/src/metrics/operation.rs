@@ -91,7 +91,7 @@ pub(crate) fn meta_operation(request: &MetaRequest) -> &'static str {
 
         MetaRequest::GetSettings { .. } => "get_settings",
         MetaRequest::SetSetting { .. } => "set_setting",
-        MetaRequest::SafePoint => "safe_point",
+        MetaRequest::SafePoint | MetaRequest::SafePoints(_) => "safe_point",
         MetaRequest::RenewLease { .. } => "renew_lease",
         MetaRequest::ReturnLease { .. } => "return_lease",
         MetaRequest::RevokeLease { .. } => "revoke_lease",

@@ -91,10 +91,6 @@ impl Sweep {
         }
     }
 
-    pub(crate) fn snapshot(&self) -> &Snapshot {
-        &self.route.snapshot
-    }
-
     /// For a caller that does not tell what it meets.
     pub(crate) fn without_notes(self) -> Sweep {
         Sweep { takes_notes: false, ..self }

@@ -60,4 +60,5 @@ pub struct DonorState {
     pub leader: NodeId,
     pub safe_point: Timestamp,
     pub forfeits: crate::codec::Since<10, super::forfeits::Forfeits>,
+    pub table_safe_points: crate::codec::Since<10, crate::safe_points::TableSafePoints>,
 }

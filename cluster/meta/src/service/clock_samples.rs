@@ -48,7 +48,7 @@ impl MetaService {
         }
 
         // The oldest one is of no use once the history that is kept begins after the next.
-        let safe_point = self.safe_point(self.clock.now());
+        let safe_point = self.safe_points(self.clock.now()).lowest();
         if let [oldest, next, ..] = samples[..]
             && (Timestamp::from_micros(next.oracle) <= safe_point || samples.len() > SAMPLES_MAX)
         {

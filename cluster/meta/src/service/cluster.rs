@@ -73,10 +73,19 @@ impl MetaService {
             self.recount_dead(now);
         }
         let nodes = self.nodes(now);
-        let safe_point = self.safe_point(now);
+        let safe_points = self.safe_points(now);
+        let safe_point = safe_points.lowest();
+        let by_database = Since(Some(safe_points).filter(|own| own.highest() > safe_point));
         let (drawn, gc_retention_ms) = (self.oracle.drawn(), self.retention_millis(now));
         let removed = Since(self.view.read(|state| state.removed.values().copied().collect()));
-        Ok(MetaResponse::Heartbeat { nodes, safe_point, drawn, gc_retention_ms, removed })
+        Ok(MetaResponse::Heartbeat {
+            nodes,
+            safe_point,
+            drawn,
+            gc_retention_ms,
+            removed,
+            by_database,
+        })
     }
 
     /// A dead node cannot tell that its replicas were replaced.

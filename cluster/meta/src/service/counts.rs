@@ -42,7 +42,7 @@ impl MetaService {
             layout.ranges.iter().filter(|range| breaks_rule(&layout, range)).count() as u64
         });
 
-        let safe_point = self.leading.lock().liveness.announced().millis();
+        let safe_point = self.leading.lock().liveness.announced().lowest().millis();
         let has_safe_point = is_leader && safe_point > 0;
         let behind = self.oracle.drawn().millis().saturating_sub(safe_point);
 

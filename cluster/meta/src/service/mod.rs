@@ -160,7 +160,10 @@ impl MetaService {
                 Ok(MetaResponse::Done)
             }
             MetaRequest::SafePoint => {
-                Ok(MetaResponse::SafePoint(self.safe_point(self.clock.now())))
+                Ok(MetaResponse::SafePoint(self.safe_points(self.clock.now()).lowest()))
+            }
+            MetaRequest::SafePoints(needs) => {
+                Ok(MetaResponse::SafePoints(self.safe_points(self.clock.now()), needs))
             }
             MetaRequest::Wait(edge) => self.wait(term, edge),
             MetaRequest::WaitDone(end) => {

@@ -118,6 +118,7 @@ fn heartbeat(id: u64, facts: &[&str]) -> MetaRequest {
         traffic: Default::default(),
         lagging: Default::default(),
         processor_percent: Default::default(),
+        snapshots: Default::default(),
     };
     for fact in facts {
         match fact.split_once('=').expect("fact=value") {
@@ -231,6 +232,7 @@ fn show(response: MetaResponse) -> String {
         other @ (MetaResponse::SpanPage { .. }
         | MetaResponse::Slices(..)
         | MetaResponse::StorageStep(..)
+        | MetaResponse::SafePoints(..)
         | MetaResponse::MayVote(..)) => format!("{other:?}"),
         MetaResponse::Revoked(is_revoked) => format!("revoked: {is_revoked}"),
     }

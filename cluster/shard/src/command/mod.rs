@@ -98,6 +98,8 @@ pub enum Trigger {
     Collect(Span),
     /// Raises the range's forfeits ([`crate::replica::forfeits`]).
     Forfeit(Forfeits, Needs<10>),
+    /// [`Trigger::SafePoint`] for the keys of one table.
+    TableSafePoint(u32, Timestamp, Needs<10>),
 }
 
 impl Command {

@@ -39,7 +39,7 @@ fn evaluate(
     request: &ChangesRequest,
     parts: &[Span],
 ) -> KvResult<Outcome<ChangesResponse>> {
-    check_safe_point(call, request.after)?;
+    check_safe_point(call, LatchSpans::spans(parts), request.after)?;
     let intents = Intents::of(read_view, request, parts)?;
     if !intents.blocked.is_empty() {
         return Ok(Outcome::Blocked(intents.blocked));

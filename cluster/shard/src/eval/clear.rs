@@ -1,7 +1,7 @@
 //! Clear: removes the versions of a dropped table or index with one short command. Touches the span's first part inside
 //! the range.
 
-use super::gc::raise_safe_point;
+use super::gc::{raise_safe_point, raise_table_safe_point};
 use crate::call::{Call, near_part};
 use crate::command::Trigger;
 use crate::command::proposal::{Plan, replicate};
@@ -17,6 +17,7 @@ const INTENTS_MAX: usize = 1_024;
 pub(super) async fn run(call: &Call, request: ClearRequest) -> KvResult<GcResponse> {
     // An older snapshot is refused instead of finding the table empty.
     raise_safe_point(call, request.safe_point).await?;
+    raise_table_safe_point(call, &request.span.start, request.table_safe_point.0).await?;
 
     let part = [near_part(&*call.descriptor()?, &request.span, false)?];
     let term = call.leading().await?;

@@ -383,7 +383,11 @@ fn allow(
 /// attempt may have been collected, so its outcome cannot be found out any more. A first attempt is
 /// told to take a newer timestamp.
 fn check_age(call: &Call, request: &Commit1PcRequest) -> KvResult<Option<Evaluated>> {
-    let safe_point = call.replica.safe_point();
+    if request.commit_ts > call.replica.highest_safe_point() {
+        return Ok(None);
+    }
+    let own = request.writes.iter().map(|write| call.replica.safe_point_of_key(&write.key));
+    let safe_point = own.fold(call.replica.safe_point(), Timestamp::max);
     if request.commit_ts > safe_point {
         return Ok(None);
     }

@@ -44,7 +44,7 @@ pub(super) async fn read<T>(
 
         let view = call.pin_applied()?;
         check_exists(call)?;
-        check_safe_point(call, at)?;
+        check_safe_point(call, latch_spans, at)?;
         let read_view = ReadView::new(call, &view, at, &conflicts);
 
         let outcome = evaluate(&read_view)?;

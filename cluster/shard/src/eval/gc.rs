@@ -19,6 +19,9 @@ use base::api::end_txn::{EndTxnAction, EndTxnRequest};
 use base::api::gc::{GcRequest, GcResponse};
 use base::api::prewrite::Staging;
 use base::api::{TxnAnchor, TxnStatus};
+use base::codec::Needs;
+use base::layout::{table_of, table_span};
+use base::zoo::Bug;
 use base::{Key, KvResult, Span, Timestamp};
 use std::time::Duration;
 use storage::mvcc::{self, TxnRecord};
@@ -31,7 +34,7 @@ const ABANDONED_MAX: usize = 1_024;
 const ABANDONED_TIME_MAX: Duration = Duration::from_secs(2);
 
 pub(super) async fn run(call: &Call, request: GcRequest) -> KvResult<GcResponse> {
-    let GcRequest { safe_point, resume } = request;
+    let GcRequest { safe_point, resume, table_safe_point } = request;
     raise_safe_point(call, safe_point).await?;
     if resume.is_none()
         && let Err(error) = settle_abandoned(call, safe_point).await
@@ -39,7 +42,14 @@ pub(super) async fn run(call: &Call, request: GcRequest) -> KvResult<GcResponse>
         // A range that cannot be reached is no reason to keep this one's versions.
         tracing::debug!(range = %call.replica.range, %error, "abandoned transactions stay for now");
     }
-    let next = remove_versions(call, safe_point, resume).await?;
+
+    let next = match resume.as_ref().and_then(table_of).map(table_span) {
+        Some(table) if table_safe_point.0 > safe_point => {
+            raise_table_safe_point(call, &table.start, table_safe_point.0).await?;
+            remove_versions(call, table_safe_point.0, resume, &table).await?
+        }
+        _ => remove_versions(call, safe_point, resume, &Span::all()).await?,
+    };
     Ok(GcResponse { next })
 }
 
@@ -53,16 +63,32 @@ pub(crate) async fn raise_safe_point(call: &Call, safe_point: Timestamp) -> KvRe
     replicate(&call.replica, &view, (), plan).await
 }
 
-/// Removes what one page holds; answers where the next one begins.
+/// The same for the table of a key alone.
+pub(crate) async fn raise_table_safe_point(call: &Call, key: &Key, at: Timestamp) -> KvResult<()> {
+    if at <= call.replica.safe_point_of_key(key) || Bug::TableSafePointNotRaised.is_planted() {
+        return Ok(());
+    }
+    let no_table = || base::KvError::Fatal(format!("{key} belongs to no table"));
+    let plan = Plan::of(Trigger::TableSafePoint(table_of(key).ok_or_else(no_table)?, at, Needs));
+    let view = call.pin(call.leading().await?).await?;
+    replicate(&call.replica, &view, (), plan).await
+}
+
+/// Removes what one page holds `within` the keys that have this safe point. Answers where the next one begins.
 async fn remove_versions(
     call: &Call,
     safe_point: Timestamp,
     resume: Option<Key>,
+    within: &Span,
 ) -> KvResult<Option<Key>> {
     let term = call.leading().await?;
     let view = call.pin(term).await?;
     let spans = view.descriptor.spans.at_or_after(resume.as_deref().unwrap_or_default());
     let Some((span, later)) = spans.split_first() else { return Ok(None) };
+    let span = &span.intersect(within);
+    if span.is_empty() {
+        return Ok(None);
+    }
 
     // Each round begins with such a request, wherever the garbage is.
     if resume.is_none()

@@ -91,7 +91,7 @@ fn was_set(
     }
 
     // Garbage collection may have removed the version that would tell.
-    if requested <= call.replica.safe_point() {
+    if requested <= call.replica.safe_point_of_key(key) {
         return Err(KvError::Ambiguous(
             "whether the counter was set cannot be told any more".into(),
         ));

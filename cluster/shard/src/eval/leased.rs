@@ -19,7 +19,7 @@ pub(super) fn read<T>(
     mut evaluate: impl FnMut(&ReadView<'_>) -> KvResult<Outcome<T>>,
 ) -> KvResult<(T, Timestamp)> {
     let (replica, conflicts) = (&call.replica, Conflicts::of_read(call));
-    let mut ts = if is_latest { ts.max(replica.safe_point()) } else { ts };
+    let mut ts = if is_latest { ts.max(replica.highest_safe_point()) } else { ts };
 
     // A transaction sees its own intents at any timestamp.
     let horizon = if is_latest || call.txn.is_some() { Timestamp::MAX } else { ts };
@@ -31,7 +31,7 @@ pub(super) fn read<T>(
             (_, Some(newer)) => ts = newer.max(closed),
             (Outcome::Blocked(_), None) => return Err(replica.not_leader()),
             (Outcome::Done(value), None) => {
-                confirm(call, ts)?;
+                confirm(call, keys, ts)?;
                 replica.env.leases.reads.local().fetch_add(1, Relaxed);
                 return Ok((value, ts));
             }
@@ -59,7 +59,7 @@ pub(crate) fn refresh(call: &Call, request: &RefreshRequest) -> KvResult<bool> {
             return Ok(false);
         }
     }
-    confirm(call, from).map(|()| true)
+    confirm(call, LatchSpans::spans(spans), from).map(|()| true)
 }
 
 /// A live view of the keys, and the closed timestamp.
@@ -74,10 +74,10 @@ fn admit(call: &Call, keys: LatchSpans<'_>, at: Timestamp) -> KvResult<(View, Ti
 }
 
 /// Fails if the live view may have shown the removal of versions that a snapshot needs.
-fn confirm(call: &Call, at: Timestamp) -> KvResult<()> {
+fn confirm(call: &Call, keys: LatchSpans<'_>, at: Timestamp) -> KvResult<()> {
     call.replica
         .admit_leased(LatchSpans::default(), Timestamp::ZERO)
         .ok_or_else(|| call.replica.not_leader())?;
     call.descriptor()?;
-    check_safe_point(call, at)
+    check_safe_point(call, keys, at)
 }

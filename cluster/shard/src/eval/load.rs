@@ -34,7 +34,8 @@ pub(super) async fn run(call: &Call, request: LoadRequest) -> KvResult<Option<Ti
     let view = call.pin(term).await?;
 
     // Below the safe point, versions may have been there and be collected.
-    let is_late = requested.min(empty_since) <= replica.safe_point()
+    let is_late = requested.min(empty_since)
+        <= replica.safe_point_of(LatchSpans::spans(std::slice::from_ref(&rows.span)))
         || call.txn.is_some_and(|txn| replica.finished.contains(txn));
     if is_late || !view.descriptor.spans.covers(&rows.span) || !is_empty(&view, &rows.span)? {
         return Ok(None);

@@ -17,7 +17,7 @@ pub(super) async fn run(call: &Call, request: QueryCommitRequest) -> KvResult<Op
     view.check_keys([&key])?;
 
     // Garbage collection may have removed the version that would tell.
-    if commit_ts <= call.replica.safe_point() {
+    if commit_ts <= call.replica.safe_point_of_key(&key) {
         return Err(KvError::Ambiguous("the commit is too long ago to be told".into()));
     }
     let versions = mvcc::versions(&view.snapshot, &key, commit_ts.prev())?;

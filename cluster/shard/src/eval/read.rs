@@ -205,7 +205,7 @@ impl<'a> Read<'a> {
             let Some(view) = self.pinned.take().map(Ok).or_else(open).transpose()? else {
                 return Ok(Err(Wait::Quorum(term)));
             };
-            match check_safe_point(call, ts) {
+            match check_safe_point(call, self.latch_spans, ts) {
                 // The safe point was raised after the timestamp was picked: pick a new one.
                 Err(_) if self.may_rise() => continue,
                 checked => checked?,
@@ -218,7 +218,8 @@ impl<'a> Read<'a> {
                 ..ReadView::new(call, &view, ts, &self.conflicts)
             };
             let (outcome, newer) = (evaluate(&read_view), read_view.newer());
-            let is_valid = || call.is_current(&view) && check_safe_point(call, ts).is_ok();
+            let is_valid =
+                || call.is_current(&view) && check_safe_point(call, self.latch_spans, ts).is_ok();
             if !self.must_pin && !is_valid() {
                 self.must_pin = true;
                 continue;
@@ -246,7 +247,7 @@ impl<'a> Read<'a> {
             ts = below_writes(call, latch_spans, ts);
         }
         if self.may_rise() {
-            ts = ts.max(call.replica.safe_point());
+            ts = ts.max(call.replica.highest_safe_point());
         }
         self.kept = Some(ts);
         self.is_optimistic = self.is_optimistic && !covers_range(call, term, ts);
@@ -318,7 +319,7 @@ fn timestamp(call: &Call, at: ReadAt) -> Option<Timestamp> {
         | ReadAt::Before { ts, .. }
         | ReadAt::Leased { ts, .. } => Some(ts),
         ReadAt::Latest { ts, is_free, .. } => {
-            let ts = ts.max(call.replica.safe_point());
+            let ts = ts.max(call.replica.highest_safe_point());
             Some(if is_free { ts.max(call.replica.seen()) } else { ts })
         }
         ReadAt::Leader => None,
@@ -327,8 +328,8 @@ fn timestamp(call: &Call, at: ReadAt) -> Option<Timestamp> {
 
 /// Refuses a snapshot whose versions may have been collected. Call this after the data is pinned, or
 /// after a live view was read: later removals do no harm.
-pub(super) fn check_safe_point(call: &Call, at: Timestamp) -> KvResult<()> {
-    let safe_point = call.replica.safe_point();
+pub(super) fn check_safe_point(call: &Call, keys: LatchSpans<'_>, at: Timestamp) -> KvResult<()> {
+    let safe_point = call.replica.safe_point_of(keys);
     if at < safe_point && !Bug::SafePointIgnored.is_planted() {
         return Err(KvError::SnapshotTooOld { read_ts: at, safe_point });
     }

@@ -66,7 +66,7 @@ fn check_versions(
 ) -> KvResult<()> {
     if from < to {
         // Versions and tombstones that would tell of a change may be collected.
-        check_safe_point(call, from)?;
+        check_safe_point(call, LatchSpans::spans(spans), from)?;
     }
 
     // Nothing was written since. All writes up to `to` have ended, as their latches are gone. But no read

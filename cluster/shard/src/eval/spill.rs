@@ -171,7 +171,8 @@ fn evaluate<'a>(
     )?;
 
     // Versions at or below the safe point may have been collected, and a late copy must lie above them too.
-    let (mut writes, mut floor) = (Vec::with_capacity(intents.len()), call.replica.safe_point());
+    let (mut writes, mut floor) =
+        (Vec::with_capacity(intents.len()), call.replica.highest_safe_point());
     let (mut copied, mut is_complete) = (0, true);
 
     // Another draw costs less than the reads that could spare it.

@@ -161,7 +161,8 @@ pub(super) fn check(call: &Call, write: &Write, newest: Option<&Newest>) -> KvRe
     let is_met = match write.condition.as_locked() {
         WriteCondition::NotNewerThan(observed) => newest_ts <= observed,
         WriteCondition::UnchangedSince(ts) => {
-            newest_ts <= ts && (newest.is_some() || ts >= call.replica.safe_point())
+            newest_ts <= ts
+                && (newest.is_some() || ts >= call.replica.safe_point_of_key(&write.key))
         }
         WriteCondition::Locked { .. } if Bug::LockedRowsNotChecked.is_planted() => true,
         WriteCondition::Locked { observed, .. }

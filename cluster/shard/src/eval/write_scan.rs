@@ -113,7 +113,8 @@ impl Page<'_> {
             return Err(KvError::TxnAborted { txn });
         }
         call.replica.rollbacks.check(txn, request.sequencing.sent)?;
-        check_safe_point(call, self.snapshot)?;
+        let read = std::slice::from_ref(&request.scan.span);
+        check_safe_point(call, crate::sequencer::latches::LatchSpans::spans(read), self.snapshot)?;
 
         let mut intents = write::intents(&view, &self.writes)?;
         self.end_at_obstacle(&intents);

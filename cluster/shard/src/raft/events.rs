@@ -180,6 +180,7 @@ pub(crate) struct InstallSnapshot {
     pub(crate) bytes: u64,
     /// The Raft message that the group must process after the data is installed.
     pub(crate) message: Blob,
+    pub(crate) table_safe_points: base::codec::Since<10, base::safe_points::TableSafePoints>,
 }
 
 /// An event that the applier reports to the Raft loop.

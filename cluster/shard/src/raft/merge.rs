@@ -47,7 +47,8 @@ impl Applier {
             let own = &state.known.descriptor;
             own.merge_phase() == MergePhase::Frozen { left } && merged.spans.is_superset(&own.spans)
         });
-        let Some(floor) = frozen.map(|state| state.applied) else {
+        let floor = frozen.map(|state| (state.applied, state.shared.safe_points.tables()));
+        let Some((floor, tables)) = floor else {
             return Err(RaftError::Corrupt(format!(
                 "{left} absorbs {right}, which is not frozen here"
             )));
@@ -56,7 +57,8 @@ impl Applier {
         if let Some(state) = self.states.get_mut(&left) {
             state.applied.max_ts = state.applied.max_ts.max(floor.max_ts);
             state.applied.safe_point = state.applied.safe_point.max(floor.safe_point);
-            state.shared.raise_safe_point(floor.safe_point);
+            state.shared.safe_points.raise(floor.safe_point);
+            state.shared.safe_points.store_tables((&mut self.batch, left), tables.iter());
         }
         self.absorb(right);
         self.set_descriptor(left, merged);

@@ -51,6 +51,7 @@ mod raft_loop;
 mod ready;
 pub mod recover;
 pub mod repair;
+mod safe_points;
 mod snapshot;
 mod split;
 mod start;

@@ -264,6 +264,9 @@ impl Rebuild {
         if let Some(source) = source {
             let missing = || RaftError::Corrupt(format!("{source} is no longer on this node"));
             applied = local::applied(&engine.snapshot(), source)?.ok_or_else(missing)?;
+            for (table, at) in local::table_safe_points(engine, source)?.iter() {
+                local::put_table_safe_point(batch, range, table, Some(at));
+            }
         }
 
         if range == RangeId::META {

@@ -57,7 +57,7 @@ impl Applier {
     pub(crate) fn split_right(
         &mut self,
         right: RangeDescriptor,
-        floor: AppliedState,
+        (floor, tables): (AppliedState, base::safe_points::TableSafePoints),
         forfeits: Since<10, Forfeits>,
         campaign: bool,
     ) -> Result<(), RaftError> {
@@ -77,6 +77,8 @@ impl Applier {
         let applied = put_initial(&mut self.batch, own.replica, known.clone(), floor);
 
         let shared = ReplicaShared::new(self.node, own.replica, right, &applied);
+        let tables = known.descriptor.spans.iter().flat_map(|span| tables.within(span));
+        shared.safe_points.store_tables((&mut self.batch, range), tables);
         let open = OpenReplica { shared: shared.clone(), known, applied };
         self.after_write.push(AfterWrite::Open(Box::new(open)));
 

@@ -115,6 +115,9 @@ impl RaftLoop {
             stored.known.as_ref().map_or_else(|| unknown(range), |k| k.descriptor.clone());
         let shared =
             ReplicaShared::new(self.config.node, stored.replica, descriptor, &stored.applied);
+        for (table, at) in local::table_safe_points(&self.engine, range)?.iter() {
+            shared.safe_points.raise_table(table, at);
+        }
 
         // Without data the replica cannot serve requests. It waits for a snapshot.
         if let Some(known) = stored.known.clone() {

@@ -75,7 +75,7 @@ impl Replica {
     /// See [`crate::replication::LeaseObserver::close`].
     pub(super) fn close_timestamp(&self, wanted: Timestamp, index: u64) -> Option<ClosedTimestamp> {
         let (term, policy) = (self.leadership.serving()?, &self.env.leases.closing);
-        policy.observe(wanted.max(self.seen()).max(self.safe_point()));
+        policy.observe(wanted.max(self.seen()).max(self.highest_safe_point()));
         let ts = self.sequencer.close(policy.target(self.env.clock.now()));
 
         // Under the lease, every later leader begins with a higher draw.

@@ -57,6 +57,7 @@ impl UnappliedEntry {
             }
             Trigger::Resolve { intents: Resolution::Keys(_), .. }
             | Trigger::SafePoint(_)
+            | Trigger::TableSafePoint(..)
             | Trigger::Collect(..)
             | Trigger::TruncateLog { .. }
             | Trigger::Forfeit(..)

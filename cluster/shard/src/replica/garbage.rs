@@ -1,9 +1,10 @@
 //! Where a leader has written, so that garbage collection costs in proportion to the writes and not to the data.
 //!
 //! For each index it notes the keys while they are few, and else only their bounds. Writes are *ripe* when the safe
-//! point has passed them. Then single keys are collected at once, and a span once probes find enough garbage in it.
+//! point of their table has passed them. Then single keys are collected at once, and a span once probes find enough garbage in it.
 
-use base::layout::INDEX_PREFIX_LEN;
+use base::layout::{INDEX_PREFIX_LEN, table_span};
+use base::safe_points::Horizon;
 use base::zoo::Bug;
 use base::{Key, MonoTime, RowBuffer, Span, Timestamp};
 use parking_lot::Mutex;
@@ -145,6 +146,14 @@ pub(crate) enum Task {
     Scan(Span),
 }
 
+impl Task {
+    pub(crate) fn span(&self) -> &Span {
+        let (Task::Keys(span, _) | Task::Probe(span) | Task::Vacuum(span) | Task::Scan(span)) =
+            self;
+        span
+    }
+}
+
 /// What probes tell of a span.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Estimate {
@@ -170,6 +179,8 @@ struct State {
     /// What VACUUM has asked for since the last round: the end for each start.
     expedited: BTreeMap<Key, Key>,
     tasks: VecDeque<Arc<Task>>,
+    /// The timestamp of [`Garbage::suspect_all`], until it is ripe or divided among tables.
+    suspected: Option<Timestamp>,
 }
 
 /// The writes between two rounds.
@@ -284,7 +295,21 @@ impl Garbage {
     pub(crate) fn suspect_all(&self, ts: Timestamp) {
         let all =
             Writes { first: Vec::new(), last: Key::max().to_vec(), count: u64::MAX, keys: None };
-        self.state.lock().young.add([0xff; INDEX_PREFIX_LEN], all, ts);
+        let mut state = self.state.lock();
+        state.young.add([0xff; INDEX_PREFIX_LEN], all, ts);
+        state.suspected = Some(ts);
+    }
+
+    /// That suspicion ripens with the lowest safe point. These tables are ahead, and need not wait for it.
+    pub(crate) fn suspect_tables(&self, tables: impl Iterator<Item = u32>) {
+        let mut state = self.state.lock();
+        let Some(ts) = state.suspected.take() else { return };
+        for table in tables {
+            // No index has such a prefix, so the bounds stay those of the table.
+            let ([a, b, c, d], prefix) = (table.to_be_bytes(), table_span(table).start.to_vec());
+            let whole = Writes { first: prefix.clone(), last: prefix, count: u64::MAX, keys: None };
+            state.young.add([0xfe, a, b, c, d, 0, 0], whole, ts);
+        }
     }
 
     /// For a replica that leads no more.
@@ -298,15 +323,10 @@ impl Garbage {
     }
 
     /// True if there are tasks. Those of the last round come first.
-    pub(crate) fn begin_round(
-        &self,
-        safe_point: Timestamp,
-        now: MonoTime,
-        store_bytes: u64,
-    ) -> bool {
+    pub(crate) fn begin_round(&self, horizon: &Horizon, now: MonoTime, store_bytes: u64) -> bool {
         let state = &mut *self.state.lock();
         if state.tasks.is_empty() {
-            state.ripen(safe_point, now);
+            state.ripen(horizon, now);
             let due = state
                 .backlogs
                 .values()
@@ -354,11 +374,12 @@ impl Garbage {
         true
     }
 
-    /// The span has no ripe garbage any more.
-    pub(crate) fn note_collected(&self, span: &Span) {
-        let is_inside =
-            |writes: &Writes| span.contains(&writes.first) && writes.span().end <= span.end;
-        self.state.lock().backlogs.retain(|_, backlog| !is_inside(&backlog.writes));
+    /// The span has no garbage below its safe point any more. A table within it may have a higher one.
+    pub(crate) fn note_collected(&self, span: &Span, horizon: &Horizon) {
+        let is_done = |own: Span| {
+            span.contains(&own.start) && own.end <= span.end && horizon.of(&own) <= horizon.of(span)
+        };
+        self.state.lock().backlogs.retain(|_, backlog| !is_done(backlog.writes.span()));
     }
 }
 
@@ -388,11 +409,20 @@ impl State {
         }
     }
 
-    fn ripen(&mut self, safe_point: Timestamp, now: MonoTime) {
-        let is_ripe =
-            |old: &&Generation| old.max_ts <= safe_point || Bug::GarbageRipensEarly.is_planted();
-        let passed = self.waiting.iter().take_while(is_ripe).count();
-        for (index, mut writes) in self.waiting.drain(..passed).flat_map(|old| old.indexes) {
+    fn ripen(&mut self, horizon: &Horizon, now: MonoTime) {
+        self.suspected.take_if(|ts| *ts <= horizon.safe_point);
+
+        let mut ripe = Vec::new();
+        for Generation { indexes, max_ts } in &mut self.waiting {
+            if *max_ts <= horizon.safe_point || Bug::GarbageRipensEarly.is_planted() {
+                ripe.extend(std::mem::take(indexes));
+            } else if !horizon.tables.is_empty() {
+                ripe.extend(indexes.extract_if(.., |_, own| *max_ts <= horizon.of(&own.span())));
+            }
+        }
+        self.waiting.retain(|old| !old.indexes.is_empty());
+
+        for (index, mut writes) in ripe {
             if let Some(keys) = writes.keys.take() {
                 self.tasks.push_back(Arc::new(Task::Keys(writes.span(), keys)));
             } else if let Some(backlog) = self.backlogs.get_mut(&index) {
@@ -427,7 +457,7 @@ fn index_of(row: &[u8]) -> Index {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use base::layout::{index_prefix, table_span};
+    use base::layout::index_prefix;
 
     fn row(table: u32, number: u32) -> Key {
         [&index_prefix(table, 1)[..], &number.to_be_bytes()].concat().into()
@@ -441,7 +471,11 @@ mod tests {
     }
 
     fn round(garbage: &Garbage, safe_point: u64, seconds: u64, store_bytes: u64) -> Vec<Arc<Task>> {
-        garbage.begin_round(Timestamp(safe_point), MonoTime(seconds * 1_000_000_000), store_bytes);
+        garbage.begin_round(
+            &Timestamp(safe_point).into(),
+            MonoTime(seconds * 1_000_000_000),
+            store_bytes,
+        );
         std::iter::from_fn(|| garbage.next_task().inspect(|task| garbage.finish_task(task)))
             .collect()
     }
@@ -477,7 +511,7 @@ mod tests {
 
             let is_due = |seconds| !round(&garbage, 10, seconds, store_bytes).is_empty();
             assert_eq!([is_due(seconds - 1), is_due(seconds)], [false, true]);
-            garbage.note_collected(span);
+            garbage.note_collected(span, &Horizon::default());
             assert!(!is_due(seconds));
         }
     }

@@ -201,9 +201,26 @@ impl Replica {
         self.newest_bar.fetch_max(ts.0, Ordering::AcqRel);
     }
 
-    /// Snapshots below this are refused.
+    /// Transaction records and lock marks below this may be gone. **For versions, ask [`Replica::safe_point_of`].**
     pub(crate) fn safe_point(&self) -> Timestamp {
         self.replication.safe_point()
+    }
+
+    /// Snapshots of these keys below this are refused.
+    pub(crate) fn safe_point_of(
+        &self,
+        keys: crate::sequencer::latches::LatchSpans<'_>,
+    ) -> Timestamp {
+        self.replication.safe_point_of(keys)
+    }
+
+    pub(crate) fn safe_point_of_key(&self, key: &base::Key) -> Timestamp {
+        self.safe_point_of(crate::sequencer::latches::LatchSpans::keys(std::slice::from_ref(key)))
+    }
+
+    /// No snapshot at or above this is refused.
+    pub(crate) fn highest_safe_point(&self) -> Timestamp {
+        self.replication.highest_safe_point()
     }
 
     /// The error for a request that arrives while another replica leads.

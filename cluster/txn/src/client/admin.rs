@@ -12,6 +12,7 @@ use base::api::stats::{StatsRequest, StatsResponse};
 use base::api::{RangeOp, RangeRequest, RangeResponse};
 use base::codec::Since;
 use base::meta_api::{IdKind, MetaRequest, RangeReport};
+use base::safe_points::Horizon;
 use base::zoo::Bug;
 use base::{
     BoxFuture, Key, KvError, KvResult, NodeId, RangeDescriptor, RangeId, Span, SpanSet, Timestamp,
@@ -57,11 +58,20 @@ impl TxnClient {
 
     /// Removes the versions of a table that are below the safe point. It leaves other tables alone,
     /// which may lie in the same ranges and be much larger.
-    pub async fn collect_garbage_of(&self, span: &Span, safe_point: Timestamp) -> KvResult<()> {
+    pub async fn collect_garbage_of(
+        &self,
+        span: &Span,
+        horizon: impl Into<Horizon>,
+    ) -> KvResult<()> {
+        let horizon: Horizon = horizon.into();
+        let (safe_point, table_safe_point) = (horizon.safe_point, Since(horizon.ahead(span)));
         let (clock, mut next) = (&self.core.env.clock, span.start.clone());
         while next < span.end {
             // By key: the range may be merged away meanwhile.
-            let (begun, page) = (clock.now(), GcRequest { safe_point, resume: Some(next.clone()) });
+            let (begun, page) = (
+                clock.now(),
+                GcRequest { safe_point, resume: Some(next.clone()), table_safe_point },
+            );
             let resume = next_page(self.admin_at(&next, RangeOp::Gc(page)).await?)?;
 
             // A range skips its gaps.
@@ -89,14 +99,16 @@ impl TxnClient {
 
     /// Raises the safe point of a range, and looks after its abandoned transactions.
     pub async fn begin_collection(&self, range: RangeId, safe_point: Timestamp) -> KvResult<()> {
-        self.admin(range, RangeOp::Gc(GcRequest { safe_point, resume: None })).await.map(drop)
+        let request = GcRequest { safe_point, resume: None, table_safe_point: Since::default() };
+        self.admin(range, RangeOp::Gc(request)).await.map(drop)
     }
 
     /// Removes all versions in a span: see [`ClearRequest`].
-    pub async fn clear(&self, mut span: Span, safe_point: Timestamp) -> KvResult<()> {
+    pub async fn clear(&self, mut span: Span, horizon: &Horizon) -> KvResult<()> {
+        let (safe_point, table_safe_point) = (horizon.safe_point, Since(horizon.ahead(&span)));
         let _writer = self.exclude_read_leases(std::iter::once(&span.start)).await?;
         loop {
-            let request = ClearRequest { span: span.clone(), safe_point };
+            let request = ClearRequest { span: span.clone(), safe_point, table_safe_point };
             match self.admin_at(&span.start, RangeOp::Clear(request)).await? {
                 RangeResponse::Gc(GcResponse { next: Some(next) }) => span.start = next,
                 RangeResponse::Gc(GcResponse { next: None }) => return Ok(()),

@@ -6,7 +6,8 @@ use base::api::changes::{Change, ChangesRequest};
 use base::api::{RangeOp, RangeResponse};
 use base::meta_api::{MetaRequest, MetaResponse};
 use base::oracle_time::{CLOCK_SAMPLES, ClockSample};
-use base::{KvResult, Span, Timestamp};
+use base::safe_points::SafePoints;
+use base::{KvResult, Span, Timestamp, Version};
 
 /// About how many bytes a page has.
 const PAGE_BYTES: u64 = 1 << 20;
@@ -42,7 +43,18 @@ impl TxnClient {
         }
     }
 
-    /// The timestamp below which history may be gone.
+    /// For each database, the timestamp below which its history may be gone.
+    pub async fn safe_points(&self) -> KvResult<SafePoints> {
+        if self.active_version() < Version::DATABASE_SAFE_POINTS {
+            return self.safe_point().await.map(SafePoints::uniform);
+        }
+        match self.meta(MetaRequest::SafePoints(base::codec::Needs)).await? {
+            MetaResponse::SafePoints(safe_points, _) => Ok(safe_points),
+            _ => Err(mismatch("a request for the safe points")),
+        }
+    }
+
+    /// The lowest of those: no snapshot lies below it. The history of a database may end later.
     pub async fn safe_point(&self) -> KvResult<Timestamp> {
         match self.meta(MetaRequest::SafePoint).await? {
             MetaResponse::SafePoint(safe_point) => Ok(safe_point),

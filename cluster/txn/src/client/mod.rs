@@ -230,12 +230,22 @@ impl TxnClient {
 
     /// The oldest snapshot that a transaction of this process reads; `Timestamp::MAX` for none.
     pub fn oldest_snapshot(&self) -> Timestamp {
+        self.oldest_snapshots().lowest()
+    }
+
+    /// The same for each database.
+    pub fn oldest_snapshots(&self) -> base::safe_points::SafePoints {
         self.core.snapshots.oldest()
     }
 
     /// A new snapshot outside of any transaction. Garbage collection keeps it until it is dropped.
     pub async fn pin_now(&self) -> KvResult<PinnedSnapshot> {
-        Ok(self.core.snapshots.pin(self.now().await?))
+        self.pin_now_in(None).await
+    }
+
+    /// The same for the tables of one database, or of all.
+    pub async fn pin_now_in(&self, database: Option<u32>) -> KvResult<PinnedSnapshot> {
+        Ok(self.core.snapshots.pin(self.now().await?, database))
     }
 
     /// Sends a request to the leader of the meta group.

@@ -32,7 +32,7 @@ impl Txn {
             && self.core.env.transport.active_version() < Version::COUNTED_IDS
         {
             let at = draw(&self.core.meta, Timestamp::SPARE_TICKS).await?;
-            self.view = View::Drawn(self.core.snapshots.pin(at));
+            self.view = View::Drawn(self.pin(at));
             self.note_observation();
         }
         Ok(())

@@ -97,7 +97,8 @@ impl TxnClient {
     pub async fn remove_outcomes_below(&self, id: u64) -> KvResult<()> {
         let safe_point = self.safe_point().await?;
         for bucket in 0..BUCKETS {
-            self.clear(Span::new(key_in(bucket, 0), key_in(bucket, id)), safe_point).await?;
+            self.clear(Span::new(key_in(bucket, 0), key_in(bucket, id)), &safe_point.into())
+                .await?;
         }
         Ok(())
     }

@@ -66,7 +66,7 @@ impl CommitJob {
         }
 
         // The pin holds back the safe point: below it, ranges take a transaction without a record for ended.
-        self.begun.get_or_insert_with(|| self.core.snapshots.pin(ts));
+        self.begun.get_or_insert_with(|| self.core.snapshots.pin(ts, None));
 
         let record = self.record();
         let keys = self.keys();

@@ -95,6 +95,8 @@ pub struct Txn {
     pub(crate) is_read_only: bool,
     pub(crate) id: Option<TxnId>,
     pub(crate) view: View,
+    /// See [`Txn::set_database`].
+    pub(crate) database: Option<u32>,
     /// Set within [`crate::ViewScope::latest`].
     pub(crate) suspended: Option<SuspendedView>,
     /// The next query begins with what is hidden already ([`Txn::look_back`]).
@@ -155,6 +157,7 @@ impl Txn {
             is_read_only,
             id: None,
             view: View::Open,
+            database: None,
             suspended: None,
             keeps_hidden: false,
             is_alone: false,
@@ -236,7 +239,8 @@ impl Txn {
         self.settle_spilled().await?;
         let ts = self.snapshot().await?;
         let mut reader = Txn::new(self.core.clone(), self.isolation, true);
-        reader.view = View::Drawn(self.core.snapshots.pin(ts));
+        reader.view = View::Drawn(self.pin(ts));
+        reader.database = self.database;
         reader.follower_reads = self.follower_reads;
         reader.shadowed = self.shadowed.clone();
         reader.disabled = self.disabled;

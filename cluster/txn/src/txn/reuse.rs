@@ -36,6 +36,7 @@ impl Txn {
             core: _,
             isolation: _,
             view: _,
+            database: _,
             keeps_hidden: _,
             is_alone: _,
             follower_reads: _,

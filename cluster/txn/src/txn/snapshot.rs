@@ -3,6 +3,7 @@
 use super::{Isolation, TouchLog, Txn};
 use crate::buffer::Visibility;
 use crate::sender::SendOptions;
+use crate::snapshots::PinnedSnapshot;
 use crate::view::View;
 use base::{Key, Span, Timestamp};
 
@@ -52,11 +53,20 @@ impl Txn {
         self.buffer.is_changed_by_function(key)
     }
 
+    /// It reads only tables of this database and system tables, so its later snapshots keep no other history.
+    pub fn set_database(&mut self, database: u32) {
+        self.database = Some(database);
+    }
+
+    pub(crate) fn pin(&self, ts: Timestamp) -> PinnedSnapshot {
+        self.core.snapshots.pin(ts, self.database)
+    }
+
     /// Reads as of this timestamp from now on (historical reads; the caller has made sure that
     /// garbage collection keeps it).
     pub fn set_snapshot(&mut self, at: Timestamp) {
         self.private.exclude(Span::all());
-        self.view = View::Drawn(self.core.snapshots.pin(at));
+        self.view = View::Drawn(self.pin(at));
     }
 
     /// The timestamp of the statement's snapshot, once it has one.

@@ -16,8 +16,8 @@ impl Engine {
         }
 
         slot::end_needless_logging(self.catalog(), &slots).await?;
-        protection::release_orphans(client, async {
-            Ok(slot::list(client).await?.iter().map(|slot| slot.id).collect())
+        protection::tidy(client, async {
+            Ok(slot::list(client).await?.iter().map(|slot| (slot.id, slot.database)).collect())
         })
         .await
     }

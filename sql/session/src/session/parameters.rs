@@ -13,7 +13,6 @@ use crate::transaction::shared_snapshot::may_import;
 use crate::utility::set::characteristic;
 use crate::utility::show::{fields_of_all, text, text_fields, title};
 use base::Timestamp;
-use base::meta_api::{MetaRequest, MetaResponse};
 use grammar::ast::TransactionMode;
 use std::sync::atomic::Ordering;
 use txn::Isolation;
@@ -143,10 +142,11 @@ impl Session {
         open.has_run = true;
 
         // What an old snapshot needs may have been removed from the store.
-        let safe_point = client.meta(MetaRequest::SafePoint).await;
-        match safe_point.map_err(|e| errors::from_kv(e, &self.engine().catalog().current()))? {
-            MetaResponse::SafePoint(oldest) if oldest <= at => self.import_past(at).await,
-            _ => Err(unknown()),
+        let kept = client.safe_points().await;
+        let kept = kept.map_err(|e| errors::from_kv(e, &self.engine().catalog().current()))?;
+        match kept.of(Some(self.shared.database)) <= at {
+            true => self.import_past(at).await,
+            false => Err(unknown()),
         }
     }
 }

@@ -45,7 +45,8 @@ impl Past {
         }
 
         let client = shared.engine.client();
-        let at = snapshot(client, wall.saturating_add(EPOCH_MICROS).max(0) as u64).await;
+        let at = snapshot(client, shared.database, wall.saturating_add(EPOCH_MICROS).max(0) as u64)
+            .await;
         let at = at.map_err(|error| errors::from_kv(error, &shared.engine.catalog().current()))?;
         Past::at(shared, text, at.ok_or_else(|| forgotten(text))?).await
     }
@@ -131,9 +132,10 @@ pub(crate) fn unchangeable(command: &str) -> SqlError {
 }
 
 /// The snapshot for a time of the wall clock; `None` if its history is not kept.
-async fn snapshot(client: &TxnClient, wall: u64) -> KvResult<Option<Timestamp>> {
+async fn snapshot(client: &TxnClient, database: Oid, wall: u64) -> KvResult<Option<Timestamp>> {
     let drawn = client.now().await?;
-    let (samples, oldest) = (client.clock_samples().await?, client.safe_point().await?);
+    let samples = client.clock_samples().await?;
+    let oldest = client.safe_points().await?.of(Some(database));
 
     // A read above the last draw would push all writers.
     Ok(snapshot_at(&samples, wall).map(|at| at.min(drawn)).filter(|at| *at >= oldest))

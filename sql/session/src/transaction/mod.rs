@@ -292,6 +292,7 @@ fn store_isolation(shared: &SessionState, isolation: Isolation) -> Isolation {
 }
 
 fn configure(txn: &mut Txn, shared: &SessionState, guc: &Guc) {
+    txn.set_database(shared.database);
     shared.past().into_iter().for_each(|past| txn.set_snapshot(past.at));
     txn.set_lock_timeout(guc.derived().lock_timeout);
     txn.set_spill_bytes(guc.derived().spill_bytes);

@@ -10,7 +10,6 @@ use crate::state::errors;
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use base::layout;
-use base::meta_api::{MetaRequest, MetaResponse};
 use catalog::layout::{index_span, row_span};
 use catalog::{Relation, Table, TableKind};
 use grammar::ast::{Ident, ObjectName};
@@ -117,10 +116,10 @@ async fn pass_dead_rows(client: &TxnClient, table: &Table) -> base::KvResult<()>
 
 /// This may take long, so the client does not wait for it.
 fn collect_later(shared: &SessionState, tables: &[Arc<Table>], is_full: bool) {
-    let client = shared.engine.client().clone();
+    let (client, database) = (shared.engine.client().clone(), shared.database);
     let storages: Vec<u32> = tables.iter().map(|table| table.storage_id).collect();
     shared.engine.clock().spawn(Box::pin(async move {
-        if let Err(error) = collect_garbage(&client, &storages, is_full).await {
+        if let Err(error) = collect_garbage(&client, (database, &storages), is_full).await {
             tracing::debug!(%error, "old versions were not collected");
         }
     }));
@@ -247,17 +246,16 @@ fn may_maintain(view: &StatementContext, table: &Table, done: &str) -> bool {
 /// Removes the versions of these tables that no transaction needs. Only VACUUM FULL reads all of them.
 async fn collect_garbage(
     client: &TxnClient,
-    storages: &[u32],
+    (database, storages): (u32, &[u32]),
     is_full: bool,
 ) -> base::KvResult<()> {
     // No transaction reads what was there before this time.
-    let MetaResponse::SafePoint(safe_point) = client.meta(MetaRequest::SafePoint).await? else {
-        return Ok(());
-    };
+    let own = storages.iter().map(|storage| (*storage, database)).collect::<Vec<_>>();
+    let horizon = client.safe_points().await?.horizon(own);
     for storage in storages {
         let span = layout::table_span(*storage);
         match is_full {
-            true => client.collect_garbage_of(&span, safe_point).await?,
+            true => client.collect_garbage_of(&span, horizon.clone()).await?,
             false => client.vacuum(&span).await?,
         }
     }

@@ -46,12 +46,12 @@ pub(super) fn slots<'a>(
 ) -> BoxFuture<'a, SqlResult<Vec<(Slot, bool)>>> {
     let client = view.shared.engine.client();
     let read = async move {
-        let (safe_point, slots, now) =
-            (client.safe_point().await?, slot::list(client).await?, client.now().await?);
+        let (safe_points, slots, now) =
+            (client.safe_points().await?, slot::list(client).await?, client.now().await?);
         let shown = |slot: Slot| {
             (
                 Slot { holder: slot.active(now).cloned(), ..slot.clone() },
-                slot.confirmed < safe_point,
+                slot.confirmed < safe_points.of(Some(slot.database)),
             )
         };
 

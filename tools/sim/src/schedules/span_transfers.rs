@@ -83,7 +83,7 @@ pub(super) async fn snapshot_below_the_donors_safe_point(script: Script) -> Verd
 
     let client = script.client(PROXY);
     let now = client.now().await.expect("a timestamp");
-    client.clear(Span::new(key(20), key(21)), now).await.expect("a collection");
+    client.clear(Span::new(key(20), key(21)), &now.into()).await.expect("a collection");
     assert_eq!(transfer(&script, 20, 1).await, Ok(true));
     let found = get(&mut reader, 20).await;
     require(matches!(found, Err(KvError::SnapshotTooOld { .. })), format!("it reads {found:?}"))

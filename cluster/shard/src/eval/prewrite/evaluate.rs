@@ -191,7 +191,7 @@ fn floor(
     let written = written.filter(|((write, _), stands)| !**stands && write::leaves_version(write));
     let newest = written.clone().filter_map(|((_, newest), _)| Some(newest.as_ref()?.ts)).max();
     let keys = written.map(|((write, _), _)| &write.key);
-    let mut floor = call.replica.safe_point().max(newest.unwrap_or_default());
+    let mut floor = call.replica.highest_safe_point().max(newest.unwrap_or_default());
     floor = floor.max(call.replica.sequencer.floor_below(request.ts, keys, call.txn));
     call.replica.adapt_closing(request.ts);
 

@@ -80,6 +80,8 @@ fn state(call: &Call) -> TransferResponse {
     TransferResponse::Donor(DonorState {
         descriptor: (*call.replica.replication.descriptor()).clone(),
         leader: call.replica.env.node,
+        // First, since the other one replaces those that it passes.
+        table_safe_points: base::codec::Since(call.replica.replication.table_safe_points()),
         safe_point: call.replica.safe_point(),
         forfeits: base::codec::Since(call.replica.replication.forfeits()),
     })

@@ -4,7 +4,7 @@
 use super::{in_transfer, latch_all, may_own, set_spans};
 use crate::call::Call;
 use crate::conflict::dispatch::Dispatch;
-use crate::eval::gc::raise_safe_point;
+use crate::eval::gc::{raise_safe_point, raise_table_safe_point};
 use crate::eval::merge::{ASK_AGAIN, REPLICAS_WAIT, THAW_AGAIN, await_replicas, set_phase};
 use crate::replica::Replica;
 use base::api::span_transfer::{
@@ -78,6 +78,12 @@ async fn commit(call: &Call, term: u64, transfer: &SpanTransfer) -> KvResult<()>
 
     // The keys may be empty because their versions were collected.
     raise_safe_point(call, donor.safe_point).await?;
+    for span in transfer.keys.iter() {
+        let ahead: Vec<_> = donor.table_safe_points.0.within(span).collect();
+        for (table, at) in ahead {
+            raise_table_safe_point(call, &base::layout::table_span(table).start, at).await?;
+        }
+    }
 
     // This lies above all reads that the donor has served.
     let drawn = replica.env.oracle.now().await?;

@@ -140,7 +140,8 @@ impl Applier {
             Trigger::Split { left, right } => {
                 // Only the leader of the old range starts an election in the new one.
                 let campaign = state.shared.lead_term() == term;
-                let (floor, mut forfeits) = (state.applied, state.known.forfeits.clone());
+                let floor = (state.applied, state.shared.safe_points.tables());
+                let mut forfeits = state.known.forfeits.clone();
                 if Bug::SplitDropsForfeits.is_planted() {
                     forfeits.0 = Forfeits::all_but(&[], Timestamp(1));
                 }
@@ -151,7 +152,13 @@ impl Applier {
                 state.applied.safe_point = state.applied.safe_point.max(ts);
                 // Refuse older snapshots at once: commands in the same batch may remove versions
                 // that they need.
-                state.shared.raise_safe_point(ts);
+                state.shared.safe_points.raise(ts);
+                state.shared.safe_points.prune(&mut self.batch, range);
+            }
+            Trigger::TableSafePoint(table, ts, _) => {
+                // After the recovery of a cluster, the oracle begins above this.
+                state.applied.max_ts = state.applied.max_ts.max(ts);
+                state.shared.safe_points.store_tables((&mut self.batch, range), [(table, ts)]);
             }
             Trigger::TruncateLog { index } => {
                 self.after_write.push(AfterWrite::Tell(ApplyEvent::Truncate { range, index }));

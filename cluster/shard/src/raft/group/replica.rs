@@ -112,7 +112,19 @@ impl Replication for RangeReplica {
     }
 
     fn safe_point(&self) -> Timestamp {
-        self.shared.safe_point()
+        self.shared.safe_points.lowest()
+    }
+
+    fn safe_point_of(&self, keys: crate::sequencer::latches::LatchSpans<'_>) -> Timestamp {
+        self.shared.safe_points.of(keys)
+    }
+
+    fn highest_safe_point(&self) -> Timestamp {
+        self.shared.safe_points.highest()
+    }
+
+    fn table_safe_points(&self) -> base::safe_points::TableSafePoints {
+        self.shared.safe_points.tables()
     }
 
     fn forfeits(&self) -> base::api::forfeits::Forfeits {

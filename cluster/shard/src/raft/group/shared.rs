@@ -2,10 +2,11 @@
 //! replica.
 
 use crate::raft::local::AppliedState;
+use crate::raft::safe_points::ReplicaSafePoints;
 use crate::replication::LeaseObserver;
 use base::api::forfeits::Forfeits;
 use base::{KvError, KvResult, MonoTime, NodeId, RangeDescriptor, RangeId, ReplicaDescriptor};
-use base::{ReplicaId, ReplicaKind, Timestamp};
+use base::{ReplicaId, ReplicaKind};
 use consensus::LeaseView;
 use parking_lot::RwLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -29,7 +30,7 @@ pub(crate) struct ReplicaShared {
     leader: AtomicU64,
     raft_term: AtomicU64,
     applied: AtomicU64,
-    safe_point: AtomicU64,
+    pub(crate) safe_points: ReplicaSafePoints,
     descriptor: RwLock<Arc<RangeDescriptor>>,
     pub(crate) forfeits: RwLock<Forfeits>,
     /// Number of open proposals.
@@ -50,6 +51,9 @@ impl ReplicaShared {
         descriptor: RangeDescriptor,
         applied: &AppliedState,
     ) -> Arc<ReplicaShared> {
+        let safe_points = ReplicaSafePoints::default();
+        safe_points.raise(applied.safe_point);
+
         Arc::new(ReplicaShared {
             node,
             range: descriptor.range,
@@ -64,7 +68,7 @@ impl ReplicaShared {
             raft_term: AtomicU64::new(0),
 
             applied: AtomicU64::new(applied.index),
-            safe_point: AtomicU64::new(applied.safe_point.0),
+            safe_points,
             descriptor: RwLock::new(Arc::new(descriptor)),
             forfeits: RwLock::default(),
 
@@ -164,20 +168,10 @@ impl ReplicaShared {
 
     /// Publishes the applied index. It never decreases.
     pub(crate) fn set_applied(&self, state: &AppliedState) {
-        self.raise_safe_point(state.safe_point);
+        self.safe_points.raise(state.safe_point);
 
         let before = self.applied.swap(state.index, Ordering::AcqRel);
         assert!(before <= state.index, "{}: applied {} after {before}", self.range, state.index);
-    }
-
-    /// Refuses snapshots below this timestamp from now on. Must be called before versions that they
-    /// need are removed.
-    pub(crate) fn raise_safe_point(&self, ts: Timestamp) {
-        self.safe_point.fetch_max(ts.0, Ordering::AcqRel);
-    }
-
-    pub(crate) fn safe_point(&self) -> Timestamp {
-        Timestamp(self.safe_point.load(Ordering::Acquire))
     }
 
     pub(crate) fn raft_term(&self) -> u64 {

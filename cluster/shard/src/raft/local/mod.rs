@@ -7,10 +7,12 @@
 //! 11 ++ range (u64 BE)            tombstone: highest replica id that was ever removed here
 //! 12 ++ range (u64 BE) ++ key     pair of a state machine
 //! 13, 14, 15                      snapshots: see `snapshot::content`
+//! 16 ++ range (u64 BE) ++ table   safe point of a table that is ahead of the range's (u64 LE)
 //! ```
 
 use base::api::forfeits::Forfeits;
 use base::codec::{Since, from_message, to_message};
+use base::safe_points::TableSafePoints;
 use base::{NodeId, RangeDescriptor, RangeId, ReplicaId, Span, Timestamp};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
@@ -20,6 +22,7 @@ use storage::{Engine, Keyspace, Snapshot, StorageError, StorageResult, WriteBatc
 const REPLICA: u8 = 0x10;
 const TOMBSTONE: u8 = 0x11;
 const PAIR: u8 = 0x12;
+const TABLE_SAFE_POINT: u8 = 0x16;
 const APPLIED: u8 = 0x01;
 const STATE: u8 = 0x02;
 const APPLIED_VERSION: u8 = 1;
@@ -131,6 +134,30 @@ fn range_of(key: &[u8]) -> StorageResult<RangeId> {
 pub(crate) fn remove_replica(batch: &mut WriteBatch, range: RangeId) {
     batch.delete(Keyspace::Local, &key(REPLICA, range, &[APPLIED]));
     batch.delete(Keyspace::Local, &key(REPLICA, range, &[STATE]));
+    clear(batch, TABLE_SAFE_POINT, range);
+}
+
+/// Without a timestamp it removes the record.
+pub(crate) fn put_table_safe_point(
+    batch: &mut WriteBatch,
+    range: RangeId,
+    table: u32,
+    at: Option<Timestamp>,
+) {
+    let key = key(TABLE_SAFE_POINT, range, &table.to_be_bytes());
+    match at {
+        Some(at) => batch.put(Keyspace::Local, &key, &at.0.to_le_bytes()),
+        None => batch.delete(Keyspace::Local, &key),
+    }
+}
+
+pub(crate) fn table_safe_points(engine: &Engine, range: RangeId) -> StorageResult<TableSafePoints> {
+    let decoded = |(table, at): (Bytes, Bytes)| {
+        let table = u32::from_be_bytes(table[..].try_into().ok()?);
+        Some((table, Timestamp(u64::from_le_bytes(at[..].try_into().ok()?))))
+    };
+    let all: Option<_> = scan(engine, TABLE_SAFE_POINT, range)?.into_iter().map(decoded).collect();
+    all.ok_or_else(|| StorageError::Corrupt(format!("{range}: safe point of a table")))
 }
 
 /// The record that remains of a removed replica.

@@ -207,7 +207,7 @@ impl Applier {
             descriptor: state.known.descriptor.clone(),
             leads: state.shared.lead_term() != 0,
             index: state.applied.index,
-            safe_point: state.applied.safe_point,
+            safe_point: state.shared.safe_points.highest(),
         }
     }
 

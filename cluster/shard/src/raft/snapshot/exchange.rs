@@ -187,6 +187,9 @@ pub(crate) fn finish_exchanges(engine: &Engine) -> StorageResult<()> {
 pub(crate) fn put_records(batch: &mut WriteBatch, install: &InstallSnapshot) {
     let range = install.range;
     local::put_applied(batch, range, &install.applied);
+    for (table, at) in install.table_safe_points.0.iter() {
+        local::put_table_safe_point(batch, range, table, Some(at));
+    }
     let record = ReplicaState { replica: install.replica, known: Some(install.known.clone()) };
     local::put_replica(batch, range, &record);
 }

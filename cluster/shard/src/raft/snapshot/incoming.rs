@@ -144,7 +144,8 @@ impl IncomingSnapshot {
     /// The task for the applier, once all parts are stored.
     pub(super) fn complete(&mut self, range: RangeId) -> Option<ApplyTask> {
         let is_stored = self.stored() == self.received;
-        let SnapshotTail { known, applied, message } = self.tail.take_if(|_| is_stored)?;
+        let SnapshotTail { known, applied, message, table_safe_points } =
+            self.tail.take_if(|_| is_stored)?;
         self.phase = Phase::Installing;
         self.queue.retain(|part| !part.is_empty());
         let (content, parts) = match std::mem::replace(&mut self.sink, Sink::Memory) {
@@ -165,6 +166,7 @@ impl IncomingSnapshot {
             parts,
             bytes,
             message,
+            table_safe_points,
         };
         Some(ApplyTask::Install(install, content))
     }

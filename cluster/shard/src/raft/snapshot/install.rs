@@ -44,7 +44,13 @@ impl Applier {
             Service::Machine(machine) => PinnedData::Pairs(machine.pairs()),
         };
 
-        let pinned = PinnedState { known: state.known.clone(), applied: state.applied, data };
+        let table_safe_points = base::codec::Since(state.shared.safe_points.tables());
+        let pinned = PinnedState {
+            known: state.known.clone(),
+            applied: state.applied,
+            table_safe_points,
+            data,
+        };
         let event = ApplyEvent::Pinned { range, to, state: Box::new(pinned) };
         self.after_write.push(AfterWrite::Tell(event));
         Ok(())
@@ -170,9 +176,16 @@ impl Applier {
     fn put_state(&mut self, install: &InstallSnapshot) -> Option<Arc<ReplicaShared>> {
         let range = install.range;
         let (known, applied) = (install.known.clone(), install.applied);
+        let raise_safe_points = |shared: &ReplicaShared| {
+            shared.safe_points.raise(applied.safe_point);
+            for (table, at) in install.table_safe_points.0.iter() {
+                shared.safe_points.raise_table(table, at);
+            }
+        };
+
         if let Some(state) = self.states.get_mut(&range) {
-            // Raise the safe point before the data is replaced: below it versions may be missing.
-            state.shared.raise_safe_point(applied.safe_point);
+            // Raise them before the data is replaced: below them versions may be missing.
+            raise_safe_points(&state.shared);
             state.applied = applied;
             state.known = known;
             state.publish_forfeits();
@@ -184,6 +197,7 @@ impl Applier {
 
         let descriptor = known.descriptor.clone();
         let shared = ReplicaShared::new(self.node, install.replica, descriptor, &applied);
+        raise_safe_points(&shared);
         let open = OpenReplica { shared: shared.clone(), known, applied };
         self.after_write.push(AfterWrite::Open(Box::new(open)));
         Some(shared)

@@ -1,7 +1,8 @@
 //! The state of a replica that a snapshot brings to another one.
 
 use crate::raft::local::{AppliedState, KnownState};
-use base::codec::{Blob, to_message};
+use base::codec::{Blob, Since, to_message};
+use base::safe_points::TableSafePoints;
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use storage::{Snapshot, StorageResult};
@@ -10,6 +11,7 @@ use storage::{Snapshot, StorageResult};
 pub(crate) struct PinnedState {
     pub(crate) known: KnownState,
     pub(crate) applied: AppliedState,
+    pub(crate) table_safe_points: Since<10, TableSafePoints>,
     pub(crate) data: PinnedData,
 }
 
@@ -28,6 +30,7 @@ pub(crate) struct SnapshotTail {
     pub(crate) applied: AppliedState,
     /// The Raft message that announces the snapshot.
     pub(crate) message: Blob,
+    pub(crate) table_safe_points: Since<10, TableSafePoints>,
 }
 
 /// Cuts the pairs of a state machine into parts of about `part_bytes`.

@@ -102,7 +102,7 @@ impl Slot {
             return;
         }
 
-        let PinnedState { known, applied, data } = *state;
+        let PinnedState { known, applied, table_safe_points, data } = *state;
         let mut reopener: Option<Reopener> = None;
         let parts: Parts = match data {
             PinnedData::Range(view) => {
@@ -118,7 +118,7 @@ impl Slot {
         };
 
         // The announcement goes with the last part.
-        let tail = SnapshotTail { known, applied, message: message.into() };
+        let tail = SnapshotTail { known, applied, message: message.into(), table_safe_points };
         let mut stream = Box::new(Stream::new(Reader::begin(parts, notify), tail));
         stream.reopener = reopener;
         send.phase = Phase::Streaming(stream);

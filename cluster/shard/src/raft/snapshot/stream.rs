@@ -198,7 +198,12 @@ mod tests {
         let descriptor = RangeDescriptor::first(&[NodeId(1)]);
         let known = KnownState::new(descriptor, Membership::of_voters([1]));
         let applied = AppliedState::default();
-        let tail = SnapshotTail { known, applied, message: Blob::from(Vec::new()) };
+        let tail = SnapshotTail {
+            known,
+            applied,
+            message: Blob::from(Vec::new()),
+            table_safe_points: Default::default(),
+        };
 
         let idle = Arc::new(|| {});
         let background = Arc::new(|job: Job| job());

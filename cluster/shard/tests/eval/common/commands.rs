@@ -431,7 +431,10 @@ fn admin(command: &str, args: &mut Words<'_>) -> (Key, RangeOp) {
     match command {
         "gc" => {
             let (safe_point, resume) = (args.ts("at"), args.arg("resume").map(key));
-            (resume.clone().unwrap_or_default(), RangeOp::Gc(GcRequest { safe_point, resume }))
+            (
+                resume.clone().unwrap_or_default(),
+                RangeOp::Gc(GcRequest { safe_point, resume, table_safe_point: Default::default() }),
+            )
         }
         "split" => {
             let at = args.keys().remove(0);

@@ -378,7 +378,7 @@ impl Txn {
         self.count_as_running(txn);
 
         let core = &self.core;
-        let begun = core.snapshots.pin(core.oracle.now().await?);
+        let begun = core.snapshots.pin(core.oracle.now().await?, self.database);
         let first = self.receipt.as_ref().map_or(first, |receipt| &receipt.ticket.key);
         let anchor = TxnAnchor { txn, anchor: Key::copy_from(first) };
         let record = Record { anchor: anchor.clone(), begun: begun.ts, spans: Vec::new() };

@@ -34,7 +34,7 @@ impl Period {
         (since, until): (&Datum, &Datum),
     ) -> ExecResult<Period> {
         let client = view.shared.engine.client();
-        let kept = Kept::now(client).await?;
+        let kept = Kept::now(client, view.shared.database).await?;
         let margin =
             (kept.drawn.millis().saturating_sub(kept.oldest.millis()) / 100).min(MARGIN_MILLIS_MAX);
         let beginning = Timestamp::new(kept.oldest.millis() + margin, 0).max(kept.oldest);
@@ -67,7 +67,7 @@ impl Period {
     /// The one commit with an id.
     pub(super) async fn of_commit(view: &StatementContext, id: i64) -> ExecResult<Period> {
         let client = view.shared.engine.client();
-        let kept = Kept::now(client).await?;
+        let kept = Kept::now(client, view.shared.database).await?;
         let commit = u64::try_from(id).map(Timestamp).ok().filter(|commit| *commit <= kept.drawn);
         let commit = commit.ok_or_else(|| no_commit(id))?;
         if commit <= kept.oldest {
@@ -85,9 +85,10 @@ impl Period {
 }
 
 impl Kept {
-    async fn now(client: &TxnClient) -> ExecResult<Kept> {
+    async fn now(client: &TxnClient, database: u32) -> ExecResult<Kept> {
         let drawn = client.now().await?;
-        let (samples, oldest) = (client.clock_samples().await?, client.safe_point().await?);
+        let samples = client.clock_samples().await?;
+        let oldest = client.safe_points().await?.of(Some(database));
         Ok(Kept { oldest, drawn, samples })
     }
 

@@ -128,6 +128,7 @@ impl Check {
         let (shared, isolation) = (&caller.shared, Isolation::RepeatableRead);
         let mut txn = shared.engine.client().begin(isolation, true);
         txn.disable_shortcuts(txn::Shortcuts::default().with(txn::Shortcut::TableCache));
+        txn.set_database(shared.database);
         shared.past().into_iter().for_each(|past| txn.set_snapshot(past.at));
         let at = txn.snapshot().await.map_err(|error| errors::from_kv(error, &caller.catalog))?;
         let catalog = shared.engine.catalog().as_of(at).await;
