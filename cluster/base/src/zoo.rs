@@ -340,7 +340,7 @@ pub enum Bug {
     HotSpanMissesWrite,
     /// A hot span serves a snapshot below its newest version.
     HotSpanTooYoung,
-    /// A scan that has passed newer versions makes a hot span.
+    /// A scan leaves the newer versions that it has passed out of its hot span.
     HotSpanOfOldSnapshot,
     /// A late version replaces a newer one in a hot span.
     HotSpanTakesOlderVersion,

@@ -24,7 +24,7 @@ use crate::{EngineOptions, Keyspace};
 use base::ColumnBlock;
 use base::Timestamp;
 use base::zoo::Bug;
-use hot_spans::{Candidates, HotSpan};
+use hot_spans::Candidates;
 use pages::Page;
 use partition::{Content, PARTITIONS, Partition};
 use rows::RowCache;
@@ -57,7 +57,7 @@ pub(crate) struct Caches {
     pub(crate) pages: SpanCache<Arc<Page>>,
     /// Each with the timestamp from which on it shows its rows.
     pub(crate) blocks: SpanCache<(Arc<dyn ColumnBlock>, Timestamp)>,
-    pub(crate) hot_spans: SpanCache<Arc<HotSpan>>,
+    pub(crate) hot_spans: SpanCache<hot_spans::Kept>,
     pub(crate) candidates: Candidates,
     /// A scan that wastes so many steps is a candidate.
     pub(crate) hot_span_steps: u64,
@@ -86,8 +86,7 @@ impl Caches {
     }
 
     fn new(options: &EngineOptions, limits: Limits) -> Caches {
-        let (block_bytes, hot_bytes) =
-            (options.scan_cache_bytes / 3, options.scan_cache_bytes / 16);
+        let (block_bytes, hot_bytes) = (options.scan_cache_bytes / 3, options.scan_cache_bytes / 8);
 
         Caches {
             clock: AtomicU64::new(0),

@@ -4,7 +4,7 @@
 
 use super::Tick;
 use super::changes::ChangeLog;
-use super::hot_spans::HotSpan;
+use super::hot_spans;
 use super::pages::Page;
 use super::spans::SpanEntries;
 use crate::dead_spans::{Limits, SpanMap};
@@ -44,7 +44,7 @@ pub(crate) struct State {
     /// Of versions and of intents: see [`side`].
     pub(super) pages: [SpanEntries<Arc<Page>>; 2],
     pub(super) blocks: [SpanEntries<(Arc<dyn ColumnBlock>, Timestamp)>; 1],
-    pub(super) hot_spans: [SpanEntries<Arc<HotSpan>>; 1],
+    pub(super) hot_spans: [SpanEntries<hot_spans::Kept>; 1],
     /// The writes that hot spans wait for, with their first keys.
     pub(super) pending_spans: Vec<(Tick, KeyBuf)>,
     /// By their kind.

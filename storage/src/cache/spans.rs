@@ -85,7 +85,7 @@ impl<T> SpanCache<T> {
         self.look(caches, keyspace, key, |entries| {
             let before = entries.range_mut::<[u8], _>((Unbounded, Included(key))).next_back();
             let (start, entry) = before.filter(|(_, entry)| key < &entry.end[..])?;
-            entry.used = self.searches.fetch_add(1, Relaxed);
+            self.note_use(entry);
             look(start, entry)
         })
     }
@@ -125,16 +125,45 @@ impl<T> SpanCache<T> {
             return;
         }
 
-        let (bytes, used) =
-            (bytes + start.len() + end.len() + ENTRY_BYTES, self.searches.load(Relaxed));
-        self.bytes.fetch_add(bytes, Relaxed);
-        self.count.fetch_add(1, Relaxed);
         partition.note_held(self.content);
         base::memory::uncharged(|| {
             self.remove(state, keyspace, start, Excluded(end));
-            let entry = SpanEntry { end: end.into(), value, valid_from, used, bytes };
-            (self.entries)(state)[side(keyspace)].insert(start.into(), entry);
+            let entries = &mut (self.entries)(state)[side(keyspace)];
+            self.insert(entries, (start, end), (value, valid_from), bytes);
         });
+    }
+
+    /// Adds an entry that overlaps none.
+    pub(super) fn insert(
+        &self,
+        entries: &mut SpanEntries<T>,
+        (start, end): (&[u8], &[u8]),
+        (value, valid_from): (T, Tick),
+        bytes: usize,
+    ) {
+        let (bytes, used) = (charged(start, end, bytes), self.searches.load(Relaxed));
+        self.bytes.fetch_add(bytes, Relaxed);
+        self.count.fetch_add(1, Relaxed);
+        entries.insert(start.into(), SpanEntry { end: end.into(), value, valid_from, used, bytes });
+    }
+
+    pub(super) fn take(&self, entries: &mut SpanEntries<T>, start: &[u8]) -> Option<SpanEntry<T>> {
+        entries.remove(start).inspect(|entry| self.release(entry))
+    }
+
+    /// A value has changed its size. False if it has grown, and the cache is more than full.
+    pub(super) fn resize(&self, start: &[u8], entry: &mut SpanEntry<T>, bytes: usize) -> bool {
+        let new = charged(start, &entry.end, bytes);
+        let old = std::mem::replace(&mut entry.bytes, new);
+        if new <= old {
+            self.bytes.fetch_sub(old - new, Relaxed);
+            return true;
+        }
+        self.bytes.fetch_add(new - old, Relaxed) <= self.bytes_max + self.bytes_max / 8
+    }
+
+    pub(super) fn note_use(&self, entry: &mut SpanEntry<T>) {
+        entry.used = self.searches.fetch_add(1, Relaxed);
     }
 
     /// Gives up the entries that overlap `[lower, upper)`.
@@ -208,4 +237,8 @@ impl<T> SpanCache<T> {
         self.bytes.fetch_sub(entry.bytes, Relaxed);
         self.count.fetch_sub(1, Relaxed);
     }
+}
+
+fn charged(start: &[u8], end: &[u8], bytes: usize) -> usize {
+    bytes + start.len() + end.len() + ENTRY_BYTES
 }

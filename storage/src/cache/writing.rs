@@ -92,7 +92,8 @@ impl Writing<'_> {
         let partitions = &self.caches.partitions;
         // The locked partition, kept for its next key. Never two at once.
         let mut held = None;
-        let mut stretch = SmallVec::<_, STRETCH>::new();
+        let (mut stretch, mut its_ops) =
+            (SmallVec::<_, STRETCH>::new(), SmallVec::<_, STRETCH>::new());
         while let Some(op) = ops.next() {
             if let BatchOp::DeleteRange(lower, upper) = op {
                 held = None;
@@ -109,6 +110,8 @@ impl Writing<'_> {
             let mut last = first;
             stretch.clear();
             stretch.push((first, effect));
+            its_ops.clear();
+            its_ops.push(op);
             while stretch.len() < at_once
                 && let Some((key, own)) = ops.peek().and_then(|op| effect_of(keyspace, *op))
                 && last < key
@@ -116,26 +119,17 @@ impl Writing<'_> {
             {
                 stretch.push((key, own));
                 (last, effect) = (key, effect.max(own));
-                ops.next();
+                its_ops.extend(ops.next());
             }
 
             self.invalidate(state, keyspace, &stretch, effect);
-            if keyspace == Keyspace::Data {
-                self.update_hot_spans(state, op, &stretch);
+            if self.caches.hot_spans.any_between(state, keyspace, first, last) {
+                for op in &its_ops {
+                    hot_spans::begin_write(self.caches, state, self.begun, *op);
+                }
             }
             state.changes.note(self.begun, keyspace, effect, first, last);
             self.partitions |= 1 << number;
-        }
-    }
-
-    /// `op` is the first of the stretch.
-    fn update_hot_spans(&self, state: &mut State, op: BatchOp<'_>, stretch: &[(&[u8], Effect)]) {
-        match *stretch {
-            _ if state.hot_spans[0].is_empty() => {}
-            [(first, _), .., (last, _)] => {
-                self.caches.hot_spans.remove(state, Keyspace::Data, first, Included(last))
-            }
-            _ => hot_spans::begin_write(self.caches, state, self.begun, op),
         }
     }
 

@@ -80,6 +80,7 @@ impl Sweep {
             since_above: Timestamp::ZERO,
             has_jumped: false,
         };
+
         let iter = route.segment();
         Sweep {
             iter,

@@ -14,8 +14,6 @@ pub(super) struct VersionSkipper {
     key: KeyBuf,
     seeks_left: u8,
     next_seeks: u8,
-    /// The older versions that it has stepped over, and its seeks.
-    pub(super) passed: u64,
     pub(super) seeks: u64,
 }
 
@@ -36,7 +34,6 @@ impl VersionSkipper {
                     self.next_seeks = 0;
                     return Ok(true);
                 }
-                self.passed += 1;
             }
             self.seeks_left = self.next_seeks;
             self.next_seeks = (2 * self.next_seeks + 3).min(SEEKS_MAX);

@@ -5,10 +5,11 @@
 
 use crate::StorageResult;
 use crate::mvcc::layout::{TIMESTAMP_LEN, seek_key, split_version_key};
-use crate::mvcc::scan::{STEPS_BEFORE_SEEK, Scan};
+use crate::mvcc::scan::STEPS_BEFORE_SEEK;
+use crate::mvcc::scan::walk::{Walk, note_newer};
 use crate::mvcc::version::RawVersion;
 
-impl Scan {
+impl Walk {
     /// From the last (oldest) version of a key, finds the nearest live row at or before it, copies
     /// it, and leaves the iterator before all versions of its key.
     pub(super) fn settle_backward(&mut self) -> StorageResult<bool> {
@@ -24,7 +25,10 @@ impl Scan {
                 false => self.entry_steps = self.sweep.iter.steps(),
             }
             let has_newer = self.leave_key_backward()?;
-            self.has_passed_newer |= has_newer;
+            if has_newer {
+                self.has_passed_newer = true;
+                note_newer(&mut self.newer_keys, &self.key);
+            }
 
             // If the visible version is a tombstone, the key has no row.
             let is_row = is_visible && RawVersion::parse(&self.entry)?.value.is_some();
