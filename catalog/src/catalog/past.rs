@@ -17,6 +17,16 @@ impl Catalog {
         txn.set_snapshot(at);
         Ok(with_builtin(store::load(&mut txn).await?, &self.builtin))
     }
+
+    /// The same, without reading all objects if none has changed since.
+    pub async fn known_as_of(&self, at: Timestamp) -> Result<Arc<CatalogSnapshot>, CatalogError> {
+        self.load(at).await?;
+        let (loaded, current) = self.versioned();
+        match (self.changed_at()..=loaded).contains(&at) {
+            true => Ok(current),
+            false => self.as_of(at).await.map(Arc::new),
+        }
+    }
 }
 
 /// An earlier catalog with the roles, owners and privileges of now, for a session of `login` that acts as `reader`. The

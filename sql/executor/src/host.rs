@@ -52,6 +52,17 @@ pub trait ForeignCursor: Send {
     -> BoxFuture<'a, SqlResult<Vec<Vec<Datum>>>>;
 }
 
+/// A table at one moment of the past. Its history is kept while this lives.
+pub trait PastRows: Send {
+    /// The plan for a scan's rows, whose parameters are these operands, and the transaction in which it has to run.
+    fn begin(
+        &mut self,
+        scan: &plan::physical::PastScan,
+        operands: &[Datum],
+        settings: &Settings,
+    ) -> SqlResult<(Arc<Plan>, txn::Txn)>;
+}
+
 /// What a trigger runs for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TriggerEvent {
@@ -220,6 +231,16 @@ pub trait Host: Send + Sync {
         _values: &'a RemoteValues,
     ) -> BoxFuture<'a, SqlResult<Box<dyn ForeignCursor>>> {
         Box::pin(std::future::ready(Err(SqlError::internal("a foreign scan without a session"))))
+    }
+    /// Finds the table of a scan as it was at a time, if the session may read it there.
+    fn open_past<'a>(
+        &'a self,
+        _scan: &'a plan::physical::PastScan,
+        _time: Option<i64>,
+    ) -> BoxFuture<'a, SqlResult<Box<dyn PastRows>>> {
+        Box::pin(std::future::ready(Err(SqlError::internal(
+            "a scan of the past without a session",
+        ))))
     }
     /// The ranges that overlap a span with their leaders, as far as the router knows: EXPLAIN.
     fn ranges<'a>(&'a self, span: &'a Span) -> BoxFuture<'a, Vec<(RangeId, NodeId)>>;

@@ -85,6 +85,8 @@ pub struct State {
     /// Counters of the operators, for EXPLAIN ANALYZE.
     pub stats: Option<Vec<NodeStats>>,
     pub(crate) parallel_joins: FxHashMap<usize, crate::parallel::JoinStats>,
+    /// What scans of the past have opened, by the operator, and for which time.
+    pub(crate) pasts: FxHashMap<usize, (Option<i64>, Box<dyn crate::host::PastRows>)>,
     memory: usize,
     /// A function has made a set of many rows. They are not part of `memory`.
     has_large_set: bool,
@@ -195,6 +197,7 @@ impl State {
             rule_results: Vec::new(),
             stats: (analyze || wants_stats).then(|| vec![NodeStats::default(); plan.node_count]),
             parallel_joins: FxHashMap::default(),
+            pasts: FxHashMap::default(),
             memory: 0,
             has_large_set: false,
             lasting: 0,

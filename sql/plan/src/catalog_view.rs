@@ -371,6 +371,11 @@ impl HostFunction {
         self.code.is_none() && self.name == DENIED_CALL
     }
 
+    /// True for `sharddb.as_of`, which is a table and no call.
+    pub fn is_as_of(&self) -> bool {
+        self.code.is_none() && self.schema == "sharddb" && self.name == "as_of"
+    }
+
     /// With VARIADIC, a call gives single values where the declaration has an array.
     pub fn set_variadic(&mut self, variadic: bool) {
         use types::oid::{ANYARRAY, ANYCOMPATIBLE, ANYCOMPATIBLEARRAY, ANYELEMENT};

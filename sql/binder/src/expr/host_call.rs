@@ -124,7 +124,8 @@ pub(super) fn concrete(
     args: &[Expr],
     poly: &Polymorphic,
 ) -> Arc<HostFunction> {
-    if function.code.is_none() && function.columns.iter().all(|(_, ty)| ty.oid != oid::ANYELEMENT) {
+    let has_any_column = function.columns.iter().any(|(_, ty)| ty.oid == oid::ANYELEMENT);
+    if function.code.is_none() && !has_any_column && !function.is_as_of() {
         return function;
     }
 

@@ -51,6 +51,7 @@ impl Binder<'_> {
             args,
             columns,
             ordinality: None,
+            past: None,
         };
         Ok((LogicalPlan::Function(scan), output))
     }

@@ -121,7 +121,7 @@ impl Binder<'_> {
             FunctionSource::Set(sql_json::variant(&sql_json::TABLE, false)?),
             Item::new(alias.clone(), visible),
         );
-        let scan = FunctionScan { source, args, alias, columns, ordinality: None };
+        let scan = FunctionScan { source, args, alias, columns, ordinality: None, past: None };
         Ok((extended(LogicalPlan::Function(scan), computed), item))
     }
 

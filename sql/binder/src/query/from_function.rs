@@ -70,6 +70,7 @@ impl Binder<'_> {
         }
         let is_plain = called.is_plain && !ordinality;
         let rows_of = called.rows_of;
+        let past = self.past_table(&called, ordinality)?;
 
         let ordinal = ordinality.then(|| ("ordinality".to_owned(), SqlType::INT8));
         let shape = called.shape.into_iter().chain(ordinal);
@@ -90,7 +91,7 @@ impl Binder<'_> {
         let item = self.function_item(shown.clone(), visible, rows_of, aliases);
         self.record_function(called.written, ordinality.is_some(), alias, &item)?;
         let (source, args) = (called.source, called.args);
-        let scan = FunctionScan { source, args, alias: shown, columns, ordinality };
+        let scan = FunctionScan { source, args, alias: shown, columns, ordinality, past };
         Ok((LogicalPlan::Function(scan), vec![item]))
     }
 

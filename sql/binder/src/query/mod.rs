@@ -11,6 +11,7 @@ mod level;
 mod limit;
 mod locks;
 pub(crate) mod output_reference;
+mod past;
 mod recursive;
 mod relation;
 mod sample;

@@ -111,6 +111,21 @@ impl Maker<'_> {
         out
     }
 
+    fn past_scan(&self, node: &PhysicalPlan, scan: &plan::physical::PastScan) -> PlanNode {
+        let mut out = self.scan_of(node, "Past Scan", &scan.alias);
+        out.details.push(("As Of", self.show(&scan.time, &[])));
+        if !scan.conditions.is_empty() {
+            let mut all = Expr::and(scan.conditions.clone());
+            all.rewrite(&mut |expr| {
+                if let plan::expr::ExprKind::Param(at) = expr.kind {
+                    *expr = scan.operands[at].clone();
+                }
+            });
+            out.details.push(("Past Filter", self.show(&all, &node.columns)));
+        }
+        out
+    }
+
     fn foreign_scan(&self, node: &PhysicalPlan, scan: &plan::physical::ForeignScan) -> PlanNode {
         let mut out = self.scan_of(node, "Foreign Scan", &scan.alias);
         if !scan.conditions.is_empty() {
@@ -191,6 +206,7 @@ impl Maker<'_> {
             Op::Scan(scan) => self.gathered(node, scan),
             // For example `pg_class`: the session makes up its rows for each query.
             Op::HostRows { alias, .. } => self.scan_of(node, "Virtual Scan", alias),
+            Op::PastScan(scan) => self.past_scan(node, scan),
             Op::ForeignScan(scan) => self.foreign_scan(node, scan),
             Op::Function { alias, .. } => self.scan_of(node, "Function Scan", alias),
             Op::CteScan { name, .. } => self.scan_of(node, "CTE Scan", name),

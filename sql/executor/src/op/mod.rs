@@ -23,6 +23,7 @@ mod nearest;
 mod nearest_shapes;
 mod nested_loop;
 pub mod parallel;
+mod past_scan;
 mod portions;
 mod prefetch;
 mod project_set;
@@ -176,6 +177,7 @@ fn build_over(
         Op::Unit | Op::Empty | Op::Values { .. } => Box::new(basic::ValuesOp::default()),
         Op::Scan(scan) => Box::new(scan::ScanOp::new(node.id, scan)),
         Op::HostRows { .. } => Box::new(host_rows::HostRowsOp::default()),
+        Op::PastScan(_) => Box::new(past_scan::PastScanOp::default()),
         Op::ForeignScan(_) => Box::new(foreign_scan::ForeignScanOp::default()),
         Op::Function { .. } => Box::new(function::FunctionOp::default()),
         Op::CteScan { .. } => Box::new(with::CteScanOp::default()),

@@ -103,7 +103,7 @@ impl Matcher<'_> {
                 pairwise(x, y, |x, y| self.exprs(x, y))
             }
             (P::Function(x), P::Function(y)) => {
-                let FunctionScan { source, args, alias, columns: _, ordinality } = x;
+                let FunctionScan { source, args, alias, columns: _, ordinality, past: _ } = x;
                 same_function(source, &y.source)
                     && (alias, ordinality.is_some()) == (&y.alias, y.ordinality.is_some())
                     && self.exprs(args, &y.args)

@@ -11,7 +11,9 @@ pub use append::{Branch, append, union_all};
 pub use group::{
     AggregateCall, Aggregation, Frame, FrameBound, FrameUnit, WindowCall, WindowFunction,
 };
-pub use source::{FunctionScan, FunctionSource, Get, HostRows, RowLock, ScanGoal, ScanOptions};
+pub use source::{
+    FunctionScan, FunctionSource, Get, HostRows, PastTable, RowLock, ScanGoal, ScanOptions,
+};
 pub use write::{
     Conflict, ConflictUpdate, Delete, InheritedWrite, Insert, Merge, MergeAction, MergeHolders,
     MergeOutcome, MergePolicies, MergeWhen, PolicyCheck, Target, Triggers, Update,

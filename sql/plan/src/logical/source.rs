@@ -202,6 +202,28 @@ pub struct FunctionScan {
     pub columns: Vec<ColId>,
     /// WITH ORDINALITY.
     pub ordinality: Option<ColId>,
+    /// Set for `sharddb.as_of`, whose last argument is the time.
+    pub past: Option<Arc<PastTable>>,
+}
+
+/// The table whose past a function scan reads, as it is now.
+#[derive(Debug)]
+pub struct PastTable {
+    pub table: Arc<Table>,
+    /// Those of the scan's columns in its descriptor.
+    pub positions: Vec<usize>,
+    pub statistics: Option<Arc<Statistics>>,
+}
+
+impl FunctionScan {
+    /// For `sharddb.as_of`: the same scan of the present. **It is good for estimates alone**: the table may have had other
+    /// constraints and indexes.
+    pub fn as_present(&self) -> Option<Get> {
+        let PastTable { table, positions, statistics } = self.past.as_deref()?;
+        let columns = self.columns.iter().copied().zip(positions.iter().copied()).collect();
+        let get = Get::new(table.clone(), self.alias.clone(), columns);
+        Some(Get { statistics: statistics.clone(), ..get })
+    }
 }
 
 /// What a function in FROM is, or one that returns a set in a select list.

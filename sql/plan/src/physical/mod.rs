@@ -3,6 +3,7 @@
 mod foreign_scan;
 mod lock;
 mod partition_lookup;
+mod past_scan;
 mod scan;
 mod scan_method;
 mod tree;
@@ -11,6 +12,7 @@ mod write;
 pub use foreign_scan::{ForeignScan, RemoteCondition, RemoteTest};
 pub use lock::{LockTarget, Recheck, RecheckedTable};
 pub use partition_lookup::{PartitionLookups, prunable};
+pub use past_scan::PastScan;
 pub use scan::{
     ColumnFacts, IndexSearch, KeyColumn, KeyLimit, KeyRange, KeySpec, NEAREST, PartialAggregate,
     PartitionTest, Scan, ScanColumn, SearchFor, SearchTest, SkipScan, TopRows, key_columns,
@@ -175,6 +177,8 @@ pub enum Op {
     },
     /// Rows of a foreign table.
     ForeignScan(Box<ForeignScan>),
+    /// Rows of a table as they were.
+    PastScan(Box<PastScan>),
     /// VALUES.
     Values { rows: Vec<Vec<Expr>> },
     /// A function in FROM.

@@ -12,6 +12,7 @@ impl PhysicalPlan {
             | Op::Scan(_)
             | Op::HostRows { .. }
             | Op::ForeignScan(_)
+            | Op::PastScan(_)
             | Op::Values { .. }
             | Op::Function { .. }
             | Op::CteScan { .. } => Vec::new(),
@@ -53,6 +54,7 @@ impl PhysicalPlan {
             | Op::Scan(_)
             | Op::HostRows { .. }
             | Op::ForeignScan(_)
+            | Op::PastScan(_)
             | Op::Values { .. }
             | Op::Function { .. }
             | Op::CteScan { .. } => Vec::new(),

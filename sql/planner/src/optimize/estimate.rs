@@ -38,6 +38,9 @@ pub fn estimate(rel: &LogicalPlan) -> f64 {
         LogicalPlan::Get(get) => table_rows(get.rows()),
         LogicalPlan::Rows(host) => (host.rows as f64).max(1.0),
         LogicalPlan::Values { rows, .. } => rows.len() as f64,
+        LogicalPlan::Function(FunctionScan { past: Some(past), .. }) => {
+            table_rows(past.statistics.as_ref().map(|own| own.rows))
+        }
         // These sizes are known only when the statement runs, so they are guessed.
         LogicalPlan::Function(scan) => function_rows(scan).unwrap_or(100.0).max(1.0),
         LogicalPlan::CteRef { rows, .. } => rows.unwrap_or(UNKNOWN_CTE_ROWS),
@@ -149,6 +152,12 @@ pub fn table_rows(counted: Option<u64>) -> f64 {
 }
 
 fn filtered(input: &LogicalPlan, predicate: &Expr) -> f64 {
+    if let LogicalPlan::Function(scan) = input
+        && let Some(get) = scan.as_present()
+    {
+        return filtered(&LogicalPlan::Get(get), predicate);
+    }
+
     // Equalities on a whole unique key leave one row.
     if let LogicalPlan::Get(get) = input
         && pins_all(&get.table, &get.table.key, &get.columns, predicate)

@@ -46,6 +46,9 @@ impl PhysicalPlanner<'_> {
             (_, (LogicalPlan::Get(get), filter)) => {
                 self.table_cost(get, filter.map_or(&[], Expr::and_parts), read)
             }
+            (_, (LogicalPlan::Function(scan), filter)) if let Some(get) = scan.as_present() => {
+                self.table_cost(&get, filter.map_or(&[], Expr::and_parts), read)
+            }
             (LogicalPlan::Join { kind, left, right, on, lateral }, _) => {
                 let outer = Outer { rel: left, rows: estimate(left), kind: *kind };
                 let forward =

@@ -38,6 +38,9 @@ impl PhysicalPlanner<'_> {
 
         let below = with_read(needed, &parts);
         let input = match input {
+            LogicalPlan::Function(scan) if scan.past.is_some() => {
+                return self.past_scan(scan, parts, needed, rows);
+            }
             LogicalPlan::Rows(host) => self.host_rows(host, &parts, &below, rows)?,
             input => match run_condition(&input, &parts) {
                 Some((column, bound)) => self.bounded_window(input, column, bound, &below)?,
@@ -104,7 +107,7 @@ impl PhysicalPlanner<'_> {
         self.filter_node(scan, seeing, rows)
     }
 
-    fn filter_node(
+    pub(super) fn filter_node(
         &mut self,
         input: PhysicalPlan,
         parts: Vec<Expr>,

@@ -85,6 +85,7 @@ impl PhysicalPlanner<'_> {
         if kind.starts_from_left_rows()
             && !self.is_filtered(&right, &parts, &sides)
             && let Some(right) = made_for_each(&left, &right, &parts)
+                .or_else(|| self.past_for_each(&left, &right, &parts))
         {
             return self.lateral(kind, left, right, Expr::bool(true), needed, rows);
         }
@@ -327,6 +328,7 @@ impl PhysicalPlanner<'_> {
             let outer = Outer { rel: from, rows: estimate(from), kind: JoinKind::Inner };
             self.probe(outer, to, parts, &all).is_some()
                 || made_for_each(from, to, parts).is_some()
+                || self.past_for_each(from, to, parts).is_some()
                 || (!has_equality && searched_for_each(self, to, parts).is_some())
         };
         let (to_right, to_left) = (has_way(left, right), has_way(right, left));

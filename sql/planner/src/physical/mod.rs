@@ -23,6 +23,7 @@ mod min_max;
 pub(crate) mod nearest;
 mod order;
 mod pace;
+mod past_scan;
 mod prefix;
 mod presorted;
 mod probe;
@@ -364,6 +365,9 @@ impl PhysicalPlanner<'_> {
             LogicalPlan::Rows(host) => self.host_rows(host, &[], needed, rows),
             LogicalPlan::Barrier { input } => self.rel(*input, needed),
             LogicalPlan::Values { columns, rows: values } => self.values(columns, values, rows),
+            LogicalPlan::Function(scan) if scan.past.is_some() => {
+                self.past_scan(scan, Vec::new(), needed, rows)
+            }
             LogicalPlan::Function(scan) => self.function_scan(scan, rows),
             LogicalPlan::CteRef { cte, name, columns, group, .. } => {
                 Ok(self.cte_scan((cte, group), name, columns, needed, rows))

@@ -3,9 +3,13 @@
 //! Old rows show what was erased or masked before a privilege was granted, so no privilege of now can answer for them.
 //! **A table's past is read only by superusers, by its present owner and by members of `pg_read_history`.** The role that
 //! the session acts as counts, never the owner of a view or of a function. The ordinary checks come on top.
+//!
+//! `sharddb.as_of` can feed a write. So there the owner of a function that runs needs that right too, or it could copy the past
+//! under the rights of its caller.
 
 use super::{EffectiveRole, refused};
 use crate::resolve::statement_context::StatementContext;
+use crate::state::past::Past;
 use catalog::builtin_roles::PG_READ_HISTORY;
 use catalog::{CatalogSnapshot, Descriptor, Oid, Table, TableKind};
 use std::sync::Arc;
@@ -48,6 +52,27 @@ impl HistoryAccess {
 }
 
 impl StatementContext {
+    /// The view for the query of `sharddb.as_of`. Fails unless all roles that take part may read the table's past.
+    pub(crate) fn in_past(&self, past: &Past, table: Oid) -> SqlResult<StatementContext> {
+        let (shared, reader) = (&self.shared, self.lent.unwrap_or(self.role));
+        let past = Arc::new(past.for_reader(shared, reader));
+        let then = StatementContext::new(shared.clone(), past.catalog.clone(), Vec::new());
+        let mut view = then.of_role(reader);
+
+        let session = shared.guc.lock().outer_role();
+        for role in std::collections::BTreeSet::from([session, self.role, reader]) {
+            let access = HistoryAccess::new(past.access.now.clone(), shared.database, role);
+            if let Some(table) = view.catalog.object(table).filter(|_| !access.reader.is_superuser)
+            {
+                access.check_any()?;
+                view.check_present_owners(&access, table)?;
+            }
+        }
+
+        view.as_of = Some(past);
+        Ok(view)
+    }
+
     /// In the past, fails unless the session may read a relation there. `acting` is the role whose privileges count.
     pub(super) fn check_history(
         &self,
@@ -55,7 +80,11 @@ impl StatementContext {
         acting: &EffectiveRole,
     ) -> SqlResult<()> {
         // The catalog of a past is private. Statements of the present take no lock here.
-        let past = self.catalog.is_private().then(|| self.shared.past()).flatten();
+        let past = self
+            .catalog
+            .is_private()
+            .then(|| self.as_of.clone().or_else(|| self.shared.past()))
+            .flatten();
         let Some(past) = past.filter(|past| !past.access.reader.is_superuser) else {
             return Ok(());
         };

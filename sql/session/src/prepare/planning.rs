@@ -242,6 +242,20 @@ pub fn plan_filling(
     })
 }
 
+/// Binds a query without parameters, and plans what `edit` makes of it.
+pub(crate) fn plan_edited(
+    view: &Arc<StatementContext>,
+    sql: &str,
+    settings: &Settings,
+    edit: impl FnOnce(&mut BoundStatement),
+) -> SqlResult<CachedPlan> {
+    let settings = &naming(view, settings);
+    let (meter, noting, query) = (Meter::start(), view.noting(), grammar::parse_statement(sql)?);
+    let mut bound = binder::bind_statement(&query, &noting.bind_context(sql, settings))?;
+    edit(&mut bound);
+    plan_bound(bound, None, Source::default(), &meter, &noting, view, settings)
+}
+
 /// Plans the query of a view, which need not be in the catalog.
 pub fn plan_view(
     view: &Arc<StatementContext>,

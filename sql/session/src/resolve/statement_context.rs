@@ -64,6 +64,8 @@ pub struct StatementContext {
     /// Set while a statement is planned.
     pub(super) notes: Option<Notes>,
     pub(crate) constraint_plans: ConstraintPlans,
+    /// Set for the query of `sharddb.as_of`. Its catalog is that of this past, wherever the session is.
+    pub(crate) as_of: Option<Arc<crate::state::past::Past>>,
 }
 
 /// The schemas of a search path.
@@ -152,6 +154,7 @@ impl StatementContext {
             ignores_rules: false,
             notes: None,
             constraint_plans: ConstraintPlans::default(),
+            as_of: None,
         };
 
         // Schemas that the role may not use are left out of its path.
@@ -229,6 +232,7 @@ impl StatementContext {
             before: self.before.clone(),
             new_relations: self.new_relations.clone(),
             ignores_rules: self.ignores_rules,
+            as_of: self.as_of.clone(),
 
             notes: None,
             constraint_plans: ConstraintPlans::default(),
@@ -340,7 +344,11 @@ impl StatementContext {
     pub fn statistics_of(&self, table: Oid) -> Option<Arc<Statistics>> {
         match self.analysed.get(table) {
             Some(own) => Some(own.clone()),
-            None if self.shared.is_in_past() && self.has_other_columns_now(table) => None,
+            None if (self.as_of.is_some() || self.shared.is_in_past())
+                && self.has_other_columns_now(table) =>
+            {
+                None
+            }
             None => self.shared.engine.catalog().statistics(table),
         }
     }

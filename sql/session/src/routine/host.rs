@@ -195,6 +195,14 @@ impl Host for StatementContext {
         Box::pin(crate::foreign::scan::open(self, scan, values))
     }
 
+    fn open_past<'a>(
+        &'a self,
+        scan: &'a plan::physical::PastScan,
+        time: Option<i64>,
+    ) -> BoxFuture<'a, SqlResult<Box<dyn executor::host::PastRows>>> {
+        Box::pin(super::as_of::open(self, scan, time))
+    }
+
     fn ranges<'a>(&'a self, span: &'a Span) -> BoxFuture<'a, Vec<(RangeId, NodeId)>> {
         Box::pin(async move {
             let routes = self.shared.engine.client().router().ranges(span).await;

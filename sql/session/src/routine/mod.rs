@@ -1,5 +1,6 @@
 //! What a running plan calls back into: functions of the session and of users, their languages, triggers.
 
+mod as_of;
 pub mod events;
 mod function_env;
 pub mod functions;

@@ -43,7 +43,11 @@ impl Past {
         if wall > now {
             return Err(invalid(text).with_detail("This time lies in the future."));
         }
+        Past::at_time(shared, text, wall).await
+    }
 
+    /// The moment of a time that has passed, in microseconds since 2000.
+    pub(crate) async fn at_time(shared: &SessionState, text: &str, wall: i64) -> SqlResult<Past> {
         let client = shared.engine.client();
         let at = snapshot(client, shared.database, wall.saturating_add(EPOCH_MICROS).max(0) as u64)
             .await;
@@ -58,9 +62,8 @@ impl Past {
             HistoryAccess::new(catalog.current(), shared.database, shared.identity().current);
         access.check_any()?;
 
-        let stored = catalog.as_of(at).await;
-        let stored =
-            Arc::new(stored.map_err(|error| errors::from_catalog(error, &catalog.current()))?);
+        let stored = catalog.known_as_of(at).await;
+        let stored = stored.map_err(|error| errors::from_catalog(error, &catalog.current()))?;
         if stored.database(shared.database).is_none() {
             let message =
                 format!("database \"{}\" did not exist at \"{text}\"", shared.database_name);
@@ -74,7 +77,12 @@ impl Past {
 
     /// The same moment, under the privileges of now.
     pub(crate) fn renewed(&self, shared: &SessionState) -> Past {
-        let (now, reader) = (shared.engine.catalog().current(), shared.identity().current);
+        self.for_reader(shared, shared.identity().current)
+    }
+
+    /// The same for a role.
+    pub(crate) fn for_reader(&self, shared: &SessionState, reader: Oid) -> Past {
+        let now = shared.engine.catalog().current();
         let catalog = Arc::new(with_present_privileges(&self.stored, &now, shared.login, reader));
         Past { catalog, access: HistoryAccess::new(now, shared.database, reader), ..self.clone() }
     }

@@ -21,7 +21,8 @@ struct Demand {
 pub(super) fn allows(node: &PhysicalPlan, state: &State) -> bool {
     let Some(demand) = demand_on(node, state) else { return false };
     let needs_session = |node: &PhysicalPlan| {
-        state.is_paced(node.id) || matches!(node.op, Op::HostRows { .. } | Op::ForeignScan(_))
+        state.is_paced(node.id)
+            || matches!(node.op, Op::HostRows { .. } | Op::ForeignScan(_) | Op::PastScan(_))
     };
 
     !state.plan.row_by_row

@@ -44,7 +44,7 @@ static FUNCTIONS: LazyLock<Vec<Arc<HostFunction>>> = LazyLock::new(|| {
         |name: &str, args: &[Oid], returns: SqlType| f("pg_catalog", name, args, false, returns);
     let own = |name: &str, args: &[Oid], returns: SqlType| f("sharddb", name, args, false, returns);
     let declared = backup::all().into_iter().chain(slots::all()).chain(check::declarations());
-    let declared = declared.chain(super::undo::declarations());
+    let declared = declared.chain(super::undo::declarations()).chain([super::as_of::declaration()]);
     let declared = declared.chain(extension_functions::declarations()).map(Arc::new);
 
     let listed = [
@@ -243,6 +243,9 @@ pub(crate) async fn call_set(
     args: &[Datum],
 ) -> SqlResult<Vec<Vec<Datum>>> {
     match function.name.as_str() {
+        _ if function.is_as_of() => {
+            Err(SqlError::not_supported("sharddb.as_of must stand in FROM, as a table does"))
+        }
         check::NAME => Box::pin(check::run(view, oid_arg(args, 0).ok())).await,
         extension_functions::UPDATE_PATHS => extension_functions::update_paths(view, args),
         name if slots::has(name) => Box::pin(slots::call(view, function, args)).await,
