@@ -27,7 +27,7 @@ mod time_slices;
 mod timers;
 mod traces;
 
-use ::cli::{self, exit, import, remote, signals, stores, tls};
+use ::cli::{self, exit, remote, signals, stores, tls};
 use cli::{
     ClusterRecoverArgs, Control, Daemon, RecoverArgs, Recovered, Reply, SHUTDOWN, StartArgs,
     TargetArgs,

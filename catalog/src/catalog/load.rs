@@ -133,6 +133,8 @@ impl Catalog {
                 }
                 let marker = next.snapshot.object(crate::standby::MARKER);
                 self.is_standby.store(marker.is_some(), Ordering::Release);
+                let imports = next.snapshot.all::<crate::Subscription>().any(|own| own.is_import());
+                self.has_imports.store(imports, Ordering::Release);
                 self.current_id.store(next.snapshot.id(), Ordering::Release);
                 self.wake_fence_waiters(&current.snapshot, &next.snapshot);
                 *current = next;

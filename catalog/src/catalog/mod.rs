@@ -67,6 +67,8 @@ pub struct Catalog {
     /// The highest version that this process has announced, or has been told.
     announced: AtomicU64,
     is_standby: AtomicBool,
+    /// Some database follows the source of an import.
+    has_imports: AtomicBool,
     history: Mutex<History>,
     /// [`History::last_change`], to be compared without a lock.
     last_change: AtomicU64,
@@ -118,6 +120,7 @@ impl Catalog {
             wanted: AtomicU64::new(0),
             announced: AtomicU64::new(0),
             is_standby: AtomicBool::new(false),
+            has_imports: AtomicBool::new(false),
             history: Mutex::default(),
             last_change: AtomicU64::new(0),
             lease: Lease::default(),
@@ -173,6 +176,12 @@ impl Catalog {
     #[inline]
     pub fn is_standby(&self) -> bool {
         self.is_standby.load(Ordering::Acquire)
+    }
+
+    /// True until the cut-over of an import into the database.
+    pub fn is_being_imported(&self, database: crate::Oid) -> bool {
+        let is_own = |own: &Arc<crate::Subscription>| own.database == database && own.is_import();
+        self.has_imports.load(Ordering::Acquire) && self.current().all().any(is_own)
     }
 
     /// A process that has adopted this time knows all definitions that this one knows.

@@ -44,6 +44,8 @@ impl Version {
     pub const WIDENED_INTEGERS: Version = Version(10);
     /// A fragment may take the length of a large value from its reference.
     pub const DEFERRED_LENGTHS: Version = Version(10);
+    /// A subscription may be held at a position of its publisher.
+    pub const HELD_SUBSCRIPTIONS: Version = Version(10);
     /// A request for row locks has a timeout for each of its waits.
     pub const TIMED_WAITS: Version = Version(10);
     /// A new leader reclaims the row locks, logs forfeits, reports waits with its term, and bars the commits that it refuses.

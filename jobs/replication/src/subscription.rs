@@ -13,6 +13,9 @@ use types::SqlResult;
 /// The kind of its job, whose argument is the subscription's OID.
 pub const JOB: &str = "subscription";
 
+/// The beginning of the names that `sharddb import` gives.
+pub const IMPORT_PREFIX: &str = catalog::Subscription::IMPORT_PREFIX;
+
 /// The checkpoint of the job. Positions are the publisher's.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Progress {

@@ -101,7 +101,10 @@ async fn work(engine: Arc<Engine>, claim: Claim) -> JobResult<()> {
         if run.subscription.disables_on_error && !error.is_transient() {
             run.alter("DISABLE").await;
         }
-        tokio::time::sleep(if error.is_transient() { RETRY } else { RETRY_LATER }).await;
+
+        // After an ALTER the publisher may not have released the slot yet.
+        let may_pass = error.is_transient() || error.code() == sqlstate::OBJECT_IN_USE;
+        tokio::time::sleep(if may_pass { RETRY } else { RETRY_LATER }).await;
         run.failure = Some(error);
     }
 }

@@ -19,6 +19,12 @@ use types::{SqlError, SqlResult, sqlstate};
 /// Time between two reports to the publisher.
 const REPORT: Duration = Duration::from_secs(1);
 
+/// That of an import, whose writers are stopped until the last position has been reported.
+const IMPORT_REPORT: Duration = Duration::from_millis(100);
+
+/// A hold lapses after this long, since whoever has set it may have died.
+const HOLD_MAX: Duration = Duration::from_secs(60);
+
 /// A silent publisher is given up after this long, as by `wal_receiver_timeout`.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
@@ -93,10 +99,20 @@ impl Stream<'_, '_> {
         let mut is_asked = false;
         match self.frame().await? {
             Some(Frame::Data { message, .. }) => {
-                self.bytes += message.len() as u64;
-                if let Some(message) = Message::decode(message)? {
-                    self.take(message).await.map_err(|error| self.blame(error))?;
+                let bytes = message.len() as u64;
+                match Message::decode(message)? {
+                    Some(Message::Begin { commit, .. }) if self.is_held_at(commit) => {
+                        return self.stand().await;
+                    }
+                    Some(message) => self.take(message).await.map_err(|error| self.blame(error))?,
+                    None => {}
                 }
+
+                // An import sees by this count that its source has no writers.
+                self.bytes += if self.open.is_some() { bytes } else { 0 };
+            }
+            Some(Frame::Keepalive { end, .. }) if self.current.is_none() && self.is_held_at(end) => {
+                return self.stand().await;
             }
             Some(Frame::Keepalive { end, time, wants_reply }) => {
                 is_asked = wants_reply;
@@ -107,16 +123,40 @@ impl Stream<'_, '_> {
             _ => {}
         }
 
-        let is_due = is_asked || self.reported.elapsed() > REPORT;
+        let is_due = is_asked || self.reported.elapsed() > self.report_interval();
         if self.current.is_none() {
             self.commit_if_due(is_due).await?;
         }
         if is_due { self.report().await } else { Ok(()) }
     }
 
+    fn report_interval(&self) -> Duration {
+        if self.attempt.run.subscription.is_import() { IMPORT_REPORT } else { REPORT }
+    }
+
+    fn is_held_at(&self, position: Lsn) -> bool {
+        (1..=position.0).contains(&self.attempt.run.subscription.hold_lsn)
+    }
+
+    /// Commits exactly the transactions before `hold_lsn`, and waits for the ALTER that ends this run.
+    async fn stand(&mut self) -> JobResult<()> {
+        self.received = self.received.max(Lsn(self.attempt.run.subscription.hold_lsn));
+        self.commit().await?;
+
+        let since = Instant::now();
+        while since.elapsed() < HOLD_MAX {
+            self.heard = Instant::now();
+            self.report().await?;
+            tokio::time::sleep(IMPORT_REPORT).await;
+            self.attempt.run.check_current()?;
+        }
+        self.attempt.run.alter("SET (hold_lsn = NONE)").await;
+        Err(jobs::JobError::Lost)
+    }
+
     /// `None` if nothing has come for a moment.
     async fn frame(&mut self) -> SqlResult<Option<Frame>> {
-        match tokio::time::timeout(REPORT, self.publisher.copy_data()).await {
+        match tokio::time::timeout(self.report_interval(), self.publisher.copy_data()).await {
             Ok(data) => {
                 self.heard = Instant::now();
                 Frame::decode(data?.ok_or_else(|| lost("data stream from publisher has ended"))?)
@@ -272,7 +312,7 @@ impl Stream<'_, '_> {
                 .iter()
                 .find(|(oid, _)| *oid == table.oid)
                 .and_then(|(_, from)| *from);
-            let is_import = run.subscription.name.starts_with(crate::import::PREFIX);
+            let is_import = run.subscription.is_import();
             let target = Target::new(&catalog, table, described, is_import)?;
             self.targets.insert(relation, (Arc::new(target), from));
         }

@@ -16,7 +16,7 @@ mod check;
 mod demo;
 pub mod exit;
 mod extension;
-pub mod import;
+mod import;
 mod migrate;
 pub mod remote;
 pub mod report;

@@ -36,6 +36,8 @@ pub struct Subscription {
     pub waives_password: bool,
     /// `run_as_owner = false`.
     pub runs_as_table_owner: bool,
+    /// No transaction that commits at or after this position is applied for a while; 0 for none. Since cluster version 10.
+    pub hold_lsn: u64,
     pub unknown: UnknownFields,
 }
 record!(Subscription {
@@ -56,7 +58,18 @@ record!(Subscription {
     15: has_failover,
     16: waives_password,
     17: runs_as_table_owner,
+    18: hold_lsn,
 });
+
+impl Subscription {
+    /// The beginning of the names that `sharddb import` gives.
+    pub const IMPORT_PREFIX: &str = "sharddb_import_";
+
+    /// True if `sharddb import` has made it.
+    pub fn is_import(&self) -> bool {
+        self.name.starts_with(Subscription::IMPORT_PREFIX)
+    }
+}
 
 impl Object for Subscription {
     const CLASS: Oid = 6100;

@@ -143,9 +143,14 @@ impl Ddl<'_> {
         options: &Options,
     ) -> SqlResult<()> {
         let (old, mut new) = self.lock_subscription(name).await?;
-        if let Some(is_on) = set_options(&mut new, options, SETTABLE)?.given("failover") {
+        let flags = set_options(&mut new, options, &[SETTABLE, &["hold_lsn"]].concat())?;
+        if let Some(is_on) = flags.given("failover") {
             self.set_failover(&mut new, is_on).await?;
         }
+        if new.hold_lsn != 0 {
+            self.shared.engine.require_version(base::Version::HELD_SUBSCRIPTIONS, "hold_lsn")?;
+        }
+
         self.check_may_waive_password(&new)?;
         if new.is_enabled && new.slot.is_none() {
             return Err(not_now("cannot set slot_name = NONE for enabled subscription"));

@@ -99,6 +99,7 @@ pub(super) fn set_options(
             "run_as_owner" => subscription.runs_as_table_owner = !flag()?,
             "disable_on_error" => subscription.disables_on_error = flag()?,
             "two_phase" if flag()? => return Err(replication::command::two_phase()),
+            "hold_lsn" => subscription.hold_lsn = position(required(&name, value)?)?,
             "lsn" => subscription.skip_lsn = position(required(&name, value)?)?,
             _ => _ = flags.insert(name.clone(), flag()?),
         }

@@ -251,5 +251,5 @@ fn check_allowed(
     {
         return Err(read_only("COPY FROM"));
     }
-    Ok(())
+    pins::refuse_imported(shared, &view.catalog, table.oid)
 }

@@ -65,6 +65,7 @@ pub(crate) async fn prepare_write(
     for table in &planned.written {
         refuse_materialized(planned, *table)?;
         refuse_rewritten(transaction, *table)?;
+        refuse_imported(shared, known, *table)?;
         pin_table(shared, transaction, known, *table).await?;
     }
     for (table, lock) in &planned.read {
@@ -145,6 +146,25 @@ pub(crate) fn check_read_only(shared: &SessionState, planned: &CachedPlan) -> Sq
         Some((_, LockStrength::Exclusive)) => "SELECT FOR UPDATE",
     };
     Err(read_only(command))
+}
+
+/// An import compares rows long before its cut-over, so until then only its subscription may change them.
+pub(crate) fn refuse_imported(
+    shared: &SessionState,
+    catalog: &CatalogSnapshot,
+    table: Oid,
+) -> SqlResult<()> {
+    if !shared.engine.catalog().is_being_imported(shared.database)
+        || shared.guc.lock().derived().is_replica
+    {
+        return Ok(());
+    }
+
+    let is_followed = |table: &&Arc<Table>| replication::publication::is_publishable(table);
+    let Some(table) = catalog.table(table).filter(is_followed) else { return Ok(()) };
+    let message = format!("cannot change table \"{}\" while its database is imported", table.name);
+    Err(SqlError::new(sqlstate::READ_ONLY_SQL_TRANSACTION, message)
+        .with_hint("Write to the source, or end the import with sharddb import --cut-over."))
 }
 
 /// True for a temporary table of the session.

@@ -25,7 +25,7 @@ impl Address {
     }
 
     /// The same without [`SETTINGS`]. `needs_password`: a server that asks for none is left at once, with 2F003.
-    pub(super) async fn open(
+    pub(crate) async fn open(
         &self,
         parameters: &[(&str, &str)],
         name: &str,
