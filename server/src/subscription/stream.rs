@@ -111,7 +111,9 @@ impl Stream<'_, '_> {
                 // An import sees by this count that its source has no writers.
                 self.bytes += if self.open.is_some() { bytes } else { 0 };
             }
-            Some(Frame::Keepalive { end, .. }) if self.current.is_none() && self.is_held_at(end) => {
+            Some(Frame::Keepalive { end, .. })
+                if self.current.is_none() && self.is_held_at(end) =>
+            {
                 return self.stand().await;
             }
             Some(Frame::Keepalive { end, time, wants_reply }) => {

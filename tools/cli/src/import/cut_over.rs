@@ -1,202 +1,194 @@
-//! The end of an import.
+//! The end of an import, and of the way back, while the source's writers are stopped.
+//!
+//! **One commit at the target is the switch.** Before it, the source has lost nothing and its writers may go on. What
+//! comes after it can be repeated, and a later command does so.
 
-use super::{Import, NAME, RELATIONS, dump};
+use super::changes::Difference;
+use super::compare::Table;
+use super::follow::refuse;
+use super::{Import, NAME, RELATIONS};
 use crate::exit::{Failure, print_line};
-use crate::remote::{identifier, literal};
+use crate::remote::{Address, literal};
 use std::collections::BTreeSet;
-use types::{SqlError, SqlResult, sqlstate};
+use std::time::Duration;
+use types::SqlResult;
+
+/// Definitions are listed again if reading rows has taken longer than this.
+const LISTING_AGE_MAX: Duration = Duration::from_secs(10);
+
+/// So many sequences are read or set in one transaction, which locks each of them.
+const SEQUENCES_AT_ONCE: usize = 500;
 
 impl Import {
-    pub(super) async fn cut_over(&mut self) -> Result<(), Failure> {
-        // A synchronous commit flushes all before it.
-        let name = identifier(&self.name);
-        self.source
-            .query(&format!(
-                "SET synchronous_commit = on; COMMENT ON PUBLICATION {name} IS 'cut-over'"
+    /// `way_back` is the address under which the old server is to subscribe.
+    pub(super) async fn cut_over(&mut self, way_back: Option<&Address>) -> Result<(), Failure> {
+        let summary = match self.reach_switch(way_back).await {
+            Ok(summary) => summary,
+            Err(failure) => {
+                // The next command does the same, should this fail.
+                if self.target.query("ROLLBACK").await.is_ok() {
+                    let _ = self.resume().await;
+                }
+                let place = self.places()[0];
+                return Err(Failure::new(format!(
+                    "{failure}; nothing was switched, so the writers may go on {place}"
+                )));
+            }
+        };
+        self.target.query("COMMIT").await.map_err(|error| {
+            Failure::new(format!(
+                "{}; the switch may have been made: keep the writers stopped, and run this command again",
+                error.message
             ))
-            .await?;
-        let end = self.source.value("SELECT pg_current_wal_lsn()").await?;
-        self.follow(Some(&end)).await?;
+        })?;
 
-        let (tables, differing) = self.compare().await?;
-        differing.iter().for_each(|line| print_line(&format!("differs: {line}")));
+        self.finish().await?;
+        if !self.state.is_analyzed {
+            self.target.query("ANALYZE").await?;
+        }
+        print_line(&format!("the {} is complete; {summary}", self.move_name()));
+        Ok(())
+    }
+
+    /// Does all but the commit of the switch. Answers what it has checked.
+    async fn reach_switch(&mut self, way_back: Option<&Address>) -> Result<String, Failure> {
+        self.check_no_open_writes().await?;
+        let mut settled = self.settle().await?;
+        refuse(&settled.obstacles)?;
+
+        let (tables, last_change) = (self.tables().await?, settled.last_change.clone());
+        let count = tables.iter().filter(|own| own.is_here).count();
+        let read = tables.iter().filter(|own| self.needs_comparison(own)).count();
+        let differing = self.compare_at_rest(&tables).await?;
         if !differing.is_empty() {
+            self.check_rest(&last_change, &tables).await?;
+            differing.iter().for_each(|line| print_line(line));
             return Err(Failure::new(format!(
-                "{} of {tables} tables differ, so the import goes on; are all writers of the source stopped? --recopy copies a table again",
+                "{} of {count} tables differ; --recopy copies a table again",
                 differing.len()
             )));
         }
 
-        self.target.query("BEGIN; SET LOCAL session_replication_role = replica").await?;
-        self.copy_extension_rows().await?;
-        self.target.query("COMMIT").await?;
-
-        let sequences = self.set_sequences().await?;
-        for failure in self.refresh_views(false).await? {
+        self.move_extension_rows().await?;
+        for failure in self.refresh_stale_views().await? {
             match self.skips_unsupported {
                 true => print_line(&format!("unsupported: {failure}")),
                 false => return Err(failure),
             }
         }
-        self.complete_definitions().await?;
-        self.clean_source().await.map_err(|error| {
+        if settled.listed.elapsed() > LISTING_AGE_MAX {
+            settled = self.settle().await?;
+            refuse(&settled.obstacles)?;
+        }
+
+        let (sequences, jobs) = (self.set_sequences().await?, self.try_jobs().await?);
+        if let Some(address) = way_back {
+            self.open_way_back(address).await?;
+        }
+        self.check_rest(&last_change, &tables).await?;
+        self.state.switch = Some(jobs);
+        self.save().await?;
+        self.begin_switch(&settled.deferred).await?;
+        Ok(format!(
+            "tables with equal checksums: {count}, of which compared just now: {read}; sequences: {sequences}"
+        ))
+    }
+
+    /// Fails unless the source has stood still since the subscription's last change was this one.
+    async fn check_rest(&mut self, last_change: &str, tables: &[Table]) -> Result<(), Failure> {
+        // A transaction that ends between the two steps is found by the second.
+        self.check_no_open_writes().await?;
+        if let Some(complaint) = self.catch_up().await? {
+            return Err(Failure::new(complaint));
+        }
+        match self.last_change().await? == last_change && self.tables().await? == tables {
+            true => Ok(()),
+            false => Err(self.not_stopped("tables have changed during this command")),
+        }
+    }
+
+    async fn check_no_open_writes(&mut self) -> Result<(), Failure> {
+        let open = "SELECT 'process ' || pid FROM pg_stat_activity \
+              WHERE datname = current_database() AND backend_xid IS NOT NULL AND usesysid IS NOT NULL AND pid <> pg_backend_pid() \
+            UNION ALL SELECT 'prepared ' || quote_literal(gid) FROM pg_prepared_xacts WHERE database = current_database()";
+        match &self.source.column(open).await?[..] {
+            [] => Ok(()),
+            open => Err(self.not_stopped(&format!("transactions are open ({})", open.join(", ")))),
+        }
+    }
+
+    fn not_stopped(&self, sign: &str) -> Failure {
+        Failure::new(format!("the writers {} are not stopped: {sign}", self.places()[0]))
+    }
+
+    /// Ends the subscription, and adds the definitions that have waited for the rows.
+    async fn begin_switch(&mut self, deferred: &[Difference]) -> Result<(), Failure> {
+        self.target.query(&format!("BEGIN; {}; SAVEPOINT trial", self.unsubscribe())).await?;
+        for statement in self.unpinning().await? {
+            self.target.query(&statement).await?;
+        }
+        if self.is_back {
+            let statement = self.read_only_default("RESET", "").await?;
+            self.target.query(&statement).await?;
+        }
+
+        let mut obstacles = Vec::new();
+        for own in deferred {
+            if let Some(error) = self.try_out(own.script.as_deref().unwrap_or_default()).await? {
+                let (label, place) = (&own.definition().label, self.places()[1]);
+                obstacles.push(format!("differs: {label}: is refused {place}: {}", error.message));
+            }
+        }
+        refuse(&obstacles)
+    }
+
+    /// What follows the switch. The publications go last, since they say that this is still to be done.
+    pub(super) async fn finish(&mut self) -> Result<(), Failure> {
+        let steps = async {
+            self.move_jobs().await?;
+            if !self.is_back {
+                self.enable_way_back().await?;
+            }
+            self.clean_source().await
+        };
+        let outcome = steps.await;
+
+        outcome.map_err(|error| {
             Failure::new(format!(
-                "all is moved, but the source keeps slot {name}, which --abort drops: {}",
-                error.message
+                "{}; the switch is made, so the writers may start {}, but run this command again to drop slot {}",
+                error.message,
+                self.places()[1],
+                self.name
             ))
-        })?;
-        self.target.query("ANALYZE").await?;
-        print_line(&format!(
-            "the import is complete; tables with equal checksums: {tables}, sequences set: {sequences}"
-        ));
-        Ok(())
+        })
     }
 
-    /// One commit ends the subscription, and adds the definitions that have waited for the rows.
-    async fn complete_definitions(&mut self) -> Result<(), Failure> {
-        let mut deferred = dump::schema(&self.from).await?;
-        deferred.retain(|statement| dump::is_deferred(statement));
-        let begin = format!(
-            "BEGIN; SET LOCAL session_replication_role = replica; {}; SAVEPOINT trial",
-            self.unsubscribe()
-        );
-        self.target.query(&begin).await?;
-        self.pin_search_paths(false).await?;
+    /// Answers how many there are.
+    pub(super) async fn set_sequences(&mut self) -> SqlResult<usize> {
+        let query = format!("SELECT {NAME} FROM {RELATIONS} AND relkind = 'S'");
+        let here: BTreeSet<String> = self.target.column(&query).await?.into_iter().collect();
+        let mut names = self.source.column(&query).await?;
+        names.retain(|name| here.contains(name));
 
-        // An import that an earlier release has begun has them already. What is refused has been skipped at the start.
-        for what in self.define(&deferred, true).await? {
-            print_line(&format!("unsupported: {what}"));
+        for some in names.chunks(SEQUENCES_AT_ONCE) {
+            self.copy_sequences(some).await?;
         }
-        self.target.query("COMMIT").await?;
-        Ok(())
+        Ok(names.len())
     }
 
-    /// Answers how many tables there are, and a line for each one that differs.
-    pub(super) async fn compare(&mut self) -> SqlResult<(usize, Vec<String>)> {
-        let columns = "(SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)";
-        let tables = self.source.rows(&format!("SELECT {NAME}, {columns} FROM {RELATIONS} AND relkind = 'r' AND relpersistence = 'p' ORDER BY 1")).await?;
-        let (mut compared, mut differing) = (0, Vec::new());
-        let present = self.target.column(&format!("SELECT {NAME} FROM {RELATIONS}")).await?;
-        let present: BTreeSet<String> = present.into_iter().collect();
+    pub(super) async fn copy_sequences(&mut self, names: &[String]) -> SqlResult<()> {
+        let read = |name: &String| format!("SELECT last_value, is_called FROM {name};");
+        let read: String = names.iter().map(read).collect();
+        let (there, here) = tokio::join!(self.source.rows(&read), self.target.rows(&read));
+        let (there, here): (Vec<[String; 2]>, Vec<[String; 2]>) = (there?, here?);
 
-        // The source's planner inlines the functions in indexes, which may rely on a search path.
-        let schemas = "SELECT quote_ident(nspname) FROM pg_namespace WHERE nspname NOT LIKE 'pg\\_%' AND has_schema_privilege(oid, 'USAGE') ORDER BY oid";
-        let schemas = self.source.column(schemas).await?;
-        self.set_search_path(&schemas).await?;
-
-        for [table, columns] in &tables {
-            if self.skips_unsupported && !present.contains(table) {
-                continue;
+        let mut set = String::new();
+        for ((name, there), here) in names.iter().zip(there).zip(here) {
+            if there != here {
+                let [name, value, is_called] = [name, &there[0], &there[1]].map(|own| literal(own));
+                set += &format!("SELECT setval({name}, {value}, {is_called});");
             }
-            let hash = format!(
-                "pg_catalog.concat('x', pg_catalog.left(pg_catalog.md5(pg_catalog.convert_to(ROW({columns})::text, 'UTF8')), 15))::bit(60)::int8"
-            );
-            let query = format!(
-                "SELECT pg_catalog.concat(pg_catalog.count(*), ' rows, checksum ', coalesce(pg_catalog.sum({hash}), 0)) FROM ONLY {table}"
-            );
-            let (there, here) = tokio::join!(self.source.value(&query), self.target.value(&query));
-            match (there?, here) {
-                (_, Err(error)) => differing.push(format!("{table}: {}", error.message)),
-                (there, Ok(here)) if there != here => {
-                    differing.push(format!("{table}: {there} at the source, {here} here"))
-                }
-                _ => {}
-            }
-            compared += 1;
         }
-        self.set_search_path(&[]).await?;
-        Ok((compared, differing))
-    }
-
-    /// On both sides, so that they show the names of objects alike.
-    async fn set_search_path(&mut self, schemas: &[String]) -> SqlResult<()> {
-        let set = schemas
-            .iter()
-            .fold("SET search_path = pg_catalog".to_owned(), |set, name| set + ", " + name);
-        self.source.query(&set).await?;
         self.target.query(&set).await.map(drop)
-    }
-
-    async fn set_sequences(&mut self) -> SqlResult<usize> {
-        let sequences = self
-            .target
-            .column(&format!("SELECT {NAME} FROM {RELATIONS} AND relkind = 'S'"))
-            .await?;
-
-        for name in &sequences {
-            self.set_sequence(name).await?;
-        }
-        Ok(sequences.len())
-    }
-
-    pub(super) async fn set_sequence(&mut self, name: &str) -> SqlResult<()> {
-        let state =
-            self.source.rows(&format!("SELECT last_value, is_called FROM {name}")).await?.pop();
-        let [value, is_called] = state.unwrap_or_default();
-        let set = format!(
-            "SELECT setval({}, {}, {})",
-            literal(name),
-            literal(&value),
-            literal(&is_called)
-        );
-        self.target.query(&set).await.map(drop)
-    }
-
-    /// `pg_dump` has made each view after those that it reads.
-    async fn filled_views(&mut self) -> SqlResult<Vec<String>> {
-        let filled = self
-            .source
-            .column(&format!("SELECT {NAME} FROM {RELATIONS} AND relkind = 'm' AND relispopulated"))
-            .await?;
-        let views = self
-            .target
-            .column(&format!("SELECT {NAME} FROM {RELATIONS} AND relkind = 'm' ORDER BY c.oid"))
-            .await?;
-        Ok(views.into_iter().filter(|name| filled.contains(name)).collect())
-    }
-
-    /// Answers why some materialized views cannot be refreshed. A view may read a later one through a function, so those
-    /// that meet one without data are tried again. `is_in_block`: of a transaction, which an error must not end.
-    pub(super) async fn refresh_views(&mut self, is_in_block: bool) -> SqlResult<Vec<Failure>> {
-        // An earlier cut-over may have left older rows.
-        let (mut views, mut failures) = (self.filled_views().await?, Vec::new());
-        for view in &views {
-            self.target.query(&format!("REFRESH MATERIALIZED VIEW {view} WITH NO DATA")).await?;
-        }
-
-        loop {
-            let (count, mut waiting) = (views.len(), Vec::new());
-            for view in std::mem::take(&mut views) {
-                let Some(error) = self.refresh(&view, is_in_block).await? else { continue };
-                let message =
-                    format!("materialized view {view} cannot be refreshed: {}", error.message);
-                if error.code == sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE {
-                    views.push(view);
-                    waiting.push(Failure::new(message));
-                } else {
-                    failures.push(Failure::new(message));
-                }
-            }
-            if views.len() == count {
-                failures.extend(waiting);
-                return Ok(failures);
-            }
-        }
-    }
-
-    /// Answers the error of REFRESH.
-    async fn refresh(&mut self, view: &str, is_in_block: bool) -> SqlResult<Option<SqlError>> {
-        // It runs as the view's owner, to whom policies apply.
-        let statement = format!(
-            "SET row_security = on; REFRESH MATERIALIZED VIEW {view}; SET row_security = off"
-        );
-        if !is_in_block {
-            return Ok(self.target.query(&statement).await.err());
-        }
-
-        self.target.query("SAVEPOINT trial").await?;
-        let refusal = self.try_out(&statement).await?;
-        self.target.query("RELEASE trial").await?;
-        Ok(refusal)
     }
 }

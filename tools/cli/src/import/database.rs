@@ -110,7 +110,7 @@ pub(super) async fn properties(source: &mut Connection, name: &str) -> SqlResult
             "SELECT format('ALTER DATABASE %s CONNECTION LIMIT %s', {name}, datconnlimit) FROM {OWN}"
         ),
         format!(
-            "SELECT format('COMMENT ON DATABASE %s IS ', {name}) || quote_literal(shobj_description(oid, 'pg_database')) FROM {OWN}"
+            "SELECT format('COMMENT ON DATABASE %s IS %L', {name}, shobj_description(oid, 'pg_database')) FROM {OWN}"
         ),
         format!(
             "SELECT format('REVOKE ALL ON DATABASE %s FROM PUBLIC, %I', {name}, pg_get_userbyid(datdba)) FROM {OWN} AND datacl IS NOT NULL"

@@ -1,28 +1,22 @@
 //! Runs the source's definitions here, in a transaction that has the savepoint `trial`.
 
-use super::dump::masked;
+use super::dump::{masked, words};
 use super::{Import, is_transient};
 use crate::exit::{Failure, print_line};
 use std::collections::BTreeMap;
 use types::{SqlError, SqlResult, sqlstate};
 
+/// A schema that does not exist. At the end of a function's search path it shows that the import has set that.
+pub(super) const PIN: &str = "sharddb_import_pin";
+
 impl Import {
     /// Runs statements, and says why some were refused. Fails if leaving one out would widen a right.
-    pub(super) async fn define(
-        &mut self,
-        statements: &[String],
-        may_exist: bool,
-    ) -> Result<Vec<String>, Failure> {
+    pub(super) async fn define(&mut self, statements: &[String]) -> Result<Vec<String>, Failure> {
         let mut unsupported = Vec::new();
         for statement in statements {
             let head = statement.split(" PASSWORD ").next().and_then(|text| text.lines().next());
             let head = head.unwrap_or_default().trim_end_matches([' ', '(']);
-            let refusal = self.try_out(statement).await?;
-            let Some(error) =
-                refusal.filter(|error| !may_exist || error.code != sqlstate::DUPLICATE_OBJECT)
-            else {
-                continue;
-            };
+            let Some(error) = self.try_out(statement).await? else { continue };
 
             let mut line = format!("{head}: {}", error.message);
             if let Some(policy) = denying_policy(statement)
@@ -71,7 +65,7 @@ impl Import {
 
     /// Checks, indexes and materialized views may call functions that rely on the search path, and a subscription has
     /// none. So during the move such functions have that of the source's database, followed by their own schema.
-    pub(super) async fn pin_search_paths(&mut self, is_pinned: bool) -> SqlResult<()> {
+    pub(super) async fn pin_search_paths(&mut self) -> SqlResult<()> {
         let query = "SELECT p.oid::regprocedure, coalesce(( \
               SELECT nullif(substr(item, 13), '\"\"') FROM pg_db_role_setting s JOIN pg_database d ON d.oid = setdatabase, unnest(setconfig) item \
               WHERE setrole = 0 AND datname = current_database() AND starts_with(item, 'search_path=')), 'public') || ', ' || pronamespace::regnamespace \
@@ -83,15 +77,27 @@ impl Import {
               AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_proc'::regclass AND objid = p.oid AND deptype = 'e')";
 
         // A function that is missing here has been named before.
-        for [function, path] in self.source.rows(query).await? {
-            let change = if is_pinned {
-                format!("SET search_path = {path}")
-            } else {
-                "RESET search_path".to_owned()
-            };
-            self.try_out(&format!("ALTER FUNCTION {function} {change}")).await?;
+        let pinned = self.pinned_functions().await?;
+        for [function, path] in self.old_server().rows(query).await? {
+            if !pinned.contains(&function) {
+                let pin = format!("ALTER FUNCTION {function} SET search_path = {path}, {PIN}");
+                self.try_out(&pin).await?;
+            }
         }
         Ok(())
+    }
+
+    /// The statements that take that back.
+    pub(super) async fn unpinning(&mut self) -> SqlResult<Vec<String>> {
+        let statement = |function: &String| format!("ALTER FUNCTION {function} RESET search_path");
+        Ok(self.pinned_functions().await?.iter().map(statement).collect())
+    }
+
+    async fn pinned_functions(&mut self) -> SqlResult<Vec<String>> {
+        let query = format!(
+            "SELECT p.oid::regprocedure FROM pg_proc p, unnest(proconfig) item WHERE p.oid >= 16384 AND item LIKE 'search_path=%{PIN}'"
+        );
+        self.target.column(&query).await
     }
 }
 
@@ -105,8 +111,7 @@ fn denying_policy(statement: &str) -> Option<String> {
 
 /// True if some role could do more without the statement. Without its owner an object belongs to a superuser.
 fn restricts(statement: &str) -> bool {
-    let text = masked(statement);
-    let words: Vec<&str> = text.split_whitespace().collect();
+    let words = words(statement);
     match words[..] {
         // Large objects are not imported.
         _ if words.contains(&"LARGE") => false,

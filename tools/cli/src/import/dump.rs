@@ -1,36 +1,119 @@
-//! The statements of `pg_dump`, and which of them wait for the rows.
+//! The statements of `pg_dump`, the objects that they belong to, and which of them wait for the rows.
 
+use super::PREFIX;
+use super::definitions::PIN;
+use super::listing::Definition;
 use crate::exit::Failure;
 use crate::remote::Address;
+use std::path::{Path, PathBuf};
 use tokio::process::Command;
 
-/// What `pg_dump` writes.
-pub(super) async fn schema(from: &Address) -> Result<Vec<String>, Failure> {
+/// Constants are written alike on both sides.
+const OPTIONS: &str = "-c TimeZone=UTC -c lc_monetary=C -c bytea_output=hex";
+
+/// Debian keeps the programs of each version in a folder of its own.
+const VERSIONS: &str = "/usr/lib/postgresql";
+
+/// It fails if an object is dropped while it runs.
+const ATTEMPTS: usize = 3;
+
+/// What `pg_dump` writes, without the import's own objects.
+#[derive(Default)]
+pub(super) struct Dump {
+    /// In their order, and with those that set up the session. None of them is deferred.
+    pub(super) statements: Vec<String>,
+    pub(super) definitions: Vec<Definition>,
+}
+
+/// The first `pg_dump` that can read servers of this major version.
+pub(super) async fn program(version: u32) -> Result<PathBuf, Failure> {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let others = std::fs::read_dir(VERSIONS).into_iter().flatten().flatten();
+    let folders = std::env::split_paths(&path).chain(others.map(|own| own.path().join("bin")));
+
+    for program in folders.map(|folder| folder.join("pg_dump")).filter(|own| own.is_file()) {
+        let Ok(output) = Command::new(&program).arg("--version").output().await else { continue };
+        let said = String::from_utf8_lossy(&output.stdout);
+        let major = said.split(|c: char| !c.is_ascii_digit()).find_map(|own| own.parse().ok());
+        if major.is_some_and(|major: u32| major >= version) {
+            return Ok(program);
+        }
+    }
+    Err(Failure::new(format!(
+        "PATH has no pg_dump of version {version} or later, which is needed to read both servers"
+    )))
+}
+
+pub(super) async fn schema(program: &Path, from: &Address) -> Result<Dump, Failure> {
     // Other users of the machine can read a command line.
-    let (mut address, mut command) = (from.clone(), Command::new("pg_dump"));
+    let (mut address, mut command) = (from.clone(), Command::new(program));
     address.set("password", "");
     address.set("user", from.user());
+    address.set("options", &format!("{} {OPTIONS}", from.get("options").unwrap_or_default()));
     command.envs(from.get("password").map(|password| ("PGPASSWORD", password)));
-    command.args([
-        "--schema-only",
-        "--no-publications",
-        "--no-subscriptions",
-        "--no-tablespaces",
-        "--no-password",
-        "--encoding=UTF8",
-    ]);
+    command.args(["--schema-only", "--no-subscriptions", "--no-tablespaces", "--no-password"]);
+    command.args(["--encoding=UTF8", &format!("--dbname={address}")]);
 
-    let output = command.arg(format!("--dbname={address}")).output().await;
-    let output = output.map_err(|error| {
-        Failure::new(format!("cannot run pg_dump, which must be as new as the source: {error}"))
-    })?;
-    if !output.status.success() {
-        return Err(Failure::new(String::from_utf8_lossy(&output.stderr).trim()));
+    let mut complaint = String::new();
+    for _ in 0..ATTEMPTS {
+        let output = command.output().await;
+        let output =
+            output.map_err(|error| Failure::new(format!("cannot run pg_dump: {error}")))?;
+        if output.status.success() {
+            return read(without_restriction(&String::from_utf8_lossy(&output.stdout)));
+        }
+        complaint = String::from_utf8_lossy(&output.stderr).into_owned();
     }
+    Err(Failure::new(complaint.trim()))
+}
 
-    let script = String::from_utf8_lossy(&output.stdout);
-    let statements = grammar::split(without_restriction(&script))?;
-    Ok(statements.into_iter().map(str::to_owned).collect())
+/// A comment before its first statement names each object.
+fn read(script: &str) -> Result<Dump, Failure> {
+    let (mut dump, mut entry, mut end) = (Dump::default(), Definition::default(), 0);
+    for statement in grammar::split(script)?.into_iter().filter(|own| !own.is_empty()) {
+        let start = statement.as_ptr().addr() - script.as_ptr().addr();
+        entry = script[end..start].lines().rev().find_map(heading).unwrap_or(entry);
+        end = start + statement.len();
+
+        let is_of_session = statement.starts_with("SELECT pg_catalog.set_config(")
+            || statement.starts_with("SET ") && !statement.starts_with("SET SESSION");
+        let is_deferred = is_deferred(statement);
+        if is_deferred && entry.label.contains(PREFIX) {
+            continue;
+        }
+        if !is_deferred {
+            dump.statements.push(statement.to_owned());
+        }
+
+        // Large objects are named as a whole.
+        if !is_of_session
+            && !entry.label.contains("LARGE OBJECT")
+            && !entry.kind.starts_with("BLOB")
+        {
+            let is_pin = |line: &&str| {
+                line.starts_with("    SET search_path TO ")
+                    && line.trim_end().ends_with(&format!("'{PIN}'"))
+            };
+            let text: String =
+                statement.split_inclusive('\n').filter(|line| !is_pin(line)).collect();
+            dump.definitions.push(Definition {
+                statements: vec![text],
+                is_deferred,
+                ..entry.clone()
+            });
+        }
+    }
+    Ok(dump)
+}
+
+/// Reads `-- Name: t t_pkey; Type: CONSTRAINT; Schema: public; Owner: app`.
+fn heading(line: &str) -> Option<Definition> {
+    let (rest, _) = line.strip_prefix("-- Name: ")?.rsplit_once("; Owner:")?;
+    let (rest, schema) = rest.rsplit_once("; Schema: ")?;
+    let (name, kind) = rest.rsplit_once("; Type: ")?;
+    let place = if schema == "-" { String::new() } else { format!(" in {schema}") };
+    let (label, scope) = (format!("{kind} {name}{place}"), schema.to_owned());
+    Some(Definition { kind: kind.to_owned(), scope, label, ..Definition::default() })
 }
 
 /// What stands between psql's `\restrict KEY` and `\unrestrict KEY`, if the script has them.
@@ -59,15 +142,24 @@ pub(super) fn masked(statement: &str) -> String {
     out
 }
 
-/// True for what is created only at the cut-over: constraints that old rows may violate, and triggers and rules that
-/// would repeat here what they have done at the source.
-pub(super) fn is_deferred(statement: &str) -> bool {
+/// The words of a statement, in which a quoted name or a string is never cut. Only keywords are in bare capitals.
+pub(super) fn words(statement: &str) -> Vec<&str> {
     let text = masked(statement);
-    let words: Vec<&str> = text.split_whitespace().collect();
+    let original = |word: &str| {
+        let start = word.as_ptr().addr() - text.as_ptr().addr();
+        &statement[start..start + word.len()]
+    };
+    text.split_ascii_whitespace().map(original).collect()
+}
+
+/// True for what is created only at the cut-over: constraints that old rows may violate, triggers and rules that would
+/// repeat here what they have done at the source, and publications, which would log the whole first copy.
+fn is_deferred(statement: &str) -> bool {
     matches!(
-        words[..],
+        words(statement)[..],
         ["CREATE" | "ALTER", "EVENT", "TRIGGER", ..]
-            | ["COMMENT", "ON", "EVENT" | "CONSTRAINT", ..]
+            | ["CREATE" | "ALTER", "PUBLICATION", ..]
+            | ["COMMENT", "ON", "EVENT" | "CONSTRAINT" | "PUBLICATION", ..]
             | ["ALTER", "TABLE" | "DOMAIN", .., "NOT", "VALID"]
             | ["ALTER", "TABLE", .., "TRIGGER" | "RULE", _]
     )

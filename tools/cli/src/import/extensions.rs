@@ -8,7 +8,7 @@ use crate::remote::literal;
 use std::path::Path;
 use types::SqlResult;
 
-/// The relations of extensions as `c`, with their schemas as `n` and their extensions as `e`. Jobs must not run at both ends.
+/// The relations of extensions as `c`, with their schemas as `n` and their extensions as `e`. The jobs of pg_cron move by themselves.
 const MEMBERS: &str = "pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
     JOIN pg_depend d ON d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype = 'e' \
     JOIN pg_extension e ON e.oid = d.refobjid WHERE e.extname <> 'pg_cron'";
@@ -99,6 +99,12 @@ impl Import {
         Ok(missing.map(line).collect())
     }
 
+    pub(super) async fn move_extension_rows(&mut self) -> Result<(), Failure> {
+        self.target.query("BEGIN").await?;
+        self.copy_extension_rows().await?;
+        Ok(self.target.query("COMMIT").await.map(drop)?)
+    }
+
     /// Copies what `pg_extension_config_dump` has marked, in the open transaction.
     pub(super) async fn copy_extension_rows(&mut self) -> Result<(), Failure> {
         let here = self
@@ -115,7 +121,7 @@ impl Import {
         for [name, kind, condition, columns] in self.source.rows(&marked).await? {
             let copied = match kind.as_str() {
                 _ if !here.contains(&name) => continue,
-                "S" => self.set_sequence(&name).await,
+                "S" => self.copy_sequences(std::slice::from_ref(&name)).await,
                 _ => self.copy_marked(&name, &columns, &condition).await,
             };
             copied.map_err(|error| {

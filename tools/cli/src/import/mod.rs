@@ -1,35 +1,47 @@
-//! `sharddb import`: moves one database of a running PostgreSQL (`docs/replication.md`).
+//! `sharddb import`: moves one database of a running PostgreSQL, and back (`docs/design/jobs.md#imports`).
 //!
-//! Roles, schema and the subscription commit together, and the cluster follows by itself from then on. So the command
-//! may be stopped and run again at any time. What it creates at the source has a name that follows from both ends, so a
-//! later run finds what an earlier one has left.
+//! The cluster copies and follows the rows by itself. The command does the rest in rounds, each of which looks at both
+//! servers and mends what differs. So it may be stopped and run again at any time. What it creates has a name that
+//! follows from both ends, so a later run finds what an earlier one has left.
+//!
+//! The way back is the same move with the ends exchanged. So `source` is always the server that has the writers, and
+//! `target` the one that follows it.
 
+mod changes;
+mod compare;
+mod cron;
 mod cut_over;
 mod database;
 mod definitions;
 mod dump;
 mod extensions;
+mod follow;
+mod globals;
+mod listing;
 mod rehearsal;
 mod roles;
+mod script;
+mod snapshots;
 mod source;
 mod start;
+mod state;
+mod subscription;
+mod tables;
+mod views;
+mod way_back;
 
 use crate::args::ServerArgs;
 use crate::exit::{Failure, print_line};
-use crate::remote::{Address, Connection, identifier, literal};
+use crate::remote::{Address, Connection};
 use clap::Args;
-use indicatif::HumanBytes;
-use std::time::Duration;
+use replication::subscription::IMPORT_PREFIX as PREFIX;
+use state::State;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
 use types::{SqlError, SqlResult};
-
-/// The beginning of the names of the subscription, its slot and its publications.
-pub const PREFIX: &str = "sharddb_import_";
 
 /// Both servers write values alike.
 const FORMATS: [(&str, &str); 2] = [("TimeZone", "UTC"), ("bytea_output", "hex")];
-
-/// Time between two looks at the lag.
-const LOOK: Duration = Duration::from_secs(1);
 
 /// The user's relations as `c`, with their schemas as `n`.
 const RELATIONS: &str = "pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
@@ -39,8 +51,11 @@ const RELATIONS: &str = "pg_class c JOIN pg_namespace n ON n.oid = c.relnamespac
 /// The name of such a relation.
 const NAME: &str = "format('%I.%I', n.nspname, c.relname)";
 
-/// The target's advisory lock against two commands that begin or end an import at once.
+/// The cluster's advisory lock against two commands that work on an import at once.
 const LOCK: &str = "hashtext('sharddb import')";
+
+/// The end of the names on the way back.
+const BACK: &str = "_back";
 
 /// The arguments of `sharddb import`.
 #[derive(Args, Clone, Debug)]
@@ -49,23 +64,41 @@ pub(crate) struct ImportArgs {
     #[arg(long, value_name = "URL", env = "SHARDDB_FROM", hide_env_values = true)]
     from: String,
     /// Only name what cannot be moved. All definitions and rows are tried, and rolled back.
-    #[arg(long, conflicts_with = "cut_over")]
+    #[arg(long, group = "step")]
     check: bool,
     /// Check the definitions, and read no rows.
     #[arg(long, requires = "check")]
     schema_only: bool,
-    /// Copy this table again, such as public.log. May be repeated.
-    #[arg(long, value_name = "TABLE", conflicts_with = "check")]
-    recopy: Vec<String>,
-    /// Give up: remove the subscription, and the slot and publications at the source.
-    #[arg(long, conflicts_with_all = ["check", "cut_over", "recopy"])]
+    /// End as soon as the rows are copied and compared, so that the writers can be stopped.
+    #[arg(long, group = "step")]
+    prepare: bool,
+    /// The source's writers are stopped: catch up, compare definitions, set sequences, and end the import.
+    #[arg(long, group = "step")]
+    cut_over: bool,
+    /// Let the old server follow the cluster after the cut-over. Before it, check that it can.
+    #[arg(long, conflicts_with_all = ["check", "returns", "abort"])]
+    reverse: bool,
+    /// The cluster as the old server reaches it, if not by --url.
+    #[arg(long, value_name = "URL", requires = "reverse")]
+    reverse_url: Option<String>,
+    /// The cluster's writers are stopped: go back to the old server, after --cut-over --reverse.
+    #[arg(long = "return", group = "step")]
+    returns: bool,
+    /// Give up the import, or the way back: remove the subscription, its slot and its publications.
+    #[arg(long, group = "step")]
     abort: bool,
-    /// Go on without what cannot be moved.
+    /// Copy this table again, such as public.log. May be repeated.
+    #[arg(long, value_name = "TABLE", conflicts_with_all = ["check", "abort"])]
+    recopy: Vec<String>,
+    /// Compare the rows of all tables again.
+    #[arg(long, conflicts_with_all = ["check", "abort"])]
+    recompare: bool,
+    /// Let this object differ as it does now. It is named as in a line that begins with "differs". May be repeated.
+    #[arg(long, value_name = "OBJECT", conflicts_with_all = ["check", "abort"])]
+    accept: Vec<String>,
+    /// Begin without what cannot be moved.
     #[arg(long)]
     skip_unsupported: bool,
-    /// The source's writers are stopped: catch up, set sequences, compare checksums, and end the import.
-    #[arg(long)]
-    cut_over: bool,
     #[command(flatten)]
     server: ServerArgs,
 }
@@ -76,22 +109,37 @@ struct Import {
     to: Address,
     source: Connection,
     target: Connection,
-    /// The major version of the source.
+    /// The major versions of the source and of the target.
     version: u32,
+    target_version: u32,
     /// The `sharddb.postgres_version` that the target has to get.
     new_version: Option<&'static str>,
+    /// The cluster is the source, and the old server the target.
+    is_back: bool,
     /// Of the subscription.
     name: String,
+    pg_dump: PathBuf,
     skips_unsupported: bool,
+    /// The labels of `--accept`, until they have been looked for.
+    accepted: Vec<String>,
+    state: State,
+    /// What the source has of it.
+    saved: State,
+    /// The tables that this run has found to differ, by their fingerprints. They are not read again in each round.
+    differing: BTreeMap<String, String>,
+    /// The last line about the progress.
+    shown: String,
 }
 
-/// How far the subscription has got.
-struct Standing {
-    copied: usize,
-    tables: usize,
-    /// Of the source's log.
-    lag_bytes: u64,
-    error: String,
+/// How far a move has got in one direction.
+#[derive(Clone, Copy, PartialEq)]
+enum Stage {
+    Absent,
+    Following,
+    /// The target has ended its subscription, and the source has still to be cleaned.
+    Switched,
+    /// One end has its part, and the other has not.
+    Broken,
 }
 
 async fn connect(address: &Address) -> SqlResult<Connection> {
@@ -105,15 +153,27 @@ async fn connect_with(address: &Address, settings: &[(&str, &str)]) -> SqlResult
     Ok(connection)
 }
 
-async fn connect_to_source(address: &Address) -> SqlResult<Connection> {
-    let mut source = connect(address).await?;
+async fn connect_as_replica(address: &Address) -> SqlResult<Connection> {
+    let mut connection = connect(address).await?;
+    become_replica(&mut connection).await;
+    Ok(connection)
+}
 
-    // Event triggers ignore the import, and the session ends with the command. Not every source allows these.
-    for setting in ["session_replication_role = replica", "client_connection_check_interval = '1s'"]
-    {
-        let _ = source.query(&format!("SET {setting}")).await;
+/// Triggers ignore the import, and the session ends with the command. Not every server allows all of these.
+async fn become_replica(connection: &mut Connection) {
+    for setting in [
+        "session_replication_role = replica",
+        "client_connection_check_interval = '1s'",
+        "synchronous_commit = on",
+        "check_function_bodies = off",
+        "default_transaction_isolation = 'read committed'",
+    ] {
+        let _ = connection.query(&format!("SET {setting}")).await;
     }
-    Ok(source)
+}
+
+async fn major_version(connection: &mut Connection) -> SqlResult<u32> {
+    Ok(connection.value("SHOW server_version_num").await?.parse::<u32>().unwrap_or(0) / 10_000)
 }
 
 fn is_transient(error: &SqlError) -> bool {
@@ -125,152 +185,226 @@ pub(crate) async fn run(args: &ImportArgs) -> Result<(), Failure> {
         Address::of_command(&args.from, None)?,
         Address::of_command(&args.server.url, args.server.tls_dir.as_deref())?,
     );
-    let mut source = connect_to_source(&from).await?;
+    let mut source = connect_as_replica(&from).await?;
     if to.get("dbname").is_none() {
         to.set("dbname", &source.value("SELECT current_database()").await?);
     }
+    let way_back = way_back::address(args, &to)?;
 
-    let version =
-        source.value("SHOW server_version_num").await?.parse::<u32>().unwrap_or(0) / 10_000;
+    let version = major_version(&mut source).await?;
     if version < 12 {
         return Err(Failure::new("the source must be PostgreSQL 12 or later"));
     }
 
     let created = database::create(&mut source, &to).await?;
-    let (target, new_version) = database::connect_in_version_of(version, &to).await?;
+    let (mut target, new_version) = database::connect_in_version_of(version, &to).await?;
     let mut import = Import {
+        target_version: major_version(&mut target).await?,
         target,
         new_version,
         from,
         to,
         source,
         version,
+        is_back: false,
         name: String::new(),
+        pg_dump: PathBuf::new(),
         skips_unsupported: args.skip_unsupported,
+        accepted: args.accept.clone(),
+        state: State::default(),
+        saved: State::default(),
+        differing: BTreeMap::new(),
+        shown: String::new(),
     };
-    let outcome = import.attach(args, created.is_some()).await;
-    if !matches!(outcome, Ok(true)) {
-        import.source.close().await;
-        import.target.close().await;
-        if let Some(created) = created {
-            created.remove().await;
-        }
-        return outcome.map(drop);
-    }
 
-    for table in &args.recopy {
-        import.recopy(table).await?;
+    let attached = import.attach(args, created.is_some()).await;
+    let outcome = match attached {
+        Ok(true) => return import.proceed(args, way_back.as_ref()).await,
+        other => other.map(drop),
+    };
+    import.source.close().await;
+    import.target.close().await;
+    if let Some(created) = created {
+        created.remove().await;
     }
-    match args.cut_over {
-        true => import.cut_over().await,
-        false => {
-            print_line(
-                "The cluster follows the source, also when this command is stopped. To finish, stop the source's writers and run it with --cut-over.",
-            );
-            import.follow(None).await
-        }
-    }
+    outcome
 }
 
 impl Import {
-    /// Finds the import, or begins it. False if there is nothing to follow.
+    /// Takes the lock, and finds the import or begins it. False if there is nothing to follow.
     async fn attach(&mut self, args: &ImportArgs, is_new_database: bool) -> Result<bool, Failure> {
-        self.target.query(&format!("SELECT pg_advisory_lock({LOCK})")).await?;
+        self.lock().await?;
+        let mut stage = self.find().await?;
+        if stage != Stage::Absent {
+            become_replica(self.cluster()).await;
+        }
+        if stage == Stage::Switched && !args.check {
+            self.finish().await?;
+            print_line(&format!("the {} is complete", self.move_name()));
+            if !args.abort && (self.is_back || !args.returns) {
+                return Ok(false);
+            }
+            stage = self.find().await?;
+        }
+        if args.abort {
+            return self.abort().await.map(|()| false);
+        }
+
+        self.pg_dump = dump::program(self.version.max(self.target_version)).await?;
+        match stage {
+            Stage::Broken => Err(Failure::new(format!(
+                "only one server has its part of {}: is --from the right server? If so, --abort removes the rest",
+                self.name
+            ))),
+            _ if args.returns && !self.is_back => Err(Failure::new(
+                "the old server does not follow this database: there was no --cut-over --reverse, or the return is complete",
+            )),
+            Stage::Absent => {
+                self.start(args, is_new_database).await?;
+                become_replica(&mut self.target).await;
+                Ok(!args.check)
+            }
+            _ if args.cut_over && self.is_back => {
+                print_line("the import is complete, and the old server follows the cluster");
+                Ok(false)
+            }
+            _ => Ok(!args.check),
+        }
+    }
+
+    async fn proceed(
+        mut self,
+        args: &ImportArgs,
+        way_back: Option<&Address>,
+    ) -> Result<(), Failure> {
+        self.resume().await?;
+        for table in &args.recopy {
+            self.recopy(table).await?;
+        }
+        if args.recompare {
+            self.state.compared.clear();
+            self.save().await?;
+        }
+
+        if args.cut_over || args.returns {
+            self.cut_over(way_back).await?;
+        } else {
+            if let Some(address) = way_back.filter(|_| !self.is_back) {
+                self.check_way_back(address).await?;
+            }
+            if args.prepare { self.prepare().await? } else { self.follow().await? }
+        }
+        self.source.close().await;
+        self.target.close().await;
+        Ok(())
+    }
+
+    /// Turns to the direction in which something is under way, and reads its state.
+    async fn find(&mut self) -> Result<Stage, Failure> {
+        if self.is_back {
+            self.turn();
+        }
+        let back = format!(
+            "SELECT left(pubname, -{}) FROM pg_publication WHERE starts_with(pubname, '{PREFIX}') AND right(pubname, {0}) = '{BACK}'",
+            BACK.len()
+        );
         let begun = format!(
             "SELECT subname FROM pg_subscription s JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database() AND starts_with(subname, '{PREFIX}')"
         );
-        self.name = self.target.value(&begun).await?;
-        let has_begun = !self.name.is_empty();
-        if !has_begun {
-            self.name = self.derive_name().await?;
-        }
-
-        if args.abort {
-            if has_begun {
-                self.target.query(&format!("BEGIN; {}; COMMIT", self.unsubscribe())).await?;
-            }
-            self.clean_source().await?;
-            print_line("the import is aborted; what it has copied stays here");
-        } else if !has_begun {
-            self.start(args, is_new_database).await?;
-        }
-        self.target.query(&format!("SELECT pg_advisory_unlock({LOCK})")).await?;
-        Ok(!args.abort && !args.check)
-    }
-
-    /// The statements that drop the subscription inside of a transaction. They leave its slot.
-    fn unsubscribe(&self) -> String {
-        let own = format!("SUBSCRIPTION {}", identifier(&self.name));
-        format!("ALTER {own} DISABLE; ALTER {own} SET (slot_name = NONE); DROP {own}")
-    }
-
-    /// Shows the lag, until a position of the source has arrived.
-    async fn follow(&mut self, upto: Option<&str>) -> Result<(), Failure> {
-        let mut shown = String::new();
-        loop {
-            let line = match self.standing(upto).await {
-                Ok(now) if upto.is_some() && now.copied == now.tables && now.lag_bytes == 0 => {
-                    return Ok(());
-                }
-                Ok(now) if !now.error.is_empty() => format!(
-                    "waiting: {}; the source keeps its log until this is resolved, or until --abort",
-                    now.error
-                ),
-                Ok(now) if now.copied < now.tables => {
-                    format!("copying: {} of {} tables are done", now.copied, now.tables)
-                }
-                Ok(now) => format!("following: {} behind", HumanBytes(now.lag_bytes)),
-                Err(error) if is_transient(&error) => {
-                    self.reconnect().await;
-                    format!("waiting: {}", error.message)
-                }
-                Err(error) => return Err(error.into()),
-            };
-
-            if line != shown {
-                print_line(&line);
-                shown = line;
-            }
-            tokio::time::sleep(LOOK).await;
-        }
-    }
-
-    async fn reconnect(&mut self) {
-        if let (Ok(source), Ok(target)) =
-            (connect_to_source(&self.from).await, connect(&self.to).await)
-        {
-            (self.source, self.target) = (source, target);
-        }
-    }
-
-    async fn standing(&mut self, upto: Option<&str>) -> SqlResult<Standing> {
-        let name = literal(&self.name);
-        let states = format!(
-            "SELECT srsubstate FROM pg_subscription_rel r JOIN pg_subscription s ON s.oid = srsubid WHERE subname = {name}"
-        );
-        let states = self.target.column(&states).await?;
-        let error = format!(
-            "SELECT error FROM sharddb.jobs WHERE finished IS NULL AND starts_with(description, {name})"
-        );
-        let error = self.target.value(&error).await?;
-
-        // The subscription confirms only what it has committed.
-        let end = upto.map_or_else(|| "pg_current_wal_lsn()".to_owned(), literal);
-        let lag = format!(
-            "SELECT greatest({end} - confirmed_flush_lsn, 0) FROM pg_replication_slots WHERE slot_name = {name}"
-        );
-        let gone = |_| {
-            SqlError::new(
-                types::sqlstate::UNDEFINED_OBJECT,
-                format!("the source has no replication slot {name}"),
-            )
+        let (begun, back) = (self.target.value(&begun).await?, self.target.value(&back).await?);
+        self.name = match [&begun, &back].into_iter().find(|name| !name.is_empty()) {
+            Some(name) => name.clone(),
+            None => self.derive_name().await?,
         };
-        let lag_bytes = self.source.value(&lag).await?.parse().map_err(gone)?;
-        Ok(Standing {
-            copied: states.iter().filter(|state| *state == "r").count(),
-            tables: states.len(),
-            lag_bytes,
-            error,
+
+        match (!begun.is_empty(), self.load().await?) {
+            (true, true) => return Ok(Stage::Following),
+            (true, false) => return Ok(Stage::Broken),
+            (false, true) if self.state.switch.is_some() => return Ok(Stage::Switched),
+            _ if back.is_empty() => return Ok(Stage::Absent),
+            _ => self.turn(),
+        }
+        Ok(match (self.is_enabled().await?.is_some(), self.load().await?) {
+            (true, true) => Stage::Following,
+            (false, true) if self.state.switch.is_some() => Stage::Switched,
+            _ => Stage::Broken,
         })
+    }
+
+    /// Exchanges the ends.
+    fn turn(&mut self) {
+        std::mem::swap(&mut self.from, &mut self.to);
+        std::mem::swap(&mut self.source, &mut self.target);
+        std::mem::swap(&mut self.version, &mut self.target_version);
+        self.is_back = !self.is_back;
+        match self.is_back {
+            true => self.name += BACK,
+            false => self.name.truncate(self.name.len() - BACK.len()),
+        }
+    }
+
+    /// Takes back what an interrupted command has left in an import that goes on.
+    async fn resume(&mut self) -> Result<(), Failure> {
+        if self.state.is_holding {
+            self.release().await?;
+        }
+        self.state.switch = None;
+        self.save().await?;
+        if self.is_back { Ok(()) } else { self.drop_way_back().await }
+    }
+
+    async fn abort(&mut self) -> Result<(), Failure> {
+        if self.is_back {
+            self.turn();
+            self.drop_way_back().await?;
+            print_line("the way back is given up; the old server follows no more");
+            return Ok(());
+        }
+
+        // Without the subscription, a switch that was only attempted would seem to have been made.
+        self.state.switch = None;
+        self.save().await?;
+        self.drop_way_back().await?;
+        self.drop_subscription().await?;
+        self.clean_source().await?;
+        print_line("the import is aborted; what it has copied stays here");
+        Ok(())
+    }
+
+    fn cluster(&mut self) -> &mut Connection {
+        if self.is_back { &mut self.source } else { &mut self.target }
+    }
+
+    fn old_server(&mut self) -> &mut Connection {
+        if self.is_back { &mut self.target } else { &mut self.source }
+    }
+
+    /// How messages name the source and the target.
+    fn places(&self) -> [&'static str; 2] {
+        if self.is_back { ["here", "at the old server"] } else { ["at the source", "here"] }
+    }
+
+    fn move_name(&self) -> &'static str {
+        if self.is_back { "return" } else { "import" }
+    }
+
+    async fn lock(&mut self) -> SqlResult<()> {
+        if self.cluster().value(&format!("SELECT pg_try_advisory_lock({LOCK})")).await? != "t" {
+            self.show("note: another command works on this import; this one goes on after it");
+            self.cluster().query(&format!("SELECT pg_advisory_lock({LOCK})")).await?;
+        }
+        Ok(())
+    }
+
+    async fn unlock(&mut self) -> SqlResult<()> {
+        self.cluster().query(&format!("SELECT pg_advisory_unlock({LOCK})")).await.map(drop)
+    }
+
+    /// Prints the lines, unless they are the last ones again.
+    fn show(&mut self, lines: &str) {
+        if self.shown != lines {
+            print_line(lines);
+            lines.clone_into(&mut self.shown);
+        }
     }
 }

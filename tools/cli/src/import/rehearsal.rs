@@ -44,10 +44,12 @@ impl Import {
         }
 
         self.copy_extension_rows().await?;
-        if let Some(line) = self.compare().await?.1.first() {
+        let tables = self.tables().await?;
+        if let Some(line) = self.compare_at_rest(&tables).await?.first() {
             return Err(Failure::new(format!("rows would change in the move: {line}")));
         }
-        if let Some(failure) = self.refresh_views(true).await?.into_iter().next() {
+        let views = self.filled_views().await?.into_iter().map(|[name, _]| name).collect();
+        if let Some((_, failure)) = self.refresh_views(views, true).await?.into_iter().next() {
             return Err(failure);
         }
         self.source.query("ROLLBACK").await?;

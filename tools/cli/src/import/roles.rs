@@ -1,6 +1,6 @@
 //! The source's roles. **No role can do more here than there**: what has no exact equivalent is left out, and named.
 
-use super::{Import, NAME, RELATIONS, database};
+use super::{Import, NAME, RELATIONS, database, globals};
 use crate::remote::literal;
 use std::collections::BTreeSet;
 use types::SqlResult;
@@ -31,17 +31,17 @@ fn array<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
 
 fn comments(is_new: &str) -> String {
     format!(
-        "SELECT format('COMMENT ON ROLE %I IS %L', rolname, remark) \
+        "SELECT format('COMMENT ON ROLE %I IS %L', rolname, remark), rolname \
          FROM pg_roles r, shobj_description(r.oid, 'pg_authid') remark WHERE {is_new} AND remark IS NOT NULL"
     )
 }
 
 impl Import {
-    /// The roles that the target lacks, with their memberships and settings, and the properties of the database.
+    /// The roles that the target lacks, with their memberships, and the properties of the database.
     pub(super) async fn roles(&mut self) -> SqlResult<Roles> {
         let known = array(&self.target.column("SELECT rolname FROM pg_roles").await?);
         let is_new = format!("r.rolname <> ALL {known} AND r.rolname NOT LIKE 'pg\\_%'");
-        let (mut roles, stronger) = (Roles::default(), self.stronger_roles().await?);
+        let (mut roles, stronger) = (Roles::default(), array(&self.stronger_roles().await?));
         let name = self.target.value("SELECT quote_ident(current_database())").await?;
 
         // Each query answers a statement, a remark, or both.
@@ -57,12 +57,11 @@ impl Import {
         }
         roles.before.extend(self.source.column(&comments(&is_new)).await?);
         roles.before.extend(database::properties(&mut self.source, &name).await?);
-        roles.after.extend(self.source.column(&settings(&is_new, &literal(&name))).await?);
         Ok(roles)
     }
 
-    /// An array of the roles that exist on both sides, and here have attributes or memberships which they lack there.
-    async fn stronger_roles(&mut self) -> SqlResult<String> {
+    /// The roles that exist on both sides, and here have attributes or memberships which they lack there.
+    pub(super) async fn stronger_roles(&mut self) -> SqlResult<BTreeSet<String>> {
         let powers = POWERS
             .map(|(column, word)| format!("CASE WHEN g.rol{column} THEN ' {word}' END"))
             .join(", ");
@@ -81,16 +80,16 @@ impl Import {
         here.retain(|own| {
             !there.contains(own) && !there.contains(&[own[0].clone(), " SUPERUSER".to_owned()])
         });
-        Ok(array(here.iter().map(|[name, _]| name).collect::<BTreeSet<_>>()))
+        Ok(here.into_iter().map(|[name, _]| name).collect())
     }
 
-    async fn is_target_18(&mut self) -> SqlResult<bool> {
-        Ok(self.target.value("SHOW server_version_num").await?.starts_with("18"))
+    /// Since PostgreSQL 16, CREATEROLE reaches only the roles that its holder administers. Here that takes version 18.
+    pub(super) fn widens_createrole(&self) -> bool {
+        self.version >= 16 && self.target_version < 16
     }
 
     async fn creations(&mut self, is_new: &str) -> SqlResult<String> {
-        // Since PostgreSQL 16, CREATEROLE reaches only the roles that its holder administers. Here that takes version 18.
-        let would_widen = self.version >= 16 && !self.is_target_18().await?;
+        let would_widen = self.widens_createrole();
         let is_limited = format!("({would_widen} AND NOT rolsuper)");
         let flag = |(column, word): &(&str, &str)| {
             let unless = if *column == "createrole" { is_limited.as_str() } else { "false" };
@@ -99,8 +98,7 @@ impl Import {
         let flags = POWERS.iter().chain(&OTHERS).map(flag).collect::<Vec<_>>().join(", ");
 
         // Only superusers read passwords.
-        let reads_passwords =
-            self.source.value("SELECT has_table_privilege('pg_authid', 'SELECT')").await? == "t";
+        let reads_passwords = globals::reads_passwords(&mut self.source).await?;
         let (table, password) =
             if reads_passwords { ("pg_authid", "rolpassword") } else { ("pg_roles", "NULL::text") };
         Ok(format!(
@@ -153,14 +151,27 @@ fn definers(stronger: &str) -> String {
     )
 }
 
-/// A list is stored as it is written; any other value needs quotes.
-fn settings(is_new: &str, database: &str) -> String {
+/// The queries for roles and memberships as definitions: kind, role, name and statement. A statement is the same in each
+/// version, and has the password last.
+pub(super) fn listing(has_passwords: bool) -> String {
+    let flag = |(column, word): &(&str, &str)| {
+        format!("CASE WHEN rol{column} THEN '{word}' ELSE 'NO{word}' END")
+    };
+    let flags = POWERS.iter().chain(&OTHERS).map(flag).collect::<Vec<_>>().join(", ");
+    let (table, password) = match has_passwords {
+        true => ("pg_authid", "'PASSWORD ' || quote_nullable(rolpassword)"),
+        false => ("pg_roles", "NULL::text"),
+    };
+
+    let is_own = "r.rolname NOT LIKE 'pg\\_%'";
     format!(
-        "SELECT format('ALTER %s SET %I = %s', CASE WHEN setrole = 0 THEN 'DATABASE ' || {database} \
-                 ELSE 'ROLE ' || quote_ident(r.rolname) || CASE WHEN setdatabase = 0 THEN '' ELSE ' IN DATABASE ' || {database} END END, \
-               name, CASE WHEN name IN ('search_path', 'temp_tablespaces', 'session_preload_libraries', 'local_preload_libraries') AND value <> '\"\"' THEN value ELSE quote_literal(value) END) \
-             FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole, unnest(setconfig) item, \
-               LATERAL (SELECT split_part(item, '=', 1) AS name, substr(item, strpos(item, '=') + 1) AS value) parts \
-             WHERE setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database()) OR (setdatabase = 0 AND {is_new})"
+        "SELECT 'ROLE', rolname, rolname, concat_ws(' ', 'CREATE ROLE', quote_ident(rolname), {flags}, 'CONNECTION LIMIT', rolconnlimit, \
+           'VALID UNTIL', quote_literal(coalesce(rolvaliduntil, 'infinity')), {password}) FROM {table} r WHERE {is_own} ORDER BY oid; \
+         SELECT 'ROLE', rolname, rolname, statement FROM ({}) own (statement, rolname); \
+         SELECT DISTINCT 'MEMBERSHIP', r.rolname, format('of %s in %s', r.rolname, g.rolname), format('GRANT %I TO %I', g.rolname, r.rolname) || \
+           coalesce(' WITH ' || nullif(concat_ws(', ', CASE WHEN admin_option THEN 'ADMIN OPTION' END, \
+             'INHERIT ' || nullif(row_to_json(m) ->> 'inherit_option', r.rolinherit::text), 'SET ' || nullif(row_to_json(m) ->> 'set_option', 'true')), ''), '') \
+         FROM pg_auth_members m JOIN pg_roles g ON g.oid = roleid JOIN pg_roles r ON r.oid = member WHERE {is_own}",
+        comments(is_own)
     )
 }

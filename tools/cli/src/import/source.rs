@@ -2,10 +2,10 @@
 //!
 //! **No statement of the source's users fails because of them, and no slot stays that a later run cannot find.**
 
+use super::state::digest;
 use super::{Import, NAME, PREFIX, RELATIONS, connect};
 use crate::exit::{Failure, print_line};
 use crate::remote::{identifier, literal};
-use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use types::{SqlResult, sqlstate};
@@ -25,7 +25,7 @@ impl Import {
                 .await?,
         ];
         cluster.close().await;
-        let name = format!("{PREFIX}{}", const_hex::encode(&Sha256::digest(ends.join("\0"))[..8]));
+        let name = format!("{PREFIX}{}", digest(&ends.each_ref().map(String::as_str)));
 
         // The target may have been renamed.
         let user = format!(
@@ -57,15 +57,27 @@ impl Import {
 
     /// The condition that the updates and deletions of a table `c` can be published. If not, they would fail at the
     /// source, or come without a part of their key: PostgreSQL publishes stored generated columns since version 18, and
-    /// virtual ones never.
+    /// virtual ones never. As a subscriber it takes none, and finds a row without a key only if all its types have `=`.
     pub(super) fn has_identity(&self) -> String {
-        let unpublished = if self.version >= 18 { "'v'" } else { "'s'" };
+        let (not_in_key, not_in_row) = match (self.is_back, self.version >= 18) {
+            (false, true) => ("'v'", "attgenerated = 'v'"),
+            (false, false) => ("'s'", "attgenerated = 'v'"),
+            (true, true) => ("'s', 'v'", "attgenerated <> ''"),
+            (true, false) => ("'s', 'v'", "attgenerated = 'v'"),
+        };
+        let lacks_equality = match self.is_back {
+            true => {
+                "atttypid::regtype::text IN ('json', 'json[]', 'xml', 'point', 'polygon') AND c.oid NOT IN (SELECT indrelid FROM pg_index WHERE indisprimary)"
+            }
+            false => "false",
+        };
+
         let columns = "SELECT FROM pg_attribute WHERE attrelid = c.oid AND NOT attisdropped";
         format!(
-            "(relreplident = 'f' AND NOT EXISTS ({columns} AND attgenerated = 'v') OR EXISTS ( \
+            "(relreplident = 'f' AND NOT EXISTS ({columns} AND ({not_in_row} OR {lacks_equality})) OR EXISTS ( \
                SELECT FROM pg_index WHERE indrelid = c.oid AND indisvalid AND indimmediate \
                AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END \
-               AND NOT EXISTS ({columns} AND attnum = ANY (indkey) AND attgenerated = {unpublished})))"
+               AND NOT EXISTS ({columns} AND attnum = ANY (indkey) AND attgenerated IN ({not_in_key}))))"
         )
     }
 
@@ -99,8 +111,11 @@ impl Import {
         };
 
         let ([all, inserts], keyed, keyless) = (self.publications(), list("t"), list("f"));
-        let options =
-            if self.version >= 18 { "WITH (publish_generated_columns = stored)" } else { "" };
+        let options = if self.version >= 18 && !self.is_back {
+            "WITH (publish_generated_columns = stored)"
+        } else {
+            ""
+        };
         let create = format!(
             "CREATE PUBLICATION {all} {keyed} {options}; CREATE PUBLICATION {inserts} {keyless} WITH (publish = 'insert, truncate')"
         );
@@ -154,46 +169,5 @@ impl Import {
         }
         let publications = self.publications().join(", ");
         self.source.query(&format!("DROP PUBLICATION IF EXISTS {publications}")).await.map(drop)
-    }
-
-    /// Takes a table out of the subscription, empties it and adds it again. It may have got a replica identity.
-    pub(super) async fn recopy(&mut self, table: &str) -> Result<(), Failure> {
-        let query = format!(
-            "SELECT {NAME}, {} FROM {RELATIONS} AND relkind = 'r' AND relpersistence = 'p' AND c.oid = to_regclass({})",
-            self.has_identity(),
-            literal(table)
-        );
-        let Some([table, has_identity]) = self.source.rows(&query).await?.pop() else {
-            return Err(Failure::new(format!(
-                "the source has no table {table} with rows of its own; name it with its schema"
-            )));
-        };
-        self.target.query(&format!("SELECT FROM ONLY {table} LIMIT 0")).await?;
-
-        let publications = self.publications();
-        for publication in &publications {
-            match self
-                .source
-                .query(&format!("ALTER PUBLICATION {publication} DROP TABLE ONLY {table}"))
-                .await
-            {
-                Err(error) if error.code != sqlstate::UNDEFINED_OBJECT => return Err(error.into()),
-                _ => {}
-            }
-        }
-        let refresh = format!("ALTER SUBSCRIPTION {} REFRESH PUBLICATION", identifier(&self.name));
-        self.target.query(&refresh).await?;
-
-        // A table that others refer to cannot be truncated.
-        self.target.query("SET session_replication_role = replica").await?;
-        if self.target.query(&format!("TRUNCATE ONLY {table}")).await.is_err() {
-            self.target.query(&format!("DELETE FROM ONLY {table}")).await?;
-        }
-        let publication = &publications[usize::from(has_identity != "t")];
-        self.source
-            .query(&format!("ALTER PUBLICATION {publication} ADD TABLE ONLY {table}"))
-            .await?;
-        self.target.query(&refresh).await?;
-        Ok(())
     }
 }

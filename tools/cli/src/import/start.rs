@@ -1,9 +1,19 @@
 //! Tries the source's definitions here, and subscribes if nothing is in the way.
 
-use super::{Import, ImportArgs, NAME, PREFIX, RELATIONS, database, dump};
+use super::globals::DATABASE;
+use super::listing::{Definition, Listing, joined};
+use super::state::{Agreement, State};
+use super::{Import, ImportArgs, NAME, PREFIX, RELATIONS, database, dump, globals};
 use crate::exit::{Failure, print_line};
 use crate::remote::{identifier, literal};
 use types::SqlResult;
+
+/// The query for a note on passwords that only some rules let in.
+const MD5: &str = "SELECT format('%I has an MD5 password, which a scram-sha-256 rule refuses: set it again at the source with password_encryption = scram-sha-256', rolname) \
+    FROM pg_authid WHERE starts_with(rolpassword, 'md5') ORDER BY 1";
+
+/// Those of the subscription.
+const OPTIONS: &str = "run_as_owner = true";
 
 impl Import {
     pub(super) async fn start(
@@ -11,13 +21,16 @@ impl Import {
         args: &ImportArgs,
         is_new_database: bool,
     ) -> Result<(), Failure> {
+        (self.state, self.saved) = (State::default(), State::default());
         self.check_source().await?;
         if !args.check {
             self.clean_source().await?;
         }
         let first = self.target.value(&format!("SELECT {NAME} FROM {RELATIONS} LIMIT 1")).await?;
         if !first.is_empty() {
-            return Err(Failure::new(format!("the target database is not empty: it has {first}")));
+            return Err(Failure::new(format!(
+                "the target database is not empty: it has {first}; after a complete or an aborted import, drop it to begin again"
+            )));
         }
 
         let mut lacking = self.survey(is_new_database).await?;
@@ -37,7 +50,7 @@ impl Import {
         // This shows that the cluster may open a replication connection.
         let trial = format!(
             "SAVEPOINT reach; {}; ROLLBACK TO reach; RELEASE reach",
-            self.create_subscription()
+            self.create_subscription(&self.from, OPTIONS)
         );
         self.target.query(&trial).await?;
         if !args.schema_only {
@@ -55,8 +68,15 @@ impl Import {
     /// Prints what deserves attention, and returns what cannot be moved besides definitions.
     async fn survey(&mut self, is_new_database: bool) -> SqlResult<Vec<String>> {
         let query = notes(&self.has_identity(), &literal(&self.name));
-        let (mut notes, mut lacking) =
-            (self.source.column(&query).await?, self.source.column(&unreplicated()).await?);
+        let mut notes = self.source.column(&query).await?;
+        let mut lacking: Vec<_> =
+            self.unreplicated().await?.iter().map(|own| own.concat()).collect();
+        if globals::reads_passwords(&mut self.source).await? {
+            notes.extend(self.source.column(MD5).await?);
+        }
+        if let count @ 1.. = self.job_count().await? {
+            notes.push(format!("the jobs of pg_cron ({count}) move at the cut-over"));
+        }
 
         // Who has created the database has chosen its locale.
         let (there, here) =
@@ -71,10 +91,13 @@ impl Import {
 
     /// Begins the transaction of the definitions, and returns those that cannot be moved.
     async fn define_all(&mut self) -> Result<Vec<String>, Failure> {
+        // What changes after it has been listed is found by the first round.
+        let (globals, present) = (self.source_globals().await?, self.target_globals().await?);
         let roles = self.roles().await?;
-        let schema = dump::schema(&self.from).await?.into_iter();
-        let (deferred, mut schema): (Vec<String>, Vec<String>) =
-            schema.partition(|statement| dump::is_deferred(statement));
+        let dump::Dump { statements: mut schema, definitions } =
+            dump::schema(&self.pg_dump, &self.from).await?;
+        let listing = joined(globals, definitions);
+        let settings = self.settings(&listing, &present.into_iter().collect());
         self.keep_enum_hashes(&mut schema).await?;
 
         let mut lacking = roles.unsupported;
@@ -82,14 +105,36 @@ impl Import {
         self.set_version().await?;
         self.install_extensions().await?;
         self.keep_extension_versions(&mut schema).await?;
-        lacking.extend(self.define(&[roles.before, schema, roles.after].concat(), false).await?);
+        lacking.extend(self.define(&[roles.before, schema, roles.after, settings].concat()).await?);
         lacking.extend(self.missing_extension_tables().await?);
-        self.pin_search_paths(true).await?;
+        self.pin_search_paths().await?;
 
+        // A deferred definition that works is left as a change for the cut-over to make.
         self.target.query("RELEASE trial; SAVEPOINT later; SAVEPOINT trial").await?;
-        lacking.extend(self.define(&deferred, false).await?);
+        for own in &listing.all {
+            let refusals =
+                if own.is_deferred { self.define(&own.statements).await? } else { Vec::new() };
+            if !own.is_deferred || !refusals.is_empty() {
+                let agreement = Agreement::Apart(Definition::digest(Some(own)), String::new());
+                self.state.agreed.insert(own.key(), agreement);
+            }
+            lacking.extend(refusals);
+        }
+        self.state.is_fresh = true;
         self.target.query("ROLLBACK TO later; RELEASE later").await?;
         Ok(lacking)
+    }
+
+    /// The statements for the settings that differ, but not for those of roles that exist here.
+    fn settings(&self, there: &Listing, here: &Listing) -> Vec<String> {
+        let is_wanted = |own: &&Definition| match own.kind.as_str() {
+            "SETTING" => here.get(&own.key()).is_none_or(|has| has.statements != own.statements),
+            "ROLE SETTING" => !here.has_role(&own.scope),
+            _ => false,
+        };
+        let name = identifier(self.to.get("dbname").unwrap_or_default());
+        let statements = there.all.iter().filter(is_wanted).flat_map(|own| &own.statements);
+        statements.map(|statement| statement.replace(DATABASE, &name)).collect()
     }
 
     async fn set_version(&mut self) -> SqlResult<()> {
@@ -103,20 +148,12 @@ impl Import {
             .map(drop)
     }
 
-    fn create_subscription(&self) -> String {
-        let (connection, publications) =
-            (literal(&self.from.to_string()), self.publications().join(", "));
-        format!(
-            "CREATE SUBSCRIPTION {} CONNECTION {connection} PUBLICATION {publications} WITH (create_slot = false, run_as_owner = true)",
-            self.name
-        )
-    }
-
     /// Ends the transaction of the definitions.
     async fn subscribe(&mut self) -> Result<(), Failure> {
-        let statement = self.create_subscription();
+        let statement = self.create_subscription(&self.from, OPTIONS);
         let created = async {
             self.publish().await?;
+            self.save().await?;
             self.target.query(&statement).await?;
             self.create_slot().await
         };
@@ -133,14 +170,6 @@ impl Import {
     }
 }
 
-/// The query for data that logical replication does not carry.
-fn unreplicated() -> String {
-    format!(
-        "SELECT 'the rows of the unlogged table ' || {NAME} FROM {RELATIONS} AND relkind = 'r' AND relpersistence = 'u' \
-         UNION ALL SELECT 'large objects: ' || count(*) FROM pg_largeobject_metadata HAVING count(*) > 0"
-    )
-}
-
 /// The query for what can be moved, but deserves attention.
 fn notes(has_identity: &str, name: &str) -> String {
     format!(
@@ -151,6 +180,9 @@ fn notes(has_identity: &str, name: &str) -> String {
            AND coalesce(row_to_json(d) ->> 'datlocprovider', 'c') = 'c' \
          UNION ALL SELECT format('slot %s of another import is not being read, and keeps the source''s log', slot_name) FROM pg_replication_slots \
          WHERE starts_with(slot_name, '{PREFIX}') AND NOT starts_with(slot_name, {name}) AND NOT active \
+         UNION ALL SELECT format('publication %I is created here at the cut-over', pubname) FROM pg_publication WHERE NOT starts_with(pubname, '{PREFIX}') \
+         UNION ALL SELECT format('slot %s stays at the source: make one here for its consumer before the writers start', slot_name) FROM pg_replication_slots \
+         WHERE database = current_database() AND NOT temporary AND NOT starts_with(slot_name, '{PREFIX}') \
          UNION ALL SELECT 'passwords are not copied, because the user is no superuser' WHERE NOT has_table_privilege('pg_authid', 'SELECT')"
     )
 }
