@@ -139,9 +139,11 @@ def alterations(plan: Plan) -> list[Unit]:
 
 
 def torture(plan: Plan) -> list[Unit]:
-    """A single run has a lasting fault only with `ARGS=--lasting`."""
-    lasting = [] if plan.given("SEED", "TIME") else list(plan.fault_runs("--lasting", 60, sample=1, whole=15))
-    return [*plan.fault_runs("", 150, sample=2, whole=12), *lasting]
+    """A single run has other than overlapping faults only with `ARGS=--lasting` or `ARGS=--lone-kills`."""
+    lasting = plan.fault_runs("--lasting", 60, sample=1, whole=15)
+    lone_kills = plan.fault_runs("--lone-kills --gap 3", 150, sample=1, whole=4)
+    others = [] if plan.given("SEED", "TIME") else [*lasting, *lone_kills]
+    return [*plan.fault_runs("", 150, sample=2, whole=12), *others]
 
 
 def replica_reads(plan: Plan) -> list[Unit]:

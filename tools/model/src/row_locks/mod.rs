@@ -1,6 +1,5 @@
 //! An exhaustive model of exact row locks: **a transaction commits only if it has held its lock without a gap, whether or
-//! not it writes.** This is a design. The server has no forfeits, and judges a lost lock by the traces of those who have
-//! passed it (`docs/design/transactions.md#lost-locks`).
+//! not it writes** (`docs/design/transactions.md#lost-locks`).
 //!
 //! Locks live in a leader's memory, and a new leader reclaims them from the coordinators. But a coordinator does not know
 //! whether it still has its lock:
@@ -17,6 +16,10 @@
 //! The model has one key and up to two transactions, on different nodes. Any step may pause for ever, which also stands for
 //! the crash of a node, and a copy of any request may arrive at any later time. Raft's log is taken as given, and so are
 //! leader leases. All locks are exclusive, and commits have one phase.
+//!
+//! The server differs in three rules. A commit without writes asks the table first, and the forfeit only when it is repeated.
+//! A committer whose lock has passed on is no holder any more, and forfeits if its command is refused. And the since of an
+//! idle range may be old, so a merge and a crash within one transaction may fail it needlessly.
 
 mod bugs;
 mod coordinator;
