@@ -129,7 +129,7 @@ async fn the_oldest_snapshot_is_found_by_its_age() {
     // A cursor keeps its snapshot over later statements.
     run(&old, "COMMIT; BEGIN; DECLARE c CURSOR FOR TABLE t").await;
     let aged =
-        "SELECT age(backend_xmin) > 16000 FROM pg_stat_activity WHERE application_name = 'old'";
+        "SELECT age(backend_xmin) > 1000 FROM pg_stat_activity WHERE application_name = 'old'";
     eventually("the cursor ages", async || {
         run(&old, "SELECT count(*) FROM t").await;
         value(&watcher, aged).await == "t"

@@ -1,15 +1,15 @@
 //! `age(xid)`, by which monitors find the oldest snapshot: `ORDER BY age(backend_xmin) DESC`.
 //!
-//! A subtraction cannot answer it. Transaction ids advance with time, so the 32 bits of an `xid` wrap within days, and
-//! the oldest snapshot would look the youngest. And most values of the type are no times at all, such as `xmin` and
-//! `datfrozenxid`: tools rely on their age being 0. So a session remembers for which moments the ids stand that views have
-//! shown to it.
+//! A subtraction cannot answer it. A snapshot is a timestamp, and most transactions never draw an id. And most values of the
+//! type have no order at all, such as `xmin` and `datfrozenxid`: tools rely on their age being 0. So a session remembers
+//! for which moments the values stand that views have shown to it. An age counts milliseconds, so the thresholds that people
+//! have chosen mean what they would at a thousand transactions a second.
 
 use crate::state::engine::Engine;
 use crate::state::session_state::{EPOCH_MICROS, SessionState};
 use base::Timestamp;
 use rustc_hash::FxHashMap;
-use types::{Datum, Snapshot};
+use types::Datum;
 
 /// A session remembers at least so many ids, and at most twice as many.
 const IDS_MIN: usize = 16_384;
@@ -37,15 +37,15 @@ impl SessionState {
 
     /// The `xid` of a snapshot.
     pub fn show_snapshot(&self, at: Timestamp) -> Datum {
-        self.show_xid(Snapshot::id_of(at.0) as u32, at)
+        self.show_xid(at.millis() as u32, at)
     }
 
-    /// By how much transaction ids have advanced since then.
+    /// The milliseconds since then.
     pub fn age(&self, xid: u32) -> i32 {
         let shown = self.shown_ids.lock();
         let Some(since) = shown.recent.get(&xid).or(shown.earlier.get(&xid)) else { return 0 };
         let now = shown.newest.max(self.engine.client().horizon());
-        ((now.0 - since.0) / Timestamp::TICK).try_into().unwrap_or(i32::MAX)
+        (now.millis() - since.millis()).try_into().unwrap_or(i32::MAX)
     }
 }
 
