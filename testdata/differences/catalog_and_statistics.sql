@@ -2,7 +2,7 @@
 -- Class: internal
 -- Not shown: it needs several nodes.
 
--- | table locks in `pg_locks` | every relation that a transaction uses | tables and views; not indexes and relations of the catalog |
+-- | table locks in `pg_locks` | every relation that a transaction uses | tables and views; not indexes and relations of the catalog, except `pg_locks` for its reader |
 -- Class: internal
 CREATE TABLE t (id int PRIMARY KEY); CREATE VIEW written AS TABLE t; CREATE VIEW only_read AS TABLE t;
 BEGIN; INSERT INTO written VALUES (1); SELECT FROM only_read;

@@ -67,7 +67,7 @@ SELECT 'nobody=r/postgres'::aclitem;
 --   PostgreSQL: ERROR:  42704
 --   ShardDB:    nobody=r/postgres
 
--- | files and logs of the server: COPY with a file or PROGRAM, `pg_read_file`, `pg_ls_dir`, `pg_ls_waldir`, `pg_log_backend_memory_contexts` | for superusers | are refused (0A000, COPY with 42501): a table is on several nodes. psql's `\copy` works |
+-- | files and logs of the server: COPY with a file or PROGRAM, `pg_read_file`, `pg_ls_dir`, `pg_ls_logdir`, `pg_log_backend_memory_contexts` | for superusers | are refused (0A000, COPY with 42501): a table is on several nodes. psql's `\copy` works |
 -- Class: stricter
 SELECT pg_read_file('PG_VERSION', 0, 2);
 --   PostgreSQL: 15
