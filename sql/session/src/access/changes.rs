@@ -23,7 +23,7 @@ impl<'a> ChangeAccess<'a> {
     pub(crate) fn new(view: &'a StatementContext, caller: Oid) -> SqlResult<ChangeAccess<'a>> {
         let session = view.shared.guc.lock().outer_role();
         let mut roles = Vec::new();
-        for role in BTreeSet::from([session, view.role, caller]) {
+        for role in BTreeSet::from([session, view.role, view.lent.unwrap_or(caller), caller]) {
             let acting = view.acting(role);
             if !acting.is_superuser {
                 let past = HistoryAccess::new(view.catalog.clone(), view.shared.database, role);

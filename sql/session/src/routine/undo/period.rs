@@ -5,7 +5,7 @@ use base::Timestamp;
 use base::oracle_time::{ClockSample, snapshot_at, wall_at};
 use executor::ExecResult;
 use replication::EPOCH_MICROS;
-use txn::{Isolation, Txn, TxnClient};
+use txn::{Isolation, Txn};
 use types::{Datum, SqlError, sqlstate};
 
 /// Collection may pass a timestamp before it has heard that this is being read. So the oldest history is left out: a hundredth of
@@ -61,7 +61,7 @@ impl Period {
             Datum::Timestamptz(time) => kept.snapshot(*time).min(kept.drawn),
             _ => kept.drawn,
         };
-        Ok(kept.period(client, after, upto))
+        Ok(kept.period(view, after, upto))
     }
 
     /// The one commit with an id.
@@ -74,7 +74,7 @@ impl Period {
             let message = format!("commit {id} does not exist, or its history is no longer kept");
             return Err(forgotten(message).into());
         }
-        Ok(kept.period(client, commit.prev(), commit))
+        Ok(kept.period(view, commit.prev(), commit))
     }
 
     /// The first time at which `sharddb.read_at` shows a commit.
@@ -85,7 +85,7 @@ impl Period {
 }
 
 impl Kept {
-    async fn now(client: &TxnClient, database: u32) -> ExecResult<Kept> {
+    async fn now(view: &StatementContext, database: u32) -> ExecResult<Kept> {
         let drawn = client.now().await?;
         let samples = client.clock_samples().await?;
         let oldest = client.safe_points().await?.of(Some(database));
@@ -104,13 +104,14 @@ impl Kept {
         })
     }
 
-    fn period(self, client: &TxnClient, after: Timestamp, upto: Timestamp) -> Period {
-        Period { after, upto, samples: self.samples, _keeper: reader_at(client, after) }
+    fn period(self, view: &StatementContext, after: Timestamp, upto: Timestamp) -> Period {
+        Period { after, upto, samples: self.samples, _keeper: reader_at(view, after) }
     }
 }
 
-pub(super) fn reader_at(client: &TxnClient, at: Timestamp) -> Txn {
-    let mut txn = client.begin(Isolation::RepeatableRead, true);
+pub(super) fn reader_at(view: &StatementContext, at: Timestamp) -> Txn {
+    let mut txn = view.shared.engine.client().begin(Isolation::RepeatableRead, true);
+    txn.set_database(view.shared.database);
     txn.set_snapshot(at);
     txn
 }

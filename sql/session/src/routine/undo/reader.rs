@@ -60,8 +60,8 @@ impl<'a> Window<'a> {
         upto: Timestamp,
     ) -> ExecResult<Window<'a>> {
         let engine = &view.shared.engine;
-        let first = engine.catalog().as_of(after).await;
-        let first = Arc::new(first.map_err(|error| from_catalog(error, &view.catalog))?);
+        let first = engine.catalog().known_as_of(after).await;
+        let first = first.map_err(|error| from_catalog(error, &view.catalog))?;
         let read = Catalogs::read(engine.client(), first, after, upto).await;
         let (catalogs, upto) = read.map_err(from_job)?;
         Ok(Window { view, catalogs, after, upto })
@@ -98,7 +98,7 @@ impl<'a> Window<'a> {
         at: Timestamp,
     ) -> ExecResult<Vec<Datum>> {
         match has_references(row) {
-            true => Box::pin(values(reader, key, row, &mut reader_at(self.client(), at))).await,
+            true => Box::pin(values(reader, key, row, &mut reader_at(self.view, at))).await,
             false => Ok(reader.read(row)?),
         }
     }
@@ -191,16 +191,16 @@ impl<'a> ChangeReader<'a> {
 
     /// Reads one page.
     async fn scan(&mut self, scan: StorageScan) -> ExecResult<()> {
-        let (client, ts) = (self.window.client(), scan.commit);
+        let (view, ts) = (self.window.view, scan.commit);
         let (own, other) = if scan.is_new { (ts, ts.prev()) } else { (ts.prev(), ts) };
-        let page = reader_at(client, own).scan(TxnScan::forward(scan.rest.clone())).await?;
+        let page = reader_at(view, own).scan(TxnScan::forward(scan.rest.clone())).await?;
 
         let mut counterparts = vec![None; page.rows.len()];
         if let Some(storage) = scan.other.filter(|_| !page.rows.is_empty()) {
             let prefix = index_prefix(storage, PRIMARY_INDEX);
             let there = |key: &Key| Key::from([&prefix[..], &key[INDEX_PREFIX_LEN..]].concat());
             let keys: Vec<Key> = page.rows.iter().map(|(key, _)| there(key)).collect();
-            let found = reader_at(client, other).get(&keys).await?;
+            let found = reader_at(view, other).get(&keys).await?;
             counterparts =
                 keys.into_iter().zip(found).map(|(key, row)| Some((key, row?))).collect();
         }

@@ -167,6 +167,7 @@ async fn plan_writes(
     tx: &mut Transaction,
 ) -> SqlResult<Arc<Plan>> {
     let planned = copy::whole_row_plan(view, table)?;
+    planned.check_state()?;
     pins::prepare_write(&view.shared, tx, &planned).await?;
     pins::pin_referencing(view, tx, table).await?;
     Ok(planned.plan.clone())
@@ -397,7 +398,7 @@ impl Reversal<'_> {
         let view = self.view;
         let now = view.catalog.sequence(after.oid).filter(|now| now.storage_id == after.storage_id);
         let key = [layout::sequence_key(before)];
-        let stored = reader_at(self.window.client(), self.window.after).get(&key).await?;
+        let stored = reader_at(view, self.window.after).get(&key).await?;
         let Some((now, stored)) = now.zip(stored.into_iter().flatten().next()) else {
             return Ok(());
         };
