@@ -1,5 +1,7 @@
 //! `sharddb import` ends, leaves its source as it was, and widens no right.
 
+mod moves;
+
 use crate::backup::{dump, in_database};
 use crate::common::{
     Cluster, connect_to, eventually, fails, one_line, rows, sharddb, succeeds, value,

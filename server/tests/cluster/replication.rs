@@ -58,14 +58,8 @@ async fn pgbench_goes_through_three_nodes_and_back() {
         .expect("runs");
 
     // The subscriptions both begin on the node that is killed.
-    let mut import = sharddb()
-        .args(["import", "--from", &first.url(), "--url", &cluster.url(1)])
-        .stdout(Stdio::null())
-        .spawn()
-        .expect("runs");
+    succeeds(&["import", "--from", &first.url(), "--url", &cluster.url(1), "--prepare"]);
     let client = cluster.client(0).await;
-    are_copied(&client).await;
-    import.kill().and_then(|()| import.wait()).expect("ends");
     run(&client, "CREATE PUBLICATION back FOR ALL TABLES").await;
     let nodes = format!(
         "host=127.0.0.1,127.0.0.1 port={},{} user=postgres dbname=postgres",
@@ -134,18 +128,9 @@ async fn an_import_names_what_is_lacking_and_then_moves_the_rest() {
     assert_eq!(rows(&client, "SELECT datname FROM pg_database WHERE datname = 'shop' UNION SELECT rolname FROM pg_roles WHERE rolname = 'clerk'").await.len(), 0);
 
     run(&source, "DROP EXTENSION file_fdw; SELECT lo_unlink(1)").await;
-    let mut import = sharddb()
-        .args(["import", "--from", &from, "--url", &to])
-        .stdout(Stdio::null())
-        .spawn()
-        .expect("runs");
-    eventually("the database", async || {
-        value(&client, "SELECT count(*) FROM pg_subscription").await == "1"
-    })
-    .await;
+    let said = succeeds(&["import", "--from", &from, "--url", &to, "--prepare"]);
+    assert!(said.contains("all rows of shop.log will be compared"), "{said}");
     let target = connect_to(&in_database(&cluster.url(0), "shop")).await.expect("connects");
-    are_copied(&target).await;
-    import.kill().and_then(|()| import.wait()).expect("ends");
 
     // The table has no key, so this is not followed.
     run(&source, "UPDATE shop.log SET said = 'x' WHERE said = 'User 1'").await;
@@ -154,8 +139,7 @@ async fn an_import_names_what_is_lacking_and_then_moves_the_rest() {
             .1
             .contains("1 of 4 tables differ")
     );
-    run(&target, "UPDATE shop.log SET said = 'x' WHERE said = 'User 1'").await;
-    succeeds(&["import", "--from", &from, "--url", &to, "--cut-over"]);
+    succeeds(&["import", "--from", &from, "--url", &to, "--cut-over", "--recopy", "shop.log"]);
 
     assert_eq!(dump(&in_database(&cluster.url(0), "shop")), dump(&from));
     let roles = "SELECT a.rolpassword, r.rolconfig, pg_has_role(oid, 'readers', 'member') FROM pg_authid a JOIN pg_roles r USING (oid) WHERE r.rolname = 'clerk'";

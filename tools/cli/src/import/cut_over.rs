@@ -109,7 +109,7 @@ impl Import {
 
     async fn check_no_open_writes(&mut self) -> Result<(), Failure> {
         let open = "SELECT 'process ' || pid FROM pg_stat_activity \
-              WHERE datname = current_database() AND backend_xid IS NOT NULL AND usesysid IS NOT NULL AND pid <> pg_backend_pid() \
+              WHERE datname = current_database() AND backend_xid IS NOT NULL AND usesysid IS NOT NULL AND application_name <> 'sharddb import' \
             UNION ALL SELECT 'prepared ' || quote_literal(gid) FROM pg_prepared_xacts WHERE database = current_database()";
         match &self.source.column(open).await?[..] {
             [] => Ok(()),
