@@ -52,12 +52,12 @@ DO $$ DECLARE c CURSOR FOR SELECT a FROM t GROUP BY a; BEGIN FOR r IN c LOOP DEL
 --   PostgreSQL: ERROR:  24000
 --   ShardDB:    ERROR:  34000
 
--- | `txid_current()` | a number that counts up by one | a number that grows with time, by one every 64 µs. A cluster gives out about 8,000 a second |
+-- | `txid_current()` | a number that counts up by one | an even number above 2^62 that counts up. It skips some at a restart, and many at a restore or promotion |
 -- Class: internal
 SELECT txid_current() > 2 ^ 62;
 --   PostgreSQL: f
 --   ShardDB:    t
 
--- | `txid_status()` | tells what became of a transaction until it is old | tells it for the node's last 10,000 transactions that have asked for their numbers since it started; for others it is refused (0A000) |
--- Class: stricter
--- Not shown: it needs several nodes.
+-- | `txid_status()` | tells what became of a transaction until it is old | a transaction is old after 16 million further ids, or after a restore or promotion. One that never asked for its id is old as soon as it has ended, except on its own node |
+-- Class: internal
+-- Not shown: it needs millions of transactions, or several nodes.
