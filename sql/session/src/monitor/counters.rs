@@ -38,12 +38,15 @@ pub enum Counter {
     /// When the last transaction with a scan began, in microseconds since 2000. Not added up either.
     LastScan,
     AutoAnalyses,
-    /// Milliseconds since 1970, as are all that follow. None of them is added up.
+    /// Milliseconds since 1970, as are the next two. None of them is added up.
     LastAutoAnalysis,
     /// Of a database, when any of its counters were last reset.
     LastReset,
     /// The last reset of the object that this node has taken part in. Of [`NODE`], when it began to count.
     Epoch,
+    /// Those of [`Counter::Inserted`] and [`Counter::Deleted`] whose transaction has rolled back.
+    UndoneInserts,
+    UndoneDeletes,
 }
 
 /// Stands for the node itself in place of an object.
@@ -135,7 +138,10 @@ impl SessionState {
                 self.engine.changed_rows().note_committed(own.uncommitted.drain());
             }
             Counter::Rollbacks => {
-                own.uncommitted.clear();
+                for (table, rows) in std::mem::take(&mut own.uncommitted) {
+                    own.add((table, Counter::UndoneInserts as u8, rows.inserted));
+                    own.add((table, Counter::UndoneDeletes as u8, rows.deleted));
+                }
                 self.engine.changed_rows().note_committed(std::mem::take(&mut own.analyzed));
             }
             _ => {}
@@ -182,7 +188,7 @@ impl SessionState {
             }
 
             TableUse::Written { table, inserted, updated, deleted } => {
-                let rows = RowCounts { changed: inserted + updated + deleted, inserted };
+                let rows = RowCounts { changed: inserted + updated + deleted, inserted, deleted };
                 self.info.counters.lock().uncommitted.entry(table).or_default().add(rows);
                 for object in [table, self.database] {
                     self.count(&[

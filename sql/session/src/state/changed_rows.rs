@@ -53,14 +53,16 @@ pub(crate) struct ChangedRows {
 pub(crate) struct RowCounts {
     /// Rows that were inserted, updated or deleted.
     pub changed: u64,
-    /// The inserted ones among them.
+    /// The inserted ones among them, and the deleted ones.
     pub inserted: u64,
+    pub deleted: u64,
 }
 
 impl RowCounts {
     pub(crate) fn add(&mut self, other: RowCounts) {
         self.changed += other.changed;
         self.inserted += other.inserted;
+        self.deleted += other.deleted;
     }
 }
 
@@ -349,11 +351,11 @@ mod tests {
 
     impl ChangedRows {
         fn note_changed(&self, table: Oid, changed: u64) {
-            self.add(table, RowCounts { changed, inserted: 0 });
+            self.add(table, RowCounts { changed, ..RowCounts::default() });
         }
 
         fn note_inserted(&self, table: Oid, inserted: u64) {
-            self.add(table, RowCounts { changed: inserted, inserted });
+            self.add(table, RowCounts { changed: inserted, inserted, deleted: 0 });
         }
     }
 

@@ -66,10 +66,12 @@ fn sum_unless((table, counters): &Row, summed: &[Counter], others: &[Counter]) -
     if sum(others) > 0 { Datum::Null } else { counted(table, sum(summed)) }
 }
 
-/// Until ANALYZE has counted the rows, the writes are the best estimate.
+/// Until ANALYZE has counted the rows, the writes that were not rolled back are the best estimate.
 fn live_rows((table, counters): &Row, view: &StatementContext) -> Datum {
-    let [inserted, deleted] =
-        [Counter::Inserted, Counter::Deleted].map(|counter| counters.get(table.oid, counter));
+    let kept =
+        |all, undone| counters.get(table.oid, all).saturating_sub(counters.get(table.oid, undone));
+    let inserted = kept(Counter::Inserted, Counter::UndoneInserts);
+    let deleted = kept(Counter::Deleted, Counter::UndoneDeletes);
     counted(table, view.counted_rows(table.oid).unwrap_or(inserted.saturating_sub(deleted)))
 }
 
