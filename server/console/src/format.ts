@@ -1,8 +1,10 @@
 const SHORT = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
 const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
+const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 
+/** A whole number is either exact, or has a unit that shows it to be rounded. */
 export function count(value: number | null): string {
-  return value === null ? "–" : (value < 10_000 ? SHORT : COMPACT).format(value);
+  return value === null ? "–" : (value < 1_000 ? SHORT : value < 10_000 ? WHOLE : COMPACT).format(value);
 }
 
 export function percent(share: number | null): string {

@@ -2,6 +2,7 @@ import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import "uplot/dist/uPlot.min.css";
 import { type Login, Unauthorized, logIn, logOut, savedLogin } from "./api";
+import { EditorRunContext, useEditorRun } from "./editor_run";
 import { Failure } from "./live";
 import { Cron } from "./pages/cron";
 import { Data } from "./pages/data";
@@ -14,7 +15,7 @@ import { Regions } from "./pages/regions";
 import { Sessions } from "./pages/sessions";
 import { Sql } from "./pages/sql";
 import { Statements } from "./pages/statements";
-import { NodeName } from "./parts";
+import { Badge, NodeName } from "./parts";
 import { Peers, useOwnView } from "./peers";
 import { finishSignOn, isBackFromProvider } from "./sso";
 import "./style.css";
@@ -43,6 +44,11 @@ function Console({ login, leave }: { login: Login; leave: () => void }): JSX.Ele
     return () => removeEventListener("hashchange", follow);
   }, []);
 
+  const editorRun = useEditorRun();
+  const askAndLeave = (): void => {
+    if (!editorRun.running || confirm("A statement is still running. Cancel it and log out?")) leave();
+  };
+
   const [title, Page] = Object.entries(PAGES).find(([title]) => link(title) === hash) ?? ["Overview", Overview];
   document.title = `${title} · ShardDB`;
   return (
@@ -54,7 +60,7 @@ function Console({ login, leave }: { login: Login; leave: () => void }): JSX.Ele
         </div>
         {Object.keys(PAGES).map((own) => (
           <a href={link(own)} aria-current={own === title ? "page" : undefined}>
-            {own}
+            {own} {own === "SQL" && editorRun.running && <Badge tone="good">running</Badge>}
           </a>
         ))}
         <footer>
@@ -64,14 +70,16 @@ function Console({ login, leave }: { login: Login; leave: () => void }): JSX.Ele
           <button class="plain" onClick={switchTheme}>
             Light or dark
           </button>
-          <button class="plain" onClick={leave}>
+          <button class="plain" onClick={askAndLeave}>
             Log out
           </button>
         </footer>
       </nav>
       <main>
         <h1>{title}</h1>
-        <Page />
+        <EditorRunContext.Provider value={editorRun}>
+          <Page />
+        </EditorRunContext.Provider>
       </main>
     </div>
   );

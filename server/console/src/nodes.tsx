@@ -74,10 +74,12 @@ function Details({ node, process }: { node: Node; process?: Process }): JSX.Elem
 
 export function Nodes({
   nodes,
+  isStale,
   open,
   setOpen,
 }: {
   nodes: Node[];
+  isStale: boolean;
   open?: number;
   setOpen: (node?: number) => void;
 }): JSX.Element {
@@ -98,13 +100,16 @@ export function Nodes({
     },
     {
       title: "State",
-      cell: (node) => (
-        <>
-          {state(node)} {node.leads_meta && <Badge tone="quiet">leads meta</Badge>}
-        </>
-      ),
+      cell: (node) =>
+        isStale ? (
+          <Badge tone="quiet">not known</Badge>
+        ) : (
+          <>
+            {state(node)} {node.leads_meta && <Badge tone="quiet">leads meta</Badge>}
+          </>
+        ),
     },
-    { title: "May stop", cell: ({ may_stop }) => (may_stop === null ? "–" : may_stop ? "yes" : "no") },
+    { title: "May stop", cell: ({ may_stop }) => (may_stop === null || isStale ? "–" : may_stop ? "yes" : "no") },
     { title: "Address", wide: true, cell: (node) => <code>{node.sql_address || node.rpc_address}</code> },
     ...(nodes.some((node) => node.zone) ? [zone] : []),
     { title: "Version", cell: (node) => process(node)?.version.split(" ")[0] ?? "–" },

@@ -248,6 +248,45 @@ test("a running query is cancelled", async () => {
   await eventually("its end", () => running() === "0");
 });
 
+test("a statement goes on while other pages are open", async () => {
+  const holder = session(1, "BEGIN; LOCK accounts IN SHARE MODE; SELECT 'locked';");
+  await eventually("the lock", () => holder.said);
+  await type("UPDATE accounts SET balance = 100 WHERE id <= 7");
+  await open("Sessions");
+  await see("UPDATE accounts SET balance = 100 WHERE id <= 7");
+  holder.stdin.end("COMMIT;");
+  await open("SQL");
+  await page.locator(".note").getByText("UPDATE 7").waitFor();
+});
+
+test("what an error has rolled back is marked", async () => {
+  await type("BEGIN; DELETE FROM accounts WHERE false; COMMIT; UPDATE accounts SET balance = 0; SELECT 1 / 0");
+  await see("division by zero");
+  assert.deepEqual(await page.locator(".note").allTextContents(), [
+    "BEGIN",
+    "DELETE 0",
+    "COMMIT",
+    "The following was rolled back because of the error:",
+    "UPDATE 1000",
+  ]);
+});
+
+test("a table shows an invalid index, and counts only rows that were committed", async () => {
+  sql(
+    0,
+    "CREATE TABLE twins (a int) WITH (autovacuum_enabled = off); INSERT INTO twins SELECT 1 FROM generate_series(1, 1234)",
+  );
+  sql(0, "BEGIN; DELETE FROM twins; INSERT INTO twins SELECT generate_series(1, 5000); ROLLBACK");
+  assert.throws(() => sql(0, "CREATE UNIQUE INDEX CONCURRENTLY ON twins (a)"), /could not create unique index/);
+
+  await openTable("public.twins", "Indexes");
+  await rowWith("twins_a_idx").getByText("invalid", { exact: true }).waitFor();
+  await rowWith("invalid index").getByRole("cell").nth(2).getByText("1,234").waitFor();
+  await press("DDL");
+  await see("-- INVALID: CREATE UNIQUE INDEX twins_a_idx");
+  sql(0, "DROP TABLE twins");
+});
+
 test("a statement of another node has its plan", async () => {
   const body = { sql: "SELECT balance FROM accounts WHERE id = $1", params: ["7"], typed: true };
   assert.equal((await post("query", { origin: `http://${address(2)}` }, body, 2)).body.error, null);
@@ -287,6 +326,10 @@ test("regions are shown with their round trips, and what the ranges survive", as
   await rowWith(/^pg_default.*a region\d+$/).waitFor();
   await rowWith(/^node \dsouth.*\d.*s/).waitFor();
   await shoot("regions");
+
+  sql(0, "CREATE TABLESPACE far LOCATION '' WITH (regions = 'east,west,south')");
+  await rowWith(/^fareast, west, south/).waitFor();
+  sql(0, "DROP TABLESPACE far");
 });
 
 test("the range under load is the hottest", async () => {
@@ -310,6 +353,21 @@ test("the spans of many tables come in pages", async () => {
   await see("postgres.paged_l");
   assert.equal(await page.locator(".strip").count(), 2);
   sql(1, `DROP TABLE ${names.join()}`);
+});
+
+test("tables that share a span have their own sizes", async () => {
+  sql(1, "CREATE TABLE shared_first (id int PRIMARY KEY); SELECT sharddb.split_table('shared_first', 1)");
+  sql(1, "CREATE TABLE shared_second AS SELECT md5(g::text) FROM generate_series(1, 20000) g");
+
+  await open("Ranges");
+  await page.getByLabel("Find a table").fill("shared_");
+  await card("postgres.shared_second")
+    .getByText(/^ ?1 range · [\d.,]+ [kM]B/)
+    .waitFor();
+  await card("postgres.shared_first")
+    .getByText(/ranges? · \d\d? kB/)
+    .waitFor();
+  sql(1, "DROP TABLE shared_first, shared_second");
 });
 
 test("statements have percentiles, failures and retries", async () => {
@@ -508,6 +566,11 @@ test("a failed cron run is shown with its error", async () => {
   await card("The latest failed runs").getByText("division by zero").first().waitFor();
   await card("Jobs of pg_cron").getByText("1 divide").waitFor();
   await shoot("cron");
+
+  await open("Jobs");
+  const job = page.getByRole("row").filter({ has: page.getByRole("cell", { name: "cron", exact: true }) });
+  await job.getByRole("button", { name: "Pause" }).waitFor();
+  assert.equal(await job.getByRole("button", { name: "Cancel" }).count(), 0);
   sql(1, "DROP EXTENSION pg_cron");
 });
 
@@ -572,6 +635,9 @@ test("a killed node is shown with its history, and so is its repair", async () =
   await see(`Node ${id} is down. No node can be lost now`);
   await page.getByRole("cell", { name: "no", exact: true }).nth(1).waitFor();
   await shoot("down");
+  await open("Regions");
+  await see("All nodes are down in south. No further region can be lost");
+  await open("Overview");
   start(3);
   await see(`Node ${id} is down. Any one node can be lost now`);
   await page.reload();
@@ -632,6 +698,8 @@ test("without a majority, a new page shows whom the node reaches", async () => {
   await see(`127.0.0.1:${nodes[1].ports.rpc}: connection refused`);
   for (const id of [1, 2, 3]) await card("Memory").getByText(`node ${id}`).waitFor();
   await shoot("outage");
+  await open("Regions");
+  await see(/It reaches 1 of the \d voters of meta/);
 });
 
 test("the page has had no error, and has asked no other host", () => assert.deepEqual(problems, []));

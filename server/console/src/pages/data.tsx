@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { query, savedLogin } from "../api";
 import { bytes, count } from "../format";
 import { Loaded, useLive } from "../live";
-import { Bar, Card, type Column, Filter, Opener, Table, figure, matches } from "../parts";
+import { Badge, Bar, Card, type Column, Filter, Opener, Table, figure, matches } from "../parts";
 import { TableDetails } from "../table/details";
 
 interface Database {
@@ -25,14 +25,14 @@ interface Relation {
   n_tup_ins: number;
   n_tup_upd: number;
   n_tup_del: number;
+  has_invalid_index: boolean;
 }
 
 const DATABASES = `SELECT s.datname AS name, pg_database_size(datid) AS size, numbackends, xact_commit, xact_rollback, deadlocks
   FROM pg_stat_database s JOIN pg_database d ON d.oid = datid WHERE NOT datistemplate AND has_database_privilege(datid, 'CONNECT') ORDER BY 2 DESC, 1`;
-/** Until ANALYZE has seen rows, the counters of writes are the best estimate. */
 const TABLES = `SELECT relid::text, schemaname || '.' || relname AS name, pg_total_relation_size(relid) AS size, seq_scan, idx_scan,
-    CASE WHEN n_live_tup > 0 THEN n_live_tup WHEN n_tup_ins > n_tup_del THEN n_tup_ins - n_tup_del END AS estimate,
-    n_tup_ins, n_tup_upd, n_tup_del FROM pg_stat_user_tables ORDER BY 3 DESC, 2`;
+    n_live_tup AS estimate, n_tup_ins, n_tup_upd, n_tup_del, relid IN (SELECT indrelid FROM pg_index WHERE NOT indisvalid) AS has_invalid_index
+  FROM pg_stat_user_tables ORDER BY 3 DESC, 2`;
 
 interface Member {
   name: string;
@@ -81,9 +81,17 @@ function Tables({ database }: { database: string }): JSX.Element {
       title: "Table",
       wide: true,
       cell: (own) => (
-        <Opener id={own.relid} open={open} set={setOpen}>
-          {own.name}
-        </Opener>
+        <>
+          <Opener id={own.relid} open={open} set={setOpen}>
+            {own.name}
+          </Opener>
+          {own.has_invalid_index && (
+            <>
+              {" "}
+              <Badge tone="bad">invalid index</Badge>
+            </>
+          )}
+        </>
       ),
     },
     {

@@ -37,6 +37,9 @@ const COMMANDS = `SELECT pid, command, datname, tuples_done AS done, tuples_tota
 
 const TONES: Record<string, Tone> = { running: "good", paused: "warn", reverting: "warn", failed: "bad" };
 
+/** The server refuses to cancel these: they end with a promotion, or with their schedule. */
+const ONLY_PAUSED = ["standby", "cron", "row expiry"];
+
 const COMMAND_COLUMNS: Column<Command>[] = [
   { title: "Process", cell: (own) => own.pid },
   { title: "Command", wide: true, cell: (own) => own.command ?? "hidden" },
@@ -61,7 +64,7 @@ function remarks({ restorable_from: from, as_of: to, state, error }: Job): JSX.E
   if (to === null && error === null) return null;
 
   // Its place may have been pruned since it last looked.
-  const can = state === "running" ? "Can restore" : "When it stopped, it could restore";
+  const can = { running: "Can restore", succeeded: "Has backed up" }[state] ?? "When it stopped, it could restore";
 
   // A restore needs the exact time.
   const time = (own: string): JSX.Element => <time dateTime={own}>{moment(own, { isExact: true })}</time>;
@@ -121,7 +124,7 @@ export function Jobs(): JSX.Element {
         ["running", "paused"].includes(job.state) && (
           <span class="actions">
             {order(job, job.state === "paused" ? "Resume" : "Pause")}
-            {order(job, "Cancel")}
+            {!ONLY_PAUSED.includes(job.kind) && order(job, "Cancel")}
           </span>
         ),
     },
@@ -130,7 +133,7 @@ export function Jobs(): JSX.Element {
   return (
     <>
       {error !== undefined && <Failure>{error}</Failure>}
-      <Card title="Backups, restores and subscriptions">
+      <Card title="Background jobs">
         <Loaded live={jobs}>
           {(all) => (
             <Table
@@ -143,9 +146,16 @@ export function Jobs(): JSX.Element {
           )}
         </Loaded>
       </Card>
-      <Card title="COPY and index builds">
+      <Card title="Statements in progress">
         <Loaded live={commands}>
-          {(all) => <Table columns={COMMAND_COLUMNS} rows={all} id={(own) => own.pid} empty="None is running." />}
+          {(all) => (
+            <Table
+              columns={COMMAND_COLUMNS}
+              rows={all}
+              id={(own) => own.pid}
+              empty="No COPY or index build is running."
+            />
+          )}
         </Loaded>
       </Card>
     </>

@@ -109,17 +109,16 @@ export function Overview(): JSX.Element {
       {own?.report.jobs && <Role jobs={own.report.jobs} />}
       <Loaded live={cluster}>
         {([nodes, placements]) => {
-          const { tone, text } =
-            cluster.error === undefined
-              ? health(nodes, placements)
-              : { tone: "bad", text: "The health of the cluster is not known." };
+          const { tone, text } = cluster.isStale
+            ? { tone: "bad", text: "The health of the cluster is not known." }
+            : health(nodes, placements);
           return (
             <>
               <p class={`health ${tone}`} role="status">
                 {text}
               </p>
               <Bottleneck />
-              <Nodes nodes={nodes} open={open} setOpen={setOpen} />
+              <Nodes nodes={nodes} isStale={cluster.isStale} open={open} setOpen={setOpen} />
             </>
           );
         }}

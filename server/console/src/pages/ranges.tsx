@@ -6,22 +6,8 @@ import { query } from "../api";
 import { bytes, count, nodeColor, plural } from "../format";
 import { type Reading, type Requests, rates, read } from "../heat";
 import { Loaded, useLive } from "../live";
-import { Bar, Card, type Column, Filter, NodeName, Table, figure, matches } from "../parts";
-
-/** One span of a range. */
-interface Range {
-  range_id: number;
-  start_key: string;
-  end_key: string;
-  storage_id: number;
-  leader: number | null;
-  replicas: number[];
-  learners: number[];
-  non_voters: number[];
-  bytes: number;
-  /** Requests a second of the whole range. */
-  heat: number;
-}
+import { Bar, Card, type Column, Filter, NodeName, Table, figure } from "../parts";
+import { type Range, findTables, holds, isShared, sizesOf, spansOf } from "../spans";
 
 /** A range with its first few spans. */
 interface Summary {
@@ -46,14 +32,6 @@ const PAGE_TABLES = 10;
 const LANES_MAX = 12;
 const SPANS_MAX = 6;
 const HOTTEST_MAX = 5;
-
-const STORAGES = `SELECT DISTINCT storage_id, coalesce(database_name || '.' || table_name, '') AS name FROM sharddb.ranges`;
-
-async function spansOf(storages: number[], signal: AbortSignal): Promise<Range[]> {
-  const sql = `SELECT range_id, start_key, end_key, storage_id, leader, replicas, learners, non_voters, bytes
-    FROM sharddb.ranges WHERE storage_id IN (${storages.join()})`;
-  return storages.length > 0 ? query<Range>(sql, { signal }) : [];
-}
 
 async function summaries(ranges: number[], signal: AbortSignal): Promise<Summary[]> {
   const sql = `SELECT range_id, leader, count(*) AS spans, sum(bytes) AS bytes, (array_agg(start_key))[1:${SPANS_MAX}] AS starts
@@ -113,7 +91,8 @@ function Detail({ ranges }: { ranges: Range[] }): JSX.Element {
         {first?.start_key} → {last?.end_key}
       </code>
       <span>
-        {bytes(sum(ranges, "bytes"))} · {count(sum(ranges, "heat"))} requests/s
+        {bytes(sum(ranges, "bytes"))}
+        {ranges.some(isShared) && " with any other tables in it"} · {count(sum(ranges, "heat"))} requests/s
       </span>
       {own && (
         <span>
@@ -126,7 +105,15 @@ function Detail({ ranges }: { ranges: Range[] }): JSX.Element {
   );
 }
 
-function Strip({ name, ranges, lanes }: { name: string; ranges: Range[]; lanes: Lane[] }): JSX.Element {
+interface StripProps {
+  name: string;
+  ranges: Range[];
+  /** That of the table itself. */
+  size?: number;
+  lanes: Lane[];
+}
+
+function Strip({ name, ranges, size, lanes }: StripProps): JSX.Element {
   const [[from, to], setZoom] = useState([0, Infinity]);
   const [pointed, setPointed] = useState<number>();
   const shown = from < ranges.length ? ranges.slice(from, to) : ranges;
@@ -134,7 +121,13 @@ function Strip({ name, ranges, lanes }: { name: string; ranges: Range[]; lanes: 
   const cells = Array.from({ length: Math.ceil(shown.length / step) }, (_, at) =>
     shown.slice(at * step, (at + 1) * step),
   );
-  const mean = sum(shown, "bytes") / cells.length || 1;
+  const weight = (spans: Range[]): number => Math.min(sum(spans, "bytes"), size ?? Infinity);
+  const mean = cells.reduce((total, own) => total + weight(own), 0) / cells.length || 1;
+  const isOwn = (spans: Range[]): boolean => name === "" || !spans.some(isShared);
+  const total =
+    size !== undefined && shown.length === ranges.length
+      ? bytes(size)
+      : `${isOwn(shown) ? "" : "at most "}${bytes(weight(shown))}`;
   const used =
     lanes.length <= LANES_MAX
       ? lanes
@@ -149,13 +142,15 @@ function Strip({ name, ranges, lanes }: { name: string; ranges: Range[]; lanes: 
       <button
         key={at}
         class="cell"
-        style={{ flexGrow: 1 + (3 * sum(own, "bytes")) / mean }}
+        style={{ flexGrow: 1 + (3 * weight(own)) / mean }}
         aria-label={label}
         onClick={open}
         onFocus={() => setPointed(at)}
         onPointerEnter={() => setPointed(at)}
       >
-        <b style={{ background: heatColor(heat) }}>{cells.length <= 16 && bytes(sum(own, "bytes"))}</b>
+        <b style={{ background: heatColor(heat) }}>
+          {cells.length <= 16 && (isOwn(own) ? bytes(sum(own, "bytes")) : "shared")}
+        </b>
         {used.map((lane) => (
           <Replicas ranges={own} lane={lane} />
         ))}
@@ -170,7 +165,7 @@ function Strip({ name, ranges, lanes }: { name: string; ranges: Range[]; lanes: 
           Show all
         </button>
       )}{" "}
-      {plural(distinct(shown).length, "range")} · {bytes(sum(shown, "bytes"))} · {count(sum(shown, "heat"))} requests/s
+      {plural(distinct(shown).length, "range")} · {total} · {count(sum(shown, "heat"))} requests/s
     </span>
   );
   return (
@@ -214,15 +209,6 @@ function Hottest({ ranges, total }: { ranges: HotRange[]; total: number }): JSX.
   );
 }
 
-/** The names of the tables in which a span begins, each with its storages. Those without a name come last, as one. */
-async function findTables(filter: string, signal: AbortSignal): Promise<[string, number[]][]> {
-  const tables = new Map<string, number[]>();
-  for (const { name, storage_id } of await query<{ name: string; storage_id: number }>(STORAGES, { signal })) {
-    if (matches(name, filter)) tables.set(name, [...(tables.get(name) ?? []), storage_id]);
-  }
-  return [...tables].sort(([a], [b]) => (a || "\uffff").localeCompare(b || "\uffff"));
-}
-
 async function findHottest(
   all: [number, Requests][],
   signal: AbortSignal,
@@ -253,7 +239,7 @@ export function Ranges(): JSX.Element {
         before.current = await read(signal);
         await new Promise((resolve) => setTimeout(resolve, 500));
       }
-      const [tables, lanes, requests] = await Promise.all([
+      const [{ tables, beginnings }, lanes, requests] = await Promise.all([
         findTables(filter, signal),
         query<Lane>("SELECT node_id, is_live FROM sharddb.nodes WHERE roles ~ 'shard|reader' ORDER BY 1", { signal }),
         read(signal),
@@ -264,18 +250,16 @@ export function Ranges(): JSX.Element {
       const pages = Math.ceil(tables.length / PAGE_TABLES);
       const page = Math.max(Math.min(wanted, pages - 1), 0);
       const shown = tables.slice(page * PAGE_TABLES, (page + 1) * PAGE_TABLES);
-      const spans = await spansOf(
-        shown.flatMap(([, storages]) => storages),
-        signal,
-      );
+      const [spans, sizes] = await Promise.all([spansOf(shown, beginnings, signal), sizesOf(shown, signal)]);
       for (const span of spans) {
         const own = heat.get(span.range_id);
         span.heat = own ? own.reads + own.writes : 0;
       }
 
-      const strips = shown.map(([name, storages]) => ({
-        name,
-        ranges: spans.filter((span) => storages.includes(span.storage_id)),
+      const strips = shown.map((table) => ({
+        name: table.name,
+        ranges: spans.filter((span) => holds(span, table)),
+        size: sizes.get(table.name),
       }));
       const ids = new Set(spans.map((span) => span.range_id));
       const hottest = await findHottest(
@@ -328,7 +312,7 @@ export function Ranges(): JSX.Element {
             ))}
             {strips.length === 0 && (
               <Card>
-                <p class="empty">No span begins in a table of this name.</p>
+                <p class="empty">There is no table of this name.</p>
               </Card>
             )}
             {pages > 1 && (

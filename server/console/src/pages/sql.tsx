@@ -1,11 +1,12 @@
 import type { EditorView } from "@codemirror/view";
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import { type Answer, type Outcome, type Report, query, run, savedLogin } from "../api";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
+import { type Answer, type Outcome, type Report, query, savedLogin } from "../api";
 import { Editor, type Names, chosenText } from "../editor";
+import { EditorRunContext } from "../editor_run";
 import { duration, plural } from "../format";
 import { Grid } from "../grid";
-import { type Entry, History, remember } from "../history";
+import { type Entry, History } from "../history";
 import { Failure, useLive } from "../live";
 import { Card } from "../parts";
 import { Plan, parsePlan } from "../plan";
@@ -62,8 +63,19 @@ function Result({ outcome }: { outcome: Outcome }): JSX.Element {
   return <Grid title={plural(count, "row")} outcome={outcome} />;
 }
 
+/** The outcome of a commit is not known after these errors. */
+const IN_DOUBT = ["40003", "08007"];
+
+/** How many results came before the transaction that an error has ended. Without BEGIN, a text is one transaction too. */
+function settledCount({ results, error }: Answer): number {
+  const endings = ["COMMIT", "PREPARE TRANSACTION"];
+  return error ? results.findLastIndex(({ tag }) => endings.includes(tag)) + 1 : results.length;
+}
+
 function Results({ answer }: { answer: Answer | Error }): JSX.Element {
   if (answer instanceof Error) return <Failure>{answer.message}</Failure>;
+  const settled = settledCount(answer);
+  const [kept, undone] = [answer.results.slice(0, settled), answer.results.slice(settled)];
   return (
     <>
       {answer.error && (
@@ -76,7 +88,17 @@ function Results({ answer }: { answer: Answer | Error }): JSX.Element {
           <Message report={notice} />
         </p>
       ))}
-      {answer.results.map((outcome) => (
+      {kept.map((outcome) => (
+        <Result outcome={outcome} />
+      ))}
+      {undone.length > 0 && (
+        <p class="note problem">
+          {IN_DOUBT.includes(answer.error?.code ?? "")
+            ? "It is not known whether the following was committed:"
+            : "The following was rolled back because of the error:"}
+        </p>
+      )}
+      {undone.map((outcome) => (
         <Result outcome={outcome} />
       ))}
     </>
@@ -87,30 +109,20 @@ export function Sql(): JSX.Element {
   const view = useRef<EditorView | null>(null);
   const [database, setDatabase] = useState(sessionStorage.getItem("database") ?? savedLogin()?.database ?? "");
   const [long, setLong] = useState(false);
-  const [running, setRunning] = useState<AbortController>();
-  const [last, setLast] = useState<{ answer: Answer | Error; millis: number }>();
+  const editorRun = useContext(EditorRunContext);
+  const { running, last } = editorRun ?? {};
   const databases = useLive((signal) => query<{ datname: string }>(DATABASES, { signal }), 0);
   const names = useLive((signal) => loadNames(database, signal), 0, [database]);
-  useEffect(() => () => running?.abort(), [running]);
   useEffect(() => sessionStorage.setItem("database", database), [database]);
 
   const start = async (prefix: string): Promise<void> => {
-    if (!view.current || running) return;
-    const [{ text, from }, stop, begun] = [chosenText(view.current), new AbortController(), performance.now()];
-    setRunning(stop);
+    if (!view.current || !editorRun || running) return;
+    const { text, from } = chosenText(view.current);
     // EXPLAIN covers the first statement only: the others would run.
-    const answer = await run(prefix + text, {
-      database,
-      typed: true,
-      long,
-      single: prefix !== "",
-      signal: stop.signal,
-    }).catch((error: Error) => error);
-    remember(text, database, answer instanceof Error || answer.error !== null);
-    setLast({ answer, millis: performance.now() - begun });
-    setRunning(undefined);
+    const answer = await editorRun.start(prefix, text, { database, typed: true, long, single: prefix !== "" });
 
-    if (answer instanceof Error) return;
+    // The user may have left the page meanwhile.
+    if (answer instanceof Error || !view.current.dom.isConnected) return;
     if (answer.results.some(({ tag }) => /^(CREATE|ALTER|DROP)/.test(tag)))
       [names, databases].forEach((live) => live.refresh());
     // The server counts characters, the editor units of UTF-16.

@@ -69,7 +69,9 @@ const STATEMENTS = `WITH serials AS (${SEQUENCES} AND deptype = 'a'), own AS (SE
       format('ALTER TABLE %s ADD CONSTRAINT %I %s', ${TABLE}, conname, pg_get_constraintdef(oid))
     FROM pg_constraint WHERE conrelid = $1::oid AND contype NOT IN ('n', 't')
       AND (conislocal OR contype <> 'f' AND (SELECT relispartition FROM own))
-  UNION ALL SELECT 4, pg_get_indexdef(indexrelid) FROM pg_index WHERE indrelid = $1::oid
+  UNION ALL SELECT 4, CASE WHEN indisvalid THEN pg_get_indexdef(indexrelid)
+      ELSE '-- INVALID: ' || translate(pg_get_indexdef(indexrelid), chr(10) || chr(13), '  ') END
+    FROM pg_index WHERE indrelid = $1::oid
     AND indexrelid NOT IN (SELECT conindid FROM pg_constraint WHERE conrelid = $1::oid AND contype <> 'f')
   UNION ALL SELECT 6, pg_get_triggerdef(oid) FROM pg_trigger WHERE tgrelid = $1::oid AND NOT tgisinternal AND tgparentid = 0
   UNION ALL SELECT 6, rtrim(pg_get_ruledef(oid), ';') FROM pg_rewrite WHERE ev_class = $1::oid AND rulename <> '_RETURN'

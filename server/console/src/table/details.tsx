@@ -35,20 +35,28 @@ interface Index {
   definition: string;
   is_unique: boolean;
   is_primary: boolean;
+  is_valid: boolean;
   size: number;
   idx_scan: number;
   idx_tup_read: number;
 }
 
 const INDEXES = `SELECT indexrelname AS name, pg_get_indexdef(indexrelid) AS definition, indisunique AS is_unique, indisprimary AS is_primary,
-    pg_relation_size(indexrelid) AS size, idx_scan, idx_tup_read FROM pg_stat_user_indexes JOIN pg_index USING (indexrelid) WHERE relid = $1 ORDER BY 1`;
+    indisvalid AS is_valid, pg_relation_size(indexrelid) AS size, idx_scan, idx_tup_read FROM pg_stat_user_indexes JOIN pg_index USING (indexrelid) WHERE relid = $1 ORDER BY 1`;
 
 const INDEX_COLUMNS: Column<Index>[] = [
   {
     title: "Index",
     cell: (own) => (
       <>
-        {own.name} {own.idx_scan === 0 && !own.is_unique && <Badge tone="warn">not used</Badge>}
+        {own.name}{" "}
+        {own.is_valid ? (
+          own.idx_scan === 0 && !own.is_unique && <Badge tone="warn">not used</Badge>
+        ) : (
+          <span title="Its build has failed, or is still running. No query uses it, and it may let duplicates in.">
+            <Badge tone="bad">invalid</Badge>
+          </span>
+        )}
       </>
     ),
   },
