@@ -1,9 +1,13 @@
 //! Garbage collection as in a large range: by written keys, probes and sweeps. In the end it has to remove everything.
 
+use crate::clients::Clients;
 use crate::cluster::Cluster;
+use crate::executor::Owner;
+use crate::theme::Theme;
 use base::{Key, Span, Timestamp};
 use bytes::Bytes;
 use shard::GcThresholds;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use storage::{Keyspace, Snapshot, mvcc};
 
@@ -20,6 +24,32 @@ pub(crate) const THRESHOLDS: GcThresholds = GcThresholds {
 
 /// Time for the snapshots of dead nodes to expire, and then for a sweep.
 const COLLECTION_MAX: Duration = Duration::from_secs(90);
+
+/// Keeps one snapshot after the other in a database without tables. So those of the workload are collected ahead of their
+/// ranges, and the ranges catch up now and then.
+pub(crate) fn hold_another_database(clients: &Clients) {
+    let Clients { cluster, is_over, .. } = clients.clone();
+    if !cluster.themes().has(Theme::Garbage) || !cluster.scenario().has_sql() {
+        return;
+    }
+
+    let task = async move {
+        let world = &cluster.executor;
+        while !is_over.load(Ordering::Relaxed) {
+            let life = cluster.life(world.pick(&cluster.ids()));
+            let client = life.map(|life| life.node.client.clone());
+            let snapshot = client.map(|client| {
+                let mut txn = client.begin(txn::Isolation::RepeatableRead, true);
+                txn.set_database(u32::MAX);
+                txn.set_snapshot(client.horizon());
+                txn
+            });
+            world.sleep(world.between(Duration::from_secs(1), Duration::from_secs(30))).await;
+            drop(snapshot);
+        }
+    };
+    clients.cluster.executor.spawn(Owner::OUTSIDE, Box::pin(task));
+}
 
 /// Waits until no replica has a version that is invisible by now. No snapshot may be open.
 pub(crate) async fn check_collected(cluster: &Cluster) -> Result<(), String> {

@@ -3,6 +3,7 @@
 //! `BUG=NoDrain` plants a bug in any of them.
 
 mod costs;
+mod hot_spans;
 mod lasting_faults;
 mod themes;
 mod zoo;

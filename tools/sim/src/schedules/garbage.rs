@@ -9,7 +9,7 @@ use txn::Txn;
 const ROWS: u32 = 400;
 
 /// Lets rounds of collection pass. The safe point follows the draws.
-async fn idle(script: &Script, seconds: u64) {
+pub(super) async fn idle(script: &Script, seconds: u64) {
     for _ in 0..seconds {
         script.sleep(1_000).await;
         script.client(2).now().await.expect("a timestamp");

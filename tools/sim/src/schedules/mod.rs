@@ -40,6 +40,7 @@ mod recoveries;
 mod repairs;
 mod restarts;
 mod row_ids;
+mod safe_points;
 mod savepoints;
 mod script;
 mod sequences;
@@ -244,7 +245,15 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         garbage::split_and_crash => None,
         garbage::inserts_among_dead_rows => Some(Bug::DeadRunNotLatched),
     ]
+    Schema, Garbage: [
+        safe_points::snapshot_holds_its_own_database => Some(Bug::DatabaseHoldIgnored),
+    ]
     Mixed, Plain: [
+        safe_points::all_replicas_restart => Some(Bug::TableSafePointNotRaised),
+        safe_points::split => Some(Bug::TableSafePointsLost),
+        safe_points::merge => Some(Bug::TableSafePointsLost),
+        safe_points::new_replica_leads => Some(Bug::TableSafePointsLost),
+        safe_points::span_transfer => Some(Bug::TableSafePointsLost),
         recoveries::commit_only_in_the_log => Some(Bug::RecoverySkipsLog),
         recoveries::two_replicas_lag => Some(Bug::RecoveryKeepsLaggards),
         recoveries::meta_lags => Some(Bug::RecoveryReusesIds),

@@ -129,11 +129,15 @@ impl Script {
     }
 
     pub(super) async fn connect(&self, node: u64) -> Connection {
+        self.connect_to(node, "postgres").await
+    }
+
+    pub(super) async fn connect_to(&self, node: u64, database: &str) -> Connection {
         let life = self.cluster.life(NodeId(node)).expect("a running node");
         loop {
             if let Some(engine) = life.sql() {
                 let clients = Clients::new(self.cluster.clone());
-                return Connection::open(engine, "postgres".into(), clients)
+                return Connection::open(engine, database.into(), clients)
                     .await
                     .expect("a session");
             }

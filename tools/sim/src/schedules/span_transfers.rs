@@ -16,7 +16,7 @@ async fn set_up(script: &Script) {
 }
 
 /// Gives the key of one row to the range of another.
-async fn transfer(script: &Script, row: u32, to: u32) -> KvResult<bool> {
+pub(super) async fn transfer(script: &Script, row: u32, to: u32) -> KvResult<bool> {
     let part = (script.range_of(to).await.range, Span::new(key(row), key(row + 1)).into());
     script.client(PROXY).transfer_spans(vec![part]).await
 }
@@ -35,7 +35,7 @@ fn check_settled(script: &Script, row: u32) -> Verdict {
     require(is_settled, format!("the transfer of row {row} has left {all:?}"))
 }
 
-async fn change_voters(script: &Script, row: u32, add: &[u64], remove: &[u64]) {
+pub(super) async fn change_voters(script: &Script, row: u32, add: &[u64], remove: &[u64]) {
     let [add, remove] =
         [add, remove].map(|ids| ids.iter().copied().map(NodeId).collect::<Vec<_>>());
     let request = ChangeReplicasRequest::voters(add, remove);
