@@ -230,3 +230,48 @@ pub(crate) async fn counter(port: u16, name: &str, label: &str) -> u64 {
     let line = text.lines().find(|line| line.starts_with(name) && line.contains(label));
     line.and_then(|line| line.rsplit(' ').next()?.parse().ok()).unwrap_or(0)
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_snapshot_and_a_slot_hold_back_their_own_databases() {
+    use crate::past::{failure, moment, run};
+
+    let cluster = Cluster::start(1).await;
+    let admin = cluster.client(0).await;
+    let connect = async |name: &str| {
+        let url = cluster.url(0);
+        let url = format!("{}/{name}", url.rsplit_once('/').expect("a database").0);
+        crate::common::connect_to(&url).await.expect("connects")
+    };
+
+    let mut sessions = Vec::new();
+    for name in ["held", "fed", "free"] {
+        run(&admin, &format!("CREATE DATABASE {name}")).await;
+        let session = connect(name).await;
+        run(&session, "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0)")
+            .await;
+        run(&session, "CREATE PUBLICATION p FOR TABLE t").await;
+        sessions.push(session);
+    }
+
+    let [read, fed, free] = &sessions[..] else { unreachable!() };
+    run(read, "BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE t").await;
+    run(fed, "SELECT pg_create_logical_replication_slot('unused', 'pgoutput')").await;
+    let then = moment(&admin).await;
+    update(&connect("held").await, 3).await;
+    update(fed, 3).await;
+    update(free, UPDATES).await;
+    let before = versions(&admin, 1).await;
+
+    run(&admin, "SELECT sharddb.set_setting('gc.retention_ms', '0')").await;
+    eventually("the third database is collected", async || {
+        versions(&admin, 1).await < before - UPDATES / 2
+    })
+    .await;
+
+    let past = format!("SELECT n FROM sharddb.as_of(NULL::t, '{then}')");
+    assert_eq!(failure(free, &past).await, "72000");
+    assert_eq!([value(fed, &past).await, value(read, "SELECT n FROM t").await], ["0", "0"]);
+    let changes = "SELECT count(*) FROM pg_logical_slot_peek_binary_changes('unused', NULL, NULL,
+        'proto_version', '1', 'publication_names', 'p') WHERE get_byte(data, 0) = ascii('U')";
+    assert_eq!(value(fed, changes).await, "3");
+}

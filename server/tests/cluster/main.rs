@@ -6,6 +6,7 @@ mod access_paths;
 mod addresses;
 mod advisory_locks;
 mod allocations;
+mod as_of;
 mod atomic_commit;
 mod audit;
 mod auto_analyze;

@@ -149,7 +149,7 @@ fn history_differences(servers: &mut Servers, _: Part) -> Vec<String> {
             });
             let found = history_rights(servers, &lines[0]);
             let may_undo = may_read && may_write;
-            if found != [[false; 4], [may_read, may_read, may_undo, may_undo]] {
+            if found != [[false; 5], [may_read, may_read, may_read, may_undo, may_undo]] {
                 reports.push(format!("{table:?} {guard:?} {lines:?}: {found:?}"));
             }
             undone += usize::from(may_undo);
@@ -160,14 +160,15 @@ fn history_differences(servers: &mut Servers, _: Part) -> Vec<String> {
     reports
 }
 
-/// Whether `app` finds a commit, sees its rows, may try its undo and may make it: without `pg_read_history`, and with it.
-fn history_rights(servers: &mut Servers, mistake: &str) -> [[bool; 4]; 2] {
+/// Whether `app` reads the table's past, finds a commit, sees its rows, may try its undo and may make it: without `pg_read_history`, and with it.
+fn history_rights(servers: &mut Servers, mistake: &str) -> [[bool; 5]; 2] {
     let mut run = |sql: &str| servers.sharddb.run(sql).expect("ShardDB answers");
     assert_eq!(run(mistake).error, None);
     let last = run("SELECT max(commit_id) FROM sharddb.commits(of_table => 't')");
     let id = last.rows[0][0].clone().expect("a commit");
 
     let calls = [
+        "as_of(NULL::t, now()) p WHERE p::text <> ''".to_owned(),
         format!("commits() WHERE commit_id = {id}"),
         format!("changes(NULL::t, of_commit => {id})"),
         format!("undo({id}, dry_run => true)"),
