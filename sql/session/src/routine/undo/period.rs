@@ -85,7 +85,7 @@ impl Period {
 }
 
 impl Kept {
-    async fn now(view: &StatementContext, database: u32) -> ExecResult<Kept> {
+    async fn now(client: &txn::TxnClient, database: u32) -> ExecResult<Kept> {
         let drawn = client.now().await?;
         let samples = client.clock_samples().await?;
         let oldest = client.safe_points().await?.of(Some(database));
