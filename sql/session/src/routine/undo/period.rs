@@ -33,8 +33,7 @@ impl Period {
         view: &StatementContext,
         (since, until): (&Datum, &Datum),
     ) -> ExecResult<Period> {
-        let client = view.shared.engine.client();
-        let kept = Kept::now(client, view.shared.database).await?;
+        let kept = Kept::now(view).await?;
         let margin =
             (kept.drawn.millis().saturating_sub(kept.oldest.millis()) / 100).min(MARGIN_MILLIS_MAX);
         let beginning = Timestamp::new(kept.oldest.millis() + margin, 0).max(kept.oldest);
@@ -66,8 +65,7 @@ impl Period {
 
     /// The one commit with an id.
     pub(super) async fn of_commit(view: &StatementContext, id: i64) -> ExecResult<Period> {
-        let client = view.shared.engine.client();
-        let kept = Kept::now(client, view.shared.database).await?;
+        let kept = Kept::now(view).await?;
         let commit = u64::try_from(id).map(Timestamp).ok().filter(|commit| *commit <= kept.drawn);
         let commit = commit.ok_or_else(|| no_commit(id))?;
         if commit <= kept.oldest {
@@ -85,10 +83,11 @@ impl Period {
 }
 
 impl Kept {
-    async fn now(client: &txn::TxnClient, database: u32) -> ExecResult<Kept> {
+    async fn now(view: &StatementContext) -> ExecResult<Kept> {
+        let client = view.shared.engine.client();
         let drawn = client.now().await?;
         let samples = client.clock_samples().await?;
-        let oldest = client.safe_points().await?.of(Some(database));
+        let oldest = client.safe_points().await?.of(Some(view.shared.database));
         Ok(Kept { oldest, drawn, samples })
     }
 

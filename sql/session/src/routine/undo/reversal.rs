@@ -16,9 +16,9 @@ use crate::state::errors;
 use crate::transaction::Transaction;
 use crate::transaction::misplaced::read_only;
 use crate::{audit, copy};
-use base::Key;
 use base::api::increment::Counter;
 use base::api::lock::{LockStrength, LockWait};
+use base::{Key, Timestamp};
 use bytes::Bytes;
 use catalog::acl::right;
 use catalog::layout::{self, RowReader, STAMP, is_stored_alike};
@@ -215,6 +215,42 @@ impl Target {
         let earlier = Some((row, stamp_of(&old.1)?));
         Ok(Candidate { change, earlier, vacated })
     }
+
+    /// `None` if the row, or the key to which it returns, is not as the commit has left it.
+    async fn restoration(
+        &self,
+        window: &Window<'_>,
+        candidate: &mut Candidate,
+        found: &BTreeMap<Key, TxnLocked>,
+        txn: &mut Txn,
+    ) -> ExecResult<Option<Restoration>> {
+        let is_free =
+            |key: &Key| matches!(found.get(key), Some(TxnLocked::Held { value: None, .. }));
+        if !candidate.vacated.as_ref().is_none_or(is_free) {
+            return Ok(None);
+        }
+        let Some(new @ (key, left)) = &candidate.change.new else {
+            return Ok(Some(Restoration { present: None, earlier: candidate.earlier.take() }));
+        };
+        let Some(TxnLocked::Held { value: Some(stored), .. }) = found.get(key) else {
+            return Ok(None);
+        };
+
+        // An index build or another undo may have encoded it anew.
+        let row = values(&self.reader, key, stored, txn).await?;
+        if stored != left {
+            let then = window.values(&self.reader, new, window.upto).await?;
+            let mut columns = self.table.columns.iter().zip(row.iter().zip(&then));
+            if !is_stored_alike(&stamp_of(stored)?, &stamp_of(left)?)
+                || columns.any(|(own, (now, then))| own.is_visible() && !is_stored_alike(now, then))
+            {
+                return Ok(None);
+            }
+        }
+
+        let present = Some((key.clone(), PreviousRow::new(txn, key, Some(stored.clone())), row));
+        Ok(Some(Restoration { present, earlier: candidate.earlier.take() }))
+    }
 }
 
 impl Candidate {
@@ -268,7 +304,7 @@ impl Reversal<'_> {
 
         let (mut rows, mut skipped) = (Vec::with_capacity(candidates.len()), BTreeSet::new());
         for mut candidate in candidates {
-            let row = self.restoration(target, &mut candidate, &found, &mut tx.txn).await?;
+            let row = target.restoration(self.window, &mut candidate, &found, &mut tx.txn).await?;
             let then = (&**self.window.catalogs.at(self.window.upto), &*target.after);
             self.conflicts.note_row(then, &candidate.change, row.is_none());
             if let Some(row) = row {
@@ -320,42 +356,6 @@ impl Reversal<'_> {
         )
     }
 
-    /// `None` if the row, or the key to which it returns, is not as the commit has left it.
-    async fn restoration(
-        &self,
-        target: &Target,
-        candidate: &mut Candidate,
-        found: &BTreeMap<Key, TxnLocked>,
-        txn: &mut Txn,
-    ) -> ExecResult<Option<Restoration>> {
-        let is_free =
-            |key: &Key| matches!(found.get(key), Some(TxnLocked::Held { value: None, .. }));
-        if !candidate.vacated.as_ref().is_none_or(is_free) {
-            return Ok(None);
-        }
-        let Some(new @ (key, left)) = &candidate.change.new else {
-            return Ok(Some(Restoration { present: None, earlier: candidate.earlier.take() }));
-        };
-        let Some(TxnLocked::Held { value: Some(stored), .. }) = found.get(key) else {
-            return Ok(None);
-        };
-
-        // An index build or another undo may have encoded it anew.
-        let row = values(&target.reader, key, stored, txn).await?;
-        if stored != left {
-            let then = self.window.values(&target.reader, new, self.window.upto).await?;
-            let mut columns = target.table.columns.iter().zip(row.iter().zip(&then));
-            if !is_stored_alike(&stamp_of(stored)?, &stamp_of(left)?)
-                || columns.any(|(own, (now, then))| own.is_visible() && !is_stored_alike(now, then))
-            {
-                return Ok(None);
-            }
-        }
-
-        let present = Some((key.clone(), PreviousRow::new(txn, key, Some(stored.clone())), row));
-        Ok(Some(Restoration { present, earlier: candidate.earlier.take() }))
-    }
-
     async fn list_conflict(&mut self, target: &Target, candidate: Candidate) -> ExecResult<()> {
         let row = match &candidate.change.new {
             Some(new) => self.window.values(&target.reader, new, self.window.upto).await?,
@@ -383,36 +383,35 @@ impl Reversal<'_> {
         }
 
         for (before, after) in &commit.restarted {
-            self.resume_sequence(before, after, tx).await?;
+            resume_sequence(self.view, (before, after), self.window.after, tx).await?;
         }
         Ok(())
     }
+}
 
-    /// Moves a restarted sequence behind the values that the restored rows have. Like `setval`, that is not rolled back.
-    async fn resume_sequence(
-        &self,
-        before: &Sequence,
-        after: &Sequence,
-        tx: &mut Transaction,
-    ) -> ExecResult<()> {
-        let view = self.view;
-        let now = view.catalog.sequence(after.oid).filter(|now| now.storage_id == after.storage_id);
-        let key = [layout::sequence_key(before)];
-        let stored = reader_at(view, self.window.after).get(&key).await?;
-        let Some((now, stored)) = now.zip(stored.into_iter().flatten().next()) else {
-            return Ok(());
-        };
+/// Moves a restarted sequence behind the values that the restored rows have. Like `setval`, that is not rolled back.
+async fn resume_sequence(
+    view: &StatementContext,
+    (before, after): (&Sequence, &Sequence),
+    before_commit: Timestamp,
+    tx: &mut Transaction,
+) -> ExecResult<()> {
+    let now = view.catalog.sequence(after.oid).filter(|now| now.storage_id == after.storage_id);
+    let key = [layout::sequence_key(before)];
+    let stored = reader_at(view, before_commit).get(&key).await?;
+    let Some((now, stored)) = now.zip(stored.into_iter().flatten().next()) else {
+        return Ok(());
+    };
 
-        let then = Counter::decode(&stored)?;
-        sequence::pin(view, &[Datum::Oid(now.oid)], tx).await?;
-        let state = sequence::state(view, now).await?.concat();
-        let is_ahead =
-            |last: i64| if now.increment > 0 { last > then.value } else { last < then.value };
-        if !matches!(state[..], [Datum::Int8(last), ..] if is_ahead(last)) {
-            sequence::setval(view, now.oid, then.value, true).await?;
-        }
-        Ok(())
+    let then = Counter::decode(&stored)?;
+    sequence::pin(view, &[Datum::Oid(now.oid)], tx).await?;
+    let state = sequence::state(view, now).await?.concat();
+    let is_ahead =
+        |last: i64| if now.increment > 0 { last > then.value } else { last < then.value };
+    if !matches!(state[..], [Datum::Int8(last), ..] if is_ahead(last)) {
+        sequence::setval(view, now.oid, then.value, true).await?;
     }
+    Ok(())
 }
 
 /// What the keys of some rows hold now.
