@@ -34,8 +34,15 @@ impl Binder<'_> {
     fn distinct_values(&mut self, mut a: Expr, mut b: Expr, negated: bool) -> SqlResult<Expr> {
         self.compare_versions(&mut a, &mut b);
 
-        // The operator decides only where neither value is NULL.
-        let eq = self.built_in_operator("=", a.ty.oid, b.ty.oid)?;
+        // The operator decides only where neither value is NULL. So against a mere NULL the type need not have one.
+        let is_null = |own: &Expr| own.is_null_const() && own.ty.oid == types::oid::UNKNOWN;
+        let eq = match self.built_in_operator("=", a.ty.oid, b.ty.oid) {
+            Err(_) if is_null(&a) || is_null(&b) => {
+                let value = Box::new(if is_null(&a) { b } else { a });
+                return Ok(Expr::new(ExprKind::IsNull(value, !negated), SqlType::BOOL));
+            }
+            found => found?,
+        };
         let (args, _) = self.operator_args(eq, a, b)?;
         let args = two(args)?;
         Ok(Expr::new(ExprKind::Distinct { eq, args, negated }, SqlType::BOOL))
