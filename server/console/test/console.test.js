@@ -429,6 +429,25 @@ test("a table shows its columns, rows, grants and policies, whatever their names
   assert.equal(await page.locator(".grid td").first().textContent(), "101");
 });
 
+test("a table shows a large change, and its statement undoes it", async () => {
+  const table = `"paid ""<img src=x>"`;
+  sql(0, `CREATE TABLE ${table} (id int PRIMARY KEY, note text)`);
+  sql(0, `INSERT INTO ${table} SELECT i, 'paid' FROM generate_series(1, 150) i`);
+  sql(0, `UPDATE ${table} SET note = '${EVIL}'`);
+  const id = sql(0, `SELECT max(commit_id) FROM sharddb.commits(of_table => '${table}')`);
+
+  await openTable(`public.paid "<img src=x>`, "Changes");
+  await page.getByRole("button", { name: id }).click();
+  await see("20 of 150 rows (id, note)");
+  await see("(1,paid)");
+  await see(EVIL);
+  await assertNoMarkup();
+  await shoot("data-Changes");
+  sql(0, await page.locator("pre").textContent());
+  assert.equal(sql(0, `SELECT count(*) FROM ${table} WHERE note = 'paid'`), "150");
+  sql(0, `DROP TABLE ${table}`);
+});
+
 test("the DDL that is shown makes the same tables", async () => {
   sql(
     0,

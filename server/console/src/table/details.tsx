@@ -6,6 +6,7 @@ import { query } from "../api";
 import { bytes, count } from "../format";
 import { Loaded, useLive } from "../live";
 import { Badge, Card, Choice, type Column, Table, figure } from "../parts";
+import { Changes } from "./changes";
 import { ATTRIBUTES, type Attribute, POLICIES, definition } from "./definition";
 import { Rows } from "./rows";
 
@@ -145,6 +146,7 @@ function Definition({ database, table }: Place): JSX.Element {
 const TABS = {
   Columns: list(ATTRIBUTES, ATTRIBUTE_COLUMNS, "This table has no column."),
   Rows,
+  Changes,
   Indexes: list(INDEXES, INDEX_COLUMNS, "This table has no index."),
   DDL: Definition,
   Grants: list(GRANTS, GRANT_COLUMNS, "No role has a privilege."),
