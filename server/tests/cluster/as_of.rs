@@ -118,13 +118,12 @@ async fn its_conditions_use_indexes() {
 async fn it_refuses_what_it_cannot_show() {
     let cluster = Cluster::start(1).await;
     let client = cluster.client(0).await;
-    let before =
-        "CREATE TABLE t (id int, n int); INSERT INTO t VALUES (1, 2); CREATE VIEW v AS SELECT 1 a";
+    let before = "CREATE DOMAIN d AS int; CREATE TABLE t (id int, n int, ds d[]); INSERT INTO t VALUES (1, 2); CREATE VIEW v AS SELECT 1 a";
     run(&client, &format!("{KEEP}; {before}")).await;
     let then = moment(&client).await;
     run(
         &client,
-        "ALTER TABLE t ALTER n TYPE text, ADD young int DEFAULT 5; CREATE TABLE new (a int)",
+        "ALTER TABLE t ALTER n TYPE text, ADD young int DEFAULT 5; CREATE TABLE new (a int); ALTER DOMAIN d ADD CHECK (VALUE > 0) NOT VALID",
     )
     .await;
 
@@ -132,6 +131,7 @@ async fn it_refuses_what_it_cannot_show() {
     let then = then.as_str();
     for (time, sql, code) in [
         (then, "SELECT n FROM @t", "42804"),
+        (then, "SELECT ds FROM @t", "42804"),
         (then, "SELECT FROM @new", "42P01"),
         (then, "SELECT FROM @v", "42809"),
         (then, "SELECT FROM @int", "42809"),

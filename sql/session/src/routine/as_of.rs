@@ -13,9 +13,9 @@ use crate::common::quote::{identifier, qualified};
 use crate::prepare::planning::{CachedPlan, plan_edited};
 use crate::resolve::statement_context::StatementContext;
 use crate::state::guc::AuditClass;
-use crate::state::past::Past;
+use crate::state::past::{Past, altered_domain};
 use base::Timestamp;
-use catalog::Table;
+use catalog::{CatalogSnapshot, Table};
 use executor::host::PastRows;
 use functions::Volatility;
 use plan::expr::{Expr, ExprKind};
@@ -69,7 +69,8 @@ pub(super) async fn open(
     };
     let view = Arc::new(present.in_past(&past, then.oid)?);
 
-    let names = scan.columns.iter().map(|position| name_then(&then, &scan.table, *position));
+    let (earlier, later) = ((&*past.catalog, &*then), (&*present.catalog, &*scan.table));
+    let names = scan.columns.iter().map(|position| name_then(earlier, later, *position));
     let names = names.collect::<SqlResult<Vec<_>>>()?;
     let list: Vec<&str> = names.iter().flatten().map(String::as_str).collect();
     let schema = view.catalog.schema(then.schema).map_or("", |schema| &schema.name);
@@ -106,21 +107,28 @@ fn reader(view: &StatementContext, at: Timestamp) -> Txn {
 }
 
 /// The quoted name that a column of now has had; `None` if it is younger.
-fn name_then(then: &Table, now: &Table, position: usize) -> SqlResult<Option<String>> {
+fn name_then(
+    (earlier, then): (&CatalogSnapshot, &Table),
+    (later, now): (&CatalogSnapshot, &Table),
+    position: usize,
+) -> SqlResult<Option<String>> {
     let column = &now.columns[position];
     let Some(old) = then.columns.iter().find(|old| old.attnum == column.attnum && old.is_visible())
     else {
         return Ok(None);
     };
 
-    // A cast need not give what the USING of that ALTER TABLE has given.
-    if old.ty != column.ty {
-        let (name, table) = (&column.name, &now.name);
-        let message = format!("column \"{name}\" of table \"{table}\" had type {} then", old.ty);
-        return Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
-            .with_hint("Leave the column out, or read it under sharddb.read_at."));
-    }
-    Ok(Some(identifier(&old.name)))
+    // A cast need not give what the USING of that ALTER TABLE has given, and a write would trust the type.
+    let change = match altered_domain((earlier, later), vec![column.ty.oid]) {
+        _ if old.ty != column.ty => format!("It had type {}.", old.ty),
+        Some(domain) => format!("Domain \"{domain}\" has been altered."),
+        None => return Ok(Some(identifier(&old.name))),
+    };
+    let (name, table) = (&column.name, &now.name);
+    let message = format!("the type of column \"{name}\" of table \"{table}\" has changed since");
+    Err(SqlError::new(sqlstate::DATATYPE_MISMATCH, message)
+        .with_detail(change)
+        .with_hint("Leave the column out, or read it under sharddb.read_at."))
 }
 
 impl OpenPast {

@@ -9,7 +9,7 @@ use crate::access::history::HistoryAccess;
 use base::layout::FIRST_USER_OID;
 use base::oracle_time::snapshot_at;
 use base::{KvResult, Timestamp};
-use catalog::{CatalogSnapshot, Descriptor, Oid, with_present_privileges};
+use catalog::{CatalogSnapshot, Descriptor, Object, Oid, TypeBody, with_present_privileges};
 use std::sync::Arc;
 use txn::{Isolation, Txn, TxnClient};
 use types::{Datum, Definition, Settings, SqlError, SqlResult, SqlType, sqlstate};
@@ -125,6 +125,29 @@ impl SessionState {
     pub(crate) fn check_read_at(&self) -> SqlResult<()> {
         if self.follows_read_at() { Ok(()) } else { Err(too_late()) }
     }
+}
+
+/// A domain anywhere in these types whose constraints may refuse a value of then. Only casts check those.
+pub(crate) fn altered_domain<'a>(
+    (then, now): (&CatalogSnapshot, &'a CatalogSnapshot),
+    mut types: Vec<Oid>,
+) -> Option<&'a str> {
+    while let Some(oid) = types.pop() {
+        match (then.object_with(oid), now.object_with(oid)) {
+            (Some(Descriptor::Type(before)), Some(Descriptor::Type(ty))) => {
+                if matches!(ty.body, TypeBody::Domain(_)) && before.body != ty.body {
+                    return Some(&ty.name);
+                }
+
+                types.extend(ty.refers_to());
+            }
+            (Some(_), Some(Descriptor::Table(table))) => {
+                types.extend(table.visible_columns().map(|own| own.ty.oid))
+            }
+            _ => {}
+        }
+    }
+    None
 }
 
 /// The error for a change of the parameter in the middle of a transaction.

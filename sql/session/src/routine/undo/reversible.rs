@@ -3,8 +3,9 @@
 use super::period::no_commit;
 use super::reader::Window;
 use crate::access::word;
+use crate::state::past::altered_domain;
 use base::layout::PRIMARY_INDEX;
-use catalog::{CatalogSnapshot, Descriptor, Object, Oid, Sequence, Table, TypeBody, large_objects};
+use catalog::{CatalogSnapshot, Descriptor, Oid, Sequence, Table, large_objects};
 use executor::ExecResult;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -118,7 +119,8 @@ impl Commit {
                 return Err(since(&format!("column \"{column}\" of table \"{name}\" was retyped")));
             }
         }
-        match altered_domain((then, now), present) {
+        match altered_domain((then, now), present.visible_columns().map(|own| own.ty.oid).collect())
+        {
             Some(domain) => Err(since(&format!("domain \"{domain}\" was altered"))),
             None => Ok(present.clone()),
         }
@@ -163,27 +165,4 @@ fn is_restart(
     restarted.header.version = after.version;
     owner.is_some_and(|(before, after)| before.truncations < after.truncations)
         && restarted == *after
-}
-
-/// A domain anywhere in the rows whose constraints may refuse a value of then. Only casts check those.
-fn altered_domain<'a>(
-    (then, now): (&CatalogSnapshot, &'a CatalogSnapshot),
-    table: &Table,
-) -> Option<&'a str> {
-    let types_in =
-        |table: &Table| table.visible_columns().map(|own| own.ty.oid).collect::<Vec<_>>();
-    let mut left = types_in(table);
-    while let Some(oid) = left.pop() {
-        match (then.object_with(oid), now.object_with(oid)) {
-            (Some(Descriptor::Type(before)), Some(Descriptor::Type(ty))) => {
-                if matches!(ty.body, TypeBody::Domain(_)) && before.body != ty.body {
-                    return Some(&ty.name);
-                }
-                left.extend(ty.refers_to());
-            }
-            (Some(_), Some(Descriptor::Table(table))) => left.extend(types_in(table)),
-            _ => {}
-        }
-    }
-    None
 }
