@@ -302,19 +302,22 @@ pub(super) async fn heir_reads_behind_a_lost_proposal(script: Script) -> Verdict
 
 /// Two nodes crash, so nobody repeats the lost commit.
 pub(super) async fn proposal_is_lost_for_good(script: Script) -> Verdict {
-    let nodes = choose_victim(&script).await;
-    let [mut proposer, mut heir] = [PROXY, nodes[1]].map(|node| script.begin(node));
+    let [victim, a, b] = choose_victim(&script).await.map(NodeId);
+    let [mut proposer, mut heir] = [a.0, PROXY].map(|node| script.begin(node));
     increment(&mut proposer, false).await.expect("a lock");
     script.expire_commit_ids().await;
 
     // Its commit would outlive the node if it ran in this task.
-    let client = script.client(PROXY);
-    client.clock().spawn(Box::pin(async move { drop(proposer.commit().await) }));
-    crash_at_the_proposal(&script, nodes, &mut heir).await;
-    script.cluster.crash(NodeId(PROXY));
-    script.cluster.heal();
-    script.sleep(8_000).await;
+    let commit = script.trap(Step::OnePhase, Moment::Sending);
+    script.client(a.0).clock().spawn(Box::pin(async move { drop(proposer.commit().await) }));
+    let commit = commit.await;
+    [a, b].into_iter().for_each(|follower| script.cluster.network.bar(victim, follower));
+    drop(commit);
+    increment(&mut heir, true).await.expect("the lock of a proposal");
 
+    [victim, a].into_iter().for_each(|node| script.cluster.crash(node));
+    script.cluster.restart(a);
+    script.sleep(8_000).await;
     require(heir.commit().await.is_err(), "an increment rests on a version that never existed")
 }
 
