@@ -125,4 +125,17 @@ async fn a_slot_has_open_transactions_and_refuses_what_it_cannot_do() {
     run(&client, "INSERT INTO t VALUES (3)").await;
     let quoted = value(&client, &changes(", 'numeric-data-types-as-string', 'on'")).await;
     assert!(quoted.contains(r#""columnvalues":["3"]"#), "{quoted}");
+
+    // Under version 18 both functions have a further parameter, and a message alone begins its transaction.
+    run(&client, "SELECT pg_drop_replication_slot('s')").await;
+    run(&client, "ALTER DATABASE postgres SET sharddb.postgres_version = 18").await;
+    let newer = cluster.client(0).await;
+    run(&newer, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')").await;
+    run(&newer, "SELECT pg_logical_emit_message(true, 'a', 'b')").await;
+    run(&newer, "SELECT pg_logical_emit_message(false, 'a', 'c', flush => true)").await;
+    assert_eq!(
+        value(&newer, &changes(", 'skip-empty-xacts', 'on'")).await,
+        "BEGIN; message: transactional: 1 prefix: a, sz: 1 content:b; COMMIT; \
+         message: transactional: 0 prefix: a, sz: 1 content:c"
+    );
 }

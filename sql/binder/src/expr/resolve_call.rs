@@ -437,7 +437,12 @@ fn is_replaced(function: &Function, host: &[Arc<HostFunction>]) -> bool {
     let mut own = host.iter().filter(|h| h.code.is_none());
     // Further parameters of a declaration without code have defaults.
     let is_missing = matches!(function.body, Body::Missing);
-    own.any(|h| h.args == function.args || is_missing && function.args.starts_with(&h.args))
+
+    // A later version of PostgreSQL adds parameters under the same OID.
+    let is_same = |h: &HostFunction| {
+        function.args.starts_with(&h.args) || function.proc.is_some_and(|proc| proc.oid == h.oid)
+    };
+    own.any(|h| h.args == function.args || is_missing && is_same(h))
 }
 
 fn schema_of(function: &AnyFunction) -> &str {
