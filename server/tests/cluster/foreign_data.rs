@@ -4,6 +4,7 @@
 use crate::common::{Cluster, connect_to, eventually, rows, value};
 use crate::past::{client_of, failure, run};
 use crate::postgres::{Postgres, programs};
+use crate::tls::support::{Secured, text};
 use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;
 use tokio_postgres::{Client, NoTls};
@@ -314,4 +315,33 @@ async fn options_choose_the_host_and_restrict_the_login() {
     // The authorities of the system are no file that a role could probe.
     run(&ends.app, "ALTER SERVER far OPTIONS (sslrootcert 'system')").await;
     assert_eq!(failure(&ends.app, "TABLE t").await, "08001");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_newer_options_of_tls_are_obeyed() {
+    let (other, mut cluster) = (Secured::start("", &[]).await, Cluster::plan(&[None]));
+    cluster.restart_with(0, &[("SSL_CERT_FILE", text(&other.path("ca.crt")))]);
+    let client = cluster.client(0).await;
+    run(&client, "CREATE EXTENSION dblink").await;
+
+    let (port, files) = (other.cluster.nodes[0].sql, other.path("client.ann"));
+    let own = format!("sslcert={0}.crt sslkey={0}.key", files.display());
+    let session = |options: &str| {
+        let address = format!("host=localhost hostaddr=127.0.0.1 port={port} sslrootcert=system");
+        let shown =
+            "SELECT concat(version, client_dn) FROM pg_stat_ssl WHERE pid = pg_backend_pid()";
+        format!("SELECT * FROM dblink('{address} {options}', '{shown}') t (a text)")
+    };
+
+    for (options, shown) in [
+        ("", "TLSv1.3"),
+        ("sslnegotiation=direct ssl_max_protocol_version=TLSv1.2", "TLSv1.2"),
+        (&*format!("{own} sslcertmode=require"), "TLSv1.3/CN=ann"),
+        (&*format!("{own} sslcertmode=disable"), "TLSv1.3"),
+    ] {
+        assert_eq!(value(&client, &session(options)).await, shown, "{options}");
+    }
+    for options in ["host=wrong", "sslcertmode=require"] {
+        assert_eq!(failure(&client, &session(options)).await, "08001", "{options}");
+    }
 }
