@@ -138,4 +138,14 @@ async fn a_slot_has_open_transactions_and_refuses_what_it_cannot_do() {
         "BEGIN; message: transactional: 1 prefix: a, sz: 1 content:b; COMMIT; \
          message: transactional: 0 prefix: a, sz: 1 content:c"
     );
+
+    run(
+        &newer,
+        "ALTER TABLE t ADD b int GENERATED ALWAYS AS (a) VIRTUAL; INSERT INTO t VALUES (4)",
+    )
+    .await;
+    assert_eq!(
+        value(&newer, &changes("")).await,
+        "BEGIN; table public.t: INSERT: a[integer]:4 b[integer]:null; COMMIT"
+    );
 }

@@ -91,7 +91,14 @@ impl Route {
 
         // A partition has the columns of the table above it under the same names.
         let (key, mut columns, mut places) = (identity(table), Vec::new(), Vec::new());
-        for own in topmost.columns().filter_map(|column| table.column_named(&column.name)) {
+        let sent: Vec<_> = match options.has_all_tables {
+            // As in PostgreSQL, these plugins show a virtual column as NULL.
+            true => table.visible_columns().collect(),
+            false => {
+                topmost.columns().filter_map(|column| table.column_named(&column.name)).collect()
+            }
+        };
+        for own in sent {
             columns.push(Column {
                 name: own.name.clone(),
                 is_key: key.contains(&own.id),
