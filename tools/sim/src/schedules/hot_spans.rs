@@ -46,6 +46,17 @@ pub(super) async fn write_before_the_copy(script: Script) -> Verdict {
     expect_rows(&mut script.snapshot().await, [0, 7]).await
 }
 
+/// No hot span serves such a reader, so it meets the dead span that the first scan has left.
+pub(super) async fn old_reader_behind_a_dead_span(script: Script) -> Verdict {
+    let (mut older, mut delete) = (make_history(&script).await, script.begin(2));
+    (1..3).for_each(|row| delete.delete_unconditional(key(row)));
+    delete.commit().await.expect("a commit");
+
+    let rows = script.snapshot().await.scan(TxnScan::forward(span())).await.expect("a scan").rows;
+    require(rows.is_empty(), "a deleted row is back")?;
+    expect_rows(&mut older, [0, 0]).await
+}
+
 /// On a store of its own, where the schedule chooses the timestamps.
 pub(super) async fn versions_out_of_order(_: Script) -> Verdict {
     let engine = Engine::in_memory(MemDisk::new());

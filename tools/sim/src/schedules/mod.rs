@@ -285,6 +285,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         caches::reader_older_than_a_write => Some(Bug::YoungEntryRead),
         hot_spans::write_after_the_copy => Some(Bug::HotSpanMissesWrite),
         hot_spans::write_after_the_copy => Some(Bug::HotSpanTooYoung),
+        hot_spans::old_reader_behind_a_dead_span => Some(Bug::DeadSpanTooYoung),
         hot_spans::write_before_the_copy => Some(Bug::HotSpanOfOldSnapshot),
         hot_spans::versions_out_of_order => Some(Bug::HotSpanTakesOlderVersion),
         hot_spans::versions_out_of_order => Some(Bug::HotSpanIgnoresFloor),

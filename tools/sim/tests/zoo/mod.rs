@@ -24,7 +24,6 @@ const ZOO: &[(Bug, Theme, &[Scenario], usize)] = &[
     (Bug::SavepointKeepsWrites, Theme::Plain, &[References], 30),
     (Bug::SpillNotAwaited, Theme::Plain, &[Mixed], 30),
     (Bug::DeadSpanNotCut, Theme::Plain, &[Mixed], 30),
-    (Bug::DeadSpanTooYoung, Theme::Plain, &[Mixed], 30),
     (Bug::LogNotSynced, Theme::Plain, &[Mixed], 30),
     (Bug::DependencyNotPinned, Theme::Ddl, &[Schema], 100),
     (Bug::MovedRowSkipped, Theme::Ddl, &[Schema], 100),
