@@ -123,7 +123,7 @@ fn exercise(clients: &Clients, climate: Climate, founders: u64) {
     // Until now the network was calm, so that the cluster could form and fill its tables.
     cluster.network.set_weather(climate.weather);
     (1..=CLIENTS).for_each(|number| clients.start(number));
-    crate::garbage::hold_another_database(&clients);
+    crate::garbage::hold_another_database(clients);
 
     let copies = Arc::new(Mutex::new(Copies::new()));
     let jobs = (mirror, copies.clone());

@@ -96,6 +96,7 @@ pub(crate) async fn bequeath(
             bytes += bytes_of(&lock);
             locks.push(lock);
         }
+
         let is_partial =
             Since((is_split || rest.peek().is_some()) && call.replica.keeps_forfeits());
         let plan = Plan::of(Trigger::Locks { locks, is_first, is_partial });
