@@ -12,6 +12,15 @@ pub async fn protect(client: &TxnClient, owner: u64, at: Timestamp) -> KvResult<
     set(client, format!("{PROTECTED}{owner}"), Some(at.0)).await
 }
 
+/// Lets the owner's protection hold back only one database. It is then judged by the safe point of that database, so this has to
+/// come first if the others may have passed its timestamp.
+pub async fn confine(client: &TxnClient, owner: u64, database: u32) -> KvResult<()> {
+    if client.active_version() < Version::DATABASE_SAFE_POINTS {
+        return Ok(());
+    }
+    set(client, format!("{PROTECTED_IN}{owner}"), Some(database.into())).await
+}
+
 /// Ends a protection.
 pub async fn release(client: &TxnClient, owner: u64) -> KvResult<()> {
     set(client, format!("{PROTECTED}{owner}"), None).await
@@ -22,7 +31,7 @@ async fn set(client: &TxnClient, name: String, number: Option<u64>) -> KvResult<
     client.meta(MetaRequest::SetSetting { name, value }).await.map(drop)
 }
 
-/// Confines the protections of slots to their databases, and ends those whose owner is gone: a node may die before it
+/// Confines the protections of an earlier release's slots, and ends those whose owner is gone: a node may die before it
 /// releases one, and a late request may set one again. `slots` reads the ids and databases of all slots.
 pub async fn tidy(
     client: &TxnClient,
@@ -46,12 +55,10 @@ pub async fn tidy(
         }
     }
 
-    if client.active_version() >= Version::DATABASE_SAFE_POINTS {
-        for (id, database) in slots {
-            let name = format!("{PROTECTED_IN}{id}");
-            if listed.iter().all(|(own, _)| *own != name) {
-                set(client, name, Some(database.into())).await?;
-            }
+    for (id, database) in slots {
+        let name = format!("{PROTECTED_IN}{id}");
+        if listed.iter().all(|(own, _)| *own != name) {
+            confine(client, id, database).await?;
         }
     }
     Ok(())

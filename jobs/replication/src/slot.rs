@@ -15,7 +15,7 @@ use catalog::layout::SLOT_TABLE;
 use catalog::record::record;
 use catalog::wire::Wire;
 use catalog::{Catalog, CatalogChanges, Database, Descriptor, Oid, UnknownFields, store};
-use jobs::protection::{protect, release};
+use jobs::protection::{confine, protect, release};
 use jobs::{JobError, JobResult, rows};
 use std::sync::Arc;
 use std::time::Duration;
@@ -224,6 +224,7 @@ pub async fn create(
         true => _ = txn.commit().await?,
         false => catalog.commit(txn, &changes).await?,
     }
+    confine(client, slot.id, slot.database).await?;
     protect(client, slot.id, slot.confirmed).await?;
     Ok(snapshot)
 }
