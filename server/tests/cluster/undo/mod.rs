@@ -96,6 +96,25 @@ async fn commits_and_changes_show_the_net_effect() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn changes_give_no_value_that_its_type_refuses_by_now() {
+    let schema =
+        "CREATE DOMAIN d AS int; CREATE TABLE long (v varchar(9)); CREATE TABLE signed (v d)";
+    let (_cluster, client) = start(schema).await;
+    for (table, value, later) in [
+        ("long", "'123456789'", "ALTER TABLE long ALTER v TYPE varchar(5)"),
+        ("signed", "-1", "ALTER DOMAIN d ADD CHECK (VALUE > 0)"),
+    ] {
+        run(&client, &format!("INSERT INTO {table} VALUES ({value})")).await;
+        let id = commit(&client, &format!("DELETE FROM {table}")).await;
+        run(&client, later).await;
+
+        let changes = format!("sharddb.changes(NULL::{table}, of_commit => {id})");
+        let sql = format!("INSERT INTO {table} SELECT (old_row).* FROM {changes}");
+        assert_eq!(failure(&client, &sql).await, "0A000", "{table}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn later_changes_are_listed_or_skipped() {
     let schema = "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t SELECT i, i FROM generate_series(1, 5) i";
     let (cluster, client) = start(schema).await;

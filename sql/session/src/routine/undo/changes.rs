@@ -6,6 +6,7 @@ use super::reader::{ChangeReader, Window, is_below};
 use crate::access::changes::ChangeAccess;
 use crate::audit;
 use crate::resolve::statement_context::StatementContext;
+use crate::state::past::altered_domain;
 use base::{Key, Timestamp};
 use bytes::Bytes;
 use catalog::acl::right;
@@ -13,8 +14,8 @@ use catalog::layout::RowReader;
 use catalog::{CatalogSnapshot, Object, Oid, Table, TableKind};
 use executor::ExecResult;
 use executor::spill::ResultRows;
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use types::{Datum, Record, RowType, SqlError, SqlResult, sqlstate};
 
@@ -25,6 +26,8 @@ struct Records<'a> {
     row_type: Arc<RowType>,
     /// By the table that holds the rows, its version, and that of the named one.
     layouts: BTreeMap<(Oid, u64, u64), Layout>,
+    /// The catalogs whose domains were found to be those of now.
+    checked: BTreeSet<u64>,
 }
 
 /// How the rows of one version of a table are read.
@@ -62,8 +65,8 @@ pub(super) async fn list(
         tables.iter().try_for_each(|table| access.check_read(table))?;
 
         let reader = ChangeReader::open(&window, &tables).await?;
-        let (row_type, layouts) = (row_type.clone(), BTreeMap::new());
-        let mut records = Records { window: &window, named, row_type, layouts };
+        let (row_type, layouts, checked) = (row_type.clone(), BTreeMap::new(), BTreeSet::new());
+        let mut records = Records { window: &window, named, row_type, layouts, checked };
         records.list(reader, (&period, most), &mut rows).await?;
         after = window.upto;
     }
@@ -83,6 +86,12 @@ fn table_of_rows(view: &StatementContext, ty: Oid) -> SqlResult<(&Table, Arc<Row
 
 fn invalid(message: &str) -> SqlError {
     SqlError::new(sqlstate::INVALID_PARAMETER_VALUE, message)
+}
+
+/// A write trusts the type of a value, so an old one would get past a shorter length or a new constraint of a domain.
+fn other_type(message: String) -> SqlError {
+    SqlError::not_supported(message)
+        .with_hint("Begin at a later time, or read the past with sharddb.read_at.")
 }
 
 impl Records<'_> {
@@ -135,6 +144,15 @@ impl Records<'_> {
     ) -> ExecResult<Datum> {
         let (window, then) = (self.window, self.window.catalogs.at(at));
         let Some((row, holder)) = row.zip(then.table(table)) else { return Ok(Datum::Null) };
+        if self.checked.insert(then.id()) {
+            let types = self.named.visible_columns().map(|own| own.ty.oid).collect();
+            if let Some(domain) = altered_domain((then, &window.view.catalog), types) {
+                return Err(
+                    other_type(format!("domain \"{domain}\" has been altered since")).into()
+                );
+            }
+        }
+
         let version = then.table(self.named.oid).map_or(0, |named| named.version);
         let layout = match self.layouts.entry((table, holder.version, version)) {
             Entry::Occupied(known) => known.into_mut(),
@@ -171,11 +189,10 @@ impl Layout {
         let (mut fields, mut needed) = (Vec::new(), Vec::new());
         for column in named.visible_columns() {
             let stored = top.column(column.id).and_then(|own| holder.column_named(&own.name));
-            if stored.is_some_and(|own| own.ty.oid != column.ty.oid) {
+            if stored.is_some_and(|own| own.ty != column.ty) {
                 let (column, table) = (&column.name, &named.name);
                 let message = format!("column \"{column}\" of table \"{table}\" had another type");
-                return Err(SqlError::not_supported(message)
-                    .with_hint("Begin at a later time, or read the past with sharddb.read_at."));
+                return Err(other_type(message));
             }
             needed.extend(stored.map(|own| own.id));
             fields.push((stored.and_then(|own| holder.position(own.id)), column.missing_value()?));
