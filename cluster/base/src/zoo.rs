@@ -24,6 +24,8 @@ pub enum Bug {
     BarredCommitApplies,
     /// A new leader does not ask the SQL nodes for their row locks.
     LocksNotReclaimed,
+    /// A restarted node reclaims row locks before it knows which nodes serve SQL.
+    NodesUnknownAtReclaim,
     /// A node accepts a lock from a former leader after it has reported to the new one.
     LateGrantAccepted,
     /// A new leader installs a lock that its node has forfeited.

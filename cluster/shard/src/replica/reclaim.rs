@@ -16,7 +16,7 @@ use base::api::{RangeOp, RangeResponse};
 use base::codec::Needs;
 use base::meta_api::NodeStatus;
 use base::zoo::Bug;
-use base::{NodeId, Timestamp};
+use base::{Clock, NodeId, Timestamp};
 use futures::future::join_all;
 use parking_lot::Mutex;
 use std::time::Duration;
@@ -34,14 +34,31 @@ const SILENCE: std::ops::Range<Duration> = Duration::from_millis(750)..Duration:
 /// Pause before a forfeit is proposed again.
 const FORFEIT_PAUSE: Duration = Duration::from_millis(20);
 
+/// How long a node that has just started waits for meta's first list of nodes, and the pause between two looks.
+const LIST_WAIT: Duration = Duration::from_secs(2);
+const LIST_PAUSE: Duration = Duration::from_millis(5);
+
 /// The nodes that serve SQL, and whether each is live, as meta has last named them.
 #[derive(Default)]
-pub(crate) struct SqlNodes(Mutex<Vec<(NodeId, bool)>>);
+pub(crate) struct SqlNodes(Mutex<Option<Vec<(NodeId, bool)>>>);
 
 impl SqlNodes {
     pub(crate) fn see(&self, nodes: &[NodeStatus]) {
         let proxies = nodes.iter().filter(|node| node.descriptor.is_proxy);
-        *self.0.lock() = proxies.map(|node| (node.descriptor.node, node.is_live)).collect();
+        *self.0.lock() = Some(proxies.map(|node| (node.descriptor.node, node.is_live)).collect());
+    }
+
+    /// A restarted node can win an election before its first heartbeat is answered. Without the list it would pass all
+    /// nodes over.
+    async fn list(&self, clock: &dyn Clock) -> Vec<(NodeId, bool)> {
+        let end = clock.now() + LIST_WAIT;
+        loop {
+            let seen = self.0.lock().clone();
+            if seen.is_some() || clock.now() >= end || Bug::NodesUnknownAtReclaim.is_planted() {
+                return seen.unwrap_or_default();
+            }
+            clock.sleep(LIST_PAUSE).await;
+        }
     }
 }
 
@@ -88,7 +105,7 @@ impl Replica {
     ) -> (Vec<ReportedLock>, Vec<NodeId>) {
         let env = &self.env;
         let request = LocksInRequest { spans: self.replication.descriptor().spans.clone(), begun };
-        let mut others = env.sql_nodes.0.lock().clone();
+        let mut others = env.sql_nodes.list(&*env.clock).await;
         others.retain(|(node, _)| *node != env.node);
         let asks = others.iter().map(|(node, is_live)| self.ask(*node, *is_live, &request));
         let reports = join_all(asks).await;

@@ -112,6 +112,30 @@ pub(super) async fn locks_outlive_their_leaders(script: Script) -> Verdict {
     require_value(&script, 1).await
 }
 
+/// All replicas restart, and the proxy keeps running. A leader may have its draw before meta has named the nodes to it.
+pub(super) async fn leaders_have_just_restarted(script: Script) -> Verdict {
+    let rows: Vec<u32> = (1..9).collect();
+    script.write_all(1..9, 0).await;
+    for row in 2..9 {
+        script.split(row).await;
+    }
+
+    // A node registers by several writes to meta.
+    script.cluster.network.set_sync_time(Duration::from_millis(20));
+    for round in 0..12 {
+        let mut holder = script.begin(PROXY);
+        holder.require_locks();
+        lock(&mut holder, &rows, NoKeyExclusive).await.expect("locks");
+
+        let nodes = [1, 2, 3].map(NodeId);
+        nodes.into_iter().for_each(|node| script.cluster.crash(node));
+        nodes.into_iter().for_each(|node| script.cluster.restart(node));
+        script.sleep(8_000).await;
+        holder.commit().await.map_err(|error| format!("round {round}: {error}"))?;
+    }
+    Ok(())
+}
+
 pub(super) async fn waiters_stay_behind_the_holder(script: Script) -> Verdict {
     crash_beside_waiters(&script, choose_victim(&script).await).await
 }

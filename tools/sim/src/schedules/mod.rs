@@ -426,6 +426,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         failover::retry_finds_its_lock_released => None,
         failover::locks_outlive_their_leaders => Some(Bug::LocksNotReclaimed),
         failover::waiters_stay_behind_the_holder => Some(Bug::LocksNotReclaimed),
+        failover::leaders_have_just_restarted => Some(Bug::NodesUnknownAtReclaim),
         failover::retry_releases_reclaimed_locks => None,
         failover::grant_arrives_after_the_report => Some(Bug::LateGrantAccepted),
         failover::lock_was_passed_before_the_crash => Some(Bug::ForfeitedLockReclaimed),

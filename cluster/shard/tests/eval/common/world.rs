@@ -198,6 +198,7 @@ impl World {
                 // A script abandons a transaction by leaving it silent.
                 config: StoreConfig { expiry_grace: None, ..config.clone() },
             });
+            store.see_nodes(&[]);
             stores.lock().insert(*node, store);
         }
         let engines = Arc::new(engines);
