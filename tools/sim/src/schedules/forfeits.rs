@@ -5,7 +5,7 @@ use super::failover::{choose_victim, leader_of, lose_locks};
 use super::script::{PROXY, Script, Verdict, lock, require};
 use crate::trap::{Moment, Step};
 use base::NodeId;
-use base::api::lock::LockStrength::NoKeyExclusive;
+use base::api::lock::LockStrength::{KeyShared, NoKeyExclusive};
 use futures::future::join;
 use txn::Txn;
 
@@ -45,6 +45,18 @@ pub(super) async fn evicted_lock_is_reported(script: Script) -> Verdict {
     script.write(11, 0).await;
     let holder = passed_holder(&script, 1).await;
     fails_after_a_crash(&script, holder, 1).await
+}
+
+/// Only FOR KEY SHARE has had a gap. The stronger lock is younger than the forfeit, so it outlives a crash.
+pub(super) async fn lost_key_share_becomes_stronger(script: Script) -> Verdict {
+    let mut holder = script.begin(PROXY);
+    holder.require_locks();
+    lock(&mut holder, &[1], KeyShared).await.expect("a lock");
+    lose_locks(&script).await;
+    lock(&mut holder, &[1], NoKeyExclusive).await.expect("a lock");
+
+    crash_leader(&script, 1).await;
+    holder.commit().await.map(drop).map_err(|error| error.to_string())
 }
 
 pub(super) async fn node_was_passed_over_by_an_earlier_leader(script: Script) -> Verdict {

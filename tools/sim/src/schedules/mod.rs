@@ -110,6 +110,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         lost_locks::one_of_two_leaders_dies => None,
         forfeits::evicted_lock_is_reported => Some(Bug::EvictionLeavesNoForfeit),
         forfeits::node_was_passed_over_by_an_earlier_leader => Some(Bug::PassedOverWithoutForfeit),
+        forfeits::lost_key_share_becomes_stronger => None,
         forfeits::all_replicas_restart => Some(Bug::ForfeitsNotStored),
         forfeits::row_goes_to_a_new_range => Some(Bug::SplitDropsForfeits),
         forfeits::range_of_the_row_is_absorbed => Some(Bug::MergeDropsForfeits),
