@@ -68,6 +68,10 @@ impl RowSink for OwnClient<'_> {
         self.copied == 0
     }
 
+    fn can_rewind(&self, _: usize) -> bool {
+        self.copied == 0
+    }
+
     fn begin_copy_in<'a>(&'a mut self, _: &'a CopyFormat) -> BoxFuture<'a, SqlResult<()>> {
         Box::pin(async move {
             self.source.as_ref().map(drop).ok_or_else(|| {

@@ -236,14 +236,16 @@ impl Client {
 
     /// Removes the output after a mark. Returns false if a part of it has been sent.
     pub(super) fn take_back(&mut self, mark: usize) -> bool {
-        match mark.checked_sub(self.sent) {
-            // The client has received the bytes before `gone`, so they must stay.
-            Some(kept) if kept >= self.gone => {
-                self.out.truncate(kept);
-                true
-            }
-            _ => false,
+        let is_unsent = self.can_take_back(mark);
+        if is_unsent {
+            self.out.truncate(mark - self.sent);
         }
+        is_unsent
+    }
+
+    /// The client has received the bytes before `gone`, so they must stay.
+    pub(super) fn can_take_back(&self, mark: usize) -> bool {
+        mark >= self.sent + self.gone
     }
 
     /// Sends all output and closes the connection so that the client can read it. Closing a socket with

@@ -130,6 +130,10 @@ impl RowSink for Client {
         self.take_back(mark)
     }
 
+    fn can_rewind(&self, mark: usize) -> bool {
+        self.can_take_back(mark)
+    }
+
     fn begin_copy_in<'a>(&'a mut self, format: &'a CopyFormat) -> BoxFuture<'a, SqlResult<()>> {
         Box::pin(async move {
             self.out.copy_in_response(copy_format(format)?);

@@ -2,6 +2,7 @@
 
 use crate::common::{Cluster, value};
 use futures::future::join;
+use std::time::Duration;
 use tokio_postgres::Client;
 
 async fn run(client: &Client, sql: &str) {
@@ -46,6 +47,34 @@ async fn commits_that_cross_do_not_deadlock() {
         assert_eq!(given, (round / 2 - 4).to_string());
     }
     assert_eq!(value(&a, "SELECT sum(given) FROM member").await, "40");
+}
+
+/// The first statement runs again. The second cannot, since its client has got a part of its rows.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lone_update_waits_for_a_unique_key() {
+    let cluster = Cluster::start(1).await;
+    let (a, b) = (cluster.client(0).await, cluster.client(0).await);
+    run(
+        &a,
+        "CREATE TABLE member (id int PRIMARY KEY, n int UNIQUE);
+             INSERT INTO member VALUES (1, 1), (2, 2)",
+    )
+    .await;
+    run(&a, "SELECT sharddb.split_table('member', 2)").await;
+
+    for (n, bytes, end, expected) in
+        [(10, 1, "ROLLBACK", ""), (11, 100_000, "ROLLBACK", ""), (12, 100_000, "COMMIT", "23505")]
+    {
+        run(&b, &format!("BEGIN; INSERT INTO member VALUES (3, {n})")).await;
+        let update =
+            format!("UPDATE member SET n = {n} WHERE id = 1 RETURNING repeat('x', {bytes})");
+        let ending = async {
+            tokio::time::sleep(Duration::from_millis(900)).await;
+            run(&b, end).await;
+        };
+        assert_eq!(join(outcome(&a, &update), ending).await.0, expected, "{update}");
+    }
+    assert_eq!(value(&a, "SELECT n FROM member WHERE id = 1").await, "11");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

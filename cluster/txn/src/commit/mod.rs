@@ -110,6 +110,14 @@ impl Txn {
             return Ok(None);
         }
 
+        // A commit across ranges would give its row locks up to wait for an inserted key.
+        if self.is_last_attempt && !has_spilled && self.locks.needs_any() {
+            match select(Box::pin(self.check_inserts()), interrupt.as_mut()).await {
+                Either::Left((checked, _)) => checked?,
+                Either::Right(_) => return Err(KvError::Cancelled),
+            }
+        }
+
         let leased = self.enter_buffered_tables();
         if !leased.is_empty() {
             match select(Box::pin(self.revoke_leases(leased)), interrupt.as_mut()).await {

@@ -107,6 +107,8 @@ pub struct Txn {
     pub(crate) lock_timeout: Option<Duration>,
     /// See [`Txn::require_locks`].
     pub(crate) requires_locks: bool,
+    /// See [`Txn::set_last_attempt`].
+    pub(crate) is_last_attempt: bool,
     /// The epoch of the node's lease on which the commit rests, if it does.
     pub(crate) lease: Option<LeaseEpoch>,
     /// What the commit leaves for a gateway ([`crate::ticket`]).
@@ -164,6 +166,7 @@ impl Txn {
             follower_reads: false,
             lock_timeout: None,
             requires_locks: false,
+            is_last_attempt: false,
             lease: None,
             receipt: None,
 
@@ -220,6 +223,11 @@ impl Txn {
     /// This is for a client that has acted on its locks, and costs a commit in the ranges.
     pub fn require_locks(&mut self) {
         self.requires_locks = true;
+    }
+
+    /// The lone statement is not to run again. So if it has locked rows, COMMIT first locks the keys that it has inserted.
+    pub fn set_last_attempt(&mut self) {
+        self.is_last_attempt = true;
     }
 
     /// COMMIT fails with `LeaseRevoked` unless its timestamp lies within this epoch of the node's lease.

@@ -129,6 +129,11 @@ pub trait RowSink: Send {
     /// sent.
     fn rewind(&mut self, mark: usize) -> bool;
 
+    /// Whether `rewind` would succeed.
+    fn can_rewind(&self, _mark: usize) -> bool {
+        true
+    }
+
     /// CopyInResponse, flushed.
     fn begin_copy_in<'a>(&'a mut self, format: &'a CopyFormat) -> BoxFuture<'a, SqlResult<()>>;
 

@@ -121,13 +121,18 @@ impl SessionMark {
         SessionMark { current, random, cursors, remote_effects: shared.remotes.effects() }
     }
 
-    /// Fails with the conflict if the attempt has done what cannot be undone.
+    /// False if the attempt has done what cannot be undone.
+    pub(crate) fn is_repeatable(&self, shared: &SessionState) -> bool {
+        shared.remotes.effects() == self.remote_effects
+    }
+
+    /// Fails with the conflict in that case.
     pub(crate) fn check_repeatable(
         &self,
         shared: &SessionState,
         error: &SqlError,
     ) -> SqlResult<()> {
-        if shared.remotes.effects() != self.remote_effects {
+        if !self.is_repeatable(shared) {
             return Err(crate::foreign::not_repeated(error.clone()));
         }
         Ok(())

@@ -141,6 +141,9 @@ impl Session {
                 tag.with_text(|tag| self.shared.note_last_tag(tag));
             }
             let is_continued = transaction.endings > 0;
+            if attempt > 1 || !sink.can_rewind(mark) || !before.is_repeatable(&self.shared) {
+                transaction.txn.set_last_attempt();
+            }
 
             let error = match result {
                 Ok(done) => match self.commit_transaction(transaction).await {
