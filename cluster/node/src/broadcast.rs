@@ -58,22 +58,50 @@ impl Broadcast {
         })
     }
 
-    /// The same until each has answered or is dead.
-    fn insist(&self, request: ControlRequest) -> BoxFuture<'static, KvResult<Answers>> {
-        let own = self.clone();
-        Box::pin(async move {
-            let (clock, begun) = (own.client.clock(), own.client.clock().now());
-            loop {
-                let answers = own.ask_all(request.clone()).await?;
-                let is_whole = answers
-                    .iter()
-                    .all(|(_, answer)| !matches!(answer, None | Some(ControlResponse::Failed(_))));
-                if is_whole || clock.now().since(begun) >= SILENCE_MAX {
-                    return Ok(answers);
+    /// Asks for transactions until each other proxy has answered or has lost its lease, so that it commits none any more.
+    async fn gather_transactions(self, at: Timestamp) -> KvResult<Vec<(u64, Vec<u64>)>> {
+        let (client, request) = (&self.client, ControlRequest::Transactions { at });
+        let (begun, mut awaited) = (client.clock().now(), Vec::new());
+        loop {
+            let (mut live, mut dead) = (Vec::new(), Vec::new());
+            for status in client.nodes().await? {
+                let node = status.descriptor.node;
+                if status.descriptor.is_proxy && node != client.node() {
+                    if status.is_live { live.push(node) } else { dead.push(node) }
                 }
-                clock.sleep(ASK_AGAIN).await;
             }
-        })
+
+            let calls: Vec<_> =
+                live.iter().map(|node| self.links.call_control(*node, &request, TIMEOUT)).collect();
+            let answers = join_all(calls).await;
+            let (mut all, mut silent) = (Vec::new(), Vec::new());
+            for (node, answer) in live.into_iter().zip(answers) {
+                match answer {
+                    Ok(ControlResponse::Transactions(next, running)) => all.push((next, running)),
+                    _ => silent.push(node),
+                }
+            }
+            awaited.extend_from_slice(&silent);
+            for node in dead.clone() {
+                if !client.revoke_lease(node).await? {
+                    silent.push(node);
+                }
+            }
+
+            let Some(node) = silent.pop() else {
+                if !dead.is_empty() && client.counts_transactions() {
+                    let has_just_died = dead.iter().any(|node| awaited.contains(node));
+                    let next = if has_just_died { 0 } else { u64::MAX };
+                    all.push((next, client.recorded_commits_after(at).await?));
+                }
+                return Ok(all);
+            };
+            if client.clock().now().since(begun) >= SILENCE_MAX {
+                let reason = format!("{node} does not tell of its transactions");
+                return Err(KvError::Unavailable(reason));
+            }
+            client.clock().sleep(ASK_AGAIN).await;
+        }
     }
 }
 
@@ -175,15 +203,7 @@ impl CatalogBroadcast for Broadcast {
         })
     }
 
-    /// A process that is gone has lost its lease, and can commit none any more.
     fn transactions(&self, at: Timestamp) -> BoxFuture<'static, KvResult<Vec<(u64, Vec<u64>)>>> {
-        let answers = self.insist(ControlRequest::Transactions { at });
-        Box::pin(async move {
-            let all = answers.await?.into_iter().map(|(node, answer)| match answer {
-                Some(ControlResponse::Transactions(next, running)) => Ok((next, running)),
-                _ => Err(KvError::Unavailable(format!("{node} does not tell of its transactions"))),
-            });
-            all.collect()
-        })
+        Box::pin(self.clone().gather_transactions(at))
     }
 }

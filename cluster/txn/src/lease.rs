@@ -8,7 +8,9 @@
 
 use crate::client::{Core, TxnClient};
 use crate::meta_client::mismatch;
-use base::meta_api::{LEASE_DURATION, LeaseEpoch, LeaseGrant, MetaRequest, MetaResponse};
+use base::meta_api::{
+    LEASE_DURATION, LEASE_HORIZON, LeaseEpoch, LeaseGrant, MetaRequest, MetaResponse,
+};
 use base::zoo::Bug;
 use base::{KvError, KvResult, MonoTime, NodeId, Timestamp};
 use parking_lot::RwLock;
@@ -29,6 +31,8 @@ pub(crate) struct Lease(RwLock<State>);
 struct State {
     /// The grant with the latest deadline.
     grant: Option<LeaseGrant>,
+    /// The deadline of this process's first grant.
+    first_deadline: Option<Timestamp>,
     /// Its epoch is not revoked before this.
     until: MonoTime,
     /// Commits that no caller waits for may still arrive up to here.
@@ -89,6 +93,8 @@ impl Core {
 
         let mut state = self.lease.0.write();
         if state.grant.is_none() {
+            state.first_deadline = Some(grant.deadline);
+
             // Requests of the node's last process may still be on their way.
             state.unsettled = state.unsettled.max(Some(grant.earlier_deadline));
         }
@@ -135,6 +141,11 @@ impl TxnClient {
     /// Renews the lease of this node.
     pub async fn renew_lease(&self) -> KvResult<LeaseGrant> {
         self.core.renew_lease().await
+    }
+
+    /// False if an earlier process of this node may have served after this timestamp.
+    pub fn has_served_since(&self, at: Timestamp) -> bool {
+        self.core.lease.0.read().first_deadline.is_some_and(|first| first <= at.plus(LEASE_HORIZON))
     }
 
     /// Gives the lease back for good, once no commit that rests on it can arrive. `life`: the number of this start.

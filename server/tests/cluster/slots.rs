@@ -342,6 +342,21 @@ async fn every_node_tells_what_became_of_a_transaction() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_snapshot_refuses_to_judge_the_stream_of_a_restarted_node() {
+    let mut cluster = Cluster::start(3).await;
+    let reader = cluster.client(1).await;
+    run(&reader, "CREATE TABLE t (a int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE t").await;
+    run(&reader, "BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE t").await;
+    run(&cluster.client(0).await, "INSERT INTO t VALUES (1)").await;
+
+    cluster.kill(0);
+    cluster.restart(0);
+    run(&cluster.client(0).await, "INSERT INTO t VALUES (2)").await;
+    assert_eq!(crate::past::failure(&reader, "SELECT pg_current_snapshot()").await, "40001");
+    run(&reader, "ROLLBACK; SELECT pg_current_snapshot()").await;
+}
+
 /// Judges the 32 bits of the stream as a sync service does.
 fn is_visible(xid: u32, snapshot: &str) -> bool {
     let snapshot = types::Snapshot::parse(snapshot).expect("a snapshot");

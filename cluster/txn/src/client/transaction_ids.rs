@@ -77,6 +77,24 @@ impl TxnClient {
         Ok(txn.get(&[key(id)]).await?.pop().flatten().map(|record| record == COMMITTED))
     }
 
+    /// The ids below [`TxnClient::transaction_id_after`] whose commits were recorded after a timestamp.
+    pub async fn recorded_commits_after(&self, at: Timestamp) -> KvResult<Vec<u64>> {
+        let next = self.transaction_id_after(at).await?;
+        let spans: Vec<Span> =
+            (0..BUCKETS).map(|bucket| Span::new(key_in(bucket, 0), key_in(bucket, next))).collect();
+        let now = self.now().await?;
+
+        let (mut feed, mut ids) = (self.feed(spans, at, now), Vec::new());
+        while let Some(page) = feed.next().await? {
+            for change in page {
+                if change.value.is_some_and(|record| record.0 == COMMITTED) {
+                    ids.extend(change.key.0.last_chunk::<8>().map(|id| u64::from_be_bytes(*id)));
+                }
+            }
+        }
+        Ok(ids)
+    }
+
     /// Whether a transaction has committed that no node runs any more. If not, it never will. `None` if it would have no
     /// record, when `next` is the next id.
     pub async fn settle_outcome(&self, id: u64, next: u64) -> KvResult<Option<bool>> {

@@ -445,7 +445,7 @@ async fn prepare(
 }
 
 /// Makes the commit depend on the node's lease, if the transaction has a right that others take from a node
-/// without one: pins, fences, advisory locks.
+/// without one: pins, fences, advisory locks, and an id that snapshots list as running.
 pub(super) fn require_lease(
     shared: &SessionState,
     transaction: &mut Transaction,
@@ -454,7 +454,8 @@ pub(super) fn require_lease(
     let catalog = shared.engine.catalog();
     let epoch = catalog.lease_epoch();
     let advisory = shared.transaction.advisory.lock().epoch();
-    let rights = [transaction.pins.write_epoch(), transaction.fences.epoch(), advisory];
+    let id = transaction.id.lock().as_ref().map(|id| id.epoch);
+    let rights = [transaction.pins.write_epoch(), transaction.fences.epoch(), advisory, id];
 
     // This also holds of a transaction that writes nothing: what it has read was not under its locks.
     if rights.iter().flatten().any(|made_in| *made_in != epoch) {

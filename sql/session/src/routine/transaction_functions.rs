@@ -71,11 +71,30 @@ async fn snapshot(view: &StatementContext, txn: &mut Txn) -> Result<Datum, ExecE
     let mut all = all.map_err(to_sql)?;
     all.push(own);
 
+    // A process has died with its list. Ids that were asked for have records, but those that only slots see have none.
+    if all.iter().any(|(next, _)| *next == 0) {
+        if is_published(view) {
+            let message = "could not serialize access: a node has stopped since the snapshot";
+            return Err(SqlError::new(sqlstate::T_R_SERIALIZATION_FAILURE, message)
+                .with_hint("The transaction might succeed if retried.")
+                .into());
+        }
+        let recorded = Box::pin(engine.client().recorded_commits_after(at)).await;
+        all.push((u64::MAX, recorded.map_err(to_sql)?));
+    }
+
     // What one process cannot tell, the whole snapshot does not say.
-    let next = all.iter().map(|(next, _)| *next).fold(next, u64::min);
+    let next = all.iter().map(|(next, _)| *next).filter(|next| *next > 0).fold(next, u64::min);
     let running = all.into_iter().flat_map(|(_, running)| running).chain(prepared?);
     let snapshot = whole(next, running.filter(|number| *number < next).collect());
     Ok(Datum::Text(snapshot.to_string().into()))
+}
+
+/// True if a slot may send changes of the session's database.
+fn is_published(view: &StatementContext) -> bool {
+    let (catalog, database) = (view.shared.engine.catalog().current(), view.shared.database);
+    let has_publication = catalog.all::<catalog::Publication>().any(|own| own.database == database);
+    has_publication || catalog.database(database).is_some_and(|own| own.logs_all_tables)
 }
 
 fn has_written(txn: &mut dyn TxnOwner) -> bool {

@@ -6,6 +6,7 @@
 //! and a snapshot asks all of them.
 
 use crate::state::engine::Engine;
+use base::meta_api::LeaseEpoch;
 use base::{KvError, KvResult, Timestamp};
 use parking_lot::Mutex;
 use std::collections::{BTreeSet, VecDeque};
@@ -75,6 +76,8 @@ pub struct TransactionId {
     pub(crate) number: u64,
     /// Its commit inserts the record of its outcome.
     pub(crate) is_recorded: bool,
+    /// Once this epoch is revoked, snapshots take the transaction for ended.
+    pub(crate) epoch: LeaseEpoch,
     outcome: Outcome,
 }
 
@@ -105,7 +108,7 @@ impl Drop for Draw<'_> {
 
 impl Engine {
     /// The transactions of this process that a statement does not see that reads at `at`: the first number of which it
-    /// cannot tell, and those below it that had not committed.
+    /// cannot tell, and those below it that had not committed. That number is 0 if the process has started since.
     pub async fn running_transactions(&self, at: Timestamp) -> (u64, Vec<u64>) {
         let ids = self.transaction_ids();
         let begun = ids.known.lock().next_draw;
@@ -124,7 +127,8 @@ impl Engine {
         }
 
         let snapshot = ids.known.lock().snapshot(at);
-        (snapshot.next, snapshot.running)
+        let is_whole = self.client().has_served_since(at) || !self.client().counts_transactions();
+        (if is_whole { snapshot.next } else { 0 }, snapshot.running)
     }
 }
 
@@ -156,6 +160,7 @@ async fn draw_number(client: &txn::TxnClient, is_asked: bool) -> KvResult<u64> {
 
 impl TransactionId {
     async fn draw(engine: &Arc<Engine>, is_asked: bool) -> KvResult<TransactionId> {
+        let epoch = engine.catalog().lease_epoch();
         let drawing = engine.transaction_ids().begin_draw();
         let number = draw_number(engine.client(), is_asked).await?;
         let mut known = engine.transaction_ids().known.lock();
@@ -166,7 +171,7 @@ impl TransactionId {
 
         // A transaction that is dropped without a word was rolled back.
         let outcome = Outcome::RolledBack;
-        Ok(TransactionId { engine: engine.clone(), number, is_recorded: false, outcome })
+        Ok(TransactionId { engine: engine.clone(), number, is_recorded: false, epoch, outcome })
     }
 
     /// The transaction has committed. One without writes gets its record now: a write of its own would have made it

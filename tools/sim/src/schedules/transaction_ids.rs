@@ -75,3 +75,51 @@ pub(super) async fn ids_count_transactions(script: Script) -> Verdict {
     }
     Ok(())
 }
+
+const OUTBOX: &str = "CREATE TABLE outbox (id int8 PRIMARY KEY)";
+const EVENT: &str = "INSERT INTO outbox VALUES (txid_current())";
+
+/// A node commits after a snapshot, and has forgotten that when the snapshot asks it.
+pub(super) async fn later_commit_of_a_dead_node_is_hidden(script: Script) -> Verdict {
+    let mut reader = script.connect(2).await;
+    reader.run(OUTBOX).await.expect("a table");
+
+    for restarts in [true, false] {
+        let mut writer = script.connect(PROXY).await;
+        writer.run(&format!("BEGIN; {EVENT}")).await.expect("a row");
+        let id = number(&mut writer, "SELECT txid_current()").await;
+        reader.run("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE outbox").await.expect("a read");
+        writer.run("COMMIT").await.expect("a commit");
+
+        script.cluster.crash(NodeId(PROXY));
+        if restarts {
+            script.cluster.restart(NodeId(PROXY));
+        }
+        script.sleep(15_000).await;
+        let shows = format!("SELECT txid_visible_in_snapshot({id}, txid_current_snapshot())::int");
+        require(number(&mut reader, &shows).await == 0, "a snapshot shows a later commit")?;
+        reader.run("COMMIT").await.expect("an end");
+        require(number(&mut reader, &shows).await == 1, "a snapshot hides an earlier commit")?;
+    }
+    Ok(())
+}
+
+/// The reader of an outbox has passed the ids of a paused node, which then goes on.
+pub(super) async fn nothing_commits_below_xmin(script: Script) -> Verdict {
+    let mut reader = script.connect(2).await;
+    reader.run(OUTBOX).await.expect("a table");
+    let (mut early, mut late) = (script.connect(PROXY).await, script.connect(PROXY).await);
+    early.run(&format!("BEGIN; {EVENT}")).await.expect("a row");
+    late.run("BEGIN; SELECT txid_current()").await.expect("an id");
+
+    script.cluster.pause(NodeId(PROXY));
+    let xmin = number(&mut reader, "SELECT txid_snapshot_xmin(txid_current_snapshot())").await;
+    script.cluster.resume(NodeId(PROXY));
+    script.sleep(5_000).await;
+    _ = early.run("COMMIT").await;
+    _ = late.run(&format!("{EVENT}; COMMIT")).await;
+
+    let passed =
+        number(&mut reader, &format!("SELECT count(*) FROM outbox WHERE id < {xmin}")).await;
+    require(passed == 0, format!("{passed} rows have appeared below xmin"))
+}
