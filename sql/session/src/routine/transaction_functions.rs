@@ -132,8 +132,11 @@ async fn status_in_cluster(engine: &Engine, asked: u64) -> SqlResult<Option<&'st
     }
 
     // A transaction is listed as prepared before its node gives it up.
-    let elsewhere = engine.catalog().transactions_elsewhere(now).await.map_err(to_sql)?;
-    if elsewhere.iter().any(|(_, running)| running.contains(&asked))
+    let mut all = engine.catalog().transactions_elsewhere(now).await.map_err(to_sql)?;
+
+    // A session of this node may have drawn the id since the caller has looked.
+    all.push(engine.running_transactions(now).await);
+    if all.iter().any(|(_, running)| running.contains(&asked))
         || prepared::has_id(engine, asked).await?
     {
         return Ok(Some("in progress"));

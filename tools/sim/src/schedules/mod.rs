@@ -174,6 +174,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         transaction_ids::ids_count_transactions => None,
         transaction_ids::later_commit_of_a_dead_node_is_hidden => None,
         transaction_ids::nothing_commits_below_xmin => None,
+        transaction_ids::status_spares_an_id_on_its_way => None,
         large_values::value_is_kept => Some(Bug::KeptChunksRemoved),
         large_values::deferred_value_is_kept => Some(Bug::KeptChunksRemoved),
         large_values::key_is_used_again => Some(Bug::MovedRowSharesChunks),

@@ -4,7 +4,7 @@ use super::script::{PROXY, Script, Verdict, require};
 use crate::trap::{Moment, Step};
 use crate::workload::statements::connection::Connection;
 use base::NodeId;
-use futures::future::select;
+use futures::future::{join, select};
 use std::pin::pin;
 
 async fn number(session: &mut Connection, query: &str) -> i64 {
@@ -122,4 +122,23 @@ pub(super) async fn nothing_commits_below_xmin(script: Script) -> Verdict {
     let passed =
         number(&mut reader, &format!("SELECT count(*) FROM outbox WHERE id < {xmin}")).await;
     require(passed == 0, format!("{passed} rows have appeared below xmin"))
+}
+
+/// A session asks for the status of the id that its neighbour is drawing.
+pub(super) async fn status_spares_an_id_on_its_way(script: Script) -> Verdict {
+    let (mut writer, mut asker) = (script.connect(PROXY).await, script.connect(PROXY).await);
+    writer.run(OUTBOX).await.expect("a table");
+
+    for _ in 0..100 {
+        let next = number(&mut writer, "SELECT txid_current()").await + 2;
+        let ask = format!(
+            "DO 'BEGIN PERFORM txid_status({next}); EXCEPTION WHEN invalid_parameter_value THEN END'"
+        );
+        let (drawn, asked) =
+            join(writer.run("BEGIN; SELECT txid_current()"), asker.run(&ask)).await;
+        drawn.and(asked).expect("an id and its status");
+        let ended = writer.run(&format!("{EVENT}; COMMIT")).await;
+        require(ended.is_ok(), format!("the writer has failed: {ended:?}"))?;
+    }
+    Ok(())
 }
