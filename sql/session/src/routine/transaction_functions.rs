@@ -49,13 +49,26 @@ pub(super) async fn call(
         {
             Ok(Datum::Null)
         }
-        _ => Ok(Datum::Int8(number_in(&id, engine, true).await.map_err(to_sql)? as i64)),
+        _ => {
+            engine.check_primary("pg_current_xact_id()")?;
+            Ok(Datum::Int8(number_in(&id, engine, true).await.map_err(to_sql)? as i64))
+        }
     }
+}
+
+/// A standby has the primary's rows, but neither its counter nor its running transactions.
+fn refuse_on_standby(engine: &Engine, function: &str) -> SqlResult<()> {
+    if !engine.catalog().is_standby() {
+        return Ok(());
+    }
+    Err(SqlError::not_supported(format!("{function} is not supported on a standby"))
+        .with_hint("Ask the primary."))
 }
 
 async fn snapshot(view: &StatementContext, txn: &mut Txn) -> Result<Datum, ExecError> {
     let engine = &view.shared.engine;
     let to_sql = |error| errors::from_kv(error, &view.catalog);
+    refuse_on_standby(engine, "pg_current_snapshot()")?;
     txn.draw_snapshot_between_ticks().await.map_err(to_sql)?;
     let at = txn.snapshot().await.map_err(to_sql)?;
     let next = match engine.client().counts_transactions() {
@@ -103,6 +116,7 @@ fn has_written(txn: &mut dyn TxnOwner) -> bool {
 
 pub(super) async fn status(engine: &Arc<Engine>, args: &[Datum]) -> SqlResult<Datum> {
     let Some(Datum::Int8(asked)) = args.first() else { return Ok(Datum::Null) };
+    refuse_on_standby(engine, "pg_xact_status()")?;
     let asked = *asked as u64;
     let known = engine.transaction_ids().known.lock().status(asked);
     let status = match known {

@@ -130,6 +130,14 @@ pub(super) fn promotion_behind_the_primary(script: Script) -> impl Future<Output
 
     async move {
         let mut session = follow(&script, &backup).await;
+        for call in ["txid_current()", "txid_current_snapshot()", "txid_status(id)"] {
+            let refused = format!(
+                "DO $$ BEGIN PERFORM {call} FROM outbox; RAISE 'it is answered';
+                 EXCEPTION WHEN feature_not_supported OR read_only_sql_transaction THEN END $$"
+            );
+            require(session.run(&refused).await.is_ok(), format!("a standby answers {call}"))?;
+        }
+
         session.run("SELECT count(sharddb.promote_for_trial())").await.expect("a promotion");
         let later = format!("SELECT count(*) FROM outbox WHERE id >= {ID}");
         let found = session.rows(&later).await.expect("a read").concat();
