@@ -20,6 +20,9 @@ const SKIPPED: [(IdKind, u64); 4] = [
 ];
 const SKIPPED_TIME: Duration = Duration::from_secs(60);
 
+/// Consumers of slots compare only the low 32 bits of transaction ids, so those must not go back either.
+const SKIPPED_TRANSACTIONS: u64 = 1 << 26;
+
 impl MetaState {
     /// The state that a replica has stored.
     pub fn of_stored(pairs: &[(Blob, Blob)]) -> Result<MetaState, CodecError> {
@@ -39,7 +42,7 @@ impl MetaState {
         }
 
         if let Some(end) = self.transaction_id_end() {
-            let end = base::transaction_id::beyond(end, self.timestamp_end);
+            let end = base::transaction_id::beyond(end + SKIPPED_TRANSACTIONS, self.timestamp_end);
             let (name, value) = MetaState::transaction_id_setting(end);
             self.set(name, value);
         }
@@ -102,5 +105,22 @@ impl MetaState {
             });
         }
         self.pairs().into_iter().map(|(name, value)| (Blob(name), Blob(value))).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn transaction_ids_pass_those_of_a_lost_log_also_in_their_low_bits() {
+        let (mut state, time) = (MetaState::default(), Timestamp::new(1_800_000_000_000, 0));
+        let known = base::transaction_id::first(time);
+        let (name, value) = MetaState::transaction_id_setting(known);
+        state.set(name, value);
+
+        state.skip_beyond(time, &[]);
+        let (lost, next) = (known + 1_000_000, state.transaction_id_end().expect("a counter"));
+        assert!(next > lost && (next as u32).wrapping_sub(lost as u32) < 1 << 31);
     }
 }

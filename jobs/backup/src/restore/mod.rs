@@ -31,6 +31,7 @@ use crate::chain::Chain;
 use crate::manifest::DataFile;
 use crate::reader::{ChainFile, FileReader, in_order};
 use crate::{Archive, Env, LOAD, Location};
+use base::meta_api::MetaRequest;
 use bytes::Bytes;
 use catalog::UnknownFields;
 use catalog::record::{get_field, record};
@@ -103,6 +104,15 @@ pub(crate) async fn run(env: Env, claim: Claim) -> JobResult<()> {
     let contents = Contents::read(&archive, &chain, &files).await?;
     if progress.stage == Stage::New {
         progress.selection = Selection::choose(&env.catalog, &contents, &restore).await?;
+
+        // The rows may hold transaction ids of another cluster, whose oracle may be ahead. Beside other databases the
+        // oracle makes no such leap, which would end their history and their slots.
+        let client = env.catalog.client();
+        let mut past = client.now().await?;
+        if restore.database.is_none() {
+            past = past.max(progress.chain.at);
+        }
+        client.meta(MetaRequest::SkipOracle { past }).await?;
     }
 
     let mut later = in_order(&files);

@@ -6,7 +6,7 @@
 use super::contents::Contents;
 use super::{Restore, tablespaces};
 use base::layout::{CHUNK_INDEX, FIRST_USER_OID, PRIMARY_INDEX, split_key, table_of};
-use base::meta_api::{IdKind, MetaRequest};
+use base::meta_api::IdKind;
 use base::{Key, Span};
 use bytes::Bytes;
 use catalog::large_objects::LargeObject;
@@ -126,9 +126,6 @@ impl Selection {
             .filter_map(|oid| Some(contents.large_objects.get(oid)?.highest))
             .max();
         numbers.extend(allocate(client, &oids, highest.unwrap_or(0)).await?);
-
-        // The rows may hold transaction ids of another cluster, which those of this one have to follow.
-        client.meta(MetaRequest::SkipOracle { past: client.now().await? }).await?;
         selection.numbers = numbers.iter().map(|(old, new)| (*old, *new)).collect();
         selection.storages = selection.storages(contents);
         if !selection.rebuilt(contents).is_empty() {

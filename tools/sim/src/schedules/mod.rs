@@ -168,6 +168,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         standby::readers_beside_replayed_ddl => Some(Bug::ReplayedDdlMissed),
         standby::promotion_beside_a_paused_step => None,
         standby::promotion_behind_the_primary => Some(Bug::PromotionKeepsOracle),
+        standby::restore_behind_the_source => None,
         standby::two_histories_publish_at_once => None,
         standby::demotion_beside_crashes => None,
         transaction_ids::outcome_is_never_taken_back => None,

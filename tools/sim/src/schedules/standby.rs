@@ -150,6 +150,25 @@ pub(super) fn promotion_behind_the_primary(script: Script) -> impl Future<Output
     }
 }
 
+/// The oracle of a restore's target is minutes behind that of the source.
+pub(super) fn restore_behind_the_source(script: Script) -> impl Future<Output = Verdict> {
+    let backup = files_after(async |source: Script| {
+        source.sleep(200_000).await;
+        let mut session = source.connect(1).await;
+        session.run("CREATE TABLE outbox AS SELECT txid_current() id").await.expect("a table");
+        session.run("SELECT sharddb.backup('')").await.expect("a backup");
+    });
+
+    async move {
+        deliver(&script, &backup).await;
+        let mut session = script.connect(1).await;
+        session.run("SELECT sharddb.restore('')").await.expect("a restore");
+        let earlier = "SELECT count(*) FROM outbox WHERE id < txid_current()";
+        let found = session.rows(earlier).await.expect("a read").concat();
+        require(found == [1], "a transaction has a lower id than a restored one")
+    }
+}
+
 const CONTINUOUS: &str = "SELECT sharddb.backup('', continuous => true)";
 
 async fn until(script: &Script, session: &mut Connection, query: &str) {
