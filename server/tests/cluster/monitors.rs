@@ -98,7 +98,7 @@ async fn check_postgres_and_the_exporter_see_all_nodes() {
         ("pg_stat_activity_count{datname=\"postgres\",server=", "\"idle in transaction\"} 1"),
         ("pg_stat_archiver_failed_count", " 0"),
         ("pg_stat_bgwriter_checkpoints_req_total", " 0"),
-        ("pg_stat_database_blks_hit{datid=\"5\"", " NaN"),
+        ("pg_stat_database_blks_hit{datid=\"5\"", " 0"),
         ("pg_stat_database_conflicts_confl_lock{datid=\"5\"", " 0"),
         ("pg_stat_database_tup_inserted{datid=\"5\"", " 1000"),
     ] {
@@ -241,8 +241,7 @@ async fn what_is_not_counted_is_null() {
         ("n_dead_tup", "pg_stat_user_tables"),
         ("n_tup_hot_upd", "pg_stat_user_tables"),
         ("idx_blks_hit", "pg_statio_user_indexes"),
-        ("blks_read", "pg_stat_database"),
-        ("temp_bytes", "pg_stat_database"),
+        ("session_time", "pg_stat_database"),
         ("wal_bytes", "pg_stat_wal"),
         ("shared_blks_hit", "pg_stat_statements"),
         ("checkpoint_time", "pg_control_checkpoint()"),
@@ -250,6 +249,13 @@ async fn what_is_not_counted_is_null() {
         let sql = format!("SELECT count(*) > 0, count({column}) FROM {view}");
         assert_eq!(rows(&client, &sql).await, [["t", "0"]], "{sql}");
     }
+
+    // Current releases of postgres_exporter leave a database out if one of these is NULL.
+    let required = "SELECT sum(num_nulls(datid, datname, numbackends, xact_commit, xact_rollback,
+        blks_read, blks_hit, tup_returned, tup_fetched, tup_inserted, tup_updated, tup_deleted,
+        conflicts, temp_files, temp_bytes, deadlocks, blk_read_time, blk_write_time, active_time))
+        FROM pg_stat_database WHERE datname = 'postgres'";
+    assert_eq!(value(&client, required).await, "0");
 
     let plain = connect_to(&cluster.url(0).replace("postgres@", "plain@")).await.expect("connects");
     assert_eq!(value(&plain, "SHOW data_directory").await, "");

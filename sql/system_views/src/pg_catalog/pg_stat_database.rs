@@ -30,6 +30,14 @@ source! {
         deadlocks => int8(count(found, Counter::Deadlocks)),
         active_time => Datum::Float8(count(found, Counter::ActiveMicros) as f64 / 1000.0),
         sessions => int8(count(found, Counter::Sessions)),
+
+        // These are not counted. But for one NULL among them, current releases of postgres_exporter drop the whole row.
+        blks_read => int8(0),
+        blks_hit => int8(0),
+        blk_read_time => Datum::Float8(0.0),
+        blk_write_time => Datum::Float8(0.0),
+        temp_files => int8(0),
+        temp_bytes => int8(0),
     }
 }
 
