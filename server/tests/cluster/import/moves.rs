@@ -269,3 +269,41 @@ async fn a_cut_over_that_fails_or_is_killed_can_be_run_again() {
     let all = "INSERT INTO t DEFAULT VALUES; SELECT array_agg(id ORDER BY id) FROM t";
     assert_eq!(value(&connect_to(&ends.from).await.expect("connects"), all).await, "{1,2,3,4}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rows_are_compared_again_if_the_target_may_have_stored_other_values() {
+    let schema = "CREATE TABLE rounded (id int PRIMARY KEY, v numeric(8, 2)); CREATE TABLE same (id int PRIMARY KEY);
+        CREATE TABLE freed (id int PRIMARY KEY, v int GENERATED ALWAYS AS (id) STORED)";
+    let ends = Ends::start(1, "", schema).await;
+    succeeds(&ends.args(&["--prepare"]));
+
+    // Neither change rewrites a table. The rows arrive before the target has it.
+    let migration =
+        "ALTER TABLE rounded ALTER v TYPE numeric; ALTER TABLE freed ALTER v DROP EXPRESSION";
+    run(&ends.source, migration).await;
+    run(&ends.source, "INSERT INTO rounded VALUES (1, 1.2345); INSERT INTO freed VALUES (1, 7)")
+        .await;
+    let target = ends.target().await;
+    eventually("the rows", async || value(&target, "SELECT count(*) FROM freed").await == "1")
+        .await;
+    run(&target, migration).await;
+    let said = refusal(&ends, &["--cut-over"]);
+    assert_says(&said, &["differs: public.rounded", "differs: public.freed", "2 of 3 tables"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_generated_column_is_compared_again_when_its_function_changes() {
+    let function = |rate| {
+        format!(
+            "CREATE OR REPLACE FUNCTION tax(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1 * {rate}; END'"
+        )
+    };
+    let table = "CREATE TABLE t (id int PRIMARY KEY, v int GENERATED ALWAYS AS (tax(id)) STORED)";
+    let ends = Ends::start(1, "", &format!("{}; {table}", function(19))).await;
+    succeeds(&ends.args(&["--prepare"]));
+
+    run(&ends.source, &format!("{}; INSERT INTO t VALUES (1)", function(21))).await;
+    assert_says(&refusal(&ends, &["--cut-over"]), &["differs: public.t"]);
+    succeeds(&ends.args(&["--cut-over", "--recopy", "public.t"]));
+    assert_eq!(value(&ends.target().await, "SELECT v FROM t").await, "21");
+}

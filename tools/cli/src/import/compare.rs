@@ -19,6 +19,10 @@ const SNAPSHOT_AGE_MAX: Duration = Duration::from_secs(300);
 /// That of all other queries, in which no user's function may be found.
 const SAFE_PATH: &str = "search_path = pg_catalog";
 
+/// What generated columns may call. Each side computes them by itself, and gets a new body at another moment.
+const IMMUTABLE_BODIES: &str = "SELECT md5(string_agg(concat(prosrc, row_to_json(f) ->> 'prosqlbody'), ' ' ORDER BY f.oid)) \
+    FROM pg_proc f WHERE f.oid >= 16384 AND provolatile = 'i'";
+
 /// A table of the source.
 #[derive(PartialEq)]
 pub(super) struct Table {
@@ -38,7 +42,8 @@ impl Import {
             "FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped";
         let query = format!(
             "SELECT {NAME}, (SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) {columns}), \
-               concat_ws(' ', c.oid, relfilenode, (SELECT string_agg(concat_ws(':', attnum, attname, atttypid), ' ' ORDER BY attnum) {columns})), \
+               concat_ws(' ', c.oid, relfilenode, (SELECT string_agg(concat_ws(':', attnum, attname, atttypid, atttypmod, attgenerated), ' ' ORDER BY attnum) {columns}), \
+                 CASE WHEN EXISTS (SELECT {columns} AND attgenerated <> '') THEN ({IMMUTABLE_BODIES}) END), \
                (SELECT r.oid FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid WHERE prrelid = c.oid AND pubname = {}) \
              FROM {RELATIONS} AND relkind = 'r' AND relpersistence = 'p' ORDER BY 1",
             literal(&self.name)
