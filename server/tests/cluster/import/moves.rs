@@ -307,3 +307,18 @@ async fn a_generated_column_is_compared_again_when_its_function_changes() {
     succeeds(&ends.args(&["--cut-over", "--recopy", "public.t"]));
     assert_eq!(value(&ends.target().await, "SELECT v FROM t").await, "21");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pg_dump_reads_the_database_of_the_command_whatever_the_environment_says() {
+    let ends = Ends::start(1, "", "CREATE TABLE other ()").await;
+    let home = connect_to(&ends.server.url()).await.expect("connects");
+    run(&home, "CREATE TABLE t AS SELECT 1 AS id").await;
+
+    // Without a name, the database is that of the user.
+    let from = in_database(&ends.from, "");
+    let mut command = sharddb();
+    command.args(["import", "--from", from.as_str(), "--url", ends.to.as_str(), "--cut-over"]);
+    let output = command.env("PGDATABASE", "shop").output().expect("runs");
+    assert!(output.status.success(), "{output:?}");
+    assert_eq!(value(&ends.target().await, "TABLE t").await, "1");
+}

@@ -5,6 +5,7 @@ use super::definitions::PIN;
 use super::listing::Definition;
 use crate::exit::Failure;
 use crate::remote::Address;
+use crate::tls::system_authorities;
 use std::path::{Path, PathBuf};
 use tokio::process::Command;
 
@@ -13,6 +14,10 @@ const OPTIONS: &str = "-c TimeZone=UTC -c lc_monetary=C -c bytea_output=hex";
 
 /// Debian keeps the programs of each version in a folder of its own.
 const VERSIONS: &str = "/usr/lib/postgresql";
+
+/// The variables by which libpq would choose another server than the command does.
+const REDIRECTING: [&str; 5] =
+    ["PGHOST", "PGHOSTADDR", "PGSERVICE", "PGTARGETSESSIONATTRS", "PGLOADBALANCEHOSTS"];
 
 /// It fails if an object is dropped while it runs.
 const ATTEMPTS: usize = 3;
@@ -46,9 +51,11 @@ pub(super) async fn program(version: u32) -> Result<PathBuf, Failure> {
 
 pub(super) async fn schema(program: &Path, from: &Address) -> Result<Dump, Failure> {
     // Other users of the machine can read a command line.
-    let (mut address, mut command) = (from.clone(), Command::new(program));
+    let (mut address, mut command) = (spelled_out(from), Command::new(program));
     address.set("password", "");
-    address.set("user", from.user());
+    for variable in REDIRECTING {
+        command.env_remove(variable);
+    }
     address.set("options", &format!("{} {OPTIONS}", from.get("options").unwrap_or_default()));
     command.envs(from.get("password").map(|password| ("PGPASSWORD", password)));
     command.args(["--schema-only", "--no-subscriptions", "--no-tablespaces", "--no-password"]);
@@ -65,6 +72,24 @@ pub(super) async fn schema(program: &Path, from: &Address) -> Result<Dump, Failu
         complaint = String::from_utf8_lossy(&output.stderr).into_owned();
     }
     Err(Failure::new(complaint.trim()))
+}
+
+/// The address with the command's own defaults. Those of libpq depend on its version and on the environment.
+fn spelled_out(from: &Address) -> Address {
+    let mut address = from.clone();
+    address.set("host", from.get("host").or(from.get("hostaddr")).unwrap_or("localhost"));
+    address.set("port", from.get("port").unwrap_or("5432"));
+    address.set("user", from.user());
+    address.set("dbname", from.get("dbname").unwrap_or(from.user()));
+
+    // Before version 16, libpq would take it for a file that is missing, and trust any server.
+    if from.get("sslrootcert") == Some("system") {
+        address.set("sslmode", "verify-full");
+        if let Some(file) = system_authorities::bundle() {
+            address.set("sslrootcert", &file.to_string_lossy());
+        }
+    }
+    address
 }
 
 /// A comment before its first statement names each object.
@@ -163,4 +188,16 @@ fn is_deferred(statement: &str) -> bool {
             | ["ALTER", "TABLE" | "DOMAIN", .., "NOT", "VALID"]
             | ["ALTER", "TABLE", .., "TRIGGER" | "RULE", _]
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pg_dump_gets_the_defaults_of_the_command() {
+        let address = spelled_out(&Address::parse("user=app sslrootcert=system").unwrap());
+        let given = ["host", "port", "dbname", "sslmode"].map(|name| address.get(name).unwrap());
+        assert_eq!(given, ["localhost", "5432", "app", "verify-full"]);
+    }
 }

@@ -37,8 +37,19 @@ pub fn client_config() -> Arc<ClientConfig> {
     Arc::new(builder.with_root_certificates(roots).with_no_client_auth())
 }
 
-/// OpenSSL's variables replace the system's places.
+/// The file that has them, for a program that cannot find them by itself.
+pub(crate) fn bundle() -> Option<PathBuf> {
+    places().0
+}
+
 fn files() -> Vec<PathBuf> {
+    let (file, folders) = places();
+    let entries = folders.into_iter().flat_map(std::fs::read_dir).flatten().flatten();
+    entries.map(|entry| entry.path()).filter(|path| path.is_file()).chain(file).collect()
+}
+
+/// A file and folders. OpenSSL's variables replace those of the system.
+fn places() -> (Option<PathBuf>, Vec<PathBuf>) {
     let mut file = env::var_os("SSL_CERT_FILE").map(PathBuf::from);
     let named = env::var_os("SSL_CERT_DIR").unwrap_or_default();
     let mut folders: Vec<PathBuf> =
@@ -47,7 +58,5 @@ fn files() -> Vec<PathBuf> {
         file = FILES.into_iter().map(PathBuf::from).find(|path| path.exists());
         folders = FOLDERS.map(PathBuf::from).into();
     }
-
-    let entries = folders.into_iter().flat_map(std::fs::read_dir).flatten().flatten();
-    entries.map(|entry| entry.path()).filter(|path| path.is_file()).chain(file).collect()
+    (file, folders)
 }
