@@ -322,3 +322,30 @@ async fn pg_dump_reads_the_database_of_the_command_whatever_the_environment_says
     assert!(output.status.success(), "{output:?}");
     assert_eq!(value(&ends.target().await, "TABLE t").await, "1");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_way_back_needs_the_right_database_and_finds_a_read_only_primary() {
+    let mut ends = Ends::start(1, "", "CREATE TABLE t (id int PRIMARY KEY)").await;
+    ends.from += "?target_session_attrs=read-write";
+    let other = in_database(&ends.cluster.url(0), "postgres");
+    let said = refusal(&ends, &["--cut-over", "--reverse", "--reverse-url", &other]);
+    assert_says(&said, &["has reached another database", "nothing was switched"]);
+
+    succeeds(&ends.args(&["--cut-over", "--reverse"]));
+    run(&ends.target().await, "INSERT INTO t VALUES (1)").await;
+    succeeds(&ends.args(&["--return"]));
+    assert_eq!(value(&ends.source, "TABLE t").await, "1");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "make postgres-18"]
+async fn forced_policies_do_not_stop_the_way_back_to_postgres_18() {
+    let schema = "CREATE ROLE app; CREATE TABLE t (id int PRIMARY KEY);
+        ALTER TABLE t OWNER TO app, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY";
+    let server = Postgres::start_18().expect("PG18_BIN, which is also first in PATH");
+    let ends = Ends::with(server, 1, "", schema).await;
+    succeeds(&ends.args(&["--cut-over", "--reverse"]));
+    run(&ends.target().await, "INSERT INTO t VALUES (1)").await;
+    succeeds(&ends.args(&["--return"]));
+    assert_eq!(value(&ends.source, "TABLE t").await, "1");
+}

@@ -181,10 +181,15 @@ fn is_transient(error: &SqlError) -> bool {
 }
 
 pub(crate) async fn run(args: &ImportArgs) -> Result<(), Failure> {
-    let (from, mut to) = (
+    let (mut from, mut to) = (
         Address::of_command(&args.from, None)?,
         Address::of_command(&args.server.url, args.server.tls_dir.as_deref())?,
     );
+
+    // The way back makes the old database read-only by default, and so may a user who stops its writers.
+    if from.get("target_session_attrs") == Some("read-write") {
+        from.set("target_session_attrs", "primary");
+    }
     let mut source = connect_as_replica(&from).await?;
     if to.get("dbname").is_none() {
         to.set("dbname", &source.value("SELECT current_database()").await?);

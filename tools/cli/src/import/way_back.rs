@@ -54,12 +54,41 @@ impl Import {
             let slot = format!("SELECT pg_create_logical_replication_slot({name}, 'pgoutput')");
             self.source.query(&slot).await?;
 
-            let create = self.create_subscription(address, OPTIONS);
-            self.target.query(&create).await.map(drop).map_err(refused)
+            let options = self.options_of_way_back().await?;
+            let create = self.create_subscription(address, &options);
+            self.target.query(&create).await.map_err(refused)?;
+            self.check_subscribed().await
         };
         let outcome: Result<(), Failure> = opened.await;
         self.turn();
         outcome
+    }
+
+    /// Since version 16, PostgreSQL applies changes as the owner of their table, and refuses if policies bind that role.
+    async fn options_of_way_back(&mut self) -> SqlResult<String> {
+        let forced = "SELECT 1 FROM pg_class WHERE relrowsecurity AND relforcerowsecurity LIMIT 1";
+        if self.target_version >= 16 && !self.target.query(forced).await?.is_empty() {
+            return Ok(format!("{OPTIONS}, run_as_owner = true"));
+        }
+        Ok(OPTIONS.to_owned())
+    }
+
+    /// PostgreSQL only warns if the server that it has reached lacks the publications.
+    async fn check_subscribed(&mut self) -> Result<(), Failure> {
+        let published = format!(
+            "SELECT count(*) FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid WHERE pubname IN ({0}, {0} || '_inserts')",
+            literal(&self.name)
+        );
+        let subscribed = format!(
+            "SELECT count(*) FROM pg_subscription_rel WHERE srsubid = {}",
+            self.subscription_oid()
+        );
+        if self.source.value(&published).await? == self.target.value(&subscribed).await? {
+            return Ok(());
+        }
+        Err(Failure::new(
+            "the old server has reached another database than this one; --reverse-url names the cluster as it reaches it",
+        ))
     }
 
     /// What is known of the way in holds for the way back.
