@@ -349,3 +349,21 @@ async fn forced_policies_do_not_stop_the_way_back_to_postgres_18() {
     succeeds(&ends.args(&["--return"]));
     assert_eq!(value(&ends.source, "TABLE t").await, "1");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_differs_in_a_role_that_the_cluster_has_is_named() {
+    let roles =
+        "CREATE ROLE app LOGIN; CREATE ROLE gone NOLOGIN; CREATE ROLE staff; GRANT staff TO app";
+    let ends = Ends::start(1, "", roles).await;
+    let earlier = "CREATE ROLE app LOGIN; CREATE ROLE gone LOGIN; GRANT pg_monitor TO gone";
+    run(&ends.cluster.client(0).await, earlier).await;
+
+    let said = succeeds(&ends.args(&["--check", "--schema-only"]));
+    let expected = [
+        "ROLE gone differs",
+        "MEMBERSHIP of app in staff exists only at the source",
+        "MEMBERSHIP of gone in pg_monitor exists only here",
+    ];
+    assert_says(&said, &expected);
+    assert!(!said.contains("ROLE app"), "{said}");
+}

@@ -97,7 +97,9 @@ impl Import {
         let dump::Dump { statements: mut schema, definitions } =
             dump::schema(&self.pg_dump, &self.from).await?;
         let listing = joined(globals, definitions);
-        let settings = self.settings(&listing, &present.into_iter().collect());
+        let present: Listing = present.into_iter().collect();
+        let settings = self.settings(&listing, &present);
+        note_kept_roles(&listing, &present);
         self.keep_enum_hashes(&mut schema).await?;
 
         let mut lacking = roles.unsupported;
@@ -167,6 +169,30 @@ impl Import {
         outcome.map_err(|error| {
             Failure::new(format!("{}; the source may keep slot {} until this command runs again, if only with --abort", error.message, self.name))
         })
+    }
+}
+
+/// Names what differs in the roles that both sides have, as those that an earlier import has left.
+fn note_kept_roles(there: &Listing, here: &Listing) {
+    let only_here = here.all.iter().filter(|own| there.get(&own.key()).is_none());
+    for own in there.all.iter().chain(only_here) {
+        let new = there.get(&own.key()).map(Definition::sorted);
+        let old = here.get(&own.key()).map(Definition::sorted);
+        if own.is_of_server()
+            && new != old
+            && there.has_role(&own.scope)
+            && here.has_role(&own.scope)
+        {
+            let what = match (new, old) {
+                (None, _) => "exists only here",
+                (_, None) => "exists only at the source",
+                _ => "differs",
+            };
+            print_line(&format!(
+                "note: {} {what}; a role that the cluster has already stays as it is",
+                own.label
+            ));
+        }
     }
 }
 
