@@ -367,3 +367,23 @@ async fn what_differs_in_a_role_that_the_cluster_has_is_named() {
     assert_says(&said, &expected);
     assert!(!said.contains("ROLE app"), "{said}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_switch_into_a_database_that_was_dropped_is_not_completed() {
+    let args = ["-c", "shared_preload_libraries=pg_cron"];
+    let server = Postgres::start_with_args(&programs().expect("PostgreSQL 15"), &args);
+    let home = connect_to(&server.url()).await.expect("connects");
+    let ends = Ends::with(server, 1, "", "CREATE TABLE t AS SELECT 1 AS id").await;
+
+    // The trigger fails the first step behind the switch.
+    let job = "CREATE EXTENSION pg_cron; SELECT cron.schedule_in_database('job', '0 3 31 2 *', 'SELECT 1', 'shop');
+        CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE division_by_zero; END';
+        CREATE TRIGGER refuse BEFORE UPDATE ON cron.job EXECUTE FUNCTION refuse()";
+    run(&home, job).await;
+    assert_says(&refusal(&ends, &["--cut-over"]), &["the switch is made"]);
+    run(&home, "DROP FUNCTION refuse CASCADE").await;
+    run(&ends.cluster.client(0).await, "DROP DATABASE shop WITH (FORCE)").await;
+
+    succeeds(&ends.args(&["--cut-over"]));
+    assert_eq!(value(&ends.target().await, "TABLE t").await, "1");
+}

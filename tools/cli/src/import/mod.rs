@@ -240,6 +240,11 @@ impl Import {
     async fn attach(&mut self, args: &ImportArgs, is_new_database: bool) -> Result<bool, Failure> {
         self.lock().await?;
         let mut stage = self.find().await?;
+
+        // The source's note is about a database that has been dropped since.
+        if stage == Stage::Switched && is_new_database {
+            stage = Stage::Absent;
+        }
         if stage != Stage::Absent {
             become_replica(self.cluster()).await;
         }
