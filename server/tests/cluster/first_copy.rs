@@ -70,6 +70,17 @@ async fn one_spare_slot_and_privileges_on_columns_are_enough() {
     assert_no_errors(&copy).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_time_limit_of_the_database_does_not_end_a_copy() {
+    let (server, source, _cluster, copy) = ends(&[], 1).await;
+    run(&source, "INSERT INTO t1 SELECT generate_series(101, 10000)").await;
+    run(&copy, "ALTER DATABASE postgres SET transaction_timeout = 1").await;
+    subscribe(&copy, &server, "p").await;
+    are_copied(&copy).await;
+    become_equal(&source, &copy, &TABLES).await;
+    assert_no_errors(&copy).await;
+}
+
 /// A transaction at the publisher that has an id.
 async fn writer(server: &Postgres, sql: &str) -> Client {
     let client = connect_to(&server.url()).await.expect("connects");

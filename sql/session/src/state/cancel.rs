@@ -258,9 +258,12 @@ impl CancelToken {
 
 impl SessionState {
     /// Follows `transaction_timeout` in a transaction. As in PostgreSQL, a running timer is stopped by 0 and changed by no
-    /// other value. A shadow is timed by its gateway.
+    /// other value. A shadow is timed by its gateway, and a subscriber not at all.
     pub(crate) fn time_transaction(&self, guc: &Guc) {
-        let timeout = guc.derived().transaction_timeout.filter(|_| self.shadow.is_none());
+        let timeout = guc
+            .derived()
+            .transaction_timeout
+            .filter(|_| self.shadow.is_none() && !self.is_subscriber());
         let deadline = timeout.map(|timeout| {
             self.cancel
                 .transaction_deadline()
