@@ -86,7 +86,7 @@ pub trait CatalogBroadcast: Send + Sync {
 
     /// The transactions of the other processes that a statement does not see that reads at `at`. For each process: the
     /// first number of which it cannot tell, and those that had not committed. The records of commits stand in for the dead.
-    /// That number is 0 if a process has died or started since `at`, so that a commit without a record may be missing.
+    /// That number is 0 if a process may have died or started since `at`, so that a commit without a record may be missing.
     fn transactions(&self, at: Timestamp) -> BoxFuture<'static, KvResult<Vec<(u64, Vec<u64>)>>>;
 }
 

@@ -23,6 +23,9 @@ const ASK_AGAIN: Duration = Duration::from_millis(250);
 /// By then a silent process has lost its lease, unless it is silent to this one alone.
 const SILENCE_MAX: Duration = LEASE_DURATION.saturating_mul(2);
 
+/// A process that counts as dead may have served after a snapshot that is older than this.
+const RECENT: Duration = Duration::from_secs(1);
+
 type Answers = Vec<(NodeId, Option<ControlResponse>)>;
 
 /// Sends them as control requests.
@@ -91,7 +94,8 @@ impl Broadcast {
             let Some(node) = silent.pop() else {
                 if !dead.is_empty() && client.counts_transactions() {
                     let has_just_died = dead.iter().any(|node| awaited.contains(node));
-                    let next = if has_just_died { 0 } else { u64::MAX };
+                    let is_old = at.plus(RECENT) < client.now().await?;
+                    let next = if has_just_died || is_old { 0 } else { u64::MAX };
                     all.push((next, client.recorded_commits_after(at).await?));
                 }
                 return Ok(all);

@@ -343,7 +343,7 @@ async fn every_node_tells_what_became_of_a_transaction() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_snapshot_refuses_to_judge_the_stream_of_a_restarted_node() {
+async fn a_snapshot_refuses_to_judge_the_stream_of_a_node_that_has_died() {
     let mut cluster = Cluster::start(3).await;
     let reader = cluster.client(1).await;
     run(&reader, "CREATE TABLE t (a int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE t").await;
@@ -355,6 +355,15 @@ async fn a_snapshot_refuses_to_judge_the_stream_of_a_restarted_node() {
     run(&cluster.client(0).await, "INSERT INTO t VALUES (2)").await;
     assert_eq!(crate::past::failure(&reader, "SELECT pg_current_snapshot()").await, "40001");
     run(&reader, "ROLLBACK; SELECT pg_current_snapshot()").await;
+
+    // The node counts as dead before the call, which so does not wait for it.
+    run(&reader, "BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE t").await;
+    run(&cluster.client(0).await, "INSERT INTO t VALUES (3)").await;
+    cluster.kill(0);
+    let other = cluster.client(2).await;
+    let live = "SELECT count(*) FROM sharddb.nodes WHERE is_live";
+    crate::common::eventually("it is dead", async || value(&other, live).await == "2").await;
+    assert_eq!(crate::past::failure(&reader, "SELECT pg_current_snapshot()").await, "40001");
 }
 
 /// Judges the 32 bits of the stream as a sync service does.
