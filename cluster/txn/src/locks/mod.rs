@@ -142,7 +142,11 @@ impl LockSet {
                 let was_shared = held.strength <= LockStrength::Shared
                     && lock.strength > held.strength
                     && !is_told;
-                held.since = if was_shared { lock.since } else { held.since.min(lock.since) };
+
+                // An own intent is the weaker lock of the row that it writes, and the range may not have listed that.
+                let was_intent = lock.strength > held.strength && held.observed == Timestamp::ZERO;
+                let begins_now = was_shared || was_intent;
+                held.since = if begins_now { lock.since } else { held.since.min(lock.since) };
                 held.strength = held.strength.max(lock.strength);
             }
             None => {

@@ -95,3 +95,19 @@ fn a_write_rests_on_the_lock_it_needs() {
     let all = locks.add_checks(vec![write]);
     assert_eq!(all[0].condition.held(), Some(Timestamp(1)));
 }
+
+#[test]
+fn the_upgrade_of_an_own_intent_counts_from_its_own_grant() {
+    // An own intent has no timestamp.
+    for (observed, expected) in [(0, 9), (3, 5)] {
+        let (mut locks, row) = (LockSet::default(), key("row"));
+        for (strength, since) in [(LockStrength::NoKeyExclusive, 5), (LockStrength::Exclusive, 9)] {
+            locks.grant(
+                row.clone(),
+                HeldLock { strength, since: Timestamp(since), ..lock(observed) },
+            );
+        }
+        let needed = locks.get(&row).and_then(|held| held.condition().lock());
+        assert_eq!(needed, Some((LockStrength::Exclusive, Timestamp(expected))));
+    }
+}
