@@ -387,3 +387,18 @@ async fn a_switch_into_a_database_that_was_dropped_is_not_completed() {
     succeeds(&ends.args(&["--cut-over"]));
     assert_eq!(value(&ends.target().await, "TABLE t").await, "1");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_old_database_gets_texts_in_its_own_encoding() {
+    let schema = "CREATE TYPE größe AS ENUM ('groß'); CREATE TABLE städte (ä text PRIMARY KEY, ö größe, ü text);
+        INSERT INTO städte VALUES ('Köln', 'groß', NULL), ('Fürth', NULL, NULL)";
+    let ends = Ends::start(1, "TEMPLATE template0 ENCODING 'LATIN1' LOCALE 'C'", schema).await;
+    succeeds(&ends.args(&["--cut-over", "--reverse"]));
+
+    let changes = "INSERT INTO städte VALUES ('Gießen', 'groß', 'é'); UPDATE städte SET ä = 'Cölln' WHERE ä = 'Köln';
+        DELETE FROM städte WHERE ä = 'Fürth'";
+    run(&ends.target().await, changes).await;
+    succeeds(&ends.args(&["--return"]));
+    let all = "SELECT concat_ws(' ', ä, ö, ü) FROM städte ORDER BY 1";
+    assert_eq!(rows(&ends.source, all).await, [["Cölln groß"], ["Gießen groß é"]]);
+}

@@ -5,6 +5,7 @@ pub mod functions;
 mod host;
 pub(crate) mod message;
 pub(crate) mod sender;
+mod transcoder;
 mod upkeep;
 
 use crate::access::refused;

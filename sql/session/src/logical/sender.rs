@@ -1,11 +1,12 @@
 //! Streams a slot: what PostgreSQL calls a WAL sender.
 
+use super::transcoder::Transcoder;
 use crate::state::errors;
 use crate::state::listed_session::SessionInfo;
 use crate::state::session_state::SessionState;
 use base::{MonoTime, Timestamp};
 use jobs::JobResult;
-use replication::plugin::PluginOption;
+use replication::plugin::{Plugin, PluginOption};
 use replication::slot::{self, HeldSlot, Holder};
 use replication::stream::Frame;
 use replication::{Decoded, Decoder, Lsn};
@@ -26,6 +27,8 @@ pub struct Sender {
     shared: Arc<SessionState>,
     slot: HeldSlot,
     decoder: Decoder,
+    /// As in PostgreSQL, only `pgoutput` follows `client_encoding`.
+    transcoder: Option<Transcoder>,
     upto: Timestamp,
     is_busy: bool,
     /// When the client has last spoken, or has taken a message; and when it was last asked to.
@@ -54,11 +57,14 @@ impl Sender {
         let (slot, decoder) =
             super::decode(shared, name, reading, holder).await.map_err(errors::from_job)?;
 
+        let is_pgoutput = slot.plugin().is_ok_and(|plugin| plugin == Plugin::PgOutput);
+        let charset = shared.guc.lock().derived().charset.filter(|_| is_pgoutput);
         let now = shared.engine.clock().now();
         Ok(Sender {
             shared: shared.clone(),
             slot,
             decoder,
+            transcoder: charset.map(Transcoder::new),
             upto: Timestamp::ZERO,
             is_busy: true,
             heard: now,
@@ -78,6 +84,13 @@ impl Sender {
             }
             Err(error) => return Err(errors::from_job(error)),
         };
+        if let Some(transcoder) = &mut self.transcoder {
+            for frame in &mut frames {
+                if let Frame::Data { message, .. } = frame {
+                    *message = transcoder.convert(message.clone())?;
+                }
+            }
+        }
 
         let (now, end) = (self.shared.engine.clock().now(), self.decoder.position());
         if !frames.is_empty() {
