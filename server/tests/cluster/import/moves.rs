@@ -402,3 +402,17 @@ async fn an_old_database_gets_texts_in_its_own_encoding() {
     let all = "SELECT concat_ws(' ', ä, ö, ü) FROM städte ORDER BY 1";
     assert_eq!(rows(&ends.source, all).await, [["Cölln groß"], ["Gießen groß é"]]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_renamed_table_keeps_its_sequence() {
+    let schema = "CREATE TABLE post (id serial PRIMARY KEY); INSERT INTO post DEFAULT VALUES";
+    let ends = Ends::start(1, "", schema).await;
+    succeeds(&ends.args(&["--prepare"]));
+
+    // The row stops the subscription, so the new table is made while the old one has to stay.
+    run(&ends.source, "ALTER TABLE post RENAME TO article; INSERT INTO article DEFAULT VALUES")
+        .await;
+    succeeds(&ends.args(&["--cut-over"]));
+    let facts = "SELECT to_regclass('post') IS NULL, nextval(pg_get_serial_sequence('article', 'id')), (SELECT count(*) FROM article)";
+    assert_eq!(rows(&ends.target().await, facts).await, [["t", "3", "2"]]);
+}

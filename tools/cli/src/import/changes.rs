@@ -150,8 +150,12 @@ fn absorb(state: &mut State, there: &Listing, [before, after]: [&Listing; 2], br
         };
 
         // A change also has side effects: the REVOKE of a table takes the privileges on its columns. The next pass mends those.
-        let is_untouched = state.agreed.get(&key).map_or("", |known| known.sides()[1]) == old;
-        let is_wanted = wanted.is_some() || made.is_some_and(|own| own.kind == "ACL");
+        let [was_there, was_here] = state.agreed.get(&key).map_or(["", ""], Agreement::sides);
+        let is_untouched = was_here == old;
+
+        // They may also reach what has still to be dropped, such as a renamed table whose sequence has gone to the new one.
+        let is_wanted =
+            wanted.is_some() || made.is_some_and(|own| own.kind == "ACL" || !was_there.is_empty());
         if brought.contains(&key) && wanted.zip(made).is_some_and(is_respelled) {
             state.agreed.insert(key, Agreement::Apart(Definition::digest(wanted), new));
         } else if old != new && is_untouched && is_wanted {
