@@ -4,7 +4,7 @@ use super::cell::{opt_text, text};
 use super::describe::{as_text, int_of, is_set, oid_of, property, text_of};
 use super::pg_catalog::comments;
 use super::{index_property, writable};
-use catalog::{Oid, Relation};
+use catalog::{Descriptor, Oid, Relation};
 use sql::deparse::identity;
 use sql::deparse::sql_names::with_schema;
 use sql::depend::{Address, Graph, describe};
@@ -127,7 +127,19 @@ fn serial_sequence(view: &StatementContext, args: &[Datum]) -> Datum {
     };
 
     let table = view.reg_oid(oid::REGCLASS, table).and_then(|oid| view.catalog.table(oid));
-    let sequence = table.and_then(|table| table.column_named(column)?.sequence);
+    let sequence = table.and_then(|table| {
+        let column = table.column_named(column)?;
+        if column.identity.is_some() {
+            return column.sequence;
+        }
+
+        // A dump ties a sequence to its column by OWNED BY, which only the sequence records.
+        view.catalog.referencing(table.oid).find_map(|object| {
+            let Descriptor::Sequence(sequence) = object else { return None };
+            let owner = sequence.owned_by?;
+            (owner.table == table.oid && owner.column == column.id).then_some(sequence.oid)
+        })
+    });
 
     // A column without a sequence is no error.
     let Some(sequence) = sequence.and_then(|oid| view.catalog.sequence(oid)) else {
