@@ -162,13 +162,11 @@ fn evaluate<'a>(
     committed: &CommittedIntents,
 ) -> KvResult<Fresh<'a>> {
     let own = write::own(request.anchor.txn, intents);
-    let lacks_intent = |(write, own): &(&Write, &Option<Intent>)| {
-        own.as_ref().map(Intent::strength) < write.condition.lock().map(|(strength, _)| strength)
-    };
-    write::check_locks(
-        call,
-        request.writes.iter().zip(&own).filter(lacks_intent).map(|(write, _)| write),
-    )?;
+    let both = request.writes.iter().zip(&own);
+    let unguarded = both.filter(|(write, own)| !rests_on_intent(call, write, own.as_ref()));
+
+    // The filter locks the table too.
+    write::check_locks(call, unguarded.map(|(write, _)| write).collect::<Vec<_>>())?;
 
     // Versions at or below the safe point may have been collected, and a late copy must lie above them too.
     let (mut writes, mut floor) =
@@ -203,6 +201,17 @@ fn evaluate<'a>(
     let keys = written.map(|write| &write.key);
     floor = floor.max(call.replica.sequencer.floor_below(request.ts, keys, call.txn));
     Ok(Fresh { writes, floor, is_complete })
+}
+
+/// True if the transaction's intent vouches for the lock of a write. A grant by that intent leaves no entry in the lock table,
+/// so the entry of a later upgrade is younger than the write says. It is still the first one unless the node has forfeited.
+fn rests_on_intent(call: &Call, write: &Write, own: Option<&Intent>) -> bool {
+    let Some((strength, since)) = write.condition.lock() else { return true };
+    let Some(own) = own.filter(|own| own.strength() >= LockStrength::Shared) else { return false };
+    let txn = own.anchor.txn;
+    own.strength() >= strength
+        || call.replica.replication.forfeits().spare(txn.coordinator(), since)
+            && call.replica.locks().has_held(&write.key, txn, strength, Timestamp::MAX)
 }
 
 /// Whether a write gets a new intent. Fails if its condition is not met.
