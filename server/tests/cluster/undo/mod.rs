@@ -153,6 +153,12 @@ async fn later_changes_are_listed_or_skipped() {
             .await
             .contains("between the partitions of \"p\"")
     );
+
+    // The row arrives under the key of a deleted one.
+    run(&client, "INSERT INTO p VALUES (2, 3)").await;
+    let id = commit(&client, "DELETE FROM p WHERE id = 11; UPDATE p SET id = 11").await;
+    run(&client, "UPDATE p SET n = 4").await;
+    assert!(refusal(&client, &id, ", skip_conflicts => true").await.contains("cannot skip"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

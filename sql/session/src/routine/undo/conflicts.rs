@@ -38,7 +38,9 @@ impl Conflicts {
         if row.has_left {
             self.with_moves.extend(top());
         }
-        if is_conflict && (row.has_left || row.old.is_none()) {
+
+        // A row that has moved onto the key of a deleted one looks like an update.
+        if is_conflict {
             self.with_ends.extend(top());
         }
     }
