@@ -39,7 +39,6 @@ mod delegation;
 mod diagnosis;
 mod disk_full;
 mod fence_batch;
-mod file_times;
 mod first_copy;
 mod follower_reads;
 mod foreign_data;

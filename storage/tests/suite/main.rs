@@ -3,6 +3,7 @@
 mod dead_spans;
 mod engines_agree;
 mod file_faults;
+mod file_times;
 mod golden;
 mod mvcc_model;
 mod opening;

@@ -21,6 +21,7 @@ impl Transcoder {
     /// Fails for a character that the client's set lacks.
     pub(super) fn convert(&mut self, bytes: Bytes) -> SqlResult<Bytes> {
         let Some(mut message) = Message::decode(bytes.clone())? else { return Ok(bytes) };
+
         match &mut message {
             Message::Relation(relation) => {
                 let types = relation.columns.iter().map(|column| column.ty.oid).collect();

@@ -178,6 +178,7 @@ fn note_kept_roles(there: &Listing, here: &Listing) {
     for own in there.all.iter().chain(only_here) {
         let new = there.get(&own.key()).map(Definition::sorted);
         let old = here.get(&own.key()).map(Definition::sorted);
+
         if own.is_of_server()
             && new != old
             && there.has_role(&own.scope)

@@ -72,6 +72,8 @@ pub(crate) struct State {
     pub(crate) faults: VecDeque<(String, Fault)>,
     pub(crate) versions: BTreeMap<Key, BTreeMap<Timestamp, Option<Bytes>>>,
     pub(crate) locks: BTreeMap<Key, TxnId>,
+    /// When each key was last given to a new holder.
+    pub(crate) held_since: BTreeMap<Key, Timestamp>,
     pub(crate) intents: BTreeMap<Key, (TxnId, Timestamp, WriteOp)>,
     pub(crate) records: BTreeMap<TxnId, TxnStatus>,
     /// Highest read per key, for TooLate and for higher commit timestamps.
@@ -452,7 +454,9 @@ impl State {
                 Some(holder) if *holder != txn => return Err(KvError::LockNotAvailable { key }),
                 _ => {
                     let (observed, value) = self.newest(&key);
-                    self.locks.insert(key, txn);
+                    if self.locks.insert(key.clone(), txn).is_none() {
+                        self.held_since.insert(key, Timestamp(self.next_ts - 1));
+                    }
                     values.push(LockedValue::Held { value: value.map(Into::into), observed });
                 }
             }
@@ -467,7 +471,10 @@ impl State {
 
     fn check(&self, txn: Option<TxnId>, write: &Write) -> KvResult<()> {
         let key = write.key.clone();
-        if write.condition.held().is_some() && self.locks.get(&key) != txn.as_ref() {
+        if let Some((_, since)) =
+            write.condition.lock().filter(|_| write.condition.held().is_some())
+            && (self.locks.get(&key) != txn.as_ref() || self.held_since[&key] > since)
+        {
             return Err(KvError::WriteConflict { key, newer: Timestamp::ZERO });
         }
         if self.locks.get(&key).is_some_and(|holder| Some(*holder) != txn) {
