@@ -1,4 +1,8 @@
--- | row locks when the leader of their range fails, or their node is silent for some seconds | – | a new leader takes them over from the nodes that answer it; a silent node loses them. COMMIT fails with 40001 if another transaction has changed or locked the row and committed since, or has written a row that a constraint forbids now. A lost FOR KEY SHARE fails it only if the row is gone. The failover or loss alone fails FOR UPDATE and DELETE if the new leader has restarted since, or the range was split or merged. After a spill, DDL or FOR UPDATE, and at PREPARE TRANSACTION, it also fails a transaction that removes a row that foreign keys may reference, or writes under an exclusion or deferrable unique constraint. An UPDATE fails that has got its row from a commit which is lost with its node |
+-- | row locks of a node that is silent or cannot be reached, while another transaction waits for one or their range elects a leader | – | are lost, so COMMIT fails with 40001, even if nothing was written. A lost FOR KEY SHARE fails it only if the row is gone. The crash of another node takes no lock away |
+-- Class: stricter
+-- Not shown: it needs several nodes.
+
+-- | an UPDATE that has got its row from a commit which is under way, if that commit's node and the row's leader both crash | – | fails with 40001 |
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
