@@ -107,7 +107,7 @@ impl CommitJob {
     async fn ask_outcome(&mut self, ts: Timestamp, backoff: &mut Backoff) -> KvResult<Outcome> {
         let written = self.writes.iter().find(|write| write.op != WriteOp::Check);
         let Some(Write { key, .. }) = written else {
-            return Err(KvError::Unavailable("the range has changed".into()));
+            return Box::pin(self.repeat_checks(ts)).await.map(|step| Outcome::Known(Some(step)));
         };
 
         loop {
@@ -134,6 +134,36 @@ impl CommitJob {
                 Err(Failed::Error { error, .. }) => return Err(error),
             }
         }
+    }
+
+    /// The same for a commit that has only locked rows. It writes nothing, so each range can answer for its own keys.
+    async fn repeat_checks(&self, ts: Timestamp) -> KvResult<Step> {
+        let unknown = || KvError::Unavailable("the range has changed".into());
+        if self.receipt.is_some() {
+            return Err(unknown());
+        }
+
+        let make = |checks: &[&Write], _: Attempt| {
+            RangeOp::Commit1Pc(Commit1PcRequest {
+                writes: checks.iter().map(|check| Write::clone(check)).collect(),
+                commit_ts: ts,
+                exact: false,
+                deadline: self.deadline,
+                is_retry: true,
+                receipt: Since(None),
+                leader_draws: Since(false),
+            })
+        };
+        let sending = SendOptions::new(Some(self.txn), self.wait.min(COMMIT_LOCK_WAIT));
+        let checks: Vec<&Write> = self.writes.iter().collect();
+        for (_, sent) in self.core.scatter(checks, sending, make).await.complete()? {
+            if !matches!(sent.response, RangeResponse::Commit1Pc(Commit1PcResponse::Committed(_))) {
+                return Err(unknown());
+            }
+        }
+
+        self.release_in_background(self.locks.keys());
+        Ok(Step::Committed(ts))
     }
 
     /// Interprets the range's answer.

@@ -413,9 +413,17 @@ pub(super) async fn refused_commit_stays_refused(script: Script) -> Verdict {
 
 /// The commit leaves no version by which its retry could find it, and has released its lock.
 pub(super) async fn retry_finds_its_lock_released(script: Script) -> Verdict {
+    repeat_commit_of_locks(&script, false).await
+}
+
+pub(super) async fn retry_finds_its_locks_in_two_ranges(script: Script) -> Verdict {
+    repeat_commit_of_locks(&script, true).await
+}
+
+async fn repeat_commit_of_locks(script: &Script, splits: bool) -> Verdict {
     let mut holder = script.begin(PROXY);
     holder.require_locks();
-    lock(&mut holder, &[1], NoKeyExclusive).await.expect("a lock");
+    lock(&mut holder, &[1, 2], NoKeyExclusive).await.expect("locks");
 
     let first_copy = script.trap(Step::OnePhase, Moment::UnderWay);
     let [sending, retry] = [0, 1].map(|_| script.trap(Step::OnePhase, Moment::Sending));
@@ -423,6 +431,9 @@ pub(super) async fn retry_finds_its_lock_released(script: Script) -> Verdict {
         drop(sending.await);
         let _retry = join(first_copy, retry).await.1;
         script.sleep(100).await;
+        if splits {
+            script.split(2).await;
+        }
     };
     join(holder.commit(), overtake).await.0.map(drop).map_err(|error| error.to_string())
 }

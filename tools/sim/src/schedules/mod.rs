@@ -429,6 +429,7 @@ pub const SCHEDULES: &[Schedule] = schedules! {
         failover::wait_ends_with_its_leader => Some(Bug::WaitsOutliveLeader),
         failover::refused_commit_stays_refused => Some(Bug::BarredCommitApplies),
         failover::retry_finds_its_lock_released => None,
+        failover::retry_finds_its_locks_in_two_ranges => None,
         failover::locks_outlive_their_leaders => Some(Bug::LocksNotReclaimed),
         failover::waiters_stay_behind_the_holder => Some(Bug::LocksNotReclaimed),
         failover::leaders_have_just_restarted => Some(Bug::NodesUnknownAtReclaim),
