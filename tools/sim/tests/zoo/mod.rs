@@ -48,7 +48,11 @@ const ZOO: &[(Bug, Theme, &[Scenario], usize)] = &[
     (Bug::ProposedVersionShown, Theme::HotRows, &[Locks], 50),
 ];
 
-const TABLE_HEAD: &str = "| Bug | What it does | Caught by |\n|---|---|---|\n";
+const LIST: &str = "testdata/planted_bugs.txt";
+const LIST_HEAD: &str = "\
+# Each planted bug, what it does, and the schedule or the seeds of a theme that catch it.
+# `UPDATE=1 cargo t --test seeds -- planted_bug_is_listed` writes this file from cluster/base/src/zoo.rs and the tests.
+";
 
 #[derive(Clone, Copy)]
 enum Detector {
@@ -138,27 +142,25 @@ fn schedules_hold_and_every_planted_bug_is_caught() {
 
 /// The list is made from the variants of [`Bug`] and their comments, so it also fails for a bug that nothing catches.
 #[test]
-fn the_manual_lists_every_planted_bug() {
+fn every_planted_bug_is_listed() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let source = std::fs::read_to_string(root.join("cluster/base/src/zoo.rs")).expect("the zoo");
     let variants = source.lines().skip_while(|line| *line != "pub enum Bug {").skip(1);
 
-    let (mut table, mut comment) = (TABLE_HEAD.to_owned(), String::new());
+    let (mut list, mut comment) = (LIST_HEAD.to_owned(), String::new());
     for line in variants.take_while(|line| *line != "}").map(str::trim) {
         if let Some(text) = line.strip_prefix("///") {
             comment += text;
         } else if let Some(bug) = line.strip_suffix(',').map(bug_of) {
             let (_, first) = detectors().find(|(own, _)| *own == Some(bug)).expect("a detector");
-            table +=
-                &format!("| `{bug:?}` |{} | {} |\n", std::mem::take(&mut comment), first.name());
+            let effect = std::mem::take(&mut comment);
+            list += &format!("\n{bug:?}:{effect}\n  caught by {}\n", first.name().replace('`', ""));
         }
     }
 
-    let path = root.join("docs/planted_bugs.md");
-    let page = std::fs::read_to_string(&path).expect("the page");
-    let (introduction, listed) = page.split_at(page.find(TABLE_HEAD).expect("the table"));
     if testkit::is_update() {
-        return std::fs::write(&path, [introduction, &table].concat()).expect("a writable page");
+        std::fs::write(root.join(LIST), &list).expect("a writable list");
     }
-    assert!(listed == table, "docs/planted_bugs.md is outdated: UPDATE=1 rewrites it");
+    let listed = std::fs::read_to_string(root.join(LIST)).expect("the list");
+    assert!(listed == list, "{LIST} is outdated: UPDATE=1 rewrites it");
 }
