@@ -26,7 +26,7 @@ SELECT estimate('SELECT * FROM t JOIN t u USING (a)');
 --   PostgreSQL: 810100
 --   ShardDB:    9901
 
--- | `pg_depend`, `pg_database` and other relations of the catalog | a superuser can write them | are views of the catalog: writes are refused, with [some exceptions](#writes-to-the-catalog) |
+-- | `pg_depend`, `pg_database` and other relations of the catalog | a superuser can write them | are views of the catalog: writes are refused, with [some exceptions](compatibility.md#writes-to-the-catalog) |
 -- Class: stricter
 DELETE FROM pg_depend WHERE false;
 --   PostgreSQL: (no output)

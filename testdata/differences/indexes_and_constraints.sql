@@ -5,7 +5,7 @@ SELECT brin_summarize_new_values('i');
 --   PostgreSQL: 4
 --   ShardDB:    0
 
--- | indexes of gist for `cube` and other types than [those listed](#schema) | find rows | are kept as definitions; queries answer the same without them |
+-- | indexes of gist for `cube` and other types than [those listed](compatibility.md#schema) | find rows | are kept as definitions; queries answer the same without them |
 -- Class: unspecified
 CREATE EXTENSION cube; CREATE TABLE t (c cube); CREATE INDEX ON t USING gist (c); SET enable_seqscan = off;
 EXPLAIN (COSTS OFF) SELECT * FROM t WHERE c @> '(1)' \g |grep -oE '(Seq|Index|Index Only) Scan'

@@ -1,4 +1,4 @@
-//! Differences that are known and documented (docs/compatibility.md), each with its reason. All
+//! Differences that are known and documented (docs/differences.md), each with its reason. All
 //! others fail the test. These are of the class `stricter`: ShardDB gives an error.
 
 use crate::manual::classes::{Class, Outcome};

@@ -1,9 +1,10 @@
-//! The tables under "What differs" in `docs/compatibility.md` come from the scripts in
-//! `testdata/differences`, one for each table.
+//! The manual's appendix `docs/differences.md` comes from the scripts in `testdata/differences`,
+//! one for each of its sections.
 //!
-//! A paragraph of a script is a row of its table, its [class](super::classes), and input for psql
-//! that shows the difference, a statement a line. The answers of both servers follow each line;
-//! `UPDATE=1` records them, and writes the tables. A row that one session cannot show says so instead.
+//! A paragraph of a script is a row with three cells (the case, PostgreSQL, ShardDB), its
+//! [class](super::classes), and input for psql that shows the difference, a statement a line. The
+//! answers of both servers follow each line; `UPDATE=1` records them, and writes the appendix.
+//! A row that one session cannot show says so instead.
 
 use super::classes::Class;
 use super::{in_repository, read};
@@ -11,15 +12,39 @@ use crate::common::Cluster;
 use crate::postgres::Postgres;
 use std::process::Command;
 
-const PAGE: &str = "docs/compatibility.md";
+const PAGE: &str = "docs/differences.md";
 const FOLDER: &str = "testdata/differences";
-const TABLE_HEAD: &str = "| what | PostgreSQL | ShardDB |\n|---|---|---|\n";
 const CLASS: &str = "-- Class: ";
 const NOT_SHOWN: &str = "-- Not shown: ";
 const POSTGRES: &str = "--   PostgreSQL: ";
 const SHARDDB: &str = "--   ShardDB:    ";
 const BOTH: &str = "--   both: ";
 const NO_OUTPUT: &str = "(no output)";
+
+const INTRODUCTION: &str = "# Differences from PostgreSQL
+
+<!-- Written from testdata/differences by the test `manual::differences`, with UPDATE=1. Edit the entries there. -->
+
+This appendix lists the known differences between ShardDB and PostgreSQL 15. Most are rare: start with [those that applications meet](compatibility.md#differences-that-applications-meet).
+The newer features have [a page of their own](newer_versions.md).
+
+Each example is input for psql in an empty schema. The comments show what the two servers answer, with errors shortened to their SQLSTATE.
+A test runs all examples on both servers.
+";
+
+/// The sections of the appendix. Each has a script of the same name.
+const SECTIONS: [&str; 10] = [
+    "Transactions and locks",
+    "Limits",
+    "Order of rows and of text",
+    "Connections and sessions",
+    "Indexes and constraints",
+    "System columns and transaction ids",
+    "Privileges",
+    "DDL and COPY",
+    "Expressions and functions",
+    "Catalog and statistics",
+];
 
 /// psql prints it after the answer to each line.
 const END_OF_ANSWER: &str = "<end of answer>";
@@ -149,17 +174,38 @@ pub(super) fn scripts() -> Vec<String> {
     paths.filter(|path| path.ends_with(".sql")).collect()
 }
 
-/// The script of each table, and the table's rows as the page has them.
-fn tables(page: &str) -> Vec<(String, String)> {
-    let chapter = page.split("\n## ").find(|text| text.starts_with("What differs"));
-    let sections = chapter.expect("the chapter").split("\n### ");
-    let tables = sections.filter_map(|section| {
-        let name = section.lines().next()?.to_lowercase().replace(' ', "_");
-        let rows = section.split_once(TABLE_HEAD)?.1.lines();
-        let rows = rows.take_while(|line| line.starts_with('|')).map(|row| format!("{row}\n"));
-        Some((format!("{FOLDER}/{name}.sql"), rows.collect()))
-    });
-    tables.collect()
+fn script_name(section: &str) -> String {
+    section.to_lowercase().replace(' ', "_")
+}
+
+/// A paragraph of a script, as the appendix shows it.
+fn entry(paragraph: &str) -> String {
+    let [case, theirs, ours] = Difference::parse(paragraph).cells();
+    let mut letters = case.chars();
+    let initial = letters.next().expect("a case").to_ascii_uppercase();
+    let mut text = format!("\n**{initial}{}**\n\n", letters.as_str());
+
+    // A dash says that the case does not arise in PostgreSQL.
+    if theirs != "–" {
+        text += &format!("* PostgreSQL: {theirs}\n");
+    }
+    text += &format!("* ShardDB: {ours}\n");
+
+    let example = paragraph.lines().skip(2).collect::<Vec<_>>().join("\n");
+    match example.strip_prefix(NOT_SHOWN) {
+        Some(reason) => format!("{text}\nThere is no example, because {reason}\n"),
+        None => format!("{text}\n```sql\n{example}\n```\n"),
+    }
+}
+
+fn appendix() -> String {
+    let mut page = INTRODUCTION.to_owned();
+    for section in SECTIONS {
+        page += &format!("\n## {section}\n");
+        let script = read(&format!("{FOLDER}/{}.sql", script_name(section)));
+        page.extend(script.split("\n\n").map(entry));
+    }
+    page
 }
 
 /// Fails with the first of these parts of a file that is outdated.
@@ -174,14 +220,13 @@ fn assert_current(file: &str, written: &str, current: &str, separator: &str) {
 async fn the_manual_lists_what_both_servers_answer() {
     let postgres = Postgres::start().expect("PostgreSQL 15 is installed (see .ci/install)");
     let cluster = Cluster::start(1).await;
-    let mut page = read(PAGE);
-    let tables = tables(&page);
-    assert_eq!(tables.len(), scripts().len(), "each script has a table");
+    assert_eq!(SECTIONS.len(), scripts().len(), "each script has a section");
 
-    for (file, listed) in tables {
-        if !testkit::is_chosen(&file[FOLDER.len() + 1..file.len() - ".sql".len()]) {
+    for name in SECTIONS.map(script_name) {
+        if !testkit::is_chosen(&name) {
             continue;
         }
+        let file = format!("{FOLDER}/{name}.sql");
         let script = read(&file);
         let differences: Vec<_> = script.split("\n\n").map(Difference::parse).collect();
         let theirs = answers(&postgres.url(), &differences);
@@ -194,14 +239,15 @@ async fn the_manual_lists_what_both_servers_answer() {
             paragraphs.push(paragraph);
         }
 
-        let rows: String = differences.iter().map(|one| format!("{}\n", one.row)).collect();
         if testkit::is_update() {
-            page = page.replace(&format!("{TABLE_HEAD}{listed}"), &format!("{TABLE_HEAD}{rows}"));
             std::fs::write(in_repository(&file), paragraphs.join("\n")).expect("the script");
-            std::fs::write(in_repository(PAGE), &page).expect("the page");
         } else {
             assert_current(&file, &script, &paragraphs.join("\n"), "\n\n");
-            assert_current(PAGE, &listed, &rows, "\n");
         }
     }
+
+    if testkit::is_update() {
+        std::fs::write(in_repository(PAGE), appendix()).expect("the page");
+    }
+    assert_current(PAGE, &read(PAGE), &appendix(), "\n\n");
 }
