@@ -16,6 +16,14 @@ fn the_version_is_above_the_last_release() {
     assert!(numbers(VERSION) > numbers(released), "{released} is released: raise it in Cargo.toml");
 }
 
+#[test]
+fn the_release_notes_give_the_cluster_version_of_this_release() {
+    let start = format!("| [{VERSION}]");
+    let row = include_str!("../../../docs/releases.md").lines().find(|row| row.starts_with(&start));
+    let row = row.expect("the table of releases has this one");
+    assert!(row.contains(&format!(" | {} |", base::Version::LATEST)), "{row}");
+}
+
 /// `dist/build` names its packages by the second word.
 #[test]
 fn the_binary_names_its_version_and_commit() {
