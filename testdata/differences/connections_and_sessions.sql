@@ -1,12 +1,12 @@
--- | TLS | by the parameters `ssl_…`, with revocation lists | by the setting `tls_dir`, without revocation lists; also with PostgreSQL 17's direct negotiation: see [security.md](security.md) |
+-- | TLS | is configured by the parameters `ssl_…`, and supports revocation lists | is configured by [the setting `tls_dir`](security.md#certificates), and has no revocation lists. It supports the direct TLS negotiation of PostgreSQL 17 |
 -- Class: internal
 -- Not shown: it needs the server's settings.
 
--- | authentication | `pg_hba.conf` | [the same format](security.md#rules), with trust, reject, scram-sha-256, md5, cert, peer, [LDAP, tokens and user name maps](sso.md); no host names, Kerberos, PAM or RADIUS |
+-- | authentication | is configured in `pg_hba.conf` | is configured in [the same format](security.md#rules), with trust, reject, scram-sha-256, md5, cert, peer, [LDAP, tokens and user name maps](sso.md). Host names, Kerberos, PAM and RADIUS are not supported |
 -- Class: internal
 -- Not shown: it needs the server's settings.
 
--- | a Unix-domain socket | is there by default | refuses connections unless [it is set](security.md#unix-domain-sockets); has no abstract names, group of its own or lock file |
+-- | a Unix-domain socket | exists by default | connections are refused unless you [configure a socket](security.md#unix-domain-sockets). The socket cannot have an abstract name or a group of its own, and has no lock file |
 -- Class: stricter
 -- Not shown: it needs the server's settings.
 
@@ -14,7 +14,7 @@
 -- Class: internal
 -- Not shown: it needs the server's settings.
 
--- | many wrong passwords | all are checked | [their rate is limited](security.md#limits-on-logins), so further attempts wait or are refused |
+-- | many logins with wrong passwords | all attempts are checked | [their rate is limited](security.md#limits-on-logins), so further attempts wait or are refused |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
@@ -28,23 +28,23 @@ SET transaction_timeout = '1h';
 --   PostgreSQL: ERROR:  42704
 --   ShardDB:    (no output)
 
--- | notices and warnings, as of RAISE NOTICE | are sent at once | are sent within 20 ms, those of COPY and COMMIT at their end |
+-- | notices and warnings, such as those of RAISE NOTICE | are sent at once | are sent within 20 ms. Those of COPY and COMMIT are sent when the statement ends |
 -- Class: unspecified
 -- Not shown: it is a matter of time.
 
--- | notifications for a node that was cut off | – | kept for ten minutes; then its listening sessions are ended |
+-- | notifications for a node that is cut off from the cluster | – | are kept for ten minutes. After that, the node's listening sessions are ended |
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
--- | WHERE CURRENT OF a portal of the protocol | works | needs a named portal whose first Execute asks for fewer than 10 rows; is refused otherwise (0A000) |
+-- | WHERE CURRENT OF with a portal of the extended protocol | works | works only for a named portal whose first Execute asks for fewer than 10 rows, and is refused otherwise (0A000) |
 -- Class: stricter
 -- Not shown: it needs the extended protocol.
 
--- | the snapshot of a portal | is taken by Bind | is taken by its first Execute, or before the next statement of its transaction if it has a name |
+-- | the snapshot of a portal | is taken by Bind | is taken by the portal's first Execute. For a named portal it is taken earlier if its transaction runs another statement first |
 -- Class: unspecified
 -- Not shown: it needs the extended protocol.
 
--- | a cursor declared without SCROLL | goes back if its plan can | the same, over its first 10,000 rows |
+-- | a cursor declared without SCROLL | can move backwards if its plan can | can move backwards likewise, but only within its first 10,000 rows |
 -- Class: stricter
 BEGIN; DECLARE c CURSOR FOR SELECT * FROM generate_series(1, 20000); MOVE 15000 IN c;
 FETCH PRIOR FROM c;
@@ -52,11 +52,11 @@ FETCH PRIOR FROM c;
 --   ShardDB:    ERROR:  55000
 ROLLBACK;
 
--- | `lc_monetary`, `lc_numeric`, `lc_time` | take the locales of the machine, and refuse others | take those of glibc, which are compiled in. An amount that is written exactly as `C` prints it, such as `$1,234.50`, is read that way in every locale |
+-- | `lc_monetary`, `lc_numeric`, `lc_time` | accept the locales that are installed on the machine, and refuse others | accept the locales of glibc, which are compiled in. An amount that is written exactly as the locale `C` prints it, such as `$1,234.50`, has that meaning in every locale |
 -- Class: lenient
 -- Not shown: it needs the machine's locales.
 
--- | a string with a backslash in a function, a DO block or EXECUTE, under `standard_conforming_strings = off` | has escapes | is refused (0A000); write `E'…'` |
+-- | a string with a backslash in a function, a DO block or EXECUTE, under `standard_conforming_strings = off` | the backslash begins an escape sequence | the string is refused (0A000); write `E'…'` |
 -- Class: stricter
 SET standard_conforming_strings = off; SET escape_string_warning = off;
 DO $$ BEGIN PERFORM '\n'; END $$;
@@ -79,7 +79,7 @@ CREATE VIEW v AS SELECT 1 = NULL;
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
--- | parameters that tune the planner, WAL, vacuum and JIT | work | [`enable_seqscan` and its kin](hints.md#disable-a-method) work; [those that only tune PostgreSQL](configuration.md#which-parameters-count) have no effect |
+-- | parameters that tune the planner, WAL, vacuum and JIT | work | [`enable_seqscan` and the other `enable_…` parameters](hints.md#disable-a-method) work. [Parameters that only tune PostgreSQL](configuration.md#which-parameters-count) have no effect |
 -- Class: unspecified
 CREATE TABLE t (id int PRIMARY KEY, a int); INSERT INTO t SELECT g, g FROM generate_series(1, 1000) g; CREATE INDEX ON t (a); ANALYZE t;
 SET random_page_cost = 1000000;
@@ -87,7 +87,7 @@ EXPLAIN (COSTS OFF) SELECT * FROM t WHERE a = 1 \g |grep -oE '(Seq|Index|Index O
 --   PostgreSQL: Seq Scan
 --   ShardDB:    Index Only Scan
 
--- | a session that begins between ALTER SYSTEM and `pg_reload_conf()` | has the new value if anything else has reloaded or restarted the server meanwhile | [always has it](configuration.md#alter-system-and-reloading) |
+-- | a session that begins between ALTER SYSTEM and `pg_reload_conf()` | has the new value only if something else has reloaded or restarted the server meanwhile | [always has the new value](configuration.md#alter-system-and-reloading) |
 -- Class: unspecified
 ALTER SYSTEM SET default_statistics_target = 50;
 \connect postgres

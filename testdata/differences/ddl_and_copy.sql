@@ -1,4 +1,4 @@
--- | ALTER COLUMN … TYPE between `integer` and `oid` | changes only the catalog | writes the rows anew: a stored value carries its kind and width, by which shards read it without the catalog. Wider limits, wider integers outside the primary key, `varchar` to `text`, `timestamp` to `timestamptz` in UTC, and domains without constraints change only the catalog |
+-- | ALTER COLUMN … TYPE between `integer` and `oid` | changes only the catalog | rewrites the table, because each stored value records its kind and width. These changes rewrite nothing: a higher limit of length or precision, a wider integer type outside the primary key, `varchar` to `text`, `timestamp` to `timestamptz` in UTC, and a domain without constraints |
 -- Class: internal
 CREATE TABLE t (a int); INSERT INTO t VALUES (1);
 SELECT pg_relation_filenode('t') AS before \gset
@@ -7,7 +7,7 @@ SELECT pg_relation_filenode('t') = :before;
 --   PostgreSQL: t
 --   ShardDB:    f
 
--- | ADD PRIMARY KEY USING INDEX | changes only the catalog | the same, so rows stay stored and split by their hidden row id, and a lookup by the key reads the index first. ADD PRIMARY KEY with columns stores them by the key; so does USING INDEX in a transaction that has made or rewritten the table |
+-- | adding a primary key | never rewrites the table | ADD PRIMARY KEY with a list of columns rewrites the table, to store its rows by the key. ADD PRIMARY KEY USING INDEX changes only the catalog, unless the transaction has created or rewritten the table. The rows then stay stored and split by their hidden row id, and a lookup by the key reads the index first |
 -- Class: internal
 CREATE TABLE t (id int NOT NULL); INSERT INTO t VALUES (2), (1);
 SELECT pg_relation_filenode('t') AS before \gset
@@ -16,7 +16,7 @@ SELECT pg_relation_filenode('t') = :before;
 --   PostgreSQL: t
 --   ShardDB:    f
 
--- | dropping a primary key by which rows are stored | changes only the catalog | [the same](design/catalog.md#dropped-primary-keys), unless it has hash buckets, `citext` or a composite value. Until the table is next rewritten, an UPDATE of its columns still locks like one of a key, and dropping one of an enum's, an extension's or another user-defined type rewrites the table |
+-- | dropping a primary key by which rows are stored | changes only the catalog | [changes only the catalog too](design/catalog.md#dropped-primary-keys), unless the key has hash buckets, a `citext` column or a composite column. Until the table is next rewritten, an UPDATE of the former key's columns still locks like an update of a key. Dropping such a column rewrites the table if it has an enum, an extension's type or another user-defined type |
 -- Class: internal
 CREATE EXTENSION citext; CREATE TABLE t (id citext PRIMARY KEY); INSERT INTO t VALUES ('a');
 SELECT pg_relation_filenode('t') AS before \gset
@@ -25,21 +25,21 @@ SELECT pg_relation_filenode('t') = :before;
 --   PostgreSQL: t
 --   ShardDB:    f
 
--- | ADD CONSTRAINT … USING INDEX … DEFERRABLE | changes only the catalog | builds the index anew, since the entries of a unique index have no room for duplicates; is refused (0A000) if a foreign key refers to these columns |
+-- | ADD CONSTRAINT … USING INDEX … DEFERRABLE | changes only the catalog | rebuilds the index, because a unique index cannot hold duplicates even for a moment. The statement is refused (0A000) if a foreign key refers to these columns |
 -- Class: stricter
 CREATE TABLE parent (id int); CREATE UNIQUE INDEX i ON parent (id); CREATE TABLE child (id int REFERENCES parent (id));
 ALTER TABLE parent ADD UNIQUE USING INDEX i DEFERRABLE;
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
--- | CREATE OR REPLACE FUNCTION with VARIADIC added or removed, under an operator, cast or aggregate; that or another name for the only result column, under a definition from before cluster version 8 | is done | is refused (0A000). A query with a column alias, as in `f() AS f(id)`, does not rely on the name |
+-- | CREATE OR REPLACE FUNCTION that adds or removes VARIADIC, or renames the only result column | succeeds | a change of VARIADIC is refused (0A000) if an operator, cast or aggregate uses the function. Both changes are refused if a definition from before cluster version 8 relies on the old form. A query with a column alias, as in `f() AS f(id)`, does not rely on the column's name |
 -- Class: stricter
 CREATE FUNCTION f(a int[]) RETURNS int LANGUAGE sql AS 'SELECT 1'; CREATE OPERATOR ### (RIGHTARG = int[], FUNCTION = f);
 CREATE OR REPLACE FUNCTION f(VARIADIC a int[]) RETURNS int LANGUAGE sql AS 'SELECT 1';
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
--- | a rename while checks are pending, of a table with children, a partition, or a table with a deferrable key or trigger or a temporal key | is done | is refused (55006) |
+-- | a rename while checks are pending, on a table that has children, is a partition, or has a deferrable key, a deferrable trigger or a temporal key | succeeds | is refused (55006) |
 -- Class: stricter
 CREATE TABLE t (a int UNIQUE DEFERRABLE INITIALLY DEFERRED);
 BEGIN; INSERT INTO t VALUES (1), (1);
@@ -48,14 +48,14 @@ ALTER TABLE t RENAME a TO b;
 --   ShardDB:    ERROR:  55006
 ROLLBACK;
 
--- | ALTER TABLE, TRUNCATE or DROP in a function or loop, while the calling query only reads the table | is refused (55006) | is done; the query goes on with the old rows |
+-- | ALTER TABLE, TRUNCATE or DROP in a function or loop, while the calling query only reads the table | is refused (55006) | succeeds, and the calling query continues with the old rows |
 -- Class: lenient
 CREATE TABLE t AS SELECT 1 AS a;
 DO $$ DECLARE r record; BEGIN FOR r IN SELECT * FROM t LOOP TRUNCATE t; END LOOP; END $$;
 --   PostgreSQL: ERROR:  55006
 --   ShardDB:    (no output)
 
--- | a write to a table by a function that its rewrite calls | is lost | is refused (55006) |
+-- | a write to a table by a function that runs during the rewrite of that table | is lost | is refused (55006) |
 -- Class: stricter
 CREATE TABLE t AS SELECT 1 AS a;
 CREATE FUNCTION f() RETURNS int LANGUAGE plpgsql AS 'BEGIN INSERT INTO t VALUES (2, 2); RETURN 1; END';
@@ -63,7 +63,7 @@ ALTER TABLE t ADD b int DEFAULT f();
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  55006
 
--- | a COMMUTATOR or NEGATOR that does not exist yet | becomes a shell | is linked only if it names this operator in turn |
+-- | a COMMUTATOR or NEGATOR that does not exist yet | is created as a shell operator | is not created. When you create that operator later, it is linked only if it names the first one in turn |
 -- Class: internal
 CREATE OPERATOR <<< (function = int4lt, leftarg = int, rightarg = int, commutator = >>>);
 SELECT count(*) FROM pg_operator WHERE oprname = '>>>';
@@ -77,7 +77,7 @@ SELECT relpersistence FROM pg_class WHERE relname = 's';
 --   PostgreSQL: u
 --   ShardDB:    p
 
--- | CREATE OR REPLACE VIEW with a query that reads the view itself | is done; the view fails when it is read | is refused (42P17) |
+-- | CREATE OR REPLACE VIEW with a query that reads the view itself | succeeds, and the view fails when it is read | is refused (42P17) |
 -- Class: stricter
 CREATE VIEW v AS SELECT 1 AS a;
 CREATE OR REPLACE VIEW v AS SELECT a FROM v;
@@ -101,21 +101,21 @@ REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA pg_catalog FROM PUBLIC;
 --   ShardDB:    ERROR:  0A000
 ROLLBACK;
 
--- | DROP NOT NULL and DROP CONSTRAINT with ONLY, on a table with partitions; DROP EXPRESSION on a table with grandchildren | are refused in 15 | are done |
+-- | DROP NOT NULL and DROP CONSTRAINT with ONLY, on a table with partitions; DROP EXPRESSION on a table with grandchildren | are refused in version 15 | succeed |
 -- Class: lenient
 CREATE TABLE t (a int NOT NULL) PARTITION BY LIST (a); CREATE TABLE part PARTITION OF t DEFAULT;
 ALTER TABLE ONLY t ALTER a DROP NOT NULL;
 --   PostgreSQL: ERROR:  42P16
 --   ShardDB:    (no output)
 
--- | an identity column of a partitioned table, in an INSERT into a partition | in 15, has no default there, so the row is refused (23502) | draws from the table's sequence, as in 17 |
+-- | an identity column of a partitioned table, in an INSERT into a partition | in version 15 the partition has no default, so the row is refused (23502) | the value comes from the parent's sequence, as in version 17 |
 -- Class: lenient
 CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY, k int) PARTITION BY LIST (k); CREATE TABLE part PARTITION OF t DEFAULT;
 INSERT INTO part (k) VALUES (1) RETURNING id;
 --   PostgreSQL: ERROR:  23502
 --   ShardDB:    1
 
--- | ALTER COLUMN … TYPE, and the indexes of partitions on that column | makes them anew, with chosen names and the parent's comment | keeps their names and comments |
+-- | ALTER COLUMN … TYPE, and the indexes of partitions on that column | recreates these indexes, with generated names and the comment of the parent's index | keeps the names and comments of these indexes |
 -- Class: unspecified
 CREATE TABLE t (k int, a int) PARTITION BY LIST (k); CREATE TABLE part PARTITION OF t DEFAULT; CREATE INDEX own_name ON part (a); CREATE INDEX ON t (a);
 ALTER TABLE t ALTER a TYPE bigint;
@@ -123,14 +123,14 @@ SELECT indexname FROM pg_indexes WHERE tablename = 'part';
 --   PostgreSQL: part_a_idx
 --   ShardDB:    own_name
 
--- | ALTER COLUMN … TYPE to `citext` under a GiST exclusion constraint | is refused (42809) | is done |
+-- | ALTER COLUMN … TYPE to `citext` under a GiST exclusion constraint | is refused (42809) | succeeds |
 -- Class: lenient
 CREATE EXTENSION citext; CREATE EXTENSION btree_gist; CREATE TABLE t (a text, EXCLUDE USING gist (a WITH =));
 ALTER TABLE t ALTER a TYPE citext;
 --   PostgreSQL: ERROR:  42809
 --   ShardDB:    (no output)
 
--- | ALTER COLUMN … TYPE to a `vector` without dimensions under an index | keeps the index | is refused (22023) |
+-- | changing an indexed column to the type `vector` without dimensions | keeps the index | is refused (22023) |
 -- Class: stricter
 -- Not shown: it needs pgvector.
 
@@ -144,14 +144,14 @@ CREATE TABLE t (a int) PARTITION BY LIST ((t));
 -- Class: stricter
 -- Not shown: it needs another server.
 
--- | SET COMPRESSION, CLUSTER ON, `n_distinct` of a column | say how rows are kept or what ANALYZE finds | are shown and dumped, and change nothing |
+-- | SET COMPRESSION, CLUSTER ON, `n_distinct` of a column | control how rows are stored, or override what ANALYZE finds | are stored in the catalog and dumped, but change nothing |
 -- Class: internal
 CREATE TABLE t (a int); INSERT INTO t VALUES (1), (1), (1); ALTER TABLE t ALTER a SET (n_distinct = 77); ANALYZE t;
 SELECT n_distinct = 77 FROM pg_stats WHERE tablename = 't';
 --   PostgreSQL: t
 --   ShardDB:    f
 
--- | COPY FROM with several duplicate keys | names the first one in the data, and its line | names one of them, and its line; no line if both rows with the key are more than a million keys before the end |
+-- | COPY FROM with several duplicate keys | reports the first duplicate in the data, with its line | reports one of the duplicates, with its line. The line is missing if both rows with that key are more than a million keys before the end of the data |
 -- Class: stricter
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2);
 \set VERBOSITY default
@@ -163,14 +163,14 @@ CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2);
 --   ShardDB:    DETAIL:  Key (id)=(1) already exists.
 --   ShardDB:    CONTEXT:  COPY t, line 2
 
--- | several actions in one ALTER INDEX | work | are refused (42601); ALTER TABLE takes lists |
+-- | several actions in one ALTER INDEX | work | are refused (42601). ALTER TABLE accepts several actions |
 -- Class: stricter
 CREATE TABLE t (a int); CREATE INDEX i ON t (a);
 ALTER INDEX i SET (fillfactor = 50), RESET (deduplicate_items);
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  42601
 
--- | CREATE DATABASE from an empty `template1` | needs the same locale, and no other session in the template | takes any locale, and does not wait |
+-- | CREATE DATABASE from an empty `template1` | needs the locale of the template, and no other session connected to it | accepts any locale, and does not wait for other sessions |
 -- Class: lenient
 CREATE DATABASE german LOCALE_PROVIDER icu ICU_LOCALE 'de';
 --   PostgreSQL: ERROR:  22023
@@ -184,31 +184,31 @@ CREATE TRIGGER take INSTEAD OF INSERT ON v FOR EACH ROW EXECUTE FUNCTION take();
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  42809
 
--- | a row that breaks both a unique constraint and a check option | 23505 | may be 44000 |
+-- | a row that breaks both a unique constraint and a check option | fails with 23505 | may fail with 44000 |
 -- Class: stricter
 CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 1); CREATE VIEW v AS SELECT * FROM t WHERE n IN (SELECT 1) WITH CHECK OPTION;
 INSERT INTO v VALUES (1, 2);
 --   PostgreSQL: ERROR:  23505
 --   ShardDB:    ERROR:  44000
 
--- | COPY … FREEZE | takes a table that the transaction has made or emptied | is COPY |
+-- | COPY … FREEZE | needs a table that the transaction has created or truncated | accepts any table, and runs as an ordinary COPY |
 -- Class: lenient
 CREATE TABLE t (a int);
 \copy t FROM '/dev/null' (FREEZE)
 --   PostgreSQL: ERROR:  55000
 --   ShardDB:    (no output)
 
--- | a row that MERGE moves to another partition | is in the transition tables of DELETE and INSERT, or in none | is in those of UPDATE, as after an UPDATE |
+-- | a row that MERGE moves to another partition | appears in the transition tables of DELETE and INSERT, or in none | appears in the transition tables of UPDATE, as it does after an UPDATE statement |
 -- Class: unspecified
 -- Not shown: it needs PostgreSQL 18.
 
--- | EXPLAIN ANALYZE of CREATE TABLE AS | makes the table | is refused (0A000) |
+-- | EXPLAIN ANALYZE of CREATE TABLE AS | creates the table | is refused (0A000) |
 -- Class: stricter
 EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF, SUMMARY OFF) CREATE TABLE t AS SELECT 1;
 --   PostgreSQL: Result (actual rows=1 loops=1)
 --   ShardDB:    ERROR:  0A000
 
--- | a child's generated column after the parent's has gone with a column that the child keeps; after `ALTER TABLE ONLY parent DROP` also a check | still counts as inherited | is the child's own |
+-- | a child's generated column after the parent's has gone, because a column that it uses was dropped from the parent only; likewise a check after `ALTER TABLE ONLY parent DROP` | still counts as inherited | counts as the child's own |
 -- Class: unspecified
 CREATE TABLE t (a int, b int GENERATED ALWAYS AS (a) STORED); CREATE TABLE child () INHERITS (t); SET client_min_messages = warning; ALTER TABLE ONLY t DROP a CASCADE;
 SELECT attislocal FROM pg_attribute WHERE attrelid = 'child'::regclass AND attname = 'b';

@@ -5,7 +5,7 @@ SELECT 'calm'::mood;
 --   PostgreSQL: ERROR:  42704
 --   ShardDB:    calm
 
--- | a setting that changes while a cursor is open whose condition reads it | counts for later rows | may keep its value for that cursor |
+-- | a setting that changes while a cursor is open whose condition reads it | applies to the rows that are fetched later | that cursor may keep using the old value |
 -- Class: unspecified
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2), (3); SET app.least = 0; SET enable_indexscan = off; SET enable_bitmapscan = off;
 BEGIN; DECLARE c CURSOR FOR SELECT id FROM t WHERE id > current_setting('app.least')::int; MOVE c; SET app.least = 2;
@@ -15,14 +15,14 @@ FETCH ALL FROM c;
 --   ShardDB:    3
 ROLLBACK;
 
--- | an expression that fails for a row that is not returned | fails if its plan computes it | follows its own plan |
+-- | an expression that fails for a row that is not returned | raises the error if the plan computes the expression for that row | does so too, but the plan may be another |
 -- Class: unspecified
 CREATE TABLE t (a int); INSERT INTO t VALUES (1), (0);
 SELECT 1 / a FROM t ORDER BY a DESC LIMIT 1;
 --   PostgreSQL: ERROR:  22012
 --   ShardDB:    1
 
--- | a function's name in the context of errors | has its schema if the search path lacked it at the session's first call | has it if the path lacks it now |
+-- | a function's name in the context of errors | includes the schema if that was not on the search path at the session's first call | includes the schema if that is not on the search path now |
 -- Class: unspecified
 CREATE FUNCTION f() RETURNS text LANGUAGE plpgsql AS $$ DECLARE context text; BEGIN GET DIAGNOSTICS context = PG_CONTEXT; RETURN context; END $$;
 SELECT f(); SET search_path = '';
@@ -64,7 +64,7 @@ SELECT 'a' ~ (repeat('(?:', 300) || 'a' || repeat(')', 300));
 -- Class: stricter
 -- Not shown: it is a matter of time.
 
--- | errors in constant parts of a query that no row reaches | are raised by the planner | mostly too, but not those of an IMMUTABLE function in PL/pgSQL |
+-- | errors in constant parts of a query that no row reaches | are raised by the planner | are mostly raised too, but not those of an IMMUTABLE function in PL/pgSQL |
 -- Class: lenient
 CREATE TABLE t (a int); CREATE FUNCTION fail() RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN 1 / 0; END $$;
 SELECT 1 / 0 FROM t WHERE false;
@@ -73,7 +73,7 @@ SELECT fail() FROM t;
 --   PostgreSQL: ERROR:  22012
 --   ShardDB:    (no output)
 
--- | results that overflow inside PostgreSQL, such as the difference of timestamps 294,000 years apart | a number that has wrapped around | an error (22008) |
+-- | results that overflow inside PostgreSQL, such as the difference of timestamps 294,000 years apart | returns a number that has wrapped around | raises an error (22008) |
 -- Class: stricter
 SELECT timestamp '294276-01-01' - timestamp '4713-01-01 BC';
 --   PostgreSQL: -104300858 days -08:01:49.551616
@@ -92,7 +92,7 @@ SELECT count(*) FROM t LEFT JOIN u USING (id) WHERE (x = ANY (a)) IS NOT NULL;
 --   PostgreSQL: 0
 --   ShardDB:    1
 
--- | a new overload of a function that PL/pgSQL has already called in the session | counts once the statement is planned again | counts at once |
+-- | a new overload of a function that PL/pgSQL has already called in the session | is used once the calling statement is planned again | is used at once |
 -- Class: unspecified
 CREATE FUNCTION kind(numeric) RETURNS text LANGUAGE plpgsql AS $$ BEGIN RETURN 'numeric'; END $$;
 CREATE FUNCTION caller() RETURNS text LANGUAGE plpgsql AS $$ BEGIN RETURN kind(1); END $$; SELECT caller();
@@ -102,7 +102,7 @@ SELECT caller();
 --   PostgreSQL: numeric
 --   ShardDB:    int
 
--- | a STABLE set-returning SQL function that calls a volatile one | is inlined | is called, and so has a line in the context of errors |
+-- | a STABLE set-returning SQL function that calls a volatile one | is inlined | is not inlined, so it has a line in the context of errors |
 -- Class: unspecified
 CREATE FUNCTION context() RETURNS text LANGUAGE plpgsql AS $$ DECLARE lines text; BEGIN GET DIAGNOSTICS lines = PG_CONTEXT; RETURN lines; END $$;
 CREATE FUNCTION probe() RETURNS SETOF text STABLE LANGUAGE sql AS 'SELECT context()';
@@ -110,13 +110,13 @@ SELECT lines LIKE '%probe%' FROM probe() lines;
 --   PostgreSQL: f
 --   ShardDB:    t
 
--- | comparison functions called by name, such as `bttextcmp` | any negative or positive number | -1 or 1 |
+-- | comparison functions called by name, such as `bttextcmp` | may return any negative or positive number | return -1 or 1 for unequal values |
 -- Class: unspecified
 SELECT btint2cmp(1::int2, 5::int2);
 --   PostgreSQL: -4
 --   ShardDB:    -1
 
--- | `satisfies_hash_partition` for a key with a hash function of a user | calls it | calls it if the table is a constant, as in `'t'::regclass`; is refused otherwise (0A000) |
+-- | `satisfies_hash_partition` for a key with a user-defined hash function | calls that function | calls it if the table is given as a constant, as in `'t'::regclass`. Otherwise the call is refused (0A000) |
 -- Class: stricter
 CREATE FUNCTION own_hash(int, bigint) RETURNS bigint IMMUTABLE RETURN $1;
 CREATE OPERATOR CLASS own_ops FOR TYPE int USING hash AS OPERATOR 1 =, FUNCTION 2 own_hash(int, bigint);
@@ -125,13 +125,13 @@ SELECT satisfies_hash_partition(oid, 1, 0, 7) FROM pg_class WHERE relname = 't';
 --   PostgreSQL: t
 --   ShardDB:    ERROR:  0A000
 
--- | `ts_headline` where words of the query stand often | in 15, begins with the first of them | may begin with a later one, as in 18 |
+-- | `ts_headline` of a text in which words of the query occur several times | in version 15, the headline begins at the first occurrence | the headline may begin at a later occurrence, as in version 18 |
 -- Class: unspecified
 SELECT ts_headline('simple', 'cat one cat two cat dog three four cat five six seven dog', 'cat & dog', 'MinWords=2, MaxWords=6');
 --   PostgreSQL: <b>cat</b> one <b>cat</b> two <b>cat</b> <b>dog</b>
 --   ShardDB:    <b>cat</b> <b>dog</b>
 
--- | `query_to_xml` | takes several queries in one text | takes what can be a subquery |
+-- | `query_to_xml` | accepts several queries in one text | accepts only a single query that could be a subquery |
 -- Class: stricter
 SELECT query_to_xml('SELECT 1 AS a; SELECT 2 AS a', false, true, '') IS NOT NULL;
 --   PostgreSQL: t
@@ -149,29 +149,29 @@ SELECT variance(x) > 0 FROM (VALUES (1e70000), (1e70000 + 1)) t (x);
 --   PostgreSQL: t
 --   ShardDB:    ERROR:  22003
 
--- | `hstore` of a NULL row; `pg_input_is_valid` of a malformed `hstore` | has NULL for each field; is false | are errors |
+-- | `hstore` of a NULL row; `pg_input_is_valid` of a malformed `hstore` | the first has NULL for each field, and the second returns false | both raise errors |
 -- Class: stricter
 CREATE EXTENSION hstore; CREATE TYPE pair AS (a int);
 SELECT hstore(NULL::pair);
 --   PostgreSQL: "a"=>NULL
 --   ShardDB:    ERROR:  42809
 
--- | `width_bucket` of a float just below the upper bound of a huge interval | the last bucket, in 18 | may be the one beyond it, as in 15 |
+-- | `width_bucket` of a float just below the upper bound of a huge interval | returns the last bucket, in version 18 | may return the bucket after the last, as in version 15 |
 -- Class: unspecified
 -- Not shown: it needs PostgreSQL 18.
 
--- | `random(min, max)` of `numeric` after `setseed` | repeats | repeats, but gives other numbers than PostgreSQL |
+-- | `random(min, max)` of `numeric` after `setseed` | gives a repeatable sequence | gives a repeatable sequence too, but with other numbers |
 -- Class: unspecified
 -- Not shown: it needs PostgreSQL 18.
 
--- | `=` on a domain over an enum | is not found | works |
+-- | `=` on a domain over an enum | the operator is not found | works |
 -- Class: lenient
 CREATE TYPE tone AS ENUM ('red'); CREATE DOMAIN paint AS tone;
 SELECT 'red'::paint = 'red'::paint;
 --   PostgreSQL: ERROR:  42883
 --   ShardDB:    t
 
--- | a PL/pgSQL function that returns a set of a domain over a composite type | does not check its rows, and RETURN QUERY gives their fields | checks them (23514), and RETURN QUERY has to give one column of the domain (42804) |
+-- | a PL/pgSQL function that returns a set of a domain over a composite type | does not check the rows against the domain, and RETURN QUERY takes one column for each field | checks the rows (23514), and RETURN QUERY needs a single column of the domain's type (42804) |
 -- Class: stricter
 CREATE TYPE pair AS (low int, high int); CREATE DOMAIN rising AS pair CHECK ((VALUE).low <= (VALUE).high);
 CREATE FUNCTION f() RETURNS SETOF rising LANGUAGE plpgsql AS $$ BEGIN RETURN NEXT ROW(9, 1); END $$;
@@ -187,7 +187,7 @@ SELECT f();
 -- Class: stricter, lenient
 -- Not shown: it needs PostGIS on both servers.
 
--- | a plain function named like an aggregate of 15 | is called by its name | is called only with its schema; the bare call is refused (42883) |
+-- | a plain function that has the name of a built-in aggregate of version 15 | can be called by its name alone | can be called only with its schema. A call without the schema is refused (42883) |
 -- Class: stricter
 CREATE FUNCTION max(bytea) RETURNS int LANGUAGE sql AS 'SELECT 1';
 SELECT max('a'::bytea);

@@ -1,8 +1,8 @@
--- | locales of the C library, such as `en_US.UTF-8` | the order of the machine's library | ICU's order for that language and country. Letters, accents and case sort alike; signs sort differently among each other, and are never skipped: `New York` comes before `Newark`, where glibc 2.36 has it after |
+-- | locales of the C library, such as `en_US.UTF-8` | sorts as the C library of its machine does | sorts as ICU does for that language and country. Letters, accents and case sort alike. Spaces and punctuation have another order, and are never ignored: `New York` comes before `Newark`, whereas glibc 2.36 puts it after |
 -- Class: unspecified
 -- Not shown: it needs the machine's locales.
 
--- | a subquery that is a key of grouping sets, twice in the select list | in 15, the second is computed also for sets without that key; 18 has corrected that | both are NULL there, as in 18 |
+-- | a subquery that is a key of grouping sets and appears twice in the select list | version 15 computes the second copy even for sets without that key. Version 18 has corrected that | both copies are NULL for those sets, as in 18 |
 -- Class: unspecified
 SELECT (SELECT a), (SELECT a) FROM (VALUES (1)) t (a) GROUP BY GROUPING SETS (((SELECT a)), (a)) ORDER BY 1;
 --   PostgreSQL: 1|NULL
@@ -26,7 +26,7 @@ CREATE EXTENSION citext;
 --   ShardDB:    ERROR:  0A000
 \connect postgres
 
--- | `citext` in a locale of ICU | folds `İ` and a final `Σ` as ICU's `lower` does | folds each letter by itself, as PostgreSQL does in the locales of the C library |
+-- | `citext` in a locale of ICU | folds `İ` and a final `Σ` as ICU's `lower` does | folds each letter without regard to its neighbours, as PostgreSQL does in the locales of the C library |
 -- Class: unspecified
 CREATE DATABASE greek TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'el';
 \connect greek
@@ -42,19 +42,19 @@ CREATE COLLATION backwards (provider = icu, locale = 'fr-u-kb-true');
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
--- | another `subtype_opclass` of a range type than the default | chooses the order | is refused (0A000) |
+-- | a range type with a `subtype_opclass` other than the default | orders the bounds by that class | is refused (0A000) |
 -- Class: stricter
 CREATE TYPE texts AS RANGE (subtype = text, subtype_opclass = text_pattern_ops);
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
--- | a range type over texts with a locale | works | is refused (0A000) |
+-- | a range type over `text` with the collation of a locale | works | is refused (0A000) |
 -- Class: stricter
 CREATE TYPE texts AS RANGE (subtype = text, collation = "en-x-icu");
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
--- | a btree index on `jsonb`, in a database with a locale | has that order | has the order of bytes, so it serves equality alone |
+-- | a btree index on `jsonb`, in a database with a locale | is sorted by the locale | is sorted by bytes, so it serves only equality |
 -- Class: unspecified
 CREATE DATABASE english TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en';
 \connect english
@@ -70,7 +70,7 @@ CREATE TYPE named AS (name text COLLATE "en-x-icu");
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
--- | a nondeterministic collation in exclusion constraints, in hash partitions, or in a referenced column but not in the referring one | works | is refused (0A000) |
+-- | a nondeterministic collation in an exclusion constraint, in a hash partition key, or in a referenced column but not in the referencing one | works | is refused (0A000) |
 -- Class: stricter
 CREATE COLLATION nocase (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
 CREATE TABLE t (a text COLLATE nocase, EXCLUDE (a WITH =));
@@ -84,7 +84,7 @@ CREATE TABLE child (a text REFERENCES parent);
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
--- | physical order of an unordered SELECT | insertion order, mostly; rows that are updated move | primary key order; without a primary key insertion order, but only among the rows that one node has inserted, also for `ctid`. Large results of several ranges may come out of order |
+-- | the order of rows without ORDER BY | mostly the order of insertion, but updated rows move | the order of the primary key. A table without a primary key returns the rows that one node has inserted in their order of insertion, and `ctid` follows that order too. A large result from several ranges may come in any order |
 -- Class: unspecified
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (2), (3), (1);
 SELECT * FROM t;
@@ -95,7 +95,7 @@ SELECT * FROM t;
 --   ShardDB:    2
 --   ShardDB:    3
 
--- | results that depend on that order: ties in ORDER BY, also of windows and aggregates; which of two source rows with the same key ON CONFLICT DO NOTHING keeps | follow its physical order | follow its own physical order |
+-- | results that depend on the physical order of rows: ties in ORDER BY, also in windows and aggregates, and which of two source rows with the same key ON CONFLICT DO NOTHING keeps | follow its physical order | follow its own physical order |
 -- Class: unspecified
 CREATE TABLE t (id int PRIMARY KEY, rank int); INSERT INTO t VALUES (2, 0), (3, 0), (1, 0);
 SELECT id FROM t ORDER BY rank;
@@ -106,25 +106,25 @@ SELECT id FROM t ORDER BY rank;
 --   ShardDB:    2
 --   ShardDB:    3
 
--- | the last digits of `sum`, `avg` and the like of floats | follow the order of the rows, or of the parts of a parallel plan | follow its own order; a table of several ranges is summed up by ranges |
+-- | the last digits of `sum`, `avg` and similar aggregates of floats | depend on the order of the rows, and on the parts of a parallel plan | depend on its own order of rows. A table with several ranges is summed range by range |
 -- Class: unspecified
 CREATE TABLE t (id int PRIMARY KEY, x float8); INSERT INTO t VALUES (3, 0.3), (2, 0.2), (1, 0.1);
 SELECT sum(x) FROM t;
 --   PostgreSQL: 0.6
 --   ShardDB:    0.6000000000000001
 
--- | TABLESAMPLE … REPEATABLE | picks the same rows for a seed until the table changes | the same, but other rows than PostgreSQL |
+-- | TABLESAMPLE … REPEATABLE | picks the same rows for a seed until the table changes | does so too, but picks other rows than PostgreSQL |
 -- Class: unspecified
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 10);
 SELECT array_agg(id ORDER BY id) FROM t TABLESAMPLE BERNOULLI (50) REPEATABLE (1);
 --   PostgreSQL: {2,3,4,9,10}
 --   ShardDB:    {2,4,7,9}
 
--- | TABLESAMPLE SYSTEM | reads only the chosen pages | reads only the chosen [blocks](design/storage.md#sampling), up to 75 %, and so does SYSTEM_ROWS. With REPEATABLE, under a policy, in a backward scan, or after the transaction has written the table, it may read all rows. |
+-- | TABLESAMPLE SYSTEM | reads only the chosen pages | reads only the chosen [blocks](design/storage.md#sampling) for samples of up to 75 %, and so does SYSTEM_ROWS. It may read all rows with REPEATABLE, under a policy, in a backward scan, or after the transaction has written to the table |
 -- Class: internal
 -- Not shown: it is a matter of time.
 
--- | a hash partition key of `regclass` or its kin, `xid8`, a multirange or `citext` | works | is refused (42704); write an expression, such as `(c::oid)` or `(lower(c::text))` |
+-- | a hash partition key of a `reg…` type, `xid8`, a multirange or `citext` | works | is refused (42704); write an expression, such as `(c::oid)` or `(lower(c::text))` |
 -- Class: stricter
 CREATE TABLE t (c regclass) PARTITION BY HASH (c);
 --   PostgreSQL: (no output)

@@ -1,11 +1,11 @@
--- | privileges for system columns | by column | need SELECT on the whole table; GRANT on one is refused (0A000) |
+-- | privileges for system columns | can be granted for each column | reading a system column needs SELECT on the whole table, and GRANT on one is refused (0A000) |
 -- Class: stricter
 CREATE TABLE t (a int, b int); CREATE ROLE place_reader;
 GRANT SELECT (a, ctid) ON t TO place_reader;
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  0A000
 
--- | EXECUTE on a function in an exclusion constraint's predicate that the session has used before. In a column that nothing reads, or behind a constant that is false: privileges for the tables of a subquery, and EXECUTE for a function in FROM, one that returns a set, or a built-in operator, cast, aggregate or window function. EXECUTE behind a parameter that is false | are not needed | are needed |
+-- | privileges for parts of a statement that PostgreSQL optimises away or has cached | does not check them | checks them in three cases. It needs EXECUTE on a function in an exclusion constraint's predicate even if the session has used that predicate before. In an output column that nothing reads, or behind a condition that is the constant false, it needs the privileges for the tables of a subquery, and EXECUTE on functions in FROM, set-returning functions, and built-in operators, casts, aggregates and window functions. Behind a parameter that is false, it needs EXECUTE too |
 -- Class: stricter
 CREATE TABLE closed (a int); CREATE ROLE outsider; SET ROLE outsider;
 SELECT false AND EXISTS (TABLE closed);
@@ -20,7 +20,7 @@ SELECT CASE WHEN k < 0 THEN outer_one() ELSE 0 END FROM t;
 --   PostgreSQL: ERROR:  42501
 --   ShardDB:    0
 
--- | values in the DETAIL of a broken constraint or check option | are told as far as the role may read the columns | are told to roles that may read the whole table |
+-- | row values in the DETAIL of a violated constraint or check option | are shown for the columns that the role may read | are shown only to roles that may read the whole table |
 -- Class: stricter
 CREATE TABLE t (a int CHECK (a > 0), b int); CREATE ROLE column_reader; GRANT SELECT (a), INSERT (a) ON t TO column_reader; SET ROLE column_reader;
 \set VERBOSITY default
@@ -29,7 +29,7 @@ INSERT INTO t (a) VALUES (0);
 --   PostgreSQL: DETAIL:  Failing row contains (a) = (0).
 --   ShardDB:    ERROR:  new row for relation "t" violates check constraint "t_a_check"
 
--- | a new foreign key, or VALIDATE CONSTRAINT of one, by the owner under FORCE ROW LEVEL SECURITY; DETACH PARTITION likewise | checks the rows that the policies show | checks all rows |
+-- | a new foreign key, VALIDATE CONSTRAINT of one, or DETACH PARTITION, by the owner under FORCE ROW LEVEL SECURITY | checks only the rows that the policies show | checks all rows |
 -- Class: stricter
 CREATE ROLE forced_owner; GRANT CREATE ON SCHEMA public TO forced_owner; SET ROLE forced_owner;
 CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int); INSERT INTO child VALUES (1);
@@ -38,7 +38,7 @@ ALTER TABLE child ADD FOREIGN KEY (id) REFERENCES parent;
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  23503
 
--- | row estimates for a table with policies | count the policies; statistics serve leakproof operators only | may differ |
+-- | row estimates for a table with policies | include the selectivity of the policies, and use statistics only for leakproof operators | may be different |
 -- Class: unspecified
 CREATE TABLE t (a int, name text); INSERT INTO t SELECT g, 'ann' FROM generate_series(1, 1000) g; ANALYZE t;
 ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY half ON t USING (a > 500); CREATE ROLE estimator; GRANT SELECT ON t TO estimator;
@@ -48,14 +48,14 @@ SELECT estimate($$ SELECT * FROM t WHERE name LIKE '%n' $$);
 --   PostgreSQL: 100
 --   ShardDB:    50
 
--- | OWNER TO on another role's relation, in a statement that has a second mistake | tells of the missing right | may tell of the mistake |
+-- | OWNER TO on another role's relation, in a statement that has a second mistake | reports the missing privilege | may report the second mistake |
 -- Class: stricter
 CREATE TABLE t (a int); CREATE ROLE stranger; SET ROLE stranger;
 ALTER TABLE t OWNER TO nobody;
 --   PostgreSQL: ERROR:  42501
 --   ShardDB:    ERROR:  42704
 
--- | predefined roles | twelve | also [`pg_read_history`](operations.md#read-the-past) |
+-- | predefined roles | has twelve | also has [`pg_read_history`](operations.md#read-the-past) |
 -- Class: internal
 SELECT count(*) FROM pg_roles WHERE rolname = 'pg_read_history';
 --   PostgreSQL: 0
@@ -67,7 +67,7 @@ SELECT 'nobody=r/postgres'::aclitem;
 --   PostgreSQL: ERROR:  42704
 --   ShardDB:    nobody=r/postgres
 
--- | files and logs of the server: COPY with a file or PROGRAM, `pg_read_file`, `pg_ls_dir`, `pg_ls_logdir`, `pg_log_backend_memory_contexts` | for superusers | are refused (0A000, COPY with 42501): a table is on several nodes. psql's `\copy` works |
+-- | files and logs of the server: COPY with a file or PROGRAM, `pg_read_file`, `pg_ls_dir`, `pg_ls_logdir`, `pg_log_backend_memory_contexts` | work for superusers | are refused (0A000, or 42501 for COPY), because a cluster has no single file system. psql's `\copy` works |
 -- Class: stricter
 SELECT pg_read_file('PG_VERSION', 0, 2);
 --   PostgreSQL: 15
@@ -77,14 +77,14 @@ COPY t FROM 'PG_VERSION';
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  42501
 
--- | CREATE POLICY or DROP OPERATOR without the right, in a statement that has a second mistake | tells of one of them | may tell of the other |
+-- | CREATE POLICY or DROP OPERATOR without the privilege, in a statement that has a second mistake | reports one of the two errors | may report the other error |
 -- Class: stricter
 CREATE ROLE dropper; SET ROLE dropper;
 DROP OPERATOR + (int, int);
 --   PostgreSQL: ERROR:  42501
 --   ShardDB:    ERROR:  2BP01
 
--- | a subscription's owner who is no superuser any more | may change its CONNECTION, and in 18 refresh it if the publisher asks for a password | may not (0A000) |
+-- | the owner of a subscription who is no longer a superuser | may change the subscription's CONNECTION, and in 18 may refresh it if the publisher asks for a password | may do neither (0A000) |
 -- Class: stricter
 CREATE ROLE demoted SUPERUSER; SET ROLE demoted; SET client_min_messages = error;
 CREATE SUBSCRIPTION orphan CONNECTION 'port=1' PUBLICATION p WITH (connect = false, slot_name = NONE); ALTER ROLE demoted NOSUPERUSER;

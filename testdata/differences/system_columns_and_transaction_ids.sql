@@ -1,4 +1,4 @@
--- | `ctid` | page and line of a row's version | the row's key, and the time of its last UPDATE. A row that is deleted and inserted with the same key may get its old value again, and further updates by one transaction do not change it. Small integer keys and row ids look like a page and a line. Other keys do so in binary and after FOR UPDATE, as `postgres_fdw` needs, but only for that session; else they are hexadecimal ([design](design/catalog.md#ctid)). The first range of pages has the whole table. NULL in relations of the catalog. Not in RETURNING if a row may move between partitions with and without a primary key |
+-- | `ctid` | is the page and line of a row's version | encodes the row's key and the time of its last UPDATE ([design](design/catalog.md#ctid)). Further updates in the same transaction do not change it, and a row that is deleted and inserted with the same key may get its old value again. For small integer keys, and for tables without a primary key, it looks like a page and a line. For other keys it is hexadecimal; in binary format and after FOR UPDATE it is an alias that looks like a page and a line, as `postgres_fdw` needs, and is valid only in that session. A search by page numbers finds the whole table on page 0. `ctid` is NULL in system catalogs. RETURNING cannot use it if a row may move between a partition with a primary key and one without |
 -- Class: internal
 CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0);
 SELECT ctid = '(0,1)' FROM t;
@@ -8,21 +8,21 @@ SELECT ctid IS NULL FROM pg_class WHERE relname = 't';
 --   PostgreSQL: f
 --   ShardDB:    t
 
--- | `xmin` | the transaction that wrote the version | a number made of the row's values and of the time of its last UPDATE: it changes with each, which is what optimistic locking asks. Two versions may share it once in two thousand million. For a row that the transaction itself has written, also behind a savepoint, it is the transaction's id in two places: in OLD and NEW, and in an `=`, `<>` or IS DISTINCT FROM whose other side calls `txid_current()` or `pg_current_xact_id()`, unless that stands in ON CONFLICT or in the WHEN of a trigger |
+-- | `xmin` | is the id of the transaction that wrote the row's version | is a number made of the row's values and of the time of its last UPDATE. It changes with each update, which is all that optimistic locking needs. Two versions have the same number with a chance of one in two thousand million. For a row that the current transaction has written, `xmin` is the transaction's id in OLD and NEW, and when it is compared with `txid_current()` or `pg_current_xact_id()` by `=`, `<>` or IS DISTINCT FROM. That does not hold for a comparison in ON CONFLICT or in the WHEN of a trigger |
 -- Class: internal
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2);
 SELECT count(DISTINCT xmin::text) FROM t;
 --   PostgreSQL: 1
 --   ShardDB:    2
 
--- | order and arithmetic on `xmin`, such as `xmin::text::bigint > $1`, `age(xmin)` or `pg_xact_status` | work | are refused (0A000), also through casts, functions, subqueries and views. To find changed rows, use a [replication slot](replication.md), or a column that holds `pg_current_xact_id()` |
+-- | ordering by `xmin` and computing with it, as in `xmin::text::bigint > $1`, `age(xmin)` or `pg_xact_status` | work | are refused (0A000), also through casts, functions, subqueries and views. To find changed rows, use a [replication slot](replication.md), or a column that holds `pg_current_xact_id()` |
 -- Class: stricter
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1);
 SELECT id FROM t WHERE xmin::text::bigint > 2;
 --   PostgreSQL: 1
 --   ShardDB:    ERROR:  0A000
 
--- | `xmax` | the transaction that locked or deleted the version | 0, except for OLD and for rows that INSERT … ON CONFLICT has updated |
+-- | `xmax` | is the id of the transaction that locked or deleted the row's version | is 0, except in OLD and for rows that INSERT … ON CONFLICT has updated |
 -- Class: internal
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1); SELECT FROM t FOR UPDATE;
 SELECT xmax::text = '0' FROM t;
@@ -36,7 +36,7 @@ SELECT id FROM t WHERE xmax = 0;
 --   PostgreSQL: 1
 --   ShardDB:    ERROR:  0A000
 
--- | system columns in PL/pgSQL | of any record | `tableoid`, `ctid`, `xmin` and `xmax` of OLD and NEW. The last three are NULL for a row that is not stored yet |
+-- | system columns in PL/pgSQL | can be read from any record | only `tableoid`, `ctid`, `xmin` and `xmax` of OLD and NEW can be read. The last three are NULL for a row that is not stored yet |
 -- Class: internal
 CREATE TABLE t (id int PRIMARY KEY, place text);
 CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.place := NEW.ctid; RETURN NEW; END $$;
@@ -52,12 +52,12 @@ DO $$ DECLARE c CURSOR FOR SELECT a FROM t GROUP BY a; BEGIN FOR r IN c LOOP DEL
 --   PostgreSQL: ERROR:  24000
 --   ShardDB:    ERROR:  34000
 
--- | `txid_current()` | a number that counts up by one | an even number above 2^62 that counts up. It skips some at a restart, and many at a restore or promotion |
+-- | `txid_current()` | returns a number that counts up by one | returns an even number above 2^62 that counts up. It skips some numbers at a restart, and many at a restore or promotion |
 -- Class: internal
 SELECT txid_current() > 2 ^ 62;
 --   PostgreSQL: f
 --   ShardDB:    t
 
--- | `txid_status()` | tells what became of a transaction until it is old | a transaction is old after 16 million further ids, or after a restore or promotion. One that never asked for its id is old as soon as it has ended, except on its own node |
+-- | `txid_status()` | returns the outcome of a transaction until that is too old | a transaction is too old after 16 million further ids, or after a restore or promotion. If a transaction never asked for its id, only its own node knows its outcome |
 -- Class: internal
 -- Not shown: it needs millions of transactions, or several nodes.
