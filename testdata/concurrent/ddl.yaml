@@ -261,10 +261,10 @@ accepted:
     findings:
       - '.*/(read_function/ddl_inherit|ddl_inherit/read_function) \w+ read_function: rows -> rows, in no serial order'
       - 'outdated/partitioned/.*/(ddl_create|migrate)_partition/write_insert_high \w+ write_insert_high: 23514 -> rows, in no serial order'
-  - manual: INHERIT, or a new key that is refused, beside a writer of a table below
+  - manual: INHERIT, or adding a key that will be refused, while another transaction writes to a child table
     findings:
       - '.*/ddl_(inherit|add_unique)\b.* (ddl_inherit: \w+|ddl_add_unique: 0A000) -> waits'
-  - manual: GRANT or REVOKE on a table, or NO INHERIT from it, beside other DDL on it
+  - manual: GRANT or REVOKE on a table, or NO INHERIT from it, concurrently with other DDL on that table
     findings:
       - '(behind|aborted|between)/.*/ddl_(revoke|disinherit)\b.* (ddl|migrate)_\w+: \w+ -> waits(, then .*)?'
       - '(behind|between)/.*/ddl_revoke\b.* (ddl|migrate)_\w+: XX000 -> \w+'
@@ -275,15 +275,15 @@ accepted:
     findings:
       - '(used|unread|outdated)/\w+/(repeatable|serializable)/(\w+/)?(ddl_rewrite|migrate_column)/\w+ \w+ \w+: \w+ -> 40001'
       - 'cursor/\w+/\w+/read_function/(ddl_rewrite|migrate_column) \w+ FETCH: (rows -> )?40001'
-  - manual: a statement at READ COMMITTED whose STABLE function meets such a table
+  - manual: a statement at READ COMMITTED whose STABLE function reads a table that was rewritten since the statement began
     findings:
       - '(used|between)/\w+/committed/(\w+/)?(ddl_rewrite|migrate_column)/read_function \w+ read_function: rows -> rows'
   - manual: 40001 for the same histories or more
     findings:
       - '(unread|outdated)/\w+/serializable/(\w+/)?(migrate_(rotate|reload)|ddl_inherit)/store_sum \w+ COMMIT: none -> 40001, in no serial order'
-  - manual: a DROP that a dependent makes fail, beside DDL on that dependent
+  - manual: a DROP that must fail because of a dependent object, while other DDL runs on that object
     findings:
       - 'behind/.*/ddl_drop\w* \w+ ddl_drop\w*: 2BP01 -> waits'
-  - manual: DDL that fails in any case, beside other DDL
+  - manual: DDL that must fail in any case, while other DDL holds its lock
     findings:
       - '(behind|aborted|between)/.* (ddl|migrate)_\w+: waits -> (0A|2B|3F|42)\w{3}(, then (ddl|migrate)_\w+: \d\w{4} -> \d\w{4})?'

@@ -298,7 +298,7 @@ regressions:
 # Differences that a row of testdata/differences admits in the words of `manual`, if its class covers them. A finding reads
 # `history OneRange|SplitRanges statement: PostgreSQL's outcome -> ShardDB's`.
 accepted:
-  - manual: a statement that refers to so many parents that their keys spill
+  - manual: a statement whose rows reference so many parent rows that their keys spill to disk, which happens at 131,072 at the latest
     findings:
       - '(a|de)scending/spilled/.*/both_children_down .*40P01.*'
   - manual: an INSERT with the unique key of a row that another transaction is changing
@@ -334,7 +334,7 @@ accepted:
   - manual: a row that violates an exclusion constraint with both a committed row and one of an open transaction
     findings:
       - '\w+/deferred/.*_overlap.*: (waits -> 23P01|40P01 -> (rows|none|23P01))'
-  - manual: a write at READ COMMITTED that waited for a row behind a join
+  - manual: a write at READ COMMITTED that has waited for a row which it found through a join, a sort, a subquery or a user-defined function
     findings:
       - '\w+/\w+/committed/.*child_.* update_join: rows -> none'
       - '\w+/\w+/committed/.*(insert_same_|upsert|/merge).* \w+_by_merge: none -> \w+'

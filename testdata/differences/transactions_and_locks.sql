@@ -2,19 +2,19 @@
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
--- | an UPDATE that has got its row from a commit which is under way, if that commit's node and the row's leader both crash | – | fails with 40001 |
+-- | an UPDATE of a row whose previous writer is still committing, if both that writer's node and the row's leader crash | – | fails with 40001 |
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
--- | a node that is silent for 5 s while another one needs one of its table locks or advisory locks | – | its transactions fail with 40001 if they have written to a table, or have read one that DDL has changed meanwhile; its sessions that hold advisory locks end with 57P01 |
+-- | a node that does not answer for 5 s, while another node needs one of its table locks or advisory locks | – | its transactions fail with 40001 if they have written to a table, or have read a table that DDL has changed meanwhile. Its sessions that hold advisory locks end with 57P01 |
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
--- | COMMIT of unknown outcome | the connection is lost | 40003, or the connection is lost |
+-- | a COMMIT whose outcome is unknown | the connection is lost | the COMMIT fails with 40003, or the connection is lost |
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
--- | `statement_timeout` while the deferred checks of a [delegated](delegation.md) transaction wait | has stopped | ends the transaction with 57014, and nothing is committed |
+-- | `statement_timeout` while the deferred checks of a [delegated](delegation.md) transaction wait | no longer applies, because the statement has ended | ends the transaction with 57014, and nothing is committed |
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
@@ -22,19 +22,19 @@
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
--- | FOR UPDATE of a changed row under IN or EXISTS, if its table has a policy or the subquery is joined by more than equalities | the row has to match the same row of the subquery as before | any row of the subquery will do |
+-- | FOR UPDATE that has waited for a changed row and rechecks an IN or EXISTS condition, if the table has a policy or the subquery is joined by more than equalities | the row must match the same row of the subquery as before | the row may match any row of the subquery |
 -- Class: unspecified
 -- Not shown: it needs several sessions.
 
--- | a write at READ COMMITTED that waited for a row behind a join, a sort, or a condition with a subquery or a user-defined function | goes on with the row as it is now, and with what its subqueries gave before | runs again as a whole, with a newer snapshot; in a function, only that statement does. An UPDATE or DELETE with a locking subquery mostly goes on. Parameters, deferred checks, `currval`, cursors and open large objects are restored first. It keeps its row locks and advisory locks meanwhile; an advisory lock that the last attempt does not take ends with the statement. Sequences may get a gap. It fails with 40001 if it has fetched from an older cursor whose query calls a volatile function, or has run DDL after a procedure's COMMIT |
+-- | a write at READ COMMITTED that has waited for a row which it found through a join, a sort, a subquery or a user-defined function | continues with the new version of that row, and with the earlier results of its subqueries | starts the statement over with a newer snapshot; inside a function, only that statement starts over. An UPDATE or DELETE with a locking subquery mostly continues as in PostgreSQL. Before the new attempt, parameters, deferred checks, `currval`, cursors and open large objects are restored, but sequences may get a gap. The statement keeps its row locks and advisory locks between attempts, and at its end releases an advisory lock that the last attempt has not taken. It fails with 40001 instead if it has fetched from an older cursor whose query calls a volatile function, or has run DDL after a procedure's COMMIT |
 -- Class: unspecified
 -- Not shown: it needs several sessions.
 
--- | a write or FOR UPDATE by one value of a unique key, whose other conditions are false | never locks the row | holds a free row for a moment, which NOWAIT or SKIP LOCKED may meet |
+-- | a write or FOR UPDATE that looks up one value of a unique key, and whose other conditions are false for that row | never locks the row | locks the row for a moment if it is free, which NOWAIT or SKIP LOCKED in another session may notice |
 -- Class: unspecified
 -- Not shown: it needs several sessions.
 
--- | the number of volatile calls where it depends on the plan, as in the condition of a `min(id)` that an index can answer | follows its plan | follows its own plan |
+-- | the number of volatile calls where it depends on the plan, as in the condition of a `min(id)` that an index can answer | depends on the plan | depends on the plan too, but the plan may be another |
 -- Class: unspecified
 CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 1000); ANALYZE t; CREATE SEQUENCE calls;
 SELECT min(id) FROM t WHERE nextval('calls') > 0;
@@ -43,7 +43,7 @@ SELECT last_value FROM calls;
 --   PostgreSQL: 1
 --   ShardDB:    1000
 
--- | a time zone or format that a statement sets while it runs | counts at once | counts for the rows that are sent afterwards, which may be a whole batch if a user-defined function sets it. The statement's own expressions follow only a `set_config` in a select list, from the next column on |
+-- | a time zone or output format that a statement sets while it runs | applies at once | applies to the rows that are sent afterwards, which may be a whole batch if a user-defined function sets it. The statement's own expressions see the change only if a `set_config` in the select list makes it, and then from the next column on |
 -- Class: unspecified
 SET TimeZone = 'UTC';
 CREATE FUNCTION zone(name text) RETURNS text LANGUAGE plpgsql AS $$ BEGIN RETURN set_config('TimeZone', name, false); END $$;
@@ -69,7 +69,7 @@ SELECT f();
 --   PostgreSQL: ERROR:  0A000
 --   ShardDB:    1
 
--- | `nextval` of one sequence in both the rows and the DO UPDATE of an upsert | draws row by row | draws for a batch of proposed rows first |
+-- | `nextval` of one sequence in both the rows and the DO UPDATE of an upsert | takes the values row by row | takes the values for a batch of proposed rows first |
 -- Class: unspecified
 CREATE TABLE t (id int PRIMARY KEY, version serial);
 INSERT INTO t VALUES (1), (2);
@@ -89,7 +89,7 @@ UPDATE t SET seen = current_setting('app.n') WHERE set_config('app.n', id::text,
 --   ShardDB:    2
 --   ShardDB:    2
 
--- | SERIALIZABLE | SSI | timestamp cache and read refresh at COMMIT; 40001 for the same histories or more, and at COMMIT where PostgreSQL may fail an earlier statement |
+-- | SERIALIZABLE | detects anomalies by serializable snapshot isolation (SSI) | checks at COMMIT that the rows which the transaction has read are unchanged. It gives 40001 for the same histories or more, and gives it at COMMIT where PostgreSQL may fail an earlier statement |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
@@ -101,15 +101,15 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 --   ShardDB:    ERROR:  25001
 --   ShardDB:    ERROR:  25P02
 
--- | SERIALIZABLE READ ONLY DEFERRABLE | waits for a snapshot that no other transaction can spoil | begins at once; a writer that would spoil its snapshot fails |
+-- | SERIALIZABLE READ ONLY DEFERRABLE | waits for a snapshot that no other transaction can make unserializable | begins at once. A writer that would make its snapshot unserializable fails instead |
 -- Class: stricter, lenient
 -- Not shown: it needs several sessions.
 
--- | the first use of a table that was rewritten since the snapshot, or has a new column under an old name | finds the table or the column empty | fails with 40001 ([design](design/catalog.md#definitions-of-a-snapshot)). At READ COMMITTED that can happen only in a STABLE function of a cursor, or of a query that has sent rows already |
+-- | the first use of a table that was rewritten since the snapshot, or has a new column under an old name | finds the table or the column empty | fails with 40001 ([design](design/catalog.md#definitions-of-a-snapshot)). At READ COMMITTED, that happens only inside a STABLE function that is called by a cursor, or by a query that has already sent rows |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | a statement at READ COMMITTED whose STABLE function meets such a table | finds it empty | runs again, as if it had begun after the DDL |
+-- | a statement at READ COMMITTED whose STABLE function reads a table that was rewritten since the statement began | finds the table empty | starts over, as if it had begun after the DDL |
 -- Class: unspecified
 -- Not shown: it needs several sessions.
 
@@ -117,91 +117,91 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Class: internal
 -- Not shown: it needs several sessions.
 
--- | a SERIALIZABLE transaction that writes, and uses a table whose index was dropped or rebuilt since the snapshot, also CONCURRENTLY | commits, unless it conflicts with another | fails at COMMIT (40001): writers no longer maintain entries that it may have read |
+-- | a SERIALIZABLE transaction that writes, and uses a table whose index was dropped or rebuilt since the snapshot, also CONCURRENTLY | commits, unless it conflicts with another | fails at COMMIT (40001), because writers no longer maintain the index entries that it may have read |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | DROP of a function, type or sequence, and an open transaction that makes something depend on it | neither waits, which leaves a dangling dependency | the later one waits, and finds the dependent or misses the object |
+-- | DROP of a function, type or sequence, while another open transaction creates something that depends on it | neither waits, which leaves a dangling dependency | the later statement waits, and then finds the dependent object, or finds that the object is gone |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | GRANT or REVOKE on a table, or NO INHERIT from it, beside other DDL on it | the later one waits only if both change its row of `pg_class`, and may then fail | the later one always waits, and then goes on |
+-- | GRANT or REVOKE on a table, or NO INHERIT from it, concurrently with other DDL on that table | the later statement waits only if both change the table's row in `pg_class`, and may then fail | the later statement always waits, and then continues |
 -- Class: stricter, lenient
 -- Not shown: it needs several sessions.
 
--- | CREATE INDEX or REINDEX, beside another one or a SHARE lock on the same table | does not wait | waits: all indexes of a table are in one descriptor |
+-- | CREATE INDEX or REINDEX, while another transaction builds an index or holds a SHARE lock on the same table | does not wait | waits, because all indexes of a table are defined in one catalog record |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | the SHARE UPDATE EXCLUSIVE lock of ANALYZE and of ALTER TABLE … SET (…) | lasts until the transaction ends, so LOCK TABLE waits for it | is waited for, but not held |
+-- | the SHARE UPDATE EXCLUSIVE lock of ANALYZE and of ALTER TABLE … SET (…) | lasts until the transaction ends, so LOCK TABLE waits for it | the statement waits for conflicting locks, but does not hold this one afterwards |
 -- Class: lenient
 -- Not shown: it needs several sessions.
 
--- | ALTER DOMAIN or ALTER TYPE, and an open transaction that has added a column of the type | does not wait, and misses that column | waits if it validates values or changes the type of a field, and finds the column |
+-- | ALTER DOMAIN or ALTER TYPE, while another open transaction has added a column of that type | does not wait, and misses that column | waits if it validates values or changes the type of a field, and then includes that column |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | an enum's label that gets the former name of another, or a function that gets another result name or VARIADIC, and an open transaction that has made a definition with it | does not wait | waits, so that the definition keeps its meaning |
+-- | giving an enum label the former name of another label, or changing a function's result name or VARIADIC, while another open transaction has created a definition that uses it | does not wait | waits, so that the definition keeps its meaning |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | a write to a partition by its own name | locks the parent too, the first time in a session | never does, so a later write through the parent may deadlock with DDL on it |
+-- | a write to a partition by its own name | also locks the parent, the first time in a session | never locks the parent, so a later write through the parent may deadlock with DDL on the parent |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | a function that is replaced during a transaction | has its new body once the transaction takes another lock | has it from the next statement on |
+-- | a function that is replaced during a transaction | the transaction gets the new body once it takes another lock | the transaction gets the new body from its next statement on |
 -- Class: unspecified
 -- Not shown: it needs several sessions.
 
--- | a child that a table gains during a transaction | a cached plan reads it once the transaction takes another lock | is read from the next statement on |
+-- | a child that a table gains during a transaction | a cached plan reads the child once the transaction takes another lock | the transaction reads the child from its next statement on |
 -- Class: unspecified
 -- Not shown: it needs several sessions.
 
--- | INHERIT, or a new key that is refused, beside a writer of a table below | does not wait | waits |
+-- | INHERIT, or adding a key that will be refused, while another transaction writes to a child table | does not wait | waits |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | a DROP that a dependent makes fail, beside DDL on that dependent | may fail at once | fails after that DDL has ended |
+-- | a DROP that must fail because of a dependent object, while other DDL runs on that object | may fail at once | fails after that DDL has ended |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | DDL that fails in any case, beside other DDL | may wait first, and then fail for another reason | may fail at once |
+-- | DDL that must fail in any case, while other DDL holds its lock | may wait first, and then fail for another reason | may fail at once |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | DDL that changes a statement's result columns between Parse and Execute | waits | the statement fails (0A000), as a prepared one does |
+-- | DDL that changes a statement's result columns between Parse and Execute | the DDL waits | the statement fails (0A000), as a prepared statement does after such a change |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | a table whose first load was under way at the snapshot | is empty | reading it fails with 40001 |
+-- | reading a table with a snapshot that was taken during the table's first bulk load | finds the table empty | fails with 40001 |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | CREATE INDEX on a [stored expression](design/catalog.md#expression-indexes), such as a function that reads a table or a setting | lets others read and lock rows | rewrites the table, so it waits for readers and keeps them waiting |
+-- | CREATE INDEX on an [expression that may depend on more than its row](design/catalog.md#expression-indexes), such as a function that reads a table or a setting | lets others read and lock rows | rewrites the table to store the values, so it waits for readers and keeps new ones waiting |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | a new advisory lock, while a node is silent that has taken one in the last two seconds | – | waits until that node answers or loses its lease; a `try` function gives up after 10 s |
+-- | taking an advisory lock while another node, which has taken one in the last two seconds, does not answer | – | waits until that node answers or its lease expires. A `try` function gives up after 10 s |
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
--- | CREATE INDEX CONCURRENTLY on such an expression | leaves the rows alone | updates each row: a writer above READ COMMITTED may get 40001, and NOWAIT or SKIP LOCKED may meet its short locks |
+-- | CREATE INDEX CONCURRENTLY on an expression that may depend on more than its row | leaves the rows alone | updates each row to store the value. A writer above READ COMMITTED may get 40001, and NOWAIT or SKIP LOCKED may notice the short row locks |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | a transaction that deletes a row and inserts one with the same key | makes another row: an UPDATE that has waited for the old one does not change it, a MERGE finds no match, and a foreign key check fails | changes the row |
+-- | a transaction that deletes a row and inserts one with the same key | creates a different row. An UPDATE that has waited for the old row does not change the new one, a MERGE finds no match, and a foreign key check fails | other transactions see this as an update of the same row |
 -- Class: unspecified
 -- Not shown: it needs several sessions.
 
--- | an UPDATE or DELETE that waited for a row which has moved to another partition | fails | looks for its rows anew |
+-- | an UPDATE or DELETE that waited for a row which has moved to another partition | fails | searches for its rows again |
 -- Class: lenient
 -- Not shown: it needs several sessions.
 
--- | an INSERT with the unique key of a row that another transaction is changing | waits for the other one | waits if the row loses the key, unless one statement takes more than 8,192 keys away |
+-- | an INSERT with the unique key of a row that another transaction is changing | waits for the other transaction | waits only if the other transaction removes that key from the row. It does not wait if a single statement of that transaction removes more than 8,192 keys |
 -- Class: stricter, lenient
 -- Not shown: it needs several sessions.
 
--- | an UPDATE of a key at READ COMMITTED that waited for a foreign key check, whose transaction then changed the row | goes on with the row as it is now | runs again as a whole |
+-- | an UPDATE of a key at READ COMMITTED that has waited for another transaction's foreign key check, if that transaction then changed the row | continues with the new version of the row | starts the statement over |
 -- Class: unspecified
 -- Not shown: it needs several sessions.
 
@@ -209,15 +209,15 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | many rows under an exclusion constraint or a temporal key | keep only conflicting writers waiting | lock escalation: from 1,024 rows with the same leading `=` columns, or with values over 2 kB, a transaction locks that whole group, so all its writers wait |
+-- | writing many rows under an exclusion constraint or a temporal key | keeps only conflicting writers waiting | escalates its locks. From 1,024 rows with the same values in the leading `=` columns, or with values over 2 kB, the transaction locks that whole group of rows, so all writers of the group wait |
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | a statement that refers to so many parents that their keys spill, from 131,072 at the latest | checks them, and waits for them, in the order of the rows | checks them in key order, so it may wait for one although an earlier row has none |
+-- | a statement whose rows reference so many parent rows that their keys spill to disk, which happens at 131,072 at the latest | checks the parents, and waits for them, in the order of the rows | checks the parents in key order, so it may wait for one parent although an earlier row has no parent at all |
 -- Class: stricter, lenient
 -- Not shown: it needs several sessions.
 
--- | a second UPDATE of a row in one transaction that keeps its foreign key | checks the key again, and may wait for the parent or deadlock | is not checked |
+-- | a second UPDATE of a row in one transaction that keeps its foreign key | checks the key again, and may wait for the parent or deadlock | does not check the key again |
 -- Class: lenient
 -- Not shown: it needs several sessions.
 
@@ -237,7 +237,7 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Class: stricter
 -- Not shown: it needs several sessions.
 
--- | a row that violates an exclusion constraint with both a committed row and one of an open transaction | may wait or deadlock first, by the order of the index | fails at once (23P01) |
+-- | a row that violates an exclusion constraint with both a committed row and one of an open transaction | may first wait or deadlock, depending on the order of the index | fails at once (23P01) |
 -- Class: stricter, lenient
 -- Not shown: it needs several sessions.
 
@@ -264,7 +264,7 @@ SELECT * FROM t LEFT JOIN u USING (a) FOR UPDATE OF u;
 --   PostgreSQL: ERROR:  0A000
 --   ShardDB:    1
 
--- | a lock timeout that meets COMMIT of a single statement | at once | after half a second at the latest |
+-- | `lock_timeout` that expires while a single statement is waiting in its commit | takes effect at once | takes effect within half a second |
 -- Class: unspecified
 -- Not shown: it needs several sessions.
 
@@ -278,7 +278,7 @@ ROLLBACK PREPARED 'locked';
 --   PostgreSQL: (no output)
 --   ShardDB:    ERROR:  42704
 
--- | a SERIALIZABLE transaction that writes what a prepared one has read | fails only if it could cause an anomaly | fails (40001) at its COMMIT or PREPARE |
+-- | a SERIALIZABLE transaction that writes rows which a prepared transaction has read | fails only if it could cause an anomaly | fails (40001) at its COMMIT or PREPARE |
 -- Class: stricter
 CREATE TABLE t (id int PRIMARY KEY, n int); CREATE TABLE log (n int); INSERT INTO t VALUES (1, 0);
 BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO log SELECT n FROM t; PREPARE TRANSACTION 'reader';
