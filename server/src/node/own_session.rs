@@ -84,12 +84,9 @@ impl RowSink for OwnClient<'_> {
         Box::pin(async move {
             let mut piece = Vec::new();
             while let Some(source) = self.source.as_mut().filter(|_| piece.len() < PIECE_BYTES) {
-                match source.copy_data().await? {
-                    Some(data) => piece.extend(data),
-                    None => {
-                        source.finish().await?;
-                        self.source = None;
-                    }
+                if !source.append_copy_data(&mut piece).await? {
+                    source.finish().await?;
+                    self.source = None;
                 }
             }
             self.copied += piece.len() as u64;

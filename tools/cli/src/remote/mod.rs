@@ -116,6 +116,25 @@ impl Connection {
         }
     }
 
+    /// Appends the data of the next message, and of all that have arrived behind it. False at the end.
+    pub async fn append_copy_data(&mut self, out: &mut Vec<u8>) -> SqlResult<bool> {
+        let Some(first) = self.copy_data().await? else { return Ok(false) };
+        out.extend_from_slice(&first);
+
+        // Each row is a message, and a shared buffer for each would cost more than its bytes.
+        let mut rest = &self.input[..];
+        while let [b'd', a, b, c, d, body @ ..] = rest
+            && let Some(length) = (u32::from_be_bytes([*a, *b, *c, *d]) as usize).checked_sub(4)
+            && let Some((data, behind)) = body.split_at_checked(length)
+        {
+            out.extend_from_slice(data);
+            rest = behind;
+        }
+        let taken = self.input.len() - rest.len();
+        self.input.advance(taken);
+        Ok(true)
+    }
+
     pub async fn send_copy_data(&mut self, data: &[u8]) -> SqlResult<()> {
         self.send(|out| frontend::CopyData::new(data).map(|message| message.write(out))).await
     }
@@ -129,8 +148,7 @@ impl Connection {
         }
 
         let mut piece = Vec::new();
-        while let Some(row) = source.copy_data().await? {
-            piece.extend_from_slice(&row);
+        while source.append_copy_data(&mut piece).await? {
             if piece.len() >= READ_BYTES {
                 for chunk in std::mem::take(&mut piece).chunks(2 * READ_BYTES) {
                     self.send_copy_data(chunk).await?;
