@@ -2,6 +2,7 @@
 
 use super::options::{CopyForm, CopyOptions};
 use super::place::bad_format;
+use super::search::find;
 use types::{SqlError, SqlResult, sqlstate};
 
 /// Longest row that is gathered before it is refused.
@@ -168,15 +169,13 @@ impl Rows {
 
     /// Moves on to the next byte that may have a meaning.
     fn skip_plain(&mut self) {
-        let (quote, escape) = match self.is_csv {
-            true => (self.quote, self.escape.unwrap_or(self.quote)),
-            false => (b'\\', b'\\'),
+        let (quote, escape) = (self.quote, self.escape.unwrap_or(self.quote));
+        let next = match self.is_csv {
+            true => find(&self.buffer, self.seen, [b'\n', b'\r', b'\\', quote, escape]),
+            false => find(&self.buffer, self.seen, *b"\n\r\\"),
         };
-        let is_plain =
-            |b: &&u8| !matches!(**b, b'\n' | b'\r' | b'\\') && **b != quote && **b != escape;
-        let plain = self.buffer[self.seen..].iter().take_while(is_plain).count();
-        self.seen += plain;
-        self.is_escaped &= plain == 0;
+        self.is_escaped &= next == self.seen;
+        self.seen = next;
     }
 
     fn follow_quotes(&mut self, byte: u8) {

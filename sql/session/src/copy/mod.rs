@@ -9,6 +9,7 @@ mod named_columns;
 mod options;
 mod out;
 mod place;
+mod search;
 mod skipped_rows;
 mod target_table;
 

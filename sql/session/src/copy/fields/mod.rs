@@ -2,6 +2,7 @@
 
 use super::options::CopyOptions;
 use super::place::bad_format;
+use super::search::find;
 use crate::portal::invalid_utf8;
 use std::ops::Range;
 use types::SqlResult;
@@ -162,10 +163,10 @@ impl Fields {
         self.text.clear();
         self.text.push_str(utf8(row)?);
         let mut start = 0;
-        for raw in row.split(|byte| *byte == delimiter) {
-            let place = start..start + raw.len();
-            start = place.end + 1;
-            self.fields.push(Field::unquoted(place, raw, options));
+        while start <= row.len() {
+            let end = find(row, start, [delimiter]);
+            self.fields.push(Field::unquoted(start..end, &row[start..end], options));
+            start = end + 1;
         }
         Ok(())
     }
@@ -176,31 +177,25 @@ impl Fields {
         let (mut start, mut at) = (0, 0);
 
         loop {
-            let byte = row.get(at).copied();
+            at = find(row, at, [delimiter, b'\\']);
 
             // A delimiter behind a backslash belongs to the field.
-            if byte == Some(b'\\') {
-                at += 2;
+            if row.get(at) == Some(&b'\\') {
+                at = row.len().min(at + 2);
                 continue;
             }
-            if byte.is_none() || byte == Some(delimiter) {
-                // A backslash at the end of the row has moved `at` beyond the end.
-                let raw = &row[start..at.min(row.len())];
 
-                let before = text.len();
-
-                // NULL is told by the text before its backslashes are removed: `\N`.
-                if raw != null && !is_default(raw, options) {
-                    unescape(raw, &mut text);
-                }
-                let place = before..text.len();
-                self.fields.push(Field::unquoted(place, raw, options));
-                if byte.is_none() {
-                    return self.set_text(text);
-                }
-                start = at + 1;
+            // NULL is told by the text before its backslashes are removed: `\N`.
+            let (raw, before) = (&row[start..at], text.len());
+            if raw != null && !is_default(raw, options) {
+                unescape(raw, &mut text);
+            }
+            self.fields.push(Field::unquoted(before..text.len(), raw, options));
+            if at == row.len() {
+                return self.set_text(text);
             }
             at += 1;
+            start = at;
         }
     }
 }
@@ -208,14 +203,13 @@ impl Fields {
 // What a backslash and the characters behind it stand for in text form.
 
 /// Appends a field of text form without its backslashes.
-fn unescape(raw: &[u8], out: &mut Vec<u8>) {
-    let mut bytes = raw.iter().copied().peekable();
+fn unescape(mut raw: &[u8], out: &mut Vec<u8>) {
+    loop {
+        let at = find(raw, 0, *b"\\");
+        out.extend_from_slice(&raw[..at]);
+        let Some(escaped) = raw.get(at + 1..) else { return };
 
-    while let Some(byte) = bytes.next() {
-        if byte != b'\\' {
-            out.push(byte);
-            continue;
-        }
+        let mut bytes = escaped.iter().copied().peekable();
         match bytes.next() {
             Some(b'b') => out.push(8),
             Some(b'f') => out.push(12),
@@ -246,6 +240,7 @@ fn unescape(raw: &[u8], out: &mut Vec<u8>) {
             // PostgreSQL drops a backslash at the very end of the data.
             None => {}
         }
+        raw = &raw[raw.len() - bytes.len()..];
     }
 }
 
