@@ -56,6 +56,8 @@ pub struct CopyCheckpoint {
     pub claim: Claim,
     pub table: Oid,
     pub from: u64,
+    /// The table has no other writers, and so many rows that they are worth new storage.
+    pub wants_new_storage: bool,
 }
 
 impl CopyCheckpoint {

@@ -26,6 +26,9 @@ const COPIERS: usize = 4;
 /// A table that has changed under so many snapshots in a row counts as an error.
 const SNAPSHOTS_MAX: usize = 5;
 
+/// From this size at the source on, an import loads a table into new storage. Fewer rows cost less than that DDL.
+const NEW_STORAGE_BYTES: u64 = 2 << 20;
+
 /// What the copiers share.
 struct Queue {
     tables: VecDeque<Oid>,
@@ -99,6 +102,9 @@ impl Attempt<'_> {
 
         let outcome = async {
             publisher.lift_timeouts().await?;
+
+            // Rows often lie in the order of their keys, and a scan that joins another one begins in the middle.
+            publisher.query("SET synchronize_seqscans = off").await?;
             while let Some(table) = next() {
                 let outcome = self.copy_table(&mut publisher, table, queue).await;
                 if matches!(outcome, Err(Stop::Refused(_))) {
@@ -121,7 +127,8 @@ impl Attempt<'_> {
     ) -> Result<(), Stop> {
         let (catalog, claim) = (self.run.engine.catalog().current(), self.run.claim.clone());
         let Some(table) = catalog.table(oid).cloned() else {
-            return Ok(finish(&CopyCheckpoint { claim, table: oid, from: 0 }, 0, queue).await?);
+            let dropped = CopyCheckpoint { claim, table: oid, from: 0, wants_new_storage: false };
+            return Ok(finish(&dropped, 0, queue).await?);
         };
         let schema = catalog.schema(table.schema).map(|own| own.name.clone()).unwrap_or_default();
         let name = name_of(&catalog, &table);
@@ -146,7 +153,11 @@ impl Attempt<'_> {
         let publications = &self.run.subscription.publications;
         let entries = entries(publisher, publications, &schema, &table).await.map_err(blame)?;
 
-        let checkpoint = CopyCheckpoint { claim, table: oid, from: snapshot.from.0 };
+        // New storage keeps other writers waiting, and only an import has none.
+        let wants_new_storage =
+            self.run.subscription.is_import() && is_large(publisher, &name).await.map_err(blame)?;
+        let checkpoint =
+            CopyCheckpoint { claim, table: oid, from: snapshot.from.0, wants_new_storage };
         self.session.set_copy_checkpoint(Some(checkpoint.clone()));
         self.act_for_owner_of(Some(&table));
         let outcome = self.copy_rows(publisher, (&table, &name), &kind, &entries).await;
@@ -218,6 +229,11 @@ async fn finish(checkpoint: &CopyCheckpoint, bytes: u64, queue: &Mutex<Queue>) -
     checkpoint.save_in(&mut txn, count).await?;
     txn.commit().await?;
     Ok(())
+}
+
+async fn is_large(publisher: &mut Connection, name: &str) -> SqlResult<bool> {
+    let query = format!("SELECT pg_table_size({}::regclass) >= {NEW_STORAGE_BYTES}", literal(name));
+    Ok(publisher.value(&query).await? == "t")
 }
 
 /// The names of the columns to copy, each with its `attgenerated` at the publisher.

@@ -1,6 +1,7 @@
 //! The first copy of a subscription, while the publisher goes on with its work.
 
-use crate::common::{Cluster, connect_to, eventually, value};
+use crate::common::{Cluster, connect_to, eventually, rows, value};
+use crate::http::metric;
 use crate::past::run;
 use crate::postgres::{Postgres, programs};
 use crate::replication::{are_copied, become_equal};
@@ -79,6 +80,93 @@ async fn the_time_limit_of_the_database_does_not_end_a_copy() {
     are_copied(&copy).await;
     become_equal(&source, &copy, &TABLES).await;
     assert_no_errors(&copy).await;
+}
+
+/// Two tables that refer to each other, and the publication `large` of 20,000 rows in each. No index gets its keys in order.
+async fn large_tables(source: &Client, copy: &Client) {
+    let tables = "CREATE TABLE a (id int PRIMARY KEY, other int, v text UNIQUE);
+        CREATE TABLE b (id int PRIMARY KEY, other int REFERENCES a, v text UNIQUE)";
+    let fill = "INSERT INTO a SELECT g * 7919 % 20011, g * 7919 % 20011, repeat(md5(g::text), 4) FROM generate_series(1, 20000) g;
+        INSERT INTO b TABLE a; CREATE PUBLICATION large FOR TABLE a, b";
+    let key = "ALTER TABLE a ADD FOREIGN KEY (other) REFERENCES b";
+    run(source, &format!("{tables}; {fill}; {key}")).await;
+    run(copy, &format!("{tables}; {key}")).await;
+}
+
+/// The subscription that `sharddb import` would make.
+async fn import(copy: &Client, server: &Postgres) {
+    let name = "sharddb_import_1";
+    run(
+        copy,
+        &format!("CREATE SUBSCRIPTION {name} CONNECTION '{}' PUBLICATION large", server.url()),
+    )
+    .await;
+}
+
+const READY: &str = "SELECT string_agg(srrelid::regclass::text, '') FROM pg_subscription_rel WHERE srsubstate = 'r'";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_import_ingests_its_rows_beside_a_reader_and_may_be_stopped() {
+    let (server, source, cluster, copy) = ends(&[], 1).await;
+    large_tables(&source, &copy).await;
+    let ingested = || metric(cluster.nodes[0].http, "sharddb_storage_ingested_keys_total") as u64;
+    let reader = cluster.client(0).await;
+    run(&reader, "BEGIN; TABLE a").await;
+    import(&copy, &server).await;
+
+    // Only the commit waits for the reader. The last block of an index may be too short for a file.
+    is_awaited(&reader, &copy).await;
+    eventually("the other table", async || rows(&copy, READY).await == [["b"]]).await;
+    assert!((72_000..=80_000).contains(&ingested()), "{}", ingested());
+    assert_eq!(value(&reader, "SELECT count(*) FROM a").await, "0");
+
+    run(&copy, "ALTER SUBSCRIPTION sharddb_import_1 DISABLE").await;
+    let locks = "SELECT count(*) FROM pg_locks WHERE relation = 'a'::regclass AND mode LIKE '%ExclusiveLock'";
+    eventually("the end of the copy", async || value(&copy, locks).await == "0").await;
+    run(&reader, "COMMIT").await;
+    assert_eq!(value(&copy, "SELECT count(*) FROM a").await, "0");
+    assert_eq!(value(&copy, READY).await, "b");
+
+    run(&source, "UPDATE a SET v = id WHERE id < 100; UPDATE b SET v = id WHERE id < 100").await;
+    run(&copy, "ALTER SUBSCRIPTION sharddb_import_1 ENABLE").await;
+    are_copied(&copy).await;
+    become_equal(&source, &copy, &["a", "b"]).await;
+    assert_no_errors(&copy).await;
+    assert_eq!(value(&copy, "SELECT count(*) FROM sharddb.check()").await, "0");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_import_keeps_the_rows_that_a_table_has_and_feeds_a_slot() {
+    let (server, source, _cluster, copy) = ends(&[], 3).await;
+    large_tables(&source, &copy).await;
+    run(&copy, "INSERT INTO a VALUES (-1, NULL, 'own')").await;
+    run(&copy, "SELECT pg_create_logical_replication_slot('onward', 'test_decoding')").await;
+    import(&copy, &server).await;
+
+    are_copied(&copy).await;
+    become_equal(&source, &copy, &["b"]).await;
+    assert_eq!(rows(&copy, "SELECT count(*), min(id) FROM a").await, [["20001", "-1"]]);
+    assert_no_errors(&copy).await;
+
+    let changes = "SELECT left(data, 22), count(*) FROM pg_logical_slot_peek_changes('onward', NULL, NULL) \
+        WHERE data LIKE 'table %' GROUP BY 1 ORDER BY 1";
+    assert_eq!(
+        rows(&copy, changes).await,
+        [["table public.a: INSERT", "20000"], ["table public.b: INSERT", "20000"]]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn another_subscription_does_not_wait_for_readers_or_writers() {
+    let (server, source, cluster, copy) = ends(&[], 1).await;
+    large_tables(&source, &copy).await;
+    let writer = cluster.client(0).await;
+    run(&writer, "BEGIN; TABLE b; INSERT INTO a VALUES (-1, NULL, 'own')").await;
+    subscribe(&copy, &server, "large").await;
+
+    are_copied(&copy).await;
+    run(&writer, "COMMIT").await;
+    assert_eq!(value(&copy, "SELECT count(*) FROM a").await, "20001");
 }
 
 /// A transaction at the publisher that has an id.

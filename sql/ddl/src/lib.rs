@@ -34,6 +34,7 @@ mod extension;
 mod fence;
 mod fence_batch;
 mod find;
+mod first_copy;
 mod foreign;
 mod function;
 mod garbage;

@@ -115,6 +115,24 @@ impl DdlRunner for Runner {
         rebuild_restored(shared, tx, tables)
     }
 
+    fn renew_if_empty<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        table: Oid,
+    ) -> BoxFuture<'a, SqlResult<bool>> {
+        Box::pin(async move { Ddl::new(shared, tx, "").renew_if_empty(table).await })
+    }
+
+    fn fence_readers<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        table: Oid,
+    ) -> BoxFuture<'a, SqlResult<()>> {
+        Box::pin(async move { Ddl::new(shared, tx, "").fence_readers(table).await })
+    }
+
     fn announce_load<'a>(
         &self,
         shared: &'a Arc<SessionState>,

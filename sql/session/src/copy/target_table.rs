@@ -8,12 +8,12 @@ use crate::access::RequiredPrivileges;
 use crate::execute::pins;
 use crate::load::{self, LoadMode, Sink, Sorting};
 use crate::resolve::statement_context::{StatementContext, statement_view};
-use crate::state::errors::is_catalog_changed;
+use crate::state::errors::{catalog_changed, is_catalog_changed};
 use crate::state::session_state::SessionState;
 use crate::transaction::Transaction;
 use crate::transaction::misplaced::read_only;
 use base::KvError;
-use catalog::Table;
+use catalog::{Table, TableLock};
 use executor::{CopyWriter, ExecError, ExecResult, InsertObserver};
 use grammar::ast::{Ident, ObjectName};
 use plan::CatalogView;
@@ -31,6 +31,8 @@ pub(super) struct Target {
     condition: Option<String>,
     writer: Box<CopyWriter>,
     sink: Sink,
+    /// The table has got new storage, and others still read the old one.
+    is_renewed: bool,
 }
 
 impl Target {
@@ -43,8 +45,8 @@ impl Target {
         condition: Option<&str>,
     ) -> SqlResult<Target> {
         // COPY is no INSERT: rules do not act on it.
-        let view = Arc::new(view.without_rules());
-        let table = find_table(shared, &view, name)?;
+        let mut view = Arc::new(view.without_rules());
+        let mut table = find_table(shared, &view, name)?;
         let positions = positions(&table, columns)?;
         check_allowed(shared, tx, &view, (&table, &positions))?;
 
@@ -53,16 +55,30 @@ impl Target {
         named.retain(|at| !has_default_marker || !has_default(&table.columns[*at]));
 
         // From here on, no other session can change the table.
-        let planned = insert_plan(&view, &table, &named, condition)?;
-        pins::prepare_write(shared, tx, &planned).await?;
-        let context = view.execution_context(shared.settings());
-        let writer = Box::new(CopyWriter::new(&planned.plan, &positions, context)?);
-
-        let mode =
+        let columns = (&positions[..], &named[..]);
+        let mut writer = pinned_writer(tx, &view, &table, columns, condition).await?;
+        let mut mode =
             if writer.shares_table() { LoadMode::Inside } else { load::copy_mode(tx, &table) };
-        // In PostgreSQL no COPY fails for `temp_file_limit`.
-        let sorting =
-            shared.limits().file_limit.map_or(Sorting::PlainEntries, |_| Sorting::Nothing);
+
+        let wants_new_storage =
+            shared.copy_checkpoint.lock().as_ref().is_some_and(|own| own.wants_new_storage);
+        let is_renewed = mode == LoadMode::Spilled
+            && wants_new_storage
+            && shared.engine.ddl.renew_if_empty(shared, tx, table.oid).await?;
+        if is_renewed {
+            view = Arc::new(statement_view(shared, Some(tx)).without_rules());
+            table = view.catalog.table(table.oid).cloned().ok_or_else(catalog_changed)?;
+            writer = pinned_writer(tx, &view, &table, columns, condition).await?;
+            mode = if writer.shares_table() { LoadMode::Inside } else { LoadMode::Apart };
+        }
+
+        let sorting = match shared.limits().file_limit {
+            // In PostgreSQL no COPY fails for `temp_file_limit`.
+            Some(_) => Sorting::Nothing,
+            // The source has checked the keys, so no client waits for the line of a duplicate.
+            None if is_renewed => Sorting::All,
+            None => Sorting::PlainEntries,
+        };
         let condition = condition.map(str::to_owned);
         Ok(Target {
             table,
@@ -72,6 +88,7 @@ impl Target {
             condition,
             writer,
             sink: Sink::new(shared, mode, sorting),
+            is_renewed,
         })
     }
 
@@ -197,7 +214,7 @@ impl Target {
         tx: &mut Transaction,
     ) -> SqlResult<u64> {
         self.announce(shared, tx).await?;
-        let Target { view, mut writer, sink, .. } = self;
+        let Target { table, view, mut writer, sink, is_renewed, .. } = self;
         let finished = async {
             tx.txn.settle_spilled().await?;
 
@@ -219,8 +236,35 @@ impl Target {
         {
             return Err(write_error(exists, tx, &view));
         }
-        finished
+
+        let count = finished?;
+        if is_renewed {
+            shared.engine.ddl.fence_readers(shared, tx, table.oid).await?;
+        }
+        Ok(count)
     }
+}
+
+/// Plans the INSERT, and pins its tables. `positions` are the columns of the data, and `named` those of the plan.
+async fn pinned_writer(
+    tx: &mut Transaction,
+    view: &Arc<StatementContext>,
+    table: &Table,
+    (positions, named): (&[usize], &[usize]),
+    condition: Option<&str>,
+) -> SqlResult<Box<CopyWriter>> {
+    let shared = &view.shared;
+    let mut planned = insert_plan(view, table, named, condition)?;
+
+    // A first copy checks no foreign key, and must not wait for the copies of the referenced tables.
+    let is_first_copy = shared.copy_checkpoint.lock().is_some();
+    if is_first_copy && let Some(statement) = Arc::get_mut(&mut planned.statement) {
+        statement.read.retain(|(_, lock)| *lock != TableLock::RowShare);
+    }
+
+    pins::prepare_write(shared, tx, &planned).await?;
+    let context = view.execution_context(shared.settings());
+    Ok(Box::new(CopyWriter::new(&planned.plan, positions, context)?))
 }
 
 fn has_default(column: &catalog::Column) -> bool {

@@ -6,7 +6,7 @@
 //! commit of the descriptor that names the storage. The transaction's own later statements see it because
 //! their snapshots are newer, which only READ COMMITTED gives them.
 //!
-//! COPY into other tables writes intents.
+//! COPY into other tables writes intents. An import gives a large table new storage for its first copy.
 
 use crate::transaction::Transaction;
 use base::{BoxFuture, KvResult, layout};

@@ -85,6 +85,23 @@ pub trait DdlRunner: Sync {
         tables: &'a [Oid],
     ) -> BoxFuture<'a, SqlResult<()>>;
 
+    /// Gives a table new storage if it is empty, and answers whether it has. Other sessions go on reading the old one, so
+    /// [`DdlRunner::fence_readers`] has to follow before the commit.
+    fn renew_if_empty<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        table: Oid,
+    ) -> BoxFuture<'a, SqlResult<bool>>;
+
+    /// Waits for the readers of such a table, and keeps new ones out.
+    fn fence_readers<'a>(
+        &self,
+        shared: &'a Arc<SessionState>,
+        tx: &'a mut Transaction,
+        table: Oid,
+    ) -> BoxFuture<'a, SqlResult<()>>;
+
     /// Notes that the rows of a table are about to be written apart from the transaction.
     fn announce_load<'a>(
         &self,
