@@ -16,6 +16,14 @@ pub struct Write {
     pub condition: WriteCondition,
 }
 
+impl Write {
+    /// True if it stands for a row that was only locked FOR KEY SHARE.
+    pub fn is_key_check(&self) -> bool {
+        self.op == WriteOp::Check
+            && matches!(self.condition, WriteCondition::Present | WriteCondition::KeyShared(..))
+    }
+}
+
 /// The operation of a write.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum WriteOp {
@@ -45,8 +53,7 @@ pub enum WriteCondition {
     Locked { observed: Timestamp, since: Timestamp, is_shared: bool },
     /// `Exclusive`, for a needed lock of any age. Only the previous release sends it.
     Held(Timestamp),
-    /// There is a live version, of any age: the row is still there. For rows whose key was locked,
-    /// which others may have changed otherwise.
+    /// There is a live version, of any age: the row is still there. This is the key check of a lock that may have a gap.
     Present,
     /// There is no live version: the insert of a unique key. A live one gives
     /// [`crate::KvError::KeyExists`]; a tombstone of any age is no obstacle.
@@ -59,6 +66,9 @@ pub enum WriteCondition {
     /// `Locked`, for a lock that keeps out key checks too. `is_needed`: a constraint was checked under it. For example, a
     /// referenced row may be deleted only if no other transaction could insert a reference to it since the check.
     Exclusive { observed: Timestamp, since: Timestamp, is_needed: bool },
+    /// `Present`, and the writer has held the row FOR KEY SHARE without a gap from this timestamp on. Others may have
+    /// changed the rest of the row.
+    KeyShared(Timestamp, Needs<{ Version::RECLAIMED_LOCKS.0 }>),
 }
 
 impl WriteCondition {
@@ -83,6 +93,7 @@ impl WriteCondition {
                 Some((LockStrength::Exclusive, since))
             }
             WriteCondition::Held(_) => Some((LockStrength::Exclusive, Timestamp::MAX)),
+            WriteCondition::KeyShared(since, _) => Some((LockStrength::KeyShared, since)),
             _ => None,
         }
     }

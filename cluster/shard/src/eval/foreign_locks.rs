@@ -75,7 +75,7 @@ fn strength(write: &Write) -> LockStrength {
         // Whatever else it changes in the row, it does not change the key.
         (WriteOp::Put(_), _) => LockStrength::NoKeyExclusive,
         (WriteOp::Delete, _) => LockStrength::Exclusive,
-        (WriteOp::Check, WriteCondition::Present) => LockStrength::KeyShared,
+        _ if write.is_key_check() => LockStrength::KeyShared,
         (WriteOp::Check, WriteCondition::Locked { is_shared: false, .. }) => {
             LockStrength::NoKeyExclusive
         }

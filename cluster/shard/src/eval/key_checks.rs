@@ -10,7 +10,7 @@ use super::write::Newest;
 use crate::call::{Call, View};
 use crate::replica::check_index::CheckId;
 use crate::replica::intent_slot;
-use base::api::{Write, WriteCondition, WriteOp};
+use base::api::Write;
 use base::zoo::Bug;
 use base::{Key, KvResult, Span, Timestamp, TxnId};
 use std::collections::BTreeSet;
@@ -22,8 +22,7 @@ use storage::mvcc::{self, Intent};
 const LIST_POLL: Duration = Duration::from_millis(20);
 
 pub(super) fn is_key_check(write: &Write) -> bool {
-    matches!((&write.op, write.condition), (WriteOp::Check, WriteCondition::Present))
-        && !Bug::ChecksNotShared.is_planted()
+    write.is_key_check() && !Bug::ChecksNotShared.is_planted()
 }
 
 /// The timestamp above which a commit at `wanted` or later must lie, so that no snapshot shows it without a checked row.

@@ -207,7 +207,7 @@ fn evaluate<'a>(
 /// so the entry of a later upgrade is younger than the write says. It is still the first one unless the node has forfeited.
 fn rests_on_intent(call: &Call, write: &Write, own: Option<&Intent>) -> bool {
     let Some((strength, since)) = write.condition.lock() else { return true };
-    let Some(own) = own.filter(|own| own.strength() >= LockStrength::Shared) else { return false };
+    let Some(own) = own else { return false };
     let txn = own.anchor.txn;
     own.strength() >= strength
         || call.replica.replication.forfeits().spare(txn.coordinator(), since)

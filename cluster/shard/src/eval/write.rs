@@ -149,7 +149,7 @@ pub(super) fn strength(write: &Write) -> LockStrength {
     match (&write.op, write.condition) {
         (WriteOp::Delete, _) | (_, WriteCondition::Absent) => LockStrength::Exclusive,
         (_, condition) if condition.held().is_some() => LockStrength::Exclusive,
-        (WriteOp::Check, WriteCondition::Present) => LockStrength::KeyShared,
+        _ if write.is_key_check() => LockStrength::KeyShared,
         (WriteOp::Check, WriteCondition::Locked { is_shared: true, .. }) => LockStrength::Shared,
         _ => LockStrength::NoKeyExclusive,
     }
@@ -177,7 +177,9 @@ pub(super) fn check(call: &Call, write: &Write, newest: Option<&Newest>) -> KvRe
             return Err(KvError::KeyExists { key: write.key.clone() });
         }
         WriteCondition::Absent => true,
-        WriteCondition::Present => newest.is_some_and(|newest| newest.is_row),
+        WriteCondition::Present | WriteCondition::KeyShared(..) => {
+            newest.is_some_and(|newest| newest.is_row)
+        }
     };
 
     if is_met { Ok(()) } else { Err(conflict(write, newest_ts)) }

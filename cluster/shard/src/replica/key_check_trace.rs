@@ -4,7 +4,7 @@
 use crate::command::KeyChecks;
 use crate::replica::Replica;
 use base::Version;
-use base::api::{Write, WriteCondition};
+use base::api::Write;
 
 /// FNV-1a, folded, as that release has it.
 fn slot(key: &[u8]) -> u16 {
@@ -19,7 +19,7 @@ impl Replica {
         if self.env.peers.active_version() >= Version::RECLAIMED_LOCKS {
             return KeyChecks::default();
         }
-        let checks = writes.into_iter().filter(|write| write.condition == WriteCondition::Present);
+        let checks = writes.into_iter().filter(|write| write.is_key_check());
         let slots: Vec<u16> = checks.map(|write| slot(&write.key)).collect();
         if slots.is_empty() {
             return KeyChecks::default();

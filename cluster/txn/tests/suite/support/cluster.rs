@@ -492,7 +492,7 @@ impl State {
             {
                 Err(KvError::WriteConflict { key, newer })
             }
-            WriteCondition::Present if value.is_none() => {
+            WriteCondition::Present | WriteCondition::KeyShared(..) if value.is_none() => {
                 Err(KvError::WriteConflict { key, newer })
             }
             WriteCondition::Absent if value.is_some() => Err(KvError::KeyExists { key }),

@@ -131,7 +131,7 @@ fn writes(writes: &[Write]) -> String {
                 format!("@{}+lock", ts.0)
             }
             WriteCondition::Absent => "!".into(),
-            WriteCondition::Present => "&".into(),
+            WriteCondition::Present | WriteCondition::KeyShared(..) => "&".into(),
         };
         match &write.op {
             WriteOp::Put(value) => {
