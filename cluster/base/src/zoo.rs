@@ -228,6 +228,8 @@ pub enum Bug {
     PredicateLockNotChecked,
     /// A commit does not check that it has held its locks without a gap.
     GapOfLockIgnored,
+    /// A key check does not say since when its row was locked.
+    GapOfKeyShareIgnored,
     /// The list of locks lacks those that have become intents.
     IntentsNotListed,
     /// An exclusive lock does not wait for a foreign key check that is being replicated.
@@ -296,6 +298,8 @@ pub enum Bug {
     ReadLeasesForgotten,
     /// The row locks that were taken in a copy end with its lease.
     LocalLocksDropped,
+    /// The row locks in a copy count as held although the lease of their node was revoked.
+    RevokedCopyKeepsLocks,
     /// A read lease ends while a commit without key checks is under way.
     UncheckedCommitNotAwaited,
     /// The tasks of a parallel join draw snapshots of their own.

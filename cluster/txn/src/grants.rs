@@ -29,7 +29,7 @@ pub(crate) type Grants = FingerMap<Key, Grant>;
 /// The grants of a key: the strength of the strongest, and the rest of the latest.
 pub(crate) struct Grant {
     strength: LockStrength,
-    /// The `since` that its commit names: the lowest, not counting FOR KEY SHARE before a stronger lock.
+    /// The `since` that its commit names, or an earlier one: the lowest of all.
     first: Timestamp,
     since: Timestamp,
     proposed: Option<Box<(Timestamp, Blob)>>,
@@ -104,10 +104,9 @@ impl Keeper {
             let grant = held.grants.get_or_insert_with(key, new);
 
             // A later grant may have a lower `since`, if the earlier one has met an announced commit.
-            let is_upgrade = grant.strength == LockStrength::KeyShared && strength > grant.strength;
             *grant = Grant {
                 strength: grant.strength.max(strength),
-                first: if is_upgrade { since } else { grant.first.min(since) },
+                first: grant.first.min(since),
                 since,
                 proposed: proposed.map(|value| Box::new((*observed, value.clone()))),
             };

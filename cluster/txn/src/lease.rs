@@ -84,7 +84,7 @@ impl Lease {
 }
 
 impl Core {
-    async fn renew_lease(&self) -> KvResult<LeaseGrant> {
+    pub(crate) async fn renew_lease(&self) -> KvResult<LeaseGrant> {
         let (node, sent) = (self.env.transport.local_node(), self.env.clock.now());
         let MetaResponse::Lease(grant) = self.meta.call(MetaRequest::RenewLease { node }).await?
         else {

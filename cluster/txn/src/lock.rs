@@ -13,8 +13,10 @@ use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
 use base::api::{RangeOp, RangeResponse};
 use base::codec::Since;
+use base::zoo::Bug;
 use base::{
-    BoxFuture, FingerMap, Key, KvError, KvResult, Span, SpanSet, Timestamp, TxnId, sort_by_keys,
+    BoxFuture, FingerMap, Key, KvError, KvResult, Span, SpanSet, Timestamp, TxnId, Version,
+    sort_by_keys,
 };
 use bytes::Bytes;
 
@@ -446,6 +448,13 @@ impl Txn {
         self.kept.get_or_insert_with(|| KeptLocks::new(&self.core, id)).note(spans);
     }
 
+    /// See [`HeldLock::allows_gap`]. Leaders of the previous release know no key check with a `since`.
+    pub(crate) fn allows_gap(&self, strength: LockStrength) -> bool {
+        strength == LockStrength::KeyShared
+            && (self.core.env.transport.active_version() < Version::RECLAIMED_LOCKS
+                || Bug::GapOfKeyShareIgnored.is_planted())
+    }
+
     /// Records what a range has answered for some keys.
     pub(crate) fn note_locks(
         &mut self,
@@ -465,10 +474,12 @@ impl Txn {
             }
         }
 
+        let allows_gap = self.allows_gap(strength);
         for (key, value) in keys.iter().zip(values) {
             self.locks.settle(key);
             if let LockedValue::Held { value, observed } = value {
                 let (observed, is_live) = (*observed, value.is_some());
+                let since = self.since_of_grant(key, strength, since);
                 let lock = HeldLock {
                     observed,
                     since,
@@ -476,6 +487,7 @@ impl Txn {
                     strength,
                     is_needed: false,
                     is_passed: false,
+                    allows_gap,
                 };
                 self.locks.grant(key.clone(), lock);
                 match value {

@@ -137,6 +137,7 @@ impl Txn {
         same_keys: SameKeys<'a>,
     ) -> BoxFuture<'a, KvResult<Vec<TxnLocked>>> {
         Box::pin(async move {
+            self.has_explicit_key_share = true;
             self.prepare_view().await?;
             let snapshot = self.snapshot().await?;
             let seen = self.get(keys).await?;

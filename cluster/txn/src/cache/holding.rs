@@ -1,15 +1,16 @@
 //! A read lease at its holder, from the first request to its end.
 
+use super::locks::Place;
 use super::registry::{self, LEASES, ReadLease};
 use crate::client::{Core, TxnClient};
 use crate::span_copy::SpanCopy;
 use base::memory::{Reclaim, reclaimable};
 use base::meta_api::LeaseEpoch;
 use base::zoo::Bug;
-use base::{Key, KvResult, Span, Timestamp, TxnId, layout};
+use base::{Key, KvError, KvResult, Span, Timestamp, TxnId, layout};
 use futures::future::join_all;
 use parking_lot::Mutex;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -33,7 +34,7 @@ pub(super) struct State {
     pub(super) copy: Option<Arc<SpanCopy>>,
     pub(super) is_ending: bool,
     /// The rows that open transactions have locked FOR KEY SHARE in the copy.
-    pub(super) locks: BTreeMap<TxnId, BTreeSet<Key>>,
+    pub(super) locks: BTreeMap<TxnId, BTreeMap<Key, Place>>,
     /// Commits under way that send no checks for such locks.
     pub(super) commits: usize,
 }
@@ -58,6 +59,14 @@ impl Holding {
     ) -> Option<Arc<SpanCopy>> {
         let lasts = core.lease.reaches(self.epoch, to) || Bug::ExpiredCopyRead.is_planted();
         self.copy().filter(|copy| lasts && (copy.ts <= from || Bug::YoungCopyRead.is_planted()))
+    }
+
+    /// Fails if a writer may have passed the lease by revoking that of the node.
+    pub(super) async fn confirm(&self, core: &Core) -> KvResult<()> {
+        let lasts = core.lease.lasts(self.epoch, core.env.clock.now())
+            || Bug::RevokedCopyKeepsLocks.is_planted()
+            || core.renew_lease().await?.epoch == self.epoch;
+        if lasts { Ok(()) } else { Err(KvError::LeaseRevoked) }
     }
 
     /// Puts the lease in force, unless a writer has come meanwhile.

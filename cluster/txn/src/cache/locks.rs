@@ -1,7 +1,10 @@
 //! Locks FOR KEY SHARE in the copy of a table, as foreign key checks take them.
 //!
 //! Such a lock is in the transaction's lock set like any other, and also listed with the copy. **Only while the lease is
-//! in force is it left out of requests.** Afterwards it is an ordinary lock, which may get lost and is checked by the commit.
+//! in force is it left out of requests.** Before the lease ends, or a commit names the lock, it *moves* to its range. Then it
+//! is an ordinary lock, whose `since` is that of the range's grant.
+//!
+//! **It has had no gap if the node's lease is still in the same epoch after that grant.** Otherwise it is lost.
 
 use super::holding::Holding;
 use super::user_table;
@@ -10,13 +13,30 @@ use crate::locks::HeldLock;
 use crate::release;
 use crate::sender::{Attempt, SendOptions};
 use crate::txn::Txn;
-use base::api::RangeOp;
 use base::api::local::LockMode;
 use base::api::lock::{LockRequest, LockStrength, LockWait, LockedValue};
-use base::{FingerMap, Key, TxnId};
+use base::api::{RangeOp, RangeResponse};
+use base::{BoxFuture, FingerMap, Key, KvResult, Timestamp, TxnId};
 use futures::stream::{StreamExt, iter};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+
+/// Who knows a lock that was taken in a copy.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Place {
+    Copy,
+    /// It still rests on the lease. But its range was asked for it too, and has to hear of the release.
+    Both,
+    /// It has moved, and has this `since`.
+    Range(Timestamp),
+}
+
+impl Place {
+    fn since(self) -> Option<Timestamp> {
+        if let Place::Range(since) = self { Some(since) } else { None }
+    }
+}
 
 /// Keeps leases from ending while a commit that rests on them is under way.
 pub(crate) struct CommitGuard(Vec<Arc<Holding>>);
@@ -60,8 +80,8 @@ impl Txn {
             return None;
         }
         let Some((value, ts)) = row else {
-            // The range takes over, and has to hear of the release.
-            state.locks.get_mut(&id)?.remove(key);
+            let place = state.locks.get_mut(&id)?.get_mut(key)?;
+            *place = place.since().map_or(Place::Both, Place::Range);
             return None;
         };
 
@@ -74,15 +94,16 @@ impl Txn {
                     kept.note(&holding.span.clone().into());
                 }
             }
-            state.locks.entry(id).or_default().insert(key.clone());
+            state.locks.entry(id).or_default().insert(key.clone(), Place::Copy);
             let strength = LockStrength::KeyShared;
             let lock = HeldLock {
                 observed: ts,
-                since: ts,
+                since: HeldLock::IN_COPY,
                 is_live: true,
                 strength,
                 is_needed: false,
                 is_passed: false,
+                allows_gap: self.allows_gap(strength),
             };
             self.locks.grant(key.clone(), lock);
         }
@@ -96,7 +117,7 @@ impl Txn {
         for (holding, id) in &self.cache.locked {
             let state = &mut *holding.state.lock();
             if let Some(own) = state.locks.get_mut(id) {
-                keys.retain(|key| !own.remove(key) || state.is_ending);
+                keys.retain(|key| own.remove(key) != Some(Place::Copy) || state.is_ending);
             }
         }
     }
@@ -112,22 +133,108 @@ impl Txn {
                 // They may have reached their ranges behind the commit.
                 let core = self.core.clone();
                 self.core.env.clock.spawn(Box::pin(async move {
-                    release::unlock_keys(&core, id, keys.into_iter().collect()).await;
+                    release::unlock_keys(&core, id, keys.into_keys().collect()).await;
                 }));
             } else {
-                for key in &keys {
+                for key in only_in_copy(&keys) {
                     self.locks.take_key_shared(key);
                 }
             }
         }
     }
 
+    pub(crate) fn has_cached_locks(&self) -> bool {
+        !self.cache.locked.is_empty()
+    }
+
     /// True if a commit would not check the key now.
     pub(crate) fn is_locked_in_copy(&self, key: &Key) -> bool {
         self.cache.locked.iter().any(|(holding, id)| {
             let state = holding.state.lock();
-            !state.is_ending && state.locks.get(id).is_some_and(|own| own.contains(key))
+            let place = state.locks.get(id).and_then(|own| own.get(key));
+            !state.is_ending && place == Some(&Place::Copy)
         })
+    }
+
+    /// Gives a lock that has moved the `since` of its range. False if the key's lock still rests on a lease.
+    pub(crate) fn leave_copy(&mut self, key: &Key) -> bool {
+        if !self.has_cached_locks()
+            || self.locks.get(key).is_none_or(|held| held.since != HeldLock::IN_COPY)
+        {
+            return true;
+        }
+
+        // An earlier copy may still list a lock on the key that has been spilled.
+        let mut latest_first = self.cache.locked.iter().rev();
+        let place = latest_first
+            .find_map(|(holding, id)| holding.state.lock().locks.get(id)?.get(key).copied());
+        let Some(since) = place.and_then(Place::since) else { return false };
+        self.locks.set_since(key, since);
+        true
+    }
+
+    /// The `since` with which a range's grant counts. It says nothing about the time that the lock has spent in a copy.
+    pub(crate) fn since_of_grant(
+        &mut self,
+        key: &Key,
+        strength: LockStrength,
+        since: Timestamp,
+    ) -> Timestamp {
+        match (self.leave_copy(key), strength) {
+            (true, _) => since,
+            (false, LockStrength::KeyShared) => HeldLock::IN_COPY,
+            // A stronger lock first ends the lease, which moves this one. So another writer has revoked that lease before.
+            (false, _) => HeldLock::LOST,
+        }
+    }
+
+    /// True if the commit has to name a `since` that it does not know yet.
+    fn lacks_since(&self, key: &Key) -> bool {
+        self.locks.get(key).is_some_and(|held| held.since == HeldLock::IN_COPY && !held.allows_gap)
+    }
+
+    /// True if [`Txn::move_cached_locks`] has anything to do.
+    pub(crate) fn has_cached_locks_to_move(&self) -> bool {
+        self.has_cached_locks() && self.locks.rows().any(|key| self.lacks_since(key))
+    }
+
+    /// Takes the locks at their ranges for which the commit is going to send checks.
+    #[inline(never)]
+    pub(crate) fn move_cached_locks(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let keys: Vec<Key> =
+                self.locks.rows().filter(|key| self.lacks_since(key)).cloned().collect();
+            for (holding, id) in self.cache.locked.clone() {
+                if keys.iter().any(|key| holding.span.contains(key)) {
+                    holding.move_locks_of(&self.core, id).await;
+                }
+            }
+            for key in keys {
+                if !self.leave_copy(&key) {
+                    self.locks.set_since(&key, HeldLock::LOST);
+                }
+            }
+        })
+    }
+
+    /// The commit of a transaction without writes: ends the locks that only copies have, and fails if they were lost.
+    pub(crate) async fn end_cached_locks(&mut self) -> KvResult<()> {
+        for (holding, id) in self.cache.locked.clone() {
+            let ended: Vec<Key> = {
+                let state = &mut *holding.state.lock();
+                let Some(own) = state.locks.get_mut(&id).filter(|_| !state.is_ending) else {
+                    continue;
+                };
+                own.extract_if(.., |_, place| *place == Place::Copy).map(|(key, _)| key).collect()
+            };
+            for key in &ended {
+                self.locks.take_key_shared(key);
+            }
+            if !ended.is_empty() {
+                holding.confirm(&self.core).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Before each run of the commit: takes the locks that need no check out of the lock set. The answer must live
@@ -146,7 +253,7 @@ impl Txn {
             }
             state.commits += 1;
             guard.0.push(holding.clone());
-            for key in state.locks.get(id).into_iter().flatten() {
+            for key in state.locks.get(id).into_iter().flat_map(only_in_copy) {
                 self.cache
                     .unchecked
                     .extend(self.locks.take_key_shared(key).map(|lock| (key.clone(), lock)));
@@ -154,6 +261,10 @@ impl Txn {
         }
         guard
     }
+}
+
+fn only_in_copy(listed: &BTreeMap<Key, Place>) -> impl Iterator<Item = &Key> {
+    listed.iter().filter(|(_, place)| **place == Place::Copy).map(|(key, _)| key)
 }
 
 impl Holding {
@@ -165,8 +276,10 @@ impl Holding {
     }
 
     async fn move_locks_of(&self, core: &Arc<Core>, txn: TxnId) {
-        let listed = || self.state.lock().locks.get(&txn).cloned().unwrap_or_default();
-        let mut keys: Vec<Key> = listed().into_iter().collect();
+        let mut keys = self.begin_move(txn);
+        if keys.is_empty() {
+            return;
+        }
         let make = |keys: &[Key], _: Attempt| {
             RangeOp::Lock(LockRequest::new(
                 keys.to_vec(),
@@ -175,17 +288,45 @@ impl Holding {
             ))
         };
 
-        // After an error the locks are lost, as when a leader crashes.
         let sending = SendOptions::to_each_range(txn, core.env.config.meta_attempt);
-        if let Some(error) = core.scatter(keys.clone(), sending, make).await.error {
+        let scattered = core.scatter(keys.clone(), sending, make).await;
+        let confirmed = self.confirm(core).await;
+        let mut granted = BTreeMap::new();
+        for (part, sent) in scattered.parts {
+            if let (Ok(()), RangeResponse::Lock(lock)) = (&confirmed, sent.response) {
+                granted.extend(part.into_iter().map(|key| (key, lock.since)));
+            }
+        }
+        if let Some(error) = scattered.error.or(confirmed.err()) {
             tracing::debug!(%txn, %error, "locks in a cached table are lost");
         }
 
         // The transaction's own release may have overtaken the request.
-        let left = listed();
-        keys.retain(|key| !left.contains(key));
+        keys.retain(|key| !self.end_move(txn, key, granted.get(key).copied()));
         if !keys.is_empty() {
             release::unlock_keys(core, txn, keys).await;
         }
+    }
+
+    /// The keys of a transaction that have not moved yet.
+    fn begin_move(&self, txn: TxnId) -> Vec<Key> {
+        let (mut state, mut keys) = (self.state.lock(), Vec::new());
+        for (key, place) in state.locks.get_mut(&txn).into_iter().flatten() {
+            if place.since().is_none() {
+                *place = Place::Both;
+                keys.push(key.clone());
+            }
+        }
+        keys
+    }
+
+    /// Of several moves the first outcome counts, since a writer may go on after it. False if the lock has been released.
+    fn end_move(&self, txn: TxnId, key: &Key, granted: Option<Timestamp>) -> bool {
+        let mut state = self.state.lock();
+        let Some(place) = state.locks.get_mut(&txn).and_then(|own| own.get_mut(key)) else {
+            return false;
+        };
+        *place = Place::Range(place.since().or(granted).unwrap_or(HeldLock::LOST));
+        true
     }
 }

@@ -14,7 +14,6 @@ pub use manager::{CacheCatalog, CacheManager, CacheProfile};
 
 use crate::client::{Core, TxnClient};
 use crate::locks::HeldLock;
-use base::api::{Write, WriteCondition, WriteOp};
 use base::{BoxFuture, Key, KvResult, NodeId, Span, Timestamp, TxnId, layout};
 use holding::Holding;
 use parking_lot::RwLock;
@@ -99,10 +98,6 @@ impl CacheUse {
 /// System tables are never cached.
 fn user_table(key: &Key) -> Option<u32> {
     layout::table_of(key).filter(|table| *table >= layout::FIRST_USER_OID)
-}
-
-fn is_key_check(write: &Write) -> bool {
-    write.op == WriteOp::Check && write.condition == WriteCondition::Present
 }
 
 impl TableCache {

@@ -1,6 +1,6 @@
 //! Counts how much a copy of each table would have saved this node.
 
-use super::{is_key_check, user_table};
+use super::user_table;
 use crate::client::{Core, TxnClient};
 use base::Key;
 use base::api::local::LocalOp;
@@ -99,7 +99,7 @@ fn first_of_each_table<'k>(keys: impl Iterator<Item = &'k Key>) -> impl Iterator
 impl Core {
     /// Counts the key checks of a commit.
     pub(crate) fn note_key_checks(&self, writes: &[Write]) {
-        let checks = writes.iter().filter(|write| is_key_check(write));
+        let checks = writes.iter().filter(|write| write.is_key_check());
         let mut keys = first_of_each_table(checks.map(|write| &write.key)).peekable();
         if keys.peek().is_some()
             && let Some(written) = writes.iter().rfind(|write| write.op != WriteOp::Check)

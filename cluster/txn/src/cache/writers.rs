@@ -5,7 +5,7 @@
 //! beyond FOR KEY SHARE until it is dropped.
 
 use super::registry::{self, LEASES, RECALLS, ReadLease};
-use super::{CacheUse, LeaseRequest, is_key_check, user_table};
+use super::{CacheUse, LeaseRequest, user_table};
 use crate::client::TxnClient;
 use crate::costs::RoundTrip;
 use crate::txn::{Isolation, Txn};
@@ -130,7 +130,7 @@ impl Txn {
     #[must_use]
     pub(crate) fn enter_written_tables(&mut self, writes: &[Write]) -> LeasedTables {
         self.enter_tables(
-            writes.iter().filter(|write| !is_key_check(write)).map(|write| &write.key),
+            writes.iter().filter(|write| !write.is_key_check()).map(|write| &write.key),
         )
     }
 

@@ -93,6 +93,10 @@ impl Txn {
             return Err(KvError::KeyExists { key });
         }
 
+        if self.may_give_parents_up() {
+            self.locks.allow_gaps_in_key_shares();
+        }
+
         if self.has_spilled() {
             match select(self.spill_rest(), interrupt.as_mut()).await {
                 Either::Left((spilled, _)) => spilled?,
@@ -102,6 +106,12 @@ impl Txn {
         let (has_spilled, has_effect) = (self.spilled.is_some(), self.has_effect());
 
         // A transaction that writes nothing is valid at its snapshot, so only its locks may need a check.
+        if !has_effect && self.requires_locks && self.has_cached_locks() {
+            match select(Box::pin(self.end_cached_locks()), interrupt.as_mut()).await {
+                Either::Left((ended, _)) => ended?,
+                Either::Right(_) => return Err(KvError::Cancelled),
+            }
+        }
         if !has_effect && !self.has_locks_to_check() {
             // Without an id it has no locks to wait for, and its drop does the rest.
             if self.id.is_some() {
@@ -176,9 +186,14 @@ impl Txn {
         self.spilled.is_some() || self.buffer.has_effect()
     }
 
-    /// A lock in a cached table cannot be lost with a leader, and a commit sends no check for it.
     fn has_locks_to_check(&self) -> bool {
-        self.requires_locks && self.locks.rows().any(|key| !self.is_locked_in_copy(key))
+        self.requires_locks && self.locks.rows().next().is_some()
+    }
+
+    /// A lone statement checks its foreign keys last, and runs nothing under their locks. So the key checks of its commit
+    /// can stand for those checks, whatever has passed the locks before.
+    fn may_give_parents_up(&self) -> bool {
+        self.is_alone && !self.has_explicit_key_share
     }
 
     /// For EXPLAIN: what the statement has touched, and to how many Raft groups a commit would write now.
@@ -208,6 +223,11 @@ impl Txn {
         mut interrupt: Pin<&mut impl Future<Output = ()>>,
     ) -> KvResult<Done> {
         let leases = self.omit_cached_checks();
+        if self.has_cached_locks_to_move()
+            && let Either::Right(_) = select(self.move_cached_locks(), interrupt.as_mut()).await
+        {
+            return Err(KvError::Cancelled);
+        }
         let locks = std::mem::take(&mut self.locks);
 
         let is_exact = self.isolation == Isolation::Serializable
@@ -339,7 +359,7 @@ impl Txn {
     /// Locks the keys that a lone statement has left to its commit, in their order. As in PostgreSQL it holds no parent
     /// meanwhile. The commit checks these all the same.
     async fn lock_inserts(&mut self) -> KvResult<()> {
-        let is_due = self.is_alone && !self.unchecked_inserts().is_empty();
+        let is_due = self.may_give_parents_up() && !self.unchecked_inserts().is_empty();
         let mut parents = self.locks.keys_of(LockStrength::KeyShared);
         parents.retain(|key| is_due && !self.is_locked_in_copy(key));
         if let Some(id) = self.id.filter(|_| !parents.is_empty()) {

@@ -5,6 +5,7 @@
 
 use base::api::lock::LockStrength;
 use base::api::{Write, WriteCondition, WriteOp};
+use base::codec::Needs;
 use base::{FingerMap, Key, Span, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,9 +25,17 @@ pub(crate) struct HeldLock {
     pub(crate) is_needed: bool,
     /// A later request has found its row gone, so it was lost.
     pub(crate) is_passed: bool,
+    /// As long as it is FOR KEY SHARE, COMMIT checks only that its row is there.
+    pub(crate) allows_gap: bool,
 }
 
 impl HeldLock {
+    /// The `since` of a lock that rests on the lease of a cached table, and not on the grant of a range.
+    pub(crate) const IN_COPY: Timestamp = Timestamp::MAX;
+
+    /// The `since` of a lock that is known to have had a gap. No range has one that old.
+    pub(crate) const LOST: Timestamp = Timestamp::ZERO;
+
     /// True if its condition takes the place of that of a write. An insert keeps its own: the lock may be needed for a
     /// deletion that was rolled back, and then the row is still there.
     pub(crate) fn overrides(&self, condition: WriteCondition) -> bool {
@@ -50,7 +59,10 @@ impl HeldLock {
                 WriteCondition::Exclusive { observed, since, is_needed }
             }
             // Others may have changed the row, but not its key.
-            (_, true) if self.strength == LockStrength::KeyShared => WriteCondition::Present,
+            (_, true) if self.strength == LockStrength::KeyShared => match self.allows_gap {
+                true => WriteCondition::Present,
+                false => WriteCondition::KeyShared(self.since, Needs),
+            },
             (_, true) => WriteCondition::Locked {
                 observed: self.observed,
                 since: self.since,
@@ -137,15 +149,14 @@ impl LockSet {
                     && lock.observed != held.observed
                     && lock.strength > LockStrength::KeyShared;
 
-                // Of a weaker lock COMMIT checks only what it has found, so a gap before now does not count.
-                let is_told = held.is_live && held.strength == LockStrength::Shared;
-                let was_shared = held.strength <= LockStrength::Shared
-                    && lock.strength > held.strength
-                    && !is_told;
+                // A gap that COMMIT would have allowed the weaker lock does not count against the stronger one.
+                let allowed_gap =
+                    held.strength <= LockStrength::Shared && held.condition().lock().is_none();
 
                 // An own intent is the weaker lock of the row that it writes, and the range may not have listed that.
-                let was_intent = lock.strength > held.strength && held.observed == Timestamp::ZERO;
-                let begins_now = was_shared || was_intent;
+                // The range makes up for this by itself, but only once it keeps forfeits.
+                let was_intent = held.observed == Timestamp::ZERO;
+                let begins_now = lock.strength > held.strength && (allowed_gap || was_intent);
                 held.since = if begins_now { lock.since } else { held.since.min(lock.since) };
                 held.strength = held.strength.max(lock.strength);
             }
@@ -160,6 +171,18 @@ impl LockSet {
     pub(crate) fn take_key_shared(&mut self, key: &Key) -> Option<HeldLock> {
         self.held.get(key).filter(|held| held.strength == LockStrength::KeyShared)?;
         self.held.remove(key)
+    }
+
+    /// Lets the commit check the rows that are locked FOR KEY SHARE, and not their locks.
+    pub(crate) fn allow_gaps_in_key_shares(&mut self) {
+        for key in self.keys_of(LockStrength::KeyShared) {
+            self.held.get_mut(&key).into_iter().for_each(|held| held.allows_gap = true);
+        }
+    }
+
+    /// A range has taken over a lock from the copy of a table.
+    pub(crate) fn set_since(&mut self, key: &Key, since: Timestamp) {
+        self.held.get_mut(key).into_iter().for_each(|held| held.since = since);
     }
 
     /// Makes the commit depend on the key's lock.

@@ -12,6 +12,7 @@ fn lock(observed: u64) -> HeldLock {
         strength: LockStrength::Exclusive,
         is_needed: false,
         is_passed: false,
+        allows_gap: false,
     }
 }
 
@@ -25,7 +26,7 @@ fn a_lock_taken_again_keeps_the_older_sight() {
 
 #[test]
 fn a_parent_that_was_deleted_and_collected_is_still_expected() {
-    let parent = HeldLock { strength: LockStrength::KeyShared, ..lock(5) };
+    let parent = HeldLock { strength: LockStrength::KeyShared, allows_gap: true, ..lock(5) };
     let gone = HeldLock { observed: Timestamp::ZERO, is_live: false, ..parent };
     let (mut lost, mut locks) = (LockSet::default(), LockSet::default());
     lost.grant(key("a"), parent);
@@ -94,6 +95,20 @@ fn a_write_rests_on_the_lock_it_needs() {
     let write = Write { key: key("a"), op: WriteOp::Delete, condition };
     let all = locks.add_checks(vec![write]);
     assert_eq!(all[0].condition.held(), Some(Timestamp(1)));
+}
+
+#[test]
+fn a_key_share_counts_from_its_first_grant_unless_it_allows_a_gap() {
+    for (allows_gap, expected) in [(false, [Some(5), Some(5)]), (true, [None, Some(9)])] {
+        let (mut locks, row) = (LockSet::default(), key("row"));
+        let named = [(LockStrength::KeyShared, 5), (LockStrength::NoKeyExclusive, 9)].map(
+            |(strength, since)| {
+                locks.grant(row.clone(), HeldLock { strength, allows_gap, ..lock(since) });
+                locks.get(&row)?.condition().lock().map(|(_, since)| since.0)
+            },
+        );
+        assert_eq!(named, expected);
+    }
 }
 
 #[test]

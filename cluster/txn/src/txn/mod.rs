@@ -103,6 +103,8 @@ pub struct Txn {
     pub(crate) keeps_hidden: bool,
     /// The statement is a transaction of its own.
     pub(crate) is_alone: bool,
+    /// It has locked rows FOR KEY SHARE that are not just the parents of foreign keys.
+    pub(crate) has_explicit_key_share: bool,
     pub(crate) follower_reads: bool,
     pub(crate) lock_timeout: Option<Duration>,
     /// See [`Txn::require_locks`].
@@ -163,6 +165,7 @@ impl Txn {
             suspended: None,
             keeps_hidden: false,
             is_alone: false,
+            has_explicit_key_share: false,
             follower_reads: false,
             lock_timeout: None,
             requires_locks: false,

@@ -39,6 +39,7 @@ impl Txn {
             database: _,
             keeps_hidden: _,
             is_alone: _,
+            has_explicit_key_share: _,
             is_last_attempt: _,
             follower_reads: _,
             lock_timeout: _,
@@ -74,6 +75,7 @@ impl Txn {
     /// Like [`crate::TxnClient::begin`], but it keeps its watch.
     pub fn begin_again(&mut self, isolation: Isolation) {
         self.buffer.reset_timeline();
+        self.has_explicit_key_share = false;
         (self.large.candidate_ts, self.is_last_attempt) = (None, false);
         (self.isolation, self.used, self.next_savepoint) = (isolation, UsedRanges::begin(), 1);
         (self.keeps_hidden, self.is_alone, self.follower_reads) = (false, false, false);

@@ -1,5 +1,6 @@
 //! Schedules in which a writer meets the read leases of a cached table.
 
+use super::failover::lose_locks;
 use super::script::{PROXY, Script, Verdict, require};
 use crate::trap::{Moment, Step};
 use crate::workload::statements::connection::Connection;
@@ -157,6 +158,62 @@ pub(super) async fn writers_wait_as_in_postgresql(script: Script) -> Verdict {
     run(&mut reader, &["INSERT INTO sale VALUES (3, 3)", RAISE, "COMMIT"]).await;
     require(price(&mut writer).await == 2, "a price is lost")?;
     require(writer.run("SELECT FROM product FOR UPDATE").await.is_ok(), "a lock is left")
+}
+
+const SHARE: &str = "SELECT FROM product WHERE id = 1 FOR KEY SHARE";
+const PASS: &str = "BEGIN; SELECT FROM product WHERE id = 1 FOR UPDATE; ROLLBACK";
+
+/// How the holder of a lock goes on. `#` is a unique number.
+const SEQUELS: [&str; 5] = [
+    "SELECT 1",
+    SHARE,
+    "INSERT INTO sale VALUES (#, 1)",
+    "UPDATE product SET price = # WHERE id = 1",
+    "SET LOCAL sharddb.transaction_spill_bytes = 1; INSERT INTO sale VALUES (#, 1), (-#, 2)",
+];
+
+/// A lock stays in its copy, or moves to the range with the end of the lease, or is lost after that. Only the last fails.
+pub(super) async fn moved_lock_is_lost(script: Script) -> Verdict {
+    let (mut reader, mut writer) = shop(&script, "on").await;
+    let fates = [(false, false), (true, false), (true, true)];
+    let cases = fates.into_iter().flat_map(|fate| SEQUELS.map(|sequel| (fate, sequel)));
+    let cases: Vec<_> = cases.collect();
+    for (number, ((is_moved, is_lost), sequel)) in (1..).zip(cases) {
+        await_leases(&script).await;
+        run(&mut reader, &["BEGIN", SHARE]).await;
+        if is_moved {
+            run(&mut writer, &["UPDATE product SET price = price + 1 WHERE id = 3"]).await;
+        }
+        if is_lost {
+            lose_locks(&script).await;
+            run(&mut writer, &[PASS]).await;
+        }
+
+        // A spill may notice the gap before the commit does.
+        let mut found = code(&mut reader, &sequel.replace('#', &format!("{number}"))).await;
+        found += &code(&mut reader, "COMMIT").await;
+        let expected = if is_lost { "40001" } else { "" };
+        require(found == expected, format!("case {number}, {sequel}: {found:?}"))?;
+    }
+    Ok(())
+}
+
+/// The holder has written nothing, so only its lock rests on the lease that a writer revokes.
+pub(super) async fn lock_in_a_revoked_copy(script: Script) -> Verdict {
+    let (mut reader, mut writer) = shop(&script, "on").await;
+    for pause in [0, TAKING_MILLIS] {
+        await_leases(&script).await;
+        run(&mut reader, &["BEGIN", SHARE]).await;
+        script.cut(PROXY, &[1, 2, 3]);
+        run(&mut writer, &[PASS]).await;
+
+        // In a pause the node notices the revocation, and moves the lock.
+        script.cluster.heal();
+        script.sleep(pause).await;
+        let found = code(&mut reader, "COMMIT").await;
+        require(found == "40001", format!("after {pause} ms: {found:?}"))?;
+    }
+    Ok(())
 }
 
 pub(super) async fn deadlock_over_a_lock_in_a_copy(script: Script) -> Verdict {

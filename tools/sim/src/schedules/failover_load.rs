@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 const TABLES: &str = "CREATE TABLE account (id int PRIMARY KEY, n int) WITH (cached = off);
+    CREATE TABLE entry (account int REFERENCES account);
     CREATE TABLE event (id bigint PRIMARY KEY);
     CREATE TABLE cart (id bigint PRIMARY KEY);
     CREATE TABLE item (cart bigint REFERENCES cart ON DELETE CASCADE);
@@ -16,7 +17,7 @@ const TABLES: &str = "CREATE TABLE account (id int PRIMARY KEY, n int) WITH (cac
     INSERT INTO job SELECT generate_series(1, 300)";
 
 /// Transactions, and what each adds to the sum of all accounts. `#` is a unique number.
-const WORK: [(&str, i64); 9] = [
+const WORK: [(&str, i64); 12] = [
     ("SELECT n FROM account WHERE id = 1 FOR UPDATE; UPDATE account SET n = n + 1 WHERE id = 1", 1),
     ("UPDATE account SET n = n + 1 WHERE id = 2", 1),
     ("UPDATE account SET n = n + 1 WHERE id = 2; SELECT n FROM account WHERE id = 2", 1),
@@ -24,6 +25,9 @@ const WORK: [(&str, i64); 9] = [
     ("SELECT n FROM account WHERE id = 4 FOR UPDATE; INSERT INTO event VALUES (#)", 0),
     ("INSERT INTO event VALUES (#); NOTIFY events", 0),
     ("SELECT n FROM account WHERE id = 6 FOR UPDATE", 0),
+    ("SELECT n FROM account WHERE id = 1 FOR KEY SHARE", 0),
+    ("INSERT INTO entry VALUES (2), (8); SELECT n FROM account WHERE id = 6 FOR KEY SHARE", 0),
+    ("INSERT INTO entry VALUES (7); UPDATE account SET n = n + 1 WHERE id = 7", 1),
     (
         "INSERT INTO cart VALUES (#); COMMIT; BEGIN; SELECT id FROM cart WHERE id = # FOR UPDATE; \
          DELETE FROM cart WHERE id = #",

@@ -47,16 +47,30 @@ pub(super) async fn evicted_lock_is_reported(script: Script) -> Verdict {
     fails_after_a_crash(&script, holder, 1).await
 }
 
-/// Only FOR KEY SHARE has had a gap. The stronger lock is younger than the forfeit, so it outlives a crash.
+/// Only FOR KEY SHARE has had a gap. Neither a stronger lock nor a crash hides that, and the crash alone makes none.
 pub(super) async fn lost_key_share_becomes_stronger(script: Script) -> Verdict {
-    let mut holder = script.begin(PROXY);
-    holder.require_locks();
-    lock(&mut holder, &[1], KeyShared).await.expect("a lock");
-    lose_locks(&script).await;
-    lock(&mut holder, &[1], NoKeyExclusive).await.expect("a lock");
+    script.write_all(3..5, 0).await;
+    let mut holders = [1, 2, 3, 4].map(|row| (row, script.begin(PROXY)));
+    for (row, holder) in &mut holders {
+        if *row == 3 {
+            lose_locks(&script).await;
+        }
+        holder.require_locks();
+        lock(holder, &[*row], KeyShared).await.expect("a lock");
+    }
+
+    // The upgrades get a later `since`.
+    script.write(5, 0).await;
+    for (row, holder) in holders.iter_mut().step_by(2) {
+        lock(holder, &[*row], NoKeyExclusive).await.expect("a lock");
+    }
 
     crash_leader(&script, 1).await;
-    holder.commit().await.map(drop).map_err(|error| error.to_string())
+    for (row, holder) in holders {
+        let outcome = holder.commit().await;
+        require(outcome.is_ok() == (row >= 3), format!("the holder of row {row}: {outcome:?}"))?;
+    }
+    Ok(())
 }
 
 pub(super) async fn node_was_passed_over_by_an_earlier_leader(script: Script) -> Verdict {

@@ -200,10 +200,11 @@ pub(super) async fn checks_outlive_their_coordinator(script: Script) -> Verdict 
     require(script.read(CHILD + 1).await == Some(1), "an acknowledged child is lost")
 }
 
-/// The child has drawn its timestamp. Before its check arrives, the parent is deleted and inserted again.
+/// The child, a lone statement, has drawn its timestamp. Before its check arrives, the parent is deleted and inserted again.
 async fn check_of_a_younger_parent(script: &Script, step: Step) -> Verdict {
     script.expire_commit_ids().await;
-    let child = new_child(script, CHILD).await;
+    let mut child = new_child(script, CHILD).await;
+    child.begin_statement(true);
     let (trap, mut reader) = (script.trap(step, Moment::Sending), script.begin(2));
     let overtake = async {
         let _check = trap.await.expect("the check");

@@ -2,8 +2,10 @@
 
 use super::failover::lose_locks;
 use super::script::{PROXY, Script, Verdict, require};
+use crate::trap::{Moment, Step};
 use crate::workload::statements::connection::Connection;
 use base::NodeId;
+use futures::future::join;
 
 const TABLES: &str = "CREATE TABLE parent (id int PRIMARY KEY) WITH (cached = off);
     CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES parent);
@@ -63,11 +65,48 @@ pub(super) async fn holder_has_written_nothing(script: Script) -> Verdict {
         ("SHARE", "UPDATE rank SET n = n + 2 WHERE id = 1"),
         ("UPDATE", "BEGIN; SELECT FROM rank WHERE id = 1 FOR UPDATE; ROLLBACK"),
         ("NO KEY UPDATE", "SELECT 1"),
+        ("KEY SHARE", "BEGIN; SELECT FROM rank WHERE id = 1 FOR UPDATE; ROLLBACK"),
+        ("KEY SHARE", "BEGIN; DELETE FROM rank WHERE id = 1; ROLLBACK"),
         ("KEY SHARE", "DELETE FROM rank WHERE id = 1"),
     ] {
         let lock = format!("SELECT FROM rank WHERE id = 1 FOR {strength}");
         let outcome = commit_late(&script, &mut sessions, &lock, rival).await;
         require(is_conflict(&outcome), format!("{lock} beside {rival}: {outcome:?}"))?;
+    }
+    Ok(())
+}
+
+/// The lock is that of a foreign key check. The rival has closed the parent to new children, as it believes.
+pub(super) async fn parent_is_locked_behind_its_check(script: Script) -> Verdict {
+    let mut sessions = set_up(&script).await;
+    let rival = "BEGIN; SELECT FROM parent WHERE id = 1 FOR UPDATE; SELECT FROM child; COMMIT";
+    let outcome = commit_late(&script, &mut sessions, CASES[0][1], rival).await;
+    require(is_conflict(&outcome), format!("{outcome:?}"))
+}
+
+/// A lone statement that has read under FOR KEY SHARE runs again. One that has only checked a foreign key need not.
+pub(super) async fn lone_statement_loses_a_key_share(script: Script) -> Verdict {
+    let (mut slow, mut other) = set_up(&script).await;
+    slow.run("SET sharddb.delegation = off").await.expect("a setting");
+    other.run("ALTER TABLE parent ADD n int DEFAULT 0").await.expect("a column");
+
+    for (id, clause, expected) in [(5, "FOR KEY SHARE", 6), (7, "", 7)] {
+        let insert =
+            format!("INSERT INTO child SELECT id + n, id FROM parent WHERE id = {id} {clause}");
+        let rival = format!(
+            "BEGIN; SELECT FROM parent WHERE id = {id} FOR UPDATE;
+             UPDATE parent SET n = 1 WHERE id = {id}; COMMIT"
+        );
+        let trap = script.trap(Step::OnePhase, Moment::Sending);
+        let pass = async {
+            let _commit = trap.await.expect("the commit");
+            lose_locks(&script).await;
+            other.run(&rival).await.expect(&rival);
+        };
+        join(slow.run(&insert), pass).await.0.expect(&insert);
+
+        let found = other.rows(&format!("SELECT id FROM child WHERE parent = {id}")).await;
+        require(found == Ok(vec![vec![expected]]), format!("{insert}: {found:?}"))?;
     }
     Ok(())
 }
@@ -85,6 +124,7 @@ pub(super) async fn one_of_two_leaders_dies(script: Script) -> Verdict {
         CASES[3][0],
         CASES[4][0],
         "SELECT id FROM parent WHERE id = 5 FOR UPDATE",
+        "SELECT id FROM parent WHERE id = 6 FOR KEY SHARE",
     ] {
         slow.run(sql).await.expect(sql);
     }
@@ -96,7 +136,7 @@ pub(super) async fn one_of_two_leaders_dies(script: Script) -> Verdict {
 /// By ascending strength. `#` is the number of a row.
 const LOCKS: [&str; 4] = ["KEY SHARE", "SHARE", "NO KEY UPDATE", "UPDATE"];
 
-/// What a rival does. Only the last one takes the row away.
+/// What a rival does.
 const RIVALS: [&str; 5] = [
     "SELECT 1",
     "INSERT INTO toy VALUES (#, #)",
@@ -114,7 +154,7 @@ const SEQUELS: [&str; 5] = [
     "DELETE FROM parent WHERE id = #",
 ];
 
-/// A lock is lost, a rival commits, and the holder goes on. It has to fail, but a lost FOR KEY SHARE only without its row.
+/// A lock is lost, a rival commits, and the holder goes on. It has to fail.
 pub(super) async fn each_lock_meets_each_rival(script: Script) -> Verdict {
     let (mut slow, mut other) = set_up(&script).await;
     let rows = "ALTER TABLE parent ADD n int;
@@ -137,10 +177,7 @@ pub(super) async fn each_lock_meets_each_rival(script: Script) -> Verdict {
             slow.run(&sql).await.expect(&sql);
         }
         let outcome = slow.run("COMMIT").await.map_err(|error| format!("{error:?}"));
-
-        let must_fail = lock > 0 || rival == RIVALS[4];
-        let is_right = if must_fail { is_conflict(&outcome) } else { outcome.is_ok() };
-        require(is_right, format!("{first}, {rival}, {sequel}: {outcome:?}"))?;
+        require(is_conflict(&outcome), format!("{first}, {rival}, {sequel}: {outcome:?}"))?;
     }
     Ok(())
 }

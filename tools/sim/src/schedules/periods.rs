@@ -1,7 +1,9 @@
 //! Schedules of temporal keys and foreign keys.
 
 use super::script::{PROXY, Script, Verdict, require};
+use crate::trap::{Moment, Step};
 use crate::workload::statements::periods::{TABLES, WRONG_DAYS};
+use futures::future::join;
 
 const BOOK: &str = "INSERT INTO booking VALUES ('[1,2)', '[3,7)')";
 const SHRINK: &str = "UPDATE rate SET valid = '[4,5)' WHERE valid = '[4,8)'";
@@ -22,7 +24,24 @@ async fn after_lost_locks(script: &Script, first: &str, second: &str) -> Verdict
     require(committed.is_err() && wrong == Ok(Vec::new()), format!("{committed:?}, and {wrong:?}"))
 }
 
+/// The reference is a lone statement, whose key check does not notice a lost lock.
 pub(super) async fn period_shrinks_under_a_reference(script: Script) -> Verdict {
+    let (mut slow, mut other) = (script.connect(PROXY).await, script.connect(2).await);
+    other.run(TABLES).await.expect("tables");
+    slow.run("SET sharddb.delegation = off").await.expect("a setting");
+
+    let trap = script.trap(Step::OnePhase, Moment::Sending);
+    let shrink = async {
+        let _commit = trap.await.expect("the commit");
+        super::failover::lose_locks(&script).await;
+        other.run(SHRINK).await.expect("a shorter period");
+    };
+    let (booked, ()) = join(slow.run(BOOK), shrink).await;
+    let wrong = other.rows(WRONG_DAYS).await;
+    require(booked.is_err() && wrong == Ok(Vec::new()), format!("{booked:?}, and {wrong:?}"))
+}
+
+pub(super) async fn period_shrinks_under_a_block(script: Script) -> Verdict {
     after_lost_locks(&script, BOOK, SHRINK).await
 }
 

@@ -180,9 +180,7 @@ impl Txn {
         }
 
         let mut locked = if with_locks { self.locks.keys() } else { Vec::new() };
-        locked.retain(|key| {
-            key >= from && self.locks.get(key).is_some() && !self.is_locked_in_copy(key)
-        });
+        locked.retain(|key| key >= from && self.locks.get(key).is_some() && self.leave_copy(key));
         if let Some(first) = self.buffer.first_from(from).or(locked.first()).cloned() {
             let leased = self.enter_buffered_tables();
             self.revoke_leases(leased).await?;
@@ -234,7 +232,7 @@ impl Txn {
         }
         let keys: BTreeSet<Key> = keys
             .into_iter()
-            .filter(|key| !self.buffer.contains(key) && !self.is_locked_in_copy(key))
+            .filter(|key| !self.buffer.contains(key) && self.leave_copy(key))
             .collect();
         let mut keys: Vec<Key> =
             self.locks.new_since(mark).filter(|key| keys.contains(*key)).cloned().collect();
@@ -447,6 +445,7 @@ impl Txn {
             if self.spilled.is_some() {
                 let leased = self.enter_buffered_tables();
                 self.revoke_leases(leased).await?;
+                self.move_cached_locks().await;
                 self.forget_savepoints();
                 self.take_buffer(&Key::MIN, &self.locks.keys(), Boundaries::default());
                 self.send_pending().await?;

@@ -134,8 +134,8 @@ impl QueueRun<'_> {
         }
     }
 
-    /// Takes predicate locks on the periods of locked rows. FOR KEY SHARE alone would let a reference commit after it has
-    /// lost its lock, and the period has shrunk in place.
+    /// Takes predicate locks on the periods of locked rows. FOR KEY SHARE alone would let a lone statement commit
+    /// after it has lost its lock, and the period has shrunk in place.
     async fn lock_periods(&mut self, rows: &[Key], purpose: PeriodUse) -> ExecResult<()> {
         let value = purpose as u8;
         let conflicts = |lock: &&ForeignPredicate| {
