@@ -1,4 +1,4 @@
--- | row locks of a node that is silent or cannot be reached, while another transaction waits for one or their range elects a leader | – | are lost, so COMMIT fails with 40001, even if nothing was written. A lost FOR KEY SHARE fails it only if the row is gone. The crash of another node takes no lock away |
+-- | row locks of a node that is silent or cannot be reached, while another transaction waits for one or their range elects a leader | – | are lost, so COMMIT fails with 40001, even if nothing was written. The crash of another node takes no lock away |
 -- Class: stricter
 -- Not shown: it needs several nodes.
 
