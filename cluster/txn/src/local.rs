@@ -136,6 +136,7 @@ impl Txn {
 
         let id = self.try_id()?;
         self.count_as_running(id);
+        self.note_wanted(keys);
         if mode.strength != LockStrength::KeyShared {
             self.enter_tables(keys.iter()).is_empty().then_some(())?;
             return self.try_lock_in_range(keys, mode, &mut values).map(|()| values);

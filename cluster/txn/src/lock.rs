@@ -283,6 +283,7 @@ impl Txn {
         // `scatter` expects sorted keys, and a key that is named twice is locked once.
         sort_by_keys(&mut keys, |key| key);
         keys.dedup();
+        self.note_wanted(&keys);
         if request.strength == LockStrength::KeyShared {
             self.lock_cached(id, &mut keys, &mut locked);
         } else {

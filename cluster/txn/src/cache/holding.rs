@@ -10,7 +10,7 @@ use base::zoo::Bug;
 use base::{Key, KvError, KvResult, Span, Timestamp, TxnId, layout};
 use futures::future::join_all;
 use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -35,6 +35,8 @@ pub(super) struct State {
     pub(super) is_ending: bool,
     /// The rows that open transactions have locked FOR KEY SHARE in the copy.
     pub(super) locks: BTreeMap<TxnId, BTreeMap<Key, Place>>,
+    /// Those that were released while the lease was ending, and not asked for again. Their move may still lock them.
+    pub(super) released: BTreeSet<(TxnId, Key)>,
     /// Commits under way that send no checks for such locks.
     pub(super) commits: usize,
 }

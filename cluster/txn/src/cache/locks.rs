@@ -94,7 +94,9 @@ impl Txn {
                     kept.note(&holding.span.clone().into());
                 }
             }
-            state.locks.entry(id).or_default().insert(key.clone(), Place::Copy);
+            let place = if self.locks.is_suspected(key) { Place::Both } else { Place::Copy };
+            self.locks.settle(key);
+            state.locks.entry(id).or_default().insert(key.clone(), place);
             let strength = LockStrength::KeyShared;
             let lock = HeldLock {
                 observed: ts,
@@ -116,8 +118,25 @@ impl Txn {
     pub(crate) fn unlock_cached(&mut self, keys: &mut Vec<Key>) {
         for (holding, id) in &self.cache.locked {
             let state = &mut *holding.state.lock();
-            if let Some(own) = state.locks.get_mut(id) {
-                keys.retain(|key| own.remove(key) != Some(Place::Copy) || state.is_ending);
+            let Some(own) = state.locks.get_mut(id) else { continue };
+            keys.retain(|key| {
+                let place = own.remove(key);
+                if state.is_ending && place.is_some() {
+                    state.released.insert((*id, key.clone()));
+                }
+                place != Some(Place::Copy) || state.is_ending
+            });
+        }
+    }
+
+    /// Before a request for locks: a move that has been overtaken by their release must not release them once more.
+    pub(crate) fn note_wanted(&self, keys: &[Key]) {
+        for (holding, id) in &self.cache.locked {
+            let released = &mut holding.state.lock().released;
+            if !released.is_empty() {
+                for key in keys {
+                    released.remove(&(*id, key.clone()));
+                }
             }
         }
     }
@@ -320,11 +339,12 @@ impl Holding {
         keys
     }
 
-    /// Of several moves the first outcome counts, since a writer may go on after it. False if the lock has been released.
+    /// Of several moves the first outcome counts, since a writer may go on after it. False if nobody wants the lock.
     fn end_move(&self, txn: TxnId, key: &Key, granted: Option<Timestamp>) -> bool {
-        let mut state = self.state.lock();
-        let Some(place) = state.locks.get_mut(&txn).and_then(|own| own.get_mut(key)) else {
-            return false;
+        let state = &mut *self.state.lock();
+        let Some(own) = state.locks.get_mut(&txn) else { return false };
+        let Some(place) = own.get_mut(key) else {
+            return !state.released.contains(&(txn, key.clone()));
         };
         *place = Place::Range(place.since().or(granted).unwrap_or(HeldLock::LOST));
         true

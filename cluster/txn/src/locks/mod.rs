@@ -199,6 +199,11 @@ impl LockSet {
             .extend(keys.into_iter().filter(|key| !held.contains_key(key)).map(|key| (key, ())));
     }
 
+    /// True if a failed request may have locked the key.
+    pub(crate) fn is_suspected(&self, key: &Key) -> bool {
+        self.stray.contains_key(key)
+    }
+
     /// Removes a key from the suspected ones: the request has reported its state.
     pub(crate) fn settle(&mut self, key: &Key) {
         self.stray.remove(key);
