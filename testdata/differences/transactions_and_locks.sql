@@ -197,7 +197,7 @@ BEGIN; LOCK t; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SHOW transaction_is
 -- Class: lenient
 -- Not shown: it needs several sessions.
 
--- | an INSERT with the unique key of a row that another transaction is changing | waits for the other transaction | waits only if the other transaction removes that key from the row. It does not wait if a single statement of that transaction removes more than 8,192 keys |
+-- | an INSERT with the unique key of a row that another transaction is changing | waits for the other transaction | waits only if the other transaction removes that key from the row. If a single statement of that transaction removes more than 8,192 keys, the INSERT may fail at once (23505) instead |
 -- Class: stricter, lenient
 -- Not shown: it needs several sessions.
 
