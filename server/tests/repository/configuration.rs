@@ -1,4 +1,4 @@
-//! `docs/configuration.md` lists what the code has, and nothing else.
+//! `docs/configuration.md` lists the settings that the code has, and `docs/monitoring.md` its background loops.
 //!
 //! The server is a binary and the lists of `sql` are private, so the declarations are read from the
 //! source. A declaration that is not found fails the test.
@@ -137,4 +137,25 @@ fn session_parameters_are_listed() {
 
     let mebibytes = declared("sql/session/src/state/guc", "const SPILL_BYTES: usize = ", " << 20;");
     assert_eq!(defaults["sharddb.transaction_spill_bytes"], format!("{mebibytes}MB"));
+}
+
+#[test]
+fn background_loops_are_listed() {
+    let mut spawned = BTreeSet::new();
+    for folder in ["server/src", "cluster/node/src"] {
+        for source in sources(Path::new(folder)).into_iter().map(read) {
+            let code = source.split("#[cfg(test)]\nmod tests {").next().expect("a first part");
+            let calls = code.split(".spawn(").skip(1);
+            let names =
+                calls.filter_map(|call| call.trim_start().strip_prefix('"')?.split_once('"'));
+            spawned.extend(names.map(|(name, _)| name.to_owned()));
+        }
+    }
+
+    let page = read("docs/monitoring.md");
+    let section = page.split("\n## ").find(|text| text.starts_with("Background loops"));
+    let rows = section.expect("the section").lines().filter(|line| line.starts_with('|')).skip(2);
+    let cells = rows.map(|row| row.split('|').nth(2).expect("a second column"));
+    let listed = cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).map(str::to_owned);
+    assert_eq!(listed.collect::<BTreeSet<String>>(), spawned);
 }
